@@ -71,7 +71,10 @@ static void write_task(struct buf *out, const struct worker_task *task)
     jw_key(&w, "attempt");
     jw_u64(&w, task->attempt);
     jw_key(&w, "input");
-    jw_value(&w, task->input);
+    if (task->input != NULL)
+        jw_value(&w, task->input);
+    else
+        jw_raw(&w, STR("{}"));
     jw_key(&w, "checkpoint");
     if (task->checkpoint != NULL)
         jw_value(&w, task->checkpoint);
