@@ -86,6 +86,11 @@ status digest_rsa_sha256(struct str pem, struct str data, struct arena *arena, s
     return OK;
 }
 
+bool digest_secrets_equal(struct str a, struct str b)
+{
+    return a.size == b.size && CRYPTO_memcmp(a.data, b.data, a.size) == 0;
+}
+
 struct str digest_hex(struct arena *arena, const void *data, size_t size)
 {
     static const char digits[] = "0123456789abcdef";

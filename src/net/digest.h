@@ -16,6 +16,8 @@ status digest_hmac_sha256(struct str key, struct str data, struct diag *diag,
 /* RSASSA-PKCS1-v1_5 with SHA-256 by a PEM private key. INVALID (the key), NOMEM. In the arena. */
 status digest_rsa_sha256(struct str pem, struct str data, struct arena *arena, struct diag *diag,
                          struct str *out);
+/* Its time does not depend on where the two differ. */
+bool digest_secrets_equal(struct str a, struct str b);
 
 /* Lower case, in the arena; data == NULL: no memory. */
 struct str digest_hex(struct arena *arena, const void *data, size_t size);

@@ -4,8 +4,8 @@
  *
  * I1  OpenSSL reads from `in` and writes to `out` through a BIO defined here. It has no descriptor,
  *     so there is no SIGPIPE, and a sender can write the ciphertext to the socket itself.
- * I2  TLS 1.3 only, a certificate from either side, no tickets and no cached sessions: a peer's
- *     certificate is checked in every handshake, so a replaced or expired one is noticed.
+ * I2  No tickets, no cached sessions and no renegotiation: the other side's certificate is checked
+ *     in every handshake, so a replaced or expired one is noticed.
  * I3  A private key with a passphrase is refused, because a server has no user who could type it.
  */
 #include "net/tls.h"
@@ -15,6 +15,7 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <sys/stat.h>
 
@@ -27,10 +28,12 @@ struct stamp {
 };
 
 struct tls_context {
-    SSL_CTX *ssl;
+    enum tls_role role;
     BIO_METHOD *method;
     struct log *log;
-    char *paths[FILES]; /* CA, certificate, key */
+    char *paths[FILES];   /* CA (may be NULL), certificate, key */
+    pthread_mutex_t lock; /* for the members below */
+    SSL_CTX *ssl;
     struct stamp stamps[FILES];
     int64_t expiry_s;
 };
@@ -44,6 +47,7 @@ struct bytes {
 
 struct tls {
     SSL *ssl;
+    enum tls_role role;
     struct bytes in;
     struct bytes out;
     char error[ERROR_MAX];
@@ -70,13 +74,19 @@ static bool bytes_add(struct bytes *bytes, const char *data, size_t size)
     return true;
 }
 
-static void bytes_clear(struct bytes *bytes)
+static void bytes_trim(struct bytes *bytes)
 {
-    bytes->at = bytes->size = 0;
-    if (bytes->capacity <= KEEP_CAPACITY)
+    if (bytes->at < bytes->size)
         return;
     mem_free(bytes->data);
     *bytes = (struct bytes){.data = NULL};
+}
+
+static void bytes_clear(struct bytes *bytes)
+{
+    bytes->at = bytes->size = 0;
+    if (bytes->capacity > KEEP_CAPACITY)
+        bytes_trim(bytes);
 }
 
 /* --- the BIO --- */
@@ -132,6 +142,19 @@ static const char *last_error(void)
     return text == NULL ? "unknown error" : text;
 }
 
+/* Why a file could not be loaded. The first error is the cause; later ones only name a library. */
+static const char *file_error(void)
+{
+    unsigned long first = ERR_peek_error();
+    if (ERR_SYSTEM_ERROR(first))
+        return strerrordesc_np(ERR_GET_REASON(first));
+    if (ERR_GET_LIB(first) == ERR_LIB_X509 && ERR_GET_REASON(first) == X509_R_KEY_VALUES_MISMATCH)
+        return "the key is another certificate's";
+    if (ERR_GET_REASON(ERR_peek_last_error()) == ERR_R_PEM_LIB)
+        return "the file must have one in PEM format, without a passphrase";
+    return last_error();
+}
+
 static int no_passphrase(char *out, int size, int is_writing, void *context)
 {
     (void)out;
@@ -141,10 +164,35 @@ static int no_passphrase(char *out, int size, int is_writing, void *context)
     return -1;
 }
 
-static void set_rules(SSL_CTX *ssl)
+/* ALPN (RFC 7301): the first of the server's protocols that the client offers. */
+static int choose_protocol(SSL *ssl, const unsigned char **out, unsigned char *out_size,
+                           const unsigned char *offered, unsigned offered_size, void *context)
 {
-    (void)SSL_CTX_set_min_proto_version(ssl, TLS1_3_VERSION);
-    SSL_CTX_set_verify(ssl, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
+    static const unsigned char own[] = "\2h2\10http/1.1\10http/1.0";
+    unsigned char *chosen = NULL;
+    (void)ssl;
+    (void)context;
+    if (SSL_select_next_proto(&chosen, out_size, own, sizeof(own) - 1, offered, offered_size) !=
+        OPENSSL_NPN_NEGOTIATED)
+        return SSL_TLSEXT_ERR_ALERT_FATAL;
+    *out = chosen;
+    return SSL_TLSEXT_ERR_OK;
+}
+
+static void set_rules(const struct tls_context *context, SSL_CTX *ssl)
+{
+    if (context->role == TLS_PEER) {
+        (void)SSL_CTX_set_min_proto_version(ssl, TLS1_3_VERSION);
+        SSL_CTX_set_verify(ssl, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
+    } else {
+        (void)SSL_CTX_set_min_proto_version(ssl, TLS1_2_VERSION);
+        /* For TLS 1.2: forward secrecy and AEAD, as HTTP/2 demands (RFC 9113 §9.2.2). */
+        (void)SSL_CTX_set_cipher_list(ssl, "ECDHE+AESGCM:ECDHE+CHACHA20");
+        SSL_CTX_set_verify(ssl, context->paths[0] == NULL ? SSL_VERIFY_NONE : SSL_VERIFY_PEER,
+                           NULL);
+        SSL_CTX_set_alpn_select_cb(ssl, choose_protocol, NULL);
+    }
+    (void)SSL_CTX_set_options(ssl, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION);
     (void)SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF);
     (void)SSL_CTX_set_num_tickets(ssl, 0);
     (void)SSL_CTX_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS);
@@ -154,12 +202,12 @@ static void set_rules(SSL_CTX *ssl)
 static status load_files(SSL_CTX *ssl, char *const paths[FILES], struct diag *diag)
 {
     ERR_clear_error();
-    if (SSL_CTX_load_verify_file(ssl, paths[0]) != 1)
-        return FAIL(diag, INVALID, "could not use %s as a CA: %s", paths[0], last_error());
+    if (paths[0] != NULL && SSL_CTX_load_verify_file(ssl, paths[0]) != 1)
+        return FAIL(diag, INVALID, "could not use %s as a CA: %s", paths[0], file_error());
     if (SSL_CTX_use_certificate_chain_file(ssl, paths[1]) != 1)
-        return FAIL(diag, INVALID, "could not use %s as a certificate: %s", paths[1], last_error());
+        return FAIL(diag, INVALID, "could not use %s as a certificate: %s", paths[1], file_error());
     if (SSL_CTX_use_PrivateKey_file(ssl, paths[2], SSL_FILETYPE_PEM) != 1)
-        return FAIL(diag, INVALID, "could not use %s as a private key: %s", paths[2], last_error());
+        return FAIL(diag, INVALID, "could not use %s as a private key: %s", paths[2], file_error());
     if (SSL_CTX_check_private_key(ssl) != 1)
         return FAIL(diag, INVALID, "cannot use %s with %s: the key is another certificate's",
                     paths[2], paths[1]);
@@ -170,7 +218,8 @@ static void take_stamps(const struct tls_context *context, struct stamp out[FILE
 {
     for (int i = 0; i < FILES; i++) {
         struct stat facts = {.st_size = -1};
-        (void)stat(context->paths[i], &facts);
+        if (context->paths[i] != NULL)
+            (void)stat(context->paths[i], &facts);
         out[i] = (struct stamp){facts.st_mtim, facts.st_ino, facts.st_size};
     }
 }
@@ -185,19 +234,14 @@ static bool same_stamps(const struct stamp *a, const struct stamp *b)
     return true;
 }
 
-static int64_t expiry_of(const SSL_CTX *ssl)
+static int64_t expiry_of(const X509 *certificate)
 {
     int days = 0;
     int seconds = 0;
     ASN1_TIME *epoch = ASN1_TIME_set(NULL, 0);
-    (void)ASN1_TIME_diff(&days, &seconds, epoch, X509_get0_notAfter(SSL_CTX_get0_certificate(ssl)));
+    (void)ASN1_TIME_diff(&days, &seconds, epoch, X509_get0_notAfter(certificate));
     ASN1_TIME_free(epoch);
     return (int64_t)days * 86400 + seconds;
-}
-
-int64_t tls_context_expiry_s(const struct tls_context *context)
-{
-    return context->expiry_s;
 }
 
 /* The stamps are taken first: a file that changes while it is read is read again next time. */
@@ -207,15 +251,18 @@ static status load(struct tls_context *context, struct diag *diag)
     SSL_CTX *ssl = SSL_CTX_new(TLS_method());
     if (ssl == NULL)
         return FAIL(diag, NOMEM, "could not allocate a TLS context");
-    set_rules(ssl);
+    set_rules(context, ssl);
     status loaded = load_files(ssl, context->paths, diag);
     if (!is_ok(loaded)) {
         SSL_CTX_free(ssl);
         return loaded;
     }
+    /* A client with several certificates, such as Java with a key store, chooses by this list. */
+    if (context->role == TLS_API && context->paths[0] != NULL)
+        SSL_CTX_set_client_CA_list(ssl, SSL_load_client_CA_file(context->paths[0]));
     SSL_CTX_free(context->ssl);
     context->ssl = ssl;
-    context->expiry_s = expiry_of(ssl);
+    context->expiry_s = expiry_of(SSL_CTX_get0_certificate(ssl));
     return OK;
 }
 
@@ -236,10 +283,21 @@ static void reload_if_changed(struct tls_context *context)
             CSTR("why", diag_message(&diag, loaded.code)));
 }
 
+int64_t tls_context_expiry_s(struct tls_context *context)
+{
+    (void)pthread_mutex_lock(&context->lock);
+    reload_if_changed(context);
+    int64_t expiry_s = context->expiry_s;
+    (void)pthread_mutex_unlock(&context->lock);
+    return expiry_s;
+}
+
 static bool copy_paths(struct tls_context *context, const struct tls_files *files)
 {
     const char *const paths[FILES] = {files->ca, files->cert, files->key};
     for (int i = 0; i < FILES; i++) {
+        if (paths[i] == NULL)
+            continue;
         size_t size = strlen(paths[i]) + 1;
         context->paths[i] = mem_alloc(size);
         if (context->paths[i] == NULL)
@@ -249,12 +307,15 @@ static bool copy_paths(struct tls_context *context, const struct tls_files *file
     return true;
 }
 
-status tls_context_open(const struct tls_files *files, struct log *log, struct diag *diag,
-                        struct tls_context **out)
+status tls_context_open(const struct tls_files *files, enum tls_role role, struct log *log,
+                        struct diag *diag, struct tls_context **out)
 {
+    ASSERT(files->cert != NULL && files->key != NULL && (files->ca != NULL || role == TLS_API));
     struct tls_context *context = mem_zalloc(sizeof(*context));
     if (context == NULL)
         return FAIL(diag, NOMEM, "could not allocate a TLS context");
+    (void)pthread_mutex_init(&context->lock, NULL);
+    context->role = role;
     context->log = log;
     context->method = make_method();
     status result = OK;
@@ -278,6 +339,7 @@ void tls_context_close(struct tls_context *context)
     BIO_meth_free(context->method);
     for (int i = 0; i < FILES; i++)
         mem_free(context->paths[i]);
+    (void)pthread_mutex_destroy(&context->lock);
     mem_free(context);
 }
 
@@ -285,10 +347,12 @@ void tls_context_close(struct tls_context *context)
 
 status tls_open(struct tls_context *context, bool is_server, struct diag *diag, struct tls **out)
 {
-    reload_if_changed(context);
     struct tls *tls = mem_zalloc(sizeof(*tls));
     BIO *bio = BIO_new(context->method);
+    (void)pthread_mutex_lock(&context->lock);
+    reload_if_changed(context);
     SSL *ssl = SSL_new(context->ssl);
+    (void)pthread_mutex_unlock(&context->lock);
     if (tls == NULL || bio == NULL || ssl == NULL) {
         (void)BIO_free(bio);
         SSL_free(ssl);
@@ -303,6 +367,7 @@ status tls_open(struct tls_context *context, bool is_server, struct diag *diag, 
     else
         SSL_set_connect_state(ssl);
     tls->ssl = ssl;
+    tls->role = context->role;
     *out = tls;
     return OK;
 }
@@ -332,17 +397,32 @@ void tls_output_clear(struct tls *tls)
     bytes_clear(&tls->out);
 }
 
+void tls_end(struct tls *tls)
+{
+    if (SSL_is_init_finished(tls->ssl) == 1 && tls->error[0] == 0 &&
+        (SSL_get_shutdown(tls->ssl) & SSL_SENT_SHUTDOWN) == 0)
+        (void)SSL_shutdown(tls->ssl);
+}
+
+void tls_trim(struct tls *tls)
+{
+    bytes_trim(&tls->in);
+    bytes_trim(&tls->out);
+}
+
 const char *tls_error(const struct tls *tls)
 {
     return tls->error;
 }
 
 /* Explains the usual mistakes to the operator; other errors have OpenSSL's own text. */
-static const char *last_failure(void)
+static const char *last_failure(enum tls_role role)
 {
     switch (ERR_GET_REASON(ERR_peek_last_error())) {
     case SSL_R_WRONG_VERSION_NUMBER:
-        return "the other side does not use TLS: its node was started without a certificate";
+        return role == TLS_API
+                   ? last_error()
+                   : "the other side does not use TLS: its node was started without a certificate";
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
         return "the other side does not accept this node's certificate: it uses another authority";
     case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
@@ -359,7 +439,7 @@ static enum tls_result failed(struct tls *tls)
                        "this node's authority does not accept the other side's certificate: %s",
                        X509_verify_cert_error_string(verified));
     else
-        (void)snprintf(tls->error, sizeof(tls->error), "%s", last_failure());
+        (void)snprintf(tls->error, sizeof(tls->error), "%s", last_failure(tls->role));
     return TLS_FAILED;
 }
 
@@ -394,6 +474,20 @@ bool tls_write(struct tls *tls, struct str bytes)
 }
 
 /* --- whose certificate it is --- */
+
+int64_t tls_other_expiry_s(const struct tls *tls)
+{
+    const X509 *certificate = SSL_get0_peer_certificate(tls->ssl);
+    if (certificate == NULL || SSL_get_verify_result(tls->ssl) != X509_V_OK)
+        return 0;
+    return expiry_of(certificate);
+}
+
+bool tls_other_may_serve(const struct tls *tls)
+{
+    X509 *certificate = SSL_get0_peer_certificate(tls->ssl);
+    return certificate != NULL && X509_check_purpose(certificate, X509_PURPOSE_SSL_SERVER, 0) == 1;
+}
 
 /* NAME of tarn://cluster/CLUSTER/node/NAME; "" when the URI is none of these. */
 static struct str node_in_uri(struct str uri)
@@ -441,7 +535,7 @@ status tls_files_check(const struct tls_files *files, const char *name, struct d
 {
     struct tls_context *context;
     char other[TLS_NAME_SIZE];
-    TRY(tls_context_open(files, NULL, diag, &context));
+    TRY(tls_context_open(files, TLS_PEER, NULL, diag, &context));
     bool fits = fits_node(SSL_CTX_get0_certificate(context->ssl), name, other, sizeof(other));
     tls_context_close(context);
     if (fits)
@@ -455,7 +549,7 @@ status tls_files_check(const struct tls_files *files, const char *name, struct d
 status tls_files_verify(const struct tls_files *files, struct diag *diag, int64_t *out_expiry_s)
 {
     struct tls_context *context;
-    TRY(tls_context_open(files, NULL, diag, &context));
+    TRY(tls_context_open(files, TLS_PEER, NULL, diag, &context));
     X509_STORE_CTX *check = X509_STORE_CTX_new();
     STACK_OF(X509) *chain = NULL;
     int verified = X509_V_ERR_OUT_OF_MEM;

@@ -1,30 +1,38 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * tls.h - TLS 1.3 with certificates on both sides, on bytes in memory, without a socket.
+ * tls.h - TLS on bytes in memory, without a socket.
  *
  * The caller moves the ciphertext: from the socket to tls_feed, and from tls_output to the socket.
- * When its files change, a context reads them again for new connections. Both sides must have a
- * certificate of one of the context's authorities. Host names are not checked: among peers the
- * identity of the node counts (tls_fits_node), not its address.
+ * When its files change, a context reads them again for new connections.
  */
 #include "base/log.h"
 #include "base/str.h"
 
-/* PEM files. All three or none. */
+/* In the order of the label TLS_ROLE in metrics.def. */
+enum tls_role {
+    /* Among nodes: TLS 1.3, and both sides must have a certificate. Host names are not checked: the
+     * identity of the node counts (tls_fits_node), not its address. */
+    TLS_PEER,
+    /* An HTTP server: TLS 1.2 and 1.3, ALPN. With `ca` it asks clients for a certificate. A bad one
+     * fails the handshake, a missing one does not (tls_other_expiry_s). */
+    TLS_API
+};
+
+/* PEM files. */
 struct tls_files {
-    const char *ca;   /* the other side must have a certificate of one of these */
+    const char *ca;   /* the authorities of the other side; may be NULL for TLS_API */
     const char *cert; /* this node's, followed by intermediate ones if any */
     const char *key;
 };
 
-struct tls_context; /* one thread at a time */
+struct tls_context; /* any thread */
 /* The paths are copied, `log` is kept (NULL: none). INVALID: files that cannot be used; NOMEM. */
-status tls_context_open(const struct tls_files *files, struct log *log, struct diag *diag,
-                        struct tls_context **out);
+status tls_context_open(const struct tls_files *files, enum tls_role role, struct log *log,
+                        struct diag *diag, struct tls_context **out);
 void tls_context_close(struct tls_context *context);
-/* When the certificate in use expires: unix time. */
-int64_t tls_context_expiry_s(const struct tls_context *context);
+/* When the certificate of the next connection expires: unix time. */
+int64_t tls_context_expiry_s(struct tls_context *context);
 
 struct tls; /* one connection's; one thread at a time */
 /* First loads the files again if they have changed. If that fails, the old ones stay in use. */
@@ -47,10 +55,20 @@ bool tls_write(struct tls *tls, struct str bytes);
 /* Ciphertext for the other side, valid until the next call; tls_output_clear drops it. */
 struct str tls_output(struct tls *tls);
 void tls_output_clear(struct tls *tls);
+/* Adds close_notify to the output, unless the handshake is unfinished or the connection has
+ * failed. */
+void tls_end(struct tls *tls);
+/* Frees the buffers that are empty. */
+void tls_trim(struct tls *tls);
+/* After the handshake: when the other side's certificate expires, unix time. 0: it has shown
+ * none. */
+int64_t tls_other_expiry_s(const struct tls *tls);
 /* The reason of the last failure; valid until the next call. */
 const char *tls_error(const struct tls *tls);
 
 enum { TLS_NAME_SIZE = 256 };
+/* Whether the other side's certificate may be used by a server. That of a client may not. */
+bool tls_other_may_serve(const struct tls *tls);
 /*
  * False when the other side's certificate names other nodes than `name`, by URIs
  * tarn://cluster/CLUSTER/node/NAME: `out_other` is then one of them. A certificate without such a

@@ -4,7 +4,8 @@
  *
  * An authority: CA:TRUE with path length 0 (it signs nodes and no other authorities), key usage
  * keyCertSign and cRLSign. A node: CA:FALSE, digitalSignature, serverAuth and clientAuth, since
- * every node dials and is dialed. Serial numbers are 159 random bits. Signed with SHA-256.
+ * every node dials and is dialed. A client: the same without serverAuth. Serial numbers are 159
+ * random bits. Signed with SHA-256.
  */
 #include "net/tls_cert.h"
 
@@ -282,6 +283,19 @@ static bool cut_to_ca(struct making *making)
     return X509_set1_notAfter(making->certificate, end) == 1;
 }
 
+/* Makes it a certificate below the authority, for these extended key usages. */
+static status make_leaf(struct making *making, const struct tls_pair *ca, const char *usages,
+                        struct diag *diag)
+{
+    TRY(read_ca(ca, making, diag));
+    if (!cut_to_ca(making) || !add_extension(making, NID_basic_constraints, "critical,CA:FALSE") ||
+        !add_extension(making, NID_key_usage, "critical,digitalSignature") ||
+        !add_extension(making, NID_ext_key_usage, usages) ||
+        !add_extension(making, NID_subject_key_identifier, "hash"))
+        return FAIL(diag, INTERNAL, "could not make a certificate: %s", why());
+    return OK;
+}
+
 status tls_cert_make_node(struct arena *arena, const struct tls_pair *ca,
                           const struct tls_cert_node *node, uint64_t unix_s, struct diag *diag,
                           struct tls_pair *out)
@@ -289,16 +303,22 @@ status tls_cert_make_node(struct arena *arena, const struct tls_pair *ca,
     struct making making = {.certificate = NULL};
     status result;
     TRY_OUT(result, begin(&making, node->name, unix_s, node->days, diag));
-    TRY_OUT(result, read_ca(ca, &making, diag));
-    if (!cut_to_ca(&making) ||
-        !add_extension(&making, NID_basic_constraints, "critical,CA:FALSE") ||
-        !add_extension(&making, NID_key_usage, "critical,digitalSignature") ||
-        !add_extension(&making, NID_ext_key_usage, "serverAuth,clientAuth") ||
-        !add_extension(&making, NID_subject_key_identifier, "hash")) {
-        result = FAIL(diag, INTERNAL, "could not make a certificate: %s", why());
-        goto out;
-    }
+    TRY_OUT(result, make_leaf(&making, ca, "serverAuth,clientAuth", diag));
     TRY_OUT(result, add_names(arena, &making, node, diag));
+    TRY_OUT(result, sign_it(&making, diag));
+    TRY_OUT(result, write_pem(arena, &making, diag, out));
+out:
+    making_free(&making);
+    return result;
+}
+
+status tls_cert_make_client(struct arena *arena, const struct tls_pair *ca, const char *name,
+                            uint32_t days, uint64_t unix_s, struct diag *diag, struct tls_pair *out)
+{
+    struct making making = {.certificate = NULL};
+    status result;
+    TRY_OUT(result, begin(&making, name, unix_s, days, diag));
+    TRY_OUT(result, make_leaf(&making, ca, "clientAuth", diag));
     TRY_OUT(result, sign_it(&making, diag));
     TRY_OUT(result, write_pem(arena, &making, diag, out));
 out:
@@ -395,7 +415,8 @@ static void describe(struct arena *arena, X509 *certificate, struct tls_cert_fac
         .names = printed_alternatives(arena, certificate),
         .not_before_s = unix_of(X509_get0_notBefore(certificate)),
         .not_after_s = unix_of(X509_get0_notAfter(certificate)),
-        .is_ca = X509_check_ca(certificate) == 1};
+        .is_ca = X509_check_ca(certificate) == 1,
+        .may_serve = X509_check_purpose(certificate, X509_PURPOSE_SSL_SERVER, 0) == 1};
 }
 
 status tls_cert_read(struct arena *arena, struct str pem, size_t index, struct diag *diag,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * tls_cert.h - making and reading the certificates of a cluster's nodes. The caller reads and
+ * tls_cert.h - making and reading the certificates of nodes and clients. The caller reads and
  * writes the files.
  *
  * Keys are EC P-256. A node's certificate serves both ends of a connection and names the node by a
@@ -32,6 +32,10 @@ struct tls_cert_node {
 status tls_cert_make_node(struct arena *arena, const struct tls_pair *ca,
                           const struct tls_cert_node *node, uint64_t unix_s, struct diag *diag,
                           struct tls_pair *out);
+/* A client's certificate with the common name `name`, signed by `ca`. No server can use it. */
+status tls_cert_make_client(struct arena *arena, const struct tls_pair *ca, const char *name,
+                            uint32_t days, uint64_t unix_s, struct diag *diag,
+                            struct tls_pair *out);
 
 struct tls_cert_facts {
     struct str subject;
@@ -43,6 +47,7 @@ struct tls_cert_facts {
     int64_t not_before_s;   /* unix time */
     int64_t not_after_s;
     bool is_ca;
+    bool may_serve; /* a node's may, a client's may not */
 };
 /* The index-th certificate of a PEM text. NOT_FOUND: there are fewer. INVALID: it is not a
  * certificate. */

@@ -72,6 +72,13 @@ struct http_response {
     size_t trailer_count;
 };
 
+/* What the connection of an exchange has proved. */
+struct http_channel {
+    bool has_tls;
+    int64_t
+        certificate_expiry_s; /* of the client's verified certificate, unix time; 0: it has none */
+};
+
 struct http_exchange;
 /* What carries an exchange: a connection of HTTP/1.1, a stream of HTTP/2, or a local caller. */
 struct http_exchange_ops {
@@ -93,6 +100,7 @@ struct http_exchange {
     struct arena *arena;       /* only the present holder of the exchange may use it */
     struct str client_address; /* text without the port */
     struct str request_id;     /* the caller's x-request-id, or a new one */
+    struct http_channel channel;
     struct trace_context trace;
     uint64_t start_ns;              /* CLOCK_MONOTONIC when the request was complete */
     uint32_t route;                 /* set by the handler: the id for metrics; 0 means unmatched */

@@ -101,6 +101,7 @@ static void fill_exchange(struct http_conn *conn)
         .header_count = request->header_count,
         .body = {request->body == NULL ? "" : request->body, request->body_size},
         .arena = &conn->arena,
+        .channel = conn->channel,
         .client_address = str_from(conn->address_text)};
     conn->response = (struct http_response){.status_code = 0};
     http_request_split_target(request, &conn->exchange.path, &conn->exchange.query);

@@ -267,6 +267,7 @@ static void fill_exchange(struct http2_stream *stream)
     exchange->header_count = stream->header_count;
     exchange->body = (struct str){stream->body == NULL ? "" : stream->body, stream->body_size};
     exchange->arena = &stream->arena;
+    exchange->channel = stream->conn->channel;
     exchange->client_address = str_from(stream->conn->address_text);
     if (exchange->request_id.size == 0) /* else that was done with the head */
         http__exchange_identify(exchange, &stream->conn->loop->prng, stream->request_id_text);

@@ -8,8 +8,6 @@
 #include <stdio.h>
 #include <unistd.h>
 
-enum { FULL_QUIET_MS = 60000 };
-
 static bool read_address(struct http_conn *conn)
 {
     struct sockaddr_storage storage;
@@ -43,19 +41,16 @@ static void on_refused_closed(uv_handle_t *handle)
     mem_free(CONTAINER_OF(handle, struct http_conn, tcp));
 }
 
-/* Logged once a minute, because such a client usually tries again and again. */
 static void tell_full(struct http_conn *conn, const char *limit, uint32_t allowed)
 {
     struct http_server *server = conn->loop->server;
-    uint64_t now_ms = http__now_ms(conn) + 1;
-    uint64_t told_ms = atomic_load(&server->full_told_ms);
-    if ((told_ms == 0 || now_ms - told_ms >= FULL_QUIET_MS) &&
-        atomic_compare_exchange_strong(&server->full_told_ms, &told_ms, now_ms))
+    if (http__may_log(&server->full_told_ms, http__now_ms(conn)))
         LOG(server->log, WARN, "http.full", "a connection was refused: there are too many",
             CSTR("limit", limit), U64("allowed", allowed), CSTR("client", conn->address_text));
 }
 
-/* Sends an error answer if the socket accepts it at once, then closes. */
+/* Sends an error answer if the socket accepts it at once, then closes. With TLS it only closes: an
+ * answer would need a handshake. */
 static void turn_away(struct http_conn *conn, const char *limit, uint32_t allowed)
 {
     char body[256];
@@ -71,7 +66,8 @@ static void turn_away(struct http_conn *conn, const char *limit, uint32_t allowe
     uv_buf_t buf = uv_buf_init(text, (unsigned)whole);
     http__count_rejected(conn->loop->server, "overloaded");
     tell_full(conn, limit, allowed);
-    (void)uv_try_write((uv_stream_t *)&conn->tcp, &buf, 1);
+    if (conn->loop->server->tls == NULL)
+        (void)uv_try_write((uv_stream_t *)&conn->tcp, &buf, 1);
     uv_close((uv_handle_t *)&conn->tcp, on_refused_closed);
 }
 
@@ -134,4 +130,6 @@ void http__accept(struct http_loop *loop, int fd)
     link_conn(conn);
     metric_gauge_add(loop->server->metrics, METRIC_HTTP_CONNECTIONS, metric_labels(0, 0, 0), 1);
     http1__begin(conn);
+    if (loop->server->tls != NULL && !http__tls_open(conn))
+        http__conn_abort(conn);
 }

@@ -8,7 +8,6 @@
 #include "net/http/http_client.h"
 
 #include "base/alloc.h"
-#include "net/http/transport.h"
 
 #include <poll.h>
 
@@ -25,6 +24,7 @@ status http_client_open(const struct http_client_config *config, struct diag *di
     /* An answer may wait on the server for as long as the request's own deadline. */
     const struct transport_config wanted = {.allow_all = true,
                                             .connections_max = 1,
+                                            .tls = given.tls,
                                             .connect_timeout_ms = given.connect_timeout_ms,
                                             .long_timeout_ms =
                                                 given.timeout_ms == 0 ? 30000 : given.timeout_ms};

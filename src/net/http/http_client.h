@@ -4,13 +4,14 @@
  * http_client.h - a small blocking HTTP client for commands and tests. One thread at a time; the
  * connection is kept between requests. Follows no redirects; http and https only.
  */
-#include "net/http/http.h"
+#include "net/http/transport.h"
 
 struct http_client;
 struct http_client_config {
     uint32_t connect_timeout_ms; /* 0: 5 s */
     uint32_t timeout_ms;         /* whole request; 0: 30 s */
     size_t body_bytes_max;       /* of an answer; 0: 64 MiB */
+    struct transport_tls tls;
 };
 struct http_client_request {
     const char *method; /* "GET" */

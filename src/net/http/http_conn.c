@@ -42,6 +42,7 @@ void http__conn_release(struct http_conn *conn)
         return;
     unlink_conn(conn);
     conn->protocol->free(conn);
+    http__tls_free(conn);
     http__addresses_remove(loop->server->addresses, conn->address);
     metric_gauge_add(loop->server->metrics, METRIC_HTTP_CONNECTIONS, metric_labels(0, 0, 0), -1);
     atomic_fetch_sub(&loop->server->connections, 1);
@@ -65,6 +66,8 @@ void http__conn_abort(struct http_conn *conn)
 {
     if (conn->state == CONN_CLOSED)
         return;
+    if (conn->state == CONN_IDLE) /* an answer that is cut off must not look complete */
+        http__tls_end(conn);
     conn->loop->out_size = 0;
     conn->state = CONN_CLOSED;
     uv_close((uv_handle_t *)&conn->tcp, on_closed);
@@ -75,6 +78,7 @@ void http__conn_end(struct http_conn *conn)
 {
     uv_os_fd_t fd;
     bool is_unread = conn->loop->is_draining && !http__conn_is_quiet(conn, conn->since_ms, 0);
+    http__tls_end(conn);
     if ((!conn->must_linger && !is_unread) || conn->peer_ended ||
         uv_fileno((uv_handle_t *)&conn->tcp, &fd) != 0) {
         http__conn_abort(conn);
@@ -91,21 +95,29 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *out)
 {
     struct http_conn *conn = CONTAINER_OF(handle, struct http_conn, tcp);
     (void)suggested;
-    *out = uv_buf_init(conn->loop->read_buffer, READ_BUFFER_SIZE);
+    *out =
+        uv_buf_init(conn->loop->read_buffer, conn->tls == NULL ? READ_BUFFER_SIZE : TLS_READ_SIZE);
+}
+
+static void on_input_ended(struct http_conn *conn)
+{
+    conn->peer_ended = true;
+    if (conn->state == CONN_LINGER)
+        http__conn_abort(conn);
+    else
+        conn->protocol->input_ended(conn);
 }
 
 static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buf)
 {
     struct http_conn *conn = CONTAINER_OF(stream, struct http_conn, tcp);
-    if (size > 0) {
-        if (conn->state != CONN_LINGER)
+    if (size > 0 && conn->state != CONN_LINGER) {
+        if (conn->tls == NULL)
             conn->protocol->input(conn, buf->base, (size_t)size);
+        else if (http__tls_input(conn, (struct str){buf->base, (size_t)size}))
+            on_input_ended(conn);
     } else if (size == UV_EOF) {
-        conn->peer_ended = true;
-        if (conn->state == CONN_LINGER)
-            http__conn_abort(conn);
-        else
-            conn->protocol->input_ended(conn);
+        on_input_ended(conn);
     } else if (size < 0) {
         http__conn_abort(conn);
     }
@@ -164,5 +176,7 @@ void http__conn_sweep(struct http_conn *conn, uint64_t now_ms)
             http__conn_abort(conn);
     } else if (conn->state != CONN_CLOSED) {
         conn->protocol->sweep(conn, now_ms);
+        if (conn->tls != NULL && conn->state != CONN_CLOSED)
+            http__tls_sweep(conn, now_ms);
     }
 }

@@ -13,6 +13,8 @@
 
 enum {
     READ_BUFFER_SIZE = 64 << 10,
+    /* Leaves room for the plaintext of a record (16 KiB) that an earlier read has begun. */
+    TLS_READ_SIZE = READ_BUFFER_SIZE - (17 << 10),
     OUT_SCRATCH_SIZE = 64 << 10,
     ADDRESS_TEXT_SIZE = 46,
     REQUEST_ID_MAX = 128,
@@ -49,6 +51,7 @@ struct http_post {
 };
 
 struct http_conn;
+struct http_tls;
 struct http2;
 struct http2_stream;
 
@@ -95,11 +98,13 @@ struct http_conn {
     uint64_t window_ms;      /* start of the current rate window; 0: none yet */
     uint64_t window_bytes;
     uint64_t moved_bytes; /* read (CONN_READING) or handed to libuv (CONN_WRITING) */
-    char *rest;           /* unsent rest of the scratch while write_pending */
+    char *rest;           /* a copy of unsent bytes, while libuv writes it */
     uv_write_t write_request;
     uint8_t address[16];
     char address_text[ADDRESS_TEXT_SIZE];
-    struct http2 *h2; /* NULL: HTTP/1.1 */
+    struct http_channel channel;
+    struct http_tls *tls; /* NULL: plain HTTP */
+    struct http2 *h2;     /* NULL: HTTP/1.1 */
 
     /* HTTP/1.1, which has one exchange at a time: http1_*.c */
     struct http_exchange exchange;
@@ -165,6 +170,7 @@ struct http_loop {
 struct http_addresses;
 struct http_server {
     struct http_limits limits;
+    struct tls_context *tls;
     http_handler handler;
     bool (*wants_no_body)(void *context, const struct http_exchange *exchange);
     void *context;
@@ -177,6 +183,7 @@ struct http_server {
     _Atomic size_t budget_used;
     _Atomic size_t connections;
     _Atomic uint64_t full_told_ms; /* when a refusal was logged; 0: never */
+    _Atomic uint64_t tls_told_ms;  /* the same for a failed handshake */
     bool lacks_descriptors;        /* for the connections that the limits allow */
 };
 
@@ -213,6 +220,20 @@ enum send_result { SEND_DONE, SEND_PENDING, SEND_BROKEN };
  * get a turn.
  */
 enum send_result http__send(struct http_conn *conn, struct str tail, bool yield);
+
+/* http_tls.c */
+/* Sets conn->tls. False: no memory. */
+bool http__tls_open(struct http_conn *conn);
+/* Decrypts for the protocol; may end the connection. True: the client has ended its input. */
+bool http__tls_input(struct http_conn *conn, struct str bytes);
+/* Like http__send. `head` is borrowed for the call only. */
+enum send_result http__tls_send(struct http_conn *conn, struct str head, struct str tail,
+                                bool yield);
+/* Ends a handshake that takes too long, and frees unused buffers. */
+void http__tls_sweep(struct http_conn *conn, uint64_t now_ms);
+/* Sends the last alert if the socket takes it at once. Does nothing without TLS. */
+void http__tls_end(struct http_conn *conn);
+void http__tls_free(struct http_conn *conn);
 
 /* http_addresses.c: connections per client address. Any thread. */
 status http__addresses_create(uint32_t connections_max, uint32_t per_address_max, struct diag *diag,
@@ -266,6 +287,14 @@ static inline bool http__is_overdue(const struct http_response *response, uint64
 {
     return response->stream != NULL && response->stream->time_ms_max > 0 &&
            now_ms - since_ms >= response->stream->time_ms_max;
+}
+
+/* True once a minute, for a refusal: such a client usually tries again and again. Any thread. */
+static inline bool http__may_log(_Atomic uint64_t *told_ms, uint64_t now_ms)
+{
+    uint64_t last_ms = atomic_load(told_ms);
+    return (last_ms == 0 || now_ms >= last_ms + 60000) &&
+           atomic_compare_exchange_strong(told_ms, &last_ms, now_ms + 1);
 }
 
 static inline uint64_t http__now_ms(const struct http_conn *conn)

@@ -63,6 +63,8 @@ enum send_result http__send(struct http_conn *conn, struct str tail, bool yield)
         return SEND_BROKEN;
     if (head.size + tail.size == 0)
         return SEND_DONE;
+    if (conn->tls != NULL)
+        return http__tls_send(conn, head, tail, yield);
     int result = UV_EAGAIN;
     if (!yield)
         result = uv_try_write(stream_of(conn), head.size > 0 ? bufs : bufs + 1,

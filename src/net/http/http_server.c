@@ -131,6 +131,7 @@ status http_server_open(const struct http_server_config *config, http_handler ha
     }
     server->limits = limits;
     server->lacks_descriptors = limits.connections_max < config->limits.connections_max;
+    server->tls = config->tls;
     server->handler = handler;
     server->wants_no_body = config->wants_no_body;
     server->context = context;

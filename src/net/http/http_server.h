@@ -2,11 +2,13 @@
 #pragma once
 /*
  * http_server.h - a server of HTTP/1.1 and HTTP/2: N event loops in N threads, one listener each
- * (SO_REUSEPORT). A connection that begins with HTTP/2's preface (RFC 9113 §3.4) uses HTTP/2.
+ * (SO_REUSEPORT). A connection that begins with HTTP/2's preface (RFC 9113 §3.4) uses HTTP/2, with
+ * or without TLS.
  */
 #include "base/log.h"
 #include "base/metric.h"
 #include "net/http/http.h"
+#include "net/tls.h"
 
 /* All have defaults (http_limits_default), which suit slow and large clients. */
 struct http_limits {
@@ -41,6 +43,7 @@ struct http_server_config {
     uint16_t port;    /* 0: the system chooses; see http_server_port */
     uint32_t threads; /* 1..64 */
     struct http_limits limits;
+    struct tls_context *tls; /* of role TLS_API, kept; NULL: plain HTTP */
     /* HTTP/2 only. Called on a loop thread when the head of a request has arrived, but not its
      * body. True: the handler gets the request now, without the body. This is for calls that are
      * refused in any case: the client of a stream waits for the answer before it ends the request.

@@ -65,8 +65,8 @@ status transport_open(const struct transport_config *config, struct diag *diag,
         return FAIL(diag, INTERNAL, "could not start libcurl");
     }
     transport->config = *config;
-    transport->authorities_file = authorities_file();
-    transport->authorities_folder = authorities_folder();
+    transport->authorities_file = config->tls.ca != NULL ? config->tls.ca : authorities_file();
+    transport->authorities_folder = config->tls.ca != NULL ? NULL : authorities_folder();
     struct transport_config *set = &transport->config;
     set->connections_max = set->connections_max == 0 ? 48 : set->connections_max;
     if (set->connections_max > CONNECTIONS_MAX)
@@ -205,6 +205,22 @@ static size_t on_header(char *data, size_t one, size_t size, void *context)
 
 #define SET(curl, option, value) (void)curl_easy_setopt((curl), (option), (value))
 
+static void set_tls(CURL *curl, const struct transport *transport)
+{
+    const struct transport_tls *tls = &transport->config.tls;
+    SET(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
+    if (transport->authorities_file != NULL)
+        SET(curl, CURLOPT_CAINFO, transport->authorities_file);
+    if (transport->authorities_folder != NULL || tls->ca != NULL) /* NULL: not libcurl's own */
+        SET(curl, CURLOPT_CAPATH, transport->authorities_folder);
+    SET(curl, CURLOPT_SSLCERT, tls->cert);
+    SET(curl, CURLOPT_SSLKEY, tls->key);
+    if (tls->is_unverified) {
+        SET(curl, CURLOPT_SSL_VERIFYPEER, 0L);
+        SET(curl, CURLOPT_SSL_VERIFYHOST, 0L);
+    }
+}
+
 static void set_rules(struct exchange *exchange)
 {
     CURL *curl = exchange->curl;
@@ -218,11 +234,7 @@ static void set_rules(struct exchange *exchange)
     SET(curl, CURLOPT_PATH_AS_IS, 1L);
     SET(curl, CURLOPT_TCP_NODELAY, 1L);
     SET(curl, CURLOPT_TCP_KEEPALIVE, 1L);
-    SET(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
-    if (exchange->transport->authorities_file != NULL)
-        SET(curl, CURLOPT_CAINFO, exchange->transport->authorities_file);
-    if (exchange->transport->authorities_folder != NULL)
-        SET(curl, CURLOPT_CAPATH, exchange->transport->authorities_folder);
+    set_tls(curl, exchange->transport);
     SET(curl, CURLOPT_CONNECTTIMEOUT_MS, (long)config->connect_timeout_ms);
     SET(curl, CURLOPT_USERAGENT, "tarn/" TARN_VERSION);
     SET(curl, CURLOPT_OPENSOCKETFUNCTION, open_socket);

@@ -6,6 +6,15 @@
  */
 #include "net/http/http.h"
 
+/* PEM files for https; the paths are kept. */
+struct transport_tls {
+    const char *ca;   /* authorities of the server; NULL: the system's */
+    const char *cert; /* this client's certificate; NULL: none */
+    const char *key;  /* NULL: it is in `cert` */
+    /* The server's certificate is not checked. Only for a local port whose owner is known. */
+    bool is_unverified;
+};
+
 struct transport;
 struct transport_config {
     bool allow_private;       /* loopback and private addresses */
@@ -15,6 +24,7 @@ struct transport_config {
     uint32_t timeout_ms;      /* a whole request; 0: 120 s */
     uint32_t stall_ms;        /* a request below 1 KiB/s for so long ends; 0: 20 s */
     uint32_t long_timeout_ms; /* of a request that is_long; 0: 15 min */
+    struct transport_tls tls;
 };
 
 struct transport_request {

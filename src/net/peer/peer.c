@@ -422,7 +422,8 @@ static status open_parts(struct peer_transport *transport, struct diag *diag)
     if (transport->scratch == NULL)
         return FAIL(diag, NOMEM, "could not allocate a peer transport");
     if (has_tls(&transport->config))
-        TRY(tls_context_open(&transport->config.tls, transport->log, diag, &transport->tls));
+        TRY(tls_context_open(&transport->config.tls, TLS_PEER, transport->log, diag,
+                             &transport->tls));
     TRY(listen_on(transport, diag));
     TRY(open_handles(transport, diag));
     status started = start_thread(transport, diag);

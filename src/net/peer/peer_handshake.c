@@ -169,7 +169,12 @@ static bool check_certificate(struct peer_conn *conn, const struct peer_info *in
         return true;
     (void)pthread_mutex_lock(&conn->lock);
     bool fits = tls_fits_node(conn->tls, info->name, other, sizeof(other));
+    bool may_serve = tls_other_may_serve(conn->tls);
     (void)pthread_mutex_unlock(&conn->lock);
+    /* The cluster's authority may also sign for clients, and their certificates name no node. */
+    if (!may_serve)
+        return deny(reason, "node %s has the certificate of a client; it needs a node's",
+                    info->name);
     return fits || deny(reason, "node %s has the certificate of node %.63s; it needs its own",
                         info->name, other);
 }
@@ -250,7 +255,7 @@ static bool begin_tls(struct peer_conn *conn)
         peer__conn_close(conn, PEER_END_OWN);
         return false;
     }
-    metric_set(conn->transport->metrics, METRIC_TLS_CERT_EXPIRY, metric_labels(PEER_TLS_ROLE, 0, 0),
+    metric_set(conn->transport->metrics, METRIC_TLS_CERT_EXPIRY, metric_labels(TLS_PEER, 0, 0),
                tls_context_expiry_s(conn->transport->tls));
     (void)pthread_mutex_lock(&conn->lock);
     conn->tls = tls;

@@ -45,7 +45,6 @@ struct peer_refusal {
 enum peer_drop { PEER_DROP_UNCONNECTED, PEER_DROP_FULL, PEER_DROP_TOO_LARGE };
 /* The order of LABEL_DIRECTION, and the row of LABEL_TLS_ROLE for peers. */
 enum peer_direction { PEER_READ, PEER_WRITE };
-enum { PEER_TLS_ROLE = 0 };
 
 /* Why a connection ends; only the first four can be losses. */
 enum peer_end {

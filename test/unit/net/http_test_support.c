@@ -189,9 +189,16 @@ static bool wants_no_body(void *context, const struct http_exchange *x)
 
 void fixture_open(struct fixture *f, const struct http_limits *limits, uint32_t threads)
 {
+    fixture_open_tls(f, limits, threads, NULL);
+}
+
+void fixture_open_tls(struct fixture *f, const struct http_limits *limits, uint32_t threads,
+                      struct tls_context *tls)
+{
     struct diag diag = {.count = 0};
     struct http_server_config config = {.host = "127.0.0.1",
                                         .threads = threads,
+                                        .tls = tls,
                                         .limits = limits == NULL ? http_limits_default() : *limits,
                                         .wants_no_body = wants_no_body};
     memset(f, 0, sizeof(*f));

@@ -24,6 +24,9 @@ struct fixture {
 
 /* Starts a server with the test handler (see http_test_support.c) and these limits. */
 void fixture_open(struct fixture *f, const struct http_limits *limits, uint32_t threads);
+/* The same with TLS; `tls` is kept. */
+void fixture_open_tls(struct fixture *f, const struct http_limits *limits, uint32_t threads,
+                      struct tls_context *tls);
 void fixture_close(struct fixture *f);
 /* Waits until the handler has seen that many requests; f->parked may be read then. */
 void fixture_wait_handled(struct fixture *f, int count);

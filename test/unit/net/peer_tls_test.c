@@ -115,6 +115,17 @@ static void expect_refusal(struct fixture *f)
     assert_int_equal(peer_test_read(&f->b, &f->b.hellos), 0);
 }
 
+static void test_a_client_is_no_node(void **state)
+{
+    struct fixture *f = *state;
+    struct tls_pair pair;
+    assert_true(is_ok(tls_cert_make_client(&f->arena, &f->ca, f->a.config.name, 5,
+                                           (uint64_t)time(NULL), NULL, &pair)));
+    write_text(f->a_files.cert, pair.cert_pem);
+    write_text(f->a_files.key, pair.key_pem);
+    expect_refusal(f);
+}
+
 static void test_messages_of_all_sizes(void **state)
 {
     static const size_t sizes[] = {0, 1, 4000, 4096, 16384, 100000, PEER_CONTROL_FRAME_MAX - 8};
@@ -334,6 +345,7 @@ int main(void)
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         CASE(test_messages_of_all_sizes),
+        CASE(test_a_client_is_no_node),
         CASE(test_a_flood_both_ways),
         CASE(test_an_end_is_told_at_once),
         CASE(test_no_certificate_no_entry),
