@@ -31,7 +31,8 @@ def _extension_path(name):
     return path if os.path.exists(path) else None
 
 
-def _load_extensions(connection):
+def load_extensions(connection):
+    """Loads the extensions that Iceberg tables need, from their wheels."""
     for name in EXTENSIONS:
         path = _extension_path(name)
         if path is None:
@@ -49,7 +50,7 @@ def duckdb_connection(uri, warehouse=None, alias="lake"):
     lost, though the table may have them by then.
     """
     connection = duckdb.connect(config={"autoinstall_known_extensions": False})
-    _load_extensions(connection)
+    load_extensions(connection)
     connection.execute("SET TimeZone = 'UTC'")
     connection.execute(
         f"ATTACH '{warehouse or ''}' AS {alias} "

@@ -125,11 +125,11 @@ def _overview(intro: list[Block], groups: dict[str, list[Command]]) -> Iterator[
         yield f".SH {_plain(title.upper())}"
         for command in commands:
             yield f".TP\n\\fB{_plain(command.usage)}\\fP\n{_line(command.summary)}"
+    yield ".SH OPTIONS"
     for block in intro[1:]:  # the first one is about the reference itself
-        if block.kind == "table":
-            yield ".SH EXIT STATUS" if "Exit" in block.text else ".SH OPTIONS"
-        if not block.text.endswith(":"):
-            yield from _render([block])
+        if block.kind == "table" and "Exit" in block.text:
+            yield ".SH EXIT STATUS"
+        yield from _render([block])
 
 
 def _of_verb(verb: str, commands: list[Command], settings: list[Block]) -> Iterator[str]:

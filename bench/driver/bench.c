@@ -30,6 +30,7 @@ static const struct benchmark benchmarks[] = {
     {"start", bench_start, 15, 4},         {"reference", bench_reference, 30, 8},
     {"peers", bench_peers, 60, 4},         {"scheduler", bench_scheduler, 15, 4},
     {"manifests", bench_manifests, 15, 4}, {"soak", bench_soak, 15, 3600},
+    {"access", bench_access, 15, 4},
 };
 
 uint64_t bench_now_ns(const struct bench *bench)

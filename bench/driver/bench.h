@@ -73,6 +73,7 @@ struct bench_server {
     const char *label; /* "tarn", "reference" */
     int pid;           /* 0: not ours */
     struct str host;
+    struct tls_context *tls; /* of its clients; NULL: plain HTTP */
     uint16_t port;
     uint16_t admin_port;   /* on the same host; 0: unknown */
     struct str base;       /* path before /v1, "" mostly */
@@ -83,6 +84,10 @@ struct bench_server {
 /* Its own node in FOLDER/NAME, with the warehouses "sync" and "async" below FOLDER/NAME. */
 status bench_start_tarn(struct bench *bench, const char *name, struct diag *diag,
                         struct bench_server *out);
+/* The same with TLS and client certificates. `client` is kept. */
+status bench_start_secured(struct bench *bench, const char *name,
+                           const struct tls_files *files_of_node, struct tls_context *client,
+                           struct diag *diag, struct bench_server *out);
 /* A server through its script, which says "ready URI [WAREHOUSE]" once it answers. NOT_FOUND: there
  * is no script. */
 status bench_start_script(struct bench *bench, const char *label, const char *script,
@@ -164,6 +169,7 @@ int bench_peers(struct bench *bench);
 int bench_scheduler(struct bench *bench);
 int bench_manifests(struct bench *bench);
 int bench_soak(struct bench *bench);
+int bench_access(struct bench *bench);
 
 /* Tells of a failure; for the ends of the benchmarks. */
 int bench_failed(struct bench *bench, status failed, const struct diag *diag);

@@ -28,6 +28,7 @@ enum phase { IDLE, SENDING, HEAD, BODY, CHUNK_SIZE, CHUNK_DATA, CHUNK_END, TRAIL
 
 struct conn {
     int fd;
+    struct tls *tls;
     enum phase phase;
     bool finished;
     bool waits; /* its next request is not due */
@@ -49,6 +50,7 @@ struct conn {
 struct bench_http {
     struct env *env;
     struct sockaddr_in address;
+    struct tls_context *tls;
     int epoll;
     char *read_buffer;
     struct conn *conns;
@@ -102,6 +104,29 @@ static void disconnect(struct conn *conn)
     if (conn->fd >= 0)
         (void)close(conn->fd);
     conn->fd = -1;
+    tls_close(conn->tls);
+    conn->tls = NULL;
+}
+
+/* Blocks until the handshake is done. */
+static status shake_hands(struct bench_http *http, struct conn *conn, struct diag *diag)
+{
+    const struct timeval patience = {.tv_sec = 60};
+    (void)setsockopt(conn->fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+    TRY(tls_open(http->tls, false, diag, &conn->tls));
+    for (;;) {
+        enum tls_result result = tls_handshake(conn->tls);
+        struct str output = tls_output(conn->tls);
+        bool is_sent =
+            send(conn->fd, output.data, output.size, MSG_NOSIGNAL) == (ssize_t)output.size;
+        tls_output_clear(conn->tls);
+        if (is_sent && result == TLS_DONE)
+            return OK;
+        ssize_t size =
+            is_sent && result == TLS_WANT ? recv(conn->fd, http->read_buffer, READ_SIZE, 0) : 0;
+        if (size <= 0 || !tls_feed(conn->tls, (struct str){http->read_buffer, (size_t)size}))
+            return FAIL(diag, UNAVAILABLE, "the TLS handshake failed: %s", tls_error(conn->tls));
+    }
 }
 
 static status open_connection(struct bench_http *http, struct conn *conn, struct diag *diag)
@@ -115,6 +140,8 @@ static status open_connection(struct bench_http *http, struct conn *conn, struct
     if (connect(conn->fd, (const struct sockaddr *)&http->address, sizeof http->address) != 0)
         return FAIL(diag, UNAVAILABLE, "could not connect to port %u: %s",
                     (unsigned)ntohs(http->address.sin_port), strerrordesc_np(errno));
+    if (http->tls != NULL)
+        TRY(shake_hands(http, conn, diag));
     if (epoll_ctl(http->epoll, EPOLL_CTL_ADD, conn->fd, &event) != 0)
         return FAIL(diag, UNAVAILABLE, "could not watch a socket: %s", strerrordesc_np(errno));
     return OK;
@@ -141,14 +168,15 @@ static status open_all(struct bench_http *http, size_t clients, struct diag *dia
     return OK;
 }
 
-status bench_http_open(struct env *env, struct str host, uint16_t port, size_t clients,
-                       struct diag *diag, struct bench_http **out)
+status bench_http_open(struct env *env, struct str host, uint16_t port, struct tls_context *tls,
+                       size_t clients, struct diag *diag, struct bench_http **out)
 {
     char text[INET_ADDRSTRLEN] = "127.0.0.1";
     struct bench_http *http = mem_zalloc(sizeof *http);
     if (http == NULL)
         return FAIL(diag, NOMEM, "no memory for connections");
     http->env = env;
+    http->tls = tls;
     http->epoll = -1;
     http->address.sin_family = AF_INET;
     http->address.sin_port = htons(port);
@@ -197,9 +225,15 @@ static status watch(struct bench_http *http, struct conn *conn, uint32_t events,
 static status send_more(struct bench_http *http, struct conn *conn, struct diag *diag)
 {
     bool waited = conn->sent > 0;
-    while (conn->sent < conn->request.size) {
-        ssize_t sent = send(conn->fd, conn->request.data + conn->sent,
-                            conn->request.size - conn->sent, MSG_NOSIGNAL | MSG_DONTWAIT);
+    struct str bytes = buf_view(&conn->request);
+    if (conn->tls != NULL) {
+        if (tls_output(conn->tls).size == 0 && !tls_write(conn->tls, bytes))
+            return FAIL(diag, UNAVAILABLE, "could not encrypt a request");
+        bytes = tls_output(conn->tls);
+    }
+    while (conn->sent < bytes.size) {
+        ssize_t sent = send(conn->fd, bytes.data + conn->sent, bytes.size - conn->sent,
+                            MSG_NOSIGNAL | MSG_DONTWAIT);
         if (sent < 0 && errno == EAGAIN)
             return watch(http, conn, EPOLLIN | EPOLLOUT, diag);
         if (sent < 0 && errno == EINTR)
@@ -208,6 +242,8 @@ static status send_more(struct bench_http *http, struct conn *conn, struct diag 
             return FAIL(diag, UNAVAILABLE, "could not send a request: %s", strerrordesc_np(errno));
         conn->sent += (size_t)sent;
     }
+    if (conn->tls != NULL)
+        tls_output_clear(conn->tls);
     conn->phase = HEAD;
     return waited ? watch(http, conn, EPOLLIN, diag) : OK;
 }
@@ -439,10 +475,30 @@ static status reopen(struct bench_http *http, struct conn *conn, struct diag *di
     return send_more(http, conn, diag);
 }
 
+/* Like recv into the read buffer, but decrypted. Half of the buffer leaves room for a begun
+ * record. */
+static ssize_t receive(struct bench_http *http, struct conn *conn)
+{
+    char *out = http->read_buffer;
+    ssize_t got = recv(conn->fd, out, conn->tls == NULL ? READ_SIZE : READ_SIZE / 2, MSG_DONTWAIT);
+    if (conn->tls == NULL || got <= 0)
+        return got;
+    enum tls_result result =
+        tls_feed(conn->tls, (struct str){out, (size_t)got}) ? TLS_DONE : TLS_FAILED;
+    size_t size = 0;
+    while (result == TLS_DONE) {
+        size_t more = 0;
+        result = tls_read(conn->tls, out + size, READ_SIZE - size, &more);
+        size += result == TLS_DONE ? more : 0;
+    }
+    errno = EAGAIN;
+    return size == 0 && result == TLS_WANT ? -1 : (ssize_t)size;
+}
+
 static status on_readable(struct bench_http *http, struct conn *conn, struct bench_work *work,
                           struct diag *diag)
 {
-    ssize_t size = recv(conn->fd, http->read_buffer, READ_SIZE, MSG_DONTWAIT);
+    ssize_t size = receive(http, conn);
     if (size < 0 && (errno == EAGAIN || errno == EINTR))
         return OK;
     if (size <= 0)

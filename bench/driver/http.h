@@ -10,6 +10,7 @@
  */
 #include "base/buf.h"
 #include "env/env.h"
+#include "net/tls.h"
 
 struct bench_answer {
     int status_code;
@@ -40,9 +41,10 @@ void bench_take_signals(void);
 bool bench_interrupted(void);
 
 struct bench_http;
-/* Connects `clients` connections to an IPv4 address. UNAVAILABLE, NOMEM. `env` is kept. */
-status bench_http_open(struct env *env, struct str host, uint16_t port, size_t clients,
-                       struct diag *diag, struct bench_http **out);
+/* Connects `clients` connections to an IPv4 address. UNAVAILABLE, NOMEM. `env` and `tls` (NULL:
+ * plain HTTP) are kept. */
+status bench_http_open(struct env *env, struct str host, uint16_t port, struct tls_context *tls,
+                       size_t clients, struct diag *diag, struct bench_http **out);
 /* NULL is fine. */
 void bench_http_close(struct bench_http *http);
 

@@ -96,7 +96,7 @@ status bench_copy_open(struct bench *bench, uint64_t bytes_max, struct diag *dia
         if (copy->child == 0)
             serve_copies(listener, bytes_max, body);
         (void)close(listener);
-        result = bench_http_open(bench->env, STR("127.0.0.1"), port, 1, diag, &copy->http);
+        result = bench_http_open(bench->env, STR("127.0.0.1"), port, NULL, 1, diag, &copy->http);
     }
     mem_free(body);
     if (is_ok(result))

@@ -85,9 +85,10 @@ static struct str read_small(struct bench *bench, const char *path)
 static bool parse_uri(struct bench *bench, struct str uri, struct bench_server *out)
 {
     uint64_t port = 80;
-    if (!str_starts(uri, STR("http://")))
+    struct str scheme = str_from(out->tls == NULL ? "http://" : "https://");
+    if (!str_starts(uri, scheme))
         return false;
-    struct str rest = str_from_pos(uri, 7);
+    struct str rest = str_from_pos(uri, scheme.size);
     ptrdiff_t slash = str_find(rest, '/');
     struct str base = slash < 0 ? STR("") : str_from_pos(rest, (size_t)slash);
     struct str host = slash < 0 ? rest : str_slice(rest, 0, (size_t)slash);
@@ -109,7 +110,8 @@ static bool answers(struct bench *bench, const struct bench_server *server)
     struct bench_answer answer = {.status_code = 0};
     struct diag diag = {.count = 0};
     struct str path = bench_text(bench, "%.*s/v1/config", STR_ARG(server->base));
-    if (!is_ok(bench_http_open(bench->env, server->host, server->port, 1, &diag, &http)))
+    if (!is_ok(
+            bench_http_open(bench->env, server->host, server->port, server->tls, 1, &diag, &http)))
         return false;
     status called = bench_http_call(http, "GET", path, STR(""), STR(""), bench->arena,
                                     bench->deadline_ns, &diag, &answer);
@@ -157,7 +159,7 @@ static bool find_address_file(struct bench *bench, const char *path, struct benc
     struct json_limits limits = json_limits_document();
     struct diag diag = {.count = 0};
     const struct json *json = NULL;
-    struct bench_server admin = {.port = 0};
+    struct bench_server admin = {.tls = server->tls};
     struct str uri;
     if (text.size == 0 || !is_ok(json_parse(bench->arena, text, &limits, &diag, &json)))
         return false;
@@ -168,6 +170,13 @@ static bool find_address_file(struct bench *bench, const char *path, struct benc
 
 status bench_start_tarn(struct bench *bench, const char *name, struct diag *diag,
                         struct bench_server *out)
+{
+    return bench_start_secured(bench, name, &(struct tls_files){0}, NULL, diag, out);
+}
+
+status bench_start_secured(struct bench *bench, const char *name,
+                           const struct tls_files *files_of_node, struct tls_context *client,
+                           struct diag *diag, struct bench_server *out)
 {
     struct str home = bench_text(bench, "%s/%s", bench->folder, name);
     struct str address = bench_text(bench, "%s/address", home.data);
@@ -198,9 +207,15 @@ status bench_start_tarn(struct bench *bench, const char *name, struct diag *diag
                            "1000",
                            "--limits.request-memory",
                            "4GiB",
+                           client == NULL ? NULL : "--tls.cert",
+                           files_of_node->cert,
+                           "--tls.key",
+                           files_of_node->key,
+                           "--tls.client-ca",
+                           files_of_node->ca,
                            NULL};
     char *arguments[ARGUMENTS_MAX];
-    struct bench_server server = {.label = "tarn", .data = home.data};
+    struct bench_server server = {.label = "tarn", .tls = client, .data = home.data};
     (void)mkdir(home.data, 0755);
     (void)remove(address.data);
     memcpy(arguments, words, sizeof words);
@@ -333,7 +348,8 @@ void bench_settle(struct bench *bench, const struct bench_server *server)
     uint64_t end_ns = bench_now_ns(bench) + SETTLE_TIMEOUT_MS * UINT64_C(1000000);
     struct arena arena;
     if (server->admin_port == 0 ||
-        !is_ok(bench_http_open(bench->env, server->host, server->admin_port, 1, &diag, &http)))
+        !is_ok(bench_http_open(bench->env, server->host, server->admin_port, server->tls, 1, &diag,
+                               &http)))
         return;
     arena_init(&arena, allocator_heap(), 1 << 20);
     for (uint64_t pending = 1; pending > 0 && bench_now_ns(bench) < end_ns;) {

@@ -80,7 +80,8 @@ status bench_target_open(struct bench *bench, struct bench_server *server, const
     struct bench_answer answer = {.status_code = 0};
     struct str path;
     status result;
-    TRY(bench_http_open(bench->env, server->host, server->port, clients, diag, &target.http));
+    TRY(bench_http_open(bench->env, server->host, server->port, server->tls, clients, diag,
+                        &target.http));
     TRY_OUT(result, read_prefix(&target, warehouse, diag));
     path = bench_text(bench, "%.*s/namespaces", STR_ARG(target.prefix));
     TRY_OUT(result, call(&target, "POST", path,

@@ -1,6 +1,6 @@
 api_lib = static_library('api',
-  'api.c', 'events.c', 'forward.c', 'forward_server.c', 'forward_wire.c', 'origin.c',
-  'pool_job.c', 'reading.c', 'server.c', 'writing.c',
+  'api.c', 'authenticate.c', 'events.c', 'forward.c', 'forward_server.c', 'forward_wire.c',
+  'origin.c', 'pool_job.c', 'reading.c', 'server.c', 'writing.c',
   'admin/admin.c', 'admin/cluster.c',
   'etcd/etcd.c', 'etcd/etcd_answer.c', 'etcd/etcd_cluster.c', 'etcd/etcd_deadline.c',
   'etcd/etcd_proto.c', 'etcd/etcd_wire.c',

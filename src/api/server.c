@@ -8,12 +8,14 @@
 #include "api/server.h"
 
 #include "api/admin/admin.h"
+#include "api/authenticate.h"
 #include "api/forward_server.h"
 #include "api/origin.h"
 #include "api/rest/rebase.h"
 #include "api/rest/vend.h"
 #include "env/wake.h"
 #include "jobs/jobs.h"
+#include "net/digest.h"
 #include "net/process_metrics.h"
 #include "node/proposal.h"
 #include "services/maintenance.h"
@@ -60,6 +62,9 @@ struct server {
     struct admin admin;
     struct origin_guard api_guard;
     struct origin_guard admin_guard;
+    struct authenticator api_authenticator;
+    struct authenticator admin_authenticator;
+    struct tls_context *tls;
     struct http_server *http;
     struct http_server *admin_http;
     struct forward_server *forwarding;
@@ -116,6 +121,11 @@ static bool is_clustered(const struct server_config *config)
     return config->node_name != NULL || config->peers != NULL || config->peer_listen != NULL;
 }
 
+const char *server_scheme(const struct server_config *config)
+{
+    return config->tls.cert == NULL ? "http" : "https";
+}
+
 const char *server_peer_listen(const struct server_config *config)
 {
     if (!is_clustered(config))
@@ -147,18 +157,32 @@ static void fill_peers(const struct server_config *config, char api_address[ADDR
     options->insecure = config->insecure;
 }
 
+static status check_tls(const struct tls_files *files, struct diag *diag)
+{
+    struct tls_context *context;
+    if (files->cert == NULL && files->key == NULL && files->ca == NULL)
+        return OK;
+    if (files->cert == NULL || files->key == NULL)
+        return FAIL(diag, INVALID,
+                    "TLS needs both --tls.cert and --tls.key; `tarn cert node` makes these files");
+    TRY(tls_context_open(files, TLS_API, NULL, diag, &context));
+    tls_context_close(context);
+    return OK;
+}
+
 static status check_config(const struct server_config *config, struct diag *diag)
 {
     const char *hosts[] = {config->listen_host, config->admin_host};
     if (config->data_dir == NULL || config->data_dir[0] == '\0')
         return FAIL(diag, INVALID, "no data folder is given; set it with --data DIR");
+    TRY(check_tls(&config->tls, diag));
     for (size_t i = 0; i < COUNTOF(hosts); i++)
-        if (!is_loopback(hosts[i]) && !config->insecure)
+        if (!is_loopback(hosts[i]) && config->tls.ca == NULL && !config->insecure)
             return FAIL(
                 diag, INVALID,
-                "refusing to listen on %s: this version has no authentication, so everybody "
-                "who reaches the port could change tables; use 127.0.0.1, or add --insecure "
-                "if the network is trusted",
+                "refusing to listen on %s: with no authentication, everybody who reaches the port "
+                "could change tables; set --tls.cert, --tls.key and --tls.client-ca, or add "
+                "--insecure if the network is trusted",
                 hosts[i]);
     if (config->allowed_hosts != NULL)
         TRY(origin_hosts_check(config->allowed_hosts, diag));
@@ -426,10 +450,11 @@ static status open_metrics(struct server *server, struct diag *diag)
     return OK;
 }
 
-/* The host names that a port accepts besides this machine's own; NULL: any. */
+/* The host names that a port accepts besides this machine's own; NULL: any. With TLS a browser
+ * checks the name by the certificate. */
 static const char *hosts_of(const struct server_config *config, const char *listen_host)
 {
-    bool is_local = is_loopback(listen_host) && !config->insecure;
+    bool is_local = is_loopback(listen_host) && !config->insecure && config->tls.cert == NULL;
     if (config->allowed_hosts != NULL)
         return config->allowed_hosts;
     return is_local ? "" : NULL;
@@ -460,6 +485,50 @@ static bool has_balancer(struct server *server)
            server->retired_ns - u64_min(last_ns, server->retired_ns) <= ASKED_GAP_NS;
 }
 
+static void refresh_expiry(struct metrics *metrics, void *tls)
+{
+    metric_set(metrics, METRIC_TLS_CERT_EXPIRY, metric_labels(TLS_API, 0, 0),
+               tls_context_expiry_s(tls));
+}
+
+static status open_tls(struct server *server, struct diag *diag)
+{
+    if (server->config->tls.cert == NULL)
+        return OK;
+    TRY(tls_context_open(&server->config->tls, TLS_API, server->log, diag, &server->tls));
+    metrics_on_write(server->metrics, refresh_expiry, server->tls);
+    return OK;
+}
+
+/* A request passes the guard against web pages, then the authenticator. */
+static status init_guards(struct server *server, struct diag *diag)
+{
+    const struct server_config *config = server->config;
+    unsigned char secret[32];
+    server->env->ops->random(server->env, secret, sizeof(secret));
+    struct str token = digest_hex(&server->texts, secret, sizeof(secret));
+    if (token.data == NULL)
+        return FAIL(diag, NOMEM, "could not make the worker's token: no memory");
+    server->api_authenticator = (struct authenticator){.handler = api_handle,
+                                                       .context = &server->api,
+                                                       .env = server->env,
+                                                       .is_on = config->tls.ca != NULL,
+                                                       .worker_token = token};
+    server->admin_authenticator = (struct authenticator){.handler = on_admin,
+                                                         .context = server,
+                                                         .env = server->env,
+                                                         .is_on = config->tls.ca != NULL,
+                                                         .is_open = admin_is_probe};
+    server->api_guard = (struct origin_guard){.handler = authenticate_handle,
+                                              .context = &server->api_authenticator,
+                                              .hosts = hosts_of(config, config->listen_host)};
+    server->admin_guard = (struct origin_guard){.handler = authenticate_handle,
+                                                .context = &server->admin_authenticator,
+                                                .is_open = admin_is_probe,
+                                                .hosts = hosts_of(config, config->admin_host)};
+    return OK;
+}
+
 static status open_http(struct server *server, struct diag *diag)
 {
     const struct server_config *config = server->config;
@@ -467,22 +536,17 @@ static status open_http(struct server *server, struct diag *diag)
                                            .port = config->listen_port,
                                            .threads = config->http_threads,
                                            .limits = config->limits,
+                                           .tls = server->tls,
                                            .wants_no_body = api_wants_no_body};
     struct http_server_config admin = {.host = config->admin_host,
                                        .port = config->admin_port,
                                        .threads = 1,
-                                       .limits = config->limits};
+                                       .limits = config->limits,
+                                       .tls = server->tls};
     /* Probes and scrapes need few connections, and file descriptors are reserved for all of them
      * (net/http/http_server.c). */
     admin.limits.connections_max =
         (uint32_t)u64_min(admin.limits.connections_max, ADMIN_CONNECTIONS_MAX);
-    server->api_guard = (struct origin_guard){.handler = api_handle,
-                                              .context = &server->api,
-                                              .hosts = hosts_of(config, config->listen_host)};
-    server->admin_guard = (struct origin_guard){.handler = on_admin,
-                                                .context = server,
-                                                .is_open = admin_is_probe,
-                                                .hosts = hosts_of(config, config->admin_host)};
     status result = http_server_open(&admin, origin_handle, &server->admin_guard, server->log, NULL,
                                      diag, &server->admin_http);
     const char *flag = "--admin";
@@ -652,6 +716,8 @@ static status open_parts(struct server *server, struct diag *diag)
     metrics_on_write(server->metrics, admin_refresh, &server->api);
     name_node(server);
     TRY(open_forwarding(server, diag));
+    TRY(open_tls(server, diag));
+    TRY(init_guards(server, diag));
     return open_http(server, diag);
 }
 
@@ -680,10 +746,10 @@ static status write_address_file(const struct server *server, struct diag *diag)
     if (config->address_file == NULL)
         return OK;
     arena_init(&arena, allocator_heap(), 1 << 16);
-    struct str text =
-        arena_printf(&arena, "{\"api\":\"http://%s:%u\",\"admin\":\"http://%s:%u\",\"pid\":%d}\n",
-                     config->listen_host, server_port(server), config->admin_host,
-                     server_admin_port(server), (int)getpid());
+    struct str text = arena_printf(
+        &arena, "{\"api\":\"%s://%s:%u\",\"admin\":\"%s://%s:%u\",\"pid\":%d}\n",
+        server_scheme(config), config->listen_host, server_port(server), server_scheme(config),
+        config->admin_host, server_admin_port(server), (int)getpid());
     status result = text.data == NULL
                         ? FAIL(diag, NOMEM, "could not write the address file: no memory")
                         : replace_file(server->env, config->address_file, text, &arena, diag);
@@ -736,6 +802,11 @@ uint16_t server_port(const struct server *server)
 uint16_t server_admin_port(const struct server *server)
 {
     return http_server_port(server->admin_http);
+}
+
+const char *server_worker_token(const struct server *server)
+{
+    return server->api_authenticator.worker_token.data;
 }
 
 bool server_has_failed(const struct server *server)
@@ -834,6 +905,7 @@ void server_close(struct server *server)
     node_close(server->node);
     etcd_close(&server->api.etcd);
     stores_destroy(server->stores);
+    tls_context_close(server->tls);
     metrics_destroy(server->metrics);
     seal_keys_forget(&server->keys);
     arena_deinit(&server->texts);

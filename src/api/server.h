@@ -25,6 +25,8 @@ struct server_config {
     uint16_t admin_port;
     uint32_t http_threads;
     struct http_limits limits;
+    struct tls_files
+        tls; /* of both ports; no `cert`: plain HTTP; `ca`: clients need a certificate */
     struct node_options node; /* the server sets its texts from the members below */
     /* The cluster. All NULL: a single node, which no other one can join. */
     const char *node_name;
@@ -68,6 +70,8 @@ void server_config_default(struct server_config *config);
  * reason and a remedy. */
 status server_config_check(const struct server_config *config, struct diag *diag);
 
+/* Of both ports: "http" or "https". */
+const char *server_scheme(const struct server_config *config);
 /* Where it listens for other nodes, host:port; NULL: it is in no cluster. */
 const char *server_peer_listen(const struct server_config *config);
 
@@ -78,6 +82,8 @@ status server_open(const struct server_config *config, struct env *env, struct l
                    struct diag *diag, struct server **out);
 uint16_t server_port(const struct server *server);
 uint16_t server_admin_port(const struct server *server);
+/* The bearer token for this process's own worker: a secret, and new with each start. */
+const char *server_worker_token(const struct server *server);
 /* True once the node has failed: the process should exit with an error. */
 bool server_has_failed(const struct server *server);
 /* To be called regularly: logs what a node without a leader waits for, once for each cause. */

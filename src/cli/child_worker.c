@@ -5,14 +5,20 @@
  * The child inherits only the standard descriptors, since a lock on a file is held as long as any
  * process has its descriptor. It has the same name each time, so its new session ends the previous
  * one at once.
+ *
+ * The child needs no certificates. It gets a token in its environment, which other users cannot
+ * read. It does not check the server's certificate, which need not name a local address: its parent
+ * owns the port for as long as the child lives.
  */
 #include "cli/child_worker.h"
 
 #include "env/process.h"
 #include "net/http/http_client.h"
 
+#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -20,6 +26,7 @@ enum { TEXT_MAX = 4200, END_MS = 3000, LOOK_MS = 20, AGAIN_S = 10 };
 static const uint64_t second_ns = UINT64_C(1000000000);
 #define NAME "serve"
 #define QUEUE "tables"
+#define TOKEN_VARIABLE "TARN_PARENT_TOKEN"
 
 struct child_worker child_worker(const struct cli *cli, const struct settings *settings,
                                  const struct server *server, struct log *log)
@@ -41,8 +48,41 @@ static void write_uri(const struct child_worker *worker, char out[TEXT_MAX])
         host = "127.0.0.1";
     if (strcmp(host, "::") == 0)
         host = "::1";
-    (void)snprintf(out, TEXT_MAX, strchr(host, ':') != NULL ? "http://[%s]:%u" : "http://%s:%u",
-                   host, (unsigned)server_port(worker->server));
+    (void)snprintf(out, TEXT_MAX, strchr(host, ':') != NULL ? "%s://[%s]:%u" : "%s://%s:%u",
+                   server_scheme(&worker->settings->server), host,
+                   (unsigned)server_port(worker->server));
+}
+
+/* Returns 0 or an errno. */
+static int spawn(const char *const *arguments, const char *token, pid_t *out_pid)
+{
+    char variable[TEXT_MAX];
+    posix_spawn_file_actions_t actions;
+    size_t count = 0;
+    while (environ[count] != NULL)
+        count++;
+    char **environment = mem_alloc((count + 2) * sizeof(*environment));
+    if (environment == NULL)
+        return ENOMEM;
+    (void)snprintf(variable, sizeof variable, TOKEN_VARIABLE "=%s", token);
+    environment[0] = variable;
+    memcpy(environment + 1, environ, (count + 1) * sizeof(*environment));
+    (void)posix_spawn_file_actions_init(&actions);
+    process_close_others(&actions);
+    int error = posix_spawn(out_pid, "/proc/self/exe", &actions, NULL,
+                            (char *const *)(uintptr_t)arguments, environment);
+    (void)posix_spawn_file_actions_destroy(&actions);
+    mem_free(environment);
+    return error;
+}
+
+void child_worker_use_parent(struct remote_options *options)
+{
+    const char *token = getenv(TOKEN_VARIABLE);
+    if (token == NULL)
+        return;
+    options->token = token;
+    options->tls = (struct transport_tls){.is_unverified = true};
 }
 
 static void start(struct child_worker *worker)
@@ -50,7 +90,6 @@ static void start(struct child_worker *worker)
     char uri[TEXT_MAX];
     char scratch[TEXT_MAX];
     char parent[32];
-    posix_spawn_file_actions_t actions;
     pid_t pid = 0;
     write_uri(worker, uri);
     (void)snprintf(scratch, sizeof scratch, "%s/scratch", worker->settings->server.data_dir);
@@ -58,11 +97,7 @@ static void start(struct child_worker *worker)
     const char *const arguments[] = {"tarn",     "worker",  "--uri",  uri,         "--name",
                                      NAME,       "--queue", QUEUE,    "--scratch", scratch,
                                      "--parent", parent,    "--idle", "60s",       NULL};
-    (void)posix_spawn_file_actions_init(&actions);
-    process_close_others(&actions);
-    int error = posix_spawn(&pid, "/proc/self/exe", &actions, NULL,
-                            (char *const *)(uintptr_t)arguments, environ);
-    (void)posix_spawn_file_actions_destroy(&actions);
+    int error = spawn(arguments, server_worker_token(worker->server), &pid);
     worker->started_ns = worker->env->ops->monotonic_ns(worker->env);
     worker->not_before_ns = worker->started_ns + AGAIN_S * second_ns;
     worker->pid = error == 0 ? pid : 0;

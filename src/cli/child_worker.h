@@ -8,6 +8,7 @@
  */
 #include "cli/cli.h"
 #include "cli/settings.h"
+#include "worker/catalog_client.h"
 
 struct child_worker {
     const struct settings *settings;
@@ -28,3 +29,6 @@ void child_worker_tend(struct child_worker *worker);
 /* Ends the worker. Call it while the server still answers, so that the worker can give its tasks
  * back. Waits for seconds at most. */
 void child_worker_end(struct child_worker *worker);
+
+/* In the worker's process: sets the token and the TLS options for its parent's port. */
+void child_worker_use_parent(struct remote_options *options);

@@ -12,16 +12,29 @@
 
 enum { SECRET_BYTES_MAX = 64 << 10 };
 
+/* NULL when it is absent or empty. */
+static const char *given(const struct cli *cli, const char *flag, const char *variable)
+{
+    const char *value = args_or_env(cli->args, flag, variable);
+    return value == NULL || value[0] == 0 ? NULL : value;
+}
+
+struct transport_tls client_tls(const struct cli *cli)
+{
+    return (struct transport_tls){.ca = given(cli, "ca-cert", "TARN_CA_CERT"),
+                                  .cert = given(cli, "client-cert", "TARN_CLIENT_CERT"),
+                                  .key = given(cli, "client-key", "TARN_CLIENT_KEY")};
+}
+
 const char *client_uri(const struct cli *cli)
 {
-    const char *uri = args_or_env(cli->args, "uri", "TARN_URI");
-    return uri == NULL || uri[0] == 0 ? "http://127.0.0.1:8181" : uri;
+    const char *uri = given(cli, "uri", "TARN_URI");
+    return uri == NULL ? "http://127.0.0.1:8181" : uri;
 }
 
 const char *client_warehouse_given(const struct cli *cli)
 {
-    const char *name = args_or_env(cli->args, "warehouse", "TARN_WAREHOUSE");
-    return name == NULL || name[0] == 0 ? NULL : name;
+    return given(cli, "warehouse", "TARN_WAREHOUSE");
 }
 
 status client_secret(struct arena *arena, const char *text, struct diag *diag, const char **out)
@@ -91,7 +104,30 @@ int client_refused(struct client *client, const char *method, struct str path,
     struct str cause = arena_printf(
         arena, "HTTP %d %.*s, from %s %.*s/v1%.*s%.*s", reply->status_code, STR_ARG(type), method,
         STR_ARG(client->remote.uri), STR_ARG(client->remote.prefix), STR_ARG(path));
+    if (reply->status_code == 401 && str_starts(client->remote.uri, STR("https://")))
+        fix = "name a valid certificate with --client-cert and --client-key; `tarn cert client` "
+              "makes one";
     return print_problem(client->cli, exit_of_http(reply->status_code), what.data, cause.data, fix);
+}
+
+/* What to do when no answer came. `cause` ends with the text of libcurl or OpenSSL. */
+static const char *remedy(const struct client *client, const char *cause)
+{
+    static const char *const known[][2] = {
+        {"wrong version number", "this port does not use TLS: begin the address with http://"},
+        {"SSL certificate problem",
+         "name the authority of the server's certificate with --ca-cert or TARN_CA_CERT"},
+        {"subject name", "use a host that the server's certificate names (`tarn cert show FILE`)"},
+        {" alert ", "the server refuses this client's certificate: check --client-cert"},
+        {"certificate", "check the files of --ca-cert and --client-cert"},
+        {"private key", "check the file of --client-key"}};
+    for (size_t i = 0; i < COUNTOF(known); i++)
+        if (strstr(cause, known[i][0]) != NULL)
+            return known[i][1];
+    if (client->is_admin)
+        return "start a node (`tarn serve --data DIR`), or name another's admin port with "
+               "--admin-uri or TARN_ADMIN_URI";
+    return "start a node (`tarn serve --data DIR`), or name another with --uri or TARN_URI";
 }
 
 static int unreachable(struct client *client, status failed, const struct diag *diag)
@@ -101,12 +137,8 @@ static int unreachable(struct client *client, status failed, const struct diag *
                      client->is_admin ? "admin port" : "catalog", STR_ARG(client->remote.uri));
     enum cli_exit exit_code =
         failed.code == STATUS_COMMIT_UNKNOWN ? CLI_UNAVAILABLE : exit_of_status(failed.code);
-    return print_problem(client->cli, exit_code, what.data, diag_message(diag, failed.code),
-                         client->is_admin
-                             ? "start a node (`tarn serve --data DIR`), or name another's admin "
-                               "port with --admin-uri or TARN_ADMIN_URI"
-                             : "start a node (`tarn serve --data DIR`), or name another with --uri "
-                               "or TARN_URI");
+    const char *cause = diag_message(diag, failed.code);
+    return print_problem(client->cli, exit_code, what.data, cause, remedy(client, cause));
 }
 
 int client_call(struct client *client, const char *method, struct str path, struct str body,
@@ -149,14 +181,14 @@ static int open_http(struct cli *cli, const char *uri, struct client *out)
 {
     struct diag diag = {.count = 0};
     *out = (struct client){.cli = cli};
-    status opened = remote_connect(uri, &diag, &out->remote);
+    status opened = remote_connect(uri, client_tls(cli), &diag, &out->remote);
     return is_ok(opened) ? CLI_OK : print_status(cli, opened, &diag, NULL);
 }
 
 int client_open_admin(struct cli *cli, struct client *out)
 {
-    const char *uri = args_or_env(cli->args, "admin-uri", "TARN_ADMIN_URI");
-    int exit_code = open_http(cli, uri == NULL || uri[0] == 0 ? "http://127.0.0.1:8182" : uri, out);
+    const char *uri = given(cli, "admin-uri", "TARN_ADMIN_URI");
+    int exit_code = open_http(cli, uri == NULL ? "http://127.0.0.1:8182" : uri, out);
     out->is_admin = true;
     return exit_code;
 }
@@ -193,7 +225,7 @@ int client_warehouse(struct cli *cli, const char **out)
 const char *client_default_warehouse(struct cli *cli)
 {
     struct remote remote;
-    if (!is_ok(remote_connect(client_uri(cli), NULL, &remote)))
+    if (!is_ok(remote_connect(client_uri(cli), client_tls(cli), NULL, &remote)))
         return NULL;
     (void)is_ok(remote_use(&remote, cli->arena, NULL, NULL));
     remote_close(&remote);

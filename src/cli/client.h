@@ -26,6 +26,8 @@ uint64_t reply_number(const struct json *object, const char *key);
 
 /* --uri, TARN_URI or the default. */
 const char *client_uri(const struct cli *cli);
+/* --ca-cert, --client-cert and --client-key, or their variables. */
+struct transport_tls client_tls(const struct cli *cli);
 /* --warehouse or TARN_WAREHOUSE; NULL: the server's default. */
 const char *client_warehouse_given(const struct cli *cli);
 /* The same, but always a name: the server is asked for its default. */

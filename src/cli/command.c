@@ -11,7 +11,7 @@ static const struct cli_command commands[] = {
 #undef COMMAND
 };
 
-enum { GLOBAL_FLAGS = 5 };
+enum { GLOBAL_FLAGS = 5, HTTPS_FLAGS = 3 };
 
 static const struct flag flags[] = {
 #define CLI_FLAG(name, short_name, value, help) {name, short_name, value, help},
@@ -58,6 +58,11 @@ bool flag_is_global(const struct flag *flag)
     return flag >= flags && flag < flags + GLOBAL_FLAGS;
 }
 
+bool flag_is_for_https(const struct flag *flag)
+{
+    return flag >= flags + GLOBAL_FLAGS && flag < flags + GLOBAL_FLAGS + HTTPS_FLAGS;
+}
+
 bool flag_is_setting(const struct flag *flag)
 {
     return flag >= settings && flag < settings + COUNTOF(settings);
@@ -100,6 +105,8 @@ bool command_takes(const struct cli_command *command, const struct flag *flag)
         return true;
     while (str_split(&rest, ' ', &word)) {
         if (str_is(word, flag->name))
+            return true;
+        if ((str_is(word, "uri") || str_is(word, "admin-uri")) && flag_is_for_https(flag))
             return true;
         if (str_is(word, "@settings") && flag_is_setting(flag))
             return true;

@@ -164,7 +164,7 @@ static void markdown_command(FILE *out, const struct cli_command *command)
     if (command->details[0] != 0)
         fprintf(out, "\n```\n%s\n```\n", command->details);
     for (size_t i = 0; (flag = flag_at(i)) != NULL; i++) {
-        if (flag_is_global(flag) || !command_takes(command, flag) ||
+        if (flag_is_global(flag) || flag_is_for_https(flag) || !command_takes(command, flag) ||
             (flag_is_setting(flag) && strstr(command->flags, "@settings") != NULL))
             continue;
         fputs(any ? "" : "\n| Flag | Meaning |\n|---|---|\n", out);
@@ -210,6 +210,12 @@ static void markdown(FILE *out)
           out);
     for (size_t i = 0; flag_at(i) != NULL && flag_is_global(flag_at(i)); i++)
         markdown_flag(out, flag_at(i));
+    fputs("\nEvery command with `--uri` or `--admin-uri` also takes:\n\n| Flag | Meaning "
+          "|\n|---|---|\n",
+          out);
+    for (size_t i = 0; flag_at(i) != NULL; i++)
+        if (flag_is_for_https(flag_at(i)))
+            markdown_flag(out, flag_at(i));
     fputs("\nNames are `NAMESPACE.TABLE`. Dots separate the levels. A level that contains a dot\n"
           "stands in double quotes, and a double quote in it is doubled: `'\"a.b\".orders'`.\n\n"
           "| Exit code | Meaning |\n|---|---|\n| 0 | ok |\n| 1 | failure |\n| 2 | wrong usage |\n"

@@ -10,10 +10,11 @@ enum { PAGE_SIZE = 1000, TRIES_MAX = 6, PAUSE_MS_MAX = 5000 };
 
 static const size_t ANSWER_BYTES_MAX = (size_t)1 << 31;
 
-static status http_open(struct diag *diag, struct http_client **out)
+static status http_open(struct remote *remote, struct diag *diag)
 {
-    struct http_client_config config = {.timeout_ms = 120000, .body_bytes_max = ANSWER_BYTES_MAX};
-    return http_client_open(&config, diag, out);
+    struct http_client_config config = {
+        .timeout_ms = 120000, .body_bytes_max = ANSWER_BYTES_MAX, .tls = remote->tls};
+    return http_client_open(&config, diag, &remote->http);
 }
 
 /* --- requests --- */
@@ -245,20 +246,22 @@ struct str remote_api(struct arena *arena, struct str uri, const char *api)
     return arena_printf(arena, "%.*s/%s", STR_ARG(uri), api);
 }
 
-status remote_connect(const char *uri, struct diag *diag, struct remote *out)
+status remote_connect(const char *uri, struct transport_tls tls, struct diag *diag,
+                      struct remote *out)
 {
     *out = (struct remote){.uri = without_slash(str_from(uri)),
                            .prefix = STR(""),
                            .separator = STR("%1F"),
+                           .tls = tls,
                            .tries_max = 1};
-    return http_open(diag, &out->http);
+    return http_open(out, diag);
 }
 
 status remote_open(struct arena *arena, const struct remote_options *options, struct diag *diag,
                    struct remote *out)
 {
     struct remote remote;
-    TRY(remote_connect(options->uri, diag, &remote));
+    TRY(remote_connect(options->uri, options->tls, diag, &remote));
     remote.tries_max = TRIES_MAX;
     remote.management = remote_api(arena, remote.uri, "management");
     status opened = authorize(&remote, arena, options, diag);
@@ -275,7 +278,7 @@ status remote_open(struct arena *arena, const struct remote_options *options, st
 status remote_clone(const struct remote *from, struct diag *diag, struct remote *out)
 {
     struct remote copy = *from;
-    TRY(http_open(diag, &copy.http));
+    TRY(http_open(&copy, diag));
     *out = copy;
     return OK;
 }

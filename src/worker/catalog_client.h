@@ -8,7 +8,7 @@
  * lost. So send only requests that may be carried out twice.
  */
 #include "base/json.h"
-#include "net/http/http.h"
+#include "net/http/transport.h"
 #include "worker/name.h"
 
 struct http_client;
@@ -18,6 +18,7 @@ struct remote {
     struct str prefix;        /* "" or "/" and the prefix */
     struct str separator;     /* between namespace levels, percent-encoded */
     struct str authorization; /* value of the header; empty: none */
+    struct transport_tls tls;
     struct http_client *http; /* not shared with other copies */
     int tries_max;            /* attempts of one request while the server answers "later" */
 };
@@ -26,6 +27,7 @@ struct remote_options {
     const char *warehouse;  /* NULL: the server's default */
     const char *token;      /* NULL, or a bearer token */
     const char *credential; /* NULL, or "id:secret" for the token endpoint */
+    struct transport_tls tls;
 };
 struct remote_reply {
     int http;
@@ -33,9 +35,10 @@ struct remote_reply {
     struct str body;
     const struct json *json; /* NULL when the body is no JSON */
 };
-/* Prepares requests below `uri`, but sends none. Later requests are not repeated. `uri` is
+/* Prepares requests below `uri`, but sends none. Later requests are not repeated. Texts are
  * borrowed. */
-status remote_connect(const char *uri, struct diag *diag, struct remote *out);
+status remote_connect(const char *uri, struct transport_tls tls, struct diag *diag,
+                      struct remote *out);
 /* Fetches the configuration, and a token if there is a credential. Texts live in the arena. */
 status remote_open(struct arena *arena, const struct remote_options *options, struct diag *diag,
                    struct remote *out);

@@ -43,7 +43,8 @@ static struct str client_url(struct http_exchange *exchange,
         address = http_header_get(exchange, "host");
     if (address.data == NULL || address.size == 0)
         return (struct str){NULL, 0};
-    return arena_printf(exchange->arena, "http://%.*s", STR_ARG(address));
+    return arena_printf(exchange->arena, "%s://%.*s", exchange->channel.has_tls ? "https" : "http",
+                        STR_ARG(address));
 }
 
 static struct str peer_url(struct arena *arena, const struct node_member_status *member)

@@ -3,7 +3,7 @@
 /*
  * token.h - POST /v1/oauth/tokens, for clients that need a token.
  *
- * The token has no effect, since tarn has no authentication. Every client gets it, and no request
+ * The token has no effect. Every client gets it, and no request
  * is refused without it.
  */
 #include "net/http/http.h"

@@ -41,7 +41,9 @@ status import_read_flags(struct cli *cli, struct import_plan *plan, struct impor
 
 status import_open_own(struct cli *cli, struct diag *diag, struct remote *out)
 {
-    struct remote_options options = {
-        .uri = client_uri(cli), .warehouse = args_or_env(cli->args, "warehouse", "TARN_WAREHOUSE")};
+    struct remote_options options = {.uri = client_uri(cli),
+                                     .tls = client_tls(cli),
+                                     .warehouse =
+                                         args_or_env(cli->args, "warehouse", "TARN_WAREHOUSE")};
     return remote_open(cli->arena, &options, diag, out);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * verb_cert.c - tarn cert: the cluster's authority, its nodes' certificates, and their contents.
+ * verb_cert.c - tarn cert: makes and shows certificates of authorities, nodes and clients.
  *
  * Files are written under another name with mode 0600, and then linked or renamed into place. So a
  * node that reads its certificate again never sees half of one, and without --force no existing
@@ -189,7 +189,7 @@ int cli_cert_ca(struct cli *cli)
     return print_made(cli, folder, "ca", pair.cert_pem);
 }
 
-/* --- tarn cert node --- */
+/* --- tarn cert node, tarn cert client --- */
 
 static status split_hosts(struct cli *cli, const char **hosts, size_t *out_count, struct diag *diag)
 {
@@ -242,36 +242,57 @@ static status keep_authority(struct cli *cli, const char *folder, struct str ca,
     return OK;
 }
 
-static status make_node(struct cli *cli, const char *folder, const char *name,
-                        struct tls_pair *pair, struct diag *diag)
+static status make_signed(struct cli *cli, const char *folder, const char *name, bool is_node,
+                          struct tls_pair *pair, struct diag *diag)
 {
     const char *hosts[TLS_CERT_HOSTS_MAX];
     const char *ca_folder = flag_or(cli, "ca", folder);
     struct tls_pair ca;
     struct tls_cert_node node = {
         .name = name, .cluster = args_get(cli->args, "cluster-name"), .hosts = hosts};
+    if (strchr(name, '/') != NULL || strcmp(name, "ca") == 0)
+        return FAIL(diag, INVALID,
+                    "cannot use \"%s\" as a name: it is also the name of the files, so it may not "
+                    "be \"ca\" or have a slash",
+                    name);
     TRY(days_of(cli, TLS_CERT_NODE_DAYS, diag, &node.days));
     TRY(split_hosts(cli, hosts, &node.host_count, diag));
     TRY(read_file(cli, path_in(cli, ca_folder, "ca", ".crt"), diag, &ca.cert_pem));
     TRY(read_file(cli, path_in(cli, ca_folder, "ca", ".key"), diag, &ca.key_pem));
-    TRY(tls_cert_make_node(cli->arena, &ca, &node, now_s(cli), diag, pair));
+    if (is_node)
+        TRY(tls_cert_make_node(cli->arena, &ca, &node, now_s(cli), diag, pair));
+    else
+        TRY(tls_cert_make_client(cli->arena, &ca, name, node.days, now_s(cli), diag, pair));
     TRY(write_pair(cli, folder, name, pair, diag));
     return keep_authority(cli, folder, ca.cert_pem, diag);
 }
 
-int cli_cert_node(struct cli *cli)
+static int issue(struct cli *cli, bool is_node)
 {
     struct diag diag = {.count = 0};
     struct tls_pair pair;
     const char *folder = flag_or(cli, "out", ".");
     const char *name = args_get(cli->args, "name");
-    if (name == NULL)
-        return print_problem(cli, CLI_USAGE, "the node's name is missing", NULL,
-                             "tarn cert node --ca DIR --name n1 --host HOST --out DIR");
-    status made = make_node(cli, folder, name, &pair, &diag);
+    status made = make_signed(cli, folder, name, is_node, &pair, &diag);
     if (!is_ok(made))
         return failed(cli, made, &diag);
     return print_made(cli, folder, name, pair.cert_pem);
+}
+
+int cli_cert_node(struct cli *cli)
+{
+    if (!args_has(cli->args, "name"))
+        return print_problem(cli, CLI_USAGE, "the node's name is missing", NULL,
+                             "tarn cert node --ca DIR --name n1 --host HOST --out DIR");
+    return issue(cli, true);
+}
+
+int cli_cert_client(struct cli *cli)
+{
+    if (!args_has(cli->args, "name"))
+        return print_problem(cli, CLI_USAGE, "the client's name is missing", NULL,
+                             "tarn cert client --ca DIR --name etl --out DIR");
+    return issue(cli, false);
 }
 
 /* --- tarn cert show --- */
@@ -322,7 +343,7 @@ static void show_one(struct cli *cli, struct json_writer *w, const struct tls_ce
         {"subject", "subject", facts->subject},
         {"issuer", "issuer", facts->issuer},
         {"names", "names", facts->names},
-        {"kind", "kind", facts->is_ca ? STR("CA") : STR("node")},
+        {"kind", "kind", facts->is_ca ? STR("CA") : str_from(facts->may_serve ? "node" : "client")},
         {"key", "key", facts->key},
         {"valid from", "not-before", str_from(from)},
         {"valid until", "not-after", str_from(until)},

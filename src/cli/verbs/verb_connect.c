@@ -3,15 +3,41 @@
  * verb_connect.c - tarn connect: what an engine needs to use this catalog, ready to paste.
  *
  * The catalog is asked only for its default warehouse, and need not answer: the text can be made
- * before the node runs, and is then right for a node with the usual settings. In each text @URI@
- * and @WAREHOUSE@ are replaced; both are checked to need no quoting.
+ * before the node runs, and is then right for a node with the usual settings. In each text the
+ * `words` are replaced by values that need no escaping. A line with a word that has no value is
+ * left out.
  */
 #include "cli/args.h"
 #include "cli/client.h"
 
+#include <unistd.h>
+
+enum word { URI, WAREHOUSE, CA, CERT, KEY, IF_CA, IF_CERT, IF_FILES, WORDS };
+static const char *const words[WORDS] = {"@URI@", "@WAREHOUSE@", "@CA@",      "@CERT@",
+                                         "@KEY@", "@IF_CA@",     "@IF_CERT@", "@IF_FILES@"};
+
+/* Java reads no PEM files. The trust store begins as a copy of Java's own, because the engine also
+ * uses it for object stores. `c` begins a comment. */
+/* clang-format off */
+#define JAVA_TLS(c)                                                                                \
+    c "@IF_FILES@ For TLS, run this first in the shell that starts the engine:\n"                  \
+    c "@IF_CA@   cat \"$JAVA_HOME/lib/security/cacerts\" > tarn-trust\n"                           \
+    c "   keytool -importcert -noprompt -alias tarn -file '@CA@' -keystore tarn-trust"             \
+      " -storepass changeit\n"                                                                     \
+    c "@IF_CA@   export JAVA_TOOL_OPTIONS=\"$JAVA_TOOL_OPTIONS"                                    \
+      " -Djavax.net.ssl.trustStore=$PWD/tarn-trust"                                                \
+      " -Djavax.net.ssl.trustStorePassword=changeit\"\n"                                           \
+    c "   openssl pkcs12 -export -in '@CERT@' -inkey '@KEY@' -out tarn-client.p12"                 \
+      " -passout pass:changeit\n"                                                                  \
+    c "@IF_CERT@   export JAVA_TOOL_OPTIONS=\"$JAVA_TOOL_OPTIONS"                                  \
+      " -Djavax.net.ssl.keyStore=$PWD/tarn-client.p12"                                             \
+      " -Djavax.net.ssl.keyStorePassword=changeit\"\n"
+/* clang-format on */
+
 struct engine {
     const char *name;
     const char *text;
+    const char *before; /* lines in front of `text` */
 };
 
 static const struct engine engines[] = {
@@ -22,30 +48,40 @@ static const struct engine engines[] = {
      "catalog = load_catalog(\n"
      "    \"tarn\",\n"
      "    **{\"type\": \"rest\", \"uri\": \"@URI@\", \"warehouse\": \"@WAREHOUSE@\"},\n"
+     "@IF_FILES@    ssl={\n"
+     "        \"cabundle\": \"@CA@\",  # REQUESTS_CA_BUNDLE wins over this if it is set\n"
+     "        \"client\": {\"cert\": \"@CERT@\", \"key\": \"@KEY@\"},\n"
+     "@IF_FILES@    },\n"
      ")\n"
-     "print(catalog.list_namespaces())\n"},
+     "print(catalog.list_namespaces())\n",
+     ""},
     {"duckdb",
      "-- DuckDB 1.5 or newer\n"
      "INSTALL httpfs; LOAD httpfs;\n"
      "INSTALL avro; LOAD avro;\n"
      "INSTALL iceberg; LOAD iceberg;\n"
+     "SET GLOBAL ca_cert_file = '@CA@'; -- must also have the authorities of your object store\n"
      "-- The last option keeps DuckDB from deleting the files of a commit whose answer was lost.\n"
      "ATTACH '@WAREHOUSE@' AS lake (TYPE iceberg, ENDPOINT '@URI@', AUTHORIZATION_TYPE 'none',\n"
      "    REMOVE_FILES_ON_DELETE false);\n"
-     "SHOW ALL TABLES;\n"},
-    {"spark", "# Spark 4.1; the tables are in catalog `lake`: SELECT * FROM lake.NAMESPACE.TABLE\n"
-              "spark-sql \\\n"
-              "  --packages org.apache.iceberg:iceberg-spark-runtime-4.1_2.13:1.11.0,"
-              "org.apache.iceberg:iceberg-aws-bundle:1.11.0 \\\n"
-              "  --conf spark.sql.extensions="
-              "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions \\\n"
-              "  --conf spark.sql.catalog.lake=org.apache.iceberg.spark.SparkCatalog \\\n"
-              "  --conf spark.sql.catalog.lake.type=rest \\\n"
-              "  --conf spark.sql.catalog.lake.uri=@URI@ \\\n"
-              "  --conf spark.sql.catalog.lake.warehouse=@WAREHOUSE@ \\\n"
-              "  --conf spark.sql.catalog.lake.header.X-Iceberg-Access-Delegation="
-              "vended-credentials \\\n"
-              "  --conf spark.sql.defaultCatalog=lake\n"},
+     "SHOW ALL TABLES;\n",
+     "@IF_CERT@-- DuckDB cannot show a client certificate, so a node with --tls.client-ca refuses "
+     "it.\n"},
+    {"spark",
+     "# Spark 4.1; the tables are in catalog `lake`: SELECT * FROM lake.NAMESPACE.TABLE\n"
+     "spark-sql \\\n"
+     "  --packages org.apache.iceberg:iceberg-spark-runtime-4.1_2.13:1.11.0,"
+     "org.apache.iceberg:iceberg-aws-bundle:1.11.0 \\\n"
+     "  --conf spark.sql.extensions="
+     "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions \\\n"
+     "  --conf spark.sql.catalog.lake=org.apache.iceberg.spark.SparkCatalog \\\n"
+     "  --conf spark.sql.catalog.lake.type=rest \\\n"
+     "  --conf spark.sql.catalog.lake.uri=@URI@ \\\n"
+     "  --conf spark.sql.catalog.lake.warehouse=@WAREHOUSE@ \\\n"
+     "  --conf spark.sql.catalog.lake.header.X-Iceberg-Access-Delegation="
+     "vended-credentials \\\n"
+     "  --conf spark.sql.defaultCatalog=lake\n",
+     JAVA_TLS("#")},
     {"trino",
      "# Trino 476: etc/catalog/lake.properties\n"
      "# Trino creates tables only in a schema with its own location:\n"
@@ -60,17 +96,20 @@ static const struct engine engines[] = {
      "iceberg.rest-catalog.vended-credentials-enabled=true\n"
      "fs.native-s3.enabled=true\n"
      "s3.region=us-east-1\n"
-     "# tables in a local folder, which every Trino node must see: fs.hadoop.enabled=true\n"},
-    {"flink", "-- Flink SQL 2.1, with these on the class path: iceberg-flink-runtime-2.1 and\n"
-              "-- iceberg-aws-bundle 1.11.0, hadoop-client-api and hadoop-client-runtime 3.4.3\n"
-              "CREATE CATALOG lake WITH (\n"
-              "  'type' = 'iceberg',\n"
-              "  'catalog-type' = 'rest',\n"
-              "  'uri' = '@URI@',\n"
-              "  'warehouse' = '@WAREHOUSE@',\n"
-              "  'header.X-Iceberg-Access-Delegation' = 'vended-credentials'\n"
-              ");\n"
-              "USE CATALOG lake;\n"},
+     "# tables in a local folder, which every Trino node must see: fs.hadoop.enabled=true\n",
+     JAVA_TLS("#")},
+    {"flink",
+     "-- Flink SQL 2.1, with these on the class path: iceberg-flink-runtime-2.1 and\n"
+     "-- iceberg-aws-bundle 1.11.0, hadoop-client-api and hadoop-client-runtime 3.4.3\n"
+     "CREATE CATALOG lake WITH (\n"
+     "  'type' = 'iceberg',\n"
+     "  'catalog-type' = 'rest',\n"
+     "  'uri' = '@URI@',\n"
+     "  'warehouse' = '@WAREHOUSE@',\n"
+     "  'header.X-Iceberg-Access-Delegation' = 'vended-credentials'\n"
+     ");\n"
+     "USE CATALOG lake;\n",
+     JAVA_TLS("--")},
 };
 
 /* Quotes, blanks and backslashes mean something else in each of the engines' languages. */
@@ -79,26 +118,73 @@ static bool is_plain(const char *text)
     return text[0] != 0 && strpbrk(text, " \t\r\n'\"\\`$") == NULL;
 }
 
-static void print_text(FILE *out, const char *text, const char *uri, const char *warehouse)
+/* Whether every word of the line has a value. */
+static bool is_wanted(struct str line, const char *const values[WORDS])
 {
-    while (*text != 0) {
-        size_t plain = strcspn(text, "@");
-        (void)fwrite(text, 1, plain, out);
-        text += plain;
-        if (strncmp(text, "@URI@", 5) == 0) {
-            fputs(uri, out);
-            text += 5;
-        } else if (strncmp(text, "@WAREHOUSE@", 11) == 0) {
-            fputs(warehouse, out);
-            text += 11;
-        } else if (*text == '@') {
-            fputc(*text++, out);
-        }
+    for (size_t i = 0; i < WORDS; i++)
+        if (values[i] == NULL && memmem(line.data, line.size, words[i], strlen(words[i])) != NULL)
+            return false;
+    return true;
+}
+
+static void print_line(FILE *out, struct str line, const char *const values[WORDS])
+{
+    while (line.size > 0) {
+        size_t word = 0;
+        while (word < WORDS && !str_starts(line, str_from(words[word])))
+            word++;
+        if (word < WORDS)
+            fputs(values[word], out);
+        else
+            fputc(line.data[0], out);
+        line = str_from_pos(line, word < WORDS ? strlen(words[word]) : 1);
     }
 }
 
-static void print_as_json(struct cli *cli, const struct engine *engine, const char *uri,
-                          const char *warehouse)
+static void print_text(FILE *out, const char *text, const char *const values[WORDS])
+{
+    while (*text != 0) {
+        struct str line = {text, strcspn(text, "\n") + 1};
+        ASSERT(str_ends(line, STR("\n")));
+        if (is_wanted(line, values))
+            print_line(out, line, values);
+        text += line.size;
+    }
+}
+
+static void print_engine(FILE *out, const struct engine *engine, const char *const values[WORDS])
+{
+    print_text(out, engine->before, values);
+    print_text(out, engine->text, values);
+}
+
+/* The engine runs in another folder. NULL stays NULL. */
+static const char *absolute(struct cli *cli, const char *path)
+{
+    char here[4096];
+    if (path == NULL || path[0] == '/' || getcwd(here, sizeof here) == NULL)
+        return path;
+    return arena_printf(cli->arena, "%s/%s", here, path).data;
+}
+
+/* False: a path cannot be pasted. */
+static bool add_files(struct cli *cli, const char *values[WORDS])
+{
+    struct transport_tls tls = client_tls(cli);
+    values[CA] = absolute(cli, tls.ca);
+    values[CERT] = absolute(cli, tls.cert);
+    values[KEY] = absolute(cli, tls.key == NULL ? tls.cert : tls.key);
+    values[IF_CA] = tls.ca == NULL ? NULL : "";
+    values[IF_CERT] = tls.cert == NULL ? NULL : "";
+    values[IF_FILES] = tls.ca == NULL && tls.cert == NULL ? NULL : "";
+    for (size_t i = CA; i <= KEY; i++)
+        if (values[i] != NULL && strpbrk(values[i], "\r\n'\"\\") != NULL)
+            return false;
+    return true;
+}
+
+static void print_as_json(struct cli *cli, const struct engine *engine,
+                          const char *const values[WORDS])
 {
     char *text = NULL;
     size_t size = 0;
@@ -107,7 +193,7 @@ static void print_as_json(struct cli *cli, const struct engine *engine, const ch
     FILE *memory = open_memstream(&text, &size);
     if (memory == NULL)
         return;
-    print_text(memory, engine->text, uri, warehouse);
+    print_engine(memory, engine, values);
     (void)fclose(memory);
     buf_init(&json, cli->arena, SIZE_MAX);
     json_writer_init(&w, &json);
@@ -115,9 +201,9 @@ static void print_as_json(struct cli *cli, const struct engine *engine, const ch
     jw_key(&w, "engine");
     jw_cstr(&w, engine->name);
     jw_key(&w, "uri");
-    jw_cstr(&w, uri);
+    jw_cstr(&w, values[URI]);
     jw_key(&w, "warehouse");
-    jw_cstr(&w, warehouse);
+    jw_cstr(&w, values[WAREHOUSE]);
     jw_key(&w, "text");
     jw_str(&w, (struct str){text, size});
     jw_end(&w);
@@ -137,13 +223,18 @@ int cli_connect(struct cli *cli)
         return print_problem(cli, CLI_USAGE, "the address or the warehouse cannot be pasted safely",
                              "one of them is empty, or holds a blank, a quote, a backslash or a $",
                              "check --uri and --warehouse");
+    const char *values[WORDS] = {[URI] = uri, [WAREHOUSE] = warehouse};
+    if (str_starts(str_from(uri), STR("https://")) && !add_files(cli, values))
+        return print_problem(
+            cli, CLI_USAGE, "the path of a certificate or key cannot be pasted safely",
+            "it holds a quote, a backslash or a line break", "move the file to another folder");
     for (size_t i = 0; i < COUNTOF(engines); i++) {
         if (strcmp(engines[i].name, cli->args->words[0]) != 0)
             continue;
         if (cli->format == CLI_JSON)
-            print_as_json(cli, &engines[i], uri, warehouse);
+            print_as_json(cli, &engines[i], values);
         else
-            print_text(cli->out, engines[i].text, uri, warehouse);
+            print_engine(cli->out, &engines[i], values);
         return CLI_OK;
     }
     return print_no_choice(cli, "engine");

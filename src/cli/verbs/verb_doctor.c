@@ -170,10 +170,11 @@ static bool is_alive(struct doctor *doctor)
 {
     struct http_client *http = NULL;
     struct http_client_answer answer = {.status_code = 0};
-    struct http_client_config config = {.connect_timeout_ms = 500, .timeout_ms = 1000};
+    struct http_client_config config = {
+        .connect_timeout_ms = 500, .timeout_ms = 1000, .tls.is_unverified = true};
     struct diag diag = {.count = 0};
-    struct str url = SEEN("http://%s:%u/livez", doctor->settings->admin.host,
-                          (unsigned)doctor->settings->admin.port);
+    struct str url = SEEN("%s://%s:%u/livez", server_scheme(&doctor->settings->server),
+                          doctor->settings->admin.host, (unsigned)doctor->settings->admin.port);
     struct http_client_request request = {.method = "GET", .url = url.data};
     if (!is_ok(http_client_open(&config, &diag, &http)))
         return false;
@@ -225,7 +226,32 @@ static void check_ports(struct doctor *doctor)
               "choose another address with that flag, or stop the process that has it (ss -ltnp)");
 }
 
-/* --- a cluster's files --- */
+/* --- certificates and keys --- */
+
+static void check_expiry(struct doctor *doctor, const char *check, const char *path,
+                         int64_t expiry_s)
+{
+    static const char fix[] =
+        "make a new one in its place: tarn cert node --force; no restart is needed";
+    int64_t now_s = (int64_t)(doctor->cli->env->ops->wall_ns(doctor->cli->env) / 1000000000);
+    int64_t days = (expiry_s - now_s) / 86400;
+    if (expiry_s < now_s)
+        found(doctor, FAIL_, check, SEEN("%s has expired", path), fix);
+    else
+        found(doctor, days < DAYS_LEFT_MIN ? WARN : PASS, check,
+              SEEN("%s is valid for %" PRId64 " more days", path, days), fix);
+}
+
+/* check_settings reports files that cannot be used. */
+static void check_https(struct doctor *doctor)
+{
+    const struct tls_files *files = &doctor->settings->server.tls;
+    struct tls_context *context = NULL;
+    if (files->cert != NULL && files->key != NULL &&
+        is_ok(tls_context_open(files, TLS_API, NULL, NULL, &context)))
+        check_expiry(doctor, "https", files->cert, tls_context_expiry_s(context));
+    tls_context_close(context);
+}
 
 static void check_certificate(struct doctor *doctor)
 {
@@ -236,12 +262,8 @@ static void check_certificate(struct doctor *doctor)
     if (files.ca == NULL || files.cert == NULL || files.key == NULL)
         return;
     status verified = tls_files_verify(&files, &diag, &expiry_s);
-    int64_t now_s = (int64_t)(doctor->cli->env->ops->wall_ns(doctor->cli->env) / 1000000000);
-    int64_t days = (expiry_s - now_s) / 86400;
     if (is_ok(verified))
-        found(doctor, days < DAYS_LEFT_MIN ? WARN : PASS, "certificate",
-              SEEN("%s is valid for %" PRId64 " more days", files.cert, days),
-              "make a new one in its place: tarn cert node --force; no restart is needed");
+        check_expiry(doctor, "certificate", files.cert, expiry_s);
     else
         found(doctor, FAIL_, "certificate", SEEN("%s", diag_message(&diag, verified.code)),
               "the other nodes would refuse this one: make a new one (tarn cert node)");
@@ -387,11 +409,11 @@ static void check_settings(struct doctor *doctor)
               "`tarn serve` does not start with these settings");
     const char *host = settings->listen.host;
     bool is_local = strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0;
-    if (settings->server.insecure && !is_local)
+    if (settings->server.insecure && settings->server.tls.ca == NULL && !is_local)
         found(doctor, WARN, "exposure",
               SEEN("insecure: anyone who reaches %s:%u may change tables", host,
                    (unsigned)settings->listen.port),
-              "put it behind a proxy that authenticates, or listen on 127.0.0.1");
+              "demand certificates of clients (--tls.client-ca), or listen on 127.0.0.1");
 }
 
 static int examine(struct doctor *doctor)
@@ -411,6 +433,7 @@ static int examine(struct doctor *doctor)
         check_appends(doctor, folder);
     check_files(doctor);
     check_ports(doctor);
+    check_https(doctor);
     check_certificate(doctor);
     check_secrets_key(doctor);
     for (size_t i = 0; i < settings->server.warehouse_count; i++)

@@ -54,14 +54,15 @@ static bool wait_for_end(struct server *server, struct child_worker *worker)
 static void say_hello(struct cli *cli, const struct settings *settings, const struct server *server)
 {
     const char *host = settings->listen.host;
+    const char *scheme = server_scheme(&settings->server);
     bool brackets = strchr(host, ':') != NULL;
     if (isatty(fileno(cli->err)) != 1)
         return;
     fprintf(cli->err,
-            "tarn " TARN_VERSION " serves http://%s%s%s:%u (health: http://%s:%u/readyz)  "
+            "tarn " TARN_VERSION " serves %s://%s%s%s:%u (health: %s://%s:%u/readyz)  "
             "Ctrl-C stops it\n",
-            brackets ? "[" : "", host, brackets ? "]" : "", (unsigned)server_port(server),
-            settings->admin.host, (unsigned)server_admin_port(server));
+            scheme, brackets ? "[" : "", host, brackets ? "]" : "", (unsigned)server_port(server),
+            scheme, settings->admin.host, (unsigned)server_admin_port(server));
 }
 
 static int run_server(struct cli *cli, struct settings *settings, struct log *log)

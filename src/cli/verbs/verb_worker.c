@@ -3,6 +3,7 @@
  * verb_worker.c - tarn worker: flags, log, signals and the life of a worker.
  */
 #include "cli/args.h"
+#include "cli/child_worker.h"
 #include "cli/client.h"
 #include "cli/settings.h"
 #include "cli/signals.h"
@@ -103,7 +104,7 @@ static status read_options(struct cli *cli, struct worker_options *options, stru
     const char *token = args_or_env(cli->args, "token", "TARN_TOKEN");
     const char *name = args_get(cli->args, "name");
     const char *scratch = args_get(cli->args, "scratch");
-    *options = (struct worker_options){.remote = {.uri = client_uri(cli)},
+    *options = (struct worker_options){.remote = {.uri = client_uri(cli), .tls = client_tls(cli)},
                                        .name = name != NULL ? name : default_name(cli),
                                        .scratch = scratch != NULL ? scratch : default_scratch(cli),
                                        .memory_bytes = memory_default,
@@ -111,6 +112,8 @@ static status read_options(struct cli *cli, struct worker_options *options, stru
     if (options->name == NULL || options->scratch == NULL)
         return FAIL(diag, NOMEM, "memory is exhausted");
     TRY(client_secret(cli->arena, token, diag, &options->remote.token));
+    if (args_has(cli->args, "parent"))
+        child_worker_use_parent(&options->remote);
     TRY(read_queues(cli, options, diag));
     TRY(read_programs(cli, options, diag));
     return read_limits(cli, options, diag);
@@ -135,8 +138,21 @@ static void answer_metrics(void *context, struct http_exchange *exchange)
     http_respond(exchange, &response);
 }
 
-static status serve_metrics(struct cli *cli, struct metrics *metrics, struct log *log,
-                            struct diag *diag, struct http_server **out)
+static status open_tls(struct cli *cli, struct log *log, struct diag *diag,
+                       struct tls_context **out)
+{
+    const struct tls_files files = {.cert = args_get(cli->args, "tls.cert"),
+                                    .key = args_get(cli->args, "tls.key")};
+    if (files.cert == NULL && files.key == NULL)
+        return OK;
+    if (files.cert == NULL || files.key == NULL || !args_has(cli->args, "metrics"))
+        return FAIL(diag, USAGE,
+                    "--tls.cert and --tls.key are for the port of --metrics: give all three");
+    return tls_context_open(&files, TLS_API, log, diag, out);
+}
+
+static status serve_metrics(struct cli *cli, struct metrics *metrics, struct tls_context *tls,
+                            struct log *log, struct diag *diag, struct http_server **out)
 {
     const char *text = args_get(cli->args, "metrics");
     struct settings_address address;
@@ -145,8 +161,11 @@ static status serve_metrics(struct cli *cli, struct metrics *metrics, struct log
     if (!settings_address(text, &address))
         return FAIL(diag, USAGE, "--metrics takes HOST:PORT, not '%s'", text);
     metrics_on_write(metrics, process_metrics_refresh, NULL);
-    const struct http_server_config config = {
-        .host = address.host, .port = address.port, .threads = 1, .limits = http_limits_default()};
+    const struct http_server_config config = {.host = address.host,
+                                              .port = address.port,
+                                              .threads = 1,
+                                              .limits = http_limits_default(),
+                                              .tls = tls};
     TRY(http_server_open(&config, answer_metrics, metrics, log, NULL, diag, out));
     LOG(log, INFO, "worker.metrics", "metrics are served", U64("port", http_server_port(*out)));
     return OK;
@@ -187,6 +206,7 @@ int cli_worker(struct cli *cli)
     struct worker_options options;
     struct log_sink_config sink_config = {.fd = fileno(cli->err), .threshold = LOG_INFO};
     struct http_server *server = NULL;
+    struct tls_context *tls = NULL;
     struct metrics *metrics = NULL;
     struct log_sink *sink = NULL;
     struct diag diag = {.count = 0};
@@ -199,10 +219,13 @@ int cli_worker(struct cli *cli)
     if (is_ok(result))
         result = log_sink_open(&sink_config, &diag, &sink);
     if (is_ok(result))
-        result = serve_metrics(cli, metrics, log_sink_log(sink), &diag, &server);
+        result = open_tls(cli, log_sink_log(sink), &diag, &tls);
+    if (is_ok(result))
+        result = serve_metrics(cli, metrics, tls, log_sink_log(sink), &diag, &server);
     if (is_ok(result))
         result = run(cli, &options, log_sink_log(sink), metrics, &diag);
     http_server_close(server);
+    tls_context_close(tls);
     log_sink_close(sink);
     metrics_destroy(metrics);
     return is_ok(result) ? CLI_OK : print_status(cli, result, &diag, NULL);

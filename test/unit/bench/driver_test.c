@@ -154,7 +154,8 @@ static void read_answers(bool by_byte)
     struct diag diag = {.count = 0};
     arena_init(&arena, allocator_heap(), 1 << 20);
     peer_start(&peer);
-    assert_true(is_ok(bench_http_open(env_linux(), STR("127.0.0.1"), peer.port, 1, &diag, &http)));
+    assert_true(
+        is_ok(bench_http_open(env_linux(), STR("127.0.0.1"), peer.port, NULL, 1, &diag, &http)));
     call(http, &arena, "GET", &answer);
     assert_int_equal(answer.status_code, 200);
     assert_true(str_is(answer.body, "hello"));
@@ -197,7 +198,8 @@ static void what_is_not_http_is_refused(void **state)
     (void)state;
     arena_init(&arena, allocator_heap(), 1 << 20);
     peer_start(&peer);
-    assert_true(is_ok(bench_http_open(env_linux(), STR("127.0.0.1"), peer.port, 1, &diag, &http)));
+    assert_true(
+        is_ok(bench_http_open(env_linux(), STR("127.0.0.1"), peer.port, NULL, 1, &diag, &http)));
     status called = bench_http_call(http, "GET", STR("/"), STR(""), STR(""), &arena, UINT64_MAX,
                                     &diag, &answer);
     assert_int_equal(called.code, STATUS_CORRUPT);
@@ -250,7 +252,8 @@ static void a_request_waits_until_it_is_due(void **state)
     struct diag diag = {.count = 0};
     (void)state;
     peer_start(&peer);
-    assert_true(is_ok(bench_http_open(env_linux(), STR("127.0.0.1"), peer.port, 1, &diag, &http)));
+    assert_true(
+        is_ok(bench_http_open(env_linux(), STR("127.0.0.1"), peer.port, NULL, 1, &diag, &http)));
     paced.due_ns = env_linux()->ops->monotonic_ns(env_linux()) + 20000000;
     assert_true(is_ok(bench_http_run(http, &paced.work, 1, UINT64_MAX, &diag)));
     assert_true(paced.sent_ns >= paced.due_ns);

@@ -27,7 +27,7 @@ static void test_no_commit_without_its_fence(void **state)
     struct remote remote;
     struct arena arena;
     memset(result, ' ', sizeof(result));
-    assert_true(is_ok(remote_connect("none://nowhere", &diag, &remote)));
+    assert_true(is_ok(remote_connect("none://nowhere", (struct transport_tls){0}, &diag, &remote)));
     arena_init(&arena, allocator_heap(), sizeof(result));
     status sent = remote_table_commit(&remote, &table, STR("{}"), &fence, &arena, &diag, &reply);
     assert_int_equal(sent.code, STATUS_NOMEM);
