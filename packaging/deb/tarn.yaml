@@ -4,9 +4,13 @@
 
 data: /var/lib/tarn
 
-# The catalog's address. tarn has no authentication yet: read /usr/share/doc/tarn/docs/security.md
-# before you let other machines reach it.
+# The catalog's address. An address for other machines needs TLS and client certificates: read
+# /usr/share/doc/tarn/docs/security.md. The user tarn must be able to read these files.
 #listen: 127.0.0.1:8181
+#tls:
+#  cert: /etc/tarn/node.crt
+#  key: /etc/tarn/node.key
+#  client-ca: /etc/tarn/ca.crt
 
 # Where new tables lie. Without these lines it is /var/lib/tarn/warehouse/lake. The service cannot
 # make folders in /srv, so make this one first:
