@@ -40,6 +40,8 @@ HEADLINES = {
         ("history", "publish=async, 10000 snapshots", "wait_over_copy"),
     "client's wait over that copy, with `publish=sync`":
         ("history", "publish=sync, 10000 snapshots", "wait_over_copy"),
+    "commits per second with TLS and client certificates over those without, 64 clients":
+        ("access", "64 clients", "commits_ratio_secured"),
     "loading a table of 10,000 snapshots (us)":
         ("load", "10000 snapshots, all", "latency_p50"),
     "time of the reference server for that load over tarn's":
