@@ -14,6 +14,8 @@
  * J3  A failed job is tried again after a second, then after twice as long each time, up to a day.
  *     The pause is at least ten times as long as the try, since a large table is read again from
  *     the start. Jobs that wait do not take the place of others.
+ * J4  The thread keeps up with many clients that drop tables: small objects share a log entry, and
+ *     a round that has finished several jobs is followed by the next one at once.
  */
 #include "services/removal/drop_queue.h"
 
@@ -29,6 +31,7 @@ enum {
     JOBS_MAX = 64,
     WAITING_MAX = 4096,
     ROWS_MAX = 2000,
+    GROUP_MAX = 8, /* objects that share a log entry and its ROWS_MAX */
     EXPIRED_MAX = 500,
     ARENA_MAX_BYTES = 256 << 20
 };
@@ -48,7 +51,10 @@ struct drop_queue {
     struct stores *stores;
     const struct catalog_options *options;
     struct log *log;
-    uint32_t purge_rate; /* files in a second; 0: as many as it can */
+    uint32_t purge_rate;   /* files in a second; 0: as many as it can */
+    uint64_t window_ns;    /* when the present second began */
+    uint32_t in_window;    /* files deleted in it, by all jobs */
+    size_t finished_count; /* jobs of this round */
     struct background background;
     size_t waiting_count;
     struct waiting waiting[WAITING_MAX]; /* J3; used only by the thread */
@@ -93,8 +99,6 @@ static status delete_rows(struct drop_queue *queue, const struct catalog_drop_jo
 struct purging {
     struct purge_host host;
     struct drop_queue *queue;
-    uint64_t window_ns; /* when the present second began */
-    uint32_t in_window; /* files deleted in it */
 };
 
 static status apply_advance(struct command *command, struct command_context *context)
@@ -126,15 +130,15 @@ static bool purge_go_on(struct purge_host *self)
     if (background_is_stopping(&queue->background) || !node_is_leader(queue->node))
         return false;
     uint64_t now = queue->env->ops->monotonic_ns(queue->env);
-    if (now - purging->window_ns >= second_ns) {
-        purging->window_ns = now;
-        purging->in_window = 0;
+    if (now - queue->window_ns >= second_ns) {
+        queue->window_ns = now;
+        queue->in_window = 0;
     }
-    if (queue->purge_rate == 0 || purging->in_window++ < queue->purge_rate)
+    if (queue->purge_rate == 0 || queue->in_window++ < queue->purge_rate)
         return true;
-    bool going = background_pause_until(&queue->background, purging->window_ns + second_ns);
-    purging->window_ns = queue->env->ops->monotonic_ns(queue->env);
-    purging->in_window = 1;
+    bool going = background_pause_until(&queue->background, queue->window_ns + second_ns);
+    queue->window_ns = queue->env->ops->monotonic_ns(queue->env);
+    queue->in_window = 1;
     return going;
 }
 
@@ -284,6 +288,7 @@ static void try_job(struct drop_queue *queue, const struct catalog_drop_job *job
     status outcome = do_job(queue, job, &diag);
     if (outcome.code == STATUS_CANCELLED)
         return;
+    queue->finished_count += is_ok(outcome) ? 1 : 0;
     if (!is_ok(outcome))
         LOG(queue->log, WARN, "drop.failed",
             "files or rows of a dropped object could not be removed; trying again",
@@ -292,6 +297,52 @@ static void try_job(struct drop_queue *queue, const struct catalog_drop_job *job
             CSTR("why", diag_message(&diag, outcome.code)));
     else if (waiting != NULL)
         *waiting = queue->waiting[--queue->waiting_count];
+}
+
+/* J4: jobs that have only rows to delete. */
+struct group {
+    struct step steps[GROUP_MAX];
+    size_t count;
+};
+
+static status apply_group(struct command *command, struct command_context *context)
+{
+    struct group *group = command->user;
+    for (struct step *step = group->steps; step < group->steps + group->count; step++)
+        TRY(catalog_drop_step(&context->catalog, &step->job, ROWS_MAX / GROUP_MAX, &step->done));
+    return OK;
+}
+
+static const struct command_operation drop_group = {"DROP_ROWS", apply_group};
+
+/* A large object goes on alone. After a failure all do, so that one cannot hold up the others. */
+static void try_group(struct drop_queue *queue, struct group *group)
+{
+    struct diag diag = {0};
+    bool is_applied = group->count > 1 && is_ok(propose(queue, &drop_group, group, &diag));
+    for (size_t i = 0; i < group->count; i++) {
+        if (is_applied && group->steps[i].done)
+            queue->finished_count++;
+        else
+            try_job(queue, &group->steps[i].job);
+    }
+    group->count = 0;
+}
+
+/* Keeps the order of the jobs. */
+static void try_jobs(struct drop_queue *queue, const struct round *round)
+{
+    struct group group = {.count = 0};
+    for (size_t i = 0; i < round->job_count && !background_is_stopping(&queue->background); i++) {
+        const struct catalog_drop_job *job = &round->jobs[i];
+        bool is_alone = job->purge || job->progress.removed > 0 || find_waiting(queue, job) != NULL;
+        if (!is_alone)
+            group.steps[group.count++] = (struct step){.job = *job};
+        if (is_alone || group.count == GROUP_MAX || i + 1 == round->job_count)
+            try_group(queue, &group);
+        if (is_alone)
+            try_job(queue, job);
+    }
 }
 
 static status run_round(struct drop_queue *queue)
@@ -308,8 +359,7 @@ static status run_round(struct drop_queue *queue)
     for (size_t i = 0; is_ok(result) && i < round.gone_count; i++)
         result = prepare(queue, false, round.gone[i], &diag);
     if (is_ok(result))
-        for (size_t i = 0; i < round.job_count && !background_is_stopping(&queue->background); i++)
-            try_job(queue, &round.jobs[i]);
+        try_jobs(queue, &round);
     arena_deinit(&arena);
     return result;
 }
@@ -317,7 +367,8 @@ static status run_round(struct drop_queue *queue)
 static void *drop_queue_main(void *argument)
 {
     struct drop_queue *queue = argument;
-    while (background_pause(&queue->background, second_ns)) {
+    while (background_pause(&queue->background, queue->finished_count > 1 ? 0 : second_ns)) {
+        queue->finished_count = 0;
         if (!node_is_leader(queue->node)) {
             queue->waiting_count = 0;
             continue; /* only the leader carries out drop jobs */

@@ -222,6 +222,37 @@ static void test_a_drop_without_purge_keeps_files(void **state)
     assert_int_equal(count_rows(f), 0);
 }
 
+static uint64_t applied_index(struct fixture *f)
+{
+    struct kv_snapshot *snapshot = NULL;
+    assert_true(is_ok(node_read(f->node, &f->diag, &snapshot)));
+    uint64_t index = snapshot->meta.applied_index;
+    kv_snapshot_close(snapshot);
+    return index;
+}
+
+/* Among them is one with more rows than its share of an entry, and one whose files must go. */
+static void test_dropped_tables_share_log_entries(void **state)
+{
+    enum { TABLES = 80, LARGE = 3, SNAPSHOTS = 130 };
+    struct fixture *f = *state;
+    (void)make_table(f, "");
+    (void)worker_drop(f, "t", true);
+    for (int i = 0; i < TABLES; i++) {
+        (void)worker_run(f, CATALOG_TABLE_CREATE, "db", "",
+                         "{'name':'t','schema':{'type':'struct','fields':[]}}");
+        for (int id = 1; i == LARGE && id <= SNAPSHOTS; id++)
+            add_snapshot(f, id, META "none.avro");
+        (void)worker_drop(f, "t", false);
+    }
+    publish(f);
+    uint64_t before = applied_index(f);
+    clean_up(f);
+    assert_int_equal(count_rows(f), 0);
+    assert_string_equal(files_left(f), "");
+    assert_in_range(applied_index(f) - before, 1, TABLES / 2);
+}
+
 static void test_gc_disabled_keeps_files(void **state)
 {
     struct fixture *f = *state;
@@ -827,6 +858,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_purge_removes_exactly_what_is_named),
         TEST(test_a_drop_without_purge_keeps_files),
+        TEST(test_dropped_tables_share_log_entries),
         TEST(test_gc_disabled_keeps_files),
         TEST(test_a_purge_goes_on_where_it_stopped),
         TEST(test_files_of_a_neighbour_stay),
