@@ -9,7 +9,7 @@
 
 #include <malloc.h>
 
-enum { LOOK_CALLS = 50, WORTH_BYTES = 64 << 20, STEADY_BYTES = 1 << 20 };
+enum { LOOK_CALLS = 50, WORTH_BYTES = 32 << 20, STEADY_BYTES = 1 << 20 };
 
 void heap_tend(struct heap_watch *watch)
 {
