@@ -6,12 +6,12 @@
  *
  * Writing: a task is submitted from any thread; the core thread evaluates it against the applied
  * state plus everything in flight, proposes the resulting batch as one log entry, and calls `done`
- * when the entry is durable and applied. If the evaluation fails, the answer waits until every
- * write that the evaluation has seen is durable. So no answer depends on a write that could still
- * be lost.
+ * when the entry is committed; for a task that wants a snapshot, when it is applied too. If the
+ * evaluation fails, the answer waits until every write that the evaluation has seen is durable. So
+ * no answer depends on a write that could still be lost.
  *
- * Reading: node_read returns a snapshot of the applied state, which includes every acknowledged
- * write.
+ * Reading: node_read returns the applied state, which may lack a write that was just answered.
+ * node_read_now and node_read_submit include every write that this node has answered.
  *
  * Threads: core (evaluation, consensus, apply), log (durable appends, nothing else), snapshot (at
  * most one, while one is taken). Queues have limits; a full one answers EXHAUSTED.

@@ -136,12 +136,17 @@ static uint64_t run_increment(struct fixture *f, const char *key)
     return add.value;
 }
 
+/* Reads as a client does: a write may be answered before it is applied. */
 static uint64_t read_counter(struct fixture *f, const char *key)
 {
+    struct node_read read = {.consistency = NODE_STALE};
     struct kv_snapshot *snapshot;
     struct str value;
     bool found = false;
-    assert_true(is_ok(node_read(f->node, &f->diag, &snapshot)));
+    for (int tries = 0; !node_read_now(f->node, &read, &snapshot); tries++) {
+        assert_true(tries < 60000);
+        usleep(1000);
+    }
     assert_true(is_ok(kv_get(&snapshot->reader, str_from(key), &f->diag, &value, &found)));
     uint64_t counter = found ? parse(value) : 0;
     kv_snapshot_close(snapshot);
