@@ -98,6 +98,7 @@ void server_config_default(struct server_config *config)
                                      .idempotency_lifetime_ms = UINT64_C(30) * 60 * 1000,
                                      .page_size_max = 1000,
                                      .events_max = 100000,
+                                     .audit_max = 200000,
                                      .events_age_ms = UINT64_C(7) * 24 * 3600 * 1000,
                                      .drain_wait_ms = 8000,
                                      .drain_timeout_ms = 20000,

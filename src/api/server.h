@@ -57,7 +57,11 @@ struct server_config {
     size_t warehouse_count;
     /* Loads check that their metadata file exists (one more request to the store for each). */
     bool verify_metadata_files;
-    bool insecure; /* may listen off loopback without authentication */
+    bool auth;          /* access control holds on this node, whatever the cluster's switch says */
+    const char *oidc;   /* identity providers (auth/oidc.h); NULL: none */
+    uint64_t audit_max; /* audit records that are kept; 0: none are made */
+    uint32_t rate_max;  /* requests of one principal in a second; 0: no limit */
+    bool insecure;      /* may listen off loopback without authentication */
     /* "catalog.example,*.internal.example" (origin.h); NULL: on the loopback none, else any. */
     const char *allowed_hosts;
     /* NULL, or where to write {"api":"http://..","admin":"http://..","pid":N} when ready. */
