@@ -299,6 +299,15 @@ bool json_as_u64(const struct json *value, uint64_t *out)
     return true;
 }
 
+bool json_as_double(const struct json *value, double *out)
+{
+    yyjson_val *v = mut_val_of(value);
+    if (!yyjson_is_num(v))
+        return false;
+    *out = yyjson_get_num(v);
+    return true;
+}
+
 bool json_as_str(const struct json *value, struct str *out)
 {
     yyjson_val *v = mut_val_of(value);

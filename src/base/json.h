@@ -59,6 +59,7 @@ bool json_as_bool(const struct json *value, bool *out);
 bool json_as_i64(const struct json *value, int64_t *out);
 bool json_as_i32(const struct json *value, int32_t *out);
 bool json_as_u64(const struct json *value, uint64_t *out);
+bool json_as_double(const struct json *value, double *out); /* JSON_INT or JSON_REAL */
 bool json_as_str(const struct json *value, struct str *out);
 
 /* Deep equality: objects compare without regard to key order. */
