@@ -11,6 +11,7 @@ fuzz_targets = {
   'http2': [net_dep],
   'http_request': [net_dep],
   'json': [base_dep],
+  'jwt': [auth_dep],
   # 'NAME': [the dependencies of NAME_fuzz.c],
   'kv_payload': [kv_dep],
   'location': [catalog_dep],

@@ -2,7 +2,7 @@
 src_inc = include_directories('.')
 foreach folder : ['base', 'raft', 'kv', 'schema', 'catalog', 'coord', 'jobs', 'access',
                   'command', 'env', 'storage', 'net', 'node', 'object', 'lake', 'parquet', 'engine',
-                  'plan', 'services', 'worker', 'api', 'cli']
+                  'plan', 'services', 'worker', 'auth', 'api', 'cli']
   if fs.exists(folder / 'meson.build')
     subdir(folder)
   endif

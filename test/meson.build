@@ -17,7 +17,7 @@ if cmocka_dep.found()
   endforeach
   foreach folder : ['base', 'env', 'raft', 'kv', 'schema', 'catalog', 'coord', 'jobs', 'access',
                     'command', 'storage', 'net', 'node', 'object', 'lake', 'parquet', 'engine',
-                    'plan', 'worker', 'services', 'api', 'cli', 'bench', 'sim']
+                    'plan', 'worker', 'services', 'auth', 'api', 'cli', 'bench', 'sim']
     if fs.exists('unit' / folder / 'meson.build')
       subdir('unit' / folder)
     endif

@@ -57,7 +57,8 @@ BANNED = [
                                 "epoll_wait"),
      "env/", ["env", "storage", "net", "node", "object", "cli", "main.c"]),
     ("threads", re.compile(r"(?<![\w.>])(pthread_\w+|thrd_create|uv_thread_create)\s*\("),
-     "env/", ["env", "storage", "net", "node", "object", "worker", "services", "api", "cli"]),
+     "env/", ["env", "storage", "net", "node", "object", "worker", "services", "auth", "api",
+              "cli"]),
 ]
 
 CODE_NOISE = re.compile(r'"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\'|/\*.*?\*/|//[^\n]*', re.DOTALL)

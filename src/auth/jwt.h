@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * jwt.h - signed tokens in compact form (RFC 7515, RFC 7519): their parts and their claims. Pure.
+ * The functions fail with UNAUTHENTICATED or NOMEM. They do not check the signature.
+ */
+#include "auth/oidc.h"
+#include "base/json.h"
+#include "net/signature.h"
+
+enum {
+    JWT_SIZE_MAX = 16 * 1024,
+    JWT_NAME_MAX = 250, /* bytes of a user or a group, with the issuer's name */
+    JWT_GROUPS_MAX = 512
+};
+
+struct jwt_algorithm {
+    const char *name;
+    struct signature_scheme scheme;
+};
+
+struct jwt {
+    const struct jwt_algorithm *algorithm;
+    struct str key_id; /* empty: the token names no key */
+    struct str issuer;
+    const struct json *claims;
+    struct str signed_text; /* borrowed from the token */
+    struct str signature;
+};
+/* The result is in the arena. */
+status jwt_parse(struct str token, struct arena *arena, struct diag *diag, struct jwt *out);
+
+/* What one issuer's tokens must say, and where they have the names. */
+struct jwt_rules {
+    const char *name; /* of the issuer; it stands before each user and group */
+    const char *audience;
+    const char *subject_claim;
+    const char *groups_claim;
+    uint64_t leeway_ms;
+};
+/* Checks the audience and the times. The expiry includes the leeway. */
+status jwt_check_claims(const struct jwt *jwt, const struct jwt_rules *rules, uint64_t now_ms,
+                        struct diag *diag, uint64_t *out_expires_ms);
+/* Sets the user and the groups of `out`, in the arena. */
+status jwt_read_names(const struct jwt *jwt, const struct jwt_rules *rules, struct arena *arena,
+                      struct diag *diag, struct oidc_identity *out);
+
+/* Whether the text is UTF-8 without control characters, and not empty. */
+bool jwt_is_plain_text(struct str text);

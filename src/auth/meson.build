@@ -1,0 +1,6 @@
+auth_lib = static_library('auth',
+  'jwks.c', 'jwt.c', 'oidc.c', 'oidc_fetch.c', 'oidc_setting.c',
+  include_directories: src_inc,
+  dependencies: [base_dep, env_dep, net_dep, threads_dep])
+auth_dep = declare_dependency(link_with: auth_lib, include_directories: src_inc,
+  dependencies: [base_dep, env_dep, net_dep, threads_dep])

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * oidc_internal.h - what oidc.c takes from oidc_setting.c and oidc_fetch.c.
+ */
+#include "auth/jwks.h"
+
+enum { OIDC_ISSUERS_MAX = 16 };
+
+/* One issuer of the setting. An option that is absent and has no default is NULL. */
+struct oidc_issuer {
+    struct jwt_rules rules;
+    const char *url;
+    const char *client_id;
+    const char *scope;
+    const char *jwks; /* a URL or a file */
+    const char *ca;
+    const char *token_file;
+};
+
+struct oidc_setting {
+    struct oidc_issuer issuers[OIDC_ISSUERS_MAX];
+    size_t count;
+};
+
+/* `text` may be NULL. The texts of the result are in the arena. INVALID, NOMEM. */
+status oidc__setting_parse(const char *text, struct arena *arena, struct diag *diag,
+                           struct oidc_setting *out);
+/* Whether it is an https URL, or an http URL of a loopback host. */
+bool oidc__is_safe_url(struct str url);
+bool oidc__is_url(const char *url_or_file);
+
+struct transport;
+status oidc__transport_open(const struct oidc_issuer *issuer, struct diag *diag,
+                            struct transport **out);
+/* Reads the issuer's keys from its file or its provider. It blocks. */
+status oidc__fetch(const struct oidc_issuer *issuer, struct env *env, struct transport *transport,
+                   struct diag *diag, struct jwks **out);
