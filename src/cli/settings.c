@@ -8,6 +8,7 @@
 
 enum kind {
     TEXT,
+    TEXTS, /* may be given several times; the values are joined with ';' */
     ADDRESS,
     WAREHOUSES,
     U32,
@@ -203,6 +204,12 @@ static bool add_warehouses(struct settings *settings, struct arena *arena, const
     return true;
 }
 
+static bool add_text(struct arena *arena, const char *text, const char **joined)
+{
+    *joined = *joined == NULL ? text : arena_printf(arena, "%s;%s", *joined, text).data;
+    return text[0] != 0 && *joined != NULL;
+}
+
 static bool parse_u32(const char *text, uint32_t *out)
 {
     uint64_t number = 0;
@@ -221,12 +228,18 @@ static bool parse_duration32(const char *text, uint32_t *out)
     return true;
 }
 
+static void *field_of(struct settings *settings, const struct setting *row)
+{
+    return (char *)settings + row->offset;
+}
+
 static bool parse_into(struct settings *settings, struct arena *arena, const struct setting *row,
                        const char *text)
 {
-    void *field = (char *)settings + row->offset;
+    void *field = field_of(settings, row);
     switch (row->kind) {
     case TEXT: *(const char **)field = text; return text[0] != 0;
+    case TEXTS: return add_text(arena, text, field);
     case ADDRESS: return settings_address(text, field);
     case WAREHOUSES: return add_warehouses(settings, arena, text);
     case U32: return parse_u32(text, field);
@@ -245,7 +258,8 @@ static bool parse_into(struct settings *settings, struct arena *arena, const str
 static const char *wanted_form(enum kind kind)
 {
     switch (kind) {
-    case TEXT: return "a text that is not empty";
+    case TEXT:
+    case TEXTS: return "a text that is not empty";
     case ADDRESS: return "HOST:PORT, with an address for HOST: 127.0.0.1:8181, [::1]:8181";
     case WAREHOUSES: return "NAME=LOCATION or NAME=LOCATION,publish=async";
     case U32:
@@ -265,10 +279,13 @@ status settings_apply(struct settings *settings, struct arena *arena, size_t ind
                       const char *text, const char *origin, struct diag *diag)
 {
     const struct setting *row = &rows[index];
-    /* The first warehouse of a source replaces those of the weaker sources. */
-    if (row->kind == WAREHOUSES &&
-        (settings->origins[index] == NULL || strcmp(settings->origins[index], origin) != 0))
+    /* In a list, the first value of a source replaces those of the weaker sources. */
+    bool is_first =
+        settings->origins[index] == NULL || strcmp(settings->origins[index], origin) != 0;
+    if (is_first && row->kind == WAREHOUSES)
         settings->server.warehouse_count = 0;
+    if (is_first && row->kind == TEXTS)
+        *(const char **)field_of(settings, row) = NULL;
     settings->origins[index] = origin;
     if (parse_into(settings, arena, row, text))
         return OK;
@@ -332,6 +349,7 @@ void settings_value_text(const struct settings *settings, size_t index,
     const char *text = NULL;
     switch (rows[index].kind) {
     case TEXT:
+    case TEXTS:
         text = *(const char *const *)field;
         (void)snprintf(out, SETTINGS_VALUE_MAX, "%s", text == NULL ? "" : text);
         break;

@@ -3,8 +3,8 @@
  * settings_load.c - reads the settings from their four sources.
  *
  * All sources go through settings_apply, so a value means the same wherever it is written. The
- * strongest source is applied last; a list (warehouses) is replaced as a whole. When a stronger
- * source sets a row, the file's value is skipped, but its key is still checked.
+ * strongest source is applied last; a list (warehouse, oidc) is replaced as a whole. When a
+ * stronger source sets a row, the file's value is skipped, but its key is still checked.
  */
 #include "cli/args.h"
 #include "cli/settings.h"

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * settings_yaml.c - the settings file. Keys are those of settings.def, where a dot is a nested
- * mapping; `warehouse` is a mapping of names, or a list of NAME=LOCATION texts:
+ * mapping. `oidc` is a text or a list of texts. `warehouse` is a mapping of names, or a list
+ * of NAME=LOCATION texts:
  *
  *   data: /var/lib/tarn
  *   warehouse:
@@ -123,6 +124,19 @@ static status warehouse_mapping(struct reader *reader, size_t row, const yaml_no
     return OK;
 }
 
+static status read_list(struct reader *reader, size_t row, const yaml_node_t *node,
+                        const char *origin, struct diag *diag)
+{
+    for (yaml_node_item_t *item = node->data.sequence.items.start;
+         item < node->data.sequence.items.top; item++) {
+        const yaml_node_t *one = yaml_document_get_node(reader->document, *item);
+        if (one->type != YAML_SCALAR_NODE)
+            return wrong_shape(reader, one, flag_of_setting(row)->name, "a list of texts", diag);
+        TRY(apply(reader, row, one, scalar_text(one), origin, diag));
+    }
+    return OK;
+}
+
 static status warehouses(struct reader *reader, size_t row, const yaml_node_t *key,
                          const yaml_node_t *node, struct diag *diag)
 {
@@ -131,14 +145,7 @@ static status warehouses(struct reader *reader, size_t row, const yaml_node_t *k
         return warehouse_mapping(reader, row, node, origin, diag);
     if (node->type != YAML_SEQUENCE_NODE)
         return wrong_shape(reader, node, "warehouse", "a mapping of names or a list", diag);
-    for (yaml_node_item_t *item = node->data.sequence.items.start;
-         item < node->data.sequence.items.top; item++) {
-        const yaml_node_t *one = yaml_document_get_node(reader->document, *item);
-        if (one->type != YAML_SCALAR_NODE)
-            return wrong_shape(reader, one, "warehouse", "a list of NAME=LOCATION", diag);
-        TRY(apply(reader, row, one, scalar_text(one), origin, diag));
-    }
-    return OK;
+    return read_list(reader, row, node, origin, diag);
 }
 
 static bool is_branch(const char *prefix)
@@ -162,6 +169,8 @@ static status read_pair(struct reader *reader, const yaml_node_t *key, const yam
     reader->seen[row] = true;
     if (strcmp(full, "warehouse") == 0)
         return warehouses(reader, (size_t)row, key, value, diag);
+    if (strcmp(full, "oidc") == 0 && value->type == YAML_SEQUENCE_NODE)
+        return read_list(reader, (size_t)row, value, place(reader, key), diag);
     if (value->type != YAML_SCALAR_NODE)
         return wrong_shape(reader, value, full, "one value", diag);
     return apply(reader, (size_t)row, value, scalar_text(value), place(reader, key), diag);

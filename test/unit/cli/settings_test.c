@@ -145,6 +145,21 @@ static void warehouses_in_yaml(void **state)
     assert_string_equal(fixture->settings.server.default_warehouse, "b");
 }
 
+static void issuers_of_one_source_are_joined(void **state)
+{
+    struct fixture *fixture = *state;
+    yaml(fixture,
+         "oidc:\n  - a=https://a.example,audience=x\n  - b=https://b.example,audience=x\n");
+    assert_true(is_ok(load(fixture)));
+    assert_string_equal(fixture->settings.server.oidc,
+                        "a=https://a.example,audience=x;b=https://b.example,audience=x");
+    flag(fixture, "oidc", "c=https://c.example,audience=x");
+    flag(fixture, "oidc", "d=https://d.example,audience=x");
+    assert_true(is_ok(load(fixture)));
+    assert_string_equal(fixture->settings.server.oidc,
+                        "c=https://c.example,audience=x;d=https://d.example,audience=x");
+}
+
 static void unknown_keys_are_refused_with_their_line(void **state)
 {
     struct fixture *fixture = *state;
@@ -254,6 +269,7 @@ int main(void)
         CASE(nested_keys_and_units),
         CASE(warehouses_replace_the_default),
         CASE(warehouses_in_yaml),
+        CASE(issuers_of_one_source_are_joined),
         CASE(unknown_keys_are_refused_with_their_line),
         CASE(unknown_nested_keys_too),
         CASE(keys_given_twice_are_refused),
