@@ -1,0 +1,242 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The cases. Each has a node of its own; those of WITH_EACH_PROVIDER share a provider."""
+
+import json
+import re
+import time
+from collections.abc import Callable
+from typing import Any
+
+import duckdb
+import pyarrow as pa
+from pyiceberg.exceptions import ForbiddenError
+
+import browser
+import kubernetes
+from providers import BRIEF_S, PERSON, SECRET, OidcProvider, Provider
+from world import TIMEOUT_S, World, assert_error, engines, nodes
+
+ROW = pa.table({"id": [1]})
+
+
+def outlive_tokens() -> None:
+    """Waits until every token of `brief` and of PERSON that exists now has expired."""
+    time.sleep(BRIEF_S + 1)
+
+
+def start_own_provider(world: World) -> Provider:
+    """A provider that the case may stop."""
+    provider = OidcProvider(world.folder)
+    world.at_end.callback(provider.stop)
+    provider.start()
+    return provider
+
+
+def with_credential(world: World, provider: Provider, client: str) -> Any:
+    """A PyIceberg catalog that logs in by the property `credential`."""
+    return world.catalog(credential=f"{client}:{SECRET}",
+                         **{"oauth2-server-uri": provider.token_endpoint})
+
+
+def append_across_expiry(world: World, provider: Provider, connect: Callable[[], Any]) -> None:
+    """One PyIceberg catalog writes before and after the end of its token."""
+    world.serve(provider.setting())
+    world.grant(provider.group("engineers"), "create")
+    table = connect().create_table("shop.orders", ROW.schema)
+    table.append(ROW)
+    outlive_tokens()
+    table.append(ROW)
+    assert table.refresh().scan().to_arrow().num_rows == 2
+
+
+# --- with each provider ---
+
+def groups_decide_what_pyiceberg_may_do(world: World, provider: Provider) -> None:
+    world.serve(provider.setting())
+    writer, reader = (with_credential(world, provider, client) for client in ("etl", "report"))
+    world.grant(provider.group("engineers"), "create")
+    writer.create_table("shop.orders", ROW.schema).append(ROW)
+    assert reader.list_namespaces() == []
+    world.grant(provider.group("analysts"), "read")
+    table = reader.load_table("shop.orders")
+    assert table.scan().to_arrow().num_rows == 1
+    try:
+        table.append(ROW)
+    except ForbiddenError:
+        return
+    raise AssertionError("a reader has appended")
+
+
+def pyiceberg_with_credential_outlives_its_token(world: World, provider: Provider) -> None:
+    append_across_expiry(world, provider, lambda: with_credential(world, provider, "brief"))
+
+
+def pyiceberg_with_oauth2_outlives_its_token(world: World, provider: Provider) -> None:
+    oauth2 = {"client_id": "brief", "client_secret": SECRET, "token_url": provider.token_endpoint}
+    append_across_expiry(world, provider,
+                         lambda: world.catalog(auth={"type": "oauth2", "oauth2": oauth2}))
+
+
+def duckdb_outlives_its_token(world: World, provider: Provider) -> None:
+    world.serve(provider.setting())
+    world.grant(provider.group("engineers"), "create")
+    with duckdb.connect(config={"autoinstall_known_extensions": False}) as connection:
+        engines.load_extensions(connection)
+        connection.execute(
+            f"CREATE SECRET corp (TYPE iceberg, CLIENT_ID 'brief', CLIENT_SECRET '{SECRET}', "
+            f"OAUTH2_SERVER_URI '{provider.token_endpoint}', OAUTH2_SCOPE 'catalog')")
+        connection.execute(
+            f"ATTACH 'lake' AS lake (TYPE iceberg, ENDPOINT '{world.node.uri}', SECRET corp)")
+        connection.execute("CREATE TABLE lake.shop.orders (id BIGINT)")
+        connection.execute("INSERT INTO lake.shop.orders VALUES (1)")
+        outlive_tokens()
+        connection.execute("INSERT INTO lake.shop.orders VALUES (2)")
+        assert connection.execute("SELECT sum(id) FROM lake.shop.orders").fetchall() == [(3,)]
+
+
+def an_expired_token_gets_401(world: World, provider: Provider) -> None:
+    world.serve(provider.setting())
+    token = provider.token("brief")
+    assert world.whoami(token)["proof"] == "oidc"
+    outlive_tokens()
+    assert_error(world.send(token, "/v1/config"), 401, "expired")
+
+
+def a_token_for_another_audience_gets_401(world: World, provider: Provider) -> None:
+    world.serve(provider.setting())
+    token = provider.token("mail")
+    answer = world.send(token, "/v1/config")
+    assert_error(answer, 401, "audience")
+    assert token.split(".")[2] not in answer.text + nodes.tail(world.node.log, 1000)
+
+
+def two_issuers_have_their_own_subjects(world: World, provider: Provider) -> None:
+    other = start_own_provider(world)
+    world.serve(provider.setting("corp"), other.setting("lab"))
+    corp, lab = provider.token("etl"), other.token("etl")
+    assert world.whoami(corp)["user"].startswith("user:corp~")
+    assert world.whoami(lab)["user"] == "user:lab~etl"
+    world.grant(provider.group("engineers", "corp"), "read")
+    assert (world.namespaces(corp), world.namespaces(lab)) == (["shop"], [])
+    world.grant(other.group("engineers", "lab"), "read")
+    assert world.namespaces(lab) == ["shop"]
+
+
+def tarn_login_outlives_its_token(world: World, provider: Provider) -> None:
+    world.serve(provider.setting())
+    world.grant(provider.group(PERSON.group), "read")
+    login = world.start_command("login", "--issuer", "corp")
+    assert login.stderr is not None
+    line = login.stderr.readline()
+    url = re.search(re.escape(provider.issuer) + r"\S+", line)
+    assert url is not None, line
+    browser.confirm(url[0], PERSON.name, SECRET)
+    assert login.wait(TIMEOUT_S) == 0, login.stderr.read()
+    before = json.loads(world.command("whoami", "-o", "json"))
+    assert provider.group(PERSON.group) in before["subjects"], before
+    outlive_tokens()
+    assert "shop" in world.command("ns", "ls")
+    after = json.loads(world.command("whoami", "-o", "json"))
+    assert after["user"] == before["user"] and after["expires"] > before["expires"], after
+
+
+WITH_EACH_PROVIDER: list[Callable[[World, Provider], None]] = [
+    tarn_login_outlives_its_token,
+    pyiceberg_with_credential_outlives_its_token,
+    pyiceberg_with_oauth2_outlives_its_token,
+    duckdb_outlives_its_token,
+    an_expired_token_gets_401,
+    groups_decide_what_pyiceberg_may_do,
+    a_token_for_another_audience_gets_401,
+    two_issuers_have_their_own_subjects,
+]
+
+
+# --- with Keycloak ---
+
+def other_claims_name_the_user_and_the_groups(world: World, provider: Provider) -> None:
+    world.serve(provider.setting()
+                + ",subject-claim=preferred_username,groups-claim=realm_access.roles")
+    found = world.whoami(provider.token("etl"))
+    assert found["user"] == "user:corp~service-account-etl", found
+    assert "group:corp~engineers" in found["subjects"], found
+
+
+WITH_KEYCLOAK: list[Callable[[World, Provider], None]] = [other_claims_name_the_user_and_the_groups]
+
+
+# --- without a shared provider ---
+
+def kept_keys_serve_while_the_provider_is_down(world: World) -> None:
+    provider = start_own_provider(world)
+    world.serve(provider.setting())
+    seen, unseen = provider.token("etl"), provider.token("report")
+    world.whoami(seen)
+    provider.stop()
+    assert world.whoami(unseen)["user"] == "user:corp~report"
+    world.node.stop()  # the keys are only in its memory
+    world.node.start()
+    assert_error(world.send(seen, "/v1/config"), 503, "could not fetch the keys")
+    assert world.namespaces(world.administrator) == ["shop"]
+    provider.start()
+    time.sleep(2)  # the pause after a failed fetch
+    world.whoami(provider.token("etl"))
+
+
+def a_new_key_replaces_the_old_one(world: World) -> None:
+    provider = start_own_provider(world)
+    world.serve(provider.setting())
+    old = provider.token("etl")
+    world.whoami(old)
+    provider.stop()
+    provider.start()
+    world.whoami(provider.token("etl"))
+    assert_error(world.ask_whoami(old), 401, "no usable key")
+
+
+def start_cluster(world: World) -> kubernetes.Cluster:
+    """The stand-in for Kubernetes."""
+    cluster = kubernetes.Cluster(world.folder)
+    world.at_end.callback(cluster.stop)
+    return cluster
+
+
+def kubernetes_with_keys_in_a_file(world: World) -> None:
+    cluster = start_cluster(world)
+    keys = world.folder / "jwks.json"
+    keys.write_text(json.dumps(cluster.keys))
+    world.serve(f"k8s={cluster.issuer},audience=tarn,jwks={keys},"
+                "groups-claim=kubernetes.io.namespace")
+    world.grant("user:k8s~system:serviceaccount:jobs:etl", "read")
+    world.grant("group:k8s~reports", "read")
+    assert world.namespaces(cluster.token("jobs", "etl")) == ["shop"]
+    assert world.namespaces(cluster.token("jobs", "default")) == []
+    assert world.namespaces(cluster.token("reports", "default")) == ["shop"]
+    assert_error(world.ask_whoami(cluster.token("jobs", "etl", cluster.issuer)), 401, "audience")
+    assert cluster.paths == []
+
+
+def kubernetes_with_keys_from_the_api_server(world: World) -> None:
+    cluster = start_cluster(world)
+    reader = world.folder / "token"
+    reader.write_text(kubernetes.READER)
+    world.serve(f"k8s={cluster.issuer},audience=tarn,ca={cluster.ca_file},token-file={reader}")
+    assert world.whoami(cluster.token("jobs", "etl"))["user"] == \
+        "user:k8s~system:serviceaccount:jobs:etl"
+
+
+def an_unknown_authority_gets_no_request(world: World) -> None:
+    cluster = start_cluster(world)
+    world.serve(f"k8s={cluster.issuer},audience=tarn")
+    assert_error(world.ask_whoami(cluster.token("jobs", "etl")), 503, "could not fetch the keys")
+    assert cluster.paths == []
+    assert "certificate" in nodes.tail(world.node.log)
+
+
+ALONE: list[Callable[[World], None]] = [
+    kept_keys_serve_while_the_provider_is_down,
+    a_new_key_replaces_the_old_one,
+    kubernetes_with_keys_in_a_file,
+    kubernetes_with_keys_from_the_api_server,
+    an_unknown_authority_gets_no_request,
+]

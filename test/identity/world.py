@@ -1,0 +1,108 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What one case works with: a folder, and a node whose access control is on."""
+
+import contextlib
+import os
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+import requests
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "demo"))
+
+import engines  # noqa: E402
+import node as nodes  # noqa: E402
+
+__all__ = ["ROOT", "TIMEOUT_S", "World", "assert_error", "engines", "nodes"]
+
+BINARY = os.environ.get("TARN_BINARY") or str(ROOT / "build" / "tarn")
+TIMEOUT_S = 60
+
+
+def assert_error(answer: requests.Response, status: int, text: str) -> None:
+    """The answer has this status, and its message has this text."""
+    assert answer.status_code == status, f"wanted {status}: {answer.status_code} {answer.text}"
+    assert text in answer.json()["error"]["message"], answer.text
+
+
+class Node(nodes.Node):
+    """A node that counts as started although it refuses a request without a token."""
+
+    def _is_serving(self) -> bool:
+        self.admin_port = None
+        if super()._is_serving():
+            return True
+        return self.admin_port is not None and nodes.http_status(self.admin_port, "/readyz") == 200
+
+
+class World:
+    """`at_end` stops what the case has started."""
+
+    def __init__(self, folder: Path, at_end: contextlib.ExitStack) -> None:
+        self.folder, self.at_end = folder, at_end
+        self.node = Node(BINARY, folder / "data")
+        self.administrator = ""
+
+    def serve(self, *issuers: str) -> None:
+        """Starts the node with these values of --oidc and the namespace `shop`."""
+        self.node.arguments = [word for issuer in issuers for word in ("--oidc", issuer)]
+        self.node.start()
+        self.at_end.callback(self.node.stop)
+        first = (self.folder / "data" / "bootstrap.token").read_text().strip()
+        answer = self.send(first, "/management/v1/access/init", {"name": "admin", "enabled": True})
+        assert answer.ok, answer.text
+        self.administrator = answer.json()["token"]
+        self.catalog(token=self.administrator).create_namespace("shop")
+
+    def send(self, token: str, path: str, body: Any = None) -> requests.Response:
+        """A POST of the body, or a GET."""
+        return requests.request("GET" if body is None else "POST", self.node.uri + path, json=body,
+                                headers={"Authorization": f"Bearer {token}"}, timeout=TIMEOUT_S)
+
+    def grant(self, subject: str, *privileges: str) -> None:
+        """Grants on the namespace `shop`."""
+        change = {"action": "grant", "subject": subject, "privileges": privileges,
+                  "on": {"type": "namespace", "namespace": ["shop"]}}
+        answer = self.send(self.administrator, "/management/v1/access/changes",
+                           {"changes": [change]})
+        assert answer.ok, answer.text
+
+    def ask_whoami(self, token: str) -> requests.Response:
+        """The answer, which may be a refusal."""
+        return self.send(token, "/management/v1/access/whoami")
+
+    def whoami(self, token: str) -> Any:
+        """Who holds a token that must be valid."""
+        answer = self.ask_whoami(token)
+        assert answer.ok, answer.text
+        return answer.json()
+
+    def catalog(self, **properties: Any) -> Any:
+        """A PyIceberg catalog."""
+        return engines.pyiceberg_catalog(self.node.uri, "lake", **properties)
+
+    def namespaces(self, token: str) -> list[str]:
+        """The namespaces that the holder of the token sees."""
+        return [name for name, in self.catalog(token=token).list_namespaces()]
+
+    def start_command(self, *words: str) -> "subprocess.Popen[str]":
+        """Starts tarn with this node's address, and with its profiles in the case's folder."""
+        environment = {key: value for key, value in os.environ.items()
+                       if not key.startswith("TARN_")}
+        environment.update(TARN_URI=self.node.uri, TARN_ADMIN_URI=self.node.admin_uri,
+                           XDG_CONFIG_HOME=str(self.folder / "config"))
+        process = self.at_end.enter_context(subprocess.Popen(
+            [BINARY, *words], env=environment, text=True, stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE, stderr=subprocess.PIPE))
+        self.at_end.callback(process.kill)
+        return process
+
+    def command(self, *words: str, exit_code: int = 0) -> str:
+        """Runs tarn and returns its standard output."""
+        process = self.start_command(*words)
+        output, errors = process.communicate(timeout=TIMEOUT_S)
+        assert process.returncode == exit_code, f"{words}: {process.returncode} {output}{errors}"
+        return output
