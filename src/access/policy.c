@@ -128,9 +128,10 @@ static void append_bucket_arn(struct buf *buf, const struct access_scope *scope)
 static void append_objects(struct buf *buf, const struct access_scope *scope)
 {
     buf_str(buf, STR("{\"Effect\":\"Allow\",\"Action\":[\"s3:GetObject\",\"s3:GetObjectVersion\""));
-    if (scope->privilege == ACCESS_WRITE)
-        buf_str(buf, STR(",\"s3:PutObject\",\"s3:DeleteObject\",\"s3:AbortMultipartUpload\","
-                         "\"s3:ListMultipartUploadParts\""));
+    if (scope->privilege != ACCESS_READ)
+        buf_printf(
+            buf, ",\"s3:PutObject\",%s\"s3:AbortMultipartUpload\",\"s3:ListMultipartUploadParts\"",
+            scope->privilege == ACCESS_WRITE ? "\"s3:DeleteObject\"," : "");
     buf_str(buf, STR("],\"Resource\":"));
     append_bucket_arn(buf, scope);
     buf_byte(buf, '/');
@@ -155,7 +156,7 @@ static void append_key(struct buf *buf, const struct access_scope *scope)
     if (scope->kms_key.size == 0)
         return;
     buf_str(buf, STR(",{\"Effect\":\"Allow\",\"Action\":[\"kms:Decrypt\""));
-    if (scope->privilege == ACCESS_WRITE)
+    if (scope->privilege != ACCESS_READ)
         buf_str(buf, STR(",\"kms:GenerateDataKey\""));
     buf_printf(buf, "],\"Resource\":\"%.*s\"}", STR_ARG(scope->kms_key));
 }
@@ -205,7 +206,11 @@ status access_boundary_write(const struct access_scope *scope, struct arena *are
                              struct diag *diag, struct str *out)
 {
     struct buf buf;
-    const char *role = scope->privilege == ACCESS_WRITE ? "objectUser" : "objectViewer";
+    static const char *const roles[] = {[ACCESS_READ] = "objectViewer",
+                                        [ACCESS_WRITE] = "objectUser",
+                                        [ACCESS_APPEND] =
+                                            "objectViewer\",\"inRole:roles/storage.objectCreator"};
+    const char *role = roles[scope->privilege];
     if (!is_bucket(scope->bucket) || !is_prefix(scope->prefix))
         return FAIL(diag, DENIED, "no credentials can be bound to this table's location");
     buf_init(&buf, arena, BOUNDARY_MAX);

@@ -9,7 +9,11 @@
  */
 #include "base/buf.h"
 
-enum access_privilege { ACCESS_READ, ACCESS_WRITE /* and read */ };
+enum access_privilege {
+    ACCESS_READ,
+    ACCESS_WRITE, /* and read */
+    ACCESS_APPEND /* as ACCESS_WRITE, but it deletes no file */
+};
 
 struct access_scope {
     struct str partition; /* S3: "aws", "aws-cn", ...: the partition in the role's ARN */

@@ -15,11 +15,16 @@ bool api_wants_no_body(void *context, const struct http_exchange *exchange)
     return grpc_is_request(exchange) && etcd_refuses_stream(exchange->path);
 }
 
+bool api_is_login(const struct http_exchange *exchange)
+{
+    return etcd_is_login(exchange->path) || token_is_request(exchange) || manage_is_login(exchange);
+}
+
 void api_handle(void *context, struct http_exchange *exchange)
 {
     struct api *api = context;
     if (grpc_is_request(exchange))
         etcd_handle(&api->etcd, exchange);
-    else if (!manage_handle(api, exchange) && !token_handle(exchange))
+    else if (!manage_handle(api, exchange) && !token_handle(&api->checking, exchange))
         rest_handle(api, exchange);
 }

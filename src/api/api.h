@@ -3,6 +3,7 @@
 /*
  * api.h - the APIs over a node, Iceberg's REST and etcd's gRPC: one handler for the HTTP server.
  */
+#include "api/checking.h"
 #include "api/etcd/etcd.h"
 #include "api/events.h"
 #include "catalog/catalog.h"
@@ -38,6 +39,7 @@ struct api {
     struct metrics *metrics;
     const atomic_bool *started; /* the configured warehouses exist, as far as this node knows */
     bool verify_metadata_files; /* a load is answered 404 if its metadata file does not exist */
+    struct checking checking;
     struct etcd etcd;
     uint32_t route_labels[CATALOG_OP_COUNT];
     uint32_t operation_labels[CATALOG_OP_COUNT];
@@ -47,3 +49,5 @@ struct api {
 void api_handle(void *context, struct http_exchange *exchange);
 /* Whether the request is answered without its body, which may have no end. */
 bool api_wants_no_body(void *context, const struct http_exchange *exchange);
+/* Whether a client may send the request before it has an identity. */
+bool api_is_login(const struct http_exchange *exchange);

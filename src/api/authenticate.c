@@ -1,51 +1,259 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * authenticate.c - the check of each request's client.
+ * authenticate.c - see authenticate.h.
+ *
+ * Credentials that are not valid make a caller without proof, which carries the reason. While
+ * access control is off, such a caller is served, because many clients always send some token.
  */
 #include "api/authenticate.h"
 
+#include "api/etcd/etcd.h"
+#include "api/pool_job.h"
+#include "auth/credentials.h"
 #include "net/digest.h"
 #include "net/http/grpc.h"
 
-static bool has_token(const struct http_exchange *exchange, struct str token)
+static void refuse(const struct authenticator *self, struct http_exchange *exchange, status result,
+                   const struct diag *diag)
 {
-    struct str header = http_header_get(exchange, "authorization");
-    struct str scheme = STR("Bearer ");
-    return token.size > 0 && str_starts(header, scheme) &&
-           digest_secrets_equal(str_from_pos(header, scheme.size), token);
+    checking_report_write(self->checking, false, result);
+    if (!grpc_is_request(exchange))
+        http_respond_status(exchange, result.code, diag);
+    else if (self->needs_certificate && exchange->channel.certificate_expiry_s == 0)
+        grpc_respond_status(exchange, result.code, diag);
+    else
+        etcd_refuse(exchange, result.code, diag);
 }
 
-static status check(const struct authenticator *self, const struct http_exchange *exchange,
-                    struct diag *diag)
+static bool may_be_enforced(const struct authenticator *self)
+{
+    return self->is_demanded || atomic_load(&self->checking->is_on);
+}
+
+/* --- proofs --- */
+
+/* A connection may live longer than its certificate. */
+static status check_certificate(const struct authenticator *self,
+                                const struct http_exchange *exchange, struct diag *diag)
 {
     int64_t expiry_s = exchange->channel.certificate_expiry_s;
-    if ((self->is_open != NULL && self->is_open(exchange)) ||
-        has_token(exchange, self->worker_token))
-        return OK;
-    if (expiry_s == 0)
+    if (expiry_s == 0 && self->needs_certificate)
         return FAIL(diag, UNAUTHENTICATED,
                     "this server needs a client certificate of its authority, and the client has "
                     "shown none");
-    /* A connection may live longer than its certificate. */
-    if (expiry_s < (int64_t)(self->env->ops->wall_ns(self->env) / 1000000000))
+    if (expiry_s != 0 && expiry_s < (int64_t)(exchange->caller->now_ms / 1000))
         return FAIL(diag, UNAUTHENTICATED,
                     "the client certificate has expired; connect again with a new one");
     return OK;
 }
 
+static status show_certificate(struct http_exchange *exchange, struct diag *diag)
+{
+    struct access_caller *caller = exchange->caller;
+    struct str name = exchange->channel.certificate_name;
+    if (name.size == 0) {
+        caller->refusal = STR("the client certificate has no SPIFFE id and no single common name");
+        return OK;
+    }
+    caller->user = arena_printf(exchange->arena, "cert~%.*s", STR_ARG(name));
+    if (caller->user.data == NULL)
+        return FAIL(diag, NOMEM, "no memory for the name of a client");
+    caller->proof = PROOF_CERTIFICATE;
+    caller->expires_ms = (uint64_t)exchange->channel.certificate_expiry_s * 1000;
+    return OK;
+}
+
+static status show_jwt(const struct authenticator *self, struct http_exchange *exchange,
+                       struct str token, struct diag *diag)
+{
+    struct access_caller *caller = exchange->caller;
+    struct oidc_identity identity;
+    status result = oidc_verify(self->checking->oidc, token, exchange->arena, diag, &identity);
+    if (!is_ok(result) && result.code != STATUS_UNAUTHENTICATED && may_be_enforced(self))
+        return result;
+    if (!is_ok(result)) {
+        caller->refusal = arena_copy(exchange->arena, str_from(diag_message(diag, result.code)));
+        diag_reset(diag);
+        return OK;
+    }
+    caller->proof = PROOF_OIDC;
+    caller->user = identity.user;
+    caller->groups = identity.groups;
+    caller->group_count = identity.group_count;
+    caller->expires_ms = identity.expires_ms;
+    return OK;
+}
+
+/* A token wins over a certificate, which may be that of a proxy. */
+static status identify(const struct authenticator *self, struct http_exchange *exchange,
+                       const struct credentials *shown, struct diag *diag)
+{
+    struct access_caller *caller = exchange->caller;
+    if (self->worker_token.size > 0 && digest_secrets_equal(shown->secret, self->worker_token)) {
+        caller->proof = PROOF_WORKER;
+        caller->user = STR("(worker)");
+        return OK;
+    }
+    TRY(check_certificate(self, exchange, diag));
+    enum credentials_form form = credentials_form_of(shown->secret);
+    switch (form) {
+    case FORM_TOKEN: return credentials_show_token(shown, exchange->arena, diag, caller);
+    case FORM_JWT: return show_jwt(self, exchange, shown->secret, diag);
+    case FORM_BOOTSTRAP:
+    case FORM_RECOVERY:
+        if (folder_token_accept(&self->checking->folder_token, shown->secret))
+            caller->proof = form == FORM_BOOTSTRAP ? PROOF_BOOTSTRAP : PROOF_RECOVERY;
+        else
+            caller->refusal =
+                STR("this is not the token in this node's data folder, or it was used");
+        return OK;
+    case FORM_OTHER: break;
+    }
+    if (shown->secret.size > 0)
+        caller->refusal = STR("the token is neither one of tarn's nor a JWT; it may be cut off");
+    bool is_meant = str_starts(shown->secret, STR("tarn_"));
+    return exchange->channel.certificate_expiry_s == 0 || is_meant
+               ? OK
+               : show_certificate(exchange, diag);
+}
+
+/* --- what is refused at once --- */
+
+/* The handler would refuse it too, but only after it has parsed and forwarded the request. */
+static status check_anonymous(const struct authenticator *self, struct http_exchange *exchange,
+                              struct diag *diag)
+{
+    struct access_context access;
+    if (exchange->caller->proof != PROOF_NONE || !may_be_enforced(self) ||
+        (self->is_login != NULL && self->is_login(exchange)))
+        return OK;
+    return checking_locally(self->checking, exchange, RULE_INFO, diag, &access);
+}
+
+/* All tokens of a user share its rate. Clients without a user share that of their address. */
+static status check_rate(const struct authenticator *self, struct http_exchange *exchange,
+                         struct diag *diag)
+{
+    const struct access_caller *caller = exchange->caller;
+    struct access_context access = {.is_enforced = false};
+    struct str client = caller->proof == PROOF_TOKEN ? STR("") : caller->user;
+    if (self->rate == NULL || caller->proof == PROOF_WORKER)
+        return OK;
+    if (caller->proof == PROOF_TOKEN &&
+        is_ok(checking_locally(self->checking, exchange, RULE_INFO, NULL, &access)))
+        client = access.user;
+    if (rate_limit_admits(self->rate, client.size > 0 ? client : caller->address,
+                          exchange->start_ns))
+        return OK;
+    checking_count(self->checking, REFUSAL_RATE);
+    return FAIL(diag, EXHAUSTED,
+                "this client sends more requests than limits.rate allows; try again in a second");
+}
+
+/* --- entry --- */
+
+static void pass(const struct authenticator *self, struct http_exchange *exchange,
+                 const struct credentials *shown)
+{
+    struct diag diag = {.count = 0};
+    status result = identify(self, exchange, shown, &diag);
+    if (is_ok(result))
+        result = check_rate(self, exchange, &diag);
+    if (is_ok(result))
+        result = check_anonymous(self, exchange, &diag);
+    if (is_ok(result))
+        self->handler(self->context, exchange);
+    else
+        refuse(self, exchange, result, &diag);
+}
+
+struct fetch {
+    const struct authenticator *self;
+    struct http_exchange *exchange;
+    struct credentials shown;
+    struct pool_job job;
+};
+
+static status fetch_keys(struct pool_job *job)
+{
+    struct fetch *fetch = CONTAINER_OF(job, struct fetch, job);
+    oidc_fetch_keys(fetch->self->checking->oidc, fetch->shown.secret, fetch->exchange->arena);
+    return OK;
+}
+
+static void pass_with_keys(struct http_exchange *exchange)
+{
+    struct fetch *fetch = exchange->user;
+    pass(fetch->self, exchange, &fetch->shown);
+}
+
+/* Without keys the token is refused, with the reason. */
+static void fetched(struct pool_job *job, status result)
+{
+    (void)result;
+    http_exchange_post(CONTAINER_OF(job, struct fetch, job)->exchange, pass_with_keys);
+}
+
+static bool waits_for_keys(const struct authenticator *self, struct http_exchange *exchange,
+                           const struct credentials *shown)
+{
+    if (credentials_form_of(shown->secret) != FORM_JWT ||
+        !oidc_wants_keys(self->checking->oidc, shown->secret, exchange->arena))
+        return false;
+    struct fetch *fetch = ARENA_NEW(exchange->arena, struct fetch);
+    if (fetch == NULL)
+        return false;
+    *fetch = (struct fetch){self, exchange, *shown, {.work = fetch_keys, .done = fetched}};
+    exchange->user = fetch;
+    /* The connection may end meanwhile. */
+    exchange->channel.certificate_name =
+        arena_copy(exchange->arena, exchange->channel.certificate_name);
+    return is_ok(
+        pool_job_submit(self->pool, self->checking->env, str_hash(STR("oidc")), &fetch->job));
+}
+
+static void describe(const struct authenticator *self, struct http_exchange *exchange)
+{
+    struct env *env = self->checking->env;
+    exchange->caller->is_demanded |= self->is_demanded;
+    exchange->caller->address = exchange->client_address;
+    exchange->caller->request_id = exchange->request_id;
+    exchange->caller->now_ms = env->ops->wall_ns(env) / 1000000;
+}
+
 void authenticate_handle(void *context, struct http_exchange *exchange)
 {
     const struct authenticator *self = context;
-    if (!self->is_on) {
+    exchange->caller = ARENA_NEW(exchange->arena, struct access_caller);
+    if (exchange->caller == NULL) {
+        refuse(self, exchange, (status){STATUS_NOMEM}, &(const struct diag){.count = 0});
+        return;
+    }
+    describe(self, exchange);
+    if (self->is_probe != NULL && self->is_probe(exchange)) {
         self->handler(self->context, exchange);
         return;
     }
+    struct credentials shown = credentials_of(exchange);
+    if (!waits_for_keys(self, exchange, &shown))
+        pass(self, exchange, &shown);
+}
+
+void authenticate_forwarded(void *context, struct http_exchange *exchange)
+{
+    const struct authenticator *self = context;
     struct diag diag = {.count = 0};
-    status checked = check(self, exchange, &diag);
-    if (is_ok(checked))
-        self->handler(self->context, exchange);
-    else if (grpc_is_request(exchange))
-        grpc_respond_status(exchange, checked.code, &diag);
-    else
-        http_respond_status(exchange, checked.code, &diag);
+    status result = OK;
+    exchange->caller = ARENA_NEW(exchange->arena, struct access_caller);
+    if (exchange->caller == NULL)
+        result = FAIL(&diag, NOMEM, "no memory for the caller of a forwarded request");
+    else if (exchange->channel.envelope.size > 0)
+        result = access_caller_decode(exchange->channel.envelope, exchange->arena, &diag,
+                                      exchange->caller);
+    if (!is_ok(result)) {
+        refuse(self, exchange, result, &diag);
+        return;
+    }
+    describe(self, exchange);
+    self->handler(self->context, exchange);
 }

@@ -1,24 +1,32 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * authenticate.h - refuses clients without a certificate, where the operator demands one.
+ * authenticate.h - finds out who has sent a request, and sets exchange->caller for its handler.
  *
- * TLS has verified the certificate if there is one. A missing one is refused here and not in the
- * handshake. So the client gets an error that names the cause, and probes need no certificate.
+ * Signatures and certificates are verified here. One of tarn's own tokens is only hashed: the
+ * request's own state says whether it is valid, so a revocation needs no cache to end.
  *
- * A request that another node forwards was checked by that node, and does not pass here.
+ * A missing client certificate is refused here and not in the handshake. So the client gets an
+ * error that names the cause, and probes need no certificate.
  */
-#include "env/env.h"
-#include "net/http/http.h"
+#include "api/checking.h"
+#include "auth/rate_limit.h"
+#include "net/pool.h"
 
 struct authenticator {
     http_handler handler; /* gets the requests that pass */
     void *context;
-    struct env *env;
-    bool is_on;
-    bool (*is_open)(const struct http_exchange *exchange); /* needs no certificate; may be NULL */
-    struct str worker_token; /* a bearer token that counts like a certificate; empty: none */
+    struct checking *checking;
+    struct pool *pool;       /* fetches the keys of identity providers */
+    struct rate_limit *rate; /* NULL: no limit */
+    bool needs_certificate;
+    bool is_demanded; /* access control holds on this node, also if its switch is off */
+    bool (*is_probe)(const struct http_exchange *exchange); /* needs nothing; may be NULL */
+    bool (*is_login)(const struct http_exchange *exchange); /* needs no identity; may be NULL */
+    struct str worker_token; /* of the node's own worker, which needs no certificate; empty: none */
 };
 
-/* An http_handler; `context` is a struct authenticator. */
+/* http_handlers; `context` is a struct authenticator. The second one is for requests that another
+ * node forwards: it takes the caller from their envelope. */
 void authenticate_handle(void *context, struct http_exchange *exchange);
+void authenticate_forwarded(void *context, struct http_exchange *exchange);

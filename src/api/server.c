@@ -64,6 +64,7 @@ struct server {
     struct origin_guard admin_guard;
     struct authenticator api_authenticator;
     struct authenticator admin_authenticator;
+    struct rate_limit *rate;
     struct tls_context *tls;
     struct http_server *http;
     struct http_server *admin_http;
@@ -171,6 +172,11 @@ static status check_tls(const struct tls_files *files, struct diag *diag)
     return OK;
 }
 
+static bool is_secured(const struct server_config *config)
+{
+    return config->tls.cert != NULL && (config->auth || config->tls.ca != NULL);
+}
+
 static status check_config(const struct server_config *config, struct diag *diag)
 {
     const char *hosts[] = {config->listen_host, config->admin_host};
@@ -178,13 +184,16 @@ static status check_config(const struct server_config *config, struct diag *diag
         return FAIL(diag, INVALID, "no data folder is given; set it with --data DIR");
     TRY(check_tls(&config->tls, diag));
     for (size_t i = 0; i < COUNTOF(hosts); i++)
-        if (!is_loopback(hosts[i]) && config->tls.ca == NULL && !config->insecure)
+        if (!is_loopback(hosts[i]) && !is_secured(config) && !config->insecure)
             return FAIL(
                 diag, INVALID,
-                "refusing to listen on %s: with no authentication, everybody who reaches the port "
-                "could change tables; set --tls.cert, --tls.key and --tls.client-ca, or add "
-                "--insecure if the network is trusted",
-                hosts[i]);
+                "refusing to listen on %s: with no %s; set --tls.cert and --tls.key, and --auth or "
+                "--tls.client-ca; or add --insecure if the network is trusted",
+                hosts[i],
+                config->auth
+                    ? "TLS, the network could read the tokens of clients"
+                    : "authentication, everybody who reaches the port could change tables");
+    TRY(oidc_setting_check(config->oidc, diag));
     if (config->allowed_hosts != NULL)
         TRY(origin_hosts_check(config->allowed_hosts, diag));
     if (config->warehouse_count == 0)
@@ -510,16 +519,25 @@ static status init_guards(struct server *server, struct diag *diag)
     struct str token = digest_hex(&server->texts, secret, sizeof(secret));
     if (token.data == NULL)
         return FAIL(diag, NOMEM, "could not make the worker's token: no memory");
-    server->api_authenticator = (struct authenticator){.handler = api_handle,
-                                                       .context = &server->api,
-                                                       .env = server->env,
-                                                       .is_on = config->tls.ca != NULL,
-                                                       .worker_token = token};
-    server->admin_authenticator = (struct authenticator){.handler = on_admin,
-                                                         .context = server,
-                                                         .env = server->env,
-                                                         .is_on = config->tls.ca != NULL,
-                                                         .is_open = admin_is_probe};
+    if (config->rate_max > 0) {
+        uint64_t seed = 0;
+        server->env->ops->random(server->env, &seed, sizeof(seed));
+        TRY(rate_limit_open(config->rate_max, seed, diag, &server->rate));
+    }
+    /* With --auth a certificate is one way among others to prove an identity. */
+    const struct authenticator both = {.checking = &server->api.checking,
+                                       .pool = server->pool,
+                                       .needs_certificate = config->tls.ca != NULL && !config->auth,
+                                       .is_demanded = config->auth};
+    server->api_authenticator = server->admin_authenticator = both;
+    server->api_authenticator.handler = api_handle;
+    server->api_authenticator.context = &server->api;
+    server->api_authenticator.is_login = api_is_login;
+    server->api_authenticator.rate = server->rate;
+    server->api_authenticator.worker_token = token;
+    server->admin_authenticator.handler = on_admin;
+    server->admin_authenticator.context = server;
+    server->admin_authenticator.is_probe = admin_is_probe;
     server->api_guard = (struct origin_guard){.handler = authenticate_handle,
                                               .context = &server->api_authenticator,
                                               .hosts = hosts_of(config, config->listen_host)};
@@ -597,9 +615,10 @@ static status open_forwarding(struct server *server, struct diag *diag)
     struct forward_server *forwarding;
     server->admin =
         (struct admin){&server->api, server->metrics, &server->started, &server->draining};
-    TRY(forward_server_open((struct forward_handler){api_handle, &server->api},
-                            (struct forward_handler){admin_handle, &server->admin}, diag,
-                            &forwarding));
+    TRY(forward_server_open(
+        (struct forward_handler){authenticate_forwarded, &server->api_authenticator},
+        (struct forward_handler){authenticate_forwarded, &server->admin_authenticator}, diag,
+        &forwarding));
     pthread_mutex_lock(&server->forwarding_lock);
     server->forwarding = forwarding;
     pthread_mutex_unlock(&server->forwarding_lock);
@@ -629,6 +648,26 @@ static status open_keys(struct server *server, struct diag *diag)
     return is_clustered(config)
                ? OK
                : seal_keys_read_or_make(server->env, path.data, diag, &server->keys);
+}
+
+/* A full disk must not keep the node from starting: `tarn auth init` can write the token too. */
+static status open_checking(struct server *server, struct diag *diag)
+{
+    struct checking *checking = &server->api.checking;
+    struct str path = arena_printf(&server->texts, "%s/bootstrap.token", server->config->data_dir);
+    if (path.data == NULL)
+        return FAIL(diag, NOMEM, "no memory for the path of bootstrap.token");
+    checking->node = server->node;
+    checking->env = server->env;
+    checking->log = server->log;
+    checking->metrics = server->metrics;
+    checking->options = &server->catalog;
+    checking->audit = (struct audit_options){server->config->audit_max, digest_sha256};
+    checking->folder_token = (struct folder_token){server->env, path.data};
+    checking_tend(checking);
+    if (!atomic_load(&checking->is_initialized))
+        (void)is_ok(folder_token_offer(&checking->folder_token, NULL));
+    return oidc_open(server->config->oidc, server->env, server->log, diag, &checking->oidc);
 }
 
 /* The folder for warehouses that are made over HTTP. */
@@ -711,14 +750,14 @@ static status open_parts(struct server *server, struct diag *diag)
     server->api.log = server->log;
     server->api.metrics = server->metrics;
     TRY(rebases_open(&server->api, diag, &server->api.rebases));
-    TRY(etcd_open(&server->api.etcd, server->node, server->env, server->log, server->metrics,
-                  diag));
+    TRY(open_checking(server, diag));
+    TRY(etcd_open(&server->api.etcd, &server->api.checking, diag));
     server->api.verify_metadata_files = config->verify_metadata_files;
     metrics_on_write(server->metrics, admin_refresh, &server->api);
     name_node(server);
+    TRY(init_guards(server, diag));
     TRY(open_forwarding(server, diag));
     TRY(open_tls(server, diag));
-    TRY(init_guards(server, diag));
     return open_http(server, diag);
 }
 
@@ -821,6 +860,7 @@ void server_tend(struct server *server)
 {
     struct node_status node;
     uint64_t now_ns = server->env->ops->monotonic_ns(server->env);
+    checking_tend(&server->api.checking);
     node_status(server->node, &node);
     if (strcmp(node.waits_for, server->waits_for) != 0) {
         memcpy(server->waits_for, node.waits_for, sizeof(server->waits_for));
@@ -903,6 +943,8 @@ void server_close(struct server *server)
     pool_close(server->pool);
     body_cache_destroy(server->bodies);
     vend_close(server->api.vend);
+    oidc_close(server->api.checking.oidc);
+    rate_limit_close(server->rate);
     node_close(server->node);
     etcd_close(&server->api.etcd);
     stores_destroy(server->stores);

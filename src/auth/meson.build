@@ -1,4 +1,5 @@
 auth_lib = static_library('auth',
+  'credentials.c', 'folder_token.c', 'rate_limit.c',
   'jwks.c', 'jwt.c', 'oidc.c', 'oidc_fetch.c', 'oidc_setting.c',
   include_directories: src_inc,
   dependencies: [base_dep, env_dep, net_dep, threads_dep])

@@ -204,3 +204,14 @@ struct str cursor_bytes(struct cursor *cursor, uint64_t size)
         return (struct str){"", 0};
     return (struct str){(const char *)at, (size_t)size};
 }
+
+void buf_text(struct buf *buf, struct str s)
+{
+    buf_varint(buf, s.size);
+    buf_str(buf, s);
+}
+
+struct str cursor_text(struct cursor *cursor)
+{
+    return cursor_bytes(cursor, cursor_varint(cursor));
+}

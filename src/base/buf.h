@@ -26,6 +26,7 @@ void buf_i64(struct buf *buf, int64_t value);  /* decimal */
 void buf_u32le(struct buf *buf, uint32_t value);
 void buf_u64le(struct buf *buf, uint64_t value);
 void buf_varint(struct buf *buf, uint64_t value); /* LEB128, at most 10 bytes */
+void buf_text(struct buf *buf, struct str s);     /* its size as a varint, then its bytes */
 TN_PRINTF(2, 3) void buf_printf(struct buf *buf, const char *format, ...);
 /* Makes room for `size` more bytes. The caller writes them and adds to buf->size. NULL: it failed,
  * which buf_finish() returns, too. */
@@ -59,6 +60,7 @@ uint64_t cursor_u64le(struct cursor *cursor);
 uint64_t cursor_varint(struct cursor *cursor);
 /* Borrowed from the input; empty when failed. */
 struct str cursor_bytes(struct cursor *cursor, uint64_t size);
+struct str cursor_text(struct cursor *cursor); /* as buf_text writes it */
 static inline size_t cursor_left(const struct cursor *cursor)
 {
     return (size_t)(cursor->end - cursor->at);

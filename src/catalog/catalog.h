@@ -36,6 +36,11 @@ enum { CATALOG_NAMESPACE_LEVELS_MAX = 64, CATALOG_FINGERPRINT_SIZE = 16 };
  * them. */
 enum { CATALOG_EVENTS_FILTER_MAX = 1000 };
 
+/* Decides which namespaces, tables or views a list has. */
+struct catalog_filter {
+    status (*shows)(struct catalog_filter *self, uint64_t id, bool *out);
+};
+
 struct catalog_request {
     enum catalog_op op;
     struct str warehouse; /* name from the path prefix; empty means the default warehouse */
@@ -58,6 +63,10 @@ struct catalog_request {
     bool has_idempotency_key;
     struct uuid idempotency_key;
     uint8_t fingerprint[CATALOG_FINGERPRINT_SIZE];
+    /* Set by access control. */
+    struct str user;   /* an idempotency record answers only the user that it was made for */
+    bool hides_object; /* a recorded answer is repeated without the metadata of its object */
+    struct catalog_filter *filter; /* NULL: a list has everything */
 };
 
 struct catalog_options {

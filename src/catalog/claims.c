@@ -25,6 +25,8 @@
  */
 #include "catalog/claims.h"
 
+#include "catalog/lookup.h"
+
 struct search {
     struct catalog_context *context;
     uint32_t warehouse;
@@ -498,5 +500,25 @@ status catalog_location_is_shared(struct kv_reader *view, struct arena *arena,
     *out = false;
     for (size_t i = 1; i < search.count; i++) /* one table may have several locations */
         *out = *out || search.found[i].id != search.found[0].id;
+    return OK;
+}
+
+status catalog_file_is_foreign(struct catalog_context *context,
+                               const struct catalog_warehouse *warehouse, uint64_t table,
+                               struct str file, bool *out)
+{
+    struct str path = str_from_pos(file, warehouse->location.size);
+    bool is_own = false;
+    *out = false;
+    for (ptrdiff_t slash; !is_own && !*out && (slash = str_rfind(path, '/')) >= 0;) {
+        struct str value = {"", 0};
+        const struct json *row = NULL;
+        path.size = (size_t)slash;
+        struct key key = own_key(warehouse->id, table, path);
+        TRY(kv_get(context->view, key_str(&key), context->diag, &value, &is_own));
+        key = claim_key(warehouse->id, path);
+        TRY(rows__get(context, &key, &row));
+        *out = !is_own && json_size(json_get(row, "tables")) > 0;
+    }
     return OK;
 }

@@ -2,13 +2,13 @@
 /*
  * idempotency.c - records of keyed requests.
  *
- * Rows of a warehouse: C wh i <key> {"fingerprint","expires", then either "code","message" of a
- * refusal or "http","body", "json"[,"table-location"] | "id","with-config","location",
+ * Rows of a warehouse: C wh i <key> {"fingerprint",["user",]"expires", then either "code","message"
+ * of a refusal or "http","body", "json"[,"table-location"] | "id","with-config","location",
  * "await":[[id,version,is-view]..]} and C wh e <expires> <key>, empty.
  *
  * I1  The two rows of a record are written and deleted together. An expired record still counts
  *     until a later request with a key removes it. So no key has two records.
- * I2  The fingerprint binds a key to method, path and body. The same key with another request is
+ * I2  The record binds a key to user, method, path and body. The same key with another request is
  *     refused: otherwise one of the two requests would be lost without an error.
  * I3  Answers and deterministic failures (4xx) are recorded. 5xx, 408, 429 and failures of
  *     authorization (401, 403) are not, since they may end differently next time.
@@ -22,6 +22,8 @@
  * key.
  */
 #include "catalog/idempotency.h"
+
+#include "catalog/lookup.h"
 
 enum { REMOVED_MAX = 4, GRACE_MS = 5 * 60 * 1000, FINGERPRINT_TEXT = 2 * CATALOG_FINGERPRINT_SIZE };
 
@@ -152,6 +154,10 @@ static status record_put(struct catalog_context *context, const struct catalog_w
     jw_object(&w);
     jw_key(&w, "fingerprint");
     jw_str(&w, fingerprint_text(request, fingerprint));
+    if (request->user.size > 0) {
+        jw_key(&w, "user");
+        jw_str(&w, request->user);
+    }
     jw_key(&w, "expires");
     jw_u64(&w, expires_ms);
     if (outcome->response != NULL) {
@@ -255,7 +261,7 @@ static status object_replay(struct catalog_context *context,
     TRY(rows__u64(context, record, "id", &id));
     (void)json_as_bool(json_get(record, "with-config"), &with_config);
     TRY(object_exists(context, warehouse->id, is_view, id, &exists));
-    if (!exists)
+    if (!exists || request->hides_object)
         return gone_replay(context, record, out);
     TRY(catalog__dotted(context, &request->ident, &place.dotted));
     if (is_view)
@@ -337,13 +343,33 @@ static status refusal_replay(struct catalog_context *context, const struct json 
                      __LINE__, "%.*s", STR_ARG(message));
 }
 
+/* I2 */
+static bool is_record_of(const struct json *record, const struct catalog_request *request)
+{
+    char fingerprint[FINGERPRINT_TEXT];
+    struct str stored = {"", 0};
+    struct str user = {"", 0};
+    (void)json_as_str(json_get(record, "fingerprint"), &stored);
+    (void)json_as_str(json_get(record, "user"), &user);
+    return str_eq(stored, fingerprint_text(request, fingerprint)) && str_eq(user, request->user);
+}
+
+status catalog_was_answered(struct catalog_context *context, uint32_t warehouse,
+                            const struct catalog_request *request, bool *out)
+{
+    const struct json *record = NULL;
+    struct key key = record_key(warehouse, &request->idempotency_key);
+    if (request->has_idempotency_key && context->options->idempotency_lifetime_ms > 0)
+        TRY(rows__get(context, &key, &record));
+    *out = record != NULL && is_record_of(record, request);
+    return OK;
+}
+
 status idempotency__replay(struct catalog_context *context,
                            const struct catalog_warehouse *warehouse,
                            const struct catalog_request *request, struct catalog_response *out,
                            bool *out_found)
 {
-    char fingerprint[FINGERPRINT_TEXT];
-    struct str stored = {"", 0};
     const struct json *record = NULL;
     int64_t code = 0;
     struct key key = record_key(warehouse->id, &request->idempotency_key);
@@ -352,8 +378,7 @@ status idempotency__replay(struct catalog_context *context,
         *out_found = false;
         return OK;
     }
-    TRY(rows__str(context, record, "fingerprint", &stored));
-    if (!str_eq(stored, fingerprint_text(request, fingerprint))) {
+    if (!is_record_of(record, request)) {
         char text[UUID_TEXT_SIZE];
         uuid_format(request->idempotency_key, text);
         return FAIL(

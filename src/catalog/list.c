@@ -65,6 +65,7 @@ struct listing {
     enum key_kind kind;
     uint32_t warehouse;
     uint64_t parent;
+    struct catalog_filter *filter;
 };
 
 static void token_head(struct buf *out, const struct listing *listing)
@@ -123,7 +124,7 @@ status list__page(struct catalog_context *context, const struct catalog_request 
                   enum key_kind listing, uint32_t warehouse, uint64_t parent, struct list_page *out)
 {
     struct list_page page = {.after = {"", 0}, .size_max = UINT64_MAX};
-    struct listing of = {listing, warehouse, parent};
+    struct listing of = {listing, warehouse, parent, NULL};
     if (request->has_page_size && request->page_size == 0)
         return FAIL(context->diag, INVALID, "pageSize must be at least 1");
     if (request->has_page_token) {
@@ -183,7 +184,24 @@ struct progress {
     uint64_t count;
     struct key last;
     bool more;
+    struct catalog_filter *filter;
 };
+
+/* A name row begins with {"id":N, so the row need not be parsed. */
+static status is_shown(struct catalog_context *context, struct catalog_filter *filter,
+                       struct str row, bool *out)
+{
+    const struct str start = STR("{\"id\":");
+    struct str rest = str_from_pos(row, start.size);
+    struct str digits = {"", 0};
+    uint64_t id = 0;
+    *out = true;
+    if (filter == NULL)
+        return OK;
+    if (!str_starts(row, start) || !str_split(&rest, ',', &digits) || !str_to_u64(digits, &id))
+        return FAIL(context->diag, CORRUPT, "the row of a name has no id");
+    return filter->shows(filter, id, out);
+}
 
 static status items_write(struct catalog_context *context, struct kv_cursor *cursor,
                           const struct frame *frame, uint64_t size_max, struct buf *buf,
@@ -197,6 +215,9 @@ static status items_write(struct catalog_context *context, struct kv_cursor *cur
         TRY(kv_next(cursor, context->diag, &key, &value, &found));
         if (!found)
             return OK;
+        TRY(is_shown(context, progress->filter, value, &found));
+        if (!found)
+            continue;
         if (progress->count == size_max) {
             progress->more = true;
             return OK;
@@ -235,7 +256,7 @@ static status scan_open(struct catalog_context *context, const struct listing *l
 static status list_write(struct catalog_context *context, const struct listing *listing,
                          const struct list_page *page, const struct frame *frame, struct buf *buf)
 {
-    struct progress progress = {.count = 0};
+    struct progress progress = {.filter = listing->filter};
     struct kv_cursor *cursor = NULL;
     buf_printf(buf, "{\"%s\":[", frame->member);
     TRY(scan_open(context, listing, page->after, &cursor));
@@ -259,7 +280,7 @@ static status list_children(struct catalog_context *context, const struct catalo
                             const struct catalog_ident *parent, enum key_kind kind,
                             struct catalog_response *out)
 {
-    struct listing listing = {.kind = kind, .warehouse = warehouse->id};
+    struct listing listing = {.kind = kind, .warehouse = warehouse->id, .filter = request->filter};
     struct list_page page = {.size_max = 0};
     struct frame frame = {.member = NULL};
     TRY(catalog__namespace_find(context, warehouse->id, parent, &listing.parent));

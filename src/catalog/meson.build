@@ -1,6 +1,7 @@
 catalog_lib = static_library('catalog',
   'claims.c', 'claims_make.c', 'config.c', 'dispatch.c', 'etag.c', 'events.c', 'events_read.c',
-  'functions.c', 'idempotency.c', 'ident.c', 'list.c', 'location.c', 'metrics_report.c', 'names.c',
+  'functions.c', 'idempotency.c', 'ident.c', 'list.c', 'location.c', 'lookup.c',
+  'metrics_report.c', 'names.c',
   'namespace.c', 'namespace_properties.c', 'objects.c', 'operations.c', 'outbox.c', 'paths.c',
   'property_map.c', 'protect.c', 'rename.c', 'rows.c', 'stream.c', 'stream_plan.c', 'transaction.c',
   'walk.c', 'warehouse.c', 'warehouse_change.c', 'webhook.c',

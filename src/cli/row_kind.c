@@ -52,6 +52,8 @@ static const char *catalog_text(enum key_kind kind)
     case KEY_POLICY_ON: return "where policies are attached";
     case KEY_WEBHOOK: return "webhooks";
     case KEY_WEBHOOK_PROGRESS: return "progress of webhooks";
+    case KEY_GRANTS: return "grants";
+    case KEY_GRANT_INSIDE: return "grants by subject";
     case KEY_EVENT: return "change feed";
     case KEY_IDEMPOTENCY: return "idempotency records";
     case KEY_IDEMPOTENCY_EXPIRY: return "idempotency records by expiry";
@@ -88,6 +90,21 @@ static const char *jobs_text(enum key_jobs_kind kind)
     return "";
 }
 
+static const char *access_text(enum key_access_kind kind)
+{
+    switch (kind) {
+    case KEY_ACCESS_SWITCH: return "whether access control is on";
+    case KEY_ACCESS_SERVER: return "grants on the server";
+    case KEY_ACCESS_KEYS: return "grants on etcd's keys";
+    case KEY_ACCESS_SUBJECT: return "subjects and their roles";
+    case KEY_ACCESS_ROLE: return "roles";
+    case KEY_ACCESS_TOKEN: return "hashes of tokens";
+    case KEY_ACCESS_AUDIT: return "audit records";
+    case KEY_ACCESS_AUDIT_HEAD: return "end of the audit log";
+    }
+    return "";
+}
+
 static const char *etcd_text(char kind)
 {
     switch (kind) {
@@ -119,6 +136,7 @@ const char *row_kind(struct str key, char out[ROW_KIND_SIZE])
     switch (out[0]) {
     case 'C': return catalog_text((enum key_kind)out[1]);
     case 'J': return jobs_text((enum key_jobs_kind)out[1]);
+    case 'A': return access_text((enum key_access_kind)out[1]);
     case 'E': return etcd_text(out[1]);
     default: return "";
     }

@@ -83,6 +83,38 @@ static void tell_all_jobs(const struct command *command, struct jobs_context *jo
         tell_jobs(&command->commits[i], jobs);
 }
 
+static status authorize(struct command *command, struct command_context *context)
+{
+    if (command->caller == NULL)
+        return OK;
+    ASSERT(command->operation->authorize != NULL);
+    context->access.catalog = context->catalog;
+    context->access.caller = command->caller;
+    TRY(access_begin(&context->access, command->rule));
+    return command->operation->authorize(command, &context->access);
+}
+
+static status audit_change(const struct command *command, struct access_context *access)
+{
+    if (!access->is_enforced || access->rule->is_routine ||
+        kv_batch_is_empty(access->catalog.batch))
+        return OK;
+    return audit_record(access, command->audit, command->index, STR(""));
+}
+
+/* The refusal stays the command's result, also if its record cannot be made. */
+static void audit_refusal(const struct command *command, struct access_context *access,
+                          status refusal)
+{
+    size_t mark = kv_batch_mark(access->catalog.batch);
+    const struct diag *diag = access->catalog.diag;
+    const char *reason =
+        diag == NULL ? status_text(refusal.code) : diag_message(diag, refusal.code);
+    access->catalog.diag = NULL;
+    if (!is_ok(audit_record(access, command->audit, command->index, str_from(reason))))
+        kv_batch_rewind(access->catalog.batch, mark);
+}
+
 status command_evaluate(struct command *command, const struct command_entry *entry,
                         struct diag *diag)
 {
@@ -94,12 +126,19 @@ status command_evaluate(struct command *command, const struct command_entry *ent
     command->is_replay = false;
     command->wants_snapshot = false;
     command->object_key = 0;
-    status result = command->operation->apply(command, &context);
+    status result = authorize(command, &context);
+    if (is_ok(result))
+        result = command->operation->apply(command, &context);
     if (is_ok(result) && !command->is_replay)
         result = keep_fence(&command->fence, &context.jobs);
-    if (is_ok(result))
+    if (is_ok(result)) {
         tell_all_jobs(command, &context.jobs);
-    else
+        result = audit_change(command, &context.access);
+    }
+    if (!is_ok(result))
         kv_batch_rewind(entry->batch, context.kept);
+    command->was_refused = !is_ok(result) && context.access.was_refused;
+    if (command->was_refused)
+        audit_refusal(command, &context.access, result);
     return result;
 }

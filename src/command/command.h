@@ -6,27 +6,32 @@
  * Every writer describes its change as a command: requests of clients as well as tarn's own work.
  * command_evaluate turns it into the rows of one log entry, or into none:
  *
- *  1. The operation is applied. If its idempotency key shows that the request was answered
+ *  1. If a client has sent it, its privileges are checked in the state that it will change.
+ *  2. The operation is applied. If its idempotency key shows that the request was answered
  *     before, it gets the same answer, and the steps below are left out.
- *  2. The fence of the command's task is checked. If this is the task's last command, the task
+ *  3. The fence of the command's task is checked. If this is the task's last command, the task
  *     is ended.
- *  3. Jobs that wait for changes of tables get their tasks.
+ *  4. Jobs that wait for changes of tables get their tasks.
+ *  5. The change gets its audit record.
  *
  * After a failure the batch is empty, except for the record of a refused request that has an
- * idempotency key.
+ * idempotency key, or the audit record of one that lacks a privilege.
  */
+#include "access/audit.h"
+#include "access/requests.h"
 #include "catalog/catalog.h"
 #include "coord/coord.h"
 #include "jobs/jobs.h"
 
 struct command;
 
-/* What an operation may use: three contexts with the same batch, time and memory. */
+/* What an operation may use: four contexts with the same batch, time and memory. */
 struct command_context {
     struct catalog_context catalog;
     struct jobs_context jobs;
     struct coord_context coord;
-    size_t kept; /* a failure rewinds the batch to this mark */
+    struct access_context access; /* only for the command of a client */
+    size_t kept;                  /* a failure rewinds the batch to this mark */
 };
 
 /* A kind of change. Operations are constants; logs name them. */
@@ -35,6 +40,8 @@ struct command_operation {
     /* Fills the batch and the command's results, if it has any. Runs on the core thread, maybe more
      * than once. */
     status (*apply)(struct command *command, struct command_context *context);
+    /* Checks the privileges of a client, before `apply`. NULL: clients cannot ask for it. */
+    status (*authorize)(struct command *command, struct access_context *access);
 };
 
 /* The task that a command belongs to. If the task has a new fence by now, the command changes
@@ -52,12 +59,16 @@ struct command {
     const struct catalog_options *options;
     struct jobs_zones zones; /* for operations on schedules */
     struct command_fence fence;
+    const struct access_caller *caller; /* NULL: tarn's own work, which needs no privilege */
+    enum access_rule_id rule;           /* with a caller */
+    const struct audit_options *audit;  /* NULL: no record is made */
 
     /* Results of the evaluation. */
     uint64_t index;                       /* of the log entry */
     const struct catalog_commit *commits; /* tables that were committed to */
     size_t commit_count;
     bool is_replay;      /* the request had been answered before */
+    bool was_refused;    /* it failed for a missing privilege */
     bool wants_snapshot; /* the writer needs a snapshot that includes the entry */
     uint64_t object_key; /* commands with the same key never share a snapshot; 0: they may */
 };

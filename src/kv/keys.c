@@ -114,6 +114,15 @@ struct key key_cluster(struct str fact)
     return key;
 }
 
+struct key key_access(enum key_access_kind kind)
+{
+    struct key key UNSET;
+    key.size = 0;
+    key_byte(&key, 'A');
+    key_byte(&key, (unsigned char)kind);
+    return key;
+}
+
 struct key key_jobs(enum key_jobs_kind kind)
 {
     struct key key = {.size = 0};

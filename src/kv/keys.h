@@ -36,6 +36,18 @@
  *   C <wh:u32> H <name>                   how far the webhook has come in the change feed
  *   C <wh:u32> i <uuid:16>                idempotency record
  *   C <wh:u32> e <expiry_ms:u64> <uuid:16>  idempotency records by expiry
+ *   C <wh:u32> a <id:u64> <subject>       grants on a namespace, table or view (id 0: on the
+ *                                         warehouse); no subject: the namespace is managed
+ *   C <wh:u32> A <subject text> <above:u64> <id:u64>   the subject has a grant on `id`, which lies
+ *                                         inside `above`
+ *   A c                                   access control (access/rows.c): whether it is on
+ *   A g <subject>                         grants on the server
+ *   A k <subject text> <prefix>           grants on etcd's keys
+ *   A u <subject>                         the roles of a subject, and where it has grants
+ *   A r <name>                            role
+ *   A t <id:u64>                          token
+ *   A l <sequence:u64>                    audit record: JSON
+ *   A L                                   the numbers of the audit records, and the last hash
  *   E c                                   etcd's key space (coord/): its counters
  *   E k <key>                             the live version of a key
  *   E h <key*> 00 01 <~revision:u64>      a version that was replaced or deleted, newest first
@@ -110,6 +122,8 @@ enum key_kind {
     KEY_POLICY_ON = 'Y',
     KEY_WEBHOOK = 'h',
     KEY_WEBHOOK_PROGRESS = 'H',
+    KEY_GRANTS = 'a',
+    KEY_GRANT_INSIDE = 'A',
     KEY_EVENT = 'f',
     KEY_IDEMPOTENCY = 'i',
     KEY_IDEMPOTENCY_EXPIRY = 'e'
@@ -193,6 +207,20 @@ enum key_jobs_kind {
 struct key key_jobs(enum key_jobs_kind kind);
 /* Appends a text that is not the last field: its bytes, none of which is zero, and a zero byte. */
 void key_text(struct key *key, struct str text);
+
+/* Access control (A): the rows of a kind; then its fields. */
+enum key_access_kind {
+    KEY_ACCESS_SWITCH = 'c',
+    KEY_ACCESS_SERVER = 'g',
+    KEY_ACCESS_KEYS = 'k',
+    KEY_ACCESS_SUBJECT = 'u',
+    KEY_ACCESS_ROLE = 'r',
+    KEY_ACCESS_TOKEN = 't',
+    KEY_ACCESS_AUDIT = 'l',
+    KEY_ACCESS_AUDIT_HEAD = 'L'
+};
+enum { KEY_ACCESS_SIZE = 2 };
+struct key key_access(enum key_access_kind kind);
 
 /* Etcd's key space. A key is at most KEY_ETCD_MAX bytes, each 00 in it counted twice. */
 enum { KEY_ETCD_MAX = KEY_SIZE_MAX - 12, KEY_ETCD_HEAD = 2 };

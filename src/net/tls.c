@@ -483,6 +483,40 @@ int64_t tls_other_expiry_s(const struct tls *tls)
     return expiry_of(certificate);
 }
 
+/* A name with a zero byte would be read as a shorter one. */
+static void copy_name(const ASN1_STRING *name, char out[TLS_NAME_SIZE])
+{
+    unsigned char *text = NULL;
+    int size = ASN1_STRING_to_UTF8(&text, name);
+    if (size > 0 && size < TLS_NAME_SIZE && memchr(text, 0, (size_t)size) == NULL) {
+        memcpy(out, text, (size_t)size);
+        out[size] = '\0';
+    }
+    OPENSSL_free(text);
+}
+
+void tls_other_name(const struct tls *tls, char out[TLS_NAME_SIZE])
+{
+    const X509 *certificate = SSL_get0_peer_certificate(tls->ssl);
+    out[0] = '\0';
+    if (tls_other_expiry_s(tls) == 0)
+        return;
+    GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+    for (int i = 0; i < sk_GENERAL_NAME_num(names) && out[0] == '\0'; i++) {
+        const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
+        if (name->type == GEN_URI)
+            copy_name(name->d.uniformResourceIdentifier, out);
+        if (!str_starts(str_from(out), STR("spiffe://")))
+            out[0] = '\0';
+    }
+    GENERAL_NAMES_free(names);
+    const X509_NAME *subject = X509_get_subject_name(certificate);
+    int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+    if (out[0] == '\0' && at >= 0 && X509_NAME_get_index_by_NID(subject, NID_commonName, at) < 0)
+        copy_name(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)), out);
+    ERR_clear_error();
+}
+
 bool tls_other_may_serve(const struct tls *tls)
 {
     X509 *certificate = SSL_get0_peer_certificate(tls->ssl);

@@ -67,6 +67,9 @@ int64_t tls_other_expiry_s(const struct tls *tls);
 const char *tls_error(const struct tls *tls);
 
 enum { TLS_NAME_SIZE = 256 };
+/* Whom the other side's verified certificate names: its SPIFFE id (a URI spiffe://...), or else its
+ * one common name. "": it has neither, or the name is too long. */
+void tls_other_name(const struct tls *tls, char out[TLS_NAME_SIZE]);
 /* Whether the other side's certificate may be used by a server. That of a client may not. */
 bool tls_other_may_serve(const struct tls *tls);
 /*

@@ -360,21 +360,40 @@ static void take_snapshot(const struct admin *admin, struct http_exchange *excha
     node_snapshot_now(admin->api->node, snapshot_done, call);
 }
 
+/* False: the request was refused, and has its answer. */
+static bool is_allowed(const struct admin *admin, struct http_exchange *exchange,
+                       enum access_rule_id rule)
+{
+    const struct checking *checking = &admin->api->checking;
+    struct diag diag = {.count = 0};
+    struct access_context access;
+    status result = checking_locally(checking, exchange, rule, &diag, &access);
+    checking_report_read(checking, &access, result);
+    if (!is_ok(result))
+        http_respond_status(exchange, result.code, &diag);
+    else if (access.is_enforced && rule != RULE_CLUSTER_SHOW)
+        LOG(checking->log, INFO, "access.operated", "a client asks for a change of the cluster",
+            TEXT("user", access.user), CSTR("method", http_method_name(exchange->method)),
+            TEXT("path", exchange->path), TEXT("client", exchange->client_address));
+    return is_ok(result);
+}
+
 bool cluster_handle(const struct admin *admin, struct http_exchange *exchange)
 {
     const struct str below = STR("/v1/cluster/");
     bool reads = exchange->method == HTTP_METHOD_GET || exchange->method == HTTP_METHOD_HEAD;
-    if (str_is(exchange->path, "/v1/snapshot")) {
-        take_snapshot(admin, exchange);
-        return true;
-    }
-    if (str_is(exchange->path, "/v1/cluster") && reads) {
-        show(admin, exchange, 200);
-        return true;
-    }
-    if (!str_starts(exchange->path, below))
+    bool takes = str_is(exchange->path, "/v1/snapshot");
+    bool shows = str_is(exchange->path, "/v1/cluster") && reads;
+    if (!takes && !shows && !str_starts(exchange->path, below))
         return false;
-    change(admin, exchange,
-           (struct str){exchange->path.data + below.size, exchange->path.size - below.size});
+    if (!is_allowed(admin, exchange,
+                    takes ? RULE_SNAPSHOT_TAKE : (shows ? RULE_CLUSTER_SHOW : RULE_CLUSTER_CHANGE)))
+        return true;
+    if (takes)
+        take_snapshot(admin, exchange);
+    else if (shows)
+        show(admin, exchange, 200);
+    else
+        change(admin, exchange, str_from_pos(exchange->path, below.size));
     return true;
 }

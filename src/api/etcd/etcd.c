@@ -15,6 +15,14 @@ static const uint64_t read_wait_max_ns = UINT64_C(7000000000);
     {                                                                                              \
         .data = (path_), .size = sizeof(path_) - 1                                                 \
     }
+#define LOGIN "/etcdserverpb.Auth/Authenticate"
+
+static status authorize_write(struct command *command, struct access_context *access)
+{
+    const struct etcd_change *change = command->user;
+    return access_check_keys(access, change->request);
+}
+
 static status apply_write(struct command *command, struct command_context *context)
 {
     const struct etcd_change *change = command->user;
@@ -24,18 +32,20 @@ static status apply_write(struct command *command, struct command_context *conte
 }
 
 static const struct etcd_method methods[] = {
-    {METHOD("/etcdserverpb.KV/Put"), COORD_PUT, &etcd_put_request, &etcd_put_response,
-     .write = {"KEY_PUT", apply_write}},
-    {METHOD("/etcdserverpb.KV/Range"), COORD_RANGE, &etcd_range_request, &etcd_range_response},
-    {METHOD("/etcdserverpb.KV/Txn"), COORD_TXN, &etcd_txn_request, &etcd_txn_response,
-     .write = {"KEY_TRANSACTION", apply_write}},
-    {METHOD("/etcdserverpb.KV/DeleteRange"), COORD_DELETE, &etcd_delete_request,
-     &etcd_delete_response, .write = {"KEY_DELETE", apply_write}},
-    {METHOD("/etcdserverpb.KV/Compact"), COORD_COMPACT, &etcd_compact_request,
-     &etcd_compact_response, .write = {"KEY_COMPACT", apply_write}},
-    {METHOD("/etcdserverpb.Cluster/MemberList"), .run = etcd__member_list},
-    {METHOD("/etcdserverpb.Maintenance/Status"), .run = etcd__status},
-    {METHOD("/etcdserverpb.Maintenance/Alarm"), .run = etcd__alarm},
+    {METHOD("/etcdserverpb.KV/Put"), RULE_KEY_PUT, COORD_PUT, &etcd_put_request, &etcd_put_response,
+     .write = {"KEY_PUT", apply_write, authorize_write}},
+    {METHOD("/etcdserverpb.KV/Range"), RULE_KEY_RANGE, COORD_RANGE, &etcd_range_request,
+     &etcd_range_response},
+    {METHOD("/etcdserverpb.KV/Txn"), RULE_KEY_TRANSACTION, COORD_TXN, &etcd_txn_request,
+     &etcd_txn_response, .write = {"KEY_TRANSACTION", apply_write, authorize_write}},
+    {METHOD("/etcdserverpb.KV/DeleteRange"), RULE_KEY_DELETE, COORD_DELETE, &etcd_delete_request,
+     &etcd_delete_response, .write = {"KEY_DELETE", apply_write, authorize_write}},
+    {METHOD("/etcdserverpb.KV/Compact"), RULE_KEY_COMPACT, COORD_COMPACT, &etcd_compact_request,
+     &etcd_compact_response, .write = {"KEY_COMPACT", apply_write, authorize_write}},
+    {METHOD("/etcdserverpb.Cluster/MemberList"), RULE_ETCD_MEMBER_LIST, .run = etcd__member_list},
+    {METHOD("/etcdserverpb.Maintenance/Status"), RULE_ETCD_STATUS, .run = etcd__status},
+    {METHOD("/etcdserverpb.Maintenance/Alarm"), RULE_ETCD_ALARM, .run = etcd__alarm},
+    {METHOD(LOGIN), RULE_ETCD_AUTHENTICATE, .run = etcd__authenticate},
 };
 
 static const struct etcd_method *find_method(struct str path)
@@ -52,16 +62,21 @@ bool etcd_refuses_stream(struct str path)
            str_is(path, "/etcdserverpb.Watch/Watch");
 }
 
-status etcd_open(struct etcd *etcd, struct node *node, struct env *env, struct log *log,
-                 struct metrics *metrics, struct diag *diag)
+bool etcd_is_login(struct str path)
+{
+    return str_is(path, LOGIN);
+}
+
+status etcd_open(struct etcd *etcd, const struct checking *checking, struct diag *diag)
 {
     _Static_assert(COUNTOF(methods) <= ETCD_METHODS_MAX, "each method has a label");
-    etcd->node = node;
-    etcd->env = env;
-    etcd->log = log;
-    for (size_t i = 0; metrics != NULL && i < COUNTOF(methods); i++)
-        etcd->route_labels[i] = metrics_label(metrics, LABEL_HTTP_ROUTE, methods[i].path);
-    return etcd__deadlines_open(env, diag, &etcd->deadlines);
+    etcd->node = checking->node;
+    etcd->env = checking->env;
+    etcd->log = checking->log;
+    etcd->checking = checking;
+    for (size_t i = 0; i < COUNTOF(methods); i++)
+        etcd->route_labels[i] = metrics_label(checking->metrics, LABEL_HTTP_ROUTE, methods[i].path);
+    return etcd__deadlines_open(etcd->env, diag, &etcd->deadlines);
 }
 
 void etcd_close(struct etcd *etcd)
@@ -77,10 +92,23 @@ static struct coord_context context_of(struct etcd_call *call)
     return (struct coord_context){.arena = call->exchange->arena, .diag = &call->diag};
 }
 
+static status authorize_read(struct etcd_call *call)
+{
+    struct access_context access;
+    status result = checking_begin(call->etcd->checking, call->exchange, call->read.snapshot,
+                                   call->method->rule, &call->diag, &access);
+    if (is_ok(result))
+        result = access_check_keys(&access, &call->request);
+    checking_report_read(call->etcd->checking, &access, result);
+    return result;
+}
+
 static void read_ready(struct http_exchange *exchange)
 {
     struct etcd_call *call = exchange->user;
     call->result = call->read.result;
+    if (is_ok(call->result))
+        call->result = authorize_read(call);
     if (is_ok(call->result)) {
         struct coord_context context = context_of(call);
         context.view = &call->read.snapshot->reader;
@@ -116,7 +144,7 @@ static void clean_next(struct http_exchange *exchange);
 static void send_to_leader(struct http_exchange *exchange)
 {
     const struct etcd_call *call = exchange->user;
-    forward_exchange(call->etcd->node, call->etcd->env, exchange, FORWARD_API, false, etcd__refuse);
+    forward_exchange(call->etcd->node, call->etcd->env, exchange, FORWARD_API, false, etcd_refuse);
 }
 
 /* The write is done, with call->result. */
@@ -125,6 +153,7 @@ static void written(struct http_exchange *exchange)
     const struct etcd_call *call = exchange->user;
     bool cleans = is_ok(call->result) && call->request.kind == COORD_COMPACT &&
                   call->response.compact.cleaning;
+    checking_report_write(call->etcd->checking, call->result.code == STATUS_DENIED, call->result);
     if (call->result.code == STATUS_NOT_LEADER && forward_may(exchange))
         send_to_leader(exchange);
     else if (cleans)
@@ -148,6 +177,8 @@ static void submit_write(struct etcd_call *call, struct str body)
     call->proposal =
         (struct proposal){.command = {.operation = &call->method->write, .user = &call->change},
                           .task = writing_task(call->exchange, write_done, &call->diag)};
+    checking_sign(call->etcd->checking, call->exchange, call->method->rule,
+                  &call->proposal.command);
     /* After the submission the core thread has the call, and may answer it before this returns. */
     status submitted =
         deadline_ns == UINT64_MAX
@@ -216,10 +247,25 @@ static status start(struct etcd_call *call, struct str body)
     return too_large ? FAIL(&call->diag, TOO_LARGE, "the request is too large") : result;
 }
 
+/* The methods about the cluster work without a quorum. */
+static void run_other(struct etcd_call *call, struct str body)
+{
+    struct access_context access;
+    if (call->method->rule != RULE_ETCD_AUTHENTICATE) {
+        call->result = checking_locally(call->etcd->checking, call->exchange, call->method->rule,
+                                        &call->diag, &access);
+        checking_report_read(call->etcd->checking, &access, call->result);
+    }
+    if (is_ok(call->result))
+        call->method->run(call, body);
+    else
+        etcd__answer(call->exchange);
+}
+
 static void run(struct etcd_call *call, struct str body)
 {
     if (call->method->run != NULL) {
-        call->method->run(call, body);
+        run_other(call, body);
         return;
     }
     call->result = start(call, body);

@@ -70,6 +70,8 @@ static struct refusal refusal_of(int32_t code)
         {STATUS_CANCELLED, GRPC_UNAVAILABLE, "etcdserver: server stopped"},
         {STATUS_COMMIT_UNKNOWN, GRPC_UNAVAILABLE,
          "etcdserver: request timed out, possibly due to previous leader failure"},
+        {STATUS_DENIED, GRPC_PERMISSION_DENIED, "etcdserver: permission denied"},
+        {STATUS_UNAUTHENTICATED, GRPC_UNAUTHENTICATED, "etcdserver: invalid auth token"},
         {STATUS_CORRUPT, GRPC_DATA_LOSS, "etcdserver: corrupt cluster"},
     };
     for (size_t i = 0; i < COUNTOF(known); i++)
@@ -85,7 +87,7 @@ void etcd__refuse_late(struct http_exchange *exchange)
 
 /* Tells the client that its request did not happen, where that is certain, even after the
  * deadline. */
-void etcd__refuse(struct http_exchange *exchange, int32_t code, const struct diag *diag)
+void etcd_refuse(struct http_exchange *exchange, int32_t code, const struct diag *diag)
 {
     struct refusal refusal = refusal_of(code);
     const char *text = refusal.text != NULL ? refusal.text : diag_message(diag, code);
@@ -115,7 +117,7 @@ static void answer_failure(struct etcd_call *call)
         LOG(call->etcd->log, ERROR, "etcd.failed", "a request of etcd's API failed",
             TEXT("method", call->method->path),
             CSTR("why", diag_message(&call->diag, call->result.code)));
-    etcd__refuse(call->exchange, call->result.code, &call->diag);
+    etcd_refuse(call->exchange, call->result.code, &call->diag);
 }
 
 void etcd__answer(struct http_exchange *exchange)

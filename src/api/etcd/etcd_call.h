@@ -37,11 +37,13 @@ struct etcd_call {
     struct etcd_write *write; /* instead of the proposal, where the client set a deadline */
     struct arena clean_arena; /* of one step of cleaning after a compaction */
     bool cleaning;            /* a step is running */
+    struct str password;      /* of a login */
     struct diag diag;         /* large, and last: not zeroed */
 };
 
 struct etcd_method {
     struct str path;
+    enum access_rule_id rule;
     /* For a KV method: its request and response inside of the call. */
     enum coord_kind kind;
     const struct wire_message *request;
@@ -54,8 +56,6 @@ struct etcd_method {
 /* etcd_answer.c: sends call->result and call->response. Loop thread; the call has been freed
  * afterwards. */
 void etcd__answer(struct http_exchange *exchange);
-/* Answers with a failure of status.def, with etcd's text for it. */
-void etcd__refuse(struct http_exchange *exchange, int32_t code, const struct diag *diag);
 /* Answers "context deadline exceeded": the client does not wait any more. */
 void etcd__refuse_late(struct http_exchange *exchange);
 /* Sends an answer other than call->response. */
@@ -77,3 +77,6 @@ status etcd__write_within(struct etcd_call *call, struct str body, uint64_t dead
 void etcd__member_list(struct etcd_call *call, struct str body);
 void etcd__status(struct etcd_call *call, struct str body);
 void etcd__alarm(struct etcd_call *call, struct str body);
+
+/* etcd_auth.c */
+void etcd__authenticate(struct etcd_call *call, struct str body);

@@ -81,7 +81,7 @@ void etcd__member_list(struct etcd_call *call, struct str body)
         arena_alloc(exchange->arena, sizeof(*members) * (node->member_count + 1));
     struct str *urls = arena_alloc(exchange->arena, sizeof(*urls) * 2 * (node->member_count + 1));
     if (members == NULL || urls == NULL) {
-        etcd__refuse(exchange, STATUS_NOMEM, NULL);
+        etcd_refuse(exchange, STATUS_NOMEM, NULL);
         return;
     }
     for (size_t i = 0; i < node->member_count; i++)

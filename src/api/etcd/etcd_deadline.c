@@ -195,7 +195,9 @@ static void done(struct node_task *self, status result, struct kv_snapshot *snap
 static status prepare(struct etcd_write *write, struct etcd_call *call, struct str body)
 {
     struct str copy = arena_copy(&write->arena, body);
-    if (copy.data == NULL)
+    struct command *command = &write->proposal.command;
+    command->caller = access_caller_copy(command->caller, &write->arena);
+    if (copy.data == NULL || command->caller == NULL)
         return FAIL(&call->diag, NOMEM, "out of memory");
     write->request.kind = call->request.kind;
     write->response.kind = call->response.kind;
@@ -216,9 +218,9 @@ status etcd__write_within(struct etcd_call *call, struct str body, uint64_t dead
     write->deadline_ns = deadline_ns;
     arena_init(&write->arena, call->exchange->arena->allocator, WRITE_MEMORY);
     write->change = (struct etcd_change){&write->request, &write->response, &write->error};
-    write->proposal =
-        (struct proposal){.command = {.operation = &call->method->write, .user = &write->change},
-                          .task = writing_task(call->exchange, done, &write->diag)};
+    write->proposal = (struct proposal){.command = call->proposal.command,
+                                        .task = writing_task(call->exchange, done, &write->diag)};
+    write->proposal.command.user = &write->change;
     write->proposal.task.arena = &write->arena;
     call->write = write;
     status result = prepare(write, call, body);

@@ -126,6 +126,13 @@ static const struct wire_field alarm_request_fields[] = {
 const struct wire_message etcd_alarm_request =
     MESSAGE(alarm_request_fields, struct etcd_alarm_request);
 
+static const struct wire_field login_request_fields[] = {
+    FIELD(1, BYTES, struct etcd_login_request, name),
+    FIELD(2, BYTES, struct etcd_login_request, password),
+};
+const struct wire_message etcd_login_request =
+    MESSAGE(login_request_fields, struct etcd_login_request);
+
 /* --- responses --- */
 
 static const struct wire_field range_response_fields[] = {
@@ -209,3 +216,10 @@ static const struct wire_field alarm_response_fields[] = {
 };
 const struct wire_message etcd_alarm_response =
     MESSAGE(alarm_response_fields, struct etcd_alarm_response);
+
+static const struct wire_field login_response_fields[] = {
+    SUB(1, MESSAGE, struct etcd_login_response, header, header),
+    FIELD(2, BYTES, struct etcd_login_response, token),
+};
+const struct wire_message etcd_login_response =
+    MESSAGE(login_response_fields, struct etcd_login_response);

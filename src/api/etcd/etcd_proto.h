@@ -46,6 +46,14 @@ struct etcd_alarm_request {
 struct etcd_alarm_response {
     struct coord_header header;
 };
+struct etcd_login_request {
+    struct str name;
+    struct str password;
+};
+struct etcd_login_response {
+    struct coord_header header;
+    struct str token;
+};
 
 /* Requests; each is decoded into its member of a coord_request or into the struct named here. */
 extern const struct wire_message etcd_range_request;
@@ -54,6 +62,7 @@ extern const struct wire_message etcd_delete_request;
 extern const struct wire_message etcd_txn_request;
 extern const struct wire_message etcd_compact_request;
 extern const struct wire_message etcd_alarm_request;
+extern const struct wire_message etcd_login_request;
 
 extern const struct wire_message etcd_range_response;
 extern const struct wire_message etcd_put_response;
@@ -63,3 +72,4 @@ extern const struct wire_message etcd_compact_response;
 extern const struct wire_message etcd_member_list_response;
 extern const struct wire_message etcd_status_response;
 extern const struct wire_message etcd_alarm_response;
+extern const struct wire_message etcd_login_response;

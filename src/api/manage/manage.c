@@ -32,6 +32,8 @@ static void respond(struct http_exchange *exchange)
         http_respond_status(exchange, call->result.code, &call->diag);
         return;
     }
+    if (call->route->rule == RULE_ACCESS_INIT)
+        folder_token_withdraw(&call->api->checking.folder_token);
     header.value = arena_printf(exchange->arena, "%" PRIu64, call->session);
     const struct http_response response = {
         .status_code = call->answer.size > 0 ? call->http : 204,
@@ -65,8 +67,17 @@ static status check(struct pool_job *job)
 static void checked(struct pool_job *job, status result)
 {
     struct manage_call *call = CONTAINER_OF(job, struct manage_call, job);
+    checking_report_read(&call->api->checking, call->access, result);
     call->result = result;
     http_exchange_post(call->exchange, respond);
+}
+
+static status authorize_read(struct manage_call *call)
+{
+    call->access = &call->access_of_read;
+    TRY(checking_begin(&call->api->checking, call->exchange, call->snapshot, call->route->rule,
+                       &call->diag, call->access));
+    return manage__authorize(call, call->access);
 }
 
 static void read_ready(struct http_exchange *exchange)
@@ -79,8 +90,12 @@ static void read_ready(struct http_exchange *exchange)
         return;
     }
     call->session = call->snapshot->meta.applied_index;
-    if (call->route->read != NULL) {
-        fail(call, call->route->read(call));
+    status result = authorize_read(call);
+    if (is_ok(result) && call->route->read != NULL)
+        result = call->route->read(call);
+    if (!is_ok(result) || call->route->read != NULL) {
+        checking_report_read(&call->api->checking, call->access, result);
+        fail(call, result);
         return;
     }
     call->job = (struct pool_job){.work = check, .done = checked, .diag = &call->diag};
@@ -132,23 +147,12 @@ static void change_done(struct node_task *self, status result, struct kv_snapsho
     kv_snapshot_close(snapshot);
     call->result = result;
     call->session = self->index;
+    call->access = NULL;
+    checking_report_write(&call->api->checking, call->proposal.command.was_refused, result);
     if (is_ok(result) && call->wait_ms == 0)
         event_waits_hint(call->api->waits);
     bool elsewhere = result.code == STATUS_NOT_LEADER && forward_may(call->exchange);
     http_exchange_post(call->exchange, elsewhere ? send_to_leader : change_answer);
-}
-
-/* The state that this node has now is enough, since the change itself is evaluated over the newest
- * one. */
-static status prepare(struct manage_call *call)
-{
-    if (call->route->prepare == NULL)
-        return OK;
-    TRY(node_read(call->api->node, &call->diag, &call->snapshot));
-    status result = call->route->prepare(call);
-    kv_snapshot_close(call->snapshot);
-    call->snapshot = NULL;
-    return result;
 }
 
 static void start_change(struct manage_call *call)
@@ -159,11 +163,30 @@ static void start_change(struct manage_call *call)
                                       .options = call->api->options,
                                       .zones = zones_of(call->api->env)},
                           .task = writing_task(call->exchange, change_done, &call->diag)};
-    status result = prepare(call);
-    if (is_ok(result))
-        result = node_submit(call->api->node, proposal_task(&call->proposal), &call->diag);
+    checking_sign(&call->api->checking, call->exchange, call->route->rule, &call->proposal.command);
+    status result = node_submit(call->api->node, proposal_task(&call->proposal), &call->diag);
     /* After the submission the core thread has the call. */
     if (!is_ok(result))
+        fail(call, result);
+}
+
+/* Nothing is prepared for a client that may not make the change. The request is still evaluated,
+ * which refuses it and makes its audit record. */
+static void prepare(struct http_exchange *exchange)
+{
+    struct manage_call *call = exchange->user;
+    status result = call->read.result;
+    if (is_ok(result)) {
+        call->snapshot = call->read.snapshot;
+        call->is_unprepared = !is_ok(authorize_read(call));
+        diag_reset(&call->diag);
+        result = call->is_unprepared ? OK : call->route->prepare(call);
+        kv_snapshot_close(call->snapshot);
+        call->snapshot = NULL;
+    }
+    if (is_ok(result))
+        start_change(call);
+    else
         fail(call, result);
 }
 
@@ -203,6 +226,8 @@ bool manage_handle(struct api *api, struct http_exchange *exchange)
         start_read(call);
     else if (!node_is_leader(api->node) && forward_may(exchange))
         send_to_leader(exchange);
+    else if (call->route->prepare != NULL)
+        reading_start(api->node, exchange, &call->read, &call->diag, prepare);
     else
         start_change(call);
     return true;

@@ -40,3 +40,5 @@
 
 /* Answers the exchange; false when its path is below neither root. Loop thread. */
 bool manage_handle(struct api *api, struct http_exchange *exchange);
+/* Whether the request is for a route that needs no identity. */
+bool manage_is_login(const struct http_exchange *exchange);

@@ -4,6 +4,7 @@
  * manage_internal.h - the state of one management call: route, [pool], read or change, answer. It
  * is in the exchange's arena; the thread that has the call owns the arena.
  */
+#include "access/tokens.h"
 #include "api/events.h"
 #include "api/manage/manage.h"
 #include "api/pool_job.h"
@@ -19,6 +20,7 @@ struct manage_call;
 struct manage_route {
     enum http_method method;
     const char *path; /* behind its root; {w}, {ns}, {t}, {v} stand for segments */
+    enum access_rule_id rule;
     /* Over a snapshot, on the loop thread. */
     status (*read)(struct manage_call *call);
     /* Over a snapshot, on a pool thread. */
@@ -29,7 +31,9 @@ struct manage_route {
     /* Core thread: a change of the catalog, or of jobs. */
     status (*change)(struct manage_call *call, struct catalog_context *context);
     status (*change_jobs)(struct manage_call *call, struct jobs_context *context);
-    struct command_operation operation; /* names the change in logs; calls one of the two above */
+    /* Core thread, with call->access: a change of tokens, roles or grants. */
+    status (*change_access)(struct manage_call *call);
+    struct command_operation operation; /* names the change in logs; calls one of the three above */
 };
 
 struct manage_call {
@@ -45,6 +49,11 @@ struct manage_call {
     uint64_t page_size;
     struct api_read read;
     struct kv_snapshot *snapshot;
+    struct access_context *access; /* of the read or change that runs */
+    struct access_context access_of_read;
+    bool is_unprepared; /* the request was refused, so `prepare` has not run */
+    struct access_new_token token;
+    uint64_t after; /* of the audit log */
     struct proposal proposal;
     struct pool_job job;
     struct catalog_warehouse_change wanted;
@@ -73,6 +82,34 @@ bool manage__id_parse(struct str text, uint32_t *out_warehouse, uint64_t *out_ob
 /* The warehouse of the path, by name or id. NO_SUCH_WAREHOUSE. */
 status manage__warehouse(struct manage_call *call, struct kv_reader *view, struct arena *arena,
                          struct catalog_warehouse *out);
+
+/* manage_check.c: checks the privileges of the caller by the route's rule. */
+status manage__authorize(struct manage_call *call, struct access_context *access);
+/* Whether the caller may see a task; NOT_FOUND if it may not. */
+status manage__shows_task(struct manage_call *call, const struct jobs_task *task, bool *out);
+status manage__need_task(struct manage_call *call, const struct jobs_task *task);
+/* Whether the caller may have this work done: once, or by a job. */
+status manage__check_work(struct manage_call *call, const struct jobs_work *work, bool is_job);
+/* Checks a privilege on the warehouse of the path, or on a namespace or table in it. */
+status manage__need(struct manage_call *call, enum access_kind kind,
+                    const struct catalog_ident *ident, uint32_t set);
+
+/* manage_access.c */
+status manage__access_status(struct manage_call *call);
+status manage__access_switch(struct manage_call *call);
+status manage__access_init(struct manage_call *call);
+status manage__logins(struct manage_call *call);
+status manage__whoami(struct manage_call *call);
+status manage__token_prepare(struct manage_call *call);
+status manage__token_create(struct manage_call *call);
+status manage__tokens(struct manage_call *call);
+status manage__token_revoke(struct manage_call *call);
+status manage__roles(struct manage_call *call);
+status manage__access_change(struct manage_call *call);
+status manage__grants(struct manage_call *call);
+status manage__explain(struct manage_call *call);
+status manage__who_can(struct manage_call *call);
+status manage__audit(struct manage_call *call);
 
 /* manage_warehouse.c */
 status manage__info(struct manage_call *call);

@@ -127,6 +127,7 @@ status manage__job_define(struct manage_call *call, struct jobs_context *context
     struct jobs_definition definition;
     TRY(need_body(call));
     TRY(jobs_read_definition(call->body, context->arena, context->diag, &definition));
+    TRY(manage__check_work(call, &definition.work, true));
     TRY(jobs_define(context, &definition));
     return answer_job(call, context, definition.name);
 }
@@ -174,7 +175,14 @@ status manage__tasks(struct manage_call *call)
     TRY(jobs_list_tasks(&context, call->ident.name, after, max, &list, &count));
     if (count == max)
         next = arena_printf(context.arena, "%" PRIu64, list[count - 1].id);
-    return answer_tasks(call, list, count, next);
+    size_t shown = 0;
+    for (size_t i = 0; i < count; i++) {
+        bool shows = false;
+        TRY(manage__shows_task(call, &list[i], &shows));
+        if (shows)
+            list[shown++] = list[i];
+    }
+    return answer_tasks(call, list, shown, next);
 }
 
 static status show_task(struct manage_call *call, struct jobs_context *context, uint64_t id)
@@ -200,34 +208,40 @@ status manage__task_logs(struct manage_call *call)
     return manage__write_said(&context, id, &call->answer);
 }
 
+/* The result may be an older task with the same unique name, which the caller must not see. */
+static status submit_one(struct manage_call *call, struct jobs_context *context,
+                         const struct json *json, struct jobs_task *out)
+{
+    struct jobs_work work;
+    TRY(jobs_read_work(json, context->arena, context->diag, &work));
+    TRY(manage__check_work(call, &work, false));
+    TRY(jobs_submit(context, &work, 0, out));
+    return manage__need_task(call, out);
+}
+
 /* Submits all tasks or none. */
 static status submit_many(struct manage_call *call, struct jobs_context *context,
                           const struct json *list)
 {
     size_t count = json_size(list);
     struct jobs_task *tasks = ARENA_ARRAY(context->arena, struct jobs_task, count + 1);
-    struct jobs_work work;
     if (!json_is(list, JSON_ARRAY) || count > BATCH_MAX)
         return FAIL(&call->diag, INVALID, "\"tasks\" must be an array of at most %d tasks",
                     BATCH_MAX);
     if (tasks == NULL)
         return FAIL(&call->diag, NOMEM, "could not take the tasks: no memory");
-    for (size_t i = 0; i < count; i++) {
-        TRY(jobs_read_work(json_at(list, i), context->arena, context->diag, &work));
-        TRY(jobs_submit(context, &work, 0, &tasks[i]));
-    }
+    for (size_t i = 0; i < count; i++)
+        TRY(submit_one(call, context, json_at(list, i), &tasks[i]));
     return answer_tasks(call, tasks, count, (struct str){"", 0});
 }
 
 status manage__task_submit(struct manage_call *call, struct jobs_context *context)
 {
-    struct jobs_work work;
     struct jobs_task task;
     TRY(need_body(call));
     if (json_get(call->body, "tasks") != NULL)
         return submit_many(call, context, json_get(call->body, "tasks"));
-    TRY(jobs_read_work(call->body, context->arena, context->diag, &work));
-    TRY(jobs_submit(context, &work, 0, &task));
+    TRY(submit_one(call, context, call->body, &task));
     return answer_task(call, &task);
 }
 

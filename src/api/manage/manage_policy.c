@@ -45,6 +45,13 @@ static status answer(struct manage_call *call, const struct catalog_policy *poli
     return OK;
 }
 
+static status check_target(struct manage_call *call, const struct policy_target *target,
+                           uint32_t privilege)
+{
+    return manage__need(call, target->kind == POLICY_ON_TABLE ? ACCESS_TABLE : ACCESS_NAMESPACE,
+                        &target->ident, privilege);
+}
+
 /* --- looking --- */
 
 /* An unknown type matches no policy. */
@@ -95,6 +102,7 @@ status manage__policies_applicable(struct manage_call *call)
     size_t count = 0;
     if (call->ident.level_count > 0)
         target.kind = call->ident.name.size > 0 ? POLICY_ON_TABLE : POLICY_ON_NAMESPACE;
+    TRY(check_target(call, &target, PRIVILEGE_DESCRIBE));
     TRY(catalog_policy_applicable(&context, call->warehouse, &target, list, &count));
     json_writer_init(&w, &call->answer);
     jw_object(&w);
@@ -177,7 +185,7 @@ static status read_target(struct manage_call *call, struct policy_target *out)
     if (kind == POLICY_ON_TABLE)
         path.name = path.levels[--path.level_count];
     *out = (struct policy_target){.kind = (enum policy_target_kind)kind, .ident = path};
-    return OK;
+    return check_target(call, out, PRIVILEGE_MAINTAIN);
 }
 
 status manage__policy_attach(struct manage_call *call, struct catalog_context *context)

@@ -7,114 +7,148 @@
 
 enum { METHODS_SIZE_MAX = 128 };
 
+static status authorize(struct command *command, struct access_context *access)
+{
+    struct manage_call *call = command->user;
+    TRY(manage__authorize(call, access));
+    if (call->is_unprepared)
+        return FAIL(&call->diag, UNAVAILABLE, "the grants have changed meanwhile; try again");
+    return OK;
+}
+
 static status apply(struct command *command, struct command_context *context)
 {
     struct manage_call *call = command->user;
     const struct manage_route *route = call->route;
     /* Starts anew, since the change may be evaluated again in a later term. */
     buf_init(&call->answer, context->catalog.arena, MANAGE_ANSWER_MAX);
-    return route->change != NULL ? route->change(call, &context->catalog)
-                                 : route->change_jobs(call, &context->jobs);
+    if (route->change_access != NULL)
+        return route->change_access(call);
+    if (route->change_jobs != NULL)
+        return route->change_jobs(call, &context->jobs);
+    TRY(route->change(call, &context->catalog));
+    if (route->rule != RULE_WAREHOUSE_CREATE)
+        return OK;
+    struct access_object warehouse;
+    TRY(access_warehouse(call->access, call->wanted.name, &warehouse));
+    access_note(call->access, &warehouse);
+    return access_created(call->access, &warehouse);
 }
 
+/* Each route names its row of access/rules.def. */
 #define GET HTTP_METHOD_GET
 #define POST HTTP_METHOD_POST
 #define PUT HTTP_METHOD_PUT
 #define DELETE HTTP_METHOD_DELETE
-#define READ(path, function)                                                                       \
+#define ROUTE(method, path, name, ...)                                                             \
     {                                                                                              \
-        GET, path, .read = function                                                                \
+        method, path, RULE_##name, __VA_ARGS__                                                     \
     }
+#define WRITE(method, path, name, ...)                                                             \
+    ROUTE(method, path, name, .operation = {#name, apply, authorize}, __VA_ARGS__)
+#define READ(path, name, function) ROUTE(GET, path, name, .read = function)
 #define PREPARED(method, path, name, prepare_, function)                                           \
-    {                                                                                              \
-        method, path, .prepare = prepare_, .change = function, .operation = { name, apply }        \
-    }
-#define CHANGE(method, path, name, function) PREPARED(method, path, name, NULL, function)
+    WRITE(method, path, name, .prepare = prepare_, .change = function)
+#define CHANGE(method, path, name, function) WRITE(method, path, name, .change = function)
+#define JOBS(method, path, name, function) WRITE(method, path, name, .change_jobs = function)
+#define ACCESS(method, path, name, function) WRITE(method, path, name, .change_access = function)
 #define UPDATE(path)                                                                               \
-    PREPARED(POST, path, "WAREHOUSE_UPDATE", manage__warehouse_prepare_update,                     \
+    PREPARED(POST, path, WAREHOUSE_UPDATE, manage__warehouse_prepare_update,                       \
              manage__warehouse_change)
-#define OBJECT(path)                                                                               \
-    READ(path, manage__protection), CHANGE(POST, path, "OBJECT_PROTECT", manage__protect)
-#define JOBS(method, path, name, function)                                                         \
-    {                                                                                              \
-        method, path, .change_jobs = function, .operation = { name, apply }                        \
-    }
+#define OBJECT(path, kind)                                                                         \
+    READ(path, kind##_PROTECTION, manage__protection),                                             \
+        CHANGE(POST, path, kind##_PROTECT, manage__protect)
 
 static const struct manage_route own_routes[] = {
-    READ("info", manage__info),
-    READ("warehouse", manage__warehouse_list),
-    PREPARED(POST, "warehouse", "WAREHOUSE_CREATE", manage__warehouse_prepare_create,
+    READ("info", INFO, manage__info),
+    READ("warehouse", WAREHOUSE_LIST, manage__warehouse_list),
+    PREPARED(POST, "warehouse", WAREHOUSE_CREATE, manage__warehouse_prepare_create,
              manage__warehouse_change),
-    READ("warehouse/{w}", manage__warehouse_show),
+    READ("warehouse/{w}", WAREHOUSE_SHOW, manage__warehouse_show),
     UPDATE("warehouse/{w}"),
-    CHANGE(DELETE, "warehouse/{w}", "WAREHOUSE_DROP", manage__warehouse_drop),
+    CHANGE(DELETE, "warehouse/{w}", WAREHOUSE_DROP, manage__warehouse_drop),
     UPDATE("warehouse/{w}/storage"),
     UPDATE("warehouse/{w}/storage-credential"),
     UPDATE("warehouse/{w}/delete-profile"),
-    {POST, "warehouse/{w}/validate", .check = manage__validate},
-    {POST, "warehouse/{w}/storage/validate-access", .check = manage__validate},
-    READ("warehouse/{w}/deleted-tabulars", manage__dropped_list),
-    CHANGE(POST, "warehouse/{w}/deleted-tabulars/undrop", "OBJECT_UNDROP", manage__undrop),
-    CHANGE(POST, "warehouse/{w}/deleted-tabulars/expire", "DROPPED_EXPIRE", manage__expire),
-    READ("warehouse/{w}/purges", manage__purges),
-    READ("warehouse/{w}/protection", manage__warehouse_protection),
-    CHANGE(POST, "warehouse/{w}/protection", "WAREHOUSE_PROTECT", manage__warehouse_protect),
-    READ("warehouse/{w}/webhooks", manage__webhooks),
-    PREPARED(POST, "warehouse/{w}/webhooks", "WEBHOOK_CREATE", manage__webhook_prepare,
+    ROUTE(POST, "warehouse/{w}/validate", WAREHOUSE_VALIDATE, .check = manage__validate),
+    ROUTE(POST, "warehouse/{w}/storage/validate-access", WAREHOUSE_VALIDATE,
+          .check = manage__validate),
+    READ("warehouse/{w}/deleted-tabulars", DROPPED_LIST, manage__dropped_list),
+    CHANGE(POST, "warehouse/{w}/deleted-tabulars/undrop", OBJECT_UNDROP, manage__undrop),
+    CHANGE(POST, "warehouse/{w}/deleted-tabulars/expire", DROPPED_EXPIRE, manage__expire),
+    READ("warehouse/{w}/purges", PURGE_LIST, manage__purges),
+    READ("warehouse/{w}/protection", WAREHOUSE_PROTECTION, manage__warehouse_protection),
+    CHANGE(POST, "warehouse/{w}/protection", WAREHOUSE_PROTECT, manage__warehouse_protect),
+    READ("warehouse/{w}/webhooks", WEBHOOK_LIST, manage__webhooks),
+    PREPARED(POST, "warehouse/{w}/webhooks", WEBHOOK_CREATE, manage__webhook_prepare,
              manage__webhook_create),
-    READ("warehouse/{w}/webhooks/{n}", manage__webhook),
-    CHANGE(DELETE, "warehouse/{w}/webhooks/{n}", "WEBHOOK_DELETE", manage__webhook_delete),
-    CHANGE(POST, "warehouse/{w}/webhooks/{n}/pause", "WEBHOOK_PAUSE", manage__webhook_pause),
-    CHANGE(POST, "warehouse/{w}/webhooks/{n}/resume", "WEBHOOK_RESUME", manage__webhook_resume),
-    OBJECT("warehouse/{w}/namespaces/{ns}/protection"),
-    OBJECT("warehouse/{w}/namespaces/{ns}/tables/{t}/protection"),
-    OBJECT("warehouse/{w}/namespaces/{ns}/views/{v}/protection"),
-    READ("warehouse/{w}/namespaces/{ns}/tables/{t}/advice", manage__advice),
-    READ("jobs", manage__jobs),
-    JOBS(POST, "jobs", "JOB_DEFINE", manage__job_define),
-    READ("jobs/{n}", manage__job),
-    JOBS(DELETE, "jobs/{n}", "JOB_DROP", manage__job_drop),
-    JOBS(POST, "jobs/{n}/run", "JOB_RUN", manage__job_run),
-    JOBS(POST, "jobs/{n}/pause", "JOB_PAUSE", manage__job_pause),
-    JOBS(POST, "jobs/{n}/resume", "JOB_RESUME", manage__job_resume),
-    READ("tasks", manage__tasks),
-    JOBS(POST, "tasks", "TASK_SUBMIT", manage__task_submit),
-    READ("tasks/{n}", manage__task),
-    JOBS(DELETE, "tasks/{n}", "TASK_FORGET", manage__task_forget),
-    READ("tasks/{n}/logs", manage__task_logs),
-    JOBS(POST, "tasks/{n}/logs", "TASK_LOG", manage__task_say),
-    JOBS(POST, "tasks/{n}/cancel", "TASK_CANCEL", manage__task_cancel),
-    JOBS(POST, "tasks/{n}/retry", "TASK_RETRY", manage__task_retry),
-    JOBS(POST, "tasks/{n}/checkpoint", "TASK_CHECKPOINT", manage__task_checkpoint),
-    JOBS(POST, "tasks/{n}/complete", "TASK_COMPLETE", manage__task_complete),
-    JOBS(POST, "tasks/{n}/fail", "TASK_FAIL", manage__task_fail),
-    READ("workers", manage__workers),
-    JOBS(POST, "workers", "WORKER_REGISTER", manage__worker_register),
-    JOBS(POST, "workers/{n}/heartbeat", "WORKER_HEARTBEAT", manage__worker_heartbeat),
-    JOBS(POST, "workers/{n}/claim", "WORKER_CLAIM", manage__worker_claim),
-    JOBS(POST, "pools/{n}", "POOL_SIZE", manage__pool),
-    JOBS(POST, "tenants/{n}", "TENANT_WEIGH", manage__weight),
+    READ("warehouse/{w}/webhooks/{n}", WEBHOOK_SHOW, manage__webhook),
+    CHANGE(DELETE, "warehouse/{w}/webhooks/{n}", WEBHOOK_DELETE, manage__webhook_delete),
+    CHANGE(POST, "warehouse/{w}/webhooks/{n}/pause", WEBHOOK_PAUSE, manage__webhook_pause),
+    CHANGE(POST, "warehouse/{w}/webhooks/{n}/resume", WEBHOOK_RESUME, manage__webhook_resume),
+    OBJECT("warehouse/{w}/namespaces/{ns}/protection", NAMESPACE),
+    OBJECT("warehouse/{w}/namespaces/{ns}/tables/{t}/protection", TABLE),
+    OBJECT("warehouse/{w}/namespaces/{ns}/views/{v}/protection", VIEW),
+    READ("warehouse/{w}/namespaces/{ns}/tables/{t}/advice", TABLE_ADVICE, manage__advice),
+    READ("jobs", JOB_LIST, manage__jobs),
+    JOBS(POST, "jobs", JOB_DEFINE, manage__job_define),
+    READ("jobs/{n}", JOB_SHOW, manage__job),
+    JOBS(DELETE, "jobs/{n}", JOB_DROP, manage__job_drop),
+    JOBS(POST, "jobs/{n}/run", JOB_RUN, manage__job_run),
+    JOBS(POST, "jobs/{n}/pause", JOB_PAUSE, manage__job_pause),
+    JOBS(POST, "jobs/{n}/resume", JOB_RESUME, manage__job_resume),
+    READ("tasks", TASK_LIST, manage__tasks),
+    JOBS(POST, "tasks", TASK_SUBMIT, manage__task_submit),
+    READ("tasks/{n}", TASK_SHOW, manage__task),
+    JOBS(DELETE, "tasks/{n}", TASK_FORGET, manage__task_forget),
+    READ("tasks/{n}/logs", TASK_LOGS, manage__task_logs),
+    JOBS(POST, "tasks/{n}/logs", TASK_LOG, manage__task_say),
+    JOBS(POST, "tasks/{n}/cancel", TASK_CANCEL, manage__task_cancel),
+    JOBS(POST, "tasks/{n}/retry", TASK_RETRY, manage__task_retry),
+    JOBS(POST, "tasks/{n}/checkpoint", TASK_CHECKPOINT, manage__task_checkpoint),
+    JOBS(POST, "tasks/{n}/complete", TASK_COMPLETE, manage__task_complete),
+    JOBS(POST, "tasks/{n}/fail", TASK_FAIL, manage__task_fail),
+    READ("workers", WORKER_LIST, manage__workers),
+    JOBS(POST, "workers", WORKER_REGISTER, manage__worker_register),
+    JOBS(POST, "workers/{n}/heartbeat", WORKER_HEARTBEAT, manage__worker_heartbeat),
+    JOBS(POST, "workers/{n}/claim", WORKER_CLAIM, manage__worker_claim),
+    JOBS(POST, "pools/{n}", POOL_SIZE, manage__pool),
+    JOBS(POST, "tenants/{n}", TENANT_WEIGH, manage__weight),
+    READ("access", ACCESS_STATUS, manage__access_status),
+    ACCESS(POST, "access", ACCESS_SWITCH, manage__access_switch),
+    WRITE(POST, "access/init", ACCESS_INIT, .prepare = manage__token_prepare,
+          .change_access = manage__access_init),
+    READ("access/login", ACCESS_LOGIN, manage__logins),
+    READ("access/whoami", ACCESS_WHOAMI, manage__whoami),
+    READ("access/tokens", TOKEN_LIST, manage__tokens),
+    WRITE(POST, "access/tokens", TOKEN_CREATE, .prepare = manage__token_prepare,
+          .change_access = manage__token_create),
+    ACCESS(DELETE, "access/tokens/{n}", TOKEN_REVOKE, manage__token_revoke),
+    READ("access/roles", ROLE_LIST, manage__roles),
+    ACCESS(POST, "access/changes", ACCESS_CHANGE, manage__access_change),
+    ROUTE(POST, "access/grants", ACCESS_LIST, .check = manage__grants),
+    ROUTE(POST, "access/explain", ACCESS_EXPLAIN, .read = manage__explain),
+    ROUTE(POST, "access/who-can", ACCESS_WHO_CAN, .check = manage__who_can),
+    READ("audit", AUDIT_READ, manage__audit),
 };
 
 static const struct manage_route polaris_routes[] = {
-    READ("catalogs", manage__polaris_list),
-    PREPARED(POST, "catalogs", "WAREHOUSE_CREATE", manage__polaris_prepare, manage__polaris_create),
-    READ("catalogs/{w}", manage__polaris_show),
-    CHANGE(DELETE, "catalogs/{w}", "WAREHOUSE_DROP", manage__warehouse_drop),
+    READ("catalogs", WAREHOUSE_LIST, manage__polaris_list),
+    PREPARED(POST, "catalogs", WAREHOUSE_CREATE, manage__polaris_prepare, manage__polaris_create),
+    READ("catalogs/{w}", WAREHOUSE_SHOW, manage__polaris_show),
+    CHANGE(DELETE, "catalogs/{w}", WAREHOUSE_DROP, manage__warehouse_drop),
 };
 
 /* The policy API of Apache Polaris. */
 static const struct manage_route policy_routes[] = {
-    READ("{w}/namespaces/{ns}/policies", manage__policies),
-    CHANGE(POST, "{w}/namespaces/{ns}/policies", "POLICY_CREATE", manage__policy_create),
-    READ("{w}/namespaces/{ns}/policies/{n}", manage__policy),
-    CHANGE(PUT, "{w}/namespaces/{ns}/policies/{n}", "POLICY_UPDATE", manage__policy_update),
-    CHANGE(DELETE, "{w}/namespaces/{ns}/policies/{n}", "POLICY_DROP", manage__policy_drop),
-    CHANGE(PUT, "{w}/namespaces/{ns}/policies/{n}/mappings", "POLICY_ATTACH",
-           manage__policy_attach),
-    CHANGE(POST, "{w}/namespaces/{ns}/policies/{n}/mappings", "POLICY_DETACH",
-           manage__policy_detach),
-    READ("{w}/applicable-policies", manage__policies_applicable),
+    READ("{w}/namespaces/{ns}/policies", POLICY_LIST, manage__policies),
+    CHANGE(POST, "{w}/namespaces/{ns}/policies", POLICY_CREATE, manage__policy_create),
+    READ("{w}/namespaces/{ns}/policies/{n}", POLICY_SHOW, manage__policy),
+    CHANGE(PUT, "{w}/namespaces/{ns}/policies/{n}", POLICY_UPDATE, manage__policy_update),
+    CHANGE(DELETE, "{w}/namespaces/{ns}/policies/{n}", POLICY_DROP, manage__policy_drop),
+    CHANGE(PUT, "{w}/namespaces/{ns}/policies/{n}/mappings", POLICY_ATTACH, manage__policy_attach),
+    CHANGE(POST, "{w}/namespaces/{ns}/policies/{n}/mappings", POLICY_DETACH, manage__policy_detach),
+    READ("{w}/applicable-policies", POLICY_APPLICABLE, manage__policies_applicable),
 };
 
 static const struct root {
@@ -194,6 +228,9 @@ static status read_parameter(struct manage_call *call, struct str name, struct s
         call->force = str_is(value, "true");
     if (str_is(name, "job"))
         call->ident.name = value;
+    if (str_is(name, "after") && call->route->rule == RULE_AUDIT_READ &&
+        !str_to_u64(value, &call->after))
+        return FAIL(&call->diag, INVALID, "parameter after must be the number of a record");
     if (str_is(name, "pageToken"))
         call->page_token = value;
     if (str_is(name, "pageSize") && (!str_to_u64(value, &call->page_size) || call->page_size == 0))
@@ -229,18 +266,35 @@ static struct str methods_of(struct arena *arena, const struct root *root, struc
     return buf_view(&methods);
 }
 
+/* Removes the root from `path`. *out_root and the result may be NULL. */
+static const struct manage_route *find_route(const struct http_exchange *exchange, struct str *path,
+                                             const struct root **out_root)
+{
+    const struct root *root = *out_root = find_root(path);
+    enum http_method method =
+        exchange->method == HTTP_METHOD_HEAD ? HTTP_METHOD_GET : exchange->method;
+    if (str_ends(*path, STR("/")))
+        path->size--;
+    for (size_t i = 0; root != NULL && i < root->count; i++)
+        if (root->routes[i].method == method && matches(root->routes[i].path, *path))
+            return &root->routes[i];
+    return NULL;
+}
+
+bool manage_is_login(const struct http_exchange *exchange)
+{
+    struct str path = exchange->path;
+    const struct root *root = NULL;
+    const struct manage_route *route = find_route(exchange, &path, &root);
+    return route != NULL && access_rule(route->rule)->is_open;
+}
+
 status manage__parse(struct manage_call *call)
 {
     struct http_exchange *exchange = call->exchange;
     struct str path = exchange->path;
-    const struct root *root = find_root(&path);
-    if (str_ends(path, STR("/")))
-        path.size--;
-    enum http_method method =
-        exchange->method == HTTP_METHOD_HEAD ? HTTP_METHOD_GET : exchange->method;
-    for (size_t i = 0; root != NULL && i < root->count && call->route == NULL; i++)
-        if (root->routes[i].method == method && matches(root->routes[i].path, path))
-            call->route = &root->routes[i];
+    const struct root *root = NULL;
+    call->route = find_route(exchange, &path, &root);
     if (call->route == NULL)
         exchange->allow = methods_of(exchange->arena, root, path);
     if (exchange->allow.size > 0)
@@ -252,5 +306,3 @@ status manage__parse(struct manage_call *call)
     TRY(read_names(call, path));
     return read_query(call);
 }
-
-/* --- ids --- */

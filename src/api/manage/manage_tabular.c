@@ -101,8 +101,23 @@ static status target_ident(struct catalog_context *context, const struct json *t
     return OK;
 }
 
-static status undrop_one(struct catalog_context *context, const struct catalog_warehouse *warehouse,
-                         const struct json *target, struct json_writer *w)
+/* The name belongs to a table or to a view. */
+static status restore_grants(struct access_context *access,
+                             const struct catalog_warehouse *warehouse,
+                             const struct catalog_ident *ident)
+{
+    struct access_object root = access_warehouse_of(warehouse);
+    struct access_object object;
+    TRY(access_find(access, &root, ACCESS_TABLE, ident, &object));
+    if (!object.exists)
+        TRY(access_find(access, &root, ACCESS_VIEW, ident, &object));
+    access_note(access, &object);
+    return access_moved(access, NULL, &object);
+}
+
+static status undrop_one(struct manage_call *call, struct catalog_context *context,
+                         const struct catalog_warehouse *warehouse, const struct json *target,
+                         struct json_writer *w)
 {
     struct catalog_ident wanted;
     struct catalog_ident now;
@@ -110,6 +125,7 @@ static status undrop_one(struct catalog_context *context, const struct catalog_w
     TRY(target_id(context, warehouse, target, &id));
     TRY(target_ident(context, target, &wanted));
     TRY(catalog_undrop(context, warehouse->name, id, &wanted, &now));
+    TRY(restore_grants(call->access, warehouse, &now));
     jw_object(w);
     write_id(w, "id", warehouse->id, id);
     catalog_ident_write(w, &now, "name");
@@ -143,7 +159,7 @@ status manage__undrop(struct manage_call *call, struct catalog_context *context)
     jw_key(&w, "restored");
     jw_array(&w);
     while (json_next(&iter, NULL, &target))
-        TRY(undrop_one(context, &warehouse, target, &w));
+        TRY(undrop_one(call, context, &warehouse, target, &w));
     jw_end(&w);
     jw_end(&w);
     return OK;
@@ -205,10 +221,10 @@ status manage__purges(struct manage_call *call)
 
 static enum catalog_object kind_of(const struct manage_call *call)
 {
-    if (call->ident.name.size == 0)
+    enum access_kind kind = access_rule(call->route->rule)->object;
+    if (kind == ACCESS_NAMESPACE)
         return CATALOG_OBJECT_NAMESPACE;
-    return strstr(call->route->path, "/views/") != NULL ? CATALOG_OBJECT_VIEW
-                                                        : CATALOG_OBJECT_TABLE;
+    return kind == ACCESS_VIEW ? CATALOG_OBJECT_VIEW : CATALOG_OBJECT_TABLE;
 }
 
 static void write_protection(struct manage_call *call, bool is_protected)

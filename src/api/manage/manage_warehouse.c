@@ -82,8 +82,13 @@ status manage__warehouses(struct manage_call *call, const char *name, manage_war
     jw_object(&w);
     jw_key(&w, name);
     jw_array(&w);
-    for (size_t i = 0; i < count; i++)
-        row(&w, &all[i]);
+    for (size_t i = 0; i < count; i++) {
+        struct access_object warehouse = access_warehouse_of(&all[i]);
+        bool sees = false;
+        TRY(access_sees(call->access, &warehouse, &sees));
+        if (sees)
+            row(&w, &all[i]);
+    }
     jw_end(&w);
     jw_end(&w);
     return OK;

@@ -212,6 +212,8 @@ static void answer_failure(struct api_call *call)
     size_t count = may_retry ? 1 : 0;
     if (call->result.code == STATUS_NOT_LEADER)
         count = 2;
+    if (http == 401)
+        headers[count++] = (struct http_header){STR("www-authenticate"), STR("Bearer")};
     if (call->response.replayed)
         headers[count++] = (struct http_header){STR("idempotency-replayed"), STR("true")};
     const struct http_response response = {.status_code = http,

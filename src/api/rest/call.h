@@ -20,6 +20,8 @@ struct api_call {
     bool came_early; /* before the cluster's warehouses were there */
     struct catalog_request request;
     struct catalog_response response;
+    struct access_outcome access;
+    bool lacks_file; /* a registration whose file was not read, since the request was refused */
     struct diag diag;
     status result;
     struct kv_snapshot *snapshot; /* the body is read from it */

@@ -13,6 +13,8 @@
  * K3  If the request was a change, it has happened by now. So it does not fail if its answer cannot
  *     have credentials.
  * K4  Answers have only relative URLs, since clients send their token to the URLs in them.
+ * K5  Credentials allow no more than the caller's privileges on the table. Static keys open the
+ *     whole warehouse, so they need privileges on all of it.
  */
 #include "api/rest/call.h"
 #include "api/rest/vend.h"
@@ -51,7 +53,8 @@ bool call__wants_access(const struct api_call *call)
     bool asks = op == CATALOG_TABLE_CREDENTIALS ||
                 (call->delegation != 0 && (op == CATALOG_TABLE_LOAD || op == CATALOG_TABLE_CREATE ||
                                            op == CATALOG_TABLE_REGISTER));
-    return asks && is_ok(call->result) && call->response.body != CATALOG_BODY_NONE &&
+    return asks && is_ok(call->result) && (call->access.on_table & PRIVILEGE_READ) != 0 &&
+           call->response.body != CATALOG_BODY_NONE &&
            storage_kind_of(call->response.table_location, &kind) &&
            (op == CATALOG_TABLE_CREDENTIALS || kind != STORAGE_FILE);
 }
@@ -223,6 +226,16 @@ static void write_signing(struct json_writer *w, struct api_call *call,
 
 /* --- granting --- */
 
+/* K5 */
+static enum access_privilege privilege_of(const struct api_call *call,
+                                          const struct table_place *place)
+{
+    uint32_t held = place->profile.read_only ? 0 : call->access.on_table;
+    if ((held & (PRIVILEGE_WRITE | PRIVILEGE_MAINTAIN)) != 0)
+        return ACCESS_WRITE;
+    return (held & PRIVILEGE_APPEND) != 0 ? ACCESS_APPEND : ACCESS_READ;
+}
+
 static status get_keys(struct api_call *call, const struct table_place *place,
                        struct vend_credentials *out)
 {
@@ -232,15 +245,25 @@ static status get_keys(struct api_call *call, const struct table_place *place,
                                        .warehouse_id = place->warehouse.id,
                                        .storage_version = place->warehouse.storage_version,
                                        .location = place->location,
-                                       .privilege =
-                                           place->profile.read_only ? ACCESS_READ : ACCESS_WRITE,
+                                       .privilege = privilege_of(call, place),
+                                       .is_brief = call->request.user.size > 0,
                                        .now_ms = env->ops->wall_ns(env) / 1000000};
-    return vend_get(call->api->vend, &wanted, call->exchange->arena, &call->diag, out);
+    static const char *const names[] = {
+        [ACCESS_READ] = "read", [ACCESS_WRITE] = "write", [ACCESS_APPEND] = "append"};
+    TRY(vend_get(call->api->vend, &wanted, call->exchange->arena, &call->diag, out));
+    if (wanted.is_brief)
+        LOG(call->api->log, INFO, "access.credentials", "a client gets credentials for a table",
+            TEXT("user", call->request.user), TEXT("location", place->location),
+            CSTR("privilege", names[wanted.privilege]), U64("expires_ms", out->expires_ms),
+            TEXT("client", call->exchange->client_address));
+    return OK;
 }
 
-static bool gives_keys(const struct table_place *place)
+static bool gives_keys(const struct api_call *call, const struct table_place *place)
 {
-    return !place->is_shared && vend_can(&place->profile);
+    return !place->is_shared && vend_can(&place->profile) &&
+           (place->profile.credentials != STORAGE_CREDENTIALS_STATIC ||
+            call->access.writes_warehouse); /* K5 */
 }
 
 /* Leaves *out empty if there is nothing to add. */
@@ -254,7 +277,7 @@ static status write_access(struct api_call *call, const struct table_place *plac
     buf_init(&buf, call->exchange->arena, ACCESS_TEXT_MAX);
     json_writer_init(&w, &buf);
     jw_object(&w);
-    if ((call->delegation & DELEGATE_VENDED) != 0 && gives_keys(place)) {
+    if ((call->delegation & DELEGATE_VENDED) != 0 && gives_keys(call, place)) {
         TRY(get_keys(call, place, &keys));
         jw_key(&w, "config");
         write_keys(&w, call, place, &keys);
@@ -322,7 +345,7 @@ static status answer_credentials(struct api_call *call)
     struct buf buf;
     struct json_writer w;
     TRY(call__open_table_place(call, &place));
-    bool gives = gives_keys(&place);
+    bool gives = gives_keys(call, &place);
     if (gives)
         TRY(get_keys(call, &place, &keys));
     buf_init(&buf, call->exchange->arena, ACCESS_TEXT_MAX);

@@ -5,6 +5,7 @@
 #include "api/rest/call.h"
 #include "api/rest/route.h"
 #include "api/rest/tag.h"
+#include "auth/credentials.h"
 #include "base/hash.h"
 #include "jobs/jobs.h"
 
@@ -43,12 +44,8 @@ static status parse_key(struct api_call *call)
  * text. */
 static struct str fence_text(const struct http_exchange *exchange)
 {
-    const struct str token_start = STR("Bearer tarn-task:");
     struct str text = http_header_get(exchange, "tarn-task");
-    struct str token = http_header_get(exchange, "authorization");
-    if (text.data == NULL && str_starts(token, token_start))
-        return str_from_pos(token, token_start.size);
-    return text;
+    return text.data != NULL ? text : credentials_of(exchange).task;
 }
 
 /* Reads the task's result, which is stored in the log entry of the commit. */

@@ -127,6 +127,25 @@ static bool waits_for_news(struct api_call *call)
     return true;
 }
 
+/* Checks the request in the call's snapshot. `access` must live while the request is evaluated. */
+static status check_read(struct api_call *call, struct access_context *access)
+{
+    TRY(checking_begin(&call->api->checking, call->exchange, call->snapshot,
+                       access_rule_of(call->request.op), &call->diag, access));
+    return access_check_request(access, &call->request, call->task_fence.task != 0, &call->access);
+}
+
+static status evaluate_read(struct api_call *call)
+{
+    struct access_context access;
+    struct catalog_context context = context_of(call, &call->snapshot->reader);
+    status result = check_read(call, &access);
+    checking_report_read(&call->api->checking, &access, result);
+    TRY(result);
+    context.stamp = call->snapshot->meta.stamp;
+    return catalog_read(&context, &call->request, &call->response);
+}
+
 static void read_ready(struct http_exchange *exchange)
 {
     struct api_call *call = exchange->user;
@@ -134,9 +153,7 @@ static void read_ready(struct http_exchange *exchange)
     call->snapshot = call->read.snapshot;
     if (is_ok(call->result)) {
         call->session = call->snapshot->meta.applied_index;
-        struct catalog_context context = context_of(call, &call->snapshot->reader);
-        context.stamp = call->snapshot->meta.stamp;
-        call->result = catalog_read(&context, &call->request, &call->response);
+        call->result = evaluate_read(call);
     }
     if (waits_for_news(call))
         return;
@@ -151,10 +168,21 @@ static void read_ready(struct http_exchange *exchange)
         finish(exchange);
 }
 
+/* Access to files is not given by an old state, which may have a grant that was revoked since. */
+static bool must_be_fresh(const struct api_call *call)
+{
+    enum catalog_op op = call->request.op;
+    return call->exchange->caller->proof != PROOF_NONE &&
+           (op == CATALOG_TABLE_CREDENTIALS || op == CATALOG_TABLE_SIGN ||
+            (op == CATALOG_TABLE_LOAD && call->delegation != 0));
+}
+
 static void start_read(struct api_call *call)
 {
     call->read = (struct api_read){.exchange = call->exchange};
     call->result = reading_parse(call->exchange, &call->diag, &call->read.read);
+    if (must_be_fresh(call))
+        call->read.read.consistency = NODE_LINEARIZABLE;
     if (is_ok(call->result))
         reading_start(call->api->node, call->exchange, &call->read, &call->diag, read_ready);
     else
@@ -172,14 +200,25 @@ static void send_to_leader(struct http_exchange *exchange)
                      call->request.has_idempotency_key, NULL);
 }
 
+static status authorize_request(struct command *command, struct access_context *access)
+{
+    struct api_call *call = command->user;
+    TRY(access_check_request(access, &call->request, command->fence.task != 0, &call->access));
+    if (call->lacks_file && !call->request.hides_object)
+        return FAIL(&call->diag, UNAVAILABLE, "the grants have changed meanwhile; try again");
+    return OK;
+}
+
 static status apply_request(struct command *command, struct command_context *context)
 {
     struct api_call *call = command->user;
-    return command_request(command, context, &call->request, &call->response);
+    TRY(command_request(command, context, &call->request, &call->response));
+    return access_follow_request(&context->access, &call->response, &call->access);
 }
 
 static const struct command_operation operations[] = {
-#define CATALOG_OP(name, mutates, verb, path) [CATALOG_##name] = {#name, apply_request},
+#define CATALOG_OP(name, mutates, verb, path)                                                      \
+    [CATALOG_##name] = {#name, apply_request, authorize_request},
 #include "catalog/operations.def"
 #undef CATALOG_OP
 };
@@ -266,6 +305,7 @@ static void write_done(struct node_task *self, status result, struct kv_snapshot
     call->result = result;
     call->snapshot = snapshot;
     call->session = self->index;
+    checking_report_write(&call->api->checking, call->proposal.command.was_refused, result);
     if (waits_for_release(call) || rebase_takes(call))
         return;
     if (result.code == STATUS_NOT_LEADER && forward_may(call->exchange)) {
@@ -292,6 +332,8 @@ void call__submit_write(struct api_call *call)
                                       .options = call->api->options,
                                       .fence = call->task_fence},
                           .task = writing_task(call->exchange, write_done, &call->diag)};
+    checking_sign(&call->api->checking, call->exchange, access_rule_of(call->request.op),
+                  &call->proposal.command);
     call->response.follows = 0;
     /* After the submission the core thread has the call, and may answer it before node_submit
      * returns. */
@@ -317,6 +359,28 @@ static void registered_read(struct api_call *call)
         finish_later(call);
 }
 
+/* No file is read for a client that may not register it. The request is still evaluated, which
+ * refuses it and makes its audit record. */
+static void register_if_allowed(struct http_exchange *exchange)
+{
+    struct api_call *call = exchange->user;
+    struct access_context access;
+    call->result = call->read.result;
+    if (!is_ok(call->result)) {
+        finish(exchange);
+        return;
+    }
+    call->snapshot = call->read.snapshot;
+    call->lacks_file = !is_ok(check_read(call, &access)) || call->request.hides_object;
+    diag_reset(&call->diag);
+    kv_snapshot_close(call->snapshot);
+    call->snapshot = NULL;
+    if (call->lacks_file)
+        call__submit_write(call);
+    else
+        run_on_pool(call, JOB_WAITS_FOR_FILES, call__read_metadata_file, registered_read);
+}
+
 /* --- entry --- */
 
 static void start(struct api_call *call)
@@ -326,7 +390,8 @@ static void start(struct api_call *call)
     if (mutates && !node_is_leader(call->api->node) && forward_may(call->exchange))
         send_to_leader(call->exchange);
     else if (op == CATALOG_TABLE_REGISTER || op == CATALOG_VIEW_REGISTER)
-        run_on_pool(call, JOB_WAITS_FOR_FILES, call__read_metadata_file, registered_read);
+        reading_start(call->api->node, call->exchange, &call->read, &call->diag,
+                      register_if_allowed);
     else if (mutates)
         call__submit_write(call);
     else

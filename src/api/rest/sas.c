@@ -31,7 +31,9 @@ static status scope_of(const struct storage_profile *profile, struct str locatio
     struct uri_root root = {.bucket = {"", 0}};
     TRY(uri_root_parse(location, diag, &root));
     struct str rest = root.account;
-    struct scope scope = {.permissions = privilege == ACCESS_WRITE ? STR("racwdl") : STR("rl"),
+    static const char *const permissions[] = {
+        [ACCESS_READ] = "rl", [ACCESS_WRITE] = "racwdl", [ACCESS_APPEND] = "racwl"};
+    struct scope scope = {.permissions = str_from(permissions[privilege]),
                           .account = profile->account,
                           .container = root.bucket,
                           .folder = root.prefix,

@@ -201,6 +201,16 @@ static status write_answer(struct signing *signing)
     return OK;
 }
 
+/* The caller has `read`, or the call would not be here. */
+static status check_privilege(struct api_call *call, const struct sign_allowed *allowed)
+{
+    uint32_t needs = PRIVILEGE_MAINTAIN | (allowed->deletes ? PRIVILEGE_WRITE : PRIVILEGE_APPEND);
+    if (allowed->reads || (call->access.on_table & needs) != 0)
+        return OK;
+    return FAIL(&call->diag, DENIED, "%.*s lacks the privilege %s on this table",
+                STR_ARG(call->request.user), allowed->deletes ? "write" : "append");
+}
+
 status call__sign(struct api_call *call)
 {
     struct sign_place place;
@@ -226,6 +236,7 @@ status call__sign(struct api_call *call)
                    &signing->allowed));
     if (profile->read_only && !signing->allowed.reads)
         return FAIL(&call->diag, DENIED, "clients of this warehouse may only read");
+    TRY(check_privilege(call, &signing->allowed));
     TRY(sign(signing));
     return write_answer(signing);
 }

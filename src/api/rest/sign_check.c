@@ -486,10 +486,13 @@ status sign_check(const struct sign_place *place, const struct sign_wanted *want
     if (shape->scope == ON_DELETE)
         TRY(check_delete(place, wanted->body, arena, diag));
     TRY(check_headers(place, wanted, arena, diag));
-    *out = (struct sign_allowed){.host = bare_host(place->scheme, target.host),
-                                 .path = target.path,
-                                 .query = target.query,
-                                 .reads = shape->reads,
-                                 .has_body = shape->scope == ON_DELETE};
+    *out = (struct sign_allowed){
+        .host = bare_host(place->scheme, target.host),
+        .path = target.path,
+        .query = target.query,
+        .reads = shape->reads,
+        .deletes = shape->scope == ON_DELETE ||
+                   (str_is(wanted->method, "DELETE") && shape->required[0] == NULL),
+        .has_body = shape->scope == ON_DELETE};
     return OK;
 }

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * token.h - POST /v1/oauth/tokens, for clients that need a token.
- *
- * The token has no effect. Every client gets it, and no request
- * is refused without it.
+ * token.h - POST /v1/oauth/tokens, where Iceberg's clients turn a "credential" into a token.
  */
-#include "net/http/http.h"
+#include "api/checking.h"
 
-/* Answers the exchange; false: the request is not for a token. Loop thread. */
-bool token_handle(struct http_exchange *exchange);
+bool token_is_request(const struct http_exchange *exchange);
+/* False: the request is not for this route, and nothing was done. */
+bool token_handle(const struct checking *checking, struct http_exchange *exchange);

@@ -17,7 +17,13 @@
 #include <inttypes.h>
 #include <pthread.h>
 
-enum { SLOTS = 1024, VALID_S = 3600, HOUR_MS = 3600 * 1000 };
+enum { SLOTS = 1024, HOUR_MS = 3600 * 1000 };
+
+/* STS gives no credentials for less than 15 minutes. */
+static uint32_t valid_s_of(const struct vend_wanted *wanted)
+{
+    return wanted->is_brief ? 900 : 3600;
+}
 
 struct slot {
     char *key; /* NULL: empty; one block with the texts behind it */
@@ -55,9 +61,9 @@ void vend_close(struct vend *vend)
 
 static struct str key_of(const struct vend_wanted *wanted, struct arena *arena)
 {
-    return arena_printf(arena, "%" PRIu32 "/%" PRIu64 "/%d/%.*s/%.*s", wanted->warehouse_id,
-                        wanted->storage_version, (int)wanted->privilege, STR_ARG(wanted->warehouse),
-                        STR_ARG(wanted->location));
+    return arena_printf(arena, "%" PRIu32 "/%" PRIu64 "/%d/%d/%.*s/%.*s", wanted->warehouse_id,
+                        wanted->storage_version, (int)wanted->privilege, (int)wanted->is_brief,
+                        STR_ARG(wanted->warehouse), STR_ARG(wanted->location));
 }
 
 static struct slot *slot_of(struct vend *vend, struct str key)
@@ -187,7 +193,7 @@ static status assume(const struct vend_wanted *wanted, struct arena *arena, stru
                                        .privilege = wanted->privilege};
     TRY(access_policy_write(&scope, arena, diag, &policy));
     TRY(access_session_name(wanted->warehouse, arena, diag, &session));
-    return sts_assume_role(profile, policy, session, VALID_S, arena, diag, out);
+    return sts_assume_role(profile, policy, session, valid_s_of(wanted), arena, diag, out);
 }
 
 /* Static keys do not expire, but the answer has a time: without one clients would choose their
@@ -218,7 +224,7 @@ static status downscope(const struct vend_wanted *wanted, struct arena *arena, s
 static status make(const struct vend_wanted *wanted, struct arena *arena, struct diag *diag,
                    struct vend_credentials *out)
 {
-    uint64_t end_s = wanted->now_ms / 1000 + VALID_S;
+    uint64_t end_s = wanted->now_ms / 1000 + valid_s_of(wanted);
     *out = (struct vend_credentials){{"", 0}, {"", 0}, {"", 0}, end_s * 1000};
     switch (wanted->profile->credentials) {
     case STORAGE_CREDENTIALS_STS: return assume(wanted, arena, diag, out);

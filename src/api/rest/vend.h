@@ -21,6 +21,7 @@ struct vend_wanted {
     uint64_t storage_version; /* of the profile: credentials for another version are not used */
     struct str location;      /* canonical, below the warehouse's: s3://bucket/db/table */
     enum access_privilege privilege;
+    bool is_brief; /* they follow a grant, and must end soon after it */
     uint64_t now_ms;
 };
 

@@ -202,11 +202,21 @@ status drop__delete_rows(struct catalog_context *context, struct kv_cursor *curs
     return OK;
 }
 
+static status delete_kind(struct catalog_context *context, const struct catalog_drop_job *job,
+                          enum key_kind kind, size_t max_rows, bool *out_empty)
+{
+    struct kv_cursor *cursor = NULL;
+    struct key prefix = key_object(job->warehouse, kind, job->object_id);
+    TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
+    status result = drop__delete_rows(context, cursor, max_rows, out_empty);
+    kv_close(cursor);
+    return result;
+}
+
 status catalog_drop_step(struct catalog_context *context, const struct catalog_drop_job *job,
                          size_t max_rows, bool *out_done)
 {
     struct catalog_context own = *context;
-    struct kv_cursor *cursor = NULL;
     bool pending = false;
     bool empty = false;
     own.view = kv_batch_reader(context->batch);
@@ -214,12 +224,9 @@ status catalog_drop_step(struct catalog_context *context, const struct catalog_d
     if (pending)
         return FAIL(own.diag, UNAVAILABLE, "could not remove object %llu: it is still published",
                     (unsigned long long)job->object_id);
-    struct key prefix =
-        key_object(job->warehouse, job->is_view ? KEY_VIEW : KEY_TABLE, job->object_id);
-    TRY(kv_scan_prefix(own.view, own.arena, key_str(&prefix), own.diag, &cursor));
-    status result = drop__delete_rows(&own, cursor, max_rows, &empty);
-    kv_close(cursor);
-    TRY(result);
+    TRY(delete_kind(&own, job, job->is_view ? KEY_VIEW : KEY_TABLE, max_rows, &empty));
+    if (empty)
+        TRY(delete_kind(&own, job, KEY_GRANTS, max_rows, &empty));
     struct key key = drop_key(job->warehouse, job->object_id);
     if (empty) {
         struct claims_owner owner = {job->object_id, false};

@@ -77,8 +77,11 @@ struct http_channel {
     bool has_tls;
     int64_t
         certificate_expiry_s; /* of the client's verified certificate, unix time; 0: it has none */
+    struct str certificate_name; /* see tls_other_name; valid while the handler is called */
+    struct str envelope; /* of a local exchange: what the node that forwards it has found out */
 };
 
+struct access_caller;
 struct http_exchange;
 /* What carries an exchange: a connection of HTTP/1.1, a stream of HTTP/2, or a local caller. */
 struct http_exchange_ops {
@@ -105,6 +108,7 @@ struct http_exchange {
     uint64_t start_ns;              /* CLOCK_MONOTONIC when the request was complete */
     uint32_t route;                 /* set by the handler: the id for metrics; 0 means unmatched */
     struct str allow;               /* set by the handler: the methods for the header of a 405 */
+    struct access_caller *caller;   /* set by the guard before the handler (api/) */
     void *user;                     /* the handler's own */
     void *helper;                   /* for code that has the exchange on behalf of the handler */
     struct http_exchange *gathered; /* the next one in a list of gathered exchanges */

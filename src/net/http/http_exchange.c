@@ -24,13 +24,14 @@ void http_respond(struct http_exchange *exchange, const struct http_response *re
 void http_respond_status(struct http_exchange *exchange, int32_t code, const struct diag *diag)
 {
     static const struct http_header retry_later = {{"retry-after", 11}, {"1", 1}};
+    static const struct http_header challenge = {{"www-authenticate", 16}, {"Bearer", 6}};
     int http_code = status_http(code);
     struct diag nothing = {.count = 0};
     struct http_response response = {
         .status_code = http_code,
         .content_type = STR("application/json"),
-        .headers = &retry_later,
-        .header_count = http_code == 503 || http_code == 429 ? 1 : 0,
+        .headers = http_code == 401 ? &challenge : &retry_later,
+        .header_count = http_code == 503 || http_code == 429 || http_code == 401 ? 1 : 0,
         .body = http_error_body(exchange->arena, http_code, status_iceberg_type(code),
                                 diag_message(diag == NULL ? &nothing : diag, code))};
     http_respond(exchange, &response);

@@ -197,6 +197,7 @@ static bool copy_request(struct local_exchange *x, const struct http_local_reque
     exchange->header_count = request->header_count;
     return copied && copy_str(&x->arena, request->path, &exchange->path) &&
            copy_str(&x->arena, request->query, &exchange->query) &&
+           copy_str(&x->arena, request->envelope, &exchange->channel.envelope) &&
            copy_str(&x->arena, request->body, &exchange->body) &&
            copy_str(&x->arena, request->client_address, &exchange->client_address);
 }

@@ -26,6 +26,7 @@ struct http_local_request {
     size_t header_count;
     struct str body;
     struct str client_address;
+    struct str envelope; /* for struct http_channel */
 };
 
 /* Complete: a body that the handler streams has been collected. */

@@ -25,6 +25,7 @@ struct http_tls {
     bool has_input;
     bool is_established;
     bool protocol_waits; /* for `written` */
+    char client_name[TLS_NAME_SIZE];
 };
 
 bool http__tls_open(struct http_conn *conn)
@@ -178,9 +179,13 @@ static enum tls_result shake_hands(struct http_conn *conn)
 {
     enum tls_result result = tls_handshake(conn->tls->session);
     conn->tls->is_established = result == TLS_DONE;
-    if (result == TLS_DONE)
-        conn->channel = (struct http_channel){
-            .has_tls = true, .certificate_expiry_s = tls_other_expiry_s(conn->tls->session)};
+    if (result != TLS_DONE)
+        return result;
+    tls_other_name(conn->tls->session, conn->tls->client_name);
+    conn->channel =
+        (struct http_channel){.has_tls = true,
+                              .certificate_expiry_s = tls_other_expiry_s(conn->tls->session),
+                              .certificate_name = str_from(conn->tls->client_name)};
     return result;
 }
 

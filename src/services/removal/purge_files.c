@@ -27,6 +27,7 @@
  */
 #include "services/removal/purge_files.h"
 
+#include "access/access.h"
 #include "services/removal/delete_batch.h"
 #include "services/removal/name_set.h"
 #include "services/removal/referenced_files.h"
@@ -56,8 +57,9 @@ struct purge {
     struct name_set files;          /* likewise */
     struct referenced_files shared; /* files that other tables in the same place name (I6) */
     struct delete_batch batch;
-    uint64_t unread;  /* lists and manifests that another try may read */
-    uint64_t unclear; /* those outside of the warehouse, and files with invalid names */
+    bool has_access_control; /* it was set up; a node may enforce it while its switch is off */
+    uint64_t unread;         /* lists and manifests that another try may read */
+    uint64_t unclear;        /* those outside of the warehouse, and files with invalid names */
 };
 
 static void log_left(struct purge *purge, struct str location, const char *why)
@@ -104,15 +106,41 @@ static void keep(struct purge *purge, struct str location, const char *why, uint
     ++*count;
 }
 
+/* Manifests may name any file. Without this check a client that may drop one table could delete
+ * the files of all others. */
+static status is_foreign(struct purge *purge, struct str file, bool *out)
+{
+    struct kv_snapshot *snapshot = NULL;
+    *out = false;
+    if (!purge->has_access_control)
+        return OK;
+    TRY(purge->host->snapshot(purge->host, purge->diag, &snapshot));
+    struct catalog_context context = {
+        .view = &snapshot->reader, .arena = &purge->name_arena, .diag = purge->diag};
+    status result =
+        catalog_file_is_foreign(&context, &purge->warehouse, purge->job->object_id, file, out);
+    kv_snapshot_close(snapshot);
+    return result;
+}
+
+static status remove_own(struct purge *purge, struct str location, struct str inside)
+{
+    bool stays = false;
+    if (referenced_files_has(&purge->shared, inside))
+        return OK;
+    TRY(is_foreign(purge, inside, &stays));
+    if (stays)
+        log_left(purge, location, "it lies in the location of another table");
+    return stays ? OK : delete_batch_add(&purge->batch, inside);
+}
+
 static status remove_file(struct purge *purge, struct str location)
 {
     struct diag diag = {.count = 0};
     struct str inside;
     status result = find_in_store(purge, location, &diag, &inside);
     if (is_ok(result))
-        return referenced_files_has(&purge->shared, inside)
-                   ? OK
-                   : delete_batch_add(&purge->batch, inside);
+        return remove_own(purge, location, inside);
     if (!is_final(result)) {
         keep_diag(purge, &diag);
         return result;
@@ -393,9 +421,12 @@ static status look_around(struct purge *purge, bool *out_may_delete)
 {
     struct kv_snapshot *snapshot = NULL;
     status result = OK;
+    bool is_on = false;
     TRY(purge->host->snapshot(purge->host, purge->diag, &snapshot));
     purge->view = &snapshot->reader;
     TRY_OUT(result, find_warehouse(purge));
+    TRY_OUT(result,
+            access_switch_read(purge->view, purge->diag, &is_on, &purge->has_access_control));
     TRY_OUT(result, catalog_files_may_delete(purge->view, &purge->arena, purge->job, purge->diag,
                                              out_may_delete));
     if (*out_may_delete)

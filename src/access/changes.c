@@ -1,0 +1,227 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * changes.c - a request that changes roles and grants: reads each change, checks that the caller
+ * may make it, and makes it.
+ */
+#include "access/manage.h"
+#include "access/rows.h"
+
+/* Dropping a role and revoking everything read all grants, on the thread that evaluates commits. */
+enum { CHANGES_MAX = 10000, SCANS_MAX = 100 };
+
+struct change {
+    const struct json *json;
+    bool adds; /* the first action of a pair: grant, forbid, create-role, add-member */
+    bool forbids;
+};
+
+/* If a misspelt member were ignored, a grant could hold without its condition. */
+static status check_members(const struct json *json, const char *known, struct diag *diag)
+{
+    struct json_iter iter = json_iter(json);
+    struct str key = {"", 0};
+    const struct json *value = NULL;
+    while (json_next(&iter, &key, &value)) {
+        struct str rest = str_from(known);
+        struct str word = STR("action");
+        while (!str_eq(word, key))
+            if (!str_split(&rest, ' ', &word))
+                return FAIL(diag, INVALID, "this change has no member \"%.*s\"; it has: %s",
+                            STR_ARG(str_cut(key, 40)), known);
+    }
+    return OK;
+}
+
+static status read_subject(struct access_context *access, const struct change *change,
+                           struct str *out)
+{
+    TRY(json_need_str(change->json, "subject", "a change", access->catalog.diag, out));
+    return access__subject_read(access, *out, out);
+}
+
+static status read_object(struct access_context *access, const struct change *change,
+                          struct access_object *out)
+{
+    TRY(access__object_read(access, json_get(change->json, "on"), out));
+    access_note(access, out);
+    return OK;
+}
+
+static status read_statement(const struct change *change, enum access_kind kind, struct diag *diag,
+                             struct statement *out)
+{
+    const struct json *list = NULL;
+    const struct json *item = NULL;
+    bool found = false;
+    *out = (struct statement){.forbids = change->forbids};
+    TRY(json_need_array(change->json, "privileges", "a change", diag, &list));
+    for (struct json_iter iter = json_iter(list); json_next(&iter, NULL, &item);) {
+        struct str name = {"", 0};
+        uint32_t one = 0;
+        (void)json_as_str(item, &name);
+        TRY(privilege_read(name, kind, diag, &one));
+        out->privileges |= one;
+    }
+    TRY(json_opt_bool(change->json, "grant-option", "a change", diag, &out->has_option, &found));
+    TRY(condition_read(json_get(change->json, "condition"), diag, &out->condition));
+    if (out->privileges == 0)
+        return FAIL(diag, INVALID, "\"privileges\" names no privilege");
+    if (out->has_option && (out->forbids || !condition_is_empty(&out->condition)))
+        return FAIL(diag, INVALID, "only a grant without a condition can have the grant option");
+    if (out->condition.property.size > 0 && kind == ACCESS_KEYS)
+        return FAIL(diag, INVALID, "keys have no properties");
+    return OK;
+}
+
+static status change_statement(struct access_context *access, const struct change *change)
+{
+    struct access_object object;
+    struct access_held held;
+    struct statement statement;
+    struct str subject = {"", 0};
+    TRY(read_subject(access, change, &subject));
+    TRY(read_object(access, change, &object));
+    TRY(access_need(access, &object, 0));
+    TRY(read_statement(change, object.kind, access->catalog.diag, &statement));
+    TRY(access_held(access, &object, &held));
+    /* The holder of `own` or `grant` could give the option to others. */
+    uint32_t passes = held.passes & ~(uint32_t)(PRIVILEGE_OWN | PRIVILEGE_GRANT);
+    if (statement.forbids || statement.has_option || (statement.privileges & ~passes) != 0)
+        TRY(access_need(access, &object, PRIVILEGE_GRANT));
+    if (!change->adds)
+        return access__grants_remove(access, &object, subject, &statement);
+    TRY(access_role_must_exist(access, subject));
+    return access__grants_add(access, &object, subject, &statement);
+}
+
+static status read_role(struct access_context *access, const struct change *change, struct str *out)
+{
+    struct str name = {"", 0};
+    TRY(access_need(access, ACCESS_THE_SERVER, PRIVILEGE_GRANT));
+    TRY(json_need_str(change->json, "role", "a change", access->catalog.diag, &name));
+    TRY(access__subject_check_name(name, "a role", access->catalog.diag));
+    *out = arena_printf(access->catalog.arena, "role:%.*s", STR_ARG(name));
+    return out->data != NULL ? OK : FAIL(access->catalog.diag, NOMEM, "no memory for a role");
+}
+
+static status change_role(struct access_context *access, const struct change *change)
+{
+    struct str role = {"", 0};
+    TRY(read_role(access, change, &role));
+    return change->adds ? access_role_create(access, role) : access_role_drop(access, role);
+}
+
+static status change_member(struct access_context *access, const struct change *change)
+{
+    struct str role = {"", 0};
+    struct str subject = {"", 0};
+    TRY(read_role(access, change, &role));
+    TRY(read_subject(access, change, &subject));
+    return access_role_set_member(access, role, subject, change->adds);
+}
+
+static status change_managed(struct access_context *access, const struct change *change)
+{
+    struct access_object object;
+    struct buf value;
+    bool is_wanted = false;
+    bool is_managed = false;
+    TRY(read_object(access, change, &object));
+    if (object.kind != ACCESS_NAMESPACE ||
+        !json_as_bool(json_get(change->json, "managed"), &is_wanted))
+        return FAIL(access->catalog.diag, INVALID,
+                    "set-managed needs a namespace, and \"managed\": true or false");
+    TRY(access_need(access, &object, PRIVILEGE_GRANT));
+    struct key key = access__grant_key(&object, STR(""));
+    TRY(access__exists(access, &key, &is_managed));
+    if (is_managed == is_wanted)
+        return OK;
+    buf_init(&value, access->catalog.arena, SIZE_MAX);
+    access__grant_write(&value, &object, &(const struct statement){.privileges = 0}, 0);
+    return is_wanted ? access__put(access, &key, &value) : access__delete(access, &key);
+}
+
+static status revoke_row(struct access_context *access, void *user, struct str subject,
+                         const struct access_object *on, struct grant_row *row)
+{
+    const struct statement all = {.privileges = PRIVILEGES_ALL};
+    (void)subject, (void)row;
+    return access__grants_remove(access, on, *(const struct str *)user, &all);
+}
+
+static status revoke_all(struct access_context *access, const struct change *change)
+{
+    struct access_object object = *ACCESS_THE_SERVER;
+    struct str subject = {"", 0};
+    TRY(read_subject(access, change, &subject));
+    if (!json_is_null(json_get(change->json, "on")))
+        TRY(read_object(access, change, &object));
+    TRY(access_need(access, &object, PRIVILEGE_GRANT));
+    return access__grants_each(access, &object, subject, revoke_row, &subject);
+}
+
+#define STATEMENT "subject privileges on"
+static const struct action {
+    const char *name;
+    status (*make)(struct access_context *access, const struct change *change);
+    const char *members;
+    bool adds;
+    bool forbids;
+    bool scans;
+} actions[] = {
+    {"grant", change_statement, STATEMENT " grant-option condition", .adds = true},
+    {"revoke", change_statement, STATEMENT, .adds = false},
+    {"forbid", change_statement, STATEMENT " grant-option condition", .adds = true,
+     .forbids = true},
+    {"unforbid", change_statement, STATEMENT, .forbids = true},
+    {"create-role", change_role, "role", .adds = true},
+    {"drop-role", change_role, "role", .scans = true},
+    {"add-member", change_member, "role subject", .adds = true},
+    {"remove-member", change_member, "role subject", .adds = false},
+    {"set-managed", change_managed, "on managed", .adds = false},
+    {"revoke-all", revoke_all, "subject on", .scans = true},
+};
+
+static status change_one(struct access_context *access, const struct json *json, size_t *scans)
+{
+    struct diag *diag = access->catalog.diag;
+    struct str name = {"", 0};
+    TRY(json_need_str(json, "action", "a change", diag, &name));
+    for (const struct action *action = actions; action < actions + COUNTOF(actions); action++) {
+        if (!str_is(name, action->name))
+            continue;
+        if (action->scans && ++*scans > SCANS_MAX)
+            return FAIL(diag, INVALID, "a request has at most %d of drop-role and revoke-all",
+                        SCANS_MAX);
+        TRY(check_members(json, action->members, diag));
+        return action->make(access, &(const struct change){json, action->adds, action->forbids});
+    }
+    return FAIL(diag, INVALID, "there is no action \"%.*s\"", STR_ARG(str_cut(name, 40)));
+}
+
+status access_change(struct access_context *access, const struct json *body, struct buf *answer)
+{
+    struct kv_batch *batch = access->catalog.batch;
+    const struct json *item = NULL;
+    size_t start = kv_batch_mark(batch);
+    size_t changed = 0;
+    size_t scans = 0;
+    bool is_dry = false;
+    bool found = false;
+    TRY(json_need_array(body, "changes", "the request", access->catalog.diag, &access->changes));
+    TRY(json_opt_bool(body, "dry-run", "the request", access->catalog.diag, &is_dry, &found));
+    if (json_size(access->changes) > CHANGES_MAX)
+        return FAIL(access->catalog.diag, INVALID, "a request has at most %d changes", CHANGES_MAX);
+    for (struct json_iter iter = json_iter(access->changes); json_next(&iter, NULL, &item);) {
+        size_t mark = kv_batch_mark(batch);
+        TRY(change_one(access, item, &scans));
+        if (kv_batch_mark(batch) == mark)
+            continue;
+        changed++;
+        TRY(access_find_subjects(access)); /* the caller's own may have changed */
+    }
+    if (is_dry)
+        kv_batch_rewind(batch, start);
+    buf_printf(answer, "{\"changed\":%zu}", changed);
+    return OK;
+}

@@ -1,0 +1,224 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * commit_check.c - which privileges the updates of a commit need (docs/access.md has the table).
+ *
+ * U1  An update that is unknown or malformed needs the most. The catalog refuses it later.
+ * U2  An append is recognized by the commit alone: it asserts the head of its branch, and its
+ *     snapshots lead from there. So an append that has lost a race gets 409, and not 403.
+ * U3  Manifests are not read. The summary of a snapshot says whether it is an append.
+ */
+#include "access/condition.h"
+#include "access/requests.h"
+
+/* A commit with more snapshots or requirements needs `write`. So the check has a bounded cost. */
+enum { ADDED_MAX = 256, NO_SNAPSHOT = -1 };
+
+struct commit {
+    struct access_context *access;
+    const struct access_object *object;
+    const struct json *requirements;
+    bool is_task;
+    uint32_t privileges;
+    size_t added_count;
+    struct added {
+        int64_t id;
+        int64_t parent;
+    } * added;
+};
+
+static bool is_word(const struct json *object, const char *key, const char *word)
+{
+    struct str text = {"", 0};
+    return json_as_str(json_get(object, key), &text) && str_eq_nocase(text, str_from(word));
+}
+
+static status need(struct commit *commit, uint32_t set)
+{
+    return (commit->privileges & set) != 0 ? OK : access_need(commit->access, commit->object, set);
+}
+
+/* --- snapshots and refs --- */
+
+static bool removes_rows(const struct json *summary)
+{
+    static const char *const counters[] = {"deleted-data-files",     "deleted-records",
+                                           "added-delete-files",     "added-position-deletes",
+                                           "added-equality-deletes", "added-dvs"};
+    for (size_t i = 0; i < COUNTOF(counters); i++) {
+        const struct json *value = json_get(summary, counters[i]);
+        uint64_t number = 1;
+        (void)json_as_u64(value, &number);
+        if (!json_is_null(value) && number != 0 && !is_word(summary, counters[i], "0"))
+            return true;
+    }
+    return false;
+}
+
+static status add_snapshot(struct commit *commit, const struct json *snapshot)
+{
+    const struct json *summary = json_get(snapshot, "summary");
+    struct added added = {.parent = NO_SNAPSHOT};
+    uint32_t set = PRIVILEGE_WRITE;
+    if (is_word(summary, "operation", "append") && !removes_rows(summary))
+        set = PRIVILEGE_APPEND;
+    if (is_word(summary, "operation", "replace") || commit->is_task)
+        set |= PRIVILEGE_MAINTAIN;
+    TRY(need(commit, set));
+    (void)json_as_i64(json_get(snapshot, "parent-snapshot-id"), &added.parent);
+    if (commit->added_count < ADDED_MAX &&
+        json_as_i64(json_get(snapshot, "snapshot-id"), &added.id))
+        commit->added[commit->added_count++] = added;
+    return OK;
+}
+
+static bool asserted_head(const struct commit *commit, struct str ref, int64_t *out)
+{
+    const struct json *one = NULL;
+    struct json_iter iter = json_iter(commit->requirements);
+    for (size_t i = 0; i < ADDED_MAX && json_next(&iter, NULL, &one); i++) {
+        struct str name = {"", 0};
+        if (!is_word(one, "type", "assert-ref-snapshot-id") ||
+            !json_as_str(json_get(one, "ref"), &name) || !str_eq(name, ref))
+            continue;
+        *out = NO_SNAPSHOT;
+        (void)json_as_i64(json_get(one, "snapshot-id"), out);
+        return true;
+    }
+    return false;
+}
+
+/* U2. A new branch may begin anywhere, since it loses nothing. */
+static bool continues_branch(const struct commit *commit, struct str ref, const struct json *update)
+{
+    int64_t head = NO_SNAPSHOT;
+    int64_t id = NO_SNAPSHOT;
+    bool is_new = false;
+    if (!json_as_i64(json_get(update, "snapshot-id"), &id) || !asserted_head(commit, ref, &head))
+        return false;
+    for (size_t i = commit->added_count; i-- > 0;) {
+        if (commit->added[i].id != id)
+            continue;
+        is_new = true;
+        id = commit->added[i].parent;
+    }
+    return is_new && (id == head || head == NO_SNAPSHOT);
+}
+
+static status set_ref(struct commit *commit, const struct json *update)
+{
+    const struct access_object *table = commit->object;
+    struct str ref = {"", 0};
+    bool keeps = false;
+    if ((commit->privileges & PRIVILEGE_WRITE) == 0 &&
+        json_as_str(json_get(update, "ref-name"), &ref) && continues_branch(commit, ref, update))
+        TRY(catalog_keeps_ref(&commit->access->catalog, table->warehouse->id,
+                              table->path[table->depth - 1], ref, update, &keeps));
+    return keeps ? OK : need(commit, PRIVILEGE_WRITE); /* its snapshots were checked */
+}
+
+/* --- locations and properties --- */
+
+status access_check_location(struct access_context *access, const struct access_object *object,
+                             const struct json *location)
+{
+    struct access_object warehouse = access_warehouse_of(object->warehouse);
+    struct str text = {"", 0};
+    bool is_inside = false;
+    if (!json_as_str(location, &text) || text.size == 0)
+        return OK;
+    TRY(catalog_is_in_folder(&access->catalog, object->warehouse, &object->ident, text,
+                             object->kind == ACCESS_NAMESPACE, &is_inside));
+    return is_inside ? OK : access_need(access, &warehouse, PRIVILEGE_LOCATE);
+}
+
+/* `properties` is an object with new values, or an array of names that are removed. */
+static status check_properties(struct access_context *access, const struct access_object *object,
+                               const struct json *properties)
+{
+    struct json_iter iter = json_iter(properties);
+    const struct json *value = NULL;
+    struct str name = {"", 0};
+    bool are_removed = json_is(properties, JSON_ARRAY);
+    while (json_next(&iter, &name, &value)) {
+        if (are_removed)
+            (void)json_as_str(value, &name);
+        else if (catalog_property_is_location(name))
+            TRY(access_check_location(access, object, value));
+        if (object->exists && condition_may_name(name))
+            TRY(access_need(access, object, PRIVILEGE_GRANT));
+    }
+    return OK;
+}
+
+status access_check_creation(struct access_context *access, const struct access_object *object,
+                             const struct json *body)
+{
+    struct access_object created = *object;
+    created.exists = false;
+    TRY(access_check_location(access, &created, json_get(body, "location")));
+    return check_properties(access, &created, json_get(body, "properties"));
+}
+
+static status check_placement(struct commit *commit, const struct json *update)
+{
+    if (is_word(update, "action", "set-location"))
+        return access_check_location(commit->access, commit->object, json_get(update, "location"));
+    if (!is_word(update, "action", "set-properties") &&
+        !is_word(update, "action", "remove-properties"))
+        return OK;
+    /* Old clients name the two members in the past tense. */
+    static const char *const members[] = {"updates", "updated", "removals", "removed"};
+    for (size_t i = 0; i < COUNTOF(members); i++)
+        TRY(check_properties(commit->access, commit->object, json_get(update, members[i])));
+    return OK;
+}
+
+/* --- a commit --- */
+
+static status check_update(struct commit *commit, const struct json *update)
+{
+    static const struct {
+        const char *action;
+        uint32_t set;
+    } plain[] = {{"set-statistics", PRIVILEGE_APPEND | PRIVILEGE_MAINTAIN},
+                 {"set-partition-statistics", PRIVILEGE_APPEND | PRIVILEGE_MAINTAIN},
+                 {"remove-snapshots", PRIVILEGE_WRITE | PRIVILEGE_MAINTAIN},
+                 {"remove-statistics", PRIVILEGE_WRITE | PRIVILEGE_MAINTAIN},
+                 {"remove-partition-statistics", PRIVILEGE_WRITE | PRIVILEGE_MAINTAIN},
+                 {"remove-snapshot-ref", PRIVILEGE_WRITE}};
+    if (is_word(update, "action", "add-snapshot"))
+        return add_snapshot(commit, json_get(update, "snapshot"));
+    if (is_word(update, "action", "set-snapshot-ref"))
+        return set_ref(commit, update);
+    for (size_t i = 0; i < COUNTOF(plain); i++)
+        if (is_word(update, "action", plain[i].action))
+            return need(commit, plain[i].set);
+    return need(commit, PRIVILEGE_ALTER); /* U1 */
+}
+
+status access_check_updates(struct access_context *access, const struct access_object *object,
+                            const struct json *json, bool is_task)
+{
+    const struct json *updates = json_get(json, "updates");
+    const struct json *update = NULL;
+    struct access_held held = {.privileges = 0};
+    struct commit commit = {.access = access,
+                            .object = object,
+                            .requirements = json_get(json, "requirements"),
+                            .is_task = is_task,
+                            .added = ARENA_ARRAY(access->catalog.arena, struct added,
+                                                 u64_min(json_size(updates), ADDED_MAX) + 1)};
+    if (commit.added == NULL)
+        return FAIL(access->catalog.diag, NOMEM, "could not check a commit: no memory");
+    if (object->exists) {
+        TRY(access_held(access, object, &held));
+        commit.privileges = held.privileges;
+        TRY(need(&commit, access->rule->needs));
+    }
+    for (struct json_iter iter = json_iter(updates); json_next(&iter, NULL, &update);) {
+        if (object->exists && object->kind == ACCESS_TABLE)
+            TRY(check_update(&commit, update));
+        TRY(check_placement(&commit, update));
+    }
+    return OK;
+}

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * requests.h - checks the requests of Iceberg's protocol and of etcd's, whose objects may be in
+ * their bodies.
+ */
+#include "access/access.h"
+#include "coord/coord.h"
+
+/* What the check of a catalog request has found out, for the steps after it. */
+struct access_outcome {
+    uint32_t on_table;           /* the caller's privileges for the table's files */
+    bool writes_warehouse;       /* it may write the files of all tables of the warehouse */
+    uint64_t table_id;           /* 0: the table does not exist yet */
+    struct access_object leaves; /* exists: the request takes this name away from its object */
+    struct buf arrives;          /* of struct access_object: names that it gives to objects */
+};
+
+enum access_rule_id access_rule_of(enum catalog_op op);
+/*
+ * catalog_check.c. After access_begin. Sets the members of `request` that belong to access
+ * control; its filter needs `access` while the request runs. `is_task`: the request has the fence
+ * of a task. A refused request passes if it was answered before, since its change has happened.
+ */
+status access_check_request(struct access_context *access, struct catalog_request *request,
+                            bool is_task, struct access_outcome *out);
+/* After the request has succeeded: makes the caller the owner of what it has created, and moves
+ * the grants of what it has renamed or dropped. */
+status access_follow_request(struct access_context *access, const struct catalog_response *response,
+                             struct access_outcome *outcome);
+
+/* commit_check.c: checks the updates of a commit to a table or view. If `object` does not exist,
+ * the commit creates it, and only its locations are checked. */
+status access_check_updates(struct access_context *access, const struct access_object *object,
+                            const struct json *commit, bool is_task);
+/* Checks "location" and "properties" of a request that creates a table or view. */
+status access_check_creation(struct access_context *access, const struct access_object *object,
+                             const struct json *body);
+/* Checks a location that a request has chosen for an object. `location` may be absent. */
+status access_check_location(struct access_context *access, const struct access_object *object,
+                             const struct json *location);
+
+/* keys_check.c */
+status access_check_keys(struct access_context *access, const struct coord_request *request);

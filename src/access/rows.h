@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * rows.h - grants and subjects as rows; for the files of this folder. rows.c has the formats.
+ */
+#include "access/access.h"
+#include "access/condition.h"
+#include "kv/keys.h"
+
+enum { SUBJECT_SIZE_MAX = 256, PREFIX_SIZE_MAX = 200, STATEMENTS_MAX = 64, SUBJECTS_MAX = 1024 };
+
+/* Other grants on the server do not hold for etcd's keys, which have the secrets of other
+ * services. */
+enum { ACCESS_REACHES_KEYS = PRIVILEGE_OWN | PRIVILEGE_GRANT };
+
+struct statement {
+    bool forbids;
+    bool has_option;
+    uint32_t privileges;
+    struct condition condition;
+};
+
+/* The statements of one subject on one object. The row borrows from its value. */
+struct grant_row {
+    enum access_kind kind;
+    uint64_t namespace_id; /* the namespace itself, or the one of a table or view */
+    struct str name;       /* of a table or view */
+    struct cursor rest;    /* the statements that were not read yet */
+};
+/* CORRUPT. */
+status access__grant_open(struct str value, struct diag *diag, struct grant_row *out);
+bool access__grant_next(struct grant_row *row, struct statement *out);
+void access__grant_write(struct buf *out, const struct access_object *object,
+                         const struct statement *statements, size_t count);
+/* An empty subject gives the prefix of the object's rows; not for keys. */
+struct key access__grant_key(const struct access_object *object, struct str subject);
+/* The prefix of the rows for the subject's grants inside a warehouse or namespace. */
+struct key access__inside_key(uint32_t warehouse, struct str subject, uint64_t above);
+
+static inline uint8_t access__place(enum access_kind kind)
+{
+    return (uint8_t)(1u << kind);
+}
+
+struct subject_row {
+    uint8_t places;   /* access__place of each kind of object on which it has or had grants */
+    struct str roles; /* texts (buf_text) */
+};
+/* A subject without a row has no places and no roles. */
+status access__subject_get(struct access_context *access, struct str subject,
+                           struct subject_row *out);
+status access__subject_decode(struct str value, struct diag *diag, struct subject_row *out);
+status access__subject_put(struct access_context *access, struct str subject,
+                           const struct subject_row *row);
+
+/* Calls `visit` for each row with a prefix. It gets the key behind the prefix. It may change the
+ * row, and must not use `rest` or `value` after that. */
+typedef status access__visit(struct access_context *access, void *user, struct str rest,
+                             struct str value);
+status access__each(struct access_context *access, const struct key *prefix, access__visit *visit,
+                    void *user);
+status access__put(struct access_context *access, const struct key *key, const struct buf *value);
+status access__delete(struct access_context *access, const struct key *key);
+status access__exists(struct access_context *access, const struct key *key, bool *out);
+
+/* --- object.c --- */
+
+/* The warehouse, namespace or object that has `depth` ids in its path; 0: the server. */
+struct access_object access__above(const struct access_object *object, size_t depth);
+status access__of_prefix(struct access_context *access, struct str prefix,
+                         struct access_object *out);
+/* Whether the range of keys `inner` lies in `outer`, and whether two ranges share a key. */
+bool access__keys_contain(const struct access_object *outer, const struct access_object *inner);
+bool access__keys_meet(const struct access_object *a, const struct access_object *b);
+/* The forms of docs/access-api.md. */
+status access__object_read(struct access_context *access, const struct json *json,
+                           struct access_object *out);
+void access__object_write(struct json_writer *w, const struct access_object *object);
+/* "table shop.orders in warehouse lake" */
+void access__object_text(struct buf *buf, const struct access_object *object);
+status access__missing(struct access_context *access, const struct access_object *object);
+void access__statement_write(struct json_writer *w, struct str subject,
+                             const struct access_object *object, const struct statement *statement);
+
+/* --- subjects.c --- */
+
+/* "etl" becomes "user:etl". INVALID. */
+status access__subject_read(struct access_context *access, struct str text, struct str *out);
+/* Of a role, or of a user of tarn's own tokens. INVALID. */
+status access__subject_check_name(struct str name, const char *what, struct diag *diag);
+/* Replaces the subjects of the context by these and all their roles. Those that cannot have a
+ * grant or a role are left out. */
+status access__subjects_collect(struct access_context *access, const struct str *names,
+                                size_t count);
+bool access__subjects_have(const struct access_context *access, struct str name);
+
+/* --- decide.c --- */
+
+/* Calls `visit` for each statement of the caller's subjects that holds for the object now. `on` is
+ * the object of the statement. */
+typedef void access__decide_visit(void *user, struct str subject, const struct access_object *on,
+                                  const struct statement *statement);
+status access__decide_each(struct access_context *access, const struct access_object *object,
+                           access__decide_visit *visit, void *user);
+/* Says which privilege the caller lacks. */
+void access__reason(struct buf *buf, const struct access_context *access,
+                    const struct access_object *object, uint32_t set,
+                    const struct access_held *held);
+/* Whether a managed namespace lies above the object. */
+status access__is_managed(struct access_context *access, const struct access_object *object,
+                          bool *out);
+
+/* --- grants.c --- */
+
+status access__grants_add(struct access_context *access, const struct access_object *object,
+                          struct str subject, const struct statement *statement);
+/* Removes the privileges of `statement` from those with the same effect, under all conditions. */
+status access__grants_remove(struct access_context *access, const struct access_object *object,
+                             struct str subject, const struct statement *statement);
+/* Calls `visit` for each row of grants on the object and below it; with a subject only for its
+ * rows. A managed namespace has a row without subject and statements. `on->exists` is false for a
+ * table or view that was dropped. The arguments are valid during the call. */
+typedef status access__grants_visit(struct access_context *access, void *user, struct str subject,
+                                    const struct access_object *on, struct grant_row *row);
+status access__grants_each(struct access_context *access, const struct access_object *below,
+                           struct str subject, access__grants_visit *visit, void *user);

@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * subjects.c - the names of subjects, and the roles that they have.
+ *
+ * S1  A client's subjects are complete, or its request is refused. A subject that was left out
+ *     could have a forbid.
+ * S2  Names of tarn's own users have no '~', and all other users have one. So a token cannot be
+ *     made for the user of an identity provider or of a certificate.
+ */
+#include "access/rows.h"
+
+enum { NAME_SIZE_MAX = 128 };
+
+status access__subject_check_name(struct str name, const char *what, struct diag *diag)
+{
+    bool is_valid = name.size > 0 && name.size <= NAME_SIZE_MAX;
+    for (size_t i = 0; i < name.size; i++) {
+        char c = name.data[i];
+        is_valid &= (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+                    c == '.' || c == '_' || c == '@' || c == '-';
+    }
+    if (is_valid)
+        return OK;
+    return FAIL(diag, INVALID, "the name of %s has 1 to %d letters, digits and characters of ._@-",
+                what, NAME_SIZE_MAX);
+}
+
+static bool is_text(struct str name)
+{
+    for (size_t i = 0; i < name.size; i++)
+        if ((unsigned char)name.data[i] < 0x20 || name.data[i] == 0x7f)
+            return false;
+    return name.size <= SUBJECT_SIZE_MAX && str_is_utf8(name);
+}
+
+status access__subject_read(struct access_context *access, struct str text, struct str *out)
+{
+    struct diag *diag = access->catalog.diag;
+    ptrdiff_t colon = str_find(text, ':');
+    ptrdiff_t tilde = str_find(text, '~');
+    bool has_kind = colon >= 0 && (tilde < 0 || colon < tilde);
+    struct str kind = has_kind ? str_slice(text, 0, (size_t)colon) : STR("user");
+    struct str name = has_kind ? str_from_pos(text, (size_t)colon + 1) : text;
+    if (str_is(text, "everyone")) {
+        *out = text;
+        return OK;
+    }
+    if (str_is(kind, "role") || (str_is(kind, "user") && tilde < 0))
+        TRY(access__subject_check_name(name, str_is(kind, "role") ? "a role" : "a user", diag));
+    else if ((!str_is(kind, "user") && !str_is(kind, "group")) || str_find(name, '~') < 1 ||
+             (size_t)tilde + 1 == text.size || !is_text(text))
+        return FAIL(diag, INVALID,
+                    "a subject is NAME, user:ISSUER~ID, group:ISSUER~NAME, role:NAME or everyone, "
+                    "with at most %d bytes",
+                    SUBJECT_SIZE_MAX);
+    struct str subject =
+        arena_printf(access->catalog.arena, "%.*s:%.*s", STR_ARG(kind), STR_ARG(name));
+    if (subject.data == NULL)
+        return FAIL(diag, NOMEM, "could not read a subject: no memory");
+    if (subject.size > SUBJECT_SIZE_MAX)
+        return FAIL(diag, INVALID, "a subject has at most %d bytes", SUBJECT_SIZE_MAX);
+    *out = subject;
+    return OK;
+}
+
+bool access__subjects_have(const struct access_context *access, struct str name)
+{
+    for (size_t i = 0; i < access->subject_count; i++)
+        if (str_eq(access->subjects[i].name, name))
+            return true;
+    return false;
+}
+
+static status add(struct access_context *access, struct str name, size_t *capacity)
+{
+    if (access->subject_count == SUBJECTS_MAX) /* S1 */
+        return FAIL(access->catalog.diag, DENIED, "a user can have at most %d groups and roles",
+                    SUBJECTS_MAX);
+    if (access->subject_count == *capacity) {
+        *capacity = *capacity * 2 + 8;
+        struct access_subject *grown =
+            arena_alloc(access->catalog.arena, *capacity * sizeof(*grown));
+        if (grown == NULL)
+            return FAIL(access->catalog.diag, NOMEM, "could not find a user's roles: no memory");
+        if (access->subject_count > 0)
+            memcpy(grown, access->subjects, access->subject_count * sizeof(*grown));
+        access->subjects = grown;
+    }
+    access->subjects[access->subject_count++] = (struct access_subject){.name = name};
+    return OK;
+}
+
+status access__subjects_collect(struct access_context *access, const struct str *names,
+                                size_t count)
+{
+    size_t capacity = 0;
+    access->subject_count = 0;
+    for (size_t i = 0; i < count; i++)
+        if (is_text(names[i]))
+            TRY(add(access, names[i], &capacity));
+    for (size_t i = 0; i < access->subject_count; i++) {
+        struct subject_row row;
+        TRY(access__subject_get(access, access->subjects[i].name, &row));
+        access->subjects[i].places = row.places;
+        for (struct cursor roles = cursor_of(row.roles); cursor_left(&roles) > 0;) {
+            struct str role = cursor_text(&roles);
+            if (!access__subjects_have(access, role))
+                TRY(add(access, role, &capacity));
+        }
+    }
+    return OK;
+}

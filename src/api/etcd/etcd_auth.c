@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * etcd_auth.c - Auth.Authenticate: etcd's clients turn a name and a password into a token. The
+ * password is one of tarn's own tokens, and the answer is the same token.
+ */
+#include "api/etcd/etcd_call.h"
+#include "auth/credentials.h"
+
+static void read_ready(struct http_exchange *exchange)
+{
+    struct etcd_call *call = exchange->user;
+    struct etcd_login_response answer = {.token = call->password};
+    struct access_context access = {.is_enforced = true};
+    call->result = call->read.result;
+    if (is_ok(call->result))
+        call->result = checking_begin(call->etcd->checking, exchange, call->read.snapshot,
+                                      call->method->rule, &call->diag, &access);
+    checking_report_read(call->etcd->checking, &access, call->result);
+    if (call->result.code == STATUS_UNAUTHENTICATED) {
+        grpc_respond_error(exchange, GRPC_INVALID_ARGUMENT,
+                           STR("etcdserver: authentication failed, invalid user ID or password"));
+    } else if (!is_ok(call->result)) {
+        etcd__answer(exchange);
+    } else if (!access.is_enforced && exchange->caller->proof != PROOF_TOKEN) {
+        /* A client with a token gets it back, so that it goes on when access control is turned
+         * on. */
+        grpc_respond_error(exchange, GRPC_FAILED_PRECONDITION,
+                           STR("etcdserver: authentication is not enabled"));
+    } else {
+        etcd__fill_header(call, &answer.header);
+        etcd__respond(call, &etcd_login_response, &answer);
+    }
+}
+
+void etcd__authenticate(struct etcd_call *call, struct str body)
+{
+    struct http_exchange *exchange = call->exchange;
+    struct etcd_login_request request;
+    exchange->caller->proof = PROOF_NONE;
+    call->result = wire_decode(&etcd_login_request, body, exchange->arena, &call->diag, &request);
+    if (is_ok(call->result) && credentials_form_of(request.password) == FORM_TOKEN)
+        call->result = credentials_show_token(&(struct credentials){request.name, request.password},
+                                              exchange->arena, &call->diag, exchange->caller);
+    if (!is_ok(call->result)) {
+        etcd__answer(exchange);
+        return;
+    }
+    call->password = request.password;
+    call->read.borrows = true;
+    reading_start(call->etcd->node, exchange, &call->read, &call->diag, read_ready);
+}
