@@ -3,7 +3,7 @@ bench_inc = include_directories('.')
 # The benchmarks compute with doubles, and C has no suffix that says so.
 bench_c_args = cc.get_supported_arguments('-Wno-unsuffixed-float-constants')
 bench_lib = static_library('bench',
-  'driver/access.c',
+  'driver/access.c', 'driver/decision.c',
   'driver/bench.c', 'driver/commit.c', 'driver/history.c', 'driver/http.c', 'driver/list.c',
   'driver/load.c', 'driver/loop.c', 'driver/loopback.c', 'driver/manifests.c', 'driver/peers.c',
   'driver/proc.c', 'driver/reference.c', 'driver/scheduler.c', 'driver/server.c', 'driver/soak.c',

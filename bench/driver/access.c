@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * access.c - tarn bench access: commits with TLS and client certificates, beside commits without.
+ * access.c - tarn bench access: commits with TLS, tokens, grants and audit records, beside commits
+ * without.
  */
 #include "bench.h"
 #include "cli/machine.h"
@@ -35,6 +36,58 @@ static status make_files(struct bench *bench, struct diag *diag, struct tls_file
     return write_pem(out->key, own.key_pem, diag);
 }
 
+static status ask(struct bench_target *target, const char *path, const char *body,
+                  struct diag *diag, struct bench_answer *out)
+{
+    TRY(bench_http_call(target->http, "POST", str_from(path), STR(""), str_from(body),
+                        target->bench->arena, target->bench->deadline_ns, diag, out));
+    if (out->status_code == 200)
+        return OK;
+    return FAIL(diag, INVALID, "%s answered %d: %.*s", path, out->status_code, STR_ARG(out->body));
+}
+
+/* Uses the token at the beginning of `text` from now on. */
+static void log_in(struct bench_target *target, const char *text)
+{
+    bench_http_add_header(target->http, bench_text(target->bench, "authorization: Bearer %.*s\r\n",
+                                                   (int)strcspn(text, "\"\n"), text));
+}
+
+static status make_token(struct bench_target *target, const char *path, const char *body,
+                         struct diag *diag)
+{
+    struct bench_answer answer;
+    TRY(ask(target, path, body, diag, &answer));
+    const char *token = strstr(arena_copy(target->bench->arena, answer.body).data, "tarn_");
+    if (token == NULL)
+        return FAIL(diag, INVALID, "%s answered without a token", path);
+    log_in(target, token);
+    return OK;
+}
+
+/* The clients are a user with a role, which may create tables in the namespace. */
+static status turn_access_on(struct bench_target *target, struct diag *diag)
+{
+    struct bench_answer answer;
+    char first[128] = {0};
+    const char *path =
+        bench_text(target->bench, "%s/data/bootstrap.token", target->server->data).data;
+    FILE *file = fopen(path, "re");
+    if (file == NULL)
+        return FAIL(diag, IO, "could not read %s: %s", path, machine_errno_text());
+    first[fread(first, 1, sizeof(first) - 1, file)] = '\0';
+    (void)fclose(file);
+    log_in(target, first);
+    TRY(make_token(target, "/management/v1/access/init", "{}", diag));
+    TRY(ask(target, "/management/v1/access/changes",
+            "{\"changes\":[{\"action\":\"create-role\",\"role\":\"writers\"},"
+            "{\"action\":\"add-member\",\"role\":\"writers\",\"subject\":\"etl\"},"
+            "{\"action\":\"grant\",\"subject\":\"role:writers\",\"privileges\":[\"create\"],\"on\":"
+            "{\"type\":\"namespace\",\"warehouse\":\"sync\",\"namespace\":[\"bench\"]}}]}",
+            diag, &answer));
+    return make_token(target, "/management/v1/access/tokens", "{\"user\":\"etl\"}", diag);
+}
+
 /* The nodes take turns in being the first, because the disk is slower after a case. */
 static status measure_pair(struct bench_target targets[KINDS], size_t clients, uint32_t round,
                            struct diag *diag)
@@ -67,6 +120,7 @@ int bench_access(struct bench *bench)
     struct tls_files files;
     struct diag diag = {.count = 0};
     status result;
+    TRY_OUT(result, bench_measure_decisions(bench, &diag));
     TRY_OUT(result, make_files(bench, &diag, &files));
     TRY_OUT(result, tls_context_open(&files, TLS_PEER, NULL, &diag, &client));
     TRY_OUT(result, bench_start_tarn(bench, "plain", &diag, &servers[PLAIN]));
@@ -75,6 +129,7 @@ int bench_access(struct bench *bench)
     for (size_t i = 0; i < KINDS; i++)
         TRY_OUT(result,
                 bench_target_open(bench, &servers[i], "sync", CLIENTS_MAX, &diag, &targets[i]));
+    TRY_OUT(result, turn_access_on(&targets[SECURED], &diag));
     for (uint32_t round = 0; round < bench->repeat; round++) {
         TRY_OUT(result, measure_pair(targets, 1, round, &diag));
         TRY_OUT(result, measure_pair(targets, CLIENTS_MAX, round, &diag));

@@ -170,6 +170,8 @@ int bench_scheduler(struct bench *bench);
 int bench_manifests(struct bench *bench);
 int bench_soak(struct bench *bench);
 int bench_access(struct bench *bench);
+/* decision.c: the part of it that needs no server. */
+status bench_measure_decisions(struct bench *bench, struct diag *diag);
 
 /* Tells of a failure; for the ends of the benchmarks. */
 int bench_failed(struct bench *bench, status failed, const struct diag *diag);

@@ -51,6 +51,7 @@ struct bench_http {
     struct env *env;
     struct sockaddr_in address;
     struct tls_context *tls;
+    struct str header; /* of every request */
     int epoll;
     char *read_buffer;
     struct conn *conns;
@@ -254,6 +255,22 @@ static void begin_answer(struct conn *conn)
     conn->answer = (struct bench_answer){.server_ms = -1};
 }
 
+void bench_http_add_header(struct bench_http *http, struct str line)
+{
+    http->header = line;
+}
+
+/* Behind the request line. */
+static void insert_header(struct buf *request, struct str line)
+{
+    size_t at = (size_t)(str_find(buf_view(request), '\n') + 1);
+    if (line.size == 0 || buf_reserve(request, line.size) == NULL)
+        return;
+    memmove(request->data + at + line.size, request->data + at, request->size - at);
+    memcpy(request->data + at, line.data, line.size);
+    request->size += line.size;
+}
+
 static status start_request(struct bench_http *http, struct conn *conn, struct bench_work *work,
                             struct diag *diag)
 {
@@ -268,6 +285,7 @@ static status start_request(struct bench_http *http, struct conn *conn, struct b
         conn->finished = true;
         return OK;
     }
+    insert_header(&conn->request, http->header);
     TRY(buf_finish(&conn->request, "a request", diag));
     begin_answer(conn);
     conn->phase = SENDING;

@@ -45,6 +45,8 @@ struct bench_http;
  * plain HTTP) are kept. */
 status bench_http_open(struct env *env, struct str host, uint16_t port, struct tls_context *tls,
                        size_t clients, struct diag *diag, struct bench_http **out);
+/* A header with its CRLF for all later requests, instead of the one before. It is kept. */
+void bench_http_add_header(struct bench_http *http, struct str line);
 /* NULL is fine. */
 void bench_http_close(struct bench_http *http);
 

@@ -6,7 +6,7 @@ services_lib = static_library('services',
   'removal/foreign_table.c', 'removal/hadoop_files.c', 'removal/name_set.c',
   'removal/orphan_files.c', 'removal/purge_files.c', 'removal/referenced_files.c',
   include_directories: src_inc,
-  dependencies: [access_dep, base_dep, kv_dep, catalog_dep, jobs_dep, proposal_dep, object_dep, lake_dep,
+  dependencies: [access_dep, jobs_dep, proposal_dep, object_dep, lake_dep,
                  net_dep, threads_dep])
 services_dep = declare_dependency(link_with: services_lib, include_directories: src_inc,
-  dependencies: [access_dep, base_dep, kv_dep, catalog_dep, jobs_dep, proposal_dep, object_dep, lake_dep])
+  dependencies: [access_dep, jobs_dep, proposal_dep, object_dep, lake_dep])

@@ -3,6 +3,8 @@
  * all. */
 #include "api/forward_wire.h"
 
+#include "access/caller.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -59,6 +61,31 @@ static void test_a_request_arrives_as_it_was_sent(void **state)
     assert_text(header(request.headers, request.header_count, "x-request-id"), "r-7");
     assert_text(header(request.headers, request.header_count, "tarn-forwarded"), "1");
     assert_int_equal(request.header_count, 4); /* with traceparent */
+    arena_deinit(&arena);
+}
+
+static void test_only_a_node_names_the_caller(void **state)
+{
+    const struct http_header forged = {STR("tarn-caller"), STR("forged")};
+    const struct str groups[] = {STR("x~g"), STR("x~h")};
+    struct access_caller sent = {PROOF_OIDC, STR("x~bob"), groups, 2, .is_demanded = true};
+    struct access_caller caller;
+    struct http_local_request request;
+    enum forward_port port;
+    struct arena arena;
+    (void)state;
+    arena_init(&arena, allocator_heap(), 1 << 20);
+    struct str bytes = write_request(&arena, &forged, 1); /* as a node without callers sends it */
+    assert_true(is_ok(forward_wire_read_request(bytes, &arena, &request, &port)));
+    assert_int_equal(request.envelope.size, 0);
+    struct http_exchange exchange = {
+        .headers = &forged, .header_count = 1, .arena = &arena, .caller = &sent};
+    assert_true(is_ok(forward_wire_write_request(&exchange, FORWARD_API, NULL, &bytes)));
+    assert_true(is_ok(forward_wire_read_request(bytes, &arena, &request, &port)));
+    assert_true(is_ok(access_caller_decode(request.envelope, &arena, NULL, &caller)));
+    assert_true(caller.proof == PROOF_OIDC && caller.is_demanded && caller.group_count == 2);
+    assert_text(caller.user, "x~bob");
+    assert_text(caller.groups[1], "x~h");
     arena_deinit(&arena);
 }
 
@@ -123,6 +150,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_request_arrives_as_it_was_sent),
+        cmocka_unit_test(test_only_a_node_names_the_caller),
         cmocka_unit_test(test_a_damaged_request_is_refused),
         cmocka_unit_test(test_an_answer_arrives_as_it_was_sent),
     };
