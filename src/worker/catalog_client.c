@@ -69,7 +69,7 @@ static status send_repeatedly(struct remote *remote, const struct http_client_re
     }
 }
 
-static status call_url(struct remote *remote, const char *url, struct str type,
+static status call_url(struct remote *remote, const char *url, struct str type, struct str token,
                        const struct remote_request *asked, struct arena *arena, struct diag *diag,
                        struct remote_reply *out)
 {
@@ -78,8 +78,10 @@ static status call_url(struct remote *remote, const char *url, struct str type,
         {STR("accept"), STR("application/json")},
         {STR("user-agent"), STR("tarn/" TARN_VERSION)}};
     size_t count = 3;
-    if (remote->authorization.size > 0)
-        headers[count++] = (struct http_header){STR("authorization"), remote->authorization};
+    struct str authorization =
+        token.size > 0 ? arena_printf(arena, "Bearer %.*s", STR_ARG(token)) : remote->authorization;
+    if (authorization.size > 0)
+        headers[count++] = (struct http_header){STR("authorization"), authorization};
     ASSERT(asked->header_count <= REMOTE_HEADERS_MAX);
     for (size_t i = 0; i < asked->header_count; i++)
         headers[count++] = asked->headers[i];
@@ -100,7 +102,19 @@ status remote_send(struct remote *remote, const struct remote_request *request, 
                                   STR_ARG(request->path));
     if (url.data == NULL)
         return FAIL(diag, NOMEM, "could not ask the catalog: memory is exhausted");
-    return call_url(remote, url.data, STR("application/json"), request, arena, diag, out);
+    const struct remote_tokens *tokens = remote->tokens;
+    struct str token = tokens == NULL ? STR("") : tokens->newest(tokens, STR(""), arena);
+    TRY(call_url(remote, url.data, STR("application/json"), token, request, arena, diag, out));
+    if (out->http != 401 || tokens == NULL)
+        return OK;
+    struct str newer = tokens->newest(tokens, token, arena);
+    if (newer.size == 0 || str_eq(newer, token))
+        return OK;
+    /* An attempt before the refused one may have been carried out. */
+    bool was_repeated = out->is_repeated;
+    TRY(call_url(remote, url.data, STR("application/json"), newer, request, arena, diag, out));
+    out->is_repeated |= was_repeated;
+    return OK;
 }
 
 status remote_call(struct remote *remote, const char *method, struct str path, struct str body,
@@ -210,8 +224,8 @@ static status fetch_token(struct remote *remote, struct arena *arena, struct str
     struct str url = arena_printf(arena, "%.*s/v1/oauth/tokens", STR_ARG(remote->uri));
     TRY(buf_finish(&form, "a token request", diag));
     const struct remote_request request = {.method = "POST", .body = buf_view(&form)};
-    TRY(call_url(remote, url.data, STR("application/x-www-form-urlencoded"), &request, arena, diag,
-                 &reply));
+    TRY(call_url(remote, url.data, STR("application/x-www-form-urlencoded"), STR(""), &request,
+                 arena, diag, &reply));
     if (reply.http != 200 || !json_as_str(json_get(reply.json, "access_token"), &token))
         return FAIL(diag, DENIED, "%.*s gave no token for the credential (HTTP %d)",
                     STR_ARG(remote->uri), reply.http);
@@ -219,9 +233,10 @@ static status fetch_token(struct remote *remote, struct arena *arena, struct str
     return OK;
 }
 
-static status authorize(struct remote *remote, struct arena *arena,
+status remote_authorize(struct remote *remote, struct arena *arena,
                         const struct remote_options *options, struct diag *diag)
 {
+    remote->tokens = options->tokens;
     if (options->token != NULL)
         remote->authorization = arena_printf(arena, "Bearer %s", options->token);
     else if (options->credential != NULL)
@@ -264,7 +279,7 @@ status remote_open(struct arena *arena, const struct remote_options *options, st
     TRY(remote_connect(options->uri, options->tls, diag, &remote));
     remote.tries_max = TRIES_MAX;
     remote.management = remote_api(arena, remote.uri, "management");
-    status opened = authorize(&remote, arena, options, diag);
+    status opened = remote_authorize(&remote, arena, options, diag);
     if (is_ok(opened))
         opened = remote_use(&remote, arena, options->warehouse, diag);
     if (!is_ok(opened)) {

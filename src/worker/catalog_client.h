@@ -11,22 +11,31 @@
 #include "net/http/transport.h"
 #include "worker/name.h"
 
+/* A source of a token that changes while the program runs. Any thread may ask it. */
+struct remote_tokens {
+    /* The token for the next request, in the arena; empty: none can be had now. `refused` is a
+     * token that the server has just refused, or empty. */
+    struct str (*newest)(const struct remote_tokens *self, struct str refused, struct arena *arena);
+};
+
 struct http_client;
 struct remote {
-    struct str uri;           /* without a slash at the end */
-    struct str management;    /* base URI of the management API */
-    struct str prefix;        /* "" or "/" and the prefix */
-    struct str separator;     /* between namespace levels, percent-encoded */
-    struct str authorization; /* value of the header; empty: none */
+    struct str uri;                     /* without a slash at the end */
+    struct str management;              /* base URI of the management API */
+    struct str prefix;                  /* "" or "/" and the prefix */
+    struct str separator;               /* between namespace levels, percent-encoded */
+    struct str authorization;           /* value of the header; empty: none */
+    const struct remote_tokens *tokens; /* NULL, or wins over `authorization` */
     struct transport_tls tls;
     struct http_client *http; /* not shared with other copies */
     int tries_max;            /* attempts of one request while the server answers "later" */
 };
 struct remote_options {
     const char *uri;
-    const char *warehouse;  /* NULL: the server's default */
-    const char *token;      /* NULL, or a bearer token */
-    const char *credential; /* NULL, or "id:secret" for the token endpoint */
+    const char *warehouse;              /* NULL: the server's default */
+    const char *token;                  /* NULL, or a bearer token */
+    const char *credential;             /* NULL, or "id:secret" for the token endpoint */
+    const struct remote_tokens *tokens; /* NULL, or newer tokens than `token`; kept */
     struct transport_tls tls;
 };
 struct remote_reply {
@@ -39,6 +48,9 @@ struct remote_reply {
  * borrowed. */
 status remote_connect(const char *uri, struct transport_tls tls, struct diag *diag,
                       struct remote *out);
+/* Makes later requests carry the token of `options`, which is fetched if they have a credential. */
+status remote_authorize(struct remote *remote, struct arena *arena,
+                        const struct remote_options *options, struct diag *diag);
 /* Fetches the configuration, and a token if there is a credential. Texts live in the arena. */
 status remote_open(struct arena *arena, const struct remote_options *options, struct diag *diag,
                    struct remote *out);
