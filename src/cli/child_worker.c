@@ -82,6 +82,7 @@ void child_worker_use_parent(struct remote_options *options)
     if (token == NULL)
         return;
     options->token = token;
+    options->tokens = NULL;
     options->tls = (struct transport_tls){.is_unverified = true};
 }
 

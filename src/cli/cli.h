@@ -27,6 +27,7 @@ enum cli_exit {
 enum cli_format { CLI_TABLE, CLI_JSON };
 
 struct args;
+struct profile;
 struct cli {
     FILE *out; /* answers */
     FILE *err; /* errors, questions, progress */
@@ -35,6 +36,8 @@ struct cli {
     struct arena *arena;
     char **argv; /* as the process got them */
     const struct args *args;
+    const struct profile *profile; /* that of the command's server, or NULL */
+    const char *token;             /* of --token or TARN_TOKEN, once it has been read */
     enum cli_format format;
     bool color_out;
     bool color_err;

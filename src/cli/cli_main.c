@@ -2,6 +2,7 @@
 /*
  * cli_main.c - from argv to a command and its exit code.
  */
+#include "cli/access/destination.h"
 #include "cli/args.h"
 #include "cli/help.h"
 #include "cli/print.h"
@@ -81,6 +82,9 @@ static int dispatch(struct cli *cli, struct args *args, int argc, char **argv,
         return help_words(cli, args->words, args->word_count);
     if (args_has(args, "help"))
         return help_command(cli, args->command);
+    status chosen = destination_choose(cli, &diag);
+    if (!is_ok(chosen))
+        return print_status(cli, chosen, &diag, NULL);
     return run == NULL ? run_command(cli) : run(cli);
 }
 

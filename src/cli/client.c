@@ -5,59 +5,44 @@
 #include "cli/client.h"
 
 #include "catalog/ident.h"
-#include "cli/args.h"
+#include "cli/access/bearer.h"
+#include "cli/access/destination.h"
 
-#include <errno.h>
-#include <stdio.h>
-
-enum { SECRET_BYTES_MAX = 64 << 10 };
-
-/* NULL when it is absent or empty. */
-static const char *given(const struct cli *cli, const char *flag, const char *variable)
-{
-    const char *value = args_or_env(cli->args, flag, variable);
-    return value == NULL || value[0] == 0 ? NULL : value;
-}
+#include <limits.h>
+#include <unistd.h>
 
 struct transport_tls client_tls(const struct cli *cli)
 {
-    return (struct transport_tls){.ca = given(cli, "ca-cert", "TARN_CA_CERT"),
-                                  .cert = given(cli, "client-cert", "TARN_CLIENT_CERT"),
-                                  .key = given(cli, "client-key", "TARN_CLIENT_KEY")};
+    const char *ca = destination_given(cli, "ca-cert", "TARN_CA_CERT");
+    return (struct transport_tls){.ca = ca == NULL && cli->profile != NULL ? cli->profile->ca_cert
+                                                                           : ca,
+                                  .cert = destination_given(cli, "client-cert", "TARN_CLIENT_CERT"),
+                                  .key = destination_given(cli, "client-key", "TARN_CLIENT_KEY")};
 }
 
 const char *client_uri(const struct cli *cli)
 {
-    const char *uri = given(cli, "uri", "TARN_URI");
-    return uri == NULL ? "http://127.0.0.1:8181" : uri;
+    return destination_uri(cli);
 }
 
 const char *client_warehouse_given(const struct cli *cli)
 {
-    return given(cli, "warehouse", "TARN_WAREHOUSE");
+    const char *name = destination_given(cli, "warehouse", "TARN_WAREHOUSE");
+    return name == NULL && cli->profile != NULL ? cli->profile->warehouse : name;
 }
 
-status client_secret(struct arena *arena, const char *text, struct diag *diag, const char **out)
+const char *client_absolute(struct cli *cli, const char *path)
 {
-    if (text == NULL || text[0] != '@') {
-        *out = text;
-        return OK;
-    }
-    FILE *file = fopen(text + 1, "re");
-    char *data = arena_alloc(arena, SECRET_BYTES_MAX);
-    if (file == NULL || data == NULL) {
-        int why = errno;
-        if (file != NULL)
-            (void)fclose(file);
-        return FAIL(diag, INVALID, "could not read %s: %s", text + 1, strerrordesc_np(why));
-    }
-    size_t size = fread(data, 1, SECRET_BYTES_MAX - 1, file);
-    (void)fclose(file);
-    while (size > 0 && (data[size - 1] == '\n' || data[size - 1] == '\r' || data[size - 1] == ' '))
-        size--;
-    data[size] = 0;
-    *out = data;
-    return OK;
+    char here[PATH_MAX];
+    if (path == NULL || path[0] == '/' || getcwd(here, sizeof here) == NULL)
+        return path;
+    return arena_printf(cli->arena, "%s/%s", here, path).data;
+}
+
+status client_options(struct cli *cli, struct diag *diag, struct remote_options *out)
+{
+    *out = (struct remote_options){.uri = client_uri(cli), .tls = client_tls(cli)};
+    return bearer_choose(cli, out, diag);
 }
 
 struct str reply_text(const struct json *object, const char *key)
@@ -72,6 +57,42 @@ uint64_t reply_number(const struct json *object, const char *key)
     uint64_t number = 0;
     (void)json_as_u64(json_get(object, key), &number);
     return number;
+}
+
+bool reply_flag(const struct json *object, const char *key)
+{
+    bool flag = false;
+    (void)json_as_bool(json_get(object, key), &flag);
+    return flag;
+}
+
+struct str reply_list(struct arena *arena, const struct json *object, const char *key)
+{
+    struct json_iter iter = json_iter(json_get(object, key));
+    const struct json *item;
+    struct str text;
+    struct buf list;
+    buf_init(&list, arena, SIZE_MAX);
+    while (json_next(&iter, NULL, &item))
+        if (json_as_str(item, &text))
+            buf_printf(&list, "%s%.*s", list.size > 0 ? ", " : "", STR_ARG(text));
+    return buf_view(&list);
+}
+
+int reply_print_token(struct cli *cli, const struct reply *reply)
+{
+    struct str token = reply_text(reply->json, "token");
+    if (token.size == 0)
+        return print_problem(cli, CLI_FAILURE, "the server's answer has no token", NULL,
+                             "check that --uri names a tarn server");
+    if (cli->format == CLI_JSON) {
+        print_json(cli, reply->body);
+    } else {
+        print_safe(cli->out, token);
+        fputc('\n', cli->out);
+    }
+    (void)fflush(cli->out);
+    return CLI_OK;
 }
 
 static enum cli_exit exit_of_http(int code)
@@ -104,9 +125,13 @@ int client_refused(struct client *client, const char *method, struct str path,
     struct str cause = arena_printf(
         arena, "HTTP %d %.*s, from %s %.*s/v1%.*s%.*s", reply->status_code, STR_ARG(type), method,
         STR_ARG(client->remote.uri), STR_ARG(client->remote.prefix), STR_ARG(path));
-    if (reply->status_code == 401 && str_starts(client->remote.uri, STR("https://")))
-        fix = "name a valid certificate with --client-cert and --client-key; `tarn cert client` "
-              "makes one";
+    if (reply->status_code == 401)
+        fix = client->token_fix != NULL
+                  ? client->token_fix
+                  : bearer_remedy(client->cli, client->remote.uri.data, message);
+    if (reply->status_code == 403 && fix == NULL)
+        fix = "`tarn explain PRIVILEGE on KIND NAME` shows which grants decide; `tarn whoami` "
+              "shows who you are";
     return print_problem(client->cli, exit_of_http(reply->status_code), what.data, cause.data, fix);
 }
 
@@ -177,18 +202,28 @@ static int read_config(struct client *client)
     return CLI_OK;
 }
 
-static int open_http(struct cli *cli, const char *uri, struct client *out)
+static int open_as(struct cli *cli, const struct remote_options *options, struct client *out)
 {
     struct diag diag = {.count = 0};
     *out = (struct client){.cli = cli};
-    status opened = remote_connect(uri, client_tls(cli), &diag, &out->remote);
+    status opened = remote_connect(options->uri, client_tls(cli), &diag, &out->remote);
+    if (is_ok(opened))
+        opened = remote_authorize(&out->remote, cli->arena, options, &diag);
     return is_ok(opened) ? CLI_OK : print_status(cli, opened, &diag, NULL);
+}
+
+static int open_http(struct cli *cli, const char *uri, struct client *out)
+{
+    struct diag diag = {.count = 0};
+    struct remote_options options = {.uri = uri};
+    *out = (struct client){.cli = cli};
+    status chosen = bearer_choose(cli, &options, &diag);
+    return is_ok(chosen) ? open_as(cli, &options, out) : print_status(cli, chosen, &diag, NULL);
 }
 
 int client_open_admin(struct cli *cli, struct client *out)
 {
-    const char *uri = given(cli, "admin-uri", "TARN_ADMIN_URI");
-    int exit_code = open_http(cli, uri == NULL ? "http://127.0.0.1:8182" : uri, out);
+    int exit_code = open_http(cli, destination_admin_uri(cli), out);
     out->is_admin = true;
     return exit_code;
 }
@@ -224,12 +259,27 @@ int client_warehouse(struct cli *cli, const char **out)
 
 const char *client_default_warehouse(struct cli *cli)
 {
+    struct remote_options options;
     struct remote remote;
-    if (!is_ok(remote_connect(client_uri(cli), client_tls(cli), NULL, &remote)))
+    if (!is_ok(client_options(cli, NULL, &options)) ||
+        !is_ok(remote_connect(options.uri, options.tls, NULL, &remote)))
         return NULL;
-    (void)is_ok(remote_use(&remote, cli->arena, NULL, NULL));
+    if (is_ok(remote_authorize(&remote, cli->arena, &options, NULL)))
+        (void)is_ok(remote_use(&remote, cli->arena, NULL, NULL));
     remote_close(&remote);
     return remote.prefix.size < 2 ? NULL : remote.prefix.data + 1;
+}
+
+bool client_is_controlled(struct cli *cli)
+{
+    struct remote_reply reply;
+    struct remote remote;
+    if (!is_ok(remote_connect(client_uri(cli), client_tls(cli), NULL, &remote)))
+        return false;
+    remote.management = remote_api(cli->arena, remote.uri, "management");
+    status asked = remote_manage(&remote, "GET", STR("/access"), STR(""), cli->arena, NULL, &reply);
+    remote_close(&remote);
+    return is_ok(asked) && reply_flag(reply.json, "enabled");
 }
 
 /* Opens an API that is not below the catalog's own root. */
@@ -262,6 +312,24 @@ int client_manage(struct cli *cli, const char *method, struct str path, struct s
                   struct reply *out)
 {
     return call_beside(cli, "management", method, path, body, out);
+}
+
+int client_manage_as(struct cli *cli, const char *token, const char *method, struct str path,
+                     struct str body, const char *fix, struct reply *out)
+{
+    struct client client;
+    const struct remote_options options = {
+        .uri = remote_api(cli->arena, str_from(client_uri(cli)), "management").data,
+        .token = token};
+    if (options.uri == NULL)
+        return print_problem(cli, CLI_FAILURE, "memory is exhausted", NULL, NULL);
+    int exit_code = open_as(cli, &options, &client);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    client.token_fix = fix;
+    exit_code = client_need(&client, method, path, body, out);
+    client_close(&client);
+    return exit_code;
 }
 
 int client_change(struct cli *cli, const char *method, struct str object, struct str path,

@@ -12,7 +12,8 @@
 struct client {
     struct cli *cli;
     struct remote remote;
-    bool is_admin; /* of a node, not a catalog */
+    bool is_admin;         /* of a node, not a catalog */
+    const char *token_fix; /* what to do after status 401; NULL: the usual advice */
 };
 
 struct reply {
@@ -23,20 +24,28 @@ struct reply {
 /* A member of an object in a reply; "" or 0 when there is none of that kind. */
 struct str reply_text(const struct json *object, const char *key);
 uint64_t reply_number(const struct json *object, const char *key);
+bool reply_flag(const struct json *object, const char *key);
+/* The texts of an array, with ", " between them. */
+struct str reply_list(struct arena *arena, const struct json *object, const char *key);
+/* Prints a new token alone in a line; with -o json, the whole reply. */
+int reply_print_token(struct cli *cli, const struct reply *reply);
 
-/* --uri, TARN_URI or the default. */
+/* --uri, TARN_URI, the profile's, or the default. */
 const char *client_uri(const struct cli *cli);
 /* --ca-cert, --client-cert and --client-key, or their variables. */
 struct transport_tls client_tls(const struct cli *cli);
-/* --warehouse or TARN_WAREHOUSE; NULL: the server's default. */
+/* --warehouse, TARN_WAREHOUSE or the profile's; NULL: the server's default. */
 const char *client_warehouse_given(const struct cli *cli);
 /* The same, but always a name: the server is asked for its default. */
 int client_warehouse(struct cli *cli, const char **out);
 /* The server's default warehouse; NULL when the server does not answer, which is not reported. */
 const char *client_default_warehouse(struct cli *cli);
-/* The text itself, or for "@FILE" the text of that file. In the arena, without blanks at the end;
- * NULL stays NULL. */
-status client_secret(struct arena *arena, const char *text, struct diag *diag, const char **out);
+/* Whether the server says that access control is on. No failure is reported. */
+bool client_is_controlled(struct cli *cli);
+/* A path that is valid in other folders too. NULL stays NULL. */
+const char *client_absolute(struct cli *cli, const char *path);
+/* The catalog's address, certificates and token, for remote_open. Nothing is reported. */
+status client_options(struct cli *cli, struct diag *diag, struct remote_options *out);
 /* Asks the catalog for its configuration (GET /v1/config). */
 int client_open(struct cli *cli, struct client *out);
 /* Opens the admin port of the node that --admin-uri or TARN_ADMIN_URI names. Paths follow /v1; no
@@ -60,6 +69,10 @@ int client_need(struct client *client, const char *method, struct str path, stru
 /* One request to the management API, with a connection of its own; else like client_need(). */
 int client_manage(struct cli *cli, const char *method, struct str path, struct str body,
                   struct reply *out);
+/* The same with this token instead of the command's; NULL: with none. `fix` says what to do when
+ * the server refuses the token. */
+int client_manage_as(struct cli *cli, const char *token, const char *method, struct str path,
+                     struct str body, const char *fix, struct reply *out);
 /* Changes the object at `object` (a path without a query; empty: it does not exist yet). With
  * --dry-run it only checks that the object exists. */
 int client_change(struct cli *cli, const char *method, struct str object, struct str path,

@@ -11,7 +11,7 @@ static const struct cli_command commands[] = {
 #undef COMMAND
 };
 
-enum { GLOBAL_FLAGS = 5, HTTPS_FLAGS = 3 };
+enum { GLOBAL_FLAGS = 5, SERVER_FLAGS = 5 };
 
 static const struct flag flags[] = {
 #define CLI_FLAG(name, short_name, value, help) {name, short_name, value, help},
@@ -36,6 +36,7 @@ const char *command_group_title(enum command_group group)
     switch (group) {
     case COMMAND_NODE: return "Run a node";
     case COMMAND_CATALOG: return "Use a catalog";
+    case COMMAND_ACCESS: return "Control access";
     case COMMAND_CARE: return "Check and measure";
     case COMMAND_SHELL: return "The program itself";
     case COMMAND_GROUPS: break;
@@ -58,9 +59,9 @@ bool flag_is_global(const struct flag *flag)
     return flag >= flags && flag < flags + GLOBAL_FLAGS;
 }
 
-bool flag_is_for_https(const struct flag *flag)
+bool flag_is_for_server(const struct flag *flag)
 {
-    return flag >= flags + GLOBAL_FLAGS && flag < flags + GLOBAL_FLAGS + HTTPS_FLAGS;
+    return flag >= flags + GLOBAL_FLAGS && flag < flags + GLOBAL_FLAGS + SERVER_FLAGS;
 }
 
 bool flag_is_setting(const struct flag *flag)
@@ -106,7 +107,7 @@ bool command_takes(const struct cli_command *command, const struct flag *flag)
     while (str_split(&rest, ' ', &word)) {
         if (str_is(word, flag->name))
             return true;
-        if ((str_is(word, "uri") || str_is(word, "admin-uri")) && flag_is_for_https(flag))
+        if ((str_is(word, "uri") || str_is(word, "admin-uri")) && flag_is_for_server(flag))
             return true;
         if (str_is(word, "@settings") && flag_is_setting(flag))
             return true;

@@ -6,7 +6,14 @@
  */
 #include "base/str.h"
 
-enum command_group { COMMAND_NODE, COMMAND_CATALOG, COMMAND_CARE, COMMAND_SHELL, COMMAND_GROUPS };
+enum command_group {
+    COMMAND_NODE,
+    COMMAND_CATALOG,
+    COMMAND_ACCESS,
+    COMMAND_CARE,
+    COMMAND_SHELL,
+    COMMAND_GROUPS
+};
 
 struct cli_command {
     const char *verb;
@@ -37,7 +44,7 @@ const struct flag *flag_at(size_t index);
 /* The flag of row `index` of settings.def; NULL behind the last. */
 const struct flag *flag_of_setting(size_t index);
 bool flag_is_global(const struct flag *flag);
-bool flag_is_for_https(const struct flag *flag); /* comes with --uri and --admin-uri */
+bool flag_is_for_server(const struct flag *flag); /* comes with --uri and --admin-uri */
 bool flag_is_setting(const struct flag *flag);
 /* The flag as the help of this command shows it. */
 const struct flag *flag_as_shown(const struct cli_command *command, const struct flag *flag);

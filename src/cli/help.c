@@ -164,7 +164,7 @@ static void markdown_command(FILE *out, const struct cli_command *command)
     if (command->details[0] != 0)
         fprintf(out, "\n```\n%s\n```\n", command->details);
     for (size_t i = 0; (flag = flag_at(i)) != NULL; i++) {
-        if (flag_is_global(flag) || flag_is_for_https(flag) || !command_takes(command, flag) ||
+        if (flag_is_global(flag) || flag_is_for_server(flag) || !command_takes(command, flag) ||
             (flag_is_setting(flag) && strstr(command->flags, "@settings") != NULL))
             continue;
         fputs(any ? "" : "\n| Flag | Meaning |\n|---|---|\n", out);
@@ -214,8 +214,16 @@ static void markdown(FILE *out)
           "|\n|---|---|\n",
           out);
     for (size_t i = 0; flag_at(i) != NULL; i++)
-        if (flag_is_for_https(flag_at(i)))
+        if (flag_is_for_server(flag_at(i)))
             markdown_flag(out, flag_at(i));
+    fputs("\n`tarn login` stores a profile in `$XDG_CONFIG_HOME/tarn/profiles.json` (default\n"
+          "`~/.config`). Without `--profile`, a command uses the profile that has its address.\n"
+          "Without an address it uses the current profile. A flag wins over the environment, and\n"
+          "the environment over the profile. `--profile` wins over `TARN_URI` and `TARN_TOKEN`.\n\n"
+          "A profile's token goes only to the profile's addresses. If the profile has no admin\n"
+          "address, it also goes to admin ports with the same host and scheme. It never goes over\n"
+          "plain http to another machine. `--token @FILE` reads the file before each request.\n",
+          out);
     fputs("\nNames are `NAMESPACE.TABLE`. Dots separate the levels. A level that contains a dot\n"
           "stands in double quotes, and a double quote in it is doubled: `'\"a.b\".orders'`.\n\n"
           "| Exit code | Meaning |\n|---|---|\n| 0 | ok |\n| 1 | failure |\n| 2 | wrong usage |\n"

@@ -2,6 +2,7 @@
 /*
  * import_flags.c - what `tarn import` and `tarn export` both read from the command line.
  */
+#include "cli/access/bearer.h"
 #include "cli/args.h"
 #include "cli/client.h"
 #include "cli/import/import.h"
@@ -41,9 +42,12 @@ status import_read_flags(struct cli *cli, struct import_plan *plan, struct impor
 
 status import_open_own(struct cli *cli, struct diag *diag, struct remote *out)
 {
-    struct remote_options options = {.uri = client_uri(cli),
-                                     .tls = client_tls(cli),
-                                     .warehouse =
-                                         args_or_env(cli->args, "warehouse", "TARN_WAREHOUSE")};
-    return remote_open(cli->arena, &options, diag, out);
+    struct remote_options options;
+    TRY(client_options(cli, diag, &options));
+    options.warehouse = client_warehouse_given(cli);
+    status opened = remote_open(cli->arena, &options, diag, out);
+    if (opened.code == STATUS_DENIED)
+        (void)FAIL(diag, DENIED, "%s",
+                   bearer_remedy(cli, options.uri, str_from(diag_message(diag, opened.code))));
+    return opened;
 }

@@ -5,6 +5,7 @@
  * tarn-bench lies beside this program, or where `meson install` puts it; packages leave it out. Its
  * argv[0] is the path of this program, since there may be several and this is the one to measure.
  */
+#include "cli/args.h"
 #include "cli/machine.h"
 #include "cli/print.h"
 
@@ -38,6 +39,9 @@ static const char *find_program(struct arena *arena, struct str own)
 int cli_bench(struct cli *cli)
 {
     char own[PATH_SIZE];
+    if (args_has(cli->args, "token") || args_has(cli->args, "profile"))
+        return print_problem(cli, CLI_USAGE, "the benchmarks send no token", NULL,
+                             "measure a server with access control off, or leave --uri out");
     const char *program = own_path(own) ? find_program(cli->arena, str_from(own)) : NULL;
     if (program == NULL)
         return print_problem(cli, CLI_NOT_FOUND, "the benchmarks are not installed",

@@ -2,19 +2,18 @@
 /*
  * verb_connect.c - tarn connect: what an engine needs to use this catalog, ready to paste.
  *
- * The catalog is asked only for its default warehouse, and need not answer: the text can be made
- * before the node runs, and is then right for a node with the usual settings. In each text the
- * `words` are replaced by values that need no escaping. A line with a word that has no value is
- * left out.
+ * The catalog is asked for its default warehouse, and whether access control is on. It need not
+ * answer: the text can be made before the node runs, and is then right for a node with the usual
+ * settings. In each text the `words` are replaced by values that need no escaping. A line with a
+ * word that has no value is left out. No text has a token in it.
  */
 #include "cli/args.h"
 #include "cli/client.h"
 
-#include <unistd.h>
-
-enum word { URI, WAREHOUSE, CA, CERT, KEY, IF_CA, IF_CERT, IF_FILES, WORDS };
-static const char *const words[WORDS] = {"@URI@", "@WAREHOUSE@", "@CA@",      "@CERT@",
-                                         "@KEY@", "@IF_CA@",     "@IF_CERT@", "@IF_FILES@"};
+enum word { URI, WAREHOUSE, CA, CERT, KEY, IF_CA, IF_CERT, IF_FILES, IF_TOKEN, IF_OPEN, WORDS };
+static const char *const words[WORDS] = {"@URI@",      "@WAREHOUSE@", "@CA@",      "@CERT@",
+                                         "@KEY@",      "@IF_CA@",     "@IF_CERT@", "@IF_FILES@",
+                                         "@IF_TOKEN@", "@IF_OPEN@"};
 
 /* Java reads no PEM files. The trust store begins as a copy of Java's own, because the engine also
  * uses it for object stores. `c` begins a comment. */
@@ -43,11 +42,17 @@ struct engine {
 static const struct engine engines[] = {
     {"pyiceberg",
      "# Python: pip install \"pyiceberg[pyarrow]\"\n"
+     "@IF_TOKEN@import os\n"
+     "@IF_TOKEN@\n"
      "from pyiceberg.catalog import load_catalog\n"
      "\n"
      "catalog = load_catalog(\n"
      "    \"tarn\",\n"
      "    **{\"type\": \"rest\", \"uri\": \"@URI@\", \"warehouse\": \"@WAREHOUSE@\"},\n"
+     "@IF_TOKEN@    token=os.environ[\"TARN_TOKEN\"],  # from `tarn token create USER`\n"
+     "@IF_TOKEN@    # With an identity provider, instead of the token:\n"
+     "@IF_TOKEN@    # **{\"credential\": \"CLIENT-ID:SECRET\", \"scope\": \"SCOPE\","
+     " \"oauth2-server-uri\": \"TOKEN-ENDPOINT\"},\n"
      "@IF_FILES@    ssl={\n"
      "        \"cabundle\": \"@CA@\",  # REQUESTS_CA_BUNDLE wins over this if it is set\n"
      "        \"client\": {\"cert\": \"@CERT@\", \"key\": \"@KEY@\"},\n"
@@ -61,14 +66,26 @@ static const struct engine engines[] = {
      "INSTALL avro; LOAD avro;\n"
      "INSTALL iceberg; LOAD iceberg;\n"
      "SET GLOBAL ca_cert_file = '@CA@'; -- must also have the authorities of your object store\n"
+     "@IF_TOKEN@-- Replace YOUR-TOKEN by a token from `tarn token create USER`.\n"
+     "@IF_TOKEN@CREATE SECRET tarn (TYPE iceberg, TOKEN 'YOUR-TOKEN');\n"
+     "@IF_TOKEN@-- With an identity provider, instead of TOKEN: CLIENT_ID 'CLIENT-ID',\n"
+     "@IF_TOKEN@--   CLIENT_SECRET 'SECRET', OAUTH2_SERVER_URI 'TOKEN-ENDPOINT',"
+     " OAUTH2_SCOPE 'SCOPE'\n"
      "-- The last option keeps DuckDB from deleting the files of a commit whose answer was lost.\n"
-     "ATTACH '@WAREHOUSE@' AS lake (TYPE iceberg, ENDPOINT '@URI@', AUTHORIZATION_TYPE 'none',\n"
+     "@IF_OPEN@ATTACH '@WAREHOUSE@' AS lake (TYPE iceberg, ENDPOINT '@URI@',"
+     " AUTHORIZATION_TYPE 'none',\n"
+     "@IF_TOKEN@ATTACH '@WAREHOUSE@' AS lake (TYPE iceberg, ENDPOINT '@URI@', SECRET tarn,\n"
      "    REMOVE_FILES_ON_DELETE false);\n"
      "SHOW ALL TABLES;\n",
      "@IF_CERT@-- DuckDB cannot show a client certificate, so a node with --tls.client-ca refuses "
      "it.\n"},
     {"spark",
      "# Spark 4.1; the tables are in catalog `lake`: SELECT * FROM lake.NAMESPACE.TABLE\n"
+     "@IF_TOKEN@# TARN_TOKEN holds a token from `tarn token create USER`.\n"
+     "@IF_TOKEN@# With an identity provider, set these of spark.sql.catalog.lake instead of "
+     "token:\n"
+     "@IF_TOKEN@#   credential=CLIENT-ID:SECRET oauth2-server-uri=TOKEN-ENDPOINT scope=SCOPE\n"
+     "@IF_TOKEN@#   token-exchange-enabled=false\n"
      "spark-sql \\\n"
      "  --packages org.apache.iceberg:iceberg-spark-runtime-4.1_2.13:1.11.0,"
      "org.apache.iceberg:iceberg-aws-bundle:1.11.0 \\\n"
@@ -78,6 +95,8 @@ static const struct engine engines[] = {
      "  --conf spark.sql.catalog.lake.type=rest \\\n"
      "  --conf spark.sql.catalog.lake.uri=@URI@ \\\n"
      "  --conf spark.sql.catalog.lake.warehouse=@WAREHOUSE@ \\\n"
+     "@IF_TOKEN@  --conf spark.sql.catalog.lake.rest.auth.type=oauth2 \\\n"
+     "@IF_TOKEN@  --conf spark.sql.catalog.lake.token=\"$TARN_TOKEN\" \\\n"
      "  --conf spark.sql.catalog.lake.header.X-Iceberg-Access-Delegation="
      "vended-credentials \\\n"
      "  --conf spark.sql.defaultCatalog=lake\n",
@@ -91,6 +110,14 @@ static const struct engine engines[] = {
      "iceberg.rest-catalog.uri=@URI@\n"
      "iceberg.rest-catalog.warehouse=@WAREHOUSE@\n"
      "iceberg.rest-catalog.nested-namespace-enabled=true\n"
+     "@IF_TOKEN@# TARN_TOKEN in Trino's environment holds a token from `tarn token create USER`.\n"
+     "@IF_TOKEN@iceberg.rest-catalog.security=OAUTH2\n"
+     "@IF_TOKEN@iceberg.rest-catalog.oauth2.token=${ENV:TARN_TOKEN}\n"
+     "@IF_TOKEN@# With an identity provider, instead of the token:\n"
+     "@IF_TOKEN@#   iceberg.rest-catalog.oauth2.credential=CLIENT-ID:SECRET\n"
+     "@IF_TOKEN@#   iceberg.rest-catalog.oauth2.server-uri=TOKEN-ENDPOINT\n"
+     "@IF_TOKEN@#   iceberg.rest-catalog.oauth2.scope=SCOPE\n"
+     "@IF_TOKEN@#   iceberg.rest-catalog.oauth2.token-exchange-enabled=false\n"
      "# tables on S3; for another server than Amazon's also s3.endpoint and\n"
      "# s3.path-style-access=true\n"
      "iceberg.rest-catalog.vended-credentials-enabled=true\n"
@@ -101,11 +128,18 @@ static const struct engine engines[] = {
     {"flink",
      "-- Flink SQL 2.1, with these on the class path: iceberg-flink-runtime-2.1 and\n"
      "-- iceberg-aws-bundle 1.11.0, hadoop-client-api and hadoop-client-runtime 3.4.3\n"
+     "@IF_TOKEN@-- Replace YOUR-TOKEN by a token from `tarn token create USER`.\n"
+     "@IF_TOKEN@-- With an identity provider, instead of the token:"
+     " 'credential' = 'CLIENT-ID:SECRET',\n"
+     "@IF_TOKEN@--   'oauth2-server-uri' = 'TOKEN-ENDPOINT', 'scope' = 'SCOPE',"
+     " 'token-exchange-enabled' = 'false'\n"
      "CREATE CATALOG lake WITH (\n"
      "  'type' = 'iceberg',\n"
      "  'catalog-type' = 'rest',\n"
      "  'uri' = '@URI@',\n"
      "  'warehouse' = '@WAREHOUSE@',\n"
+     "@IF_TOKEN@  'rest.auth.type' = 'oauth2',\n"
+     "@IF_TOKEN@  'token' = 'YOUR-TOKEN',\n"
      "  'header.X-Iceberg-Access-Delegation' = 'vended-credentials'\n"
      ");\n"
      "USE CATALOG lake;\n",
@@ -158,22 +192,13 @@ static void print_engine(FILE *out, const struct engine *engine, const char *con
     print_text(out, engine->text, values);
 }
 
-/* The engine runs in another folder. NULL stays NULL. */
-static const char *absolute(struct cli *cli, const char *path)
-{
-    char here[4096];
-    if (path == NULL || path[0] == '/' || getcwd(here, sizeof here) == NULL)
-        return path;
-    return arena_printf(cli->arena, "%s/%s", here, path).data;
-}
-
 /* False: a path cannot be pasted. */
 static bool add_files(struct cli *cli, const char *values[WORDS])
 {
     struct transport_tls tls = client_tls(cli);
-    values[CA] = absolute(cli, tls.ca);
-    values[CERT] = absolute(cli, tls.cert);
-    values[KEY] = absolute(cli, tls.key == NULL ? tls.cert : tls.key);
+    values[CA] = client_absolute(cli, tls.ca);
+    values[CERT] = client_absolute(cli, tls.cert);
+    values[KEY] = client_absolute(cli, tls.key == NULL ? tls.cert : tls.key);
     values[IF_CA] = tls.ca == NULL ? NULL : "";
     values[IF_CERT] = tls.cert == NULL ? NULL : "";
     values[IF_FILES] = tls.ca == NULL && tls.cert == NULL ? NULL : "";
@@ -224,6 +249,7 @@ int cli_connect(struct cli *cli)
                              "one of them is empty, or holds a blank, a quote, a backslash or a $",
                              "check --uri and --warehouse");
     const char *values[WORDS] = {[URI] = uri, [WAREHOUSE] = warehouse};
+    values[client_is_controlled(cli) ? IF_TOKEN : IF_OPEN] = "";
     if (str_starts(str_from(uri), STR("https://")) && !add_files(cli, values))
         return print_problem(
             cli, CLI_USAGE, "the path of a certificate or key cannot be pasted safely",

@@ -3,6 +3,7 @@
  * verb_export.c - tarn export: registers this catalog's tables and views in another one, or writes
  * a list that `tarn import --from-list` reads.
  */
+#include "cli/access/bearer.h"
 #include "cli/args.h"
 #include "cli/client.h"
 #include "cli/import/import.h"
@@ -14,8 +15,8 @@ static status open_other(struct cli *cli, struct diag *diag, struct remote *out)
         .warehouse = args_get(cli->args, "to-warehouse"),
         .token = args_or_env(cli->args, "to-token", "TARN_TO_TOKEN"),
         .credential = args_or_env(cli->args, "to-credential", "TARN_TO_CREDENTIAL")};
-    TRY(client_secret(cli->arena, options.token, diag, &options.token));
-    TRY(client_secret(cli->arena, options.credential, diag, &options.credential));
+    TRY(bearer_secret(cli->arena, options.token, diag, &options.token));
+    TRY(bearer_secret(cli->arena, options.credential, diag, &options.credential));
     return remote_open(cli->arena, &options, diag, out);
 }
 

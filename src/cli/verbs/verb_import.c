@@ -3,6 +3,7 @@
  * verb_import.c - tarn import: registers tables and views of another catalog, of a folder tree or
  * of a list in this one. Their files stay where they are.
  */
+#include "cli/access/bearer.h"
 #include "cli/args.h"
 #include "cli/client.h"
 #include "cli/import/import.h"
@@ -14,8 +15,8 @@ static status open_source(struct cli *cli, struct diag *diag, struct remote *out
         .warehouse = args_get(cli->args, "from-warehouse"),
         .token = args_or_env(cli->args, "from-token", "TARN_FROM_TOKEN"),
         .credential = args_or_env(cli->args, "from-credential", "TARN_FROM_CREDENTIAL")};
-    TRY(client_secret(cli->arena, options.token, diag, &options.token));
-    TRY(client_secret(cli->arena, options.credential, diag, &options.credential));
+    TRY(bearer_secret(cli->arena, options.token, diag, &options.token));
+    TRY(bearer_secret(cli->arena, options.credential, diag, &options.credential));
     return remote_open(cli->arena, &options, diag, out);
 }
 

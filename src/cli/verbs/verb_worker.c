@@ -101,17 +101,15 @@ static status read_limits(struct cli *cli, struct worker_options *options, struc
 
 static status read_options(struct cli *cli, struct worker_options *options, struct diag *diag)
 {
-    const char *token = args_or_env(cli->args, "token", "TARN_TOKEN");
     const char *name = args_get(cli->args, "name");
     const char *scratch = args_get(cli->args, "scratch");
-    *options = (struct worker_options){.remote = {.uri = client_uri(cli), .tls = client_tls(cli)},
-                                       .name = name != NULL ? name : default_name(cli),
+    *options = (struct worker_options){.name = name != NULL ? name : default_name(cli),
                                        .scratch = scratch != NULL ? scratch : default_scratch(cli),
                                        .memory_bytes = memory_default,
                                        .scratch_bytes = scratch_default};
     if (options->name == NULL || options->scratch == NULL)
         return FAIL(diag, NOMEM, "memory is exhausted");
-    TRY(client_secret(cli->arena, token, diag, &options->remote.token));
+    TRY(client_options(cli, diag, &options->remote));
     if (args_has(cli->args, "parent"))
         child_worker_use_parent(&options->remote);
     TRY(read_queues(cli, options, diag));
@@ -228,5 +226,9 @@ int cli_worker(struct cli *cli)
     tls_context_close(tls);
     log_sink_close(sink);
     metrics_destroy(metrics);
-    return is_ok(result) ? CLI_OK : print_status(cli, result, &diag, NULL);
+    const char *fix = result.code != STATUS_DENIED
+                          ? NULL
+                          : "give --token the token of a user with `maintain` on the server, or "
+                            "name its certificate with --client-cert and --client-key";
+    return is_ok(result) ? CLI_OK : print_status(cli, result, &diag, fix);
 }

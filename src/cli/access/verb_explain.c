@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * verb_explain.c - questions about grants: tarn can-i, explain, who-can and access ls.
+ */
+#include "cli/access/statement.h"
+#include "cli/args.h"
+#include "cli/client.h"
+
+/* --for, --group and --address */
+static void write_asker(struct cli *cli, struct json_writer *w)
+{
+    const char *groups[ARGS_MAX];
+    const char *subject = args_get(cli->args, "for");
+    const char *address = args_get(cli->args, "address");
+    size_t count = args_all(cli->args, "group", groups);
+    if (subject != NULL) {
+        jw_key(w, "subject");
+        jw_str(w, statement_subject(cli->arena, str_from(subject)));
+    }
+    if (address != NULL) {
+        jw_key(w, "address");
+        jw_cstr(w, address);
+    }
+    if (count == 0)
+        return;
+    jw_key(w, "groups");
+    jw_array(w);
+    for (size_t i = 0; i < count; i++) {
+        bool is_whole = str_starts(str_from(groups[i]), STR("group:"));
+        jw_str(w, arena_printf(cli->arena, "%s%s", is_whole ? "" : "group:", groups[i]));
+    }
+    jw_end(w);
+}
+
+/* The arguments are `[PRIVILEGE] on KIND [NAME]`, or none. */
+static status write_question(struct cli *cli, bool has_privilege, struct json_writer *w,
+                             struct diag *diag)
+{
+    const struct args *args = cli->args;
+    uint32_t privileges = 0;
+    struct scope on;
+    if (!args_has(args, "for") && (args_has(args, "group") || args_has(args, "address")))
+        return FAIL(diag, USAGE,
+                    "--group and --address describe the subject of --for: give it too");
+    jw_object(w);
+    if (has_privilege) {
+        TRY(statement_parse_privileges(str_from(args->words[0]), diag, &privileges));
+        if (statement_privilege(str_from(args->words[0])) == 0)
+            return statement_misspelled(cli, "a question is about one privilege", diag);
+        jw_key(w, "privilege");
+        jw_cstr(w, args->words[0]);
+    }
+    if (args->word_count > 0) {
+        TRY(statement_parse_on(cli, has_privilege ? 1 : 0, args->word_count, diag, &on));
+        jw_key(w, "on");
+        scope_write(w, &on);
+    }
+    write_asker(cli, w);
+    jw_end(w);
+    return OK;
+}
+
+/* With -o json it also prints the answer. */
+static int ask(struct cli *cli, struct str path, bool has_privilege, struct reply *out)
+{
+    struct diag diag = {.count = 0};
+    struct json_writer w;
+    struct buf body;
+    *out = (struct reply){.json = NULL};
+    buf_init(&body, cli->arena, SIZE_MAX);
+    json_writer_init(&w, &body);
+    status written = write_question(cli, has_privilege, &w, &diag);
+    if (!is_ok(written))
+        return print_status(cli, written, &diag, NULL);
+    int exit_code = client_manage(cli, "POST", path, buf_view(&body), out);
+    if (exit_code == CLI_OK && cli->format == CLI_JSON)
+        print_json(cli, out->body);
+    return exit_code;
+}
+
+int cli_can_i(struct cli *cli)
+{
+    struct reply reply;
+    int exit_code = ask(cli, STR("/access/explain"), true, &reply);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    bool is_allowed = reply_flag(reply.json, "allowed");
+    if (cli->format == CLI_TABLE)
+        fputs(is_allowed ? "yes\n" : "no\n", cli->out);
+    return is_allowed ? CLI_OK : CLI_DENIED;
+}
+
+int cli_explain(struct cli *cli)
+{
+    struct reply reply;
+    int exit_code = ask(cli, STR("/access/explain"), true, &reply);
+    if (exit_code != CLI_OK || cli->format == CLI_JSON)
+        return exit_code;
+    fputs(reply_flag(reply.json, "allowed") ? "allowed: " : "denied: ", cli->out);
+    print_safe(cli->out, reply_text(reply.json, "reason"));
+    fputc('\n', cli->out);
+    if (json_size(json_get(reply.json, "grants")) == 0)
+        return CLI_OK;
+    fputc('\n', cli->out);
+    return statement_print_all(cli, json_get(reply.json, "grants"));
+}
+
+int cli_who_can(struct cli *cli)
+{
+    struct reply reply;
+    int exit_code = ask(cli, STR("/access/who-can"), true, &reply);
+    if (exit_code != CLI_OK || cli->format == CLI_JSON)
+        return exit_code;
+    return statement_print_all(cli, json_get(reply.json, "grants"));
+}
+
+int cli_access_ls(struct cli *cli)
+{
+    struct reply reply;
+    const struct json *item;
+    struct scope on;
+    int exit_code = ask(cli, STR("/access/grants"), false, &reply);
+    if (exit_code != CLI_OK || cli->format == CLI_JSON)
+        return exit_code;
+    exit_code = statement_print_all(cli, json_get(reply.json, "grants"));
+    struct json_iter iter = json_iter(json_get(reply.json, "managed"));
+    while (exit_code == CLI_OK && json_next(&iter, NULL, &item)) {
+        if (!is_ok(scope_read(item, NULL, &on)))
+            continue;
+        fputs("managed access is on for ", cli->out);
+        print_safe(cli->out, scope_text(cli->arena, &on));
+        fputc('\n', cli->out);
+    }
+    return exit_code;
+}
