@@ -8,7 +8,7 @@
 #include "cli/args.h"
 #include "cli/settings.h"
 
-enum { DATE_SIZE = 10, SECONDS_SIZE = 19, MILLISECONDS_SIZE = 23 };
+enum { DATE_SIZE = 10, SECONDS_SIZE = 19 };
 static const uint64_t last_ms = UINT64_C(253402300799000); /* the end of the year 9999 */
 
 /* "Z", "+02:00" or "-02:00" */
@@ -27,18 +27,14 @@ static bool read_offset(struct str text, int64_t *out_ms)
     return true;
 }
 
-/* Takes ".123456" from the front of `rest`. */
-static uint64_t take_fraction_ms(struct str *rest)
+static struct str after_fraction(struct str rest)
 {
-    uint64_t ms = 0;
     size_t at = 1;
-    if (!str_starts(*rest, STR(".")))
-        return 0;
-    for (uint64_t unit = 100; at < rest->size && rest->data[at] >= '0' && rest->data[at] <= '9';
-         at++, unit /= 10)
-        ms += (uint64_t)(rest->data[at] - '0') * unit;
-    *rest = str_from_pos(*rest, at);
-    return ms;
+    if (!str_starts(rest, STR(".")))
+        return rest;
+    while (at < rest.size && rest.data[at] >= '0' && rest.data[at] <= '9')
+        at++;
+    return str_from_pos(rest, at);
 }
 
 bool moment_read(struct str text, uint64_t *out_ms)
@@ -46,17 +42,16 @@ bool moment_read(struct str text, uint64_t *out_ms)
     char utc[] = "0000-00-00T00:00:00Z";
     char again[TIMEFMT_SIZE];
     struct str rest = text.size == DATE_SIZE ? STR("Z") : str_from_pos(text, SECONDS_SIZE);
-    uint64_t fraction_ms = take_fraction_ms(&rest);
     int64_t offset_ms = 0;
     uint64_t ms = 0;
-    if (!read_offset(rest, &offset_ms))
+    if (!read_offset(after_fraction(rest), &offset_ms))
         return false;
     memcpy(utc, text.data, text.size == DATE_SIZE ? DATE_SIZE : SECONDS_SIZE);
     if (!timefmt_read(str_from(utc), &ms) || (int64_t)ms < offset_ms)
         return false;
     /* A day that does not exist, such as February 30, is written as another one. */
     timefmt_iso_ms(ms, again);
-    *out_ms = (uint64_t)((int64_t)ms - offset_ms) + fraction_ms;
+    *out_ms = (uint64_t)((int64_t)ms - offset_ms);
     return memcmp(utc, again, SECONDS_SIZE) == 0;
 }
 
@@ -69,8 +64,8 @@ status moment_of_flag(struct cli *cli, const char *flag, bool is_past, struct di
     if (text == NULL || moment_read(str_from(text), out_ms))
         return OK;
     if (settings_duration_ms(text, &length_ms) && length_ms < last_ms - now_ms) {
-        *out_ms =
-            is_past ? now_ms - u64_min(length_ms, now_ms) : (now_ms + length_ms) / 1000 * 1000;
+        uint64_t ms = is_past ? now_ms - u64_min(length_ms, now_ms) : now_ms + length_ms;
+        *out_ms = ms - ms % 1000;
         return OK;
     }
     status failed = FAIL(diag, USAGE, "--%s: '%s' is not a time", flag, text);
@@ -82,5 +77,5 @@ struct str moment_text(struct arena *arena, uint64_t ms)
 {
     char text[TIMEFMT_SIZE];
     timefmt_iso_ms(ms, text);
-    return arena_printf(arena, "%.*sZ", ms % 1000 == 0 ? SECONDS_SIZE : MILLISECONDS_SIZE, text);
+    return arena_printf(arena, "%.*sZ", SECONDS_SIZE, text);
 }

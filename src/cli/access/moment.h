@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * moment.h - points in time as people type them, in unix milliseconds.
+ * moment.h - points in time as people type them, in unix milliseconds. Parts of a second are cut
+ * off, as the server does it.
  */
 #include "cli/cli.h"
 
@@ -11,5 +12,5 @@ bool moment_read(struct str text, uint64_t *out_ms);
  * with `is_past`. An absent flag leaves *out_ms as it is. USAGE. */
 status moment_of_flag(struct cli *cli, const char *flag, bool is_past, struct diag *diag,
                       uint64_t *out_ms);
-/* 2027-01-31T00:00:00Z, with milliseconds only if there are any. */
+/* 2027-01-31T00:00:00Z */
 struct str moment_text(struct arena *arena, uint64_t ms);

@@ -33,6 +33,6 @@ int rights_read_file(struct cli *cli, const char *path, struct rights *out);
 /* rights_print.c: as YAML, or with -o json as JSON of the same form. */
 int rights_print(struct cli *cli, const struct rights *rights);
 /* rights_plan.c: the changes from `live` to `wanted`, in the order in which to make them.
- * `subjects` is the array of the applying user's subjects. NOMEM. */
+ * `me` is the answer to GET access/whoami. NOMEM. */
 status rights_plan(struct arena *arena, const struct rights *live, const struct rights *wanted,
-                   const struct json *subjects, struct diag *diag, struct rights *out);
+                   const struct json *me, struct diag *diag, struct rights *out);

@@ -6,10 +6,17 @@
  * stages: what gives comes before what takes, and what may take the right to grant from the
  * applying user comes last. A revoke removes a privilege under all its conditions, so the
  * conditions that the file keeps are granted again right after it.
+ *
+ * Sometimes no order works: the user's own right on the server is revoked and granted again, with
+ * another condition. Then a role that exists only within the request holds that right meanwhile.
  */
 #include "cli/access/rights.h"
+#include "cli/client.h"
+
+#define HELPING_ROLE "tarn-apply"
 
 enum stage {
+    BORROW,
     NEW_ROLES,
     UNNEST, /* a role leaves a role before new members could close a circle */
     GIVE,
@@ -18,6 +25,7 @@ enum stage {
     OWN_BELOW, /* from here on: what concerns the applying user's right to grant */
     OWN_ON_SERVER,
     OWN_ROLES,
+    GIVE_BACK,
     STAGES
 };
 
@@ -157,7 +165,23 @@ static status plan_statements(struct planner *planner, struct run live, struct r
     return OK;
 }
 
-/* --- the walk over both lists --- */
+/* --- the whole plan --- */
+
+static status borrow_right(struct planner *planner, struct str user)
+{
+    static const struct scope server = {.kind = SCOPE_SERVER};
+    const struct change changes[] = {
+        {.action = CHANGE_CREATE_ROLE, .role = STR(HELPING_ROLE)},
+        {.action = CHANGE_ADD_MEMBER, .role = STR(HELPING_ROLE), .statement.subject = user},
+        {.action = CHANGE_GRANT,
+         .statement = {.privileges = statement_privilege(STR("grant")),
+                       .subject = STR("role:" HELPING_ROLE),
+                       .on = &server}},
+        {.action = CHANGE_DROP_ROLE, .role = STR(HELPING_ROLE)}};
+    for (size_t i = 0; i < COUNTOF(changes); i++)
+        TRY(add(planner, changes[i].action == CHANGE_DROP_ROLE ? GIVE_BACK : BORROW, &changes[i]));
+    return OK;
+}
 
 /* Takes the facts at *at that equal `key`. */
 static struct run take_run(const struct rights *rights, size_t *at, const struct change *key)
@@ -169,9 +193,10 @@ static struct run take_run(const struct rights *rights, size_t *at, const struct
 }
 
 status rights_plan(struct arena *arena, const struct rights *live, const struct rights *wanted,
-                   const struct json *subjects, struct diag *diag, struct rights *out)
+                   const struct json *me, struct diag *diag, struct rights *out)
 {
-    struct planner planner = {.arena = arena, .diag = diag, .wanted = wanted, .subjects = subjects};
+    struct planner planner = {
+        .arena = arena, .diag = diag, .wanted = wanted, .subjects = json_get(me, "subjects")};
     struct rights plan = {.count = 0};
     for (size_t i = 0, j = 0; i < live->count || j < wanted->count;) {
         bool is_live = j == wanted->count ||
@@ -184,6 +209,9 @@ status rights_plan(struct arena *arena, const struct rights *live, const struct 
         else if (has.count == 0 || wants.count == 0)
             TRY(is_live ? take(&planner, key) : give(&planner, key));
     }
+    if (planner.stages[OWN_ON_SERVER].count + planner.stages[OWN_ROLES].count > 1 &&
+        !rights_has_role(live, STR(HELPING_ROLE)) && !rights_has_role(wanted, STR(HELPING_ROLE)))
+        TRY(borrow_right(&planner, reply_text(me, "user")));
     for (size_t stage = 0; stage < STAGES; stage++)
         for (size_t i = 0; i < planner.stages[stage].count; i++)
             TRY(rights_add(&plan, arena, &planner.stages[stage].facts[i], diag));

@@ -153,6 +153,7 @@ static status read_subject(struct reader *reader, const yaml_node_t *node, const
 static status read_member(struct reader *reader, const yaml_node_t *item, struct change *fact)
 {
     TRY(read_subject(reader, item, "member", &fact->statement.subject));
+    fact->line = reader->line;
     return rights_add(&reader->rights, reader->cli->arena, fact, reader->diag);
 }
 
@@ -167,6 +168,7 @@ static status read_roles(struct reader *reader)
          pair < node->data.mapping.pairs.top; pair++) {
         struct change fact = {.action = CHANGE_CREATE_ROLE};
         TRY(read_text(reader, child(reader, pair->key), "role", &fact.role));
+        fact.line = reader->line;
         if (find_role(reader, fact.role) != pair)
             return FAIL(reader->diag, USAGE, "the role '%s' is given twice", fact.role.data);
         TRY(rights_add(&reader->rights, reader->cli->arena, &fact, reader->diag));

@@ -80,14 +80,6 @@ struct str statement_subject(struct arena *arena, struct str text)
     return arena_printf(arena, "user:%.*s", STR_ARG(text));
 }
 
-static bool has_host_bits(const unsigned char *address, uint64_t bits, uint64_t bits_max)
-{
-    for (uint64_t i = bits; i < bits_max; i++)
-        if ((address[i / 8] >> (7 - i % 8) & 1) != 0)
-            return true;
-    return false;
-}
-
 status statement_parse_network(struct arena *arena, struct str text, struct diag *diag,
                                struct condition *out)
 {
@@ -101,12 +93,13 @@ status statement_parse_network(struct arena *arena, struct str text, struct diag
     if (size < sizeof host)
         memcpy(host, text.data, size);
     if (inet_pton(family, host, address) != 1 ||
-        (slash >= 0 && !str_to_u64(str_from_pos(text, size + 1), &bits)) || bits > bits_max ||
-        has_host_bits(address, bits, bits_max)) {
+        (slash >= 0 && !str_to_u64(str_from_pos(text, size + 1), &bits)) || bits > bits_max) {
         status failed = FAIL(diag, USAGE, "'%.*s' is not a network", STR_ARG(text));
         (void)FAIL(diag, USAGE, "write its first address and its bits: 10.0.0.0/8, fd00::/8");
         return failed;
     }
+    for (uint64_t i = bits; i < bits_max; i++)
+        address[i / 8] &= (unsigned char)~(0x80U >> i % 8);
     (void)inet_ntop(family, address, host, sizeof host);
     out->network = arena_printf(arena, "%s/%u", host, (unsigned)bits);
     return out->network.data != NULL ? OK : FAIL(diag, NOMEM, "memory is exhausted");

@@ -48,7 +48,7 @@ static void print_record(struct cli *cli, const struct json *record)
     uint64_t ms = 0;
     (void)moment_read(reply_text(record, "time"), &ms);
     fprintf(cli->out, "%6" PRIu64, reply_number(record, "sequence"));
-    print_field(cli->out, moment_text(cli->arena, ms / 1000 * 1000), 0);
+    print_field(cli->out, moment_text(cli->arena, ms), 0);
     print_field(cli->out, reply_text(record, "outcome"), strlen("denied"));
     print_field(cli->out, reply_text(record, "user"), 16);
     print_field(cli->out, reply_text(record, "operation"), 0);

@@ -142,8 +142,9 @@ static void keep_token(struct cli *cli, const struct json *answer)
     else
         fprintf(cli->err, "note: no profile has the token, so put it into TARN_TOKEN: %s\n",
                 diag_message(&diag, stored.code));
-    fputs(args_has(cli->args, "later") ? "note: `tarn auth on` turns access control on.\n"
-                                       : "note: access control is on.\n",
+    /* A recovery leaves access control on or off, whatever the request says. */
+    fputs(client_is_controlled(cli) ? "note: access control is on.\n"
+                                    : "note: access control is off; `tarn auth on` turns it on.\n",
           cli->err);
 }
 
