@@ -210,8 +210,6 @@ static status read_on(struct reader *reader, const yaml_node_t *const values[KEY
     if (blank < 0)
         return read_scope(reader, text, str_from(str_is(text, "keys") ? "" : NULL),
                           values[WAREHOUSE], out);
-    if (str_is(text, "keys \"\""))
-        text.size = strlen("keys ");
     return read_scope(reader, str_slice(text, 0, (size_t)blank),
                       str_from_pos(text, (size_t)blank + 1), values[WAREHOUSE], out);
 }

@@ -1,0 +1,74 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Reading and checking the audit log."""
+
+import hashlib
+import json
+
+from world import World, wait_for
+
+
+def sequences(text: str) -> list[int]:
+    return [json.loads(line)["sequence"] for line in text.splitlines()]
+
+
+def make_records(world: World, count: int) -> None:
+    for i in range(count):
+        world.post("/v1/lake/namespaces/shop/properties", {"updates": {"n": str(i)}})
+
+
+def tail_and_search(world: World) -> None:
+    world.serve_shop()
+    etl = f"--token {world.token_of('etl')}"
+    world.tarn("grant read on namespace shop to etl")
+    world.tarn(f"table drop shop.orders --yes {etl}", code=5)
+    world.tarn(f"audit tail {etl}", "tarn explain", 5)
+    make_records(world, 20)
+    last = world.json("audit verify")["last"]
+    assert sequences(world.tarn("audit tail -o json")) == list(range(last - 19, last + 1))
+    assert sequences(world.tarn("audit tail -n 1 -o json")) == [last]
+    assert sequences(world.tarn("audit tail --after 1 -n 2 -o json")) == [2, 3]
+    world.tarn(f"audit tail --after {last + 1}", "the newest record is", 3)
+    assert world.tarn("audit search --for etl --outcome denied", "shop.orders").count("\n") == 1
+    denied = world.json("audit search --outcome denied --since 1h")
+    assert world.json(f"audit search --operation {denied['operation'].lower()} ORDERS") == denied
+    assert world.tarn("audit search --since 2100-01-01") == ""
+    world.start("audit tail --follow -n 1 -o json", "follower")
+    wait_for(lambda: world.read("follower.out"))
+    world.tarn("role create late")
+    wait_for(lambda: world.read("follower.out").count("\n") == 2)
+    assert sequences(world.read("follower.out")) == [last, last + 1]
+
+
+def verify_finds_the_first_bad_record(world: World) -> None:
+    world.serve_shop()
+    world.tarn("""ns create '"größe / \\ ""x"" \u2028"'""")
+    make_records(world, 2)
+    world.tarn("audit verify", "records 1 to 6 are intact")
+    lines = world.tarn("audit tail --after 0 -o json").split("\n")[:-1]
+    forged = lines[2].replace("user:admin", "user:other").rpartition(',"hash":')[0]
+    forged += f',"hash":"{hashlib.sha256(forged.encode()).hexdigest()}"}}'
+    for changed, says, code in [
+        (lines, json.loads(lines[-1])["hash"], 0),
+        (lines[2:], "records 3 to 6 are intact; earlier ones could not be checked", 0),
+        ([*lines[:2], lines[2].replace("admin", "other")], "record 3 (line 3) is changed", 1),
+        ([*lines[:2], forged, *lines[3:]], "record 4 (line 4) does not have the hash", 1),
+        (lines[:2] + lines[3:], "record 3 (line 3) is missing", 1),
+        (lines[:2] + lines[1:], "record 2 (line 3) is repeated", 1),
+        ([lines[0], lines[1][:-5]], "record 2 (line 2) is not JSON", 1),
+        ([], "no records", 1),
+    ]:
+        world.write("audit.jsonl", "".join(f"{line}\n" for line in changed))
+        world.tarn("audit verify --file audit.jsonl", says, code)
+
+
+def reader_falls_behind(world: World) -> None:
+    world.serve_shop("--audit.keep 5")
+    make_records(world, 10)
+    world.tarn("audit verify", "records 9 to 13 are intact; earlier")
+    kept = world.tarn("audit tail --after 2 -o json", "records 3 to 8 are missing", 7)
+    assert sequences(kept) == [9, 10, 11, 12, 13]
+    world.start("audit tail --follow --after 2", "follower")
+    wait_for(lambda: "records 3 to 8 are missing" in world.read("follower.err"))
+
+
+CASES = [tail_and_search, verify_finds_the_first_bad_record, reader_falls_behind]

@@ -1,0 +1,86 @@
+# SPDX-License-Identifier: Apache-2.0
+"""An identity provider with the device code flow. Each refresh token works once."""
+
+import base64
+import contextlib
+import json
+import threading
+import time
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from typing import Any
+from urllib.parse import parse_qsl
+
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import padding, rsa
+
+
+def encode(data: bytes) -> str:
+    return base64.urlsafe_b64encode(data).rstrip(b"=").decode()
+
+
+class Provider:
+    """`polls` are the errors with which it answers before it gives tokens."""
+
+    def __init__(self, at_end: contextlib.ExitStack) -> None:
+        self.key = rsa.generate_private_key(65537, 2048)
+        self.polls: list[str] = []
+        self.poll_times: list[float] = []
+        self.bearers: list[str | None] = []
+        self.issued = 0
+        self.audience = "tarn"
+        provider = self
+
+        class Handler(BaseHTTPRequestHandler):
+            def do_GET(self) -> None:
+                form = self.rfile.read(int(self.headers.get("content-length", 0))).decode()
+                provider.bearers.append(self.headers.get("authorization"))
+                status, answer = provider.answer(self.path, dict(parse_qsl(form)))
+                body = json.dumps(answer).encode()
+                self.send_response(status)
+                self.send_header("content-length", str(len(body)))
+                self.end_headers()
+                self.wfile.write(body)
+
+            do_POST = do_GET
+
+            def log_message(self, format: str, *args: Any) -> None:
+                pass
+
+        server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        threading.Thread(target=server.serve_forever, args=(0.05,)).start()
+        at_end.callback(server.server_close)
+        at_end.callback(server.shutdown)
+        self.port = server.server_address[1]
+        self.url = f"http://127.0.0.1:{self.port}"
+
+    def tokens(self) -> dict[str, Any]:
+        """The answer of the token endpoint."""
+        self.issued += 1
+        claims = {"iss": self.url, "aud": self.audience, "sub": "ann", "groups": ["/analysts"],
+                  "exp": int(time.time()) + 300, "jti": str(self.issued)}
+        text = ".".join(encode(json.dumps(part).encode())
+                        for part in ({"alg": "RS256", "kid": "1"}, claims))
+        signature = self.key.sign(text.encode(), padding.PKCS1v15(), hashes.SHA256())
+        return {"access_token": f"{text}.{encode(signature)}", "expires_in": 300,
+                "refresh_token": f"refresh+{self.issued}"}
+
+    def answer(self, path: str, form: dict[str, str]) -> tuple[int, Any]:
+        """Status and body."""
+        if path == "/.well-known/openid-configuration":
+            return 200, {"issuer": self.url, "jwks_uri": f"{self.url}/keys",
+                         "token_endpoint": f"{self.url}/token",
+                         "device_authorization_endpoint": f"{self.url}/device"}
+        if path == "/keys":
+            modulus = encode(self.key.public_key().public_numbers().n.to_bytes(256, "big"))
+            return 200, {"keys": [{"kty": "RSA", "kid": "1", "n": modulus, "e": "AQAB"}]}
+        if form.get("client_id") != "cli":
+            return 404, {}
+        if path == "/device":
+            return 200, {"device_code": "d&1", "user_code": "ABCD-EFGH", "interval": 1,
+                         "verification_uri": f"{self.url}/confirm", "expires_in": 60}
+        if form.get("device_code") == "d&1":
+            self.poll_times.append(time.monotonic())
+            return (400, {"error": self.polls.pop(0)}) if self.polls else (200, self.tokens())
+        if form.get("refresh_token") == f"refresh+{self.issued}":
+            return 200, self.tokens()
+        return 400, {"error": "invalid_grant"}
