@@ -47,7 +47,7 @@ static void write_change(struct json_writer *w, struct arena *arena, const struc
     }
     if (statement->privileges != 0) {
         jw_key(w, "privileges");
-        statement_write_privileges(w, statement->privileges);
+        privileges_write(w, statement->privileges);
     }
     if (statement->on != NULL) {
         jw_key(w, "on");

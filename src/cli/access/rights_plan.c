@@ -116,7 +116,7 @@ static uint32_t lacking(struct run run, const struct statement *statement)
 static enum stage stage_of_taking(const struct planner *planner, const struct change *change)
 {
     const struct statement *statement = &change->statement;
-    uint32_t rights = statement_privilege(STR("grant")) | statement_privilege(STR("own"));
+    uint32_t rights = PRIVILEGE_GRANT | PRIVILEGE_OWN;
     /* A forbid of any privilege may hide the object. */
     bool matters = statement->is_forbid || (statement->privileges & rights) != 0;
     if (!matters || !is_mine(planner, statement->subject))
@@ -133,7 +133,7 @@ static struct change revoke_of(struct run live, struct run wanted)
     for (size_t i = 0; i < live.count; i++)
         change.statement.privileges |= lacking(wanted, &live.facts[i].statement);
     if (!first->is_forbid && str_starts(first->subject, STR("user:")))
-        change.statement.privileges &= ~statement_privilege(STR("own"));
+        change.statement.privileges &= ~(uint32_t)PRIVILEGE_OWN;
     return change;
 }
 
@@ -174,7 +174,7 @@ static status borrow_right(struct planner *planner, struct str user)
         {.action = CHANGE_CREATE_ROLE, .role = STR(HELPING_ROLE)},
         {.action = CHANGE_ADD_MEMBER, .role = STR(HELPING_ROLE), .statement.subject = user},
         {.action = CHANGE_GRANT,
-         .statement = {.privileges = statement_privilege(STR("grant")),
+         .statement = {.privileges = PRIVILEGE_GRANT,
                        .subject = STR("role:" HELPING_ROLE),
                        .on = &server}},
         {.action = CHANGE_DROP_ROLE, .role = STR(HELPING_ROLE)}};

@@ -58,7 +58,7 @@ static void write_entry(struct json_writer *w, struct arena *arena, const struct
         jw_key(w, "to");
         write_subject(w, statement->subject);
         jw_key(w, "privileges");
-        statement_write_privileges(w, statement->privileges);
+        privileges_write(w, statement->privileges);
         write_text(w, "on", scope_words(arena, statement->on));
     }
     if (scope_is_in_warehouse(statement->on))

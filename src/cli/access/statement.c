@@ -13,9 +13,11 @@
 
 /* --- privileges --- */
 
-static const char *const privilege_names[] = {"describe", "read", "append",   "write",  "alter",
-                                              "create",   "drop", "maintain", "locate", "grant",
-                                              "audit",    "work", "operate",  "own"};
+static const char *const privilege_names[] = {
+#define PRIVILEGE(NAME, name, bit, ...) [bit] = #name,
+#include "access/privileges.def"
+#undef PRIVILEGE
+};
 
 uint32_t statement_privilege(struct str name)
 {
@@ -60,15 +62,6 @@ struct str statement_privileges_text(struct arena *arena, uint32_t privileges)
         if ((privileges >> i & 1) != 0)
             buf_printf(&text, "%s%s", text.size > 0 ? "," : "", privilege_names[i]);
     return buf_view(&text);
-}
-
-void statement_write_privileges(struct json_writer *w, uint32_t privileges)
-{
-    jw_array(w);
-    for (size_t i = 0; i < COUNTOF(privilege_names); i++)
-        if ((privileges >> i & 1) != 0)
-            jw_cstr(w, privilege_names[i]);
-    jw_end(w);
 }
 
 /* --- words --- */

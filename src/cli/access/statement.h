@@ -5,6 +5,7 @@
  *
  * Subjects and conditions have one form each, so two statements that mean the same are equal.
  */
+#include "access/privileges.h"
 #include "cli/access/scope.h"
 #include "cli/cli.h"
 
@@ -20,7 +21,7 @@ struct condition {
 struct statement {
     bool is_forbid;
     bool has_option;
-    uint32_t privileges; /* bits of statement_privilege */
+    uint32_t privileges; /* PRIVILEGE_READ and so on */
     struct str subject;
     const struct scope *on;
     struct condition condition;
@@ -31,7 +32,6 @@ uint32_t statement_privilege(struct str name);
 /* Adds the privileges of "read,append" to *out. USAGE. */
 status statement_parse_privileges(struct str names, struct diag *diag, uint32_t *out);
 struct str statement_privileges_text(struct arena *arena, uint32_t privileges);
-void statement_write_privileges(struct json_writer *w, uint32_t privileges);
 /* "bob" becomes "user:bob". */
 struct str statement_subject(struct arena *arena, struct str text);
 /* "10.0.0.0/8" or one address; "access.class=public". USAGE. */

@@ -6,6 +6,8 @@
 #include "cli/args.h"
 #include "cli/client.h"
 
+#define EXPLAIN "/access/explain"
+
 /* --for, --group and --address */
 static void write_asker(struct cli *cli, struct json_writer *w)
 {
@@ -60,9 +62,41 @@ static status write_question(struct cli *cli, bool has_privilege, struct json_wr
     return OK;
 }
 
+static int send_question(struct cli *cli, struct str path, struct str body, bool may_miss,
+                         struct reply *out)
+{
+    struct client client;
+    int exit_code = client_open_management(cli, &client);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    exit_code = client_call(&client, "POST", path, body, out);
+    if (exit_code == CLI_OK && out->status_code != 200 && !(may_miss && out->status_code == 404))
+        exit_code = client_refused(&client, "POST", path, out, NULL);
+    client_close(&client);
+    return exit_code;
+}
+
+/* The server answers 404 also for an object that the client does not see. For a question about the
+ * client itself, that is an answer like others. */
+static void deny_unseen(struct cli *cli, struct reply *reply)
+{
+    const struct json_limits limits = json_limits_document();
+    struct str message = reply_text(json_get(reply->json, "error"), "message");
+    struct buf text;
+    buf_init(&text, cli->arena, SIZE_MAX);
+    buf_str(&text, STR("{\"grants\":[],\"allowed\":false,\"reason\":"));
+    json_write_string(
+        &text, arena_printf(cli->arena, "%.*s (or no grant lets you see it)", STR_ARG(message)));
+    buf_byte(&text, '}');
+    reply->body = buf_view(&text);
+    if (!is_ok(json_parse(cli->arena, reply->body, &limits, NULL, &reply->json)))
+        reply->json = NULL;
+}
+
 /* With -o json it also prints the answer. */
 static int ask(struct cli *cli, struct str path, bool has_privilege, struct reply *out)
 {
+    bool is_about_me = str_is(path, EXPLAIN) && !args_has(cli->args, "for");
     struct diag diag = {.count = 0};
     struct json_writer w;
     struct buf body;
@@ -72,7 +106,9 @@ static int ask(struct cli *cli, struct str path, bool has_privilege, struct repl
     status written = write_question(cli, has_privilege, &w, &diag);
     if (!is_ok(written))
         return print_status(cli, written, &diag, NULL);
-    int exit_code = client_manage(cli, "POST", path, buf_view(&body), out);
+    int exit_code = send_question(cli, path, buf_view(&body), is_about_me, out);
+    if (exit_code == CLI_OK && out->status_code == 404)
+        deny_unseen(cli, out);
     if (exit_code == CLI_OK && cli->format == CLI_JSON)
         print_json(cli, out->body);
     return exit_code;
@@ -81,19 +117,22 @@ static int ask(struct cli *cli, struct str path, bool has_privilege, struct repl
 int cli_can_i(struct cli *cli)
 {
     struct reply reply;
-    int exit_code = ask(cli, STR("/access/explain"), true, &reply);
+    int exit_code = ask(cli, STR(EXPLAIN), true, &reply);
     if (exit_code != CLI_OK)
         return exit_code;
     bool is_allowed = reply_flag(reply.json, "allowed");
     if (cli->format == CLI_TABLE)
         fputs(is_allowed ? "yes\n" : "no\n", cli->out);
+    if (cli->format == CLI_TABLE && reply.status_code == 404)
+        print_safe(cli->err, arena_printf(cli->arena, "note: %.*s\n",
+                                          STR_ARG(reply_text(reply.json, "reason"))));
     return is_allowed ? CLI_OK : CLI_DENIED;
 }
 
 int cli_explain(struct cli *cli)
 {
     struct reply reply;
-    int exit_code = ask(cli, STR("/access/explain"), true, &reply);
+    int exit_code = ask(cli, STR(EXPLAIN), true, &reply);
     if (exit_code != CLI_OK || cli->format == CLI_JSON)
         return exit_code;
     fputs(reply_flag(reply.json, "allowed") ? "allowed: " : "denied: ", cli->out);
