@@ -22,6 +22,7 @@ def tail_and_search(world: World) -> None:
     world.tarn("grant read on namespace shop to etl")
     world.tarn(f"table drop shop.orders --yes {etl}", code=5)
     world.tarn(f"audit tail {etl}", "tarn explain", 5)
+    world.tarn("audit tail", "namespace shop in lake  [grant read user:etl]")
     make_records(world, 20)
     last = world.json("audit verify")["last"]
     assert sequences(world.tarn("audit tail -o json")) == list(range(last - 19, last + 1))

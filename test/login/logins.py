@@ -3,12 +3,18 @@
 
 import json
 import os
+import re
 import subprocess
 import sys
+from pathlib import Path
 from typing import Any
 
+import duckdb
 from provider import Provider
 from world import TIMEOUT_S, World, wait_for
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "demo"))
+import engines  # noqa: E402
 
 
 def change_profile(world: World, **members: Any) -> None:
@@ -146,6 +152,17 @@ def profiles_of_two_servers(world: World) -> None:
     world.tarn("whoami", "repair the file", 1)
 
 
+def profile_keeps_the_authority(world: World) -> None:
+    world.tarn("cert ca --out ca")
+    world.tarn("cert node --ca ca --name n --host 127.0.0.1 --out ca")
+    world.serve("--auth --tls.cert ca/n.crt --tls.key ca/n.key")
+    world.tarn("auth init --data data --ca-cert ca/ca.crt")
+    assert str(world.folder / "ca") in world.profiles.read_text()
+    world.tarn("whoami", "https://", TARN_URI="")
+    world.tarn(f"cluster status --admin-uri {world.admin_uri}", "leader")
+    world.tarn("auth off", "--auth", 4)
+
+
 def token_stays_with_its_server(world: World) -> None:
     other = Provider(world.at_end)
 
@@ -194,10 +211,15 @@ def connect_names_the_token(world: World) -> None:
     done = subprocess.run([sys.executable, "-c", python], text=True, capture_output=True,
                           env=os.environ | {"TARN_TOKEN": world.token}, timeout=TIMEOUT_S)
     assert "shop" in done.stdout, done.stderr
+    sql = re.sub(r"INSTALL \w+; LOAD (\w+)",
+                 lambda found: f"LOAD '{engines._extension_path(found[1])}'",
+                 world.tarn("connect duckdb").replace("YOUR-TOKEN", world.token))
+    with duckdb.connect(config={"autoinstall_known_extensions": False}) as connection:
+        assert "orders" in str(connection.execute(sql).fetchall())
     world.tarn("auth off")
     assert "TOKEN" not in world.tarn("connect duckdb", "AUTHORIZATION_TYPE 'none'")
 
 
 CASES = [device_flow_slows_down, device_flow_and_refresh, connect_names_the_token, first_steps,
          later_and_recovery, tokens, profiles_of_two_servers, token_stays_with_its_server,
-         worker_follows_its_token_file]
+         profile_keeps_the_authority, worker_follows_its_token_file]

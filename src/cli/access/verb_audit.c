@@ -11,7 +11,7 @@
 
 #include <inttypes.h>
 
-enum { TAIL_DEFAULT = 20, FOLLOW_MS = 500 };
+enum { TAIL_DEFAULT = 20, FOLLOW_MS = 500, CHANGES_SHOWN = 4 };
 
 /* Texts that are empty match every record. */
 struct search {
@@ -40,6 +40,28 @@ static void print_field(FILE *out, struct str text, size_t width)
         fputc(' ', out);
 }
 
+/* "[grant read user:bob]". The objects are printed already, and -o json has the rest. */
+static void print_changes(struct cli *cli, const struct json *changes)
+{
+    size_t count = json_size(changes);
+    for (size_t i = 0; i < count && i < CHANGES_SHOWN; i++) {
+        const struct json *change = json_at(changes, i);
+        const struct str parts[] = {reply_list(cli->arena, change, "privileges"),
+                                    reply_text(change, "role"), reply_text(change, "subject")};
+        struct buf text;
+        buf_init(&text, cli->arena, SIZE_MAX);
+        buf_printf(&text, "[%.*s", STR_ARG(reply_text(change, "action")));
+        for (size_t j = 0; j < COUNTOF(parts); j++)
+            buf_printf(&text, "%s%.*s", parts[j].size > 0 ? " " : "", STR_ARG(parts[j]));
+        if (json_get(change, "managed") != NULL)
+            buf_str(&text, reply_flag(change, "managed") ? STR(" on") : STR(" off"));
+        buf_byte(&text, ']');
+        print_field(cli->out, buf_view(&text), 0);
+    }
+    if (count > CHANGES_SHOWN)
+        fprintf(cli->out, "  and %zu more", count - CHANGES_SHOWN);
+}
+
 static void print_record(struct cli *cli, const struct json *record)
 {
     struct json_iter iter = json_iter(json_get(record, "objects"));
@@ -55,7 +77,9 @@ static void print_record(struct cli *cli, const struct json *record)
     while (json_next(&iter, NULL, &object))
         if (is_ok(scope_read(object, NULL, &scope)))
             print_field(cli->out, scope_text(cli->arena, &scope), 0);
-    if (reply_text(record, "detail").size > 0)
+    if (json_get(record, "changes") != NULL)
+        print_changes(cli, json_get(record, "changes"));
+    else if (reply_text(record, "detail").size > 0)
         print_field(cli->out, reply_text(record, "detail"), 0);
     if (reply_text(record, "reason").size > 0)
         print_field(cli->out, reply_text(record, "reason"), 0);
