@@ -2,6 +2,7 @@
 /* import: file names, lists, and the plan that comes of them. */
 #include "cli/import/import.h"
 
+#include "cli/access/bearer.h"
 #include "cli/client.h"
 
 #include <setjmp.h>
@@ -287,11 +288,11 @@ static void secrets_from_files(void **state)
     write_list(world, "id:s3cret\n");
     char text[80];
     snprintf(text, sizeof(text), "@%s", world->file);
-    assert_true(is_ok(client_secret(&world->arena, text, &diag, &secret)));
+    assert_true(is_ok(bearer_secret(&world->arena, text, &diag, &secret)));
     assert_string_equal(secret, "id:s3cret");
-    assert_true(is_ok(client_secret(&world->arena, "plain", &diag, &secret)));
+    assert_true(is_ok(bearer_secret(&world->arena, "plain", &diag, &secret)));
     assert_string_equal(secret, "plain");
-    assert_int_equal(client_secret(&world->arena, "@/nowhere/at/all", &diag, &secret).code,
+    assert_int_equal(bearer_secret(&world->arena, "@/nowhere/at/all", &diag, &secret).code,
                      STATUS_INVALID);
 }
 
