@@ -85,27 +85,28 @@ status manage__check_work(struct manage_call *call, const struct jobs_work *work
                                                                 : PRIVILEGE_WORK);
 }
 
-status manage__shows_task(struct manage_call *call, const struct jobs_task *task, bool *out)
+static status maintains_table(struct manage_call *call, const struct jobs_work *work, bool *out)
 {
     struct access_object table;
-    struct access_held held;
+    struct access_held held = {.privileges = 0};
     bool has_table = false;
-    TRY(access_held(call->access, ACCESS_THE_SERVER, &held));
-    *out = (held.privileges & PRIVILEGE_WORK) != 0;
-    if (*out)
-        return OK;
-    status found = table_of(call, &task->work, &table, &has_table);
+    status found = table_of(call, work, &table, &has_table);
     enum status_class class = status_class_of(found.code);
-    if (class == CLASS_NOT_FOUND || class == CLASS_INVALID) {
-        diag_reset(&call->diag);
-        return OK;
-    }
-    TRY(found);
-    if (!has_table)
-        return OK;
-    TRY(access_held(call->access, &table, &held));
+    if (is_ok(found) && has_table)
+        TRY(access_held(call->access, &table, &held));
+    else if (class != CLASS_NOT_FOUND && class != CLASS_INVALID)
+        TRY(found);
+    diag_reset(&call->diag);
     *out = (held.privileges & PRIVILEGE_MAINTAIN) != 0;
     return OK;
+}
+
+status manage__shows_task(struct manage_call *call, const struct jobs_task *task, bool *out)
+{
+    struct access_held held;
+    TRY(access_held(call->access, ACCESS_THE_SERVER, &held));
+    *out = (held.privileges & PRIVILEGE_WORK) != 0;
+    return *out ? OK : maintains_table(call, &task->work, out);
 }
 
 status manage__need_task(struct manage_call *call, const struct jobs_task *task)
@@ -132,11 +133,16 @@ static status check_task(struct manage_call *call)
     struct jobs_context jobs = jobs_of(call);
     struct jobs_task task;
     uint64_t id = 0;
+    bool maintains = false;
     if (!str_to_u64(call->ident.name, &id))
         return OK;
     TRY(jobs_get_task(&jobs, id, &task));
     TRY(manage__need_task(call, &task));
-    return call->route->rule == RULE_TASK_RETRY ? manage__check_work(call, &task.work, false) : OK;
+    if (call->route->rule != RULE_TASK_RETRY)
+        return OK;
+    /* `work` shows the task, but maybe not its table. */
+    TRY(maintains_table(call, &task.work, &maintains));
+    return maintains ? OK : manage__check_work(call, &task.work, true);
 }
 
 /* The route decides what happens if there is no such job. */

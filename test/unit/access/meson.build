@@ -8,5 +8,5 @@ access_fixture_lib = static_library('access_fixture', 'access_fixture.c', depend
 access_fixture_dep = declare_dependency(link_with: access_fixture_lib,
   include_directories: include_directories('.'), dependencies: command_dep)
 test('grants', executable('access_grants_test', 'grants_test.c',
-    dependencies: [access_fixture_dep, support_dep, cmocka_dep]),
+    dependencies: [access_fixture_dep, test_support_dep, cmocka_dep]),
   suite: 'unit/access')
