@@ -1,0 +1,119 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The rules of docs/access.md as a program, without indexes or caches. It knows no server."""
+
+import dataclasses
+import ipaddress
+from typing import Iterator, NamedTuple
+
+ALL = frozenset("describe read append write alter create drop maintain locate grant audit work "
+                "operate own".split())
+INCLUDES = {name: {name} for name in ALL} | {
+    "read": {"read", "describe"}, "append": {"append", "read", "describe"},
+    "write": {"write", "append", "read", "describe"}, "alter": {"alter", "describe"},
+    "drop": {"drop", "describe"}, "maintain": {"maintain", "work", "read", "describe"},
+    "own": set(ALL)}
+VIEW = {"describe", "read", "alter", "drop", "grant", "own"}
+TABLE = VIEW | {"append", "write", "maintain"}
+GRANTABLE = {"view": VIEW, "table": TABLE, "namespace": TABLE | {"create"},
+             "warehouse": TABLE | {"create", "locate", "audit"}, "server": set(ALL)}
+NOW = "2050-01-01T00:00:00Z"  # conditions name times long before today or after this
+
+
+class Statement(NamedTuple):
+    effect: str
+    subject: str
+    privilege: str
+    condition: tuple[tuple[str, str], ...] = ()
+    option: bool = False
+
+
+class Caller(NamedTuple):
+    subjects: set[str]
+    address: str = "127.0.0.1"
+
+
+@dataclasses.dataclass(eq=False)
+class Thing:
+    """The server, a warehouse, a namespace, a table or a view."""
+    kind: str
+    name: str = ""
+    parent: "Thing | None" = None
+    children: list["Thing"] = dataclasses.field(default_factory=list)
+    statements: set[Statement] = dataclasses.field(default_factory=set)
+    properties: dict[str, str] = dataclasses.field(default_factory=dict)
+    managed: bool = False
+
+    def upwards(self) -> list["Thing"]:
+        return [self, *(self.parent.upwards() if self.parent else ())]
+
+    def downwards(self) -> Iterator["Thing"]:
+        yield self
+        for child in self.children:
+            yield from child.downwards()
+
+
+def subjects(own: set[str], roles: dict[str, set[str]]) -> set[str]:
+    """A user and its groups, `everyone`, and all roles that they lead to."""
+    found = own | {"everyone"}
+    while more := {role for role, members in roles.items() if members & found} - found:
+        found |= more
+    return found
+
+
+def holds(statement: Statement, caller: Caller, thing: Thing) -> bool:
+    condition = dict(statement.condition)
+    if "network" in condition and \
+            ipaddress.ip_address(caller.address) not in ipaddress.ip_network(condition["network"]):
+        return False
+    if "property" in condition and (thing.kind not in ("table", "view") or
+                                    thing.properties.get(condition["property"])
+                                    != condition["value"]):
+        return False
+    return condition.get("from", "") <= NOW < condition.get("until", "9")
+
+
+def in_force(caller: Caller, thing: Thing, effect: str) -> list[tuple[Thing, Statement]]:
+    return [(place, each) for place in thing.upwards() for each in place.statements
+            if each.subject in caller.subjects and each.effect == effect
+            and holds(each, caller, thing)]
+
+
+def forbidden(caller: Caller, thing: Thing) -> set[str]:
+    named = {each.privilege for _, each in in_force(caller, thing, "forbid")}
+    return {name for name in ALL if INCLUDES[name] & named} if named else named
+
+
+def privileges(caller: Caller, thing: Thing) -> set[str]:
+    found: set[str] = set()
+    for place, each in in_force(caller, thing, "grant"):
+        inside_managed = each.privilege == "own" and any(t.managed for t in place.upwards()[1:])
+        found |= ALL - {"grant"} if inside_managed else INCLUDES[each.privilege]
+    return found - forbidden(caller, thing)
+
+
+def may_grant(caller: Caller, thing: Thing, privilege: str) -> bool:
+    """By `grant`, or by the grant option of a privilege that the caller has."""
+    has = privileges(caller, thing)
+    return "grant" in has or privilege in has and any(
+        each.option and privilege in INCLUDES[each.privilege]
+        for _, each in in_force(caller, thing, "grant"))
+
+
+def has_grant_inside(caller: Caller, thing: Thing) -> bool:
+    return "describe" not in forbidden(caller, thing) and any(
+        any(each.effect == "grant" and each.subject in caller.subjects for each in child.statements)
+        or has_grant_inside(caller, child) for child in thing.children)
+
+
+def sees(caller: Caller, thing: Thing) -> bool:
+    showing = privileges(caller, thing) - {"work", "operate"}
+    if thing.kind in ("table", "view"):
+        return bool(showing - {"create", "locate", "audit"})
+    return thing.kind == "server" or bool(showing) or has_grant_inside(caller, thing)
+
+
+def status(caller: Caller, thing: Thing, *needed: str) -> int:
+    """200, 403 or 404 for a request that needs all these privileges."""
+    if not sees(caller, thing):
+        return 404
+    return 200 if privileges(caller, thing).issuperset(needed) else 403

@@ -1,0 +1,202 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Every operation with every single privilege, and what one tenant learns about another."""
+
+import json
+import re
+from typing import Any
+
+import cases
+import judge
+from cases import Case, Objects
+from harness import Response
+from judge import Caller, Statement, Thing
+from lab import MANAGE, ROOT, SERVER, Client, Lab, change, on
+from webhook_receiver import receiver
+
+PARENTS = {"warehouse": "server", "namespace": "warehouse", "table": "namespace",
+           "view": "namespace"}
+PARTS = {"server": "name", "warehouse": "w", "namespace": "ns", "table": "t", "view": "v"}
+# Operations that need no grant, or have another port: the tests that try them.
+ELSEWHERE = {
+}
+
+
+class Stage:
+    """A node that can make new objects for each request."""
+
+    def __init__(self, lab: Lab) -> None:
+        self.admin = lab.serve("--worker", "off", "--log-level", "error")
+        self.root, self.url = f"{lab.node.data}/warehouse", lab.stack.enter_context(receiver()).url
+
+    def prepare(self, case: Case) -> tuple[Objects, tuple[str, str, Any]]:
+        objects = Objects(self.admin, self.root, self.url)
+        assert objects[PARTS[case.on]]
+        return objects, case.made_for(objects)
+
+
+def expected(case: Case, objects: Objects, privilege: str, place: str) -> set[int]:
+    things = {"server": Thing("server")}
+    for kind, parent in PARENTS.items():
+        if kind in objects.made:
+            things[kind] = Thing(kind, parent=things[parent])
+            things[parent].children.append(things[kind])
+    if privilege and place in things:
+        things[place].statements.add(Statement("grant", "it", privilege))
+    caller, thing = Caller({"it"}), things[case.on]
+    if not judge.sees(caller, thing):
+        return {404}
+    has = {"", "see", *judge.privileges(caller, thing)}
+    for above, kind in (("create", "namespace"), ("locate", "warehouse")):
+        if f"+{above}" in case.needs and above not in judge.privileges(caller, things[kind]):
+            return {403}
+    if any(has.issuperset(way.split("+")) for way in case.needs.split("|")):
+        return {200}
+    # The server is always seen, but a job, a token or a warehouse in the path may be hidden.
+    return {403, 404} if case.on == "server" and "{" in case.request else {403}
+
+
+def verdict(case: Case, answer: Response) -> int:
+    if answer.status // 100 == 2 and not case.then or \
+            case.then and answer.json.get("error", {}).get("type") == case.then:
+        return 200
+    return answer.status
+
+
+def try_all(lab: Lab, table: list[Case]) -> str:
+    stage = Stage(lab)
+    admin = stage.admin
+    callers = {(privilege, place): admin.user(f"{privilege}-{place}")
+               for place, names in judge.GRANTABLE.items() for privilege in sorted(names)}
+    admin.change(*(change("grant", f"{each}-server", each, SERVER) for each in judge.ALL))
+    callers["", "nothing"] = admin.user("nobody")
+    wrong, count = [], 0
+    for case in table:
+        objects, request = stage.prepare(case)
+        for stranger in (Client(admin.port), Client(admin.port, "tarn_unknown")):
+            stranger.gets(401, *request)
+        differences: dict[str, list[str]] = {}
+        for (privilege, place), client in callers.items():
+            wanted, answer = expected(case, objects, privilege, place), client.send(*request)
+            got, count = verdict(case, answer), count + 1
+            if got == 403 and got in wanted and answer.body and \
+                    not any(name in answer.json["error"]["message"]
+                            for name in re.split(r"\W", case.needs)):
+                differences.setdefault(f"no privilege is named: {answer}", [])
+            if got not in wanted:
+                differences.setdefault(f"wanted {wanted}, got {got}", []).append(
+                    f"{privilege} on {place}")
+            if got == 200 and not case.keeps_objects():
+                objects, request = stage.prepare(case)
+        wrong += [f"{case.operation} {case.request} ({case.on}): {what}: {', '.join(who)}"
+                  for what, who in differences.items()]
+    assert not wrong, "\n" + "\n".join(wrong)
+    return f"{count} requests"
+
+
+def test_catalog(lab: Lab) -> str:
+    return try_all(lab, cases.CATALOG)
+
+
+def test_warehouses(lab: Lab) -> str:
+    return try_all(lab, cases.WAREHOUSES)
+
+
+def test_jobs(lab: Lab) -> str:
+    return try_all(lab, cases.JOBS)
+
+
+def test_access(lab: Lab) -> str:
+    return try_all(lab, cases.ACCESS)
+
+
+def test_no_operation_is_left_out(_: Lab) -> None:
+    rules = re.findall(r"^\w+\((\w+),", (ROOT / "src/access/rules.def").read_text(), re.MULTILINE)
+    tried = {case.operation for case in cases.ALL} | set(ELSEWHERE)
+    assert set(rules) == tried, f"not tried: {set(rules) - tried}; no rule: {tried - set(rules)}"
+
+
+def alike(client: Client, request: tuple[str, str, Any], real: str, unreal: str) -> str | None:
+    """What differs when a name in the request is replaced by one that nothing has."""
+    other = json.loads(json.dumps(request).replace(real, unreal))
+    assert other != json.loads(json.dumps(request)), (request, real)
+    answers = [client.send(*request), client.send(*other)]
+    seen = [(each.status, each.body.decode().replace(unreal, real),
+             sorted(name.lower() for name in each.headers)) for each in answers]
+    return None if seen[0] == seen[1] else f"{request[0]} {request[1]} ({real}): {answers}"
+
+
+def test_hidden_is_like_missing(lab: Lab) -> str:
+    """For another tenant, for a neighbour in the warehouse, and for one in the namespace."""
+    stage = Stage(lab)
+    admin = stage.admin
+    tenant, near, nearer = (admin.user(name) for name in ("tenant", "near", "nearer"))
+    admin.grant("tenant", "own", on("warehouse"))
+    wrong, count = [], 0
+    for case in cases.ALL:
+        objects, request = stage.prepare(case)
+        text, tries = json.dumps(request), [(tenant, objects.wh, "whmissing")]
+        if "space1" in text:
+            admin.namespace("beside", objects.wh)
+            admin.table("space1.beside", objects.wh)
+            admin.grant("near", "own", on("namespace", "beside", objects.wh))
+            admin.grant("nearer", "own", on("table", "space1.beside", objects.wh))
+            tries += [(near, "space1", "space2"), (nearer, "item1", "item2"),
+                      (nearer, "sight1", "sight2")]
+        for name in ("job", "own_job", "token", "task", "own_task"):
+            if name in vars(objects) and f"/{objects[name]}" in request[1]:
+                real = str(objects[name])
+                unreal = {"token": "0" * 16, "job": "nojob"}.get(name.split("_")[-1], "987654321")
+                method, path, body = request
+                answers = [tenant.send(method, path.replace(f"s/{real}", f"s/{each}"), body)
+                           for each in (real, unreal)]
+                count += 1
+                if len({(each.status, each.body.decode().replace(unreal, real))
+                        for each in answers}) > 1:
+                    wrong.append(f"{method} {path}: {answers}")
+        for client, real, unreal in tries:
+            if real in text:
+                wrong.append(alike(client, request, real, unreal))
+                count += 1
+    assert not any(wrong), "\n" + "\n".join(filter(None, wrong))
+    return f"{count} pairs"
+
+
+def test_two_tenants(lab: Lab) -> None:
+    """Ids and lists, which the test above does not reach."""
+    stage = Stage(lab)
+    admin = stage.admin
+    mine, theirs = (Objects(admin, stage.root, stage.url) for _ in range(2))
+    alice = admin.user("alice", "own", on("warehouse", "", mine.w))
+    admin.user("bob", "own", on("warehouse", "", theirs.w))
+    assert mine.own_task and theirs.own_task and theirs.own_job and theirs.hook and theirs.policy
+
+    number = admin.ok("GET", f"{MANAGE}/warehouse/{theirs.w}")["id"]
+    dropped = theirs.dropped["targets"][0]["id"]
+    wrong = [alike(alice, (method, f"{MANAGE}/warehouse/{number}{part}", None), number,
+                   number[:-3] + "fff")
+             for method, part in (("GET", ""), ("DELETE", ""), ("GET", "/deleted-tabulars"),
+                                  ("GET", "/webhooks"), ("POST", "/validate"))]
+    wrong += [alike(alice, ("POST", f"{MANAGE}/warehouse/{mine.w}/deleted-tabulars/{part}",
+                            theirs.dropped), dropped, dropped[:-3] + "fff")
+              for part in ("undrop", "expire")]
+    assert not any(wrong), "\n" + "\n".join(filter(None, wrong))
+    assert admin.ok("GET", f"{MANAGE}/warehouse/{theirs.w}/deleted-tabulars")["tabulars"]
+
+    feed = admin.ok("POST", f"/v1/{theirs.w}/events", {"page-size": 1})["continuation-token"]
+    lists = [("GET", f"{MANAGE}/{part}", None) for part in (
+        "info", "warehouse", "tasks", f"tasks?job={theirs.name}", "jobs", "workers",
+        "access/tokens", "access/roles", "audit?after=0")]
+    lists += [("GET", "/api/management/v1/catalogs", None), ("GET", "/v1/config", None),
+              ("POST", MANAGE + "/access/grants", {}),
+              ("POST", MANAGE + "/access/grants", {"subject": "user:bob"}),
+              ("POST", f"/v1/{mine.w}/events", {"continuation-token": feed})]
+    for request in lists:
+        answer = alice.send(*request)
+        assert theirs.name.encode() not in answer.body, (request, answer)
+    assert [task["id"] for task in alice.ok("GET", MANAGE + "/tasks")["tasks"]] == [mine.own_task]
+    # One task of several, or a task for a whole warehouse, is no way in.
+    for body in ({"tasks": [mine.work("compact"), theirs.work("compact")]},
+                 theirs.work("compact") | {"input": {"warehouse": theirs.w}},
+                 theirs.work("expire-snapshots") | {"input": {}},
+                 theirs.work("remove-orphans"), theirs.work("verify-table")):
+        assert alice.send("POST", MANAGE + "/tasks", body).status in (400, 403, 404), body

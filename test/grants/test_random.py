@@ -1,0 +1,336 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Random grants and requests: every answer of a node is compared with the judge's.
+
+A round changes grants or roles, lets two users try a change, and asks 23 questions.
+GRANTS_SEED and GRANTS_ROUNDS choose another or a longer run.
+"""
+
+import collections
+import os
+import random
+from typing import Any
+
+import judge
+from judge import Caller, Statement, Thing
+from lab import (MANAGE, SERVER, Json, Lab, append, change, on, properties, rename,
+                 table_body, view_body)
+
+SEED = int(os.environ.get("GRANTS_SEED", "1"))
+ROUNDS = int(os.environ.get("GRANTS_ROUNDS", "2000"))
+USERS = [f"user:u{i}" for i in range(6)]
+ROLES = [f"role:r{i}" for i in range(4)]
+GROUPS = ["group:corp~g0", "group:corp~g1"]
+NAMES = "abcd"  # few, so that the names of dropped objects come again
+PAST, FUTURE = "2001-01-01T00:00:00Z", "2099-01-01T00:00:00Z"
+CONDITIONS: list[dict[str, str]] = [
+    {"from": PAST}, {"from": FUTURE}, {"until": PAST}, {"from": PAST, "until": FUTURE},
+    {"network": "127.0.0.0/8"}, {"network": "10.0.0.0/9"}, {"network": "2001:db8::/32"},
+    {"property": "access.class", "value": "public"}, {"property": "access.class", "value": "pub"},
+    {"property": "access.class", "value": "public", "network": "127.0.0.1/32", "until": FUTURE}]
+ADDRESSES = ["127.0.0.1", "10.127.255.255", "10.128.0.0", "2001:db8::1"]  # only named, in explain
+# Forbids of `everyone` bind the administrator too, who must stay able to run the test.
+HARMLESS = {"read", "append", "write", "maintain", "locate", "work"}
+STATEMENTS_MAX = 45
+LEAVES = ("table", "view")
+
+
+def levels(thing: Thing) -> list[str]:
+    """The names below the warehouse."""
+    return [each.name for each in reversed(thing.upwards())][2:]
+
+
+def warehouse(thing: Thing) -> str:
+    return thing.upwards()[-2].name
+
+
+def described(thing: Thing) -> Json:
+    if thing.kind == "server":
+        return SERVER
+    return on(thing.kind, ".".join(levels(thing)), warehouse(thing))
+
+
+def path(thing: Thing) -> str:
+    if thing.parent and thing.kind in LEAVES:
+        return f"{path(thing.parent)}/{thing.kind}s/{thing.name}"
+    return f"/v1/{warehouse(thing)}/namespaces/{'%1F'.join(levels(thing))}".rstrip("/")
+
+
+class Run:
+    """A node, and the judge's picture of it."""
+
+    def __init__(self, lab: Lab, seed: int) -> None:
+        self.seed, self.chance, self.round = seed, random.Random(seed), 0
+        self.admin = lab.serve("--log-level", "error", *(
+            word for name in ("lake", "pond")
+            for word in ("--warehouse", f"{name}={lab.folder}/{name},publish=async")))
+        self.clients = {user: self.admin.user(user[5:]) for user in USERS}
+        self.clients["user:admin"] = self.admin
+        self.server = Thing("server", statements={Statement("grant", "user:admin", "own")})
+        self.server.children = [Thing("warehouse", name, self.server) for name in ("lake", "pond")]
+        self.roles: dict[str, set[str]] = {role: set() for role in ROLES}
+        self.admin.change(*({"action": "create-role", "role": role[5:]} for role in ROLES))
+        self.heads: dict[Thing, tuple[int | None, int]] = {}
+        self.things = list(self.server.downwards())
+        self.counts: collections.Counter[tuple[str, int]] = collections.Counter()
+
+    def pick(self, *kinds: str) -> Thing | None:
+        found = [thing for thing in self.things if thing.kind in kinds]
+        return self.chance.choice(found) if found else None
+
+    def caller(self, user: str) -> Caller:
+        return Caller(judge.subjects({user}, self.roles))
+
+    def explained(self, caller: Caller, thing: Thing) -> str:
+        """What a failure prints: all that bears on this caller near this object."""
+        lines = [f"seed {self.seed}, round {self.round}: {sorted(caller.subjects)}"]
+        for place in [*reversed(thing.upwards()[1:]), *thing.downwards()]:
+            own = [tuple(each) for each in place.statements if each.subject in caller.subjects]
+            if own or place.managed or place is thing:
+                lines.append(f"  {place.kind} {'.'.join(levels(place))} {place.properties or ''}"
+                             f"{' managed' if place.managed else ''} {own}")
+        return "\n".join(lines)
+
+    def request(self, kind: str, user: str, thing: Thing, wanted: set[int], method: str,
+                address: str, body: Any = None) -> Any:
+        """The answer if it is a success. Of several reasons to refuse, any may be given."""
+        answer = self.clients[user].send(method, address, body)
+        got = 200 if answer.status == 204 else answer.status
+        assert got in (wanted - {200} or {200}), \
+            f"{method} {address} {body}: wanted {wanted}, got {answer}\n" + \
+            self.explained(self.caller(user), thing)
+        self.counts[kind, got] += 1
+        return answer if got == 200 else None
+
+    def needs(self, user: str, thing: Thing, *needed: str) -> set[int]:
+        return {judge.status(self.caller(user), thing, *needed)}
+
+    # --- changes ---
+
+    def send_change(self, user: str, thing: Thing, allowed: bool, body: Json) -> bool:
+        wanted = self.needs(user, thing) | {200 if allowed else 403}
+        return bool(self.request("grant", user, thing, {404} if 404 in wanted else wanted, "POST",
+                                 MANAGE + "/access/changes", {"changes": [body]}))
+
+    def state(self, user: str) -> None:
+        """Grants or forbids something."""
+        chance = self.chance
+        thing = chance.choice(self.things)
+        subject = chance.choice([*USERS, *ROLES, *GROUPS, "everyone"])
+        privilege = chance.choice(sorted(judge.GRANTABLE[thing.kind]))
+        forbids = chance.random() < 0.25 and (subject != "everyone" or privilege in HARMLESS)
+        condition = chance.choice(CONDITIONS) if chance.random() < 0.25 else {}
+        option = not forbids and not condition and chance.random() < 0.3
+        made = Statement("forbid" if forbids else "grant", subject, privilege,
+                         tuple(sorted(condition.items())), option)
+        caller = self.caller(user)
+        allowed = judge.may_grant(caller, thing, "grant" if forbids or option else privilege)
+        body = change(made.effect, subject, privilege, described(thing), grant_option=option)
+        if self.send_change(user, thing, allowed,
+                            body | ({"condition": condition} if condition else {})):
+            thing.statements.add(made)
+
+    def stated(self) -> list[tuple[Thing, Statement]]:
+        return [(thing, each) for thing in self.things for each in sorted(thing.statements)
+                if thing is not self.server or each.subject != "user:admin"]
+
+    def revoke(self, user: str) -> None:
+        if not (stated := self.stated()):
+            return
+        thing, old = self.chance.choice(stated)
+        forbid = old.effect == "forbid"
+        allowed = judge.may_grant(self.caller(user), thing, "grant" if forbid else old.privilege)
+        if self.send_change(user, thing, allowed, change(
+                "unforbid" if forbid else "revoke", old.subject, old.privilege, described(thing))):
+            thing.statements = {each for each in thing.statements if each[:3] != old[:3]}
+
+    def revoke_all(self, user: str) -> None:
+        thing, subject = self.chance.choice(self.things), self.chance.choice(USERS + ROLES)
+        if user == "user:admin":
+            self.admin.change({"action": "revoke-all", "subject": subject, "on": described(thing)})
+            for each in thing.downwards():
+                each.statements = {s for s in each.statements if s[:2] != ("grant", subject)}
+
+    def member(self, user: str) -> None:
+        """Roles hold only roles with a higher number, so there is no circle."""
+        at = self.chance.randrange(len(ROLES))
+        role, subject = ROLES[at], self.chance.choice(USERS + GROUPS + 2 * ROLES[at + 1:])
+        adds = self.chance.random() < 0.35
+        body = {"action": "add-member" if adds else "remove-member", "role": role[5:],
+                "subject": subject}
+        allowed = "grant" in judge.privileges(self.caller(user), self.server)
+        if self.send_change(user, self.server, allowed, body):
+            (self.roles[role].add if adds else self.roles[role].discard)(subject)
+
+    def renew_role(self, user: str) -> None:
+        role = self.chance.choice(ROLES)
+        if user == "user:admin" and self.chance.random() < 0.3:
+            self.admin.change({"action": "drop-role", "role": role[5:]},
+                              {"action": "create-role", "role": role[5:]})
+            self.roles = {name: set() if name == role else members - {role}
+                          for name, members in self.roles.items()}
+            for thing in self.things:
+                thing.statements = {each for each in thing.statements if each.subject != role}
+
+    def manage(self, user: str) -> None:
+        if thing := self.pick("namespace"):
+            managed = self.chance.random() < 0.4
+            allowed = "grant" in judge.privileges(self.caller(user), thing)
+            if self.send_change(user, thing, allowed, {
+                    "action": "set-managed", "on": described(thing), "managed": managed}):
+                thing.managed = managed
+
+    def free_name(self, parent: Thing) -> str | None:
+        free = sorted(set(NAMES) - {child.name for child in parent.children})
+        return self.chance.choice(free) if free else None
+
+    def create(self, user: str) -> None:
+        parent = self.pick("warehouse", "namespace")
+        if parent is None or len(self.things) > 24 or not (name := self.free_name(parent)):
+            return
+        depth = len(levels(parent))
+        kind = self.chance.choice(["table", "table", "view"] * (depth > 0) +
+                                  ["namespace"] * (depth < 3))
+        if kind == "namespace":
+            address = f"/v1/{warehouse(parent)}/namespaces"
+            body = {"namespace": [*levels(parent), name]}
+        else:
+            address = f"{path(parent)}/{kind}s"
+            body = (table_body if kind == "table" else view_body)(name)
+        if self.request("create", user, parent, self.needs(user, parent, "create"), "POST",
+                        address, body):
+            parent.children.append(
+                Thing(kind, name, parent, statements={Statement("grant", user, "own")}))
+
+    def drop(self, user: str) -> None:
+        thing = self.pick("namespace", *LEAVES)
+        if thing and thing.parent and not thing.children and self.request(
+                "drop", user, thing, self.needs(user, thing, "drop"), "DELETE", path(thing)):
+            thing.parent.children.remove(thing)
+
+    def move(self, user: str) -> None:
+        thing, home = self.pick(*LEAVES), self.pick("namespace")
+        if not thing or not thing.parent or not home:
+            return
+        home = home if warehouse(home) == warehouse(thing) else thing.parent
+        if not (name := self.free_name(home)):
+            return
+        wanted = self.needs(user, home, "create") | \
+            self.needs(user, thing, "drop", *(() if home is thing.parent else ("grant",)))
+        if self.request("rename", user, thing, wanted, "POST",
+                        f"/v1/{warehouse(thing)}/{thing.kind}s/rename",
+                        rename(".".join(levels(thing)), ".".join([*levels(home), name]))):
+            thing.parent.children.remove(thing)
+            home.children.append(thing)
+            thing.parent, thing.name = home, name
+
+    def set_property(self, user: str) -> None:
+        if thing := self.pick(*LEAVES):
+            name = self.chance.choice(["access.class", "access.class", "class"])
+            value = self.chance.choice([each for each in ("public", "pub", "Public")
+                                        if each != thing.properties.get(name)])
+            needed = ["alter"] + ["grant"] * name.startswith("access.")
+            if self.request("alter", user, thing, self.needs(user, thing, *needed), "POST",
+                            path(thing), properties({name: value})):
+                thing.properties[name] = value
+
+    def add_snapshot(self, user: str) -> None:
+        if not (thing := self.pick("table")):
+            return
+        operation, privileges = self.chance.choice([
+            ("append", ["append"]), ("overwrite", ["write"]), ("delete", ["write"]),
+            ("replace", ["write", "maintain"])])
+        head, sequence = self.heads.get(thing, (None, 0))
+        body = append(head, sequence + 1, operation)
+        wanted = {min(min(self.needs(user, thing, each)) for each in privileges)}
+        if self.request("commit", user, thing, wanted, "POST", path(thing), body):
+            self.heads[thing] = body["updates"][1]["snapshot-id"], sequence + 1
+
+    # --- questions ---
+
+    def explain(self) -> None:
+        chance = self.chance
+        thing, user = chance.choice(self.things), chance.choice(USERS)
+        groups = [group for group in GROUPS if chance.random() < 0.3]
+        caller = Caller(judge.subjects({user, *groups}, self.roles), chance.choice(ADDRESSES))
+        privilege = chance.choice(sorted(judge.GRANTABLE[thing.kind]))
+        body = {"privilege": privilege, "on": described(thing), "subject": user, "groups": groups,
+                "address": caller.address}
+        answer = self.admin.ok("POST", MANAGE + "/access/explain", body)
+        wanted = privilege in judge.privileges(caller, thing)
+        assert answer["allowed"] == wanted, f"{body}: {answer}\n{self.explained(caller, thing)}"
+        self.counts["explain", 200 if wanted else 403] += 1
+
+    def read(self) -> None:
+        if not (thing := self.pick(*LEAVES)):
+            return self.explain()
+        user = self.chance.choice(USERS)
+        if thing.kind == "table" and self.chance.random() < 0.5:
+            self.request("read", user, thing, self.needs(user, thing, "read"), "GET",
+                         path(thing) + "/credentials")
+        else:
+            self.request("read", user, thing, self.needs(user, thing, "describe"), "GET",
+                         path(thing) + "?snapshots=refs" * (thing.kind == "table"))
+
+    def list_names(self) -> None:
+        user, thing = self.chance.choice(USERS), self.pick("server", "warehouse", "namespace")
+        assert thing
+        kind = {"server": "warehouse", "warehouse": "namespace"}.get(thing.kind) or \
+            self.chance.choice(["namespace", "table", "table", "view"])
+        if kind == "warehouse":
+            address, member = MANAGE + "/warehouse", "warehouses"
+        elif kind == "namespace":
+            address, member = f"/v1/{warehouse(thing)}/namespaces", "namespaces"
+            address += f"?parent={'%1F'.join(levels(thing))}" * (thing.kind == "namespace")
+        else:
+            address, member = f"{path(thing)}/{kind}s", "identifiers"
+        if answer := self.request("list", user, thing, self.needs(user, thing), "GET", address):
+            caller = self.caller(user)
+            got = sorted(each[-1] if kind == "namespace" else each["name"]
+                         for each in answer.json[member])
+            wanted = sorted(child.name for child in thing.children
+                            if child.kind == kind and judge.sees(caller, child))
+            assert got == wanted, f"{address}: {got}, not {wanted}\n{self.explained(caller, thing)}"
+
+    def compare_statements(self) -> None:
+        """The node has the judge's statements and no others, such as those of dropped objects."""
+        listed = self.admin.ok("POST", MANAGE + "/access/grants", {})
+        got = {(str(sorted(each["on"].items())), each["effect"], each["subject"], privilege,
+                len(each.get("condition") or ()))
+               for each in listed["grants"] for privilege in each["privileges"]}
+        wanted = {(str(sorted(described(thing).items())), *each[:3], len(each.condition))
+                  for thing in self.things for each in thing.statements}
+        assert got == wanted, f"seed {self.seed}, round {self.round}: only the node has " \
+            f"{got - wanted}, only the judge {wanted - got}"
+        assert len(listed["managed"]) == sum(thing.managed for thing in self.things), listed
+
+    def play(self) -> str:
+        changes = [self.state, self.state, self.revoke, self.member, self.manage, self.create,
+                   self.create, self.drop, self.move, self.set_property, self.add_snapshot]
+        duties = [*changes, self.state, self.state, self.member, self.revoke_all, self.renew_role]
+        for self.round in range(ROUNDS):
+            crowded = len(self.stated()) > STATEMENTS_MAX
+            (self.revoke if crowded else self.chance.choice(duties))("user:admin")
+            for _ in range(2):
+                self.things = list(self.server.downwards())
+                self.chance.choice(changes)(self.chance.choice(USERS))
+            self.things = list(self.server.downwards())
+            for question in [self.explain] * 15 + [self.read] * 5 + [self.list_names] * 3:
+                question()
+            if self.round % 50 == 0:
+                self.compare_statements()
+        kinds = ("grant", "create", "drop", "rename", "alter", "commit", "read")
+        rare = [(kind, status) for kind in kinds for status in (200, 403, 404)
+                if not self.counts[kind, status]]
+        assert not rare, f"the run never met {rare}"
+        totals = collections.Counter[str]()
+        for (kind, _), count in self.counts.items():
+            totals["changes" if kind in kinds[:-1] else kind] += count
+        return f"{totals.total()} compared: {dict(totals)}"
+
+
+def test_first_half(lab: Lab) -> str:
+    return Run(lab, 2 * SEED).play()
+
+
+def test_second_half(lab: Lab) -> str:
+    return Run(lab, 2 * SEED + 1).play()

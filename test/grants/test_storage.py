@@ -1,0 +1,170 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Credentials and signatures follow the caller's privilege. moto stands in for S3 and STS.
+
+moto enforces no policy. So the tests read the session policy that each set of keys was made with.
+"""
+
+import json
+import os
+import re
+import urllib.parse
+from typing import Any
+
+import proxy
+import world
+from harness import engines
+from lab import MANAGE, Client, Json, Lab, Skip, change, on, table_body
+from secured import until
+from test_engines import ROWS, refused
+
+VENDED = {"X-Iceberg-Access-Delegation": "vended-credentials"}
+TABLES = "/v1/cloud/namespaces/ns/tables"
+TABLE = TABLES + "/t"
+READS, CREATES, ALL = {"GET"}, {"GET", "PUT"}, {"GET", "PUT", "DELETE"}
+# The strongest come first and last: keys that a node keeps must not reach the next caller.
+MAY = {"write": ALL, "read": READS, "describe": set(), "append": CREATES, "alter": set(),
+       "maintain": ALL}
+
+
+def store_of(lab: Lab) -> str:
+    if (program := world.moto_program()) is None:
+        raise Skip("there is no moto_server")
+    return lab.stack.enter_context(world.moto(program, str(lab.folder)))
+
+
+def warehouse(admin: Client, store: str, name: str = "cloud", **storage: Any) -> None:
+    admin.ok("POST", MANAGE + "/warehouse", {
+        "name": name, "location": f"s3://lake/{name}", "storage": {
+            "endpoint": store, "region": "us-east-1", "path-style": True,
+            "allow-private-endpoint": True, **world.KEYS, **storage}})
+    admin.namespace("ns", name)
+    admin.table("ns.t", name)
+
+
+def keys_in(answer: Json) -> Json:
+    given = answer.get("storage-credentials") or [{"config": answer.get("config", {})}]
+    return given[0]["config"]
+
+
+def watched(lab: Lab, store: str) -> tuple[str, dict[str, set[str]]]:
+    """An address of STS, and the methods that the policy of each key made there allows."""
+    made: dict[str, set[str]] = {}
+
+    class Watcher(proxy.Proxy):
+        def between(self, asked: Any, ask: Any) -> Any:
+            answered = ask()
+            policy = urllib.parse.parse_qs(asked.request_body.decode())["Policy"][0]
+            actions = [action for each in json.loads(policy)["Statement"]
+                       for action in re.findall(r"s3:([\w*]+)", json.dumps(each["Action"]))]
+            assert not any("*" in action for action in actions), policy
+            (key,) = re.findall(r"<AccessKeyId>(\w+)<", answered.body.decode())
+            made[key] = {method for method in ALL if f"{method.title()}Object" in actions}
+            return answered
+
+    watcher = Watcher(store)
+    lab.stack.callback(watcher.stop)
+    return watcher.uri, made
+
+
+def test_vended_keys(lab: Lab) -> None:
+    admin, store = lab.serve(), store_of(lab)
+    sts, made = watched(lab, store)
+    warehouse(admin, store, credentials="sts", **{"role-arn": world.ROLE, "sts-endpoint": sts})
+    users = {name: admin.user(name, name, on("namespace", "ns", "cloud")) for name in MAY}
+
+    def opened(answer: Json) -> set[str]:
+        key = keys_in(answer).get("s3.access-key-id")
+        return made[key] if key else set()
+
+    for name, client in users.items():
+        assert opened(client.ok("GET", TABLE, None, VENDED)) == MAY[name], name
+        if MAY[name]:
+            assert opened(client.ok("GET", TABLE + "/credentials")) == MAY[name], name
+            assert opened(client.ok("POST", TABLE + "/plan", {}, VENDED)) <= MAY[name], name
+        else:
+            client.lacks("read", "GET", TABLE + "/credentials")
+    loaded = users["write"].gets(200, "GET", TABLE, None, VENDED)
+    admin.change(change("forbid", "write", "append", on("table", "ns.t", "cloud")))
+    again = users["write"].gets(200, "GET", TABLE, None, VENDED | {"If-None-Match": loaded.etag})
+    assert opened(again.json) == READS
+    until(lambda: '"access.credentials"' in lab.log())
+    assert keys_in(loaded.json)["s3.secret-access-key"] not in lab.log()
+
+    maker = admin.user("maker", "create", on("namespace", "ns", "cloud"))
+    staged = table_body("s", **{"stage-create": True})
+    assert opened(maker.ok("POST", TABLES, staged, VENDED)) >= CREATES
+    count = len(made)
+    for place in ("s3://lake/cloud/other/s", "s3://lake/cloud/ns2", "s3://lake/cloud/ns",
+                  loaded.json["metadata"]["location"]):
+        answer = maker.send("POST", TABLES, staged | {"location": place}, VENDED)
+        assert answer.status in (400, 403), (place, answer)
+    users["read"].lacks("create", "POST", TABLES, staged, VENDED)
+    assert len(made) == count, "keys were made for a request that was refused"
+
+    catalog = engines.pyiceberg_catalog(lab.node.uri, "cloud", token=admin.token)
+    catalog.create_table("ns.rows", ROWS.schema)
+    tables = {name: engines.pyiceberg_catalog(lab.node.uri, "cloud", token=users[name].token)
+              for name in ("append", "read")}
+    tables["append"].load_table("ns.rows").append(ROWS)
+    assert tables["read"].load_table("ns.rows").scan().to_arrow() == ROWS
+
+    warehouse(admin, store, "static", credentials="static")
+    check_static_keys(admin)
+
+
+def check_static_keys(admin: Client) -> None:
+    """They open the whole warehouse, so only those get them who may write all of it."""
+    whole, part = on("warehouse", "", "static"), on("namespace", "ns", "static")
+    tables = TABLES.replace("cloud", "static")
+    for number, (privilege, place, gets) in enumerate((
+            ("write", whole, True), ("maintain", whole, True), ("append", whole, False),
+            ("read", whole, False), ("own", part, False), ("create", whole, False))):
+        client = admin.user(f"s{number}", privilege, place)
+        answers = [client.send("GET", tables + "/t", None, VENDED),
+                   client.send("GET", tables + "/t/credentials"),
+                   client.send("POST", tables + "/t/plan", {}, VENDED),
+                   client.send("POST", tables, table_body(f"s{number}"), VENDED),
+                   client.send("POST", tables, table_body("x", **{"stage-create": True}), VENDED)]
+        shown = [world.KEYS["secret-access-key"].encode() in each.body for each in answers]
+        assert shown[:2] == [True] * 2 if gets else not any(shown), (privilege, place, shown)
+
+
+def test_signatures(lab: Lab) -> None:
+    admin, store = lab.serve(), store_of(lab)
+    warehouse(admin, store, **{"remote-signing": True})
+    users = {name: admin.user(name, name, on("table", "ns.t", "cloud")) for name in MAY}
+    inside = admin.metadata(TABLE)["location"].replace("s3:/", store)
+    other = admin.table("ns.other", "cloud")["metadata"]["location"].replace("s3:/", store)
+    key = inside.removeprefix(f"{store}/lake/") + "/data/x"
+    several = f"<Delete><Object><Key>{key}</Key></Object></Delete>"
+    requests = [("GET", "GET", inside + "/data/x", {}), ("GET", "HEAD", inside + "/data/x", {}),
+                ("PUT", "PUT", inside + "/data/x", {}),
+                ("PUT", "POST", inside + "/data/x?uploads", {}),
+                ("DELETE", "DELETE", inside + "/data/x", {}),
+                ("DELETE", "POST", f"{store}/lake?delete", {"body": several}),
+                ("none", "GET", other + "/data/x", {})]
+
+    def sign(client: Client, method: str, uri: str, more: Json) -> int:
+        return client.send("POST", TABLE + "/sign", {
+            "method": method, "region": "us-east-1", "headers": {}, "uri": uri, **more}).status
+
+    for name, client in users.items():
+        for kind, *request in requests:
+            assert sign(client, *request) == (200 if kind in MAY[name] else 403), (name, request)
+    admin.revoke("write", "write", on("table", "ns.t", "cloud"))
+    assert sign(users["write"], *requests[0][1:]) == 404
+
+    os.environ["PYICEBERG_MAX_WORKERS"] = "1"  # see test/access/main.py
+
+    def catalog(client: Client) -> Any:
+        return engines.pyiceberg_catalog(lab.node.uri, "cloud", token=client.token, **{
+            "header.X-Iceberg-Access-Delegation": "remote-signing",
+            "py-io-impl": "pyiceberg.io.fsspec.FsspecFileIO"})
+
+    catalog(admin).create_table("ns.rows", ROWS.schema)
+    rows = on("table", "ns.rows", "cloud")
+    catalog(admin.user("etl", "append", rows)).load_table("ns.rows").append(ROWS)
+    table = catalog(admin.user("bob", "read", rows)).load_table("ns.rows")
+    assert table.scan().to_arrow() == ROWS
+    with refused(Exception, text="403"):
+        table.append(ROWS)
