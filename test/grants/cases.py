@@ -269,15 +269,19 @@ WAREHOUSES = [
          lambda o: o.dropped),
     Case("PURGE_LIST", f"GET {W}/{{w}}/purges", "warehouse", "own"),
     Case("WEBHOOK_LIST", f"GET {W}/{{w}}/webhooks", "warehouse", "own"),
-    Case("WEBHOOK_CREATE", f"POST {W}/{{w}}/webhooks", "warehouse", "own",
+    Case("WEBHOOK_CREATE", f"POST {W}/{{w}}/webhooks", "server", "own",
          lambda o: o.webhook("new")),
+    Case("WEBHOOK_CREATE", f"POST {W}/{{w}}/webhooks", "warehouse", "own",
+         lambda o: o.webhook("new") | {"allow-private-endpoint": False},
+         "IllegalArgumentException"),
     Case("WEBHOOK_SHOW", f"GET {W}/{{hook}}", "warehouse", "own"),
     Case("WEBHOOK_DELETE", f"DELETE {W}/{{hook}}", "warehouse", "own"),
     Case("WEBHOOK_PAUSE", f"POST {W}/{{hook}}/pause", "warehouse", "own"),
     Case("WEBHOOK_RESUME", f"POST {W}/{{hook}}/resume", "warehouse", "own"),
     *(case for part, kind in (("{ns}", "namespace"), ("{t}", "table"), ("{v}", "view"))
-      for case in (Case("OBJECT_PROTECTION", f"GET {W}/{part}/protection", kind, "describe"),
-                   Case("OBJECT_PROTECT", f"POST {W}/{part}/protection", kind, "alter", PROTECT))),
+      for case in (
+          Case(f"{kind.upper()}_PROTECTION", f"GET {W}/{part}/protection", kind, "describe"),
+          Case(f"{kind.upper()}_PROTECT", f"POST {W}/{part}/protection", kind, "alter", PROTECT))),
     Case("TABLE_ADVICE", f"GET {W}/{{t}}/advice", "table", "describe"),
     Case("POLICY_LIST", f"GET {P}/{{ns}}/policies", "namespace", "describe"),
     Case("POLICY_CREATE", f"POST {P}/{{ns}}/policies", "namespace", "maintain", policy_body("new")),
@@ -289,6 +293,8 @@ WAREHOUSES = [
          mapping("namespace", "space1")),
     Case("POLICY_ATTACH", f"PUT {P}/{{policy}}/mappings", "warehouse", "maintain",
          mapping("catalog")),
+    Case("POLICY_ATTACH", f"PUT {P}/{{policy}}/mappings", "table", "maintain+describe",
+         mapping("table-like", "space1", "item1")),
     Case("POLICY_DETACH", f"POST {P}/{{attached}}/mappings", "namespace", "maintain",
          mapping("namespace", "space1")),
     Case("POLICY_APPLICABLE", f"GET {P}/{{w}}/applicable-policies?namespace=space1&"
@@ -315,11 +321,11 @@ JOBS = [
           Case("TASK_SUBMIT", f"POST {M}/tasks", place, needs, lambda o, kind=kind: o.work(kind)),
           Case("TASK_SUBMIT", f"POST {M}/tasks", place, needs,
                lambda o, kind=kind: {"tasks": [o.work(kind)]}),
-          Case("TASK_SHOW", f"GET {M}/tasks/{{{own}task}}", place, needs),
-          Case("TASK_LOGS", f"GET {M}/tasks/{{{own}task}}/logs", place, needs),
-          Case("TASK_CANCEL", f"POST {M}/tasks/{{{own}task}}/cancel", place, needs),
-          Case("TASK_RETRY", f"POST {M}/tasks/{{{own}ended}}/retry", place, needs),
-          Case("TASK_FORGET", f"DELETE {M}/tasks/{{{own}ended}}", place, needs))),
+          Case("TASK_SHOW", f"GET {M}/tasks/{{{own}task}}", place, needs + "|work"),
+          Case("TASK_LOGS", f"GET {M}/tasks/{{{own}task}}/logs", place, needs + "|work"),
+          Case("TASK_CANCEL", f"POST {M}/tasks/{{{own}task}}/cancel", place, needs + "|work"),
+          Case("TASK_RETRY", f"POST {M}/tasks/{{{own}ended}}/retry", place, needs + "|work"),
+          Case("TASK_FORGET", f"DELETE {M}/tasks/{{{own}ended}}", place, needs + "|work"))),
     *(Case(name, f"POST {M}/tasks/{{task}}/{part}", "server", "work",
            lambda o, more=more: o.fence | more) for name, part, more in (
                ("TASK_LOG", "logs", {"lines": ["a line"]}),
@@ -347,7 +353,7 @@ ACCESS = [
     *(case for kind in ("warehouse", "namespace", "table") for case in (
         Case("ACCESS_CHANGE", f"POST {M}/access/changes", kind, "grant", lambda o, kind=kind: {
             "changes": [change("grant", "somebody", "read", o.object(kind))]}),
-        Case("GRANT_LIST", f"POST {M}/access/grants", kind, "grant|audit",
+        Case("ACCESS_LIST", f"POST {M}/access/grants", kind, "grant|audit",
              lambda o, kind=kind: {"on": o.object(kind), "subject": "user:somebody"}),
         Case("ACCESS_EXPLAIN", f"POST {M}/access/explain", kind, "grant|audit",
              lambda o, kind=kind: {"on": o.object(kind), "privilege": "read",
@@ -356,7 +362,7 @@ ACCESS = [
              lambda o, kind=kind: {"on": o.object(kind), "privilege": "read"}),
         Case("ACCESS_WHO_CAN", f"POST {M}/access/who-can", kind, "grant|audit",
              lambda o, kind=kind: {"on": o.object(kind), "privilege": "read"}))),
-    Case("AUDIT_LIST", f"GET {M}/audit?after=0&pageSize=1", "server", "audit"),
+    Case("AUDIT_READ", f"GET {M}/audit?after=0&pageSize=1", "server", "audit"),
 ]
 
 ALL = CATALOG + WAREHOUSES + JOBS + ACCESS

@@ -10,6 +10,7 @@ from typing import Any, Iterator
 import duckdb
 import etcd_wire
 import grpc
+import judge
 import pyarrow as pa
 from harness import engines
 from lab import MANAGE, Client, Json, Lab, Skip, change, on
@@ -150,21 +151,48 @@ def test_etcdctl(lab: Lab) -> None:
     assert etcdctl(root, "get", "/", "--prefix", "--print-value-only") == "2\n1\n1\n1\n"
 
 
+class Etcd:
+    """Calls of etcd's API at the newest node."""
+
+    def __init__(self, lab: Lab) -> None:
+        self.channel = lab.stack.enter_context(grpc.insecure_channel(f"127.0.0.1:{lab.node.port}"))
+
+    def code(self, method: str, message: Json, *metadata: tuple[str, str | None]) -> str:
+        """A method without a service is one of KV."""
+        sent = etcd_wire.encode(etcd_wire.METHODS[method][0], message) if message else b""
+        try:
+            self.channel.unary_unary("/etcdserverpb." + (method if "/" in method else
+                                                         f"KV/{method}"))(sent, 60, metadata)
+        except grpc.RpcError as error:
+            return error.code().name
+        return "OK"
+
+
+def test_every_call_of_etcd(lab: Lab) -> None:
+    admin, code = lab.serve(), Etcd(lab).code
+    key = {"key": b"k"}
+    calls = [("read", "Range", key), ("write", "Put", key), ("write", "DeleteRange", key),
+             ("read", "Txn", {"compare": [key]}), ("write", "Txn", {"failure": [{"put": key}]}),
+             ("write", "Compact", {"revision": 1}), ("", "Cluster/MemberList", {}),
+             ("", "Maintenance/Status", {}), ("", "Maintenance/Alarm", {})]
+    users = [(name, admin.user(f"s-{name}", name)) for name in ("", *sorted(judge.ALL))]
+    users += [(name, admin.user(f"k-{name}", name, keys("")))
+              for name in ("read", "write", "grant", "own")]
+    for needs, *call in calls:
+        assert code(*call) in ("UNAUTHENTICATED", "INVALID_ARGUMENT"), call
+        for name, user in users:
+            allowed = not needs or needs in judge.INCLUDES.get(name, ())
+            got = code(*call, ("token", user.token)).replace("OUT_OF_RANGE", "OK")  # compacted
+            assert got == ("OK" if allowed else "PERMISSION_DENIED"), (call, name, got)
+
+
 def test_ranges_of_keys(lab: Lab) -> None:
     """A request needs its privilege on every key that it could touch."""
     admin = lab.serve()
     app = admin.user("app", "write", keys("/app/"))
     admin.change(change("grant", "app", "read", keys("/shared/")),
                  change("forbid", "app", "read", keys("/app/closed/")))
-    channel = lab.stack.enter_context(grpc.insecure_channel(f"127.0.0.1:{admin.port}"))
-
-    def code(method: str, message: Json, *metadata: tuple[str, str | None]) -> str:
-        try:
-            channel.unary_unary(f"/etcdserverpb.KV/{method}")(
-                etcd_wire.encode(etcd_wire.METHODS[method][0], message), 60, metadata)
-        except grpc.RpcError as error:
-            return error.code().name
-        return "OK"
+    code = Etcd(lab).code
 
     def span(key: str, end: str = "") -> Json:
         return {"key": key.encode(), "range_end": end.encode()}

@@ -10,6 +10,7 @@ import time
 import types
 import urllib.parse
 
+import judge
 import secured
 from harness import Response, assert_error, uuid7
 from lab import MANAGE, ORDERS, SERVER, SHOP, Client, Lab, append, initialize, on
@@ -47,6 +48,8 @@ def test_the_first_token_works_once(lab: Lab) -> None:
     assert admin.ok("GET", MANAGE + "/access") == {"enabled": True, "initialized": True}
     first.gets(401, "POST", INIT, {"name": "eve"})
     first.gets(401, "GET", "/v1/config")
+    assert nobody.ok("GET", MANAGE + "/access")["enabled"]
+    assert nobody.ok("GET", MANAGE + "/access/login") == {"issuers": []}
     assert admin.user("eve").send("POST", INIT, {"name": "eve"}).status in (401, 403)
     node.kill()
     file.write_text(f"{first.token}\n")
@@ -204,13 +207,16 @@ def test_the_admin_port(lab: Lab) -> None:
     port = lab.node.admin_port
     for path in ("/readyz", "/livez", "/metrics"):
         Client(port).gets(200, "GET", path)
-    owner, operator = admin.user("owner", "own", on("warehouse")), admin.user("ops", "operate")
+    operator = admin.user("ops", "operate")
+    others = [admin.user("nobody"), admin.user("owner", "own", on("warehouse")),
+              *(admin.user(name, name) for name in judge.ALL - {"operate", "own"})]
     for method, path, body in (
             ("GET", "/v1/cluster", None), ("POST", "/v1/snapshot", None),
             ("POST", "/v1/cluster/members", {}), ("POST", "/v1/cluster/transfer", {}),
             ("DELETE", "/v1/cluster/members/none", None)):
         Client(port).gets(401, method, path, body)
-        owner.at(port).gets(403, method, path, body)
+        for other in others:
+            other.at(port).gets(403, method, path, body)
         assert operator.at(port).send(method, path, body).status not in (401, 403), path
     operator.gets(404, "GET", ORDERS)
     admin.revoke("ops", "operate", SERVER)

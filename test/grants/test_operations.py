@@ -16,9 +16,15 @@ from webhook_receiver import receiver
 PARENTS = {"warehouse": "server", "namespace": "warehouse", "table": "namespace",
            "view": "namespace"}
 PARTS = {"server": "name", "warehouse": "w", "namespace": "ns", "table": "t", "view": "v"}
+ABOVE = {"create": "namespace", "describe": "namespace", "locate": "warehouse"}  # after a `+`
 # Operations that need no grant, or have another port: the tests that try them.
 ELSEWHERE = {
-}
+    "identity.ways_to_send_a_token": "OAUTH_TOKEN",
+    "identity.the_first_token_works_once": "ACCESS_STATUS ACCESS_LOGIN ACCESS_INIT",
+    "identity.the_admin_port": "CLUSTER_SHOW CLUSTER_CHANGE SNAPSHOT_TAKE PROBE",
+    "engines.etcdctl": "ETCD_AUTHENTICATE",
+    "engines.every_call_of_etcd": "KEY_RANGE KEY_PUT KEY_DELETE KEY_TRANSACTION KEY_COMPACT "
+                                  "ETCD_MEMBER_LIST ETCD_STATUS ETCD_ALARM"}
 
 
 class Stage:
@@ -43,16 +49,18 @@ def expected(case: Case, objects: Objects, privilege: str, place: str) -> set[in
     if privilege and place in things:
         things[place].statements.add(Statement("grant", "it", privilege))
     caller, thing = Caller({"it"}), things[case.on]
-    if not judge.sees(caller, thing):
-        return {404}
-    has = {"", "see", *judge.privileges(caller, thing)}
-    for above, kind in (("create", "namespace"), ("locate", "warehouse")):
-        if f"+{above}" in case.needs and above not in judge.privileges(caller, things[kind]):
-            return {403}
+    has = {"", *judge.privileges(caller, thing), *["see"] * judge.sees(caller, thing)}
+    for name, kind in ABOVE.items():
+        if f"+{name}" in case.needs and name not in judge.privileges(caller, things[kind]):
+            has.discard(name)
     if any(has.issuperset(way.split("+")) for way in case.needs.split("|")):
         return {200}
-    # The server is always seen, but a job, a token or a warehouse in the path may be hidden.
-    return {403, 404} if case.on == "server" and "{" in case.request else {403}
+    # The server is always seen, but a task, a token or a warehouse in the path may be hidden.
+    if "/tasks/" in case.request or case.on == "server" and "{" in case.request:
+        return {403, 404}
+    if case.operation == "POLICY_ATTACH" and judge.status(caller, things["namespace"]) == 200:
+        return {403} if "see" in has else {403, 404}
+    return {403} if "see" in has else {404}
 
 
 def verdict(case: Case, answer: Response) -> int:
@@ -111,7 +119,7 @@ def test_access(lab: Lab) -> str:
 
 def test_no_operation_is_left_out(_: Lab) -> None:
     rules = re.findall(r"^\w+\((\w+),", (ROOT / "src/access/rules.def").read_text(), re.MULTILINE)
-    tried = {case.operation for case in cases.ALL} | set(ELSEWHERE)
+    tried = {case.operation for case in cases.ALL} | set(" ".join(ELSEWHERE.values()).split())
     assert set(rules) == tried, f"not tried: {set(rules) - tried}; no rule: {tried - set(rules)}"
 
 

@@ -26,10 +26,15 @@ def transaction(commits: dict[str, Json]) -> Json:
                               for name, each in commits.items()]}
 
 
-def creation(*updates: Json) -> Json:
+def folder(admin: Client, namespace: str = "shop") -> str:
+    return admin.ok("GET", f"/v1/lake/namespaces/{namespace}")["properties"]["location"]
+
+
+def creation(location: str, *updates: Json) -> Json:
     """The commit that ends a staged create."""
     return {"requirements": [{"type": "assert-create"}], "updates": [
         {"action": "assign-uuid", "uuid": str(uuid.uuid4())},
+        {"action": "set-location", "location": location},
         {"action": "add-schema", "schema": SCHEMA},
         {"action": "set-current-schema", "schema-id": -1},
         {"action": "add-spec", "spec": {"spec-id": 0, "fields": []}},
@@ -115,7 +120,7 @@ def test_tables_in_bodies(lab: Lab) -> None:
     for status in (404, 403):
         for commits in ({"shop.orders": mine, "vault.salaries": theirs},
                         {"vault.salaries": theirs, "shop.orders": mine},
-                        {"shop.orders": mine, "vault.new": creation()},
+                        {"shop.orders": mine, "vault.new": creation(folder(admin, "vault") + "/n")},
                         {"shop.orders": mine, "vault.salaries": append(7)}):
             eve.gets(status, "POST", TRANSACTION, transaction(commits))
         eve.gets(status, "POST", RENAME, rename("vault.salaries", "shop.mine"))
@@ -143,9 +148,10 @@ def test_requirements_tell_nothing_of_a_hidden_table(lab: Lab) -> None:
         eve.gets(404, "POST", ORDERS, body)
         eve.gets(404, "POST", TRANSACTION, transaction({"shop.orders": body}))
     # The commit of a creation needs only `create`, and must not reach a table that exists.
-    answer = eve.send("POST", ORDERS, creation(properties({"k": "v"})["updates"][0]))
+    place = folder(admin) + "/new"
+    answer = eve.send("POST", ORDERS, creation(place, *properties({"k": "v"})["updates"]))
     assert answer.status in (404, 409) and "k" not in admin.metadata()["properties"], answer
-    eve.ok("POST", SHOP + "/tables/new", creation(*append()["updates"]))
+    eve.ok("POST", SHOP + "/tables/new", creation(place, *append()["updates"]))
     eve.ok("DELETE", SHOP + "/tables/new")
 
 
@@ -154,8 +160,7 @@ def located(place: str) -> dict[str, tuple[str, Json]]:
     found = {"create": (SHOP + "/tables", table_body("a", location=place + "/a")),
              "stage": (SHOP + "/tables", table_body("b", location=place + "/b",
                                                     **{"stage-create": True})),
-             "end of a stage": (SHOP + "/tables/c", creation(
-                 {"action": "set-location", "location": place + "/c"})),
+             "end of a stage": (SHOP + "/tables/c", creation(place + "/c")),
              "set-location": (ORDERS, commit({"action": "set-location", "location": place + "/d"})),
              "transaction": (TRANSACTION, transaction({"shop.orders": commit(
                  {"action": "set-location", "location": place + "/e"})})),
@@ -180,7 +185,7 @@ def test_chosen_locations(lab: Lab) -> None:
         admin = lab.shop()
         admin.ok("POST", SHOP + "/views", view_body("v"))
         eve = admin.user("eve", "own", IN_SHOP)
-        home = admin.ok("GET", SHOP)["properties"]["location"].rstrip("/")
+        home = folder(admin)
         vault = home.removesuffix("shop") + "vault"
         for place in (vault, home + "2", home + "/../vault"):
             got = {name: eve.send("POST", *request).status
@@ -299,12 +304,13 @@ def test_what_counts_as_an_append(lab: Lab) -> None:
              for name in ("read", "append", "write", "maintain", "alter", "own")}
     history = [{"action": "add-snapshot", "snapshot": harness.snapshot(n, n, n - 1 or None)}
                for n in (1, 2, 3)]
-    wrong = []
+    wrong, home = [], folder(admin)
     for number, (kind, (allowed, make)) in enumerate(kinds_of_commits().items()):
         for name, client in users.items():
             path = f"{SHOP}/tables/t{number}{name}"
             before = admin.ok("POST", path, creation(
-                *history, ref("main", 3), ref("side", 1, min_snapshots_to_keep=5),
+                f"{home}/t{number}{name}", *history, ref("main", 3),
+                ref("side", 1, min_snapshots_to_keep=5),
                 ref("v1", 1, "tag"), *properties({"access.class": "closed"})["updates"]))
             answer = client.send("POST", path, make(append_to(before["metadata"]), 1))
             if answer.status != (200 if name in (*allowed.split(), "own") else 403):
