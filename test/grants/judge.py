@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The rules of docs/access.md as a program, without indexes or caches. It knows no server."""
+"""The rules of docs/access.md as a program, without indexes. It knows no server."""
 
 import dataclasses
+import functools
 import ipaddress
 from typing import Iterator, NamedTuple
 
@@ -60,10 +61,14 @@ def subjects(own: set[str], roles: dict[str, set[str]]) -> set[str]:
     return found
 
 
+@functools.cache
+def lies_in(address: str, network: str) -> bool:
+    return ipaddress.ip_address(address) in ipaddress.ip_network(network)
+
+
 def holds(statement: Statement, caller: Caller, thing: Thing) -> bool:
     condition = dict(statement.condition)
-    if "network" in condition and \
-            ipaddress.ip_address(caller.address) not in ipaddress.ip_network(condition["network"]):
+    if "network" in condition and not lies_in(caller.address, condition["network"]):
         return False
     if "property" in condition and (thing.kind not in ("table", "view") or
                                     thing.properties.get(condition["property"])
@@ -83,11 +88,15 @@ def forbidden(caller: Caller, thing: Thing) -> set[str]:
     return {name for name in ALL if INCLUDES[name] & named} if named else named
 
 
+def is_managed(place: Thing, grant: Statement) -> bool:
+    """Ownership of something inside a managed namespace."""
+    return grant.privilege == "own" and any(thing.managed for thing in place.upwards()[1:])
+
+
 def privileges(caller: Caller, thing: Thing) -> set[str]:
     found: set[str] = set()
     for place, each in in_force(caller, thing, "grant"):
-        inside_managed = each.privilege == "own" and any(t.managed for t in place.upwards()[1:])
-        found |= ALL - {"grant"} if inside_managed else INCLUDES[each.privilege]
+        found |= ALL - {"grant"} if is_managed(place, each) else INCLUDES[each.privilege]
     return found - forbidden(caller, thing)
 
 
@@ -95,8 +104,8 @@ def may_grant(caller: Caller, thing: Thing, privilege: str) -> bool:
     """By `grant`, or by the grant option of a privilege that the caller has."""
     has = privileges(caller, thing)
     return "grant" in has or privilege in has and any(
-        each.option and privilege in INCLUDES[each.privilege]
-        for _, each in in_force(caller, thing, "grant"))
+        each.option and not is_managed(place, each) and privilege in INCLUDES[each.privilege]
+        for place, each in in_force(caller, thing, "grant"))
 
 
 def has_grant_inside(caller: Caller, thing: Thing) -> bool:

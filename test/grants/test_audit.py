@@ -56,7 +56,7 @@ def test_a_record_says_who_did_what(lab: Lab) -> None:
         {"identifier": ident(name), **properties({"a": "b"})}
         for name in ("shop.orders", "vault.salaries")]})
     granted, renamed, _, both = admin.audit(hidden["sequence"])
-    assert json.dumps(sent) in json.dumps(granted), granted
+    assert granted["changes"] == [sent], granted
     assert on("table", "shop.orders") in renamed["objects"], renamed
     assert both["objects"] == [on("table", "shop.orders"), on("table", "vault.salaries")], both
     check_chain(admin.audit())

@@ -47,8 +47,8 @@ def check_history(admin: Client, running: list[Writer]) -> str:
                 committed.append(int(record["request"]))
             else:
                 denied.add(record["request"])
-        elif "append" in str(record.get("detail")):
-            granted = "revoke" not in str(record["detail"])
+        elif record.get("changes") in (rights("grant"), rights("revoke")):
+            granted = record["changes"] == rights("grant")
     kept = [each["snapshot-id"] for writer in running
             for each in admin.metadata(writer.path)["snapshots"]]
     assert sorted(kept) == sorted(committed), set(kept) ^ set(committed)

@@ -175,7 +175,9 @@ def test_every_call_of_etcd(lab: Lab) -> None:
              ("read", "Txn", {"compare": [key]}), ("write", "Txn", {"failure": [{"put": key}]}),
              ("write", "Compact", {"revision": 1}), ("", "Cluster/MemberList", {}),
              ("", "Maintenance/Status", {}), ("", "Maintenance/Alarm", {})]
-    users = [(name, admin.user(f"s-{name}", name)) for name in ("", *sorted(judge.ALL))]
+    # Of the grants on the server only these two hold for keys.
+    users = [(name if name in ("own", "grant") else "", admin.user(f"s-{name}", name))
+             for name in ("", *sorted(judge.ALL))]
     users += [(name, admin.user(f"k-{name}", name, keys("")))
               for name in ("read", "write", "grant", "own")]
     for needs, *call in calls:

@@ -152,9 +152,11 @@ def test_a_token_carries_a_fence(lab: Lab) -> None:
     (task,) = admin.ok("POST", MANAGE + "/workers/w/claim", {"session": session})["tasks"]
     fence = f"{task['id']}:{task['fence']}"
     Client(etl.port, f"tarn-task:{fence}").gets(401, "POST", ORDERS, append())
+    fenced = Client(etl.port, f"{etl.token}~tarn-task:{fence}")
+    fenced.lacks("work", "POST", ORDERS, append())
+    admin.grant("etl", "work", SERVER)
     late = Client(etl.port, f"{etl.token}~tarn-task:{task['id']}:{task['fence'] + 1}")
     assert_error(late.send("POST", ORDERS, append()), 409, "TaskFencedException")
-    fenced = Client(etl.port, f"{etl.token}~tarn-task:{fence}")
     fenced.ok("POST", ORDERS, append())
     fenced.lacks("drop", "DELETE", ORDERS)
 
@@ -184,15 +186,11 @@ def test_tokens_are_nowhere(lab: Lab) -> None:
                admin.send("GET", TOKENS), admin.send("GET", MANAGE + "/audit?after=0"),
                admin.send("POST", "/v1/lake/events", {}),
                Client(node.admin_port).send("GET", "/metrics")]
-    backup = subprocess.run(
-        [lab.binary, "backup", "--out", str(lab.folder / "backups")], capture_output=True,
-        env={"TARN_ADMIN_URI": node.admin_uri, "TARN_URI": node.uri, "TARN_TOKEN": str(admin.token),
-             "XDG_CONFIG_HOME": str(lab.folder)}, timeout=60)
-    assert backup.returncode == 0, backup
+    backup = admin.at(node.admin_port).ok("POST", "/v1/snapshot")["path"]  # a backup is its copy
     places = {str(answer): answer.body + bytes(answer.headers) for answer in answers}
     places |= {str(file): file.read_bytes() for file in lab.folder.rglob("*")
                if file.is_file() and file.name != "bootstrap.token"}
-    assert any("backups" in name for name in places)
+    assert any(name.startswith(backup) for name in places)
     for secret in (first, str(admin.token), token):
         part = secret[-34:-2]  # a token begins with its id, which is no secret
         forms = [part.encode(), basic("etl", secret)["Authorization"][-40:].encode()]

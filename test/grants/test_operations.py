@@ -70,6 +70,12 @@ def verdict(case: Case, answer: Response) -> int:
     return answer.status
 
 
+def names_a_privilege(case: Case, answer: Response) -> bool:
+    """One that the case needs, or one that this includes."""
+    needed = {name for each in re.split(r"\W", case.needs) for name in judge.INCLUDES.get(each, ())}
+    return bool(needed & set(answer.json["error"]["message"].split()))
+
+
 def try_all(lab: Lab, table: list[Case]) -> str:
     stage = Stage(lab)
     admin = stage.admin
@@ -86,10 +92,8 @@ def try_all(lab: Lab, table: list[Case]) -> str:
         for (privilege, place), client in callers.items():
             wanted, answer = expected(case, objects, privilege, place), client.send(*request)
             got, count = verdict(case, answer), count + 1
-            if got == 403 and got in wanted and answer.body and \
-                    not any(name in answer.json["error"]["message"]
-                            for name in re.split(r"\W", case.needs)):
-                differences.setdefault(f"no privilege is named: {answer}", [])
+            if got == 403 and answer.body and not names_a_privilege(case, answer):
+                differences.setdefault("no needed privilege is named", [str(answer)])
             if got not in wanted:
                 differences.setdefault(f"wanted {wanted}, got {got}", []).append(
                     f"{privilege} on {place}")

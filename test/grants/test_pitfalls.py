@@ -5,15 +5,15 @@ import concurrent.futures
 import json
 import pathlib
 import uuid
-from typing import Callable
-
-import pyarrow as pa
+from typing import Any, Callable
 
 import harness
 from harness import SCHEMA, uuid7
 from lab import (MANAGE, ORDERS, SERVER, SHOP, Client, Json, Lab, append, append_to, change,
                  commit, ident, on, properties, rename, table_body, view_body)
+from pyiceberg.manifest import write_manifest_list
 from secured import until
+from test_engines import ROWS, run_task
 
 SALARIES = "/v1/lake/namespaces/vault/tables/salaries"
 CHANGES, RENAME = MANAGE + "/access/changes", "/v1/lake/tables/rename"
@@ -327,6 +327,7 @@ def test_a_fence_gives_no_privilege(lab: Lab) -> None:
     session = admin.ok("POST", MANAGE + "/workers", {"name": "w", "queues": ["q"]})["session"]
     (task,) = admin.ok("POST", MANAGE + "/workers/w/claim", {"session": session})["tasks"]
     fence, body = f"{task['id']}:{task['fence']}", append(operation="delete")
+    admin.grant("etl", "work", SERVER)
     admin.user("etl", "append", IN_SHOP).gets(403, "POST", ORDERS, body, {"Tarn-Task": fence})
     keeper = admin.user("keeper", "maintain")
     keeper.gets(403, "POST", ORDERS, body)
@@ -334,21 +335,67 @@ def test_a_fence_gives_no_privilege(lab: Lab) -> None:
     keeper.ok("POST", ORDERS, body, {"Tarn-Task": fence})
 
 
-def test_a_purge_stays_inside_its_table(lab: Lab) -> None:
+def borrowed(lab: Lab) -> tuple[Client, Client, Any]:
+    """The administrator; eve, whose shop.orders names the files of a hidden table; that table."""
     admin = lab.shop()
     catalog = harness.engines.pyiceberg_catalog(lab.node.uri, "lake", token=admin.token)
-    rows = pa.table({"id": [1, 2, 3]})
-    victim = catalog.create_table("vault.victim", rows.schema)
-    victim.append(rows)
+    victim = catalog.create_table("vault.victim", ROWS.schema)
+    victim.append(ROWS)
     eve = admin.user("eve", "own", IN_SHOP)
-    own = pathlib.Path(eve.metadata()["location"].removeprefix("file://"))
     body = append()
     body["updates"][0]["snapshot"]["manifest-list"] = victim.current_snapshot().manifest_list
     eve.ok("POST", ORDERS, body)
+    return admin, eve, victim
+
+
+def nothing_is_being_removed(admin: Client) -> bool:
+    return admin.ok("GET", MANAGE + "/warehouse/lake/purges") == {"purges": []} and \
+        not admin.ok("GET", MANAGE + "/warehouse/lake/deleted-tabulars")["tabulars"]
+
+
+def test_a_purge_stays_inside_its_table(lab: Lab) -> None:
+    admin, eve, victim = borrowed(lab)
+    own = pathlib.Path(eve.metadata()["location"].removeprefix("file://"))
     eve.ok("DELETE", ORDERS + "?purgeRequested=true")
-    until(lambda: admin.ok("GET", MANAGE + "/warehouse/lake/purges") == {"purges": []})
+    until(lambda: nothing_is_being_removed(admin))
     assert not list(own.rglob("*.json"))
-    assert catalog.load_table("vault.victim").scan().to_arrow() == rows
+    assert victim.scan().to_arrow() == ROWS
+
+
+def test_an_expiry_stays_inside_its_table(lab: Lab) -> None:
+    admin, eve, victim = borrowed(lab)
+    metadata = eve.metadata()
+    body = append_to(metadata, "overwrite")
+    empty = body["updates"][0]["snapshot"]["manifest-list"]
+    with write_manifest_list(2, victim.io.new_output(empty), 1, None, 2, "deflate"):
+        pass
+    eve.ok("POST", ORDERS, body)
+    result = run_task(eve, "expire-snapshots", "catalog", table="orders",
+                      **{"older-than-ms": 2**42, "keep": 1, "grace-ms": 1})
+    assert result["removed-snapshots"] == 1, result
+    until(lambda: nothing_is_being_removed(admin))
+    assert victim.scan().to_arrow() == ROWS
+
+
+def test_a_plan_stays_inside_its_table(lab: Lab) -> None:
+    """The node reads manifests with its own rights, and they have the bounds of columns."""
+    _, eve, _ = borrowed(lab)
+    answer = eve.send("POST", ORDERS + "/plan", {"stats-fields": ["id"]})
+    while answer.status == 200 and answer.json["status"] == "submitted":
+        answer = eve.send("GET", f"{ORDERS}/plan/{answer.json['plan-id']}")
+    assert b".parquet" not in answer.body, answer
+
+
+def test_a_compaction_stays_inside_its_table(lab: Lab) -> None:
+    """The worker may read all tables, and must not copy rows of one into another."""
+    admin, eve, _ = borrowed(lab)
+    own = pathlib.Path(eve.metadata()["location"].removeprefix("file://"))
+    task = eve.ok("POST", MANAGE + "/tasks", {
+        "kind": "compact", "queue": "tables", "attempts-max": 1, "input": {
+            "warehouse": "lake", "namespace": ["shop"], "table": "orders", "rewrite-all": True}})
+    path = f"{MANAGE}/tasks/{task['id']}"
+    until(lambda: admin.ok("GET", path)["state"] in ("done", "parked"))
+    assert not list(own.rglob("*.parquet")), admin.ok("GET", path)
 
 
 def test_pages_have_only_what_is_seen(lab: Lab) -> None:
@@ -442,3 +489,62 @@ def test_roles_in_a_circle(lab: Lab) -> None:
     assert sorted(bob.ok("GET", MANAGE + "/access/whoami")["subjects"]) == \
         ["everyone", "role:a", "role:b", "user:bob"]
     bob.ok("GET", ORDERS)
+
+
+def test_other_spellings_of_a_request(lab: Lab) -> None:
+    """The check and the work must read a request in the same way."""
+    admin = lab.shop()
+    eve = admin.user("eve", "own", IN_SHOP)
+    for path in ("/v1/namespaces/vault/tables/salaries", SALARIES.replace("vault", "%76ault"),
+                 SALARIES + "/", SHOP + "/tables/orders/../../../vault/tables/salaries",
+                 SHOP + "%1F..%1Fvault/tables/salaries", SHOP + "/tables/..%2Fvault%2Fsalaries",
+                 SALARIES + "?warehouse=other&parent=shop", "/" + SALARIES):
+        for method in ("GET", "DELETE"):
+            assert eve.send(method, path).status in (400, 404), (method, path)
+    for query in ("parent=shop&parent=vault", "parent=vault&parent=shop"):
+        answer = eve.send("GET", f"/v1/lake/namespaces?{query}")
+        assert answer.status != 200 or answer.json["namespaces"] == [], answer
+
+    def twice(first: Json, second: Json) -> bytes:
+        return (json.dumps(first)[:-1] + ", " + json.dumps(second)[1:]).encode()
+
+    def task(name: str) -> Json:
+        return {"kind": "verify-table", "queue": "q", "input": {
+            "warehouse": "lake", "namespace": ident(name)["namespace"],
+            "table": ident(name)["name"]}}
+
+    for names in (("shop.orders", "vault.salaries"), ("vault.salaries", "shop.orders")):
+        eve.send("POST", TRANSACTION,
+                 twice(*(transaction({name: properties({"k": "v"})}) for name in names)))
+        eve.send("POST", MANAGE + "/tasks", twice(*map(task, names)))
+        eve.send("POST", MANAGE + "/tasks", task(names[0]) | {"tasks": [task(names[1])]})
+        eve.send("POST", CHANGES, twice(*({"changes": [change("grant", "bob", "read", on(
+            "table", name))]} for name in names)))
+    assert "k" not in admin.metadata(SALARIES)["properties"]
+    assert "vault" not in str(admin.ok("GET", MANAGE + "/tasks"))
+    admin.user("bob").gets(404, "GET", SALARIES)
+
+
+def test_a_unique_task_of_another(lab: Lab) -> None:
+    """Who submits a taken `unique` gets the first task as the answer, but not a hidden one."""
+    admin = lab.shop()
+    eve = admin.user("eve", "maintain", IN_SHOP)
+    work = {"kind": "compact", "queue": "q", "unique": "nightly"}
+    admin.ok("POST", MANAGE + "/tasks", work | {"input": {
+        "warehouse": "lake", "namespace": ["vault"], "table": "salaries"}})
+    answer = eve.send("POST", MANAGE + "/tasks", work | {"input": {
+        "warehouse": "lake", "namespace": ["shop"], "table": "orders"}})
+    assert b"salaries" not in answer.body, answer
+
+
+def test_a_condition_on_a_property_lets_a_client_in(lab: Lab) -> None:
+    """A client asks for the configuration of the warehouse before it loads a table."""
+    admin = lab.shop()
+    admin.ok("POST", ORDERS, properties({"access.class": "public"}))
+    for name, place in (("a", on("table", "shop.orders")), ("b", IN_SHOP), ("c", on("warehouse"))):
+        client = admin.user(name)
+        admin.grant(name, "read", place, condition={"property": "access.class", "value": "public"})
+        client.ok("GET", ORDERS)
+        client.gets(404, "GET", SALARIES)
+        client.ok("GET", "/v1/config?warehouse=lake")
+        assert client.ok("GET", SHOP + "/tables")["identifiers"] == [ident("shop.orders")], name

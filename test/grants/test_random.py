@@ -6,13 +6,16 @@ GRANTS_SEED and GRANTS_ROUNDS choose another or a longer run.
 """
 
 import collections
+import json
 import os
 import random
+import socket
 from typing import Any
 
 import judge
+from harness import Response
 from judge import Caller, Statement, Thing
-from lab import (MANAGE, SERVER, Json, Lab, append, change, on, properties, rename,
+from lab import (MANAGE, SERVER, Client, Json, Lab, append, change, on, properties, rename,
                  table_body, view_body)
 
 SEED = int(os.environ.get("GRANTS_SEED", "1"))
@@ -30,7 +33,7 @@ CONDITIONS: list[dict[str, str]] = [
 ADDRESSES = ["127.0.0.1", "10.127.255.255", "10.128.0.0", "2001:db8::1"]  # only named, in explain
 # Forbids of `everyone` bind the administrator too, who must stay able to run the test.
 HARMLESS = {"read", "append", "write", "maintain", "locate", "work"}
-STATEMENTS_MAX = 45
+STATEMENTS = range(25, 60)  # so that about half of the requests are allowed
 LEAVES = ("table", "view")
 
 
@@ -55,6 +58,26 @@ def path(thing: Thing) -> str:
     return f"/v1/{warehouse(thing)}/namespaces/{'%1F'.join(levels(thing))}".rstrip("/")
 
 
+class Quick(Client):
+    """Reads only status and body: http.client would take most of the run's time."""
+
+    def __init__(self, client: Client) -> None:
+        super().__init__(client.port, client.token)
+        self.socket = socket.create_connection(("127.0.0.1", self.port), 60)
+        self.answers = self.socket.makefile("rb")
+
+    def send(self, method: str, path: str, body: Any = None,
+             headers: dict[str, str] | None = None) -> Response:
+        text = "" if body is None else json.dumps(body)
+        self.socket.sendall(f"{method} {path} HTTP/1.1\r\nhost: 127.0.0.1\r\nauthorization: Bearer "
+                            f"{self.token}\r\ncontent-length: {len(text)}\r\n\r\n{text}".encode())
+        status, size = int(self.answers.readline().split()[1]), 0
+        while line := self.answers.readline().strip():
+            if line.startswith(b"content-length:"):
+                size = int(line[15:])
+        return Response(status, {}, self.answers.read(size))
+
+
 class Run:
     """A node, and the judge's picture of it."""
 
@@ -63,8 +86,8 @@ class Run:
         self.admin = lab.serve("--log-level", "error", *(
             word for name in ("lake", "pond")
             for word in ("--warehouse", f"{name}={lab.folder}/{name},publish=async")))
-        self.clients = {user: self.admin.user(user[5:]) for user in USERS}
-        self.clients["user:admin"] = self.admin
+        self.clients = {user: Quick(self.admin.user(user[5:])) for user in USERS}
+        self.admin = self.clients["user:admin"] = Quick(self.admin)
         self.server = Thing("server", statements={Statement("grant", "user:admin", "own")})
         self.server.children = [Thing("warehouse", name, self.server) for name in ("lake", "pond")]
         self.roles: dict[str, set[str]] = {role: set() for role in ROLES}
@@ -86,7 +109,8 @@ class Run:
         for place in [*reversed(thing.upwards()[1:]), *thing.downwards()]:
             own = [tuple(each) for each in place.statements if each.subject in caller.subjects]
             if own or place.managed or place is thing:
-                lines.append(f"  {place.kind} {'.'.join(levels(place))} {place.properties or ''}"
+                lines.append(f"  {place.kind} {'.'.join(p.name for p in place.upwards()[-2::-1])}"
+                             f" {place.properties or ''}"
                              f"{' managed' if place.managed else ''} {own}")
         return "\n".join(lines)
 
@@ -107,17 +131,17 @@ class Run:
     # --- changes ---
 
     def send_change(self, user: str, thing: Thing, allowed: bool, body: Json) -> bool:
-        wanted = self.needs(user, thing) | {200 if allowed else 403}
-        return bool(self.request("grant", user, thing, {404} if 404 in wanted else wanted, "POST",
+        wanted = 404 if not judge.sees(self.caller(user), thing) else 200 if allowed else 403
+        return bool(self.request("grant", user, thing, {wanted}, "POST",
                                  MANAGE + "/access/changes", {"changes": [body]}))
 
     def state(self, user: str) -> None:
         """Grants or forbids something."""
         chance = self.chance
-        thing = chance.choice(self.things)
-        subject = chance.choice([*USERS, *ROLES, *GROUPS, "everyone"])
+        thing = chance.choice(chance.choice(self.things).upwards()[:chance.randint(1, 5)])
+        subject = chance.choice([*USERS, *ROLES, *ROLES, *GROUPS, "everyone"])
         privilege = chance.choice(sorted(judge.GRANTABLE[thing.kind]))
-        forbids = chance.random() < 0.25 and (subject != "everyone" or privilege in HARMLESS)
+        forbids = chance.random() < 0.2 and (subject != "everyone" or privilege in HARMLESS)
         condition = chance.choice(CONDITIONS) if chance.random() < 0.25 else {}
         option = not forbids and not condition and chance.random() < 0.3
         made = Statement("forbid" if forbids else "grant", subject, privilege,
@@ -307,9 +331,13 @@ class Run:
         changes = [self.state, self.state, self.revoke, self.member, self.manage, self.create,
                    self.create, self.drop, self.move, self.set_property, self.add_snapshot]
         duties = [*changes, self.state, self.state, self.member, self.revoke_all, self.renew_role]
+        for _ in range(20):
+            self.create("user:admin")
+            self.things = list(self.server.downwards())
         for self.round in range(ROUNDS):
-            crowded = len(self.stated()) > STATEMENTS_MAX
-            (self.revoke if crowded else self.chance.choice(duties))("user:admin")
+            while (count := len(self.stated())) not in STATEMENTS:
+                (self.state if count < STATEMENTS.start else self.revoke)("user:admin")
+            self.chance.choice(duties)("user:admin")
             for _ in range(2):
                 self.things = list(self.server.downwards())
                 self.chance.choice(changes)(self.chance.choice(USERS))
@@ -325,7 +353,8 @@ class Run:
         totals = collections.Counter[str]()
         for (kind, _), count in self.counts.items():
             totals["changes" if kind in kinds[:-1] else kind] += count
-        return f"{totals.total()} compared: {dict(totals)}"
+        allowed = sum(count for (_, status), count in self.counts.items() if status == 200)
+        return f"{totals.total()} compared, {allowed} allowed: {dict(totals)}"
 
 
 def test_first_half(lab: Lab) -> str:
