@@ -47,6 +47,9 @@ status access_find_subjects(struct access_context *access);
 status access_switch_read(struct kv_reader *view, struct diag *diag, bool *out_on,
                           bool *out_initialized);
 
+/* "acme" for "user:acme/etl" and "role:acme/readers"; empty for other subjects. */
+struct str access_tenant_in(struct str subject);
+
 /* --- objects (object.c) --- */
 
 enum { ACCESS_DEPTH_MAX = CATALOG_NAMESPACE_LEVELS_MAX + 2 };

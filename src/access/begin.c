@@ -70,6 +70,7 @@ status access_find_subjects(struct access_context *access)
 status access_begin(struct access_context *access, enum access_rule_id id)
 {
     const struct access_rule *rule = access->rule = access_rule(id);
+    struct access_object manager;
     ASSERT(access->caller != NULL);
     TRY(access_switch_read(access->catalog.view, access->catalog.diag, &access->is_on,
                            &access->is_initialized));
@@ -82,5 +83,8 @@ status access_begin(struct access_context *access, enum access_rule_id id)
     if (rule->is_open)
         return OK;
     TRY(find_user(access));
+    TRY(access__manager_of(access, access->user, &manager));
+    if (!manager.exists)
+        return FAIL(access->catalog.diag, UNAUTHENTICATED, "the tenant of this token was dropped");
     return access_find_subjects(access);
 }

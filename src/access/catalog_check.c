@@ -190,6 +190,7 @@ static status check_commit(struct check *check, const struct catalog_ident *iden
         if (!is_created)
             return access_need(check->access, &table, PRIVILEGE_DESCRIBE);
     }
+    check->outcome->table_id = table.exists ? table.path[table.depth - 1] : 0;
     if (creates) {
         TRY(check_parent(check, &table));
         TRY(check_taken(check, &table, STATUS_COMMIT_FAILED));
@@ -243,20 +244,48 @@ static status check_rename(struct check *check)
     return OK;
 }
 
-/* The requests after which grants must follow an object. */
-static status check_removal(struct check *check, bool *out_is_one)
+static status check_replace(struct check *check)
+{
+    struct access_object view;
+    TRY(check_path(check, &view));
+    if (access_view_is_rewritten(check->request->body))
+        check->outcome->rewritten = view;
+    return check->access->is_enforced
+               ? access_check_updates(check->access, &view, check->request->body, false)
+               : OK;
+}
+
+/* The requests after which the rows of access control must follow an object. */
+static status check_followed(struct check *check, bool *out_is_one)
 {
     *out_is_one = true;
     switch ((int)check->request->op) {
     case CATALOG_TABLE_RENAME:
     case CATALOG_VIEW_RENAME: return check_rename(check);
     case CATALOG_TABLE_REGISTER: return check_create(check, ACCESS_TABLE, true);
+    case CATALOG_VIEW_REPLACE: return check_replace(check);
     case CATALOG_NAMESPACE_DROP:
     case CATALOG_TABLE_DROP:
     case CATALOG_TABLE_UNREGISTER:
     case CATALOG_VIEW_DROP: return check_path(check, &check->outcome->leaves);
     default: *out_is_one = false; return OK;
     }
+}
+
+/* The loads that may come through views. */
+static status check_load(struct check *check)
+{
+    struct access_outcome *outcome = check->outcome;
+    struct access_object object;
+    TRY(find(check, check->access->rule->object, &check->request->ident, &object));
+    if (object.exists)
+        TRY(note_files(check, &object));
+    if (check->request->view_count > 0 && (outcome->on_table & PRIVILEGE_READ) == 0)
+        TRY(access_view_author(check->access, check->request, &object, &outcome->for_user));
+    if (outcome->for_user.size == 0)
+        return access_need(check->access, &object, check->access->rule->needs);
+    outcome->on_table |= privileges_included(PRIVILEGE_READ);
+    return OK;
 }
 
 static status check_operation(struct check *check)
@@ -273,25 +302,26 @@ static status check_operation(struct check *check)
     case CATALOG_VIEW_REGISTER: return check_create(check, ACCESS_VIEW, true);
     case CATALOG_TABLE_COMMIT: return check_commit(check, &request->ident, request->body, false);
     case CATALOG_TRANSACTION_COMMIT: return check_transaction(check);
-    case CATALOG_VIEW_REPLACE:
-        TRY(check_path(check, &object));
-        return access_check_updates(check->access, &object, request->body, false);
+
     case CATALOG_NAMESPACE_PROPERTIES:
         TRY(check_path(check, &object));
         return access_check_location(check->access, &object,
                                      json_get(json_get(request->body, "updates"), "location"));
     case CATALOG_TABLE_LOAD:
     case CATALOG_TABLE_CREDENTIALS:
-    case CATALOG_TABLE_SIGN: TRY(check_path(check, &object)); return note_files(check, &object);
+    case CATALOG_TABLE_SIGN:
+    case CATALOG_TABLE_PLAN:
+    case CATALOG_TABLE_TASKS:
+    case CATALOG_VIEW_LOAD: return check_load(check);
     default: return access_check_rule(check->access, &check->warehouse, &request->ident);
     }
 }
 
 static status check_all(struct check *check)
 {
-    bool is_removal = false;
-    TRY(check_removal(check, &is_removal));
-    if (!is_removal && check->access->is_enforced)
+    bool is_followed = false;
+    TRY(check_followed(check, &is_followed));
+    if (!is_followed && check->access->is_enforced)
         TRY(check_operation(check));
     if (check->is_task)
         TRY(access_need(check->access, ACCESS_THE_SERVER, PRIVILEGE_WORK));
@@ -350,6 +380,8 @@ status access_follow_request(struct access_context *access, const struct catalog
             outcome->on_table = 0;
         return OK;
     }
+    if (outcome->rewritten.exists)
+        return access_view_written(access, &outcome->rewritten);
     if (count == 0 && outcome->leaves.exists)
         return access_dropped(access, &outcome->leaves);
     for (size_t i = 0; i < count; i++) {
@@ -357,6 +389,8 @@ status access_follow_request(struct access_context *access, const struct catalog
         TRY(access_find(access, &names[i], names[i].kind, &names[i].ident, &object));
         if (!object.exists) /* a staged table */
             continue;
+        if (object.kind == ACCESS_VIEW && !outcome->leaves.exists)
+            TRY(access_view_written(access, &object));
         TRY(outcome->leaves.exists ? access_moved(access, &outcome->leaves, &object)
                                    : access_created(access, &object));
     }

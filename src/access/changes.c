@@ -97,9 +97,15 @@ static status change_statement(struct access_context *access, const struct chang
 static status read_role(struct access_context *access, const struct change *change, struct str *out)
 {
     struct str name = {"", 0};
-    TRY(access_need(access, ACCESS_THE_SERVER, PRIVILEGE_GRANT));
+    struct access_object manager;
+    bool is_allowed = false;
     TRY(json_need_str(change->json, "role", "a change", access->catalog.diag, &name));
     TRY(access__subject_check_name(name, "a role", access->catalog.diag));
+    TRY(access__manager_of(access, name, &manager));
+    if (!manager.exists && !change->adds) /* the roles of a dropped tenant can be removed */
+        TRY(access__manages(access, STR(""), PRIVILEGE_GRANT, &is_allowed));
+    if (!is_allowed)
+        TRY(access_need(access, &manager, PRIVILEGE_GRANT));
     *out = arena_printf(access->catalog.arena, "role:%.*s", STR_ARG(name));
     return out->data != NULL ? OK : FAIL(access->catalog.diag, NOMEM, "no memory for a role");
 }
@@ -117,6 +123,10 @@ static status change_member(struct access_context *access, const struct change *
     struct str subject = {"", 0};
     TRY(read_role(access, change, &role));
     TRY(read_subject(access, change, &subject));
+    /* A role of a tenant does not change what the server's own subjects have. */
+    if (change->adds && str_find(subject, '~') < 0 &&
+        !str_eq(access_tenant_in(subject), access_tenant_in(role)))
+        TRY(access_need(access, ACCESS_THE_SERVER, PRIVILEGE_GRANT));
     return access_role_set_member(access, role, subject, change->adds);
 }
 
@@ -139,6 +149,27 @@ static status change_managed(struct access_context *access, const struct change 
     buf_init(&value, access->catalog.arena, SIZE_MAX);
     access__grant_write(&value, &object, &(const struct statement){.privileges = 0}, 0);
     return is_wanted ? access__put(access, &key, &value) : access__delete(access, &key);
+}
+
+static status change_tenant(struct access_context *access, const struct change *change)
+{
+    struct str name = {"", 0};
+    TRY(access_need(access, ACCESS_THE_SERVER, PRIVILEGE_OWN));
+    TRY(json_need_str(change->json, "tenant", "a change", access->catalog.diag, &name));
+    return change->adds ? access_tenant_create(access, name) : access_tenant_drop(access, name);
+}
+
+static status set_tenant(struct access_context *access, const struct change *change)
+{
+    struct access_object object;
+    struct str name = {"", 0};
+    bool found = false;
+    TRY(access_need(access, ACCESS_THE_SERVER, PRIVILEGE_OWN));
+    TRY(read_object(access, change, &object));
+    TRY(json_opt_str(change->json, "tenant", "a change", access->catalog.diag, &name, &found));
+    if (object.kind != ACCESS_WAREHOUSE)
+        return FAIL(access->catalog.diag, INVALID, "only a warehouse can be given to a tenant");
+    return access_tenant_set(access, &object, name);
 }
 
 static status revoke_row(struct access_context *access, void *user, struct str subject,
@@ -179,6 +210,9 @@ static const struct action {
     {"add-member", change_member, "role subject", .adds = true},
     {"remove-member", change_member, "role subject", .adds = false},
     {"set-managed", change_managed, "on managed", .adds = false},
+    {"create-tenant", change_tenant, "tenant", .adds = true},
+    {"drop-tenant", change_tenant, "tenant", .adds = false},
+    {"set-tenant", set_tenant, "on tenant", .adds = false},
     {"revoke-all", revoke_all, "subject on", .scans = true},
 };
 

@@ -19,6 +19,8 @@ struct commit {
     const struct json *requirements;
     bool is_task;
     uint32_t privileges;
+    struct str location; /* of the table, as far as it was needed or set */
+    bool has_folder;     /* a folder of a property was checked against it */
     size_t added_count;
     struct added {
         int64_t id;
@@ -131,9 +133,29 @@ status access_check_location(struct access_context *access, const struct access_
     return is_inside ? OK : access_need(access, &warehouse, PRIVILEGE_LOCATE);
 }
 
+/* Workers read the files in such a folder of a table. So it must lie in the table's location, which
+ * no other table shares. */
+static status check_folder(struct commit *commit, const struct json *folder)
+{
+    const struct access_object *object = commit->object;
+    struct catalog_context *context = &commit->access->catalog;
+    struct access_object warehouse = access_warehouse_of(object->warehouse);
+    struct str text = {"", 0};
+    if (object->kind == ACCESS_VIEW)
+        return access_check_location(commit->access, object, folder);
+    if (!json_as_str(folder, &text) || text.size == 0)
+        return OK;
+    if (commit->location.size == 0 && object->exists)
+        TRY(catalog_table_location(context, object->warehouse->id, object->path[object->depth - 1],
+                                   &commit->location));
+    commit->has_folder = true;
+    return catalog_is_within(context, text, commit->location)
+               ? OK
+               : access_need(commit->access, &warehouse, PRIVILEGE_LOCATE);
+}
+
 /* `properties` is an object with new values, or an array of names that are removed. */
-static status check_properties(struct access_context *access, const struct access_object *object,
-                               const struct json *properties)
+static status check_properties(struct commit *commit, const struct json *properties)
 {
     struct json_iter iter = json_iter(properties);
     const struct json *value = NULL;
@@ -143,33 +165,44 @@ static status check_properties(struct access_context *access, const struct acces
         if (are_removed)
             (void)json_as_str(value, &name);
         else if (catalog_property_is_location(name))
-            TRY(access_check_location(access, object, value));
-        if (object->exists && condition_may_name(name))
-            TRY(access_need(access, object, PRIVILEGE_GRANT));
+            TRY(check_folder(commit, value));
+        if (commit->object->exists && condition_may_name(name))
+            TRY(need(commit, PRIVILEGE_GRANT));
     }
     return OK;
+}
+
+/* A later location must not replace the one against which a folder was checked. */
+static status check_new_location(struct commit *commit, const struct json *location)
+{
+    struct access_object warehouse = access_warehouse_of(commit->object->warehouse);
+    if (commit->has_folder)
+        TRY(access_need(commit->access, &warehouse, PRIVILEGE_LOCATE));
+    (void)json_as_str(location, &commit->location);
+    return access_check_location(commit->access, commit->object, location);
 }
 
 status access_check_creation(struct access_context *access, const struct access_object *object,
                              const struct json *body)
 {
     struct access_object created = *object;
+    struct commit commit = {.access = access, .object = &created};
     created.exists = false;
-    TRY(access_check_location(access, &created, json_get(body, "location")));
-    return check_properties(access, &created, json_get(body, "properties"));
+    TRY(check_new_location(&commit, json_get(body, "location")));
+    return check_properties(&commit, json_get(body, "properties"));
 }
 
 static status check_placement(struct commit *commit, const struct json *update)
 {
+    /* Old clients name the two members in the past tense. */
+    static const char *const members[] = {"updates", "updated", "removals", "removed"};
     if (is_word(update, "action", "set-location"))
-        return access_check_location(commit->access, commit->object, json_get(update, "location"));
+        return check_new_location(commit, json_get(update, "location"));
     if (!is_word(update, "action", "set-properties") &&
         !is_word(update, "action", "remove-properties"))
         return OK;
-    /* Old clients name the two members in the past tense. */
-    static const char *const members[] = {"updates", "updated", "removals", "removed"};
     for (size_t i = 0; i < COUNTOF(members); i++)
-        TRY(check_properties(commit->access, commit->object, json_get(update, members[i])));
+        TRY(check_properties(commit, json_get(update, members[i])));
     return OK;
 }
 

@@ -7,6 +7,7 @@
  *     cost does not depend on the number of grants.
  * D2  A forbid wins, wherever on the path it stands.
  * D3  A hidden object and an absent one fail with the same status and text.
+ * D4  For the user of a tenant everything is forbidden in the warehouses of others.
  */
 #include "access/rows.h"
 
@@ -15,6 +16,7 @@ struct walk {
     access__decide_visit *visit;
     void *user;
     struct str subject;
+    bool is_for_sight;             /* a grant with a property counts as if the object had it */
     const struct json *properties; /* of the object, when a condition has asked for them */
 };
 
@@ -46,6 +48,8 @@ static status visit_row(struct access_context *access, struct walk *walk,
     while (access__grant_next(&row, &statement)) {
         bool is_valid = false;
         statement.privileges &= statement.forbids ? (uint32_t)PRIVILEGES_ALL : reaching;
+        if (walk->is_for_sight && !statement.forbids)
+            statement.condition.property = STR("");
         TRY(holds(access, walk, &statement.condition, &is_valid));
         if (is_valid && statement.privileges != 0)
             walk->visit(walk->user, walk->subject, on, &statement);
@@ -87,16 +91,48 @@ static status visit_level(struct access_context *access, struct walk *walk,
     return OK;
 }
 
+static status visit_tenant(struct access_context *access, struct walk *walk)
+{
+    struct access_object tenant = {.exists = false};
+    uint8_t places = 0;
+    for (size_t i = 0; i < access->subject_count; i++)
+        places |= access->subjects[i].places;
+    if ((places & access__place(ACCESS_TENANT)) != 0)
+        TRY(access__tenant_of(access, walk->object, &tenant));
+    return tenant.exists ? visit_level(access, walk, &tenant) : OK;
+}
+
+static status walk_down(struct access_context *access, struct walk *walk)
+{
+    static const struct access_object all_keys = {.kind = ACCESS_KEYS};
+    const struct access_object *object = walk->object;
+    TRY(visit_level(access, walk, ACCESS_THE_SERVER));
+    TRY(visit_tenant(access, walk));
+    for (size_t depth = 1; depth <= object->depth; depth++) {
+        struct access_object on = access__above(object, depth);
+        TRY(visit_level(access, walk, &on));
+    }
+    return object->kind == ACCESS_KEYS ? visit_level(access, walk, &all_keys) : OK;
+}
+
 status access__decide_each(struct access_context *access, const struct access_object *object,
                            access__decide_visit *visit, void *user)
 {
-    static const struct access_object all_keys = {.kind = ACCESS_KEYS};
-    struct walk walk = {.object = object, .visit = visit, .user = user};
-    for (size_t depth = 0; depth <= object->depth; depth++) {
-        struct access_object on = access__above(object, depth);
-        TRY(visit_level(access, &walk, &on));
-    }
-    return object->kind == ACCESS_KEYS ? visit_level(access, &walk, &all_keys) : OK;
+    return walk_down(access, &(struct walk){.object = object, .visit = visit, .user = user});
+}
+
+/* D4 */
+static status is_walled_off(struct access_context *access, const struct access_object *object,
+                            bool *out)
+{
+    struct str own = access_tenant_in(access->user);
+    struct access_object tenant;
+    *out = false;
+    if (own.size == 0 || object->kind == ACCESS_SERVER || object->kind == ACCESS_KEYS)
+        return OK;
+    TRY(access__tenant_of(access, object, &tenant));
+    *out = !str_eq(own, tenant.ident.name);
+    return OK;
 }
 
 status access__is_managed(struct access_context *access, const struct access_object *object,
@@ -138,6 +174,7 @@ status access_held(struct access_context *access, const struct access_object *ob
 {
     struct sum sum = {.granted = 0};
     bool is_managed = false;
+    bool is_foreign = false;
     if (!access->is_enforced) {
         *out = (struct access_held){.privileges = PRIVILEGES_ALL};
         return OK;
@@ -145,6 +182,8 @@ status access_held(struct access_context *access, const struct access_object *ob
     if (access->caller->proof == PROOF_WORKER && object->kind != ACCESS_KEYS)
         sum.granted = PRIVILEGE_MAINTAIN;
     TRY(access__decide_each(access, object, add_up, &sum));
+    TRY(is_walled_off(access, object, &is_foreign));
+    sum.forbidden |= is_foreign ? (uint32_t)PRIVILEGES_ALL : 0;
     uint32_t forbidden = privileges_including(sum.forbidden); /* D2 */
     uint32_t privileges = privileges_included(sum.granted) & ~forbidden;
     if ((sum.granted & PRIVILEGE_GRANT) == 0) {
@@ -183,12 +222,21 @@ static status sees_with(struct access_context *access, const struct access_objec
                         const struct access_held *held, bool *out)
 {
     bool is_leaf = object->kind == ACCESS_TABLE || object->kind == ACCESS_VIEW;
-    uint32_t blind = PRIVILEGE_WORK | PRIVILEGE_OPERATE |
+    uint32_t blind = PRIVILEGE_WORK | PRIVILEGE_OPERATE | PRIVILEGE_DELEGATE |
                      (is_leaf ? PRIVILEGE_CREATE | PRIVILEGE_LOCATE | PRIVILEGE_AUDIT : 0);
-    *out = object->exists && (object->warehouse == NULL || (held->privileges & ~blind) != 0);
-    if (!object->exists || is_leaf || (held->forbidden & PRIVILEGE_DESCRIBE) != 0)
+    bool is_public = object->kind == ACCESS_SERVER || object->kind == ACCESS_KEYS;
+    struct sum sum = {.granted = 0};
+    *out = object->exists && (is_public || (held->privileges & ~blind) != 0);
+    if (*out || !object->exists || is_leaf || object->warehouse == NULL ||
+        (held->forbidden & PRIVILEGE_DESCRIBE) != 0)
         return OK;
-    return has_grant_inside(access, object, out);
+    TRY(has_grant_inside(access, object, out));
+    if (*out)
+        return OK;
+    /* A grant for tables with a property shows the way to them. */
+    TRY(walk_down(access, &(struct walk){object, add_up, &sum, .is_for_sight = true}));
+    *out = (privileges_included(sum.granted) & ~held->forbidden & ~blind) != 0;
+    return OK;
 }
 
 status access_sees(struct access_context *access, const struct access_object *object, bool *out)
@@ -215,7 +263,7 @@ void access__reason(struct buf *buf, const struct access_context *access,
 /* D3 */
 static status hide(struct access_context *access, const struct access_object *object)
 {
-    struct access_object warehouse = access__above(object, 1);
+    struct access_object warehouse = object->depth > 0 ? access__above(object, 1) : *object;
     bool sees_warehouse = false;
     TRY(access_sees(access, &warehouse, &sees_warehouse));
     access->was_refused = object->exists || !sees_warehouse;

@@ -31,13 +31,6 @@ static bool is_wanted(const struct scan *scan, struct str subject)
     return scan->subject.size == 0 || str_eq(subject, scan->subject);
 }
 
-static status server_row(struct access_context *access, void *user, struct str subject,
-                         struct str value)
-{
-    return is_wanted(user, subject) ? visit_row(access, user, subject, ACCESS_THE_SERVER, value)
-                                    : OK;
-}
-
 static status keys_row(struct access_context *access, void *user, struct str rest, struct str value)
 {
     struct scan *scan = user;
@@ -109,6 +102,16 @@ static status object_row(struct access_context *access, void *user, struct str s
     return is_wanted(scan, subject) ? visit_row(access, scan, subject, scan->below, value) : OK;
 }
 
+static status tenant_row(struct access_context *access, void *user, struct str rest,
+                         struct str value)
+{
+    struct scan *scan = user;
+    struct access_object on = {.kind = ACCESS_TENANT, .exists = true};
+    struct str subject = rest;
+    (void)str_split(&subject, '\0', &on.ident.name);
+    return is_wanted(scan, subject) ? visit_row(access, scan, subject, &on, value) : OK;
+}
+
 static status scan_warehouse(struct access_context *access, struct scan *scan,
                              const struct catalog_warehouse *warehouse)
 {
@@ -123,25 +126,42 @@ static status scan_warehouse(struct access_context *access, struct scan *scan,
     return result;
 }
 
+/* Of the server or of a tenant. */
+static status scan_warehouses(struct access_context *access, struct scan *scan)
+{
+    struct catalog_context *context = &access->catalog;
+    struct catalog_warehouse *all = NULL;
+    size_t count = 0;
+    TRY(catalog_warehouse_list(context->view, context->arena, context->diag, &all, &count));
+    for (size_t i = 0; i < count; i++) {
+        struct access_object warehouse = access_warehouse_of(&all[i]);
+        struct access_object tenant;
+        TRY(access__tenant_of(access, &warehouse, &tenant));
+        if (scan->below->kind == ACCESS_SERVER ||
+            str_eq(tenant.ident.name, scan->below->ident.name))
+            TRY(scan_warehouse(access, scan, &all[i]));
+    }
+    return OK;
+}
+
 status access__grants_each(struct access_context *access, const struct access_object *below,
                            struct str subject, access__grants_visit *visit, void *user)
 {
-    struct catalog_context *context = &access->catalog;
     struct scan scan = {.below = below, .subject = subject, .visit = visit, .user = user};
-    struct catalog_warehouse *all = NULL;
-    size_t count = 0;
     struct key keys = key_access(KEY_ACCESS_KEYS);
+    struct key tenants = key_access(KEY_ACCESS_ON_TENANT);
     ASSERT(below->exists);
     if (below->kind == ACCESS_KEYS)
         return access__each(access, &keys, keys_row, &scan);
-    struct key own = access__grant_key(below, STR(""));
-    if (below->kind == ACCESS_TABLE || below->kind == ACCESS_VIEW)
-        return access__each(access, &own, object_row, &scan);
-    if (below->kind != ACCESS_SERVER)
+    if (below->kind == ACCESS_WAREHOUSE || below->kind == ACCESS_NAMESPACE)
         return scan_warehouse(access, &scan, below->warehouse);
-    TRY(access__each(access, &own, server_row, &scan));
-    TRY(catalog_warehouse_list(context->view, context->arena, context->diag, &all, &count));
-    for (size_t i = 0; i < count; i++)
-        TRY(scan_warehouse(access, &scan, &all[i]));
+    struct key own = access__grant_key(below, STR(""));
+    TRY(access__each(access, &own, object_row, &scan));
+    if (below->warehouse != NULL)
+        return OK;
+    if (below->kind == ACCESS_TENANT)
+        return scan_warehouses(access, &scan);
+    TRY(access__each(access, &tenants, tenant_row, &scan));
+    TRY(scan_warehouses(access, &scan));
     return access__each(access, &keys, keys_row, &scan);
 }

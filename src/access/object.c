@@ -79,6 +79,9 @@ struct access_object access__above(const struct access_object *object, size_t de
 
 status access__missing(struct access_context *access, const struct access_object *object)
 {
+    if (object->kind == ACCESS_TENANT)
+        return FAIL(access->catalog.diag, NOT_FOUND, "there is no tenant %.*s",
+                    STR_ARG(object->ident.name));
     if (object->kind == ACCESS_WAREHOUSE)
         return FAIL(access->catalog.diag, NO_SUCH_WAREHOUSE, "Warehouse does not exist: %.*s",
                     STR_ARG(object->warehouse->name));
@@ -146,10 +149,15 @@ status access__object_read(struct access_context *access, const struct json *jso
     while (kind < ACCESS_KINDS && !str_is(type, access_kind_name(kind)))
         kind++;
     if (kind == ACCESS_KINDS)
-        return FAIL(diag, INVALID,
-                    "the type of an object is server, warehouse, namespace, table, view or keys");
+        return FAIL(
+            diag, INVALID,
+            "the type of an object is server, tenant, warehouse, namespace, table, view or keys");
     if (kind == ACCESS_KEYS)
         return read_keys(access, json, out);
+    if (kind == ACCESS_TENANT) {
+        TRY(json_need_str(json, "name", "an object", diag, &name));
+        return access__tenant_find(access, name, out);
+    }
     if (kind == ACCESS_SERVER) {
         *out = *ACCESS_THE_SERVER;
         return OK;
@@ -179,6 +187,9 @@ void access__object_write(struct json_writer *w, const struct access_object *obj
     } else if (object->kind == ACCESS_KEYS) {
         jw_key(w, "prefix");
         jw_str(w, shown_key(object->ident.name));
+    } else if (object->kind == ACCESS_TENANT) {
+        jw_key(w, "name");
+        jw_str(w, object->ident.name);
     } else if (object->kind > ACCESS_NAMESPACE) {
         catalog_ident_write(w, &object->ident, "name");
     }
@@ -192,6 +203,8 @@ void access__object_text(struct buf *buf, const struct access_object *object)
     if (object->warehouse == NULL) {
         if (object->kind == ACCESS_SERVER)
             buf_str(buf, STR("the server"));
+        else if (object->kind == ACCESS_TENANT)
+            buf_printf(buf, "tenant %.*s", STR_ARG(ident->name));
         else
             buf_printf(buf, "the keys \"%.*s\"", STR_ARG(shown_key(ident->name)));
         return;

@@ -19,8 +19,8 @@ static const struct privilege {
 
 const char *access_kind_name(enum access_kind kind)
 {
-    static const char *const names[ACCESS_KINDS] = {"server", "warehouse", "namespace",
-                                                    "table",  "view",      "keys"};
+    static const char *const names[ACCESS_KINDS] = {"server", "warehouse", "namespace", "table",
+                                                    "view",   "keys",      "tenant"};
     ASSERT(kind < ACCESS_KINDS);
     return names[kind];
 }
@@ -47,7 +47,8 @@ status privilege_read(struct str name, enum access_kind kind, struct diag *diag,
         const struct privilege *one = &privileges[i];
         if (!str_is(name, one->name))
             continue;
-        if (kind == ACCESS_KEYS ? !one->for_keys : kind > one->lowest)
+        enum access_kind level = kind == ACCESS_TENANT ? ACCESS_WAREHOUSE : kind;
+        if (kind == ACCESS_KEYS ? !one->for_keys : level > one->lowest)
             return FAIL(diag, INVALID, "the privilege %s does not apply to %s%s", one->name,
                         kind == ACCESS_KEYS ? "" : "a ", access_kind_name(kind));
         *out = one->bit;

@@ -6,14 +6,15 @@
  */
 #include "base/json.h"
 
-/* From the top down; the numbers are on disk. */
+/* The first five are in order from the top down. The numbers are on disk. */
 enum access_kind {
     ACCESS_SERVER,
     ACCESS_WAREHOUSE,
     ACCESS_NAMESPACE,
     ACCESS_TABLE,
     ACCESS_VIEW,
-    ACCESS_KEYS, /* etcd's keys in a range */
+    ACCESS_KEYS,   /* etcd's keys in a range */
+    ACCESS_TENANT, /* between the server and its warehouses */
     ACCESS_KINDS
 };
 const char *access_kind_name(enum access_kind kind);

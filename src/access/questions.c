@@ -288,6 +288,12 @@ status access_who_can(struct access_context *access, const struct json *body, st
         struct key prefix = access__grant_key(&level.on, STR(""));
         TRY(access__each(access, &prefix, who_on_level, &level));
     }
+    struct level tenant = {.question = &question};
+    TRY(access__tenant_of(access, &question.object, &tenant.on));
+    if (tenant.on.exists) {
+        struct key prefix = access__grant_key(&tenant.on, STR(""));
+        TRY(access__each(access, &prefix, who_on_level, &tenant));
+    }
     if (question.object.kind == ACCESS_KEYS)
         TRY(access__grants_each(access, &all_keys, STR(""), who_on_keys, &question));
     jw_end(&question.w);

@@ -9,11 +9,13 @@
 
 /* What the check of a catalog request has found out, for the steps after it. */
 struct access_outcome {
-    uint32_t on_table;           /* the caller's privileges for the table's files */
-    bool writes_warehouse;       /* it may write the files of all tables of the warehouse */
-    uint64_t table_id;           /* 0: the table does not exist yet */
-    struct access_object leaves; /* exists: the request takes this name away from its object */
-    struct buf arrives;          /* of struct access_object: names that it gives to objects */
+    uint32_t on_table;              /* the caller's privileges for the table's files */
+    bool writes_warehouse;          /* it may write the files of all tables of the warehouse */
+    uint64_t table_id;              /* 0: the table does not exist yet */
+    struct access_object leaves;    /* exists: the request takes this name away from its object */
+    struct access_object rewritten; /* exists: a view that gets another version */
+    struct str for_user; /* the author of the view through which the caller reads; empty: none */
+    struct buf arrives;  /* of struct access_object: names that it gives to objects */
 };
 
 enum access_rule_id access_rule_of(enum catalog_op op);
@@ -39,6 +41,15 @@ status access_check_creation(struct access_context *access, const struct access_
 /* Checks a location that a request has chosen for an object. `location` may be absent. */
 status access_check_location(struct access_context *access, const struct access_object *object,
                              const struct json *location);
+
+/* views.c: records that the caller has written the current version of a view. */
+status access_view_written(struct access_context *access, const struct access_object *view);
+/* Whether a commit to a view changes its current version. */
+bool access_view_is_rewritten(const struct json *commit);
+/* Finds the author on whose behalf the caller may read the object through the request's views.
+ * Empty: it may not. */
+status access_view_author(struct access_context *access, const struct catalog_request *request,
+                          const struct access_object *object, struct str *out);
 
 /* keys_check.c */
 status access_check_keys(struct access_context *access, const struct coord_request *request);

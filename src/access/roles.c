@@ -12,6 +12,10 @@
 
 #include <stdlib.h>
 
+/* A tenant can give roles to any user of an identity provider. That must not bring the user above
+ * SUBJECTS_MAX. */
+enum { TENANT_ROLES_MAX = 128 };
+
 static struct str name_of(struct str role)
 {
     return str_from_pos(role, strlen("role:"));
@@ -24,12 +28,26 @@ static struct key key_of(struct str role)
     return key;
 }
 
+/* The users of a tenant know only its roles. */
+static status may_name(struct access_context *access, struct str role, bool *out)
+{
+    struct str own = access_tenant_in(access->user);
+    struct access_object manager;
+    *out = str_eq(own, access_tenant_in(role));
+    if (*out || own.size > 0)
+        return OK;
+    TRY(access__manager_of(access, role, &manager));
+    return access_sees(access, &manager, out);
+}
+
 status access_role_must_exist(struct access_context *access, struct str subject)
 {
     bool exists = true;
     if (str_starts(subject, STR("role:"))) {
         struct key key = key_of(subject);
-        TRY(access__exists(access, &key, &exists));
+        TRY(may_name(access, subject, &exists));
+        if (exists)
+            TRY(access__exists(access, &key, &exists));
     }
     return exists ? OK
                   : FAIL(access->catalog.diag, NOT_FOUND,
@@ -37,11 +55,28 @@ status access_role_must_exist(struct access_context *access, struct str subject)
                          STR_ARG(name_of(subject)));
 }
 
+static status count_role(struct access_context *access, void *user, struct str rest,
+                         struct str value)
+{
+    size_t *count = user;
+    (void)rest, (void)value;
+    if (++*count < TENANT_ROLES_MAX)
+        return OK;
+    return FAIL(access->catalog.diag, ILLEGAL_ARGUMENT, "a tenant can have at most %d roles",
+                TENANT_ROLES_MAX);
+}
+
 status access_role_create(struct access_context *access, struct str role)
 {
     struct key key = key_of(role);
     bool exists = false;
     TRY(access__exists(access, &key, &exists));
+    struct str tenant = access_tenant_in(role);
+    if (!exists && tenant.size > 0) {
+        struct key prefix = key_of(str_slice(role, 0, strlen("role:") + tenant.size + 1));
+        size_t count = 0;
+        TRY(access__each(access, &prefix, count_role, &count));
+    }
     return exists ? OK
                   : kv_put(access->catalog.batch, key_str(&key), STR("{}"), access->catalog.diag);
 }
@@ -127,6 +162,8 @@ status access_role_drop(struct access_context *access, struct str role)
 
 /* --- the list --- */
 
+enum { MAY_LIST = PRIVILEGE_GRANT | PRIVILEGE_AUDIT };
+
 struct membership {
     struct str role; /* its name */
     struct str member;
@@ -168,7 +205,13 @@ static status write_role(struct access_context *access, void *user, struct str n
     struct listing *listing = user;
     const struct membership *pairs = (const void *)listing->pairs.data;
     size_t count = listing->pairs.size / sizeof(*pairs);
-    (void)access, (void)value;
+    bool is_shown = false;
+    (void)value;
+    TRY(access__manages(access, name, MAY_LIST, &is_shown));
+    while (listing->next < count && str_cmp(pairs[listing->next].role, name) < 0)
+        listing->next++;
+    if (!is_shown)
+        return OK;
     jw_object(&listing->w);
     jw_key(&listing->w, "name");
     jw_str(&listing->w, name);
@@ -186,7 +229,10 @@ status access_role_list(struct access_context *access, struct buf *answer)
     struct key subjects = key_access(KEY_ACCESS_SUBJECT);
     struct key roles = key_access(KEY_ACCESS_ROLE);
     struct listing listing = {.next = 0};
-    TRY(access_need(access, ACCESS_THE_SERVER, PRIVILEGE_GRANT | PRIVILEGE_AUDIT));
+    bool has_tenant = false;
+    TRY(access__manages_any(access, MAY_LIST, &has_tenant));
+    if (!has_tenant)
+        TRY(access_need(access, ACCESS_THE_SERVER, MAY_LIST));
     buf_init(&listing.pairs, access->catalog.arena, SIZE_MAX);
     TRY(access__each(access, &subjects, collect, &listing));
     TRY(buf_finish(&listing.pairs, "the members of roles", access->catalog.diag));

@@ -71,10 +71,14 @@ void access__grant_write(struct buf *out, const struct access_object *object,
 struct key access__grant_key(const struct access_object *object, struct str subject)
 {
     ASSERT(subject.size <= SUBJECT_SIZE_MAX);
-    struct key key =
-        object->warehouse != NULL
-            ? key_object(object->warehouse->id, KEY_GRANTS, object->path[object->depth - 1])
-            : key_access(object->kind == ACCESS_KEYS ? KEY_ACCESS_KEYS : KEY_ACCESS_SERVER);
+    enum key_access_kind kind = object->kind == ACCESS_KEYS     ? KEY_ACCESS_KEYS
+                                : object->kind == ACCESS_TENANT ? KEY_ACCESS_ON_TENANT
+                                                                : KEY_ACCESS_SERVER;
+    struct key key = object->warehouse != NULL ? key_object(object->warehouse->id, KEY_GRANTS,
+                                                            object->path[object->depth - 1])
+                                               : key_access(kind);
+    if (object->kind == ACCESS_TENANT)
+        key_text(&key, object->ident.name);
     key_bytes(&key, subject);
     if (object->kind == ACCESS_KEYS) {
         key_byte(&key, 0);

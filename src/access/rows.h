@@ -94,6 +94,23 @@ status access__subjects_collect(struct access_context *access, const struct str 
                                 size_t count);
 bool access__subjects_have(const struct access_context *access, struct str name);
 
+/* --- tenants.c --- */
+
+/* It need not exist. INVALID: the name cannot be that of a tenant. */
+status access__tenant_find(struct access_context *access, struct str name,
+                           struct access_object *out);
+/* The tenant of a warehouse or of an object in one; `exists` is false if it has none. */
+status access__tenant_of(struct access_context *access, const struct access_object *object,
+                         struct access_object *out);
+/* The object on which somebody needs `grant` to manage a role or the tokens of a user: its tenant,
+ * or the server. */
+status access__manager_of(struct access_context *access, struct str subject,
+                          struct access_object *out);
+/* Whether the caller has one of the privileges on that object. */
+status access__manages(struct access_context *access, struct str subject, uint32_t set, bool *out);
+/* Whether the caller has one of the privileges on some tenant. */
+status access__manages_any(struct access_context *access, uint32_t set, bool *out);
+
 /* --- decide.c --- */
 
 /* Calls `visit` for each statement of the caller's subjects that holds for the object now. `on` is

@@ -13,15 +13,18 @@ enum { NAME_SIZE_MAX = 128 };
 
 status access__subject_check_name(struct str name, const char *what, struct diag *diag)
 {
-    bool is_valid = name.size > 0 && name.size <= NAME_SIZE_MAX;
+    ptrdiff_t slash = str_find(name, '/'); /* behind a tenant */
+    bool is_valid = slash != 0 && (size_t)(slash + 1) < name.size && name.size <= NAME_SIZE_MAX;
     for (size_t i = 0; i < name.size; i++) {
         char c = name.data[i];
         is_valid &= (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-                    c == '.' || c == '_' || c == '@' || c == '-';
+                    c == '.' || c == '_' || c == '@' || c == '-' || (ptrdiff_t)i == slash;
     }
     if (is_valid)
         return OK;
-    return FAIL(diag, INVALID, "the name of %s has 1 to %d letters, digits and characters of ._@-",
+    return FAIL(diag, INVALID,
+                "the name of %s has 1 to %d letters, digits and characters of ._@-, and may begin "
+                "with TENANT/",
                 what, NAME_SIZE_MAX);
 }
 

@@ -173,56 +173,61 @@ status access_token_create(struct access_context *access, const struct json *bod
                            const struct access_new_token *token, struct buf *answer)
 {
     struct str name = {"", 0};
+    struct access_object manager;
+    (void)json_as_str(json_get(body, "user"), &name);
+    TRY(access__manager_of(access, name, &manager));
+    access_note(access, &manager);
+    TRY(access_need(access, &manager, PRIVILEGE_GRANT));
     TRY(json_need_str(body, "user", "a token", access->catalog.diag, &name));
     return create(access, name, body, token, answer, &name);
 }
 
-struct listing {
-    struct json_writer w;
-    bool has_all;
-};
-
-static status list_one(struct access_context *access, void *user, struct str id, struct str value)
+static status may_handle(struct access_context *access, const struct token *token, bool *out)
 {
-    struct listing *listing = user;
+    *out = str_eq(token->user, access->user);
+    return *out ? OK : access__manages(access, token->user, PRIVILEGE_GRANT, out);
+}
+
+static status list_one(struct access_context *access, void *w, struct str id, struct str value)
+{
     struct token token;
+    bool is_shown = false;
     (void)id;
     TRY(token_read(value, access->catalog.diag, &token));
-    if (!listing->has_all && !str_eq(token.user, access->user))
-        return OK;
-    token_write(&listing->w, &token);
-    jw_end(&listing->w);
+    TRY(may_handle(access, &token, &is_shown));
+    if (is_shown) {
+        token_write(w, &token);
+        jw_end(w);
+    }
     return OK;
 }
 
 status access_token_list(struct access_context *access, struct buf *answer)
 {
     struct key prefix = key_access(KEY_ACCESS_TOKEN);
-    struct access_held held;
-    TRY(access_held(access, ACCESS_THE_SERVER, &held));
-    struct listing listing = {.has_all = (held.privileges & PRIVILEGE_GRANT) != 0};
-    json_writer_init(&listing.w, answer);
-    jw_object(&listing.w);
-    jw_key(&listing.w, "tokens");
-    jw_array(&listing.w);
-    TRY(access__each(access, &prefix, list_one, &listing));
-    jw_end(&listing.w);
-    jw_end(&listing.w);
+    struct json_writer w;
+    json_writer_init(&w, answer);
+    jw_object(&w);
+    jw_key(&w, "tokens");
+    jw_array(&w);
+    TRY(access__each(access, &prefix, list_one, &w));
+    jw_end(&w);
+    jw_end(&w);
     return OK;
 }
 
 status access_token_revoke(struct access_context *access, struct str id_text)
 {
-    struct access_held held;
     struct token token;
     uint64_t id = 0;
     bool found = false;
-    TRY(access_held(access, ACCESS_THE_SERVER, &held));
+    bool may = false;
     if (id_text.size == 16 && hex_id_read(id_text, &id))
         TRY(token_get(access, id, &token, &found));
-    access->was_refused =
-        found && (held.privileges & PRIVILEGE_GRANT) == 0 && !str_eq(token.user, access->user);
-    if (!found || access->was_refused)
+    if (found)
+        TRY(may_handle(access, &token, &may));
+    access->was_refused = found && !may;
+    if (!may)
         return FAIL(access->catalog.diag, NOT_FOUND,
                     "there is no token with this id; `tarn token ls` shows the ids");
     struct key key = key_of(id);
@@ -273,6 +278,8 @@ status access_init(struct access_context *access, const struct json *body,
     TRY(json_opt_str(body, "name", "the request", diag, &name, &found));
     if (!access->is_initialized) /* a recovery leaves the switch as it is */
         TRY(json_opt_bool(body, "enabled", "the request", diag, &is_on, &found));
+    if (str_find(name, '/') >= 0)
+        return FAIL(diag, INVALID, "an administrator cannot be the user of a tenant");
     TRY(create(access, name, body, token, answer, &access->user));
     TRY(make_administrator(access, access->user));
     return access_switch(access, is_on);

@@ -137,17 +137,25 @@ static status check_rate(const struct authenticator *self, struct http_exchange 
     const struct access_caller *caller = exchange->caller;
     struct access_context access = {.is_enforced = false};
     struct str client = caller->proof == PROOF_TOKEN ? STR("") : caller->user;
-    if (self->rate == NULL || caller->proof == PROOF_WORKER)
+    if ((self->rate == NULL && self->tenant_rate == NULL) || caller->proof == PROOF_WORKER)
         return OK;
     if (caller->proof == PROOF_TOKEN &&
         is_ok(checking_locally(self->checking, exchange, RULE_INFO, NULL, &access)))
         client = access.user;
-    if (rate_limit_admits(self->rate, client.size > 0 ? client : caller->address,
-                          exchange->start_ns))
+    struct str tenant = access_tenant_in(client);
+    const char *limit = NULL;
+    if (self->rate != NULL &&
+        !rate_limit_admits(self->rate, client.size > 0 ? client : caller->address,
+                           exchange->start_ns))
+        limit = "limits.rate";
+    else if (self->tenant_rate != NULL && tenant.size > 0 &&
+             !rate_limit_admits(self->tenant_rate, tenant, exchange->start_ns))
+        limit = "limits.tenant-rate";
+    if (limit == NULL)
         return OK;
     checking_count(self->checking, REFUSAL_RATE);
-    return FAIL(diag, EXHAUSTED,
-                "this client sends more requests than limits.rate allows; try again in a second");
+    return FAIL(diag, EXHAUSTED, "more requests have come than %s allows; try again in a second",
+                limit);
 }
 
 /* --- entry --- */

@@ -17,8 +17,9 @@ struct authenticator {
     http_handler handler; /* gets the requests that pass */
     void *context;
     struct checking *checking;
-    struct pool *pool;       /* fetches the keys of identity providers */
-    struct rate_limit *rate; /* NULL: no limit */
+    struct pool *pool;              /* fetches the keys of identity providers */
+    struct rate_limit *rate;        /* NULL: no limit */
+    struct rate_limit *tenant_rate; /* likewise */
     bool needs_certificate;
     bool is_demanded; /* access control holds on this node, also if its switch is off */
     bool (*is_probe)(const struct http_exchange *exchange); /* needs nothing; may be NULL */

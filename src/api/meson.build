@@ -12,7 +12,7 @@ api_lib = static_library('api',
   'rest/answer.c', 'rest/credentials.c', 'rest/gate.c', 'rest/plan.c', 'rest/rebase.c',
   'rest/register.c', 'rest/request.c', 'rest/rest.c', 'rest/route.c', 'rest/sas.c', 'rest/sign.c',
   'rest/sign_check.c', 'rest/sts.c', 'rest/table_folder.c', 'rest/tag.c', 'rest/token.c',
-  'rest/vend.c', 'rest/verify.c',
+  'rest/own_file.c', 'rest/vend.c', 'rest/verify.c',
   include_directories: src_inc,
   dependencies: [access_dep, auth_dep, base_dep, kv_dep, catalog_dep, coord_dep, jobs_dep, net_dep,
                  proposal_dep, object_dep, plan_dep, services_dep, threads_dep])

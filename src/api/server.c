@@ -65,6 +65,7 @@ struct server {
     struct authenticator api_authenticator;
     struct authenticator admin_authenticator;
     struct rate_limit *rate;
+    struct rate_limit *tenant_rate;
     struct tls_context *tls;
     struct http_server *http;
     struct http_server *admin_http;
@@ -519,11 +520,12 @@ static status init_guards(struct server *server, struct diag *diag)
     struct str token = digest_hex(&server->texts, secret, sizeof(secret));
     if (token.data == NULL)
         return FAIL(diag, NOMEM, "could not make the worker's token: no memory");
-    if (config->rate_max > 0) {
-        uint64_t seed = 0;
-        server->env->ops->random(server->env, &seed, sizeof(seed));
+    uint64_t seed = 0;
+    server->env->ops->random(server->env, &seed, sizeof(seed));
+    if (config->rate_max > 0)
         TRY(rate_limit_open(config->rate_max, seed, diag, &server->rate));
-    }
+    if (config->tenant_rate_max > 0)
+        TRY(rate_limit_open(config->tenant_rate_max, seed, diag, &server->tenant_rate));
     /* With --auth a certificate is one way among others to prove an identity. */
     const struct authenticator both = {.checking = &server->api.checking,
                                        .pool = server->pool,
@@ -534,6 +536,7 @@ static status init_guards(struct server *server, struct diag *diag)
     server->api_authenticator.context = &server->api;
     server->api_authenticator.is_login = api_is_login;
     server->api_authenticator.rate = server->rate;
+    server->api_authenticator.tenant_rate = server->tenant_rate;
     server->api_authenticator.worker_token = token;
     server->admin_authenticator.handler = on_admin;
     server->admin_authenticator.context = server;
@@ -945,6 +948,7 @@ void server_close(struct server *server)
     vend_close(server->api.vend);
     oidc_close(server->api.checking.oidc);
     rate_limit_close(server->rate);
+    rate_limit_close(server->tenant_rate);
     node_close(server->node);
     etcd_close(&server->api.etcd);
     stores_destroy(server->stores);

@@ -61,7 +61,8 @@ struct server_config {
     const char *oidc;   /* identity providers (auth/oidc.h); NULL: none */
     uint64_t audit_max; /* audit records that are kept; 0: none are made */
     uint32_t rate_max;  /* requests of one principal in a second; 0: no limit */
-    bool insecure;      /* may listen off loopback without authentication */
+    uint32_t tenant_rate_max; /* the same for all users of a tenant */
+    bool insecure;            /* may listen off loopback without authentication */
     /* "catalog.example,*.internal.example" (origin.h); NULL: on the loopback none, else any. */
     const char *allowed_hosts;
     /* NULL, or where to write {"api":"http://..","admin":"http://..","pid":N} when ready. */

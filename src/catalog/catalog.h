@@ -56,6 +56,9 @@ struct catalog_request {
     bool purge;                  /* purgeRequested=true */
     bool force;                  /* force=true: drops at once, also a protected object */
     struct str if_none_match;    /* header value, empty when absent */
+    /* referenced-by: the views through which an engine loads the object, the outermost first. */
+    const struct catalog_ident *views;
+    size_t view_count;
     /* registerTable, registerView: the metadata file named in the body, read by the caller. */
     struct str metadata_file;
     bool is_last_try; /* an append that is refused now is not tried again */

@@ -351,7 +351,9 @@ static bool is_record_of(const struct json *record, const struct catalog_request
     struct str user = {"", 0};
     (void)json_as_str(json_get(record, "fingerprint"), &stored);
     (void)json_as_str(json_get(record, "user"), &user);
-    return str_eq(stored, fingerprint_text(request, fingerprint)) && str_eq(user, request->user);
+    /* There is no user while access control is off, and it may be switched between two tries. */
+    return str_eq(stored, fingerprint_text(request, fingerprint)) &&
+           (user.size == 0 || request->user.size == 0 || str_eq(user, request->user));
 }
 
 status catalog_was_answered(struct catalog_context *context, uint32_t warehouse,

@@ -126,3 +126,20 @@ status catalog_is_in_folder(struct catalog_context *context,
             is_inside(&quiet, location, chosen, may_equal));
     return OK;
 }
+
+bool catalog_is_within(struct catalog_context *context, struct str location, struct str folder)
+{
+    struct catalog_context quiet = *context;
+    quiet.diag = NULL;
+    return is_ok(catalog__location_canonical(&quiet, location, &location)) &&
+           is_inside(&quiet, location, folder, true);
+}
+
+status catalog_table_location(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                              struct str *out)
+{
+    struct key key = key_part(warehouse, KEY_TABLE, table, PART_HEADER);
+    const struct json *header = NULL;
+    TRY(rows__get(context, &key, &header));
+    return rows__str(context, header, "location", out);
+}

@@ -38,6 +38,11 @@ status catalog_is_in_folder(struct catalog_context *context,
                             const struct catalog_warehouse *warehouse,
                             const struct catalog_ident *ident, struct str location, bool may_equal,
                             bool *out);
+/* Whether a location lies inside a folder, or is that folder. Both may have any spelling. */
+bool catalog_is_within(struct catalog_context *context, struct str location, struct str folder);
+/* The location of a table. */
+status catalog_table_location(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                              struct str *out);
 /* claims.c: whether a canonical file lies in the location of another table, and not in one that
  * this table has or had. */
 status catalog_file_is_foreign(struct catalog_context *context,

@@ -54,6 +54,8 @@ static const char *catalog_text(enum key_kind kind)
     case KEY_WEBHOOK_PROGRESS: return "progress of webhooks";
     case KEY_GRANTS: return "grants";
     case KEY_GRANT_INSIDE: return "grants by subject";
+    case KEY_TENANT: return "the tenant of the warehouse";
+    case KEY_AUTHOR: return "authors of views";
     case KEY_EVENT: return "change feed";
     case KEY_IDEMPOTENCY: return "idempotency records";
     case KEY_IDEMPOTENCY_EXPIRY: return "idempotency records by expiry";
@@ -97,6 +99,8 @@ static const char *access_text(enum key_access_kind kind)
     case KEY_ACCESS_SERVER: return "grants on the server";
     case KEY_ACCESS_KEYS: return "grants on etcd's keys";
     case KEY_ACCESS_SUBJECT: return "subjects and their roles";
+    case KEY_ACCESS_TENANT: return "tenants";
+    case KEY_ACCESS_ON_TENANT: return "grants on tenants";
     case KEY_ACCESS_ROLE: return "roles";
     case KEY_ACCESS_TOKEN: return "hashes of tokens";
     case KEY_ACCESS_AUDIT: return "audit records";

@@ -40,6 +40,10 @@
  *                                         warehouse); no subject: the namespace is managed
  *   C <wh:u32> A <subject text> <above:u64> <id:u64>   the subject has a grant on `id`, which lies
  *                                         inside `above`
+ *   C <wh:u32> b                          the name of the warehouse's tenant
+ *   C <wh:u32> o <id:u64>                 the user that wrote the current version of a view
+ *   A n <name>                            tenant
+ *   A T <tenant text> <subject>           grants on a tenant
  *   A c                                   access control (access/rows.c): whether it is on
  *   A g <subject>                         grants on the server
  *   A k <subject text> <prefix>           grants on etcd's keys
@@ -124,6 +128,8 @@ enum key_kind {
     KEY_WEBHOOK_PROGRESS = 'H',
     KEY_GRANTS = 'a',
     KEY_GRANT_INSIDE = 'A',
+    KEY_TENANT = 'b',
+    KEY_AUTHOR = 'o',
     KEY_EVENT = 'f',
     KEY_IDEMPOTENCY = 'i',
     KEY_IDEMPOTENCY_EXPIRY = 'e'
@@ -215,11 +221,12 @@ enum key_access_kind {
     KEY_ACCESS_KEYS = 'k',
     KEY_ACCESS_SUBJECT = 'u',
     KEY_ACCESS_ROLE = 'r',
+    KEY_ACCESS_TENANT = 'n',
+    KEY_ACCESS_ON_TENANT = 'T',
     KEY_ACCESS_TOKEN = 't',
     KEY_ACCESS_AUDIT = 'l',
     KEY_ACCESS_AUDIT_HEAD = 'L'
 };
-enum { KEY_ACCESS_SIZE = 2 };
 struct key key_access(enum key_access_kind kind);
 
 /* Etcd's key space. A key is at most KEY_ETCD_MAX bytes, each 00 in it counted twice. */

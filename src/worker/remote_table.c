@@ -13,7 +13,7 @@
 #include "base/prng.h"
 #include "base/property.h"
 #include "base/uuid.h"
-#include "catalog/catalog.h"
+#include "catalog/lookup.h"
 #include "env/env.h"
 #include "worker/renewing_store.h"
 
@@ -197,13 +197,14 @@ static status keep_renewing(struct remote *remote, uint64_t until_ms, struct dia
 /* --- loading --- */
 
 /* T1 */
-static status root_of(struct remote *remote, struct arena *arena, struct diag *diag,
-                      struct str *out)
+static status find_root(struct remote *remote, struct arena *arena, struct diag *diag,
+                        struct remote_table *table)
 {
     struct remote_reply reply;
     struct str path = arena_printf(arena, "/warehouse%.*s", STR_ARG(remote->prefix));
     TRY(remote_manage(remote, "GET", path, STR(""), arena, diag, &reply));
-    return json_need_str(reply.json, "location", "the warehouse", diag, out);
+    (void)json_as_bool(json_get(reply.json, "access-control"), &table->is_confined);
+    return json_need_str(reply.json, "location", "the warehouse", diag, &table->root);
 }
 
 static status get_table(struct remote *remote, struct arena *arena, struct diag *diag,
@@ -235,7 +236,7 @@ status remote_table_load(struct remote *remote, struct arena *arena, struct diag
     TRY(json_need_object(reply.json, "metadata", "the table", diag, &table->metadata));
     TRY(json_need_str(table->metadata, "location", "the table", diag, &table->location));
     table->metadata_location = text(reply.json, "metadata-location");
-    TRY(root_of(remote, arena, diag, &table->root));
+    TRY(find_root(remote, arena, diag, table));
     TRY(find_keys(reply.json, table->location, arena, diag, &profile, &until_ms));
     TRY(object_store_open(table->root, &profile, diag, &table->store));
     if (until_ms == 0)
@@ -246,11 +247,40 @@ status remote_table_load(struct remote *remote, struct arena *arena, struct diag
     return result;
 }
 
+static bool is_in_folder(const struct catalog_warehouse *warehouse, struct arena *arena,
+                         struct str file, struct str folder)
+{
+    return is_ok(catalog_location_check(arena, warehouse, folder, "", NULL, &folder)) &&
+           str_starts(file, folder) && str_starts(str_from_pos(file, folder.size), STR("/"));
+}
+
+/* Manifests may name any file. A worker may read all tables, so without this check it would copy
+ * their rows into the table of a client that may not. */
+static bool is_own(const struct remote_table *table, const struct catalog_warehouse *warehouse,
+                   struct arena *arena, struct str file)
+{
+    struct json_iter iter = json_iter(json_get(table->metadata, "properties"));
+    const struct json *value = NULL;
+    struct str name = {"", 0};
+    struct str folder = {"", 0};
+    bool is_inside = is_in_folder(warehouse, arena, file, table->location);
+    while (!is_inside && json_next(&iter, &name, &value))
+        is_inside = catalog_property_is_location(name) && json_as_str(value, &folder) &&
+                    is_in_folder(warehouse, arena, file, folder);
+    return is_inside;
+}
+
 status remote_table_file(const struct remote_table *table, struct arena *arena, struct str location,
                          struct diag *diag, struct str *out)
 {
     const struct catalog_warehouse warehouse = {.name = table->warehouse, .location = table->root};
-    return catalog_file_check(arena, &warehouse, location, "A file of the table", diag, out);
+    TRY(catalog_file_check(arena, &warehouse, location, "A file of the table", diag, out));
+    if (!table->is_confined || is_own(table, &warehouse, arena, *out))
+        return OK;
+    return FAIL(diag, ILLEGAL_ARGUMENT,
+                "with access control, maintenance uses only files in the table's location and in "
+                "the folders of its write.*.path properties, and not %.*s",
+                STR_ARG(str_cut(*out, 400)));
 }
 
 void remote_table_close(struct remote_table *table)

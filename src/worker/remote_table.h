@@ -15,7 +15,8 @@ struct remote_table {
     const struct json
         *metadata; /* the table's metadata.json, without snapshots that no ref needs */
     struct str location;
-    struct str root; /* the warehouse's folder */
+    struct str root;  /* the warehouse's folder */
+    bool is_confined; /* access control holds: only files in the table's own folders are used */
     /* Reads and writes the table's files, whatever storage they lie on, and renews its keys before
      * they end; any thread. */
     struct object_store *store;
@@ -34,7 +35,8 @@ status remote_table_load(struct remote *remote, struct arena *arena, struct diag
 /* Closes the store, which must not be used afterwards. May be called more than once. */
 void remote_table_close(struct remote_table *table);
 /* The store's path of a table's file, whatever alias of the location its writer used. Lives in the
- * arena. ILLEGAL_ARGUMENT: the file lies outside of the warehouse. */
+ * arena. ILLEGAL_ARGUMENT: the file lies outside of the warehouse, or of the folders of a confined
+ * table. */
 status remote_table_file(const struct remote_table *table, struct arena *arena, struct str location,
                          struct diag *diag, struct str *out);
 /* The current snapshot, a member of metadata.snapshots; NULL when the table is empty. */

@@ -79,6 +79,11 @@ status manage__token_revoke(struct manage_call *call)
     return access_token_revoke(call->access, call->ident.name);
 }
 
+status manage__tenants(struct manage_call *call)
+{
+    return access_tenant_list(call->access, &call->answer);
+}
+
 status manage__roles(struct manage_call *call)
 {
     return access_role_list(call->access, &call->answer);

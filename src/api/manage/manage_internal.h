@@ -104,6 +104,7 @@ status manage__token_prepare(struct manage_call *call);
 status manage__token_create(struct manage_call *call);
 status manage__tokens(struct manage_call *call);
 status manage__token_revoke(struct manage_call *call);
+status manage__tenants(struct manage_call *call);
 status manage__roles(struct manage_call *call);
 status manage__access_change(struct manage_call *call);
 status manage__grants(struct manage_call *call);

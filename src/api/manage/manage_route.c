@@ -124,6 +124,7 @@ static const struct manage_route own_routes[] = {
     WRITE(POST, "access/tokens", TOKEN_CREATE, .prepare = manage__token_prepare,
           .change_access = manage__token_create),
     ACCESS(DELETE, "access/tokens/{n}", TOKEN_REVOKE, manage__token_revoke),
+    ROUTE(GET, "access/tenants", TENANT_LIST, .check = manage__tenants),
     READ("access/roles", ROLE_LIST, manage__roles),
     ACCESS(POST, "access/changes", ACCESS_CHANGE, manage__access_change),
     ROUTE(POST, "access/grants", ACCESS_LIST, .check = manage__grants),

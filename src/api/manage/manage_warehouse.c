@@ -106,6 +106,10 @@ status manage__warehouse_show(struct manage_call *call)
     TRY(manage__warehouse(call, &call->snapshot->reader, call->exchange->arena, &warehouse));
     json_writer_init(&w, &call->answer);
     write_warehouse(&w, &warehouse);
+    if (call->access->is_enforced && call->answer.size > 0) { /* for workers (remote_table.c) */
+        call->answer.size--;
+        buf_str(&call->answer, STR(",\"access-control\":true}"));
+    }
     return OK;
 }
 

@@ -62,6 +62,11 @@ status call__parse(struct api_call *call);
  * afterwards. */
 void call__answer(struct http_exchange *exchange);
 
+/* own_file.c: DENIED: access control holds, and the canonical file lies in the location of another
+ * table than that of the call. */
+status call__check_own_file(const struct api_call *call, const struct catalog_warehouse *warehouse,
+                            struct str file, struct arena *arena, struct diag *diag);
+
 /* The functions below block, so they run on a pool thread. */
 
 /* register.c: reads the metadata file named by the body into call->request.metadata_file. */

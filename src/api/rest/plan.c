@@ -36,6 +36,7 @@ static status read_file(struct plan_reader *self, struct str location, size_t si
     struct body_cache *bodies = files->call->api->bodies;
     struct str canonical;
     TRY(catalog_location_check(arena, &files->warehouse, location, "manifest", diag, &canonical));
+    TRY(call__check_own_file(files->call, &files->warehouse, canonical, arena, diag));
     struct hash128 key = hash128(canonical, files->warehouse.id);
     const struct cached_body *kept = find_kept(files->call, KEPT_MANIFEST, key);
     if (kept == NULL) {
@@ -62,7 +63,8 @@ static status open_reader(struct api_call *call, struct file_reader *files)
 static struct hash128 answer_key(const struct api_call *call,
                                  const struct catalog_scan_table *table)
 {
-    const uint64_t parts[] = {table->warehouse, table->object_id, table->version, call->request.op};
+    const uint64_t parts[] = {table->warehouse, table->object_id, table->version, call->request.op,
+                              call->request.user.size > 0};
     struct str bytes = {(const char *)parts, sizeof(parts)};
     return hash128(call->exchange->body, hash128(bytes, 0).low);
 }

@@ -126,6 +126,8 @@ static status read_file(struct try_context *try, struct str location, size_t siz
     struct str canonical;
     TRY(catalog_location_check(&try->scratch, &try->warehouse, location, "manifest", &try->diag,
                                &canonical));
+    TRY(call__check_own_file(try->slot->call, &try->warehouse, canonical, &try->scratch,
+                             &try->diag));
     return try->slot->store->ops->read(try->slot->store, canonical, size_max, arena, &try->diag,
                                        out);
 }

@@ -142,6 +142,11 @@ static status evaluate_read(struct api_call *call)
     status result = check_read(call, &access);
     checking_report_read(&call->api->checking, &access, result);
     TRY(result);
+    if (call->access.for_user.size > 0)
+        LOG(call->api->log, INFO, "access.delegated",
+            "an engine reads on behalf of a view's author", TEXT("user", access.user),
+            TEXT("for", call->access.for_user), TEXT("path", call->exchange->path),
+            TEXT("client", call->exchange->client_address));
     context.stamp = call->snapshot->meta.stamp;
     return catalog_read(&context, &call->request, &call->response);
 }

@@ -9,7 +9,7 @@
 
 #include "base/hex.h"
 
-enum { SEGMENTS_MAX = 12, VERBS_SIZE_MAX = 128 };
+enum { SEGMENTS_MAX = 12, VERBS_SIZE_MAX = 128, VIEWS_MAX = 10 };
 
 struct segments {
     struct str at[SEGMENTS_MAX];
@@ -251,6 +251,23 @@ static status read_parameter(struct arena *arena, struct str name, struct str va
     return OK; /* unknown parameters are ignored */
 }
 
+/* Commas are split before decoding, since a name may have an encoded one. A list that cannot be
+ * read is ignored like an unknown parameter: it could only give the client more. */
+static void read_views(struct arena *arena, struct str raw, struct catalog_request *request)
+{
+    struct catalog_ident *views = ARENA_ARRAY(arena, struct catalog_ident, VIEWS_MAX);
+    size_t count = 0;
+    for (struct str one; raw.size > 0 && str_split(&raw, ',', &one); count++) {
+        if (views == NULL || count == VIEWS_MAX ||
+            !is_ok(api_decode_namespace(arena, one, NULL, &views[count])) ||
+            views[count].level_count < 2)
+            return;
+        views[count].name = views[count].levels[--views[count].level_count];
+    }
+    request->views = views;
+    request->view_count = count;
+}
+
 static status read_query(const struct http_exchange *exchange, struct diag *diag,
                          struct catalog_request *request)
 {
@@ -263,7 +280,9 @@ static status read_query(const struct http_exchange *exchange, struct diag *diag
         ptrdiff_t equals = str_find(pair, '=');
         struct str raw_name = equals < 0 ? pair : str_slice(pair, 0, (size_t)equals);
         TRY(api_decode(exchange->arena, raw_name, diag, &name));
-        if (equals >= 0)
+        if (equals >= 0 && str_is(name, "referenced-by"))
+            read_views(exchange->arena, str_from_pos(pair, (size_t)equals + 1), request);
+        else if (equals >= 0)
             TRY(api_decode(exchange->arena, str_from_pos(pair, (size_t)equals + 1), diag, &value));
         TRY(read_parameter(exchange->arena, name, value, diag, request));
     }

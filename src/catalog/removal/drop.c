@@ -227,6 +227,8 @@ status catalog_drop_step(struct catalog_context *context, const struct catalog_d
     TRY(delete_kind(&own, job, job->is_view ? KEY_VIEW : KEY_TABLE, max_rows, &empty));
     if (empty)
         TRY(delete_kind(&own, job, KEY_GRANTS, max_rows, &empty));
+    if (empty && job->is_view)
+        TRY(delete_kind(&own, job, KEY_AUTHOR, 2, &empty));
     struct key key = drop_key(job->warehouse, job->object_id);
     if (empty) {
         struct claims_owner owner = {job->object_id, false};

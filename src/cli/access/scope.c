@@ -6,7 +6,7 @@
 
 #include "cli/suggest.h"
 
-static const char *const kinds[SCOPE_KINDS] = {"server",    "keys",  "warehouse",
+static const char *const kinds[SCOPE_KINDS] = {"server",    "keys",  "tenant", "warehouse",
                                                "namespace", "table", "view"};
 
 static status find_kind(struct str word, struct diag *diag, enum scope_kind *out)
@@ -22,7 +22,7 @@ static status find_kind(struct str word, struct diag *diag, enum scope_kind *out
     if (near.best.data != NULL)
         (void)FAIL(diag, USAGE, "did you mean '%.*s'?", STR_ARG(near.best));
     else
-        (void)FAIL(diag, USAGE, "one of server, warehouse, namespace, table, view, keys");
+        (void)FAIL(diag, USAGE, "one of server, tenant, warehouse, namespace, table, view, keys");
     return failed;
 }
 
@@ -52,7 +52,7 @@ status scope_parse(struct arena *arena, struct str kind, struct str name, struct
     if ((scope.kind == SCOPE_SERVER) != (name.data == NULL) ||
         (scope.kind == SCOPE_WAREHOUSE && name.size == 0))
         return wrong_name(&scope, diag);
-    if (scope.kind == SCOPE_KEYS)
+    if (scope.kind == SCOPE_KEYS || scope.kind == SCOPE_TENANT)
         scope.prefix = name;
     else if (scope.kind == SCOPE_WAREHOUSE)
         scope.warehouse = name;
@@ -75,7 +75,8 @@ status scope_read(const struct json *object, struct diag *diag, struct scope *ou
         return FAIL(diag, INVALID, "this program does not know the server's kind of object '%.*s'",
                     STR_ARG(kind));
     (void)json_as_str(json_get(object, "warehouse"), &scope.warehouse);
-    (void)json_as_str(json_get(object, "prefix"), &scope.prefix);
+    (void)json_as_str(json_get(object, scope.kind == SCOPE_TENANT ? "name" : "prefix"),
+                      &scope.prefix);
     TRY(name_read(json_get(object, "namespace"), diag, &scope.name));
     if (scope.kind >= SCOPE_TABLE)
         TRY(json_need_str(object, "name", "object", diag, &scope.name.levels[scope.name.count++]));
@@ -89,8 +90,8 @@ void scope_write(struct json_writer *w, const struct scope *scope)
     jw_object(w);
     jw_key(w, "type");
     jw_cstr(w, kinds[scope->kind]);
-    if (scope->kind == SCOPE_KEYS) {
-        jw_key(w, "prefix");
+    if (scope->kind == SCOPE_KEYS || scope->kind == SCOPE_TENANT) {
+        jw_key(w, scope->kind == SCOPE_KEYS ? "prefix" : "name");
         jw_str(w, scope->prefix);
     }
     if (scope->warehouse.size > 0) {
@@ -115,7 +116,7 @@ struct str scope_name(struct arena *arena, const struct scope *scope)
 {
     struct buf text;
     if (!scope_is_in_warehouse(scope))
-        return scope->kind == SCOPE_KEYS ? scope->prefix : scope->warehouse;
+        return scope->kind == SCOPE_WAREHOUSE ? scope->warehouse : scope->prefix;
     buf_init(&text, arena, SIZE_MAX);
     name_write(&text, &scope->name, scope->name.count);
     return buf_view(&text);

@@ -8,6 +8,7 @@
 enum scope_kind {
     SCOPE_SERVER,
     SCOPE_KEYS,
+    SCOPE_TENANT,
     SCOPE_WAREHOUSE,
     SCOPE_NAMESPACE,
     SCOPE_TABLE,
@@ -19,7 +20,7 @@ enum scope_kind {
 struct scope {
     enum scope_kind kind;
     struct str warehouse; /* empty: the server's default */
-    struct str prefix;    /* of keys */
+    struct str prefix;    /* of keys; the name of a tenant */
     struct name name;     /* of a namespace, a table or a view */
 };
 
