@@ -167,7 +167,7 @@ class Case(NamedTuple):
     request: str
     on: str
     needs: str
-    body: Json | Callable[[Objects], Any] | None = None
+    body: Json | Callable[..., Any] | None = None
     then: str = ""
 
     def made_for(self, objects: Objects) -> tuple[str, str, Any]:
@@ -324,7 +324,7 @@ JOBS = [
           Case("TASK_SHOW", f"GET {M}/tasks/{{{own}task}}", place, needs + "|work"),
           Case("TASK_LOGS", f"GET {M}/tasks/{{{own}task}}/logs", place, needs + "|work"),
           Case("TASK_CANCEL", f"POST {M}/tasks/{{{own}task}}/cancel", place, needs + "|work"),
-          Case("TASK_RETRY", f"POST {M}/tasks/{{{own}ended}}/retry", place, needs + "|work"),
+          Case("TASK_RETRY", f"POST {M}/tasks/{{{own}ended}}/retry", place, needs),
           Case("TASK_FORGET", f"DELETE {M}/tasks/{{{own}ended}}", place, needs + "|work"))),
     *(Case(name, f"POST {M}/tasks/{{task}}/{part}", "server", "work",
            lambda o, more=more: o.fence | more) for name, part, more in (

@@ -110,8 +110,8 @@ def may_grant(caller: Caller, thing: Thing, privilege: str) -> bool:
 
 def has_grant_inside(caller: Caller, thing: Thing) -> bool:
     return "describe" not in forbidden(caller, thing) and any(
-        any(each.effect == "grant" and each.subject in caller.subjects for each in child.statements)
-        or has_grant_inside(caller, child) for child in thing.children)
+        each.effect == "grant" and each.subject in caller.subjects
+        for inner in thing.downwards() if inner is not thing for each in inner.statements)
 
 
 def sees(caller: Caller, thing: Thing) -> bool:

@@ -171,11 +171,12 @@ class Client:
         return records
 
 
-def initialize(port: int, data: str, name: str = "admin", enabled: bool = True) -> Client:
+def initialize(port: int, data: str, name: str = "admin", enabled: bool = True,
+               kind: type[Client] = Client) -> Client:
     """The administrator, made with the token of a data folder."""
-    first = Client(port, pathlib.Path(data, "bootstrap.token").read_text().strip())
+    first = kind(port, pathlib.Path(data, "bootstrap.token").read_text().strip())
     made = first.ok("POST", MANAGE + "/access/init", {"name": name, "enabled": enabled})
-    return Client(port, made["token"])
+    return kind(port, made["token"])
 
 
 class Node(nodes.Node):

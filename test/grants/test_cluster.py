@@ -10,7 +10,7 @@ from harness import uuid7
 from lab import MANAGE, ORDERS, SHOP, Client, Json, Lab, append, change, on, properties
 from secured import until
 from test_audit import check_chain
-from trio import Trio, Writer, decided, writers
+from trio import Trio, Writer, attempt, decided, writers
 
 ROUNDS = 18
 KILLS = {5: "during", 11: "after", 16: "during"}  # when the leader dies, beside the revocation
@@ -126,10 +126,11 @@ def test_a_follower_passes_on_the_true_caller(lab: Lab) -> None:
             for path, body in ((ORDERS, properties({"forged": "yes"})), (
                     MANAGE + "/access/changes",
                     {"changes": [change("grant", "bob", "own", on("warehouse"))]})):
-                answer = client.send("POST", path, body, headers)
-                # A follower does not forward what says that it was forwarded already.
-                allowed = (refusal, 503) if "tarn-forwarded" in headers else (refusal,)
-                assert answer.status in allowed, f"{node.name} {headers} {path}: {answer}"
+                # A follower does not forward what says that it was forwarded already: 503.
+                ask = attempt if "tarn-forwarded" in headers else decided
+                answer = ask(client, "POST", path, body, headers)
+                assert not answer or answer.status == refusal, \
+                    f"{node.name} {headers} {path}: {answer}"
     assert "forged" not in admin.metadata()["properties"]
     last = admin.audit()[-1]["sequence"]
     for node in trio.nodes:

@@ -171,10 +171,11 @@ class Etcd:
 def test_every_call_of_etcd(lab: Lab) -> None:
     admin, code = lab.serve(), Etcd(lab).code
     key = {"key": b"k"}
-    calls = [("read", "Range", key), ("write", "Put", key), ("write", "DeleteRange", key),
-             ("read", "Txn", {"compare": [key]}), ("write", "Txn", {"failure": [{"put": key}]}),
-             ("write", "Compact", {"revision": 1}), ("", "Cluster/MemberList", {}),
-             ("", "Maintenance/Status", {}), ("", "Maintenance/Alarm", {})]
+    calls: list[Any] = [
+        ("read", "Range", key), ("write", "Put", key), ("write", "DeleteRange", key),
+        ("read", "Txn", {"compare": [key]}), ("write", "Txn", {"failure": [{"put": key}]}),
+        ("write", "Compact", {"revision": 1}), ("", "Cluster/MemberList", {}),
+        ("", "Maintenance/Status", {}), ("", "Maintenance/Alarm", {})]
     # Of the grants on the server only these two hold for keys.
     users = [(name if name in ("own", "grant") else "", admin.user(f"s-{name}", name))
              for name in ("", *sorted(judge.ALL))]

@@ -60,7 +60,6 @@ def test_the_first_token_works_once(lab: Lab) -> None:
     recovery.gets(401, "POST", INIT, {"name": "eve"})
     file.write_text(f"{recovery.token}\n")
     initialize(node.port, node.data, "second").namespace("shop")
-    file.write_text(f"{recovery.token}\n")
     recovery.gets(401, "POST", INIT, {"name": "eve"})
 
 

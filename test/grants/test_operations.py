@@ -17,6 +17,8 @@ PARENTS = {"warehouse": "server", "namespace": "warehouse", "table": "namespace"
            "view": "namespace"}
 PARTS = {"server": "name", "warehouse": "w", "namespace": "ns", "table": "t", "view": "v"}
 ABOVE = {"create": "namespace", "describe": "namespace", "locate": "warehouse"}  # after a `+`
+OWN_KINDS = ("compact rewrite-manifests compute-statistics expire-rows move-storage-class "
+             "verify-table expire-snapshots remove-orphans").split()
 # Operations that need no grant, or have another port: the tests that try them.
 ELSEWHERE = {
     "identity.ways_to_send_a_token": "OAUTH_TOKEN",
@@ -143,7 +145,8 @@ def test_hidden_is_like_missing(lab: Lab) -> str:
     admin = stage.admin
     tenant, near, nearer = (admin.user(name) for name in ("tenant", "near", "nearer"))
     admin.grant("tenant", "own", on("warehouse"))
-    wrong, count = [], 0
+    wrong: list[str | None] = []
+    count = 0
     for case in cases.ALL:
         objects, request = stage.prepare(case)
         text, tries = json.dumps(request), [(tenant, objects.wh, "whmissing")]
@@ -195,7 +198,7 @@ def test_two_tenants(lab: Lab) -> None:
     assert admin.ok("GET", f"{MANAGE}/warehouse/{theirs.w}/deleted-tabulars")["tabulars"]
 
     feed = admin.ok("POST", f"/v1/{theirs.w}/events", {"page-size": 1})["continuation-token"]
-    lists = [("GET", f"{MANAGE}/{part}", None) for part in (
+    lists: list[tuple[str, str, Any]] = [("GET", f"{MANAGE}/{part}", None) for part in (
         "info", "warehouse", "tasks", f"tasks?job={theirs.name}", "jobs", "workers",
         "access/tokens", "access/roles", "audit?after=0")]
     lists += [("GET", "/api/management/v1/catalogs", None), ("GET", "/v1/config", None),
@@ -207,8 +210,9 @@ def test_two_tenants(lab: Lab) -> None:
         assert theirs.name.encode() not in answer.body, (request, answer)
     assert [task["id"] for task in alice.ok("GET", MANAGE + "/tasks")["tasks"]] == [mine.own_task]
     # One task of several, or a task for a whole warehouse, is no way in.
-    for body in ({"tasks": [mine.work("compact"), theirs.work("compact")]},
-                 theirs.work("compact") | {"input": {"warehouse": theirs.w}},
-                 theirs.work("expire-snapshots") | {"input": {}},
-                 theirs.work("remove-orphans"), theirs.work("verify-table")):
+    tasks: list[Any] = [{"tasks": [mine.work("compact"), theirs.work("compact")]},
+                        theirs.work("compact") | {"input": {"warehouse": theirs.w}},
+                        theirs.work("expire-snapshots") | {"input": {}},
+                        *map(theirs.work, OWN_KINDS)]
+    for body in tasks:
         assert alice.send("POST", MANAGE + "/tasks", body).status in (400, 403, 404), body

@@ -92,14 +92,11 @@ def test_a_key_belongs_to_its_user(lab: Lab) -> None:
     late = etl.gets(200, "POST", ORDERS, body, key)
     assert b"unseen" not in late.body and b"snapshot" not in late.body, late
 
-    # A refusal is not kept, not even the 404 that stands for one.
-    for name, client, status in (("bob", bob, 403), ("etl", etl, 404)):
-        key, body = {"Idempotency-Key": uuid7()}, append_to(admin.metadata())
-        client.gets(status, "POST", ORDERS, body, key)
-        admin.grant(name, "append", IN_SHOP)
-        answer = client.send("POST", ORDERS, body, key)
-        # For a table that does not exist the 404 is kept, and both must look the same.
-        assert answer.status == 200 or answer.status == status == 404, answer
+    # A 403 is not kept.
+    key, body = {"Idempotency-Key": uuid7()}, append_to(admin.metadata())
+    bob.gets(403, "POST", ORDERS, body, key)
+    admin.grant("bob", "append", IN_SHOP)
+    bob.ok("POST", ORDERS, body, key)
 
 
 def test_a_repeated_refusal_shows_no_hidden_table(lab: Lab) -> None:

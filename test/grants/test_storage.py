@@ -131,7 +131,7 @@ def check_static_keys(admin: Client) -> None:
 
 def test_signatures(lab: Lab) -> None:
     admin, store = lab.serve(), store_of(lab)
-    warehouse(admin, store, **{"remote-signing": True})
+    warehouse(admin, store, "cloud", **{"remote-signing": True})
     users = {name: admin.user(name, name, on("table", "ns.t", "cloud")) for name in MAY}
     inside = admin.metadata(TABLE)["location"].replace("s3:/", store)
     other = admin.table("ns.other", "cloud")["metadata"]["location"].replace("s3:/", store)
@@ -149,8 +149,9 @@ def test_signatures(lab: Lab) -> None:
             "method": method, "region": "us-east-1", "headers": {}, "uri": uri, **more}).status
 
     for name, client in users.items():
-        for kind, *request in requests:
-            assert sign(client, *request) == (200 if kind in MAY[name] else 403), (name, request)
+        for kind, method, uri, more in requests:
+            assert sign(client, method, uri, more) == (200 if kind in MAY[name] else 403), \
+                (name, method, uri)
     admin.revoke("write", "write", on("table", "ns.t", "cloud"))
     assert sign(users["write"], *requests[0][1:]) == 404
 

@@ -36,6 +36,17 @@ def decided(client: Client, method: str, path: str, body: Any = None,
     return until(lambda: attempt(client, method, path, body, headers))
 
 
+class Patient(Client):
+    """Repeats what was surely not done: on a busy machine the leadership may move at any time."""
+
+    def at(self, port: int) -> Client:
+        return Patient(port, self.token)
+
+    def send(self, *request: Any, **more: Any) -> Response:
+        return until(lambda: (answer := Client.send(self, *request, **more)).status != 503
+                     and answer)
+
+
 class Trio:
     """A cluster with an administrator and the namespace `shop`."""
 
@@ -44,14 +55,14 @@ class Trio:
         lab.stack.callback(self.group.close)
         self.nodes = self.group.three(["--maintenance", "off", *flags])
         first = self.group.followers()[0]
-        self.admin = initialize(first.api, first.data)
+        self.admin = initialize(first.api, first.data, kind=Patient)
         for node in self.nodes:
             node.look = lambda node=node: self.look(node)
         self.admin.namespace("shop")
 
     def look(self, node: Any) -> Json | None:
         """What the harness asks the admin port, with the token that it now needs."""
-        answer = attempt(self.admin.at(node.admin), "GET", "/v1/cluster")
+        answer = attempt(Client(node.admin, self.admin.token), "GET", "/v1/cluster")
         return answer.json if answer and answer.status == 200 else None
 
     def change(self, node: Any, *changes: Json) -> None:
