@@ -53,22 +53,17 @@ def append_across_expiry(world: World, provider: Provider, connect: Callable[[],
 
 def groups_decide_what_pyiceberg_may_do(world: World, provider: Provider) -> None:
     world.serve(provider.setting())
-    writer, reader = (with_credential(world, provider, client) for client in ("etl", "report"))
     world.grant(provider.group("engineers"), "create")
-    writer.create_table("shop.orders", ROW.schema).append(ROW)
-    assert reader.list_namespaces() == []
+    with_credential(world, provider, "etl").create_table("shop.orders", ROW.schema).append(ROW)
+    assert not world.sees_shop(provider.token("report"))
     world.grant(provider.group("analysts"), "read")
-    table = reader.load_table("shop.orders")
+    table = with_credential(world, provider, "report").load_table("shop.orders")
     assert table.scan().to_arrow().num_rows == 1
     try:
         table.append(ROW)
     except ForbiddenError:
         return
     raise AssertionError("a reader has appended")
-
-
-def pyiceberg_with_credential_outlives_its_token(world: World, provider: Provider) -> None:
-    append_across_expiry(world, provider, lambda: with_credential(world, provider, "brief"))
 
 
 def pyiceberg_with_oauth2_outlives_its_token(world: World, provider: Provider) -> None:
@@ -117,9 +112,9 @@ def two_issuers_have_their_own_subjects(world: World, provider: Provider) -> Non
     assert world.whoami(corp)["user"].startswith("user:corp~")
     assert world.whoami(lab)["user"] == "user:lab~etl"
     world.grant(provider.group("engineers", "corp"), "read")
-    assert (world.namespaces(corp), world.namespaces(lab)) == (["shop"], [])
+    assert world.sees_shop(corp) and not world.sees_shop(lab)
     world.grant(other.group("engineers", "lab"), "read")
-    assert world.namespaces(lab) == ["shop"]
+    assert world.sees_shop(lab)
 
 
 def tarn_login_outlives_its_token(world: World, provider: Provider) -> None:
@@ -142,7 +137,6 @@ def tarn_login_outlives_its_token(world: World, provider: Provider) -> None:
 
 WITH_EACH_PROVIDER: list[Callable[[World, Provider], None]] = [
     tarn_login_outlives_its_token,
-    pyiceberg_with_credential_outlives_its_token,
     pyiceberg_with_oauth2_outlives_its_token,
     duckdb_outlives_its_token,
     an_expired_token_gets_401,
@@ -154,6 +148,11 @@ WITH_EACH_PROVIDER: list[Callable[[World, Provider], None]] = [
 
 # --- with Keycloak ---
 
+def pyiceberg_with_credential_outlives_its_token(world: World, provider: Provider) -> None:
+    """PyIceberg sends its old token along with its secret, which oidc-provider refuses."""
+    append_across_expiry(world, provider, lambda: with_credential(world, provider, "brief"))
+
+
 def other_claims_name_the_user_and_the_groups(world: World, provider: Provider) -> None:
     world.serve(provider.setting()
                 + ",subject-claim=preferred_username,groups-claim=realm_access.roles")
@@ -162,7 +161,10 @@ def other_claims_name_the_user_and_the_groups(world: World, provider: Provider) 
     assert "group:corp~engineers" in found["subjects"], found
 
 
-WITH_KEYCLOAK: list[Callable[[World, Provider], None]] = [other_claims_name_the_user_and_the_groups]
+WITH_KEYCLOAK: list[Callable[[World, Provider], None]] = [
+    pyiceberg_with_credential_outlives_its_token,
+    other_claims_name_the_user_and_the_groups,
+]
 
 
 # --- without a shared provider ---
@@ -177,7 +179,7 @@ def kept_keys_serve_while_the_provider_is_down(world: World) -> None:
     world.node.stop()  # the keys are only in its memory
     world.node.start()
     assert_error(world.send(seen, "/v1/config"), 503, "could not fetch the keys")
-    assert world.namespaces(world.administrator) == ["shop"]
+    assert world.sees_shop(world.administrator)
     provider.start()
     time.sleep(2)  # the pause after a failed fetch
     world.whoami(provider.token("etl"))
@@ -209,9 +211,9 @@ def kubernetes_with_keys_in_a_file(world: World) -> None:
                 "groups-claim=kubernetes.io.namespace")
     world.grant("user:k8s~system:serviceaccount:jobs:etl", "read")
     world.grant("group:k8s~reports", "read")
-    assert world.namespaces(cluster.token("jobs", "etl")) == ["shop"]
-    assert world.namespaces(cluster.token("jobs", "default")) == []
-    assert world.namespaces(cluster.token("reports", "default")) == ["shop"]
+    assert world.sees_shop(cluster.token("jobs", "etl"))
+    assert not world.sees_shop(cluster.token("jobs", "default"))
+    assert world.sees_shop(cluster.token("reports", "default"))
     assert_error(world.ask_whoami(cluster.token("jobs", "etl", cluster.issuer)), 401, "audience")
     assert cluster.paths == []
 

@@ -84,9 +84,11 @@ class World:
         """A PyIceberg catalog."""
         return engines.pyiceberg_catalog(self.node.uri, "lake", **properties)
 
-    def namespaces(self, token: str) -> list[str]:
-        """The namespaces that the holder of the token sees."""
-        return [name for name, in self.catalog(token=token).list_namespaces()]
+    def sees_shop(self, token: str) -> bool:
+        """Whether the holder of the token sees the namespace."""
+        answer = self.send(token, "/v1/lake/namespaces/shop")
+        assert answer.status_code in (200, 404), answer.text
+        return answer.status_code == 200
 
     def start_command(self, *words: str) -> "subprocess.Popen[str]":
         """Starts tarn with this node's address, and with its profiles in the case's folder."""
