@@ -192,7 +192,8 @@ def random_rights(chance: random.Random) -> dict[str, Any]:
 
 def meaning(rights: dict[str, Any]) -> set[Any]:
     """Each fact once. The grant option includes the grant; the administrator is left out."""
-    facts: set[Any] = {(role, m) for role, members in rights["roles"].items() for m in ["", *members]}
+    facts: set[Any] = {(role, member) for role, members in rights["roles"].items()
+                       for member in ["", *members]}
     for effect in ("grants", "forbids"):
         facts |= {(effect, s["to"], s["on"], privilege, s.get("network"), s.get("until"), option)
                   for s in rights[effect] for privilege in s["privileges"]

@@ -57,8 +57,9 @@ class World:
     def serve(self, flags: str = "", data: str = "data") -> None:
         """Starts a node, and names it in TARN_URI."""
         address = self.folder / f"{data}.address"
-        node = self.start(f"serve --data {data} --listen 127.0.0.1:0 --admin 127.0.0.1:0 --threads 1"
-                          f" --worker off --maintenance off --address-file {address} {flags}", data)
+        node = self.start(f"serve --data {data} --listen 127.0.0.1:0 --admin 127.0.0.1:0"
+                          f" --threads 1 --worker off --maintenance off --address-file {address}"
+                          f" {flags}", data)
         wait_for(lambda: node.poll() is not None or address.exists() and address.stat().st_size)
         assert node.poll() is None, self.read(f"{data}.err")
         addresses = json.loads(address.read_text())
