@@ -213,7 +213,7 @@ static void test_the_bytes_of_rows(void **state)
         {STR("At01234567"),
          STR("\1\x20"
              "0123456789abcdef0123456789abcdef"
-             "\x80\xd0\xea\xb6\xb7\x33\x80\xe0\xdb\xb2\xd4\x33\x0auser:admin\0")}};
+             "\x80\xd0\xea\xb6\xb7\x33\x80\x80\xdc\xb2\xd4\x33\x0auser:admin\0")}};
     change(fixture,
            CHANGES("{'action':'create-role','role':'r'},"
                    "{'action':'add-member','role':'r','subject':'x~bob'}," STATEMENT(
