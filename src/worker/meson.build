@@ -1,6 +1,6 @@
 worker_lib = static_library('worker',
-  'age.c', 'catalog_client.c', 'expire_rows.c', 'kinds.c', 'log_buffer.c', 'manifest_walk.c',
-  'move_storage_class.c', 'name.c', 'parallel.c', 'program.c', 'remote_table.c',
+  'age.c', 'append_rows.c', 'catalog_client.c', 'expire_rows.c', 'kinds.c', 'log_buffer.c',
+  'manifest_walk.c', 'move_storage_class.c', 'name.c', 'parallel.c', 'program.c', 'remote_table.c',
   'renewing_store.c', 'rewrite_manifests.c', 'scratch.c', 'snapshot_commit.c', 'task.c',
   'task_commit.c', 'task_per_table.c', 'tiers.c', 'verify_table.c', 'worker.c', 'worker_task.c',
   'compact/compact.c', 'compact/compact_cache.c', 'compact/compact_carry.c',
