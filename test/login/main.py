@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import audit
+import audit_export
 import grants
 import logins
 from world import World
@@ -28,7 +29,7 @@ def run(case: Callable[[World], None]) -> bool:
 
 def main() -> int:
     part = sys.argv[2] if len(sys.argv) > 2 else ""
-    cases = [case for case in logins.CASES + grants.CASES + audit.CASES
+    cases = [case for case in logins.CASES + grants.CASES + audit.CASES + audit_export.CASES
              if part in f"{case.__module__}.{case.__name__}"]
     with ThreadPoolExecutor(4) as pool:
         results = list(pool.map(run, cases))
