@@ -33,8 +33,9 @@ def numbers(world: World, where: str = "true") -> list[int]:
 
 def export_the_rest(world: World) -> int:
     """Afterwards the table must have each record once. Returns how many were added."""
+    newest = world.json("audit verify")["last"]
     done = world.json(EXPORT)
-    assert done["last"] == world.json("audit verify")["last"] - 1  # all but its own commit
+    assert done["last"] >= newest  # the table's creation and a worker add records meanwhile
     assert numbers(world) == list(range(1, done["last"] + 1))
     return int(done["exported"])
 
