@@ -65,7 +65,11 @@ def run_with(kind: type[Provider], functions: list[Callable[..., None]]) -> list
         try:
             if named:
                 provider.start()
-            return run_cases(named)
+            verdicts = run_cases(named)
+            if not all(verdicts):
+                log = textwrap.indent(nodes.tail(provider.log, 60), "    ")
+                print(f"# the log of {kind.name}:\n{log}")
+            return verdicts
         except RuntimeError as error:
             print(f"not ok {kind.name}: {error}")
             return [False]
