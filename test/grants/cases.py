@@ -347,6 +347,7 @@ ACCESS = [
     Case("TOKEN_CREATE", f"POST {M}/access/tokens", "server", "grant", {"user": "somebody"}),
     Case("TOKEN_LIST", f"GET {M}/access/tokens", "server", ""),
     Case("TOKEN_REVOKE", f"DELETE {M}/access/tokens/{{token}}", "server", "grant"),
+    Case("TENANT_LIST", f"GET {M}/access/tenants", "server", ""),
     Case("ROLE_LIST", f"GET {M}/access/roles", "server", "grant|audit"),
     Case("ACCESS_CHANGE", f"POST {M}/access/changes", "server", "grant",
          lambda o: {"changes": [{"action": "create-role", "role": o.name}]}),

@@ -7,7 +7,7 @@ import ipaddress
 from typing import Iterator, NamedTuple
 
 ALL = frozenset("describe read append write alter create drop maintain locate grant audit work "
-                "operate own".split())
+                "operate delegate own".split())
 INCLUDES = {name: {name} for name in ALL} | {
     "read": {"read", "describe"}, "append": {"append", "read", "describe"},
     "write": {"write", "append", "read", "describe"}, "alter": {"alter", "describe"},
@@ -17,6 +17,7 @@ VIEW = {"describe", "read", "alter", "drop", "grant", "own"}
 TABLE = VIEW | {"append", "write", "maintain"}
 GRANTABLE = {"view": VIEW, "table": TABLE, "namespace": TABLE | {"create"},
              "warehouse": TABLE | {"create", "locate", "audit"}, "server": set(ALL)}
+UNSEEING = {"work", "operate", "delegate"}
 NOW = "2050-01-01T00:00:00Z"  # conditions name times long before today or after this
 
 
@@ -88,15 +89,11 @@ def forbidden(caller: Caller, thing: Thing) -> set[str]:
     return {name for name in ALL if INCLUDES[name] & named} if named else named
 
 
-def is_managed(place: Thing, grant: Statement) -> bool:
-    """Ownership of something inside a managed namespace."""
-    return grant.privilege == "own" and any(thing.managed for thing in place.upwards()[1:])
-
-
 def privileges(caller: Caller, thing: Thing) -> set[str]:
     found: set[str] = set()
     for place, each in in_force(caller, thing, "grant"):
-        found |= ALL - {"grant"} if is_managed(place, each) else INCLUDES[each.privilege]
+        inside_managed = each.privilege == "own" and any(t.managed for t in place.upwards()[1:])
+        found |= ALL - {"grant"} if inside_managed else INCLUDES[each.privilege]
     return found - forbidden(caller, thing)
 
 
@@ -104,18 +101,25 @@ def may_grant(caller: Caller, thing: Thing, privilege: str) -> bool:
     """By `grant`, or by the grant option of a privilege that the caller has."""
     has = privileges(caller, thing)
     return "grant" in has or privilege in has and any(
-        each.option and not is_managed(place, each) and privilege in INCLUDES[each.privilege]
-        for place, each in in_force(caller, thing, "grant"))
+        each.option and each.privilege != "own" and privilege in INCLUDES[each.privilege]
+        for _, each in in_force(caller, thing, "grant"))
 
 
 def has_grant_inside(caller: Caller, thing: Thing) -> bool:
+    """On something inside it, or for all tables in it that have a property."""
+    inside = [each for inner in thing.downwards() if inner is not thing
+              for each in inner.statements]
+    for each in (each for place in thing.upwards() for each in place.statements):
+        asked = dict(each.condition)
+        if "property" in asked and each.privilege not in UNSEEING and holds(
+                each, caller, Thing("table", properties={asked["property"]: asked["value"]})):
+            inside.append(each)
     return "describe" not in forbidden(caller, thing) and any(
-        each.effect == "grant" and each.subject in caller.subjects
-        for inner in thing.downwards() if inner is not thing for each in inner.statements)
+        each.effect == "grant" and each.subject in caller.subjects for each in inside)
 
 
 def sees(caller: Caller, thing: Thing) -> bool:
-    showing = privileges(caller, thing) - {"work", "operate"}
+    showing = privileges(caller, thing) - UNSEEING
     if thing.kind in ("table", "view"):
         return bool(showing - {"create", "locate", "audit"})
     return thing.kind == "server" or bool(showing) or has_grant_inside(caller, thing)

@@ -200,7 +200,7 @@ def test_two_tenants(lab: Lab) -> None:
     feed = admin.ok("POST", f"/v1/{theirs.w}/events", {"page-size": 1})["continuation-token"]
     lists: list[tuple[str, str, Any]] = [("GET", f"{MANAGE}/{part}", None) for part in (
         "info", "warehouse", "tasks", f"tasks?job={theirs.name}", "jobs", "workers",
-        "access/tokens", "access/roles", "audit?after=0")]
+        "access/tokens", "access/roles", "access/tenants", "audit?after=0")]
     lists += [("GET", "/api/management/v1/catalogs", None), ("GET", "/v1/config", None),
               ("POST", MANAGE + "/access/grants", {}),
               ("POST", MANAGE + "/access/grants", {"subject": "user:bob"}),

@@ -18,6 +18,7 @@ from test_engines import ROWS, run_task
 SALARIES = "/v1/lake/namespaces/vault/tables/salaries"
 CHANGES, RENAME = MANAGE + "/access/changes", "/v1/lake/tables/rename"
 TRANSACTION = "/v1/lake/transactions/commit"
+PATHS = [f"write.{name}.path" for name in ("metadata", "data", "object-storage", "folder-storage")]
 IN_SHOP = on("namespace", "shop")
 
 
@@ -168,8 +169,7 @@ def located(place: str) -> dict[str, tuple[str, Json]]:
                                  properties({"write.metadata.path": place + "/h"})),
              "namespace": ("/v1/lake/namespaces", {"namespace": ["shop", "i"],
                                                    "properties": {"location": place + "/i"}})}
-    for number, name in enumerate(("write.metadata.path", "write.data.path",
-                                   "write.object-storage.path", "write.folder-storage.path")):
+    for number, name in enumerate(PATHS):
         chosen = {name: f"{place}/p{number}"}
         found[name] = ORDERS, properties(chosen)
         found[f"create with {name}"] = SHOP + "/tables", table_body(f"p{number}", properties=chosen)
@@ -193,8 +193,13 @@ def test_chosen_locations(lab: Lab) -> None:
         assert len(list(pathlib.Path(vault.removeprefix("file://")).iterdir())) == 1
         if allowed == "with locate":
             admin.grant("eve", "locate", on("warehouse"))
-        for request in located(home if allowed == "inside" else vault).values():
-            eve.ok("POST", *request)
+        for name, request in located(home if allowed == "inside" else vault).items():
+            if allowed == "inside" and ".path" in name:  # these must lie inside their table
+                eve.lacks("locate", "POST", *request)
+            elif allowed != "inside" or name != "view's metadata":
+                eve.ok("POST", *request)
+        own = eve.metadata()["location"]
+        eve.ok("POST", ORDERS, properties({name: f"{own}/{name}" for name in PATHS}))
 
 
 def test_register(lab: Lab) -> None:

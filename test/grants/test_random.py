@@ -32,7 +32,7 @@ CONDITIONS: list[dict[str, str]] = [
     {"property": "access.class", "value": "public", "network": "127.0.0.1/32", "until": FUTURE}]
 ADDRESSES = ["127.0.0.1", "10.127.255.255", "10.128.0.0", "2001:db8::1"]  # only named, in explain
 # Forbids of `everyone` bind the administrator too, who must stay able to run the test.
-HARMLESS = {"read", "append", "write", "maintain", "locate", "work"}
+HARMLESS = {"read", "append", "write", "maintain", "locate", "work", "delegate"}
 STATEMENTS = range(25, 60)  # so that about half of the requests are allowed
 LEAVES = ("table", "view")
 
