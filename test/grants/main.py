@@ -24,12 +24,16 @@ TEST_TIMEOUT_S = 600
 SLOW_FIRST = ("test_random", "test_cluster", "test_engines")
 
 
+def title(module: str, name: str) -> str:
+    return f"{module.removeprefix('test_')}.{name.removeprefix('test_')}"
+
+
 def discover(patterns: list[str]) -> list[tuple[str, str]]:
     """Module and function of each test whose name holds a pattern; all without any."""
     paths = sorted(HERE.glob("test_*.py"), key=lambda path: (path.stem not in SLOW_FIRST, path))
     tests = [(path.stem, name) for path in paths
              for name in re.findall(r"^def (test_\w+)", path.read_text(), re.MULTILINE)]
-    return [test for test in tests if not patterns or any(p in ".".join(test) for p in patterns)]
+    return [test for test in tests if not patterns or any(p in title(*test) for p in patterns)]
 
 
 def give_up(*_: object) -> None:
@@ -54,7 +58,7 @@ def run_one(module: str, name: str, binary: str) -> tuple[str, str]:
         verdict, text = "FAIL", "\n" + traceback.format_exc()
     signal.alarm(0)
     seconds = time.monotonic() - begin
-    return verdict, f"{verdict:4}  {seconds:5.1f} s  {module[5:]}.{name[5:]}  {text}".rstrip()
+    return verdict, f"{verdict:4}  {seconds:5.1f} s  {title(module, name)}  {text}".rstrip()
 
 
 def main() -> int:
