@@ -205,10 +205,10 @@ static void fetched(struct pool_job *job, status result)
 static bool waits_for_keys(const struct authenticator *self, struct http_exchange *exchange,
                            const struct credentials *shown)
 {
-    if (credentials_form_of(shown->secret) != FORM_JWT ||
-        !oidc_wants_keys(self->checking->oidc, shown->secret, exchange->arena))
+    if (credentials_form_of(shown->secret) != FORM_JWT)
         return false;
-    struct fetch *fetch = ARENA_NEW(exchange->arena, struct fetch);
+    const char *issuer = oidc_wants_keys(self->checking->oidc, shown->secret, exchange->arena);
+    struct fetch *fetch = issuer == NULL ? NULL : ARENA_NEW(exchange->arena, struct fetch);
     if (fetch == NULL)
         return false;
     *fetch = (struct fetch){self, exchange, *shown, {.work = fetch_keys, .done = fetched}};
@@ -216,8 +216,9 @@ static bool waits_for_keys(const struct authenticator *self, struct http_exchang
     /* The connection may end meanwhile. */
     exchange->channel.certificate_name =
         arena_copy(exchange->arena, exchange->channel.certificate_name);
+    /* Each issuer has a queue of its own, so one that hangs does not delay the others. */
     return is_ok(
-        pool_job_submit(self->pool, self->checking->env, str_hash(STR("oidc")), &fetch->job));
+        pool_job_submit(self->pool, self->checking->env, str_hash(str_from(issuer)), &fetch->job));
 }
 
 static void describe(const struct authenticator *self, struct http_exchange *exchange)

@@ -173,11 +173,11 @@ static enum need need_of(const struct provider *provider, const struct jwt *jwt,
     return now_ms >= provider->next_unknown_key_ms ? NEED_UNKNOWN_KEY : NEED_NOTHING;
 }
 
-bool oidc_wants_keys(struct oidc *oidc, struct str token, struct arena *arena)
+const char *oidc_wants_keys(struct oidc *oidc, struct str token, struct arena *arena)
 {
     struct candidate candidate;
     if (!is_ok(read_candidate(oidc, token, arena, NULL, &candidate)))
-        return false;
+        return NULL;
     struct provider *provider = candidate.provider;
     uint64_t now_ms = monotonic_ms(oidc);
     pthread_mutex_lock(&provider->lock);
@@ -187,7 +187,7 @@ bool oidc_wants_keys(struct oidc *oidc, struct str token, struct arena *arena)
     if (need == NEED_REFRESH)
         provider->next_choice_ms = now_ms + CHOSEN_PAUSE_MS;
     pthread_mutex_unlock(&provider->lock);
-    return need != NEED_NOTHING;
+    return need == NEED_NOTHING ? NULL : provider->issuer->rules.name;
 }
 
 /* --- fetching --- */

@@ -21,8 +21,9 @@ struct oidc_identity {
     size_t group_count;
     uint64_t expires_ms; /* unix time, with the allowance for clocks that differ */
 };
-/* Whether oidc_fetch_keys should run before the token is verified. Any thread; does not block. */
-bool oidc_wants_keys(struct oidc *oidc, struct str token, struct arena *arena);
+/* The name of the token's issuer if oidc_fetch_keys should run before the token is verified, else
+ * NULL. Any thread; does not block. */
+const char *oidc_wants_keys(struct oidc *oidc, struct str token, struct arena *arena);
 /* Fetches the keys of the token's issuer. Any thread; blocks for some seconds at most. */
 void oidc_fetch_keys(struct oidc *oidc, struct str token, struct arena *arena);
 /* Any thread; does not block. The result is in the arena. UNAUTHENTICATED: the token is not valid.

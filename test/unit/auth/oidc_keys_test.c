@@ -45,9 +45,9 @@ static void one_request_refreshes_old_keys(void **state)
     struct stand_in *s = *state;
     struct str token = begin(s, "");
     s->elapsed_ms = 10 * MINUTE - 1;
-    assert_false(oidc_wants_keys(s->oidc, token, &s->arena));
+    assert_null(oidc_wants_keys(s->oidc, token, &s->arena));
     s->elapsed_ms += 1;
-    assert_true(oidc_wants_keys(s->oidc, token, &s->arena));
+    assert_non_null(oidc_wants_keys(s->oidc, token, &s->arena));
     assert_accepted(s, token);
     assert_int_equal(s->keys_count, 1);
     s->elapsed_ms += 2 * SECOND; /* the chosen request has not fetched them */
@@ -204,7 +204,7 @@ static void *run_request(void *context)
     struct oidc_identity identity;
     struct arena arena;
     arena_init(&arena, allocator_heap(), 1 << 20);
-    if (oidc_wants_keys(request->oidc, request->token, &arena))
+    if (oidc_wants_keys(request->oidc, request->token, &arena) != NULL)
         oidc_fetch_keys(request->oidc, request->token, &arena);
     request->code = oidc_verify(request->oidc, request->token, &arena, NULL, &identity).code;
     arena_deinit(&arena);

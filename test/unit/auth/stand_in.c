@@ -137,7 +137,7 @@ void stand_in_trust(struct stand_in *s, const char *options)
 int32_t stand_in_ask(struct stand_in *s, struct str token)
 {
     diag_reset(&s->diag);
-    if (oidc_wants_keys(s->oidc, token, &s->arena))
+    if (oidc_wants_keys(s->oidc, token, &s->arena) != NULL)
         oidc_fetch_keys(s->oidc, token, &s->arena);
     return oidc_verify(s->oidc, token, &s->arena, &s->diag, &s->identity).code;
 }
