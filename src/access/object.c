@@ -245,7 +245,15 @@ void access__statement_write(struct json_writer *w, struct str subject,
 void access_note(struct access_context *access, const struct access_object *object)
 {
     struct json_writer w;
+    struct buf text;
     if (!access->is_enforced || access->catalog.batch == NULL || access->object_count == NOTED_MAX)
+        return;
+    buf_init(&text, access->catalog.arena, SIZE_MAX);
+    json_writer_init(&w, &text);
+    access__object_write(&w, object);
+    /* Quotes in names are escaped, so one object's text is never a part of another's. */
+    if (access->objects.size > 0 && text.size > 0 &&
+        memmem(access->objects.data, access->objects.size, text.data, text.size) != NULL)
         return;
     if (access->object_count++ > 0)
         buf_byte(&access->objects, ',');

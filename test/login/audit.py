@@ -40,6 +40,15 @@ def tail_and_search(world: World) -> None:
     assert sequences(world.read("follower.out")) == [last, last + 1]
 
 
+def record_names_an_object_once(world: World) -> None:
+    world.serve_shop()
+    shop = {"type": "namespace", "namespace": ["shop"]}
+    world.post("/management/v1/access/changes", {"changes": [
+        {"action": "grant", "subject": f"user:u{i}", "privileges": ["read"], "on": on}
+        for i in range(20) for on in (shop, {**shop, "type": "table", "name": "orders"})]})
+    assert len(world.json("audit tail -n 1")["objects"]) == 2
+
+
 def verify_finds_the_first_bad_record(world: World) -> None:
     world.serve_shop()
     world.tarn("""ns create '"größe / \\ ""x"" \u2028"'""")
@@ -72,4 +81,5 @@ def reader_falls_behind(world: World) -> None:
     wait_for(lambda: "records 3 to 8 are missing" in world.read("follower.err"))
 
 
-CASES = [tail_and_search, verify_finds_the_first_bad_record, reader_falls_behind]
+CASES = [record_names_an_object_once,
+         tail_and_search, verify_finds_the_first_bad_record, reader_falls_behind]
