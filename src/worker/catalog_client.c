@@ -233,6 +233,15 @@ static status fetch_token(struct remote *remote, struct arena *arena, struct str
     return OK;
 }
 
+struct str remote_token(const struct remote *remote, struct arena *arena)
+{
+    const struct remote_tokens *tokens = remote->tokens;
+    struct str token = tokens == NULL ? STR("") : tokens->newest(tokens, STR(""), arena);
+    if (token.size > 0 || remote->authorization.size == 0)
+        return token;
+    return str_from_pos(remote->authorization, STR("Bearer ").size);
+}
+
 status remote_authorize(struct remote *remote, struct arena *arena,
                         const struct remote_options *options, struct diag *diag)
 {

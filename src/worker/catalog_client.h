@@ -51,6 +51,8 @@ status remote_connect(const char *uri, struct transport_tls tls, struct diag *di
 /* Makes later requests carry the token of `options`, which is fetched if they have a credential. */
 status remote_authorize(struct remote *remote, struct arena *arena,
                         const struct remote_options *options, struct diag *diag);
+/* The bearer token of the next request; empty: none. */
+struct str remote_token(const struct remote *remote, struct arena *arena);
 /* Fetches the configuration, and a token if there is a credential. Texts live in the arena. */
 status remote_open(struct arena *arena, const struct remote_options *options, struct diag *diag,
                    struct remote *out);

@@ -12,7 +12,7 @@
 
 #include <inttypes.h>
 
-enum { VARIABLES_MAX = 8, EVIDENCE_BYTES = 1500 };
+enum { VARIABLES_MAX = 9, EVIDENCE_BYTES = 1500 };
 enum { CODE_AGAIN = 75, CODE_CONFLICT = 76, CODE_SIGNAL = 128 }; /* 75: EX_TEMPFAIL */
 
 /* A running program, and the current line of each of its two output streams. */
@@ -106,6 +106,7 @@ static status environment(struct worker_task *task, struct diag *diag,
     (void)json_as_str(json_get(task->input, "warehouse"), &table.warehouse);
     add(task, out, &count, "TARN_TASK", fence);
     add(task, out, &count, "TARN_URI", task->remote->uri);
+    add(task, out, &count, "TARN_TOKEN", remote_token(task->remote, task->arena));
     add(task, out, &count, "TARN_CA_CERT", str_from(task->remote->tls.ca));
     add(task, out, &count, "TARN_CLIENT_CERT", str_from(task->remote->tls.cert));
     add(task, out, &count, "TARN_CLIENT_KEY", str_from(task->remote->tls.key));

@@ -202,6 +202,18 @@ def worker_follows_its_token_file(world: World) -> None:
     assert worker.poll() is None
 
 
+def program_gets_the_token_of_its_worker(world: World) -> None:
+    world.serve_shop()
+    world.tarn("grant work on server to runner")
+    world.write("program", f"#!/bin/sh\n{world.binary} whoami >who.new && mv who.new who\n")
+    (world.folder / "program").chmod(0o755)
+    world.start(f"worker --token {world.token_of('runner')} --run mine=./program"
+                " --scratch scratch", "worker")
+    world.post("/management/v1/tasks", {"kind": "mine", "queue": "tables"})
+    wait_for((world.folder / "who").exists)
+    assert "user:runner" in world.read("who")
+
+
 def connect_names_the_token(world: World) -> None:
     world.serve_shop()
     for engine in ("spark", "trino", "flink", "duckdb", "pyiceberg"):
@@ -222,4 +234,5 @@ def connect_names_the_token(world: World) -> None:
 
 CASES = [device_flow_slows_down, device_flow_and_refresh, connect_names_the_token, first_steps,
          later_and_recovery, tokens, profiles_of_two_servers, token_stays_with_its_server,
-         profile_keeps_the_authority, worker_follows_its_token_file]
+         profile_keeps_the_authority, worker_follows_its_token_file,
+         program_gets_the_token_of_its_worker]
