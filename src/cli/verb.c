@@ -8,6 +8,9 @@
 #include "cli/args.h"
 #include "cli/suggest.h"
 
+#include <stdlib.h>
+#include <unistd.h>
+
 int verb_begin(struct cli *cli, bool is_object, struct name *out_name, struct client *out_client)
 {
     struct diag diag = {.count = 0};
@@ -283,4 +286,14 @@ int verb_drop(struct cli *cli, const char *kind, const char *what)
         exit_code = verb_send(&client, "DELETE", path, STR(""), &name, kind, done.data);
     client_close(&client);
     return exit_code;
+}
+
+const char *verb_scratch(struct cli *cli)
+{
+    const char *root = getenv("TMPDIR");
+    if (args_has(cli->args, "scratch"))
+        return args_get(cli->args, "scratch");
+    return arena_printf(cli->arena, "%s/tarn-scratch-%u",
+                        root != NULL && root[0] != 0 ? root : "/tmp", (unsigned)getuid())
+        .data;
 }

@@ -30,3 +30,5 @@ status verb_write_assignments(struct json_writer *w, const char *const *words, s
 int verb_list(struct cli *cli, const char *kind);
 int verb_rename(struct cli *cli, const char *kind);
 int verb_drop(struct cli *cli, const char *kind, const char *what);
+/* The folder of --scratch, or the default. NULL: no memory. */
+const char *verb_scratch(struct cli *cli);

@@ -4,6 +4,7 @@
 import json
 import random
 import shlex
+from pathlib import Path
 from typing import Any
 
 import yaml
@@ -210,5 +211,13 @@ def any_file_follows_any_other(world: World) -> None:
         assert meaning(world.json("access export")) == meaning(rights)
 
 
+def manual_lists_the_operations(world: World) -> None:
+    table = "".join(f"| `{row['operation']}` | {row['object']} | {row['needs']} |\n"
+                    for row in world.json("access operations"))
+    manual = (Path(__file__).resolve().parents[2] / "docs" / "access-api.md").read_text()
+    assert manual.endswith(f"| --- |\n{table}"), f"docs/access-api.md should end with:\n{table}"
+
+
 CASES = [any_file_follows_any_other, grant_and_ask, roles_and_conditions, mistakes,
-         file_makes_the_server_equal, odd_names_survive, applying_user_keeps_its_right]
+         file_makes_the_server_equal, odd_names_survive, applying_user_keeps_its_right,
+         manual_lists_the_operations]

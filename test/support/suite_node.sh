@@ -9,6 +9,8 @@ node=
 passed=0
 failed=0
 unset TARN_URI TARN_ADMIN_URI TARN_DATA TARN_CONFIG TARN_WAREHOUSE TARN_WAREHOUSES
+unset TARN_TOKEN TARN_PROFILE
+export XDG_CONFIG_HOME="$folder/config"
 
 finish() {
     [ -z "$node" ] || kill "$node" 2>/dev/null

@@ -17,8 +17,6 @@
 #include "worker/append_rows.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
-#include <unistd.h>
 
 #define KEY_SEQUENCE "tarn.audit.sequence"
 #define KEY_HASH "tarn.audit.hash"
@@ -376,20 +374,10 @@ static int run(struct exporter *exporter, uint32_t every_ms)
 }
 
 /* The workers' folder. */
-static const char *scratch_root(struct cli *cli)
-{
-    const char *root = getenv("TMPDIR");
-    if (args_has(cli->args, "scratch"))
-        return args_get(cli->args, "scratch");
-    return arena_printf(cli->arena, "%s/tarn-scratch-%u",
-                        root != NULL && root[0] != 0 ? root : "/tmp", (unsigned)getuid())
-        .data;
-}
-
 int cli_audit_export(struct cli *cli)
 {
     struct exporter exporter = {
-        .cli = cli, .scratch = scratch_root(cli), .follows = args_has(cli->args, "follow")};
+        .cli = cli, .scratch = verb_scratch(cli), .follows = args_has(cli->args, "follow")};
     struct remote *remote = &exporter.catalog.remote;
     const char *every = args_get(cli->args, "every");
     uint64_t every_ms = EVERY_MS;

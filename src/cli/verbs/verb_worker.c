@@ -7,6 +7,7 @@
 #include "cli/client.h"
 #include "cli/settings.h"
 #include "cli/signals.h"
+#include "cli/verb.h"
 #include "net/http/http_server.h"
 #include "net/log_sink.h"
 #include "net/process_metrics.h"
@@ -73,14 +74,6 @@ static const char *default_name(struct cli *cli)
 }
 
 /* A folder of this user alone, since another user's could not be written to. */
-static const char *default_scratch(struct cli *cli)
-{
-    const char *root = getenv("TMPDIR");
-    return arena_printf(cli->arena, "%s/tarn-scratch-%u",
-                        root != NULL && root[0] != 0 ? root : "/tmp", (unsigned)getuid())
-        .data;
-}
-
 static status read_limits(struct cli *cli, struct worker_options *options, struct diag *diag)
 {
     const char *idle = args_get(cli->args, "idle");
@@ -102,9 +95,8 @@ static status read_limits(struct cli *cli, struct worker_options *options, struc
 static status read_options(struct cli *cli, struct worker_options *options, struct diag *diag)
 {
     const char *name = args_get(cli->args, "name");
-    const char *scratch = args_get(cli->args, "scratch");
     *options = (struct worker_options){.name = name != NULL ? name : default_name(cli),
-                                       .scratch = scratch != NULL ? scratch : default_scratch(cli),
+                                       .scratch = verb_scratch(cli),
                                        .memory_bytes = memory_default,
                                        .scratch_bytes = scratch_default};
     if (options->name == NULL || options->scratch == NULL)
