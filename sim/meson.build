@@ -12,7 +12,8 @@ executable('tarn-lincheck', 'lincheck_main.c', dependencies: lincheck_dep)
 core_sim_sources = files('core_check.c', 'core_client.c', 'core_disk.c', 'core_events.c',
   'core_fault.c', 'core_live.c', 'core_net.c', 'core_node.c', 'core_run.c', 'core_swarm.c',
   'queue.c', 'rare.c', 'tell.c')
-world_sim_sources = files('world_catalog.c', 'world_client.c', 'world_fault.c',
+world_sim_sources = files('world_access.c', 'world_access_command.c', 'world_access_judge.c',
+  'world_catalog.c', 'world_client.c', 'world_fault.c',
   'world_jobs.c', 'world_jobs_judge.c',
   'world_judge.c', 'world_model.c', 'world_node.c', 'world_run.c', 'world_wal.c',
   '../test/support/env_sim.c', '../test/support/env_sim_image.c', '../test/support/env_sim_world.c')

@@ -36,6 +36,7 @@ enum {
 #define MS UINT64_C(1000000)
 
 struct world;
+struct world_access;
 struct world_catalog;
 struct world_jobs;
 
@@ -218,6 +219,7 @@ struct world {
     uint64_t acked_writes;
     struct world_catalog *catalog; /* NULL: nobody uses it */
     struct world_jobs *jobs;       /* NULL: there are no workers */
+    struct world_access *access;   /* NULL: there are no users */
     uint64_t next_index;           /* of the log, to be judged */
     hlc_stamp stamp;               /* of the entry before */
     bool is_over;                  /* what is answered now is not judged */

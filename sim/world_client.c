@@ -8,6 +8,7 @@
  * the same key, as a client with an idempotency key does.
  */
 #include "sim/world.h"
+#include "sim/world_access.h"
 #include "sim/world_catalog.h"
 #include "sim/world_jobs.h"
 
@@ -241,6 +242,10 @@ void world_forwarded(struct world *world, struct world_node *node,
         world_catalog_forwarded(world, node, message);
         return;
     }
+    if (world_access_is((struct str){message->bytes, message->size})) {
+        world_access_forwarded(world, node, message);
+        return;
+    }
     ASSERT(message->size == sizeof(words));
     struct world_operation *operation = operation_new(world, node);
     memcpy(words, message->bytes, sizeof(words));
@@ -364,6 +369,8 @@ void world_client_turn(struct world *world)
         node->busy_until_ns <= world->now_ns) {
         if (world->jobs != NULL && (world_jobs_only(world) || world_chance(world, 1, 2)))
             world_jobs_turn(world, node);
+        else if (world_access_wants_turn(world))
+            world_access_turn(world, node);
         else if (world->catalog != NULL && world_chance(world, 1, 2))
             world_catalog_turn(world, node);
         else if (what < 2)
@@ -409,6 +416,7 @@ size_t world_open_operations(const struct world *world)
     size_t count = 0;
     for (const struct world_operation *at = world->open; at != NULL; at = at->next)
         count++;
+    count += world_access_open(world);
     return count + (world->catalog == NULL ? 0 : world_catalog_open(world));
 }
 

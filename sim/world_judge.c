@@ -6,6 +6,7 @@
  * the first one to do so decides the order. Once applied, every node must have equal digests
  * (world_node.c), so what is checked once holds for all.
  */
+#include "sim/world_access.h"
 #include "sim/world_catalog_internal.h"
 #include "sim/world_jobs.h"
 
@@ -62,6 +63,8 @@ static void look_at(struct world *world, const struct raft_entry *entry)
     world->stamp = payload.stamp;
     if (world->catalog != NULL)
         look_at_catalog(world, &payload, entry->index);
+    if (world->access != NULL)
+        world_access_committed(world, entry->index, payload);
     if (world->jobs != NULL)
         world_jobs_committed(world, entry->index, &payload);
 }
@@ -70,7 +73,8 @@ void world_committed(struct world *world, struct world_node *node)
 {
     const struct raft *raft = replica_raft(node->replica);
     struct kv_store *store = replica_store(node->replica);
-    if (raft == NULL || store == NULL || (world->catalog == NULL && world->jobs == NULL))
+    bool is_judged = world->catalog != NULL || world->jobs != NULL || world->access != NULL;
+    if (raft == NULL || store == NULL || !is_judged)
         return;
     uint64_t known = u64_max(kv_store_meta(store).applied_index, raft_commit_index(raft));
     for (; world->next_index <= known; world->next_index++) {

@@ -4,6 +4,7 @@
  * judgement of what clients saw.
  */
 #include "sim/world.h"
+#include "sim/world_access.h"
 #include "sim/world_catalog.h"
 #include "sim/world_jobs.h"
 
@@ -247,6 +248,7 @@ static void end(struct world *world)
     world_free_operations(world);
     world_catalog_destroy(world);
     world_jobs_destroy(world);
+    world_access_destroy(world);
     sim_queue_deinit(&world->queue);
     metrics_destroy(world->metrics);
     mem_free(world);
@@ -267,6 +269,7 @@ void world_sim_run(const struct sim_options *options, struct sim_result *out)
     if (setjmp(world->failed) == 0) {
         draw(world);
         world_jobs_create(world);
+        world_access_create(world);
         begin(world);
         world_run_for(world, between(world, 1000, 8000) * MS);
         world_live(world);
