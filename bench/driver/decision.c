@@ -112,14 +112,19 @@ static status make_users(struct scene *scene)
     buf_init(&answer, &scene->arena, SIZE_MAX);
     scene->admin.proof = PROOF_BOOTSTRAP;
     TRY(access_begin(access, RULE_ACCESS_INIT));
-    for (unsigned i = 0; i < USERS; i++) {
+    struct access_new_token token = token_of(scene, 0);
+    TRY(access_init(access, NULL, &token, &answer));
+    TRY(apply(scene));
+    scene->admin = (struct access_caller){PROOF_TOKEN, .token_hash = token.hash};
+    TRY(begin(scene, true));
+    buf_init(&answer, &scene->arena, SIZE_MAX);
+    TRY(access_begin(access, RULE_TOKEN_CREATE));
+    for (unsigned i = 1; i < USERS; i++) {
         struct str body = arena_printf(&scene->arena, "{\"user\":\"u%u\"}", i);
         scene->hashes[i][0] = hash128(body, 0);
-        struct access_new_token token = token_of(scene, i);
-        TRY(i == 0 ? access_init(access, NULL, &token, &answer)
-                   : access_token_create(access, parsed(scene, body), &token, &answer));
+        token = token_of(scene, i);
+        TRY(access_token_create(access, parsed(scene, body), &token, &answer));
     }
-    scene->admin = (struct access_caller){PROOF_TOKEN, .token_hash = token_of(scene, 0).hash};
     return apply(scene);
 }
 

@@ -117,7 +117,7 @@ static const struct engine engines[] = {
      "@IF_TOKEN@#   iceberg.rest-catalog.oauth2.credential=CLIENT-ID:SECRET\n"
      "@IF_TOKEN@#   iceberg.rest-catalog.oauth2.server-uri=TOKEN-ENDPOINT\n"
      "@IF_TOKEN@#   iceberg.rest-catalog.oauth2.scope=SCOPE\n"
-     "@IF_TOKEN@#   iceberg.rest-catalog.oauth2.token-exchange-enabled=false\n"
+     "@IF_TOKEN@#   iceberg.rest-catalog.oauth2.token-refresh-enabled=false\n"
      "# tables on S3; for another server than Amazon's also s3.endpoint and\n"
      "# s3.path-style-access=true\n"
      "iceberg.rest-catalog.vended-credentials-enabled=true\n"
