@@ -8,6 +8,8 @@
  * N2  An idle snapshot's transaction is reset: it holds a reader slot but pins no page. Renewing it
  *     takes no lock of the file; beginning a new one does.
  * N3  Values are borrowed from the map, and are valid while the transaction is open.
+ * N4  Single rows are read through one cursor. It finds a row on the page of the last one without
+ *     a search from the root, and a request mostly reads neighbours.
  *
  * A bad disk sector below the map causes a SIGBUS, not a status: the process ends, and the store is
  * rebuilt or moved. (LMDB works that way; checked reads would copy every value.)
@@ -22,6 +24,7 @@ struct lmdb_snapshot {
     struct kv_snapshot snapshot;
     struct lmdb_store *owner;
     MDB_txn *txn;
+    MDB_cursor *finder;          /* N4 */
     struct lmdb_snapshot *older; /* also links the idle ones */
     struct lmdb_snapshot *newer;
 };
@@ -156,7 +159,7 @@ static status snapshot_get(struct kv_reader *self, struct str key, struct diag *
     struct lmdb_snapshot *snapshot = snapshot_of(self);
     MDB_val name = {key.size, (void *)(uintptr_t)key.data};
     MDB_val value;
-    int rc = mdb_get(snapshot->txn, snapshot->owner->state, &name, &value);
+    int rc = mdb_cursor_get(snapshot->finder, &name, &value, MDB_SET);
     if (rc != 0 && rc != MDB_NOTFOUND)
         return lmdb__fail(diag, rc, "read", snapshot->owner->path);
     *out_found = rc == 0;
@@ -172,6 +175,8 @@ static const struct kv_reader_ops reader_ops = {.get = snapshot_get, .scan = sna
 static void snapshot_destroy(struct lmdb_snapshot *snapshot)
 {
     struct allocator *allocator = snapshot->owner->allocator;
+    if (snapshot->finder != NULL)
+        mdb_cursor_close(snapshot->finder);
     if (snapshot->txn != NULL)
         mdb_txn_abort(snapshot->txn);
     allocator->release(allocator, snapshot, sizeof(*snapshot));
@@ -225,6 +230,10 @@ static status snapshot_begin(struct lmdb_store *store, struct diag *diag,
         snapshot->snapshot.close = snapshot_close;
         rc = mdb_txn_begin(store->mdb, NULL, MDB_RDONLY, &snapshot->txn);
     }
+    if (rc == 0 && snapshot->finder != NULL)
+        rc = mdb_cursor_renew(snapshot->txn, snapshot->finder);
+    else if (rc == 0)
+        rc = mdb_cursor_open(snapshot->txn, store->state, &snapshot->finder);
     if (rc != 0) {
         snapshot_destroy(snapshot);
         return lmdb__fail(diag, rc, "open a snapshot of", store->path);
