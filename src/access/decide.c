@@ -74,17 +74,22 @@ static status visit_level(struct access_context *access, struct walk *walk,
                           const struct access_object *on)
 {
     uint32_t reaching = walk->object->kind == ACCESS_KEYS ? (uint32_t)ACCESS_REACHES_KEYS : ~0u;
+    struct key key = access__grant_key(on, STR(""));
+    size_t object_size = key.size;
     for (size_t i = 0; i < access->subject_count; i++) {
         struct str value = {"", 0};
         bool found = false;
         if ((access->subjects[i].places & access__place(on->kind)) == 0)
             continue;
         walk->subject = access->subjects[i].name;
-        struct key key = access__grant_key(on, walk->subject);
-        if (on->kind == ACCESS_KEYS)
+        if (on->kind == ACCESS_KEYS) {
+            key = access__grant_key(on, walk->subject);
             TRY(access__each(access, &key, visit_prefix, walk));
-        else
-            TRY(kv_get(access->catalog.view, key_str(&key), access->catalog.diag, &value, &found));
+            continue;
+        }
+        key.size = object_size;
+        key_bytes(&key, walk->subject);
+        TRY(kv_get(access->catalog.view, key_str(&key), access->catalog.diag, &value, &found));
         if (found)
             TRY(visit_row(access, walk, on, value, reaching));
     }
