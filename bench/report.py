@@ -40,8 +40,10 @@ HEADLINES = {
         ("history", "publish=async, 10000 snapshots", "wait_over_copy"),
     "client's wait over that copy, with `publish=sync`":
         ("history", "publish=sync, 10000 snapshots", "wait_over_copy"),
-    "commits per second with TLS and client certificates over those without, 64 clients":
+    "commits per second with TLS, tokens, grants and audit over those without, 64 clients":
         ("access", "64 clients", "commits_ratio_secured"),
+    "one decision among 100,000 grants, 99th percentile (us)":
+        ("access", "100000 grants", "decision_p99_us"),
     "loading a table of 10,000 snapshots (us)":
         ("load", "10000 snapshots, all", "latency_p50"),
     "time of the reference server for that load over tarn's":

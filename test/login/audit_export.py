@@ -111,8 +111,12 @@ def exporters_at_once(world: World) -> None:
 def follower_ignores_its_own_commit(world: World) -> None:
     world.serve_shop()
     world.start(f"{EXPORT} --follow --every 50ms -o json", "follower")
+
+    def wait_for_lines(count: int) -> None:
+        wait_for(lambda: world.read("follower.out").count("\n") >= count)
+
     for commits in (1, 2):
-        wait_for(lambda n=commits: world.read("follower.out").count("\n") >= n)
+        wait_for_lines(commits)
         time.sleep(0.5)
         assert len(load(world).snapshots()) == commits
         assert numbers(world) == list(range(1, world.json("audit verify")["last"]))
