@@ -39,7 +39,7 @@ static void read_bearer(struct str token, struct credentials *out)
     const struct str mark = STR("tarn-task:");
     ptrdiff_t tilde = str_starts(token, mark) ? -1 : str_find(token, '~');
     struct str rest = str_from_pos(token, (size_t)(tilde + 1));
-    out->secret = token;
+    out->secret = str_is(token, "None") ? STR("") : token; /* PyIceberg without a token */
     if (!str_starts(rest, mark))
         return;
     out->secret.size = tilde < 0 ? 0 : (size_t)tilde;

@@ -107,6 +107,8 @@ def test_ways_to_send_a_token(lab: Lab) -> None:
         answer = nobody.send("GET", ORDERS, None, {"Authorization": value})
         assert_error(answer, 401, "NotAuthorizedException")
         assert answer.headers["WWW-Authenticate"], value
+    forgotten = Client(port, "None").send("GET", ORDERS)  # PyIceberg without a token
+    assert "has sent none" in forgotten.json["error"]["message"], forgotten
     named = nobody.send("GET", WHOAMI, None, basic("admin", etl.token))
     assert named.status == 401 or named.json["user"] == "user:etl", named
 
