@@ -17,6 +17,24 @@ OPEN = ["lang", "net", "io", "nio", "lang.reflect", "text", "time", "util", "uti
         "util.concurrent.atomic", "util.concurrent.locks"]
 
 
+def configure(conf, temporary):
+    """Makes the folder that FLINK_CONF_DIR names."""
+    os.mkdir(conf)
+    with open(os.path.join(conf, "config.yaml"), "w", encoding="utf-8") as text:
+        text.write("execution: {target: local, runtime-mode: batch}\n"
+                   f"io: {{tmp: {{dirs: {temporary}}}}}\n"
+                   "parallelism: {default: 1}\n"
+                   "taskmanager: {memory: {network: {min: 16m, max: 16m}}}\n")
+
+
+def java(*words):
+    """The command that runs one of Flink's classes."""
+    opened = [f"--add-opens=java.base/java.{package}=ALL-UNNAMED" for package in OPEN]
+    jars = ":".join(f"{HOME}/{part}/*" for part in ("lib", "opt", "jars"))
+    return ["java", "-Xmx1g", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", *opened, "-cp", jars,
+            *words]
+
+
 class Engine:
     """Each script is a run of the client."""
 
@@ -33,12 +51,7 @@ class Engine:
         self.lake = lake
         self.namespace = lake.namespace("flink")
         self.conf = lake.file("conf")
-        os.mkdir(self.conf)
-        with open(os.path.join(self.conf, "config.yaml"), "w", encoding="utf-8") as text:
-            text.write("execution: {target: local, runtime-mode: batch}\n"
-                       f"io: {{tmp: {{dirs: {lake.folder}}}}}\n"
-                       "parallelism: {default: 1}\n"
-                       "taskmanager: {memory: {network: {min: 16m, max: 16m}}}\n")
+        configure(self.conf, lake.folder)
 
     def close(self):
         """Each run has ended by itself."""
@@ -58,11 +71,8 @@ CREATE CATALOG lake WITH (
 USE CATALOG lake;
 USE {self.namespace};
 {script}""")
-        opened = [f"--add-opens=java.base/java.{package}=ALL-UNNAMED" for package in OPEN]
-        jars = ":".join(f"{HOME}/{part}/*" for part in ("lib", "opt", "jars"))
         done = subprocess.run(
-            ["java", "-Xmx1g", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", *opened, "-cp", jars,
-             "org.apache.flink.table.client.SqlClient", "embedded", "-f", path],
+            java("org.apache.flink.table.client.SqlClient", "embedded", "-f", path),
             env={**os.environ, "FLINK_CONF_DIR": self.conf}, stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=RUN_S, check=False)
         assert done.returncode == 0 and "[ERROR]" not in done.stdout, done.stdout[-5000:]

@@ -18,32 +18,18 @@ ROUNDS = 9
 START = [(1, "NO", 120), (2, "SE", 80), (3, "NO", 45), (4, "DK", 10)]
 
 
-class Engine:
-    """A server with one catalog; the keys for the files come with each table."""
+class Server:
+    """A server with these catalogs, each a dictionary of properties."""
 
     version = "476"
+    namespace = "none"
 
-    @staticmethod
-    def missing():
-        """Why it cannot run here, or None."""
-        return None if os.path.isdir(HOME) else "not installed; ./dev setup engines installs it"
-
-    def __init__(self, lake):
-        self.lake = lake
+    def __init__(self, folder, catalogs):
         self.uri = f"http://127.0.0.1:{free_ports(1)[0]}"
-        self.folder = lake.file("trino")
+        self.folder = folder
         os.makedirs(os.path.join(self.folder, "catalog"))
-        catalog = {
-            "connector.name": "iceberg", "iceberg.catalog.type": "rest",
-            "iceberg.rest-catalog.uri": lake.uri, "iceberg.rest-catalog.warehouse": lake.vended,
-            "iceberg.rest-catalog.vended-credentials-enabled": "true",
-            "iceberg.rest-catalog.view-endpoints-enabled": "true",
-            "fs.native-s3.enabled": "true", "s3.endpoint": lake.store, "s3.region": "us-east-1",
-            "s3.path-style-access": "true"}
-        self.write("catalog/lake.properties", catalog)
-        self.write("catalog/fenced.properties", {
-            **catalog, "iceberg.rest-catalog.security": "OAUTH2",
-            "iceberg.rest-catalog.oauth2.token": "none", "iceberg.rest-catalog.session": "USER"})
+        for name, properties in catalogs.items():
+            self.write(f"catalog/{name}.properties", properties)
         self.write("config.properties", {
             "coordinator": "true", "node-scheduler.include-coordinator": "true",
             "http-server.http.port": self.uri.rsplit(":", 1)[1], "discovery.uri": self.uri,
@@ -53,7 +39,6 @@ class Engine:
         with open(os.path.join(self.folder, "log"), "wb") as log:
             self.process = subprocess.Popen(self.command(), cwd=self.folder, stdout=log, stderr=log)
         self.wait()
-        self.namespace = lake.namespace("trino")
 
     def write(self, name, settings):
         """A file of properties."""
@@ -80,6 +65,7 @@ class Engine:
             except (OSError, AssertionError):
                 pass
             time.sleep(0.5)
+        self.close()
         with open(os.path.join(self.folder, "log"), encoding="utf-8", errors="replace") as log:
             raise RuntimeError("Trino did not start:\n" + log.read()[-3000:])
 
@@ -92,7 +78,7 @@ class Engine:
         """The rows of a statement, sorted."""
         request = urllib.request.Request(f"{self.uri}/v1/statement", text.encode(), {
             "X-Trino-User": "test", "X-Trino-Catalog": "lake",
-            "X-Trino-Schema": getattr(self, "namespace", "none")})
+            "X-Trino-Schema": self.namespace})
         rows = []
         while request:
             with urllib.request.urlopen(request, timeout=120) as answer:
@@ -101,6 +87,30 @@ class Engine:
             rows += page.get("data", [])
             request = page.get("nextUri")
         return sorted(tuple(row) for row in rows)
+
+
+class Engine(Server):
+    """The keys for the files come with each table."""
+
+    @staticmethod
+    def missing():
+        """Why it cannot run here, or None."""
+        return None if os.path.isdir(HOME) else "not installed; ./dev setup engines installs it"
+
+    def __init__(self, lake):
+        self.lake = lake
+        catalog = {
+            "connector.name": "iceberg", "iceberg.catalog.type": "rest",
+            "iceberg.rest-catalog.uri": lake.uri, "iceberg.rest-catalog.warehouse": lake.vended,
+            "iceberg.rest-catalog.vended-credentials-enabled": "true",
+            "iceberg.rest-catalog.view-endpoints-enabled": "true",
+            "fs.native-s3.enabled": "true", "s3.endpoint": lake.store, "s3.region": "us-east-1",
+            "s3.path-style-access": "true"}
+        fenced = {
+            **catalog, "iceberg.rest-catalog.security": "OAUTH2",
+            "iceberg.rest-catalog.oauth2.token": "none", "iceberg.rest-catalog.session": "USER"}
+        super().__init__(lake.file("trino"), {"lake": catalog, "fenced": fenced})
+        self.namespace = lake.namespace("trino")
 
     def agree(self, name, wanted):
         """Trino, PyIceberg and DuckDB read these rows."""
