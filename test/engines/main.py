@@ -25,6 +25,7 @@ import node as nodes  # noqa: E402
 from world import ROLE, World, moto, moto_program, versitygw  # noqa: E402
 
 ENGINE_S = 900
+LOGINS = "logins"  # no scenario: logins.py starts a node of its own, with access control
 
 
 # --- one engine, in its own process ---
@@ -85,6 +86,8 @@ def run_engine(name, uri, store, folder):
     own = os.path.join(folder, name)
     os.mkdir(own)
     command = [sys.executable, os.path.abspath(__file__), "--scenario", name, uri, store, own]
+    if name == LOGINS:
+        command = [sys.executable, os.path.join(HERE, "logins.py")]
     log = os.path.join(own, "scenario.out")
     with open(log, "wb") as out, open(os.path.join(own, "scenario.err"), "wb") as errors:
         process = subprocess.Popen(command, stdout=out, stderr=errors, start_new_session=True)
@@ -93,6 +96,10 @@ def run_engine(name, uri, store, folder):
         except subprocess.TimeoutExpired:
             code = f"none after {ENGINE_S} s"
         finally:  # also when this process is told to end
+            if name == LOGINS:  # its node and its providers are outside the process group
+                process.terminate()
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    process.wait(60)
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(process.pid, signal.SIGKILL)
             process.wait()
@@ -110,7 +117,7 @@ def run_engine(name, uri, store, folder):
 def engines(wanted):
     """The names of the scenarios, all or those asked for."""
     known = sorted(each[:-3] for each in os.listdir(os.path.join(HERE, "scenarios"))
-                   if each.endswith(".py"))
+                   if each.endswith(".py")) + [LOGINS]
     for each in wanted:
         if each not in known:
             sys.exit(f"there is no engine '{each}' (there are: {' '.join(known)})")
@@ -120,6 +127,7 @@ def engines(wanted):
 def main():
     """Starts the lake and runs every engine on it."""
     names = engines(sys.argv[2:])
+    os.environ["TARN_BINARY"] = os.path.abspath(sys.argv[1])
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     program = moto_program()
     if program is None:
