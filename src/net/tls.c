@@ -192,7 +192,11 @@ static void set_rules(const struct tls_context *context, SSL_CTX *ssl)
                            NULL);
         SSL_CTX_set_alpn_select_cb(ssl, choose_protocol, NULL);
     }
-    (void)SSL_CTX_set_options(ssl, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION);
+    /* AES-128 needs ten rounds instead of 14. A client that prefers ChaCha20 gets that. */
+    (void)SSL_CTX_set_ciphersuites(
+        ssl, "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256");
+    (void)SSL_CTX_set_options(ssl, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION |
+                                       SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
     (void)SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF);
     (void)SSL_CTX_set_num_tickets(ssl, 0);
     (void)SSL_CTX_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS);
