@@ -44,6 +44,10 @@ HEADLINES = {
         ("access", "64 clients", "commits_ratio_secured"),
     "one decision among 100,000 grants, 99th percentile (us)":
         ("access", "100000 grants", "decision_p99_us"),
+    "from a revocation's answer to the first refusal on a follower, median (ms)":
+        ("revocation", "linearizable, follower 2", "first_refusal_p50"),
+    "commits accepted after 200 revocations on three nodes":
+        ("revocation", "200 revocations", "commits_accepted_after"),
     "loading a table of 10,000 snapshots (us)":
         ("load", "10000 snapshots, all", "latency_p50"),
     "time of the reference server for that load over tarn's":
