@@ -36,6 +36,7 @@ def few_descriptors(binary, folder, seed):
             episode.settle()
             work(episode, 0.5)
             wait_ready(server, True)
+        episode.settle()  # a client may have gone away before the answer to its last request
         episode.compare(all_files=True)
         episode.close()
     finally:
