@@ -368,6 +368,10 @@ static bool is_allowed(const struct admin *admin, struct http_exchange *exchange
     struct diag diag = {.count = 0};
     struct access_context access;
     status result = checking_locally(checking, exchange, rule, &diag, &access);
+    /* A node without a readable state has no grants, and must be able to say why. */
+    if (result.code == STATUS_UNAVAILABLE && rule == RULE_CLUSTER_SHOW &&
+        !exchange->caller->is_demanded && !atomic_load(&checking->is_on))
+        return true;
     checking_report_read(checking, &access, result);
     if (!is_ok(result))
         http_respond_status(exchange, result.code, &diag);
