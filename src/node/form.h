@@ -17,6 +17,7 @@ struct form_peer {
     char name[FORM_NAME_MAX];
     char address[FORM_ADDRESS_MAX];
     uint64_t stored; /* hash of its address in the membership; 0: it is not a member */
+    uint64_t id;     /* of the member, if `stored` is set */
     bool prefers_stored;
     bool is_up;    /* it is connected */
     bool is_fresh; /* it is connected and belongs to no cluster */

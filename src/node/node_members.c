@@ -23,6 +23,7 @@ static const char *address_of(struct node *node, const struct replica_member *me
         bool is_news = peer->stored != 0 && peer->stored != stored;
         peer->prefers_stored = peer->prefers_stored || is_news;
         peer->stored = stored;
+        peer->id = member->id;
         return peer->prefers_stored ? member->peer_address : peer->address;
     }
     return member->peer_address;
@@ -77,6 +78,14 @@ void node__tell_members(struct node *node, const struct replica_member *members,
     mem_free(known);
 }
 
+/* `is_up` alone is not enough. A greeting sets it, and no loss is reported if this node then ends
+ * the connection itself. A fresh node does not have the member's id. */
+static bool is_connected(struct node *node, const struct form_peer *peer)
+{
+    return peer->is_up &&
+           (peer->is_fresh || peer_transport_is_connected(node->transport, peer->id, PEER_CONTROL));
+}
+
 /* The static list may still be older than the membership. So a member that is not connected is
  * tried at its other address. */
 void node__try_other_addresses(struct node *node)
@@ -84,13 +93,15 @@ void node__try_other_addresses(struct node *node)
     const uint64_t pace_ns = UINT64_C(2000000000);
     uint64_t now_ns = node->env->ops->monotonic_ns(node->env);
     bool has_changed = false;
-    if (now_ns < node->addresses_due_ns)
+    if (node->addresses_due_ns == 0) /* the static list is tried first */
+        node->addresses_due_ns = now_ns + pace_ns;
+    if (now_ns < node->addresses_due_ns || node->transport == NULL)
         return;
     node->addresses_due_ns = now_ns + pace_ns;
     for (size_t i = 0; i < node->form.count; i++) {
         struct form_peer *peer = &node->form.peers[i];
-        if (peer->is_up || peer->stored == 0 || peer->stored == hash_of(peer->address) ||
-            strcmp(peer->name, node->form.self) == 0)
+        if (peer->stored == 0 || peer->stored == hash_of(peer->address) ||
+            strcmp(peer->name, node->form.self) == 0 || is_connected(node, peer))
             continue;
         peer->prefers_stored = !peer->prefers_stored;
         has_changed = true;
