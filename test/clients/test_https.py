@@ -231,7 +231,7 @@ def test_settings_are_checked(target: Target) -> None:
         # A name passes for a host beyond the loopback, and fails later: nothing listens there.
         beyond = ("--listen", "elsewhere.invalid:0")
         for flags, text in (
-                ((*SERVER, *beyond), "--tls.client-ca, or add --insecure"),
+                ((*SERVER, *beyond), "--auth or --tls.client-ca; or add --insecure"),
                 ((*MUTUAL, *beyond), "not an IPv4 or IPv6 address"),
                 (("--tls.client-ca", "tls/ca.crt", *beyond), "needs both"),
                 ((*SERVER, "--tls.key", "tls/etl.key"), "another certificate's"),
