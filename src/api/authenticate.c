@@ -25,9 +25,9 @@ static void refuse(const struct authenticator *self, struct http_exchange *excha
         etcd_refuse(exchange, result.code, diag);
 }
 
-static bool may_be_enforced(const struct authenticator *self)
+static bool may_be_enforced(const struct checking *checking, const struct access_caller *caller)
 {
-    return self->is_demanded || atomic_load(&self->checking->is_on);
+    return caller->is_demanded || atomic_load(&checking->is_on);
 }
 
 /* --- proofs --- */
@@ -63,13 +63,14 @@ static status show_certificate(struct http_exchange *exchange, struct diag *diag
     return OK;
 }
 
-static status show_jwt(const struct authenticator *self, struct http_exchange *exchange,
-                       struct str token, struct diag *diag)
+status authenticate_show_jwt(const struct checking *checking, struct http_exchange *exchange,
+                             struct str token, struct diag *diag)
 {
     struct access_caller *caller = exchange->caller;
     struct oidc_identity identity;
-    status result = oidc_verify(self->checking->oidc, token, exchange->arena, diag, &identity);
-    if (!is_ok(result) && result.code != STATUS_UNAUTHENTICATED && may_be_enforced(self))
+    status result = oidc_verify(checking->oidc, token, exchange->arena, diag, &identity);
+    if (!is_ok(result) && result.code != STATUS_UNAUTHENTICATED &&
+        may_be_enforced(checking, caller))
         return result;
     if (!is_ok(result)) {
         caller->refusal = arena_copy(exchange->arena, str_from(diag_message(diag, result.code)));
@@ -98,7 +99,7 @@ static status identify(const struct authenticator *self, struct http_exchange *e
     enum credentials_form form = credentials_form_of(shown->secret);
     switch (form) {
     case FORM_TOKEN: return credentials_show_token(shown, exchange->arena, diag, caller);
-    case FORM_JWT: return show_jwt(self, exchange, shown->secret, diag);
+    case FORM_JWT: return authenticate_show_jwt(self->checking, exchange, shown->secret, diag);
     case FORM_BOOTSTRAP:
     case FORM_RECOVERY:
         if (folder_token_accept(&self->checking->folder_token, shown->secret))
@@ -124,7 +125,8 @@ static status check_anonymous(const struct authenticator *self, struct http_exch
                               struct diag *diag)
 {
     struct access_context access;
-    if (exchange->caller->proof != PROOF_NONE || !may_be_enforced(self) ||
+    if (exchange->caller->proof != PROOF_NONE ||
+        !may_be_enforced(self->checking, exchange->caller) ||
         (self->is_login != NULL && self->is_login(exchange)))
         return OK;
     return checking_locally(self->checking, exchange, RULE_INFO, diag, &access);
@@ -158,6 +160,50 @@ static status check_rate(const struct authenticator *self, struct http_exchange 
                 limit);
 }
 
+/* --- the keys of identity providers --- */
+
+struct fetch {
+    struct oidc *oidc;
+    struct http_exchange *exchange;
+    struct str token;
+    void (*then)(struct http_exchange *exchange);
+    struct pool_job job;
+};
+
+static status fetch_keys(struct pool_job *job)
+{
+    struct fetch *fetch = CONTAINER_OF(job, struct fetch, job);
+    oidc_fetch_keys(fetch->oidc, fetch->token, fetch->exchange->arena);
+    return OK;
+}
+
+/* Without keys the token is refused, with the reason. */
+static void fetched(struct pool_job *job, status result)
+{
+    struct fetch *fetch = CONTAINER_OF(job, struct fetch, job);
+    (void)result;
+    http_exchange_post(fetch->exchange, fetch->then);
+}
+
+bool authenticate_waits_for_keys(const struct checking *checking, struct http_exchange *exchange,
+                                 struct str token, void (*then)(struct http_exchange *exchange))
+{
+    if (credentials_form_of(token) != FORM_JWT)
+        return false;
+    const char *issuer = oidc_wants_keys(checking->oidc, token, exchange->arena);
+    struct fetch *fetch = issuer == NULL ? NULL : ARENA_NEW(exchange->arena, struct fetch);
+    if (fetch == NULL)
+        return false;
+    *fetch = (struct fetch){
+        checking->oidc, exchange, token, then, {.work = fetch_keys, .done = fetched}};
+    /* The connection may end meanwhile. */
+    exchange->channel.certificate_name =
+        arena_copy(exchange->arena, exchange->channel.certificate_name);
+    /* Each issuer has a queue of its own, so one that hangs does not delay the others. */
+    return is_ok(
+        pool_job_submit(checking->pool, checking->env, str_hash(str_from(issuer)), &fetch->job));
+}
+
 /* --- entry --- */
 
 static void pass(const struct authenticator *self, struct http_exchange *exchange,
@@ -175,50 +221,12 @@ static void pass(const struct authenticator *self, struct http_exchange *exchang
         refuse(self, exchange, result, &diag);
 }
 
-struct fetch {
-    const struct authenticator *self;
-    struct http_exchange *exchange;
-    struct credentials shown;
-    struct pool_job job;
-};
-
-static status fetch_keys(struct pool_job *job)
-{
-    struct fetch *fetch = CONTAINER_OF(job, struct fetch, job);
-    oidc_fetch_keys(fetch->self->checking->oidc, fetch->shown.secret, fetch->exchange->arena);
-    return OK;
-}
-
 static void pass_with_keys(struct http_exchange *exchange)
 {
-    struct fetch *fetch = exchange->user;
-    pass(fetch->self, exchange, &fetch->shown);
-}
-
-/* Without keys the token is refused, with the reason. */
-static void fetched(struct pool_job *job, status result)
-{
-    (void)result;
-    http_exchange_post(CONTAINER_OF(job, struct fetch, job)->exchange, pass_with_keys);
-}
-
-static bool waits_for_keys(const struct authenticator *self, struct http_exchange *exchange,
-                           const struct credentials *shown)
-{
-    if (credentials_form_of(shown->secret) != FORM_JWT)
-        return false;
-    const char *issuer = oidc_wants_keys(self->checking->oidc, shown->secret, exchange->arena);
-    struct fetch *fetch = issuer == NULL ? NULL : ARENA_NEW(exchange->arena, struct fetch);
-    if (fetch == NULL)
-        return false;
-    *fetch = (struct fetch){self, exchange, *shown, {.work = fetch_keys, .done = fetched}};
-    exchange->user = fetch;
-    /* The connection may end meanwhile. */
-    exchange->channel.certificate_name =
-        arena_copy(exchange->arena, exchange->channel.certificate_name);
-    /* Each issuer has a queue of its own, so one that hangs does not delay the others. */
-    return is_ok(
-        pool_job_submit(self->pool, self->checking->env, str_hash(str_from(issuer)), &fetch->job));
+    const struct authenticator *self = exchange->user;
+    struct credentials shown = credentials_of(exchange);
+    exchange->user = NULL;
+    pass(self, exchange, &shown);
 }
 
 static void describe(const struct authenticator *self, struct http_exchange *exchange)
@@ -244,8 +252,11 @@ void authenticate_handle(void *context, struct http_exchange *exchange)
         return;
     }
     struct credentials shown = credentials_of(exchange);
-    if (!waits_for_keys(self, exchange, &shown))
-        pass(self, exchange, &shown);
+    exchange->user = context;
+    if (authenticate_waits_for_keys(self->checking, exchange, shown.secret, pass_with_keys))
+        return;
+    exchange->user = NULL;
+    pass(self, exchange, &shown);
 }
 
 void authenticate_forwarded(void *context, struct http_exchange *exchange)

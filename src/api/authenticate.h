@@ -11,13 +11,11 @@
  */
 #include "api/checking.h"
 #include "auth/rate_limit.h"
-#include "net/pool.h"
 
 struct authenticator {
     http_handler handler; /* gets the requests that pass */
     void *context;
     struct checking *checking;
-    struct pool *pool;              /* fetches the keys of identity providers */
     struct rate_limit *rate;        /* NULL: no limit */
     struct rate_limit *tenant_rate; /* likewise */
     bool needs_certificate;
@@ -31,3 +29,14 @@ struct authenticator {
  * node forwards: it takes the caller from their envelope. */
 void authenticate_handle(void *context, struct http_exchange *exchange);
 void authenticate_forwarded(void *context, struct http_exchange *exchange);
+
+/* For a login that has a provider's token in its body. Loop thread. */
+
+/* True: `then` is called later on the loop thread, when the keys of the token's issuer were fetched
+ * or could not be. False: there is nothing to wait for. `token` is kept until then. */
+bool authenticate_waits_for_keys(const struct checking *checking, struct http_exchange *exchange,
+                                 struct str token, void (*then)(struct http_exchange *exchange));
+/* Makes the holder of the token the exchange's caller. For a token that is not valid it only sets
+ * the caller's refusal. UNAVAILABLE: the keys of the issuer could not be fetched. */
+status authenticate_show_jwt(const struct checking *checking, struct http_exchange *exchange,
+                             struct str token, struct diag *diag);

@@ -7,6 +7,7 @@
 #include "auth/folder_token.h"
 #include "auth/oidc.h"
 #include "net/http/http.h"
+#include "net/pool.h"
 #include "node/proposal.h"
 
 #include <stdatomic.h>
@@ -19,6 +20,7 @@ struct checking {
     const struct catalog_options *options;
     struct audit_options audit;
     struct oidc *oidc;
+    struct pool *pool; /* fetches the keys of identity providers */
     struct folder_token folder_token;
     /* What checking_tend has last seen. Only a hint: each request is checked in its own state. */
     atomic_bool is_on;

@@ -528,7 +528,6 @@ static status init_guards(struct server *server, struct diag *diag)
         TRY(rate_limit_open(config->tenant_rate_max, seed, diag, &server->tenant_rate));
     /* With --auth a certificate is one way among others to prove an identity. */
     const struct authenticator both = {.checking = &server->api.checking,
-                                       .pool = server->pool,
                                        .needs_certificate = config->tls.ca != NULL && !config->auth,
                                        .is_demanded = config->auth};
     server->api_authenticator = server->admin_authenticator = both;
@@ -664,6 +663,7 @@ static status open_checking(struct server *server, struct diag *diag)
     checking->env = server->env;
     checking->log = server->log;
     checking->metrics = server->metrics;
+    checking->pool = server->pool;
     checking->options = &server->catalog;
     checking->audit = (struct audit_options){server->config->audit_max, digest_sha256};
     checking->folder_token = (struct folder_token){server->env, path.data};

@@ -17,6 +17,7 @@ from providers import BRIEF_S, PERSON, SECRET, OidcProvider, Provider
 from world import TIMEOUT_S, World, assert_error, engines, nodes
 
 ROW = pa.table({"id": [1]})
+APP_KEYS = {"type": "keys", "prefix": "/app/"}
 
 
 def outlive_tokens() -> None:
@@ -89,6 +90,37 @@ def duckdb_outlives_its_token(world: World, provider: Provider) -> None:
         assert connection.execute("SELECT sum(id) FROM lake.shop.orders").fetchall() == [(3,)]
 
 
+def etcdctl_has_the_rights_of_its_groups(world: World, provider: Provider) -> None:
+    world.serve(provider.setting())
+    world.grant(provider.group("engineers"), "write", on=APP_KEYS)
+    world.grant(provider.group("analysts"), "read", on=APP_KEYS)
+    etl, report = provider.token("etl"), provider.token("report")
+    assert world.etcdctl(etl, "put /app/a 1") == "OK\n"  # this login fetches the keys
+    assert world.etcdctl(report, "get /app/a") == "/app/a\n1\n"
+    assert "permission denied" in world.etcdctl(report, "put /app/a 2")
+    assert "permission denied" in world.etcdctl(etl, "put /other/a 2")
+    other_signature = f"{etl.rpartition('.')[0]}.{report.rpartition('.')[2]}"
+    for wrong in (provider.token("mail"), other_signature, "a.b.c"):
+        assert "authentication failed" in world.etcdctl(wrong, "get /app/a")
+    world.command("auth", "off", "--token", world.administrator)
+    assert world.etcdctl(report, "put /app/a 2") == "OK\n"
+
+
+def etcdctl_needs_a_new_token_after_the_expiry(world: World, provider: Provider) -> None:
+    world.serve(provider.setting())
+    world.grant(provider.group("engineers"), "write", on=APP_KEYS)
+    token = provider.token("brief")
+    waiting = world.start_etcdctl(token, "txn --interactive")
+    assert waiting.stdout is not None
+    assert waiting.stdout.readline() == "compares:\n"  # it has logged in
+    outlive_tokens()
+    _, errors = waiting.communicate("\nput /app/a late\n\n\n", TIMEOUT_S)
+    assert waiting.returncode != 0 and "invalid auth token" in errors, errors
+    assert "authentication failed" in world.etcdctl(token, "get /app/a")
+    assert world.etcdctl(provider.token("brief"), "put /app/b 1") == "OK\n"
+    assert world.etcdctl(provider.token("etl"), "get /app/ --prefix") == "/app/b\n1\n"
+
+
 def an_expired_token_gets_401(world: World, provider: Provider) -> None:
     world.serve(provider.setting())
     token = provider.token("brief")
@@ -139,7 +171,9 @@ WITH_EACH_PROVIDER: list[Callable[[World, Provider], None]] = [
     tarn_login_outlives_its_token,
     pyiceberg_with_oauth2_outlives_its_token,
     duckdb_outlives_its_token,
+    etcdctl_needs_a_new_token_after_the_expiry,
     an_expired_token_gets_401,
+    etcdctl_has_the_rights_of_its_groups,
     groups_decide_what_pyiceberg_may_do,
     a_token_for_another_audience_gets_401,
     two_issuers_have_their_own_subjects,
@@ -179,6 +213,7 @@ def kept_keys_serve_while_the_provider_is_down(world: World) -> None:
     world.node.stop()  # the keys are only in its memory
     world.node.start()
     assert_error(world.send(seen, "/v1/config"), 503, "could not fetch the keys")
+    assert "could not fetch the keys" in world.etcdctl(seen, "get /app/a")
     assert world.sees_shop(world.administrator)
     provider.start()
     time.sleep(2)  # the pause after a failed fetch

@@ -62,10 +62,10 @@ class World:
         return requests.request("GET" if body is None else "POST", self.node.uri + path, json=body,
                                 headers={"Authorization": f"Bearer {token}"}, timeout=TIMEOUT_S)
 
-    def grant(self, subject: str, *privileges: str) -> None:
-        """Grants on the namespace `shop`."""
+    def grant(self, subject: str, *privileges: str, on: Any = None) -> None:
+        """Grants on an object; by default on the namespace `shop`."""
         change = {"action": "grant", "subject": subject, "privileges": privileges,
-                  "on": {"type": "namespace", "namespace": ["shop"]}}
+                  "on": on or {"type": "namespace", "namespace": ["shop"]}}
         answer = self.send(self.administrator, "/management/v1/access/changes",
                            {"changes": [change]})
         assert answer.ok, answer.text
@@ -90,17 +90,31 @@ class World:
         assert answer.status_code in (200, 404), answer.text
         return answer.status_code == 200
 
-    def start_command(self, *words: str) -> "subprocess.Popen[str]":
-        """Starts tarn with this node's address, and with its profiles in the case's folder."""
+    def start(self, words: list[str], **variables: str) -> "subprocess.Popen[str]":
+        """Starts a program with these variables, and with no others for tarn or etcdctl."""
         environment = {key: value for key, value in os.environ.items()
-                       if not key.startswith("TARN_")}
-        environment.update(TARN_URI=self.node.uri, TARN_ADMIN_URI=self.node.admin_uri,
-                           XDG_CONFIG_HOME=str(self.folder / "config"))
+                       if not key.startswith(("TARN_", "ETCDCTL_"))}
         process = self.at_end.enter_context(subprocess.Popen(
-            [BINARY, *words], env=environment, text=True, stdin=subprocess.DEVNULL,
+            words, env={**environment, **variables}, text=True, stdin=subprocess.PIPE,
             stdout=subprocess.PIPE, stderr=subprocess.PIPE))
         self.at_end.callback(process.kill)
         return process
+
+    def start_command(self, *words: str) -> "subprocess.Popen[str]":
+        """Starts tarn with this node's address, and with its profiles in the case's folder."""
+        return self.start([BINARY, *words], TARN_URI=self.node.uri,
+                          TARN_ADMIN_URI=self.node.admin_uri,
+                          XDG_CONFIG_HOME=str(self.folder / "config"))
+
+    def start_etcdctl(self, token: str, words: str) -> "subprocess.Popen[str]":
+        """Starts etcdctl with the settings that `tarn connect` prints."""
+        settings = self.command("connect", "etcdctl").splitlines()[:-1]
+        command = f"exec etcdctl --dial-timeout {TIMEOUT_S}s --command-timeout {TIMEOUT_S}s {words}"
+        return self.start(["sh", "-c", "\n".join([*settings, command])], TARN_TOKEN=token)
+
+    def etcdctl(self, token: str, words: str) -> str:
+        """Runs etcdctl and returns its output and its errors."""
+        return "".join(self.start_etcdctl(token, words).communicate(timeout=TIMEOUT_S))
 
     def command(self, *words: str, exit_code: int = 0) -> str:
         """Runs tarn and returns its standard output."""

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * etcd_auth.c - Auth.Authenticate: etcd's clients turn a name and a password into a token. The
- * password is one of tarn's own tokens, and the answer is the same token.
+ * password is one of tarn's own tokens or a token of an identity provider, and the answer is the
+ * same token. A provider's token names its user, so the name that comes with it is ignored.
  */
+#include "api/authenticate.h"
 #include "api/etcd/etcd_call.h"
 #include "auth/credentials.h"
 
@@ -21,7 +23,7 @@ static void read_ready(struct http_exchange *exchange)
                            STR("etcdserver: authentication failed, invalid user ID or password"));
     } else if (!is_ok(call->result)) {
         etcd__answer(exchange);
-    } else if (!access.is_enforced && exchange->caller->proof != PROOF_TOKEN) {
+    } else if (!access.is_enforced && exchange->caller->proof == PROOF_NONE) {
         /* A client with a token gets it back, so that it goes on when access control is turned
          * on. */
         grpc_respond_error(exchange, GRPC_FAILED_PRECONDITION,
@@ -32,20 +34,42 @@ static void read_ready(struct http_exchange *exchange)
     }
 }
 
+static void start_read(struct etcd_call *call)
+{
+    call->read.borrows = true;
+    reading_start(call->etcd->node, call->exchange, &call->read, &call->diag, read_ready);
+}
+
+static void show_jwt(struct http_exchange *exchange)
+{
+    struct etcd_call *call = exchange->user;
+    call->result =
+        authenticate_show_jwt(call->etcd->checking, exchange, call->password, &call->diag);
+    if (is_ok(call->result))
+        start_read(call);
+    else /* etcd__answer would say "no leader" for a provider that is down */
+        grpc_respond_status(exchange, call->result.code, &call->diag);
+}
+
 void etcd__authenticate(struct etcd_call *call, struct str body)
 {
     struct http_exchange *exchange = call->exchange;
     struct etcd_login_request request;
     exchange->caller->proof = PROOF_NONE;
     call->result = wire_decode(&etcd_login_request, body, exchange->arena, &call->diag, &request);
-    if (is_ok(call->result) && credentials_form_of(request.password) == FORM_TOKEN)
-        call->result = credentials_show_token(&(struct credentials){request.name, request.password},
-                                              exchange->arena, &call->diag, exchange->caller);
     if (!is_ok(call->result)) {
         etcd__answer(exchange);
         return;
     }
+    enum credentials_form form = credentials_form_of(request.password);
     call->password = request.password;
-    call->read.borrows = true;
-    reading_start(call->etcd->node, exchange, &call->read, &call->diag, read_ready);
+    if (form == FORM_TOKEN)
+        call->result = credentials_show_token(&(struct credentials){request.name, request.password},
+                                              exchange->arena, &call->diag, exchange->caller);
+    if (!is_ok(call->result))
+        etcd__answer(exchange);
+    else if (form != FORM_JWT)
+        start_read(call);
+    else if (!authenticate_waits_for_keys(call->etcd->checking, exchange, call->password, show_jwt))
+        show_jwt(exchange);
 }

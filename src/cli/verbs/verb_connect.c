@@ -144,6 +144,17 @@ static const struct engine engines[] = {
      ");\n"
      "USE CATALOG lake;\n",
      JAVA_TLS("--")},
+    {"etcdctl",
+     "# etcdctl 3.4 or newer\n"
+     "export ETCDCTL_ENDPOINTS='@URI@'\n"
+     "export ETCDCTL_CACERT='@CA@'\n"
+     "export ETCDCTL_CERT='@CERT@' ETCDCTL_KEY='@KEY@'\n"
+     "@IF_TOKEN@# TARN_TOKEN holds a token from `tarn token create USER`; replace YOUR-USER by "
+     "USER.\n"
+     "@IF_TOKEN@# Or it holds an access token of an identity provider; then any name will do.\n"
+     "@IF_TOKEN@export ETCDCTL_USER=\"YOUR-USER:$TARN_TOKEN\"\n"
+     "etcdctl endpoint status\n",
+     ""},
 };
 
 /* Quotes, blanks and backslashes mean something else in each of the engines' languages. */
