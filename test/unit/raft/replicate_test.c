@@ -665,6 +665,37 @@ static void a_reading_without_an_answer_is_asked_for_again(void **state)
     cluster_close(&c);
 }
 
+/* While entries follow each other, they carry the commit index. That of the last one is sent by
+ * itself, long before the next heartbeat, also to a member whose disk is late. */
+static void the_last_commit_of_a_burst_waits_for_no_heartbeat(void **state)
+{
+    struct cluster c;
+    struct raft_options options = cluster_options(1);
+    (void)state;
+    options.news_delay_ns = HEARTBEAT_NS / 20;
+    cluster_open_with(&c, 3, 0, &options);
+    cluster_elect(&c, 1);
+    uint64_t heartbeats = c.sent[RAFT_HEARTBEAT];
+    for (int i = 0; i < 20; i++) {
+        c.now_ns++;
+        cluster_node(&c, 3)->slow_disk = i == 19;
+        propose_many(&c, 1, 1);
+        cluster_run(&c);
+    }
+    assert_int_equal(c.sent[RAFT_HEARTBEAT], heartbeats);
+    uint64_t last = raft_last_index(raft_of(&c, 1));
+    assert_int_equal(cluster_node(&c, 2)->applied, last - 1);
+    assert_in_range(cluster_node(&c, 1)->deadline_ns, c.now_ns, c.now_ns + options.news_delay_ns);
+    c.now_ns = cluster_node(&c, 1)->deadline_ns;
+    assert_int_equal(cluster_tick(&c, 1), STATUS_OK);
+    cluster_run(&c);
+    assert_int_equal(cluster_node(&c, 2)->applied, last);
+    cluster_write(&c, 3);
+    cluster_run(&c);
+    assert_int_equal(cluster_node(&c, 3)->applied, last);
+    cluster_close(&c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -693,6 +724,7 @@ int main(void)
         cmocka_unit_test(a_fetched_snapshot_is_gone_on_from),
         cmocka_unit_test(b22_a_lost_window_from_the_disk_recovers),
         cmocka_unit_test(a_reading_without_an_answer_is_asked_for_again),
+        cmocka_unit_test(the_last_commit_of_a_burst_waits_for_no_heartbeat),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
