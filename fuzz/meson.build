@@ -7,6 +7,7 @@
 fuzz_targets = {
   'avro': [lake_dep],
   'etcd_proto': [api_dep],
+  'fence': [coord_dep],
   'grpc': [net_dep],
   'http2': [net_dep],
   'http_request': [net_dep],

@@ -2,6 +2,8 @@
 /* writing.c - see writing.h. */
 #include "api/writing.h"
 
+#include "auth/credentials.h"
+
 struct node_task writing_task(const struct http_exchange *exchange,
                               void (*done)(struct node_task *self, status result,
                                            struct kv_snapshot *snapshot),
@@ -14,4 +16,19 @@ struct node_task writing_task(const struct http_exchange *exchange,
     memcpy(task.trace.bytes + 16, trace->span_id, sizeof(trace->span_id));
     task.trace.bytes[24] = trace->flags;
     return task;
+}
+
+status writing_fence(const struct http_exchange *exchange, struct diag *diag,
+                     struct coord_fence *out)
+{
+    struct str text = credentials_of(exchange).fence;
+    for (size_t i = 0; i < exchange->header_count; i++) {
+        const struct http_header *header = &exchange->headers[i];
+        if (!str_eq_nocase(header->name, STR("tarn-fence")))
+            continue;
+        if (text.data != NULL && !str_eq(text, header->value))
+            return FAIL(diag, INVALID, "a request may have only one Tarn-Fence, and has two");
+        text = header->value.data != NULL ? header->value : STR("");
+    }
+    return text.data == NULL ? OK : coord_fence_parse(text, diag, out);
 }

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * writing.h - the task with which a request writes.
+ * writing.h - the task with which a request writes, and the fence of its lock.
  */
+#include "coord/fence.h"
 #include "net/http/http.h"
 #include "node/proposal.h"
 
@@ -11,3 +12,8 @@ struct node_task writing_task(const struct http_exchange *exchange,
                               void (*done)(struct node_task *self, status result,
                                            struct kv_snapshot *snapshot),
                               struct diag *diag);
+
+/* The fence of a lock, from the header Tarn-Fence or from the token. *out stays as it is if the
+ * request has none. INVALID. */
+status writing_fence(const struct http_exchange *exchange, struct diag *diag,
+                     struct coord_fence *out);

@@ -32,6 +32,19 @@ static void read_basic(struct str encoded, struct arena *arena, struct credentia
     out->secret = str_from_pos(pair, (size_t)(colon + 1));
 }
 
+/* "tarn-fence:FENCE" may be the token, or its last part after a '~'. Returns the rest. */
+static struct str take_fence(struct str token, struct credentials *out)
+{
+    const struct str mark = STR("tarn-fence:");
+    for (size_t at = 0; at < token.size; at++) {
+        if ((at > 0 && token.data[at - 1] != '~') || !str_starts(str_from_pos(token, at), mark))
+            continue;
+        out->fence = str_from_pos(token, at + mark.size);
+        return str_slice(token, 0, at > 0 ? at - 1 : 0);
+    }
+    return token;
+}
+
 /* Some engines send no header of their users but the token. So "tarn-task:ID:FENCE" may be the
  * token, or follow it after a '~'. */
 static void read_bearer(struct str token, struct credentials *out)
@@ -58,7 +71,7 @@ struct credentials credentials_of(const struct http_exchange *exchange)
         read_basic(header, exchange->arena, &found);
     } else {
         (void)take_scheme(&header, STR("Bearer "));
-        read_bearer(header, &found);
+        read_bearer(take_fence(header, &found), &found);
     }
     return found;
 }

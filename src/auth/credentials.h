@@ -11,6 +11,7 @@ struct credentials {
     struct str user;   /* the name that came with a password; empty: none */
     struct str secret; /* empty: the request has none */
     struct str task;   /* the value of Tarn-Task, if it came in the token; data == NULL: none */
+    struct str fence;  /* the same for Tarn-Fence */
 };
 /* Reads "Authorization: Bearer" or "Basic", or the "token" of etcd's clients. */
 struct credentials credentials_of(const struct http_exchange *exchange);

@@ -96,7 +96,14 @@ struct catalog_context {
     /* When this call removes snapshots, their files are deleted after this time, as those of a
      * purged table. 0: the catalog does not delete them. */
     uint64_t keep_expired_ms;
+    /* For tables that demand a lock (table_lock.c). */
+    struct str lock;     /* the caller checks that the writer holds it; empty: none */
+    bool is_maintenance; /* a task of maintenance commits, which needs no lock */
 };
+
+/* The table property with the name of the lock that its writers must hold. */
+#define CATALOG_LOCK_PROPERTY "commit.fence.lock"
+enum { CATALOG_LOCK_NAME_MAX = 256 };
 
 static inline int64_t catalog_now_ms(const struct catalog_context *context)
 {
@@ -156,7 +163,8 @@ struct catalog_response {
     /* The tables that TABLE_COMMIT or TRANSACTION_COMMIT has changed, each once. */
     const struct catalog_commit *commits;
     size_t commit_count;
-    bool replayed; /* answered from an idempotency record */
+    bool replayed;     /* answered from an idempotency record */
+    bool had_happened; /* a commit whose snapshots the tables have already (table_replay.c) */
     /*
      * The only member that a failure sets (COMMIT_FAILED). Not 0: the commit is an append that can
      * be put after the commit that was first (append_race.h). All such commits to a table have the

@@ -123,6 +123,9 @@ status table__locate(struct catalog_context *context, const struct catalog__plac
 /* The response for an existing table: its body, and the ETag that GET ?snapshots=all would give. */
 status table__respond(struct catalog_context *context, const struct catalog__place *place,
                       uint64_t id, bool with_config, struct catalog_response *out);
+/* table_lock.c: before a table loses its name. LOCK_NOT_HELD. */
+status table__lock_check_name(struct catalog_context *context, const struct catalog__place *place,
+                              uint64_t id);
 /* hold.c: HELD while files are being deleted that the table might name. */
 status hold__check(struct catalog_context *context, uint32_t warehouse, uint64_t table);
 /* Makes a drop job of the table's rows. The caller deletes the name row. HELD, unless the table's

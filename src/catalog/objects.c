@@ -88,6 +88,8 @@ OPERATION(operation__table_register)
     TRY(json_opt_bool(body, "overwrite", "a register request", context->diag, &overwrite, &found));
     TRY(catalog__place_find(context, warehouse, &ident, &place));
     TRY(overwritten(context, &place, overwrite, &old_id));
+    if (old_id != 0)
+        TRY(table__lock_check_name(context, &place, old_id));
     TRY(catalog__location_check(context, warehouse, location, "The metadata location", &location));
     TRY(table__register(context, &place, location, request->metadata_file, old_id, out, &id));
     return catalog__name_put(context, &place, CATALOG_TABLE_KIND, id);
@@ -136,6 +138,7 @@ OPERATION(operation__table_drop)
     struct catalog__place place;
     uint64_t id = 0;
     TRY(names__object_find(context, warehouse, &request->ident, CATALOG_TABLE_KIND, &place, &id));
+    TRY(table__lock_check_name(context, &place, id));
     TRY(drop_object(context, request, &place, CATALOG_TABLE_KIND, id));
     out->http = 204;
     return OK;
@@ -160,6 +163,7 @@ OPERATION(operation__table_unregister)
     struct catalog__place place;
     uint64_t id = 0;
     TRY(names__object_find(context, warehouse, &request->ident, CATALOG_TABLE_KIND, &place, &id));
+    TRY(table__lock_check_name(context, &place, id));
     TRY(protect__drop(context, warehouse->id, id, "Table", place.dotted, request->force));
     TRY(table__respond(context, &place, id, false, out));
     TRY(table__drop(context, &place, id, false));

@@ -49,6 +49,8 @@ static status object_rename(struct catalog_context *context, const struct catalo
     out->http = 204;
     if (same_place(&source, &destination))
         return OK;
+    if (kind == CATALOG_TABLE_KIND)
+        TRY(table__lock_check_name(context, &source, id));
     TRY(must_be_free(context, &source, &destination));
     TRY(catalog__name_delete(context, &source, kind));
     return catalog__name_put(context, &destination, kind, id);

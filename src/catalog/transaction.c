@@ -153,6 +153,7 @@ struct effects {
     size_t await_count;
     struct catalog_commit *commits;
     size_t commit_count;
+    bool had_happened; /* X4 */
 };
 
 /* Applies all changes of one table, which are next to each other and in order. */
@@ -193,6 +194,7 @@ static status tables_commit(struct catalog_context *context, const struct table_
     for (size_t i = 0; i < count; i++)
         list[i] = changes[i].change;
     TRY(has_happened(context, changes, list, count, &happened));
+    effects->had_happened = happened;
     for (size_t from = 0, to = 0; from < count && !happened; from = to) {
         to = table_end(changes, count, from);
         ASSERT(to > from && changes[to - 1].id == changes[from].id); /* one state (X1) */
@@ -220,6 +222,7 @@ OPERATION(operation__transaction_commit)
     TRY(tables_commit(context, changes, count, &effects));
     ASSERT(effects.await_count <= count && effects.commit_count <= count);
     out->http = 204;
+    out->had_happened = effects.had_happened;
     out->await = effects.await;
     out->await_count = effects.await_count;
     out->commits = effects.commits;

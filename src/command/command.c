@@ -4,7 +4,12 @@
  */
 #include "command/command.h"
 
+#include "catalog/maintenance/maintenance_rules.h"
+
 #include <inttypes.h>
+
+_Static_assert((int)CATALOG_LOCK_NAME_MAX == (int)COORD_LOCK_NAME_MAX,
+               "a fence can name every lock that a table demands");
 
 static struct command_context context_of(const struct command *command,
                                          const struct command_entry *entry, struct diag *diag)
@@ -17,6 +22,7 @@ static struct command_context context_of(const struct command *command,
                     .prng = entry->prng,
                     .stamp = entry->stamp,
                     .options = command->options,
+                    .lock = command->lock.lock,
                     .diag = diag},
         .jobs = {.batch = entry->batch,
                  .view = view,
@@ -37,6 +43,7 @@ status command_request(struct command *command, struct command_context *context,
         context->kept = kv_batch_mark(context->catalog.batch); /* keeps the record of the refusal */
         return result;
     }
+    context->had_happened = out->had_happened;
     command->commits = out->commits;
     command->commit_count = out->commit_count;
     /* The publisher looks for the outbox rows of the awaited files. If they were missing in the
@@ -47,6 +54,65 @@ status command_request(struct command *command, struct command_context *context,
         command->object_key =
             ((uint64_t)out->warehouse << 48) ^ out->object_id ^ (UINT64_C(1) << 63);
     return OK;
+}
+
+/* Workers cannot hold the locks that tables demand, so tasks of maintenance need none. */
+static status note_maintenance(const struct command *command, struct command_context *context)
+{
+    struct jobs_task task;
+    status found = jobs_get_task(&context->jobs, command->fence.task, &task);
+    if (found.code ==
+        STATUS_NOT_FOUND) { /* keep_fence refuses the command, unless it is a replay */
+        diag_reset(context->jobs.diag);
+        return OK;
+    }
+    TRY(found);
+    for (int kind = 0; kind < MAINTENANCE_KINDS; kind++)
+        if (str_is(task.work.kind, maintenance_kind_name((enum maintenance_kind)kind)))
+            context->catalog.is_maintenance = true;
+    return OK;
+}
+
+static status check_lock(const struct command *command, struct command_context *context,
+                         struct diag *diag)
+{
+    struct coord_context coord = context->coord;
+    struct coord_request keys = {.kind = COORD_RANGE};
+    coord.diag = diag;
+    TRY(coord_fence_keys(&coord, &command->lock, &keys.range));
+    context->access.catalog.diag = diag;
+    status allowed = access_check_keys(&context->access, &keys);
+    context->access.catalog.diag = context->catalog.diag;
+    TRY(allowed);
+    return coord_fence_check(&coord, &command->lock);
+}
+
+/*
+ * Only the operation knows whether a request has happened before, so the lock is checked after it.
+ * A lost lock replaces the operation's own failure: a writer that was told of a conflict would try
+ * again.
+ */
+static status keep_lock(const struct command *command, struct command_context *context,
+                        status applied)
+{
+    struct diag diag = {.count = 0};
+    if (command->is_replay || context->had_happened)
+        return applied;
+    status held = check_lock(command, context, &diag);
+    if (is_ok(held))
+        return applied;
+    if (context->catalog.diag != NULL)
+        *context->catalog.diag = diag;
+    context->kept = 0;
+    return held;
+}
+
+static status apply(struct command *command, struct command_context *context)
+{
+    if (command->fence.task != 0)
+        TRY(note_maintenance(command, context));
+    status applied = command->operation->apply(command, context);
+    return command->lock.lock.size == 0 ? applied : keep_lock(command, context, applied);
 }
 
 static status keep_fence(const struct command_fence *fence, struct jobs_context *jobs)
@@ -128,7 +194,7 @@ status command_evaluate(struct command *command, const struct command_entry *ent
     command->object_key = 0;
     status result = authorize(command, &context);
     if (is_ok(result))
-        result = command->operation->apply(command, &context);
+        result = apply(command, &context);
     if (is_ok(result) && !command->is_replay)
         result = keep_fence(&command->fence, &context.jobs);
     if (is_ok(result)) {

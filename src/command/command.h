@@ -9,10 +9,11 @@
  *  1. If a client has sent it, its privileges are checked in the state that it will change.
  *  2. The operation is applied. If its idempotency key shows that the request was answered
  *     before, it gets the same answer, and the steps below are left out.
- *  3. The fence of the command's task is checked. If this is the task's last command, the task
+ *  3. The fence of the command's lock is checked, also if the operation has failed.
+ *  4. The fence of the command's task is checked. If this is the task's last command, the task
  *     is ended.
- *  4. Jobs that wait for changes of tables get their tasks.
- *  5. The change gets its audit record.
+ *  5. Jobs that wait for changes of tables get their tasks.
+ *  6. The change gets its audit record.
  *
  * After a failure the batch is empty, except for the record of a refused request that has an
  * idempotency key, or the audit record of one that lacks a privilege.
@@ -21,6 +22,7 @@
 #include "access/requests.h"
 #include "catalog/catalog.h"
 #include "coord/coord.h"
+#include "coord/fence.h"
 #include "jobs/jobs.h"
 
 struct command;
@@ -31,6 +33,7 @@ struct command_context {
     struct jobs_context jobs;
     struct coord_context coord;
     struct access_context access; /* only for the command of a client */
+    bool had_happened;            /* a commit was sent again without an idempotency key */
     size_t kept;                  /* a failure rewinds the batch to this mark */
 };
 
@@ -59,6 +62,7 @@ struct command {
     const struct catalog_options *options;
     struct jobs_zones zones; /* for operations on schedules */
     struct command_fence fence;
+    struct coord_fence lock; /* if the writer does not hold it, nothing changes: LOCK_NOT_HELD */
     const struct access_caller *caller; /* NULL: tarn's own work, which needs no privilege */
     enum access_rule_id rule;           /* with a caller */
     const struct audit_options *audit;  /* NULL: no record is made */

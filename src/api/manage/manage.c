@@ -161,7 +161,8 @@ static void start_change(struct manage_call *call)
         (struct proposal){.command = {.operation = &call->route->operation,
                                       .user = call,
                                       .options = call->api->options,
-                                      .zones = zones_of(call->api->env)},
+                                      .zones = zones_of(call->api->env),
+                                      .lock = call->lock_fence},
                           .task = writing_task(call->exchange, change_done, &call->diag)};
     checking_sign(&call->api->checking, call->exchange, call->route->rule, &call->proposal.command);
     status result = node_submit(call->api->node, proposal_task(&call->proposal), &call->diag);
@@ -220,6 +221,8 @@ bool manage_handle(struct api *api, struct http_exchange *exchange)
     status parsed = manage__parse(call);
     if (is_ok(parsed))
         parsed = parse_body(call);
+    if (is_ok(parsed) && call->route->operation.apply != NULL)
+        parsed = writing_fence(exchange, &call->diag, &call->lock_fence);
     if (!is_ok(parsed))
         fail(call, parsed);
     else if (call->route->operation.apply == NULL)

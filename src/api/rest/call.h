@@ -45,6 +45,7 @@ struct api_call {
     struct api_call *next_rebase;    /* the next call that waits for a slot */
     char reserve[2 * DIAG_TEXT];     /* for an error body when the arena is exhausted */
     struct command_fence task_fence; /* header Tarn-Task */
+    struct coord_fence lock_fence;   /* header Tarn-Fence */
     unsigned delegation;             /* DELEGATE_: what the client wants for a table's files */
     struct str if_none_match;        /* of a load with delegation: compared with the final ETag */
     struct str cache_control;        /* empty: none */

@@ -112,5 +112,7 @@ status call__parse(struct api_call *call)
     }
     TRY(parse_key(call));
     TRY(parse_fence(call));
+    if (catalog_op_mutates(call->request.op))
+        TRY(writing_fence(call->exchange, &call->diag, &call->lock_fence));
     return parse_body(call);
 }

@@ -335,7 +335,8 @@ void call__submit_write(struct api_call *call)
         (struct proposal){.command = {.operation = &operations[call->request.op],
                                       .user = call,
                                       .options = call->api->options,
-                                      .fence = call->task_fence},
+                                      .fence = call->task_fence,
+                                      .lock = call->lock_fence},
                           .task = writing_task(call->exchange, write_done, &call->diag)};
     checking_sign(&call->api->checking, call->exchange, access_rule_of(call->request.op),
                   &call->proposal.command);

@@ -62,6 +62,7 @@ struct table_header {
     bool delete_after_commit; /* write.metadata.delete-after-commit.enabled */
     bool gzip;                /* write.metadata.compression-codec */
     struct str metadata_path; /* write.metadata.path; empty: <location>/metadata */
+    struct str lock;          /* commit.fence.lock; empty: none */
     struct str extra;         /* unknown top-level members: a JSON object, or empty */
 };
 
@@ -204,6 +205,14 @@ status table__properties_claim(struct table_edit *edit);
 status table__properties_set_all(struct table_edit *edit, const struct json *map, const char *what);
 /* If the properties have changed: writes the row, and copies what commits need into the header. */
 status table__properties_store(struct table_edit *edit);
+
+/* --- table_lock.c --- */
+
+/* Checks a new value of the property. ILLEGAL_ARGUMENT. */
+status table__lock_accept(struct catalog_context *context, struct str name);
+/* Before a commit; `demanded` is from the header. LOCK_NOT_HELD. */
+status table__lock_check(struct catalog_context *context, const struct catalog__place *place,
+                         struct str demanded);
 
 /* --- table_requirement.c, table_update*.c --- */
 

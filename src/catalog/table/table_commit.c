@@ -86,12 +86,16 @@ static status open_created(struct table_edit *edit, struct catalog_context *cont
 }
 
 static status apply_changes(struct table_edit *edit, const struct table__commit_request *changes,
-                            size_t count)
+                            size_t count, bool *out_had_happened)
 {
     enum table__replay replay = TABLE_REPLAY_NEW;
     if (!edit->creating)
         TRY(table__replay(edit->context, edit->place, edit->id, changes, count, &replay));
-    for (size_t i = 0; i < count && replay != TABLE_REPLAY_DONE; i++) {
+    *out_had_happened = replay == TABLE_REPLAY_DONE;
+    if (*out_had_happened)
+        return OK;
+    TRY(table__lock_check(edit->context, edit->place, edit->base.lock));
+    for (size_t i = 0; i < count; i++) {
         if (!edit->creating || i > 0)
             TRY(table__requirements_check(edit, changes[i].requirements));
         TRY(table__updates_apply(edit, changes[i].updates));
@@ -111,13 +115,15 @@ status table__commit(struct catalog_context *context, const struct catalog__plac
         TRY(open_created(edit, context, place, &changes[0]));
     else
         TRY(table__edit_open(edit, context, place, id));
-    TRY(apply_changes(edit, changes, change_count));
+    bool had_happened = false;
+    TRY(apply_changes(edit, changes, change_count, &had_happened));
     ASSERT(edit->changed || edit->expired_id == 0); /* else nothing would name the expired rows */
     if (edit->expired_id != 0)
         TRY(table__put_expired(edit));
     TRY(table__build_rows(edit));
     TRY(table__build_version(edit, out));
     TRY(table__respond_header(context, place, edit->id, &edit->now, false, false, out));
+    out->had_happened = had_happened;
     *out_id = edit->id;
     return OK;
 }

@@ -37,6 +37,7 @@ static const struct field items[] = {
     HEADER("delete-after-commit", FIELD_BOOL, delete_after_commit),
     HEADER("gzip", FIELD_BOOL, gzip),
     HEADER("metadata-path", FIELD_TEXT, metadata_path),
+    FIELD(struct table_header, "lock", FIELD_TEXT, lock, 0),
     FIELD(struct table_header, "extra", FIELD_JSON, extra, 0),
 };
 static const struct fields header_fields = {items, COUNTOF(items), "a table header",

@@ -102,6 +102,8 @@ static status check_value(struct table_edit *edit, struct str key, struct str va
         return check_codec(edit, value);
     if (str_is(key, "scan-planning-mode"))
         return check_scan_planning(edit, value);
+    if (str_is(key, CATALOG_LOCK_PROPERTY))
+        return table__lock_accept(edit->context, value);
     return OK;
 }
 
@@ -201,6 +203,8 @@ static status store_settings(struct table_edit *edit)
         path.data[path.size - 1] == '/')
         path.size--;
     edit->now.metadata_path = path;
+    if (!table__property_get(edit, CATALOG_LOCK_PROPERTY, &edit->now.lock))
+        edit->now.lock = STR("");
     return OK;
 }
 

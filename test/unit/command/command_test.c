@@ -183,6 +183,77 @@ static void a_refusal_leaves_its_record(void **state)
     assert_true(command.is_replay);
 }
 
+/* --- locks --- */
+
+#define DEMAND(name)                                                                               \
+    "{\"updates\":[{\"action\":\"set-properties\",\"updates\":{\"commit.fence.lock\":\"" name      \
+    "\"}}]}"
+
+static status apply_keys(struct command *command, struct command_context *context)
+{
+    struct coord_response response;
+    return coord_mutate(&context->coord, command->user, &response);
+}
+
+/* Puts or deletes the only contender of the lock "l". The first put has revision 2. */
+static void set_holder(struct scene *scene, bool holds)
+{
+    static const struct command_operation keys = {"KEYS", apply_keys};
+    struct coord_request put = {.kind = COORD_PUT, .put.key = STR("l/1")};
+    struct coord_request remove = {.kind = COORD_DELETE, .remove.key = STR("l/1")};
+    struct command command = {.operation = &keys, .user = holds ? &put : &remove};
+    assert_true(is_ok(evaluate(scene, &command)));
+}
+
+static void a_lost_lock_changes_nothing(void **state)
+{
+    struct scene *scene = *state;
+    struct command command = {.fence = given_task(scene), .lock = {STR("l"), .revision = 2}};
+    set_holder(scene, true);
+    assert_true(is_ok(commit(scene, &command, SET("1"), 7)));
+    set_holder(scene, false);
+    command.fence.ends = true;
+    assert_int_equal(commit(scene, &command, SET("2"), 8).code, STATUS_LOCK_NOT_HELD);
+    assert_int_equal(scene->rows, 0);
+    assert_string_equal(fixture_state(&scene->jobs, 1), "running 1");
+    /* No conflict, which a client would try again, and no record of one. */
+    assert_int_equal(commit(scene, &command, REFUSED, 9).code, STATUS_LOCK_NOT_HELD);
+    assert_int_equal(scene->rows, 0);
+    assert_true(is_ok(commit(scene, &command, SET("1"), 7)));
+    assert_true(command.is_replay);
+}
+
+static void a_table_demands_its_lock(void **state)
+{
+    struct scene *scene = *state;
+    struct command plain = {.index = 0};
+    struct command task = {.fence = given_task(scene)};
+    struct command holder = {.lock = {STR("l"), .revision = 2}};
+    assert_true(is_ok(commit(scene, &plain, DEMAND("l"), 0)));
+    assert_int_equal(commit(scene, &plain, DEMAND(""), 7).code, STATUS_LOCK_NOT_HELD);
+    assert_int_equal(scene->rows, 0);
+    assert_int_equal(commit(scene, &task, SET("1"), 0).code, STATUS_LOCK_NOT_HELD);
+    assert_int_equal(commit(scene, &holder, SET("1"), 0).code, STATUS_LOCK_NOT_HELD);
+    set_holder(scene, true);
+    assert_true(is_ok(commit(scene, &holder, DEMAND(""), 7)));
+    assert_true(is_ok(commit(scene, &plain, SET("1"), 0)));
+}
+
+static void maintenance_commits_without_the_lock(void **state)
+{
+    struct scene *scene = *state;
+    struct command command = {.index = 0};
+    assert_true(is_ok(commit(scene, &command, DEMAND("l"), 0)));
+    uint64_t task = fixture_submit(&scene->jobs, "{\"kind\":\"compact\"}");
+    assert_string_equal(fixture_claim(&scene->jobs, "w", scene->session, 1), "1");
+    command.fence = (struct command_fence){task, fixture_task(&scene->jobs, task).fence};
+    assert_true(is_ok(commit(scene, &command, SET("1"), 0)));
+    assert_int_equal(ask(scene, &command, CATALOG_TABLE_DROP, "t", "{}", 0).code,
+                     STATUS_LOCK_NOT_HELD);
+    command.fence.fence++;
+    assert_int_equal(commit(scene, &command, SET("2"), 0).code, STATUS_FENCED);
+}
+
 static status apply_half(struct command *command, struct command_context *context)
 {
     (void)command;
@@ -206,6 +277,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_commit_ends_its_task, setup, teardown),
         cmocka_unit_test_setup_teardown(a_moved_fence_changes_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(a_refusal_leaves_its_record, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_lost_lock_changes_nothing, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_table_demands_its_lock, setup, teardown),
+        cmocka_unit_test_setup_teardown(maintenance_commits_without_the_lock, setup, teardown),
         cmocka_unit_test_setup_teardown(a_failure_changes_nothing, setup, teardown)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

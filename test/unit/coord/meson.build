@@ -10,3 +10,7 @@ foreach name : ['kv', 'txn', 'history']
       dependencies: [coord_fixture_dep, test_support_dep, cmocka_dep]),
     suite: 'unit/coord', timeout: 60)
 endforeach
+
+test('coord-fence',
+  executable('coord_fence_test', 'fence_test.c', dependencies: [coord_fixture_dep, cmocka_dep]),
+  suite: 'unit/coord', timeout: 60)
