@@ -16,7 +16,8 @@ CHANGE = {"updates": [set_properties(a="b")]}
 
 def enter(target: Target, lock: str, lease: str) -> str:
     """Makes a contender's key; returns its fence."""
-    ((_, said),) = etcd_wire.call_all(target.address, [("Put", {"key": f"{lock}/{lease}".encode()})])
+    put = ("Put", {"key": f"{lock}/{lease}".encode()})
+    ((_, said),) = etcd_wire.call_all(target.address, [put])
     return f"{lock}:{said['header']['revision']}"
 
 
