@@ -11,6 +11,7 @@ import duckdb
 import pyarrow as pa
 from pyiceberg.exceptions import ForbiddenError
 
+import apiserver
 import browser
 import kubernetes
 from providers import BRIEF_S, PERSON, SECRET, OidcProvider, Provider
@@ -277,3 +278,36 @@ ALONE: list[Callable[[World], None]] = [
     kubernetes_with_keys_from_the_api_server,
     an_unknown_authority_gets_no_request,
 ]
+
+
+# --- with a real API server of Kubernetes ---
+
+def service_accounts_of_a_real_kubernetes(world: World) -> None:
+    """One case for all ways to get the keys, because the server is slow to start."""
+    cluster = apiserver.ApiServer(world.folder, world.at_end)
+    for namespace, account in (("jobs", "etl"), ("reports", "daily"), ("lake", "tarn")):
+        cluster.add_pod(namespace, account)
+    etl, daily = cluster.token("jobs", "etl"), cluster.token("reports", "daily")
+    own = cluster.token("lake", "tarn", cluster.issuer)  # what each pod has by default
+    reader, keys = world.folder / "token", world.folder / "jwks.json"
+    reader.write_text(own)
+    keys.write_text(cluster.send("/openid/v1/jwks").text)
+    setting = f"k8s={cluster.issuer},audience=tarn,groups-claim=kubernetes.io.namespace"
+
+    world.serve(f"{setting},ca={cluster.ca_file}")
+    assert_error(world.ask_whoami(etl), 503, "could not fetch the keys")
+    assert "status 403" in nodes.tail(world.node.log)
+    world.grant("user:k8s~system:serviceaccount:jobs:etl", "read")
+    world.grant("group:k8s~reports", "write", on=APP_KEYS)
+    for options in (f"ca={cluster.ca_file},token-file={reader}", f"jwks={keys}",
+                    f"ca={cluster.ca_file},token-file={reader},jwks={cluster.issuer}/openid/v1/jwks"):
+        world.node.stop()
+        world.node.arguments = ["--oidc", f"{setting},{options}"]
+        world.node.start()
+        assert world.sees_shop(etl) and not world.sees_shop(daily)
+        assert world.etcdctl(daily, "put /app/a 1") == "OK\n"
+        assert "permission denied" in world.etcdctl(etl, "put /app/a 1")
+        assert_error(world.ask_whoami(own), 401, "audience")
+
+
+WITH_KUBERNETES: list[Callable[[World], None]] = [service_accounts_of_a_real_kubernetes]

@@ -19,6 +19,7 @@ import warnings
 from collections.abc import Callable
 from pathlib import Path
 
+import apiserver
 import cases
 from providers import Keycloak, OidcProvider, Provider
 from world import World, nodes
@@ -84,6 +85,10 @@ def main() -> int:
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so the children are stopped
     verdicts = run_with(OidcProvider, cases.WITH_EACH_PROVIDER)
     verdicts += run_cases(chosen({case.__name__: case for case in cases.ALONE}))
+    if apiserver.FOLDER:
+        verdicts += run_cases(chosen({case.__name__: case for case in cases.WITH_KUBERNETES}))
+    else:
+        print("# the case with Kubernetes is skipped; TARN_KUBERNETES names kube-apiserver's folder")
     if Keycloak.is_installed():
         verdicts += run_with(Keycloak, cases.WITH_EACH_PROVIDER + cases.WITH_KEYCLOAK)
     else:
