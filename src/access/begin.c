@@ -85,6 +85,7 @@ status access_begin(struct access_context *access, enum access_rule_id id)
     TRY(find_user(access));
     TRY(access__manager_of(access, access->user, &manager));
     if (!manager.exists)
-        return FAIL(access->catalog.diag, UNAUTHENTICATED, "the tenant of this token was dropped");
+        return FAIL(access->catalog.diag, UNAUTHENTICATED,
+                    "the tenant of this token was dropped, or has not been created");
     return access_find_subjects(access);
 }

@@ -123,9 +123,11 @@ static status change_member(struct access_context *access, const struct change *
     struct str subject = {"", 0};
     TRY(read_role(access, change, &role));
     TRY(read_subject(access, change, &subject));
-    /* A role of a tenant does not change what the server's own subjects have. */
-    if (change->adds && str_find(subject, '~') < 0 &&
-        !str_eq(access_tenant_in(subject), access_tenant_in(role)))
+    /* A role of a tenant does not change what the subjects of the server or of other tenants have.
+     * Those of a provider without a tenant are open to all tenants. */
+    struct str tenant = access_tenant_in(subject);
+    bool is_shared = tenant.size == 0 && str_find(subject, '~') >= 0;
+    if (change->adds && !is_shared && !str_eq(tenant, access_tenant_in(role)))
         TRY(access_need(access, ACCESS_THE_SERVER, PRIVILEGE_GRANT));
     return access_role_set_member(access, role, subject, change->adds);
 }

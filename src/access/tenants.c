@@ -8,6 +8,8 @@
  *     back for somebody else.
  * T2  A user of a tenant has no privilege in a warehouse of another tenant or of none, whatever is
  *     granted (decide.c).
+ * T3  The users and groups of an issuer named TENANT/NAME belong to that tenant. Only the text
+ *     before the '~' counts, because the provider chooses the rest.
  */
 #include "access/manage.h"
 #include "access/rows.h"
@@ -17,7 +19,8 @@ enum { NAME_SIZE_MAX = 32 };
 struct str access_tenant_in(struct str subject)
 {
     ptrdiff_t slash = str_find(subject, '/');
-    if (slash < 0 || str_find(subject, '~') >= 0)
+    ptrdiff_t tilde = str_find(subject, '~');
+    if (slash < 0 || (tilde >= 0 && tilde < slash)) /* T3 */
         return STR("");
     subject.size = (size_t)slash;
     return str_from_pos(subject, (size_t)(str_find(subject, ':') + 1));

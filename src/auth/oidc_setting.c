@@ -9,6 +9,7 @@
 
 enum {
     ISSUER_NAME_MAX = 32,
+    TENANT_NAME_MAX = 32,
     VALUE_MAX = 2048,
     LEEWAY_S_DEFAULT = 60,
     LEEWAY_S_MAX = 3600,
@@ -81,12 +82,16 @@ static status keep(struct str text, struct arena *arena, struct diag *diag, cons
     return *out == NULL ? FAIL(diag, NOMEM, "no memory for the setting oidc") : OK;
 }
 
-/* `cert~` begins the names of the holders of certificates. */
+/* NAME or TENANT/NAME. `cert~` begins the names of the holders of certificates. */
 static bool is_issuer_name(const char *name)
 {
-    size_t size = strlen(name);
-    return size >= 1 && size <= ISSUER_NAME_MAX && strcmp(name, "cert") != 0 &&
-           strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-") == size;
+    const char *letters = "abcdefghijklmnopqrstuvwxyz0123456789-";
+    size_t size = strspn(name, letters);
+    if (name[size] == '/' && size >= 1 && size <= TENANT_NAME_MAX) {
+        name += size + 1;
+        size = strspn(name, letters);
+    }
+    return size >= 1 && size <= ISSUER_NAME_MAX && name[size] == '\0' && strcmp(name, "cert") != 0;
 }
 
 static status read_head(struct str pair, struct arena *arena, struct diag *diag,
@@ -101,7 +106,9 @@ static status read_head(struct str pair, struct arena *arena, struct diag *diag,
     if (!is_issuer_name(issuer->rules.name))
         return with_remedy(
             FAIL(diag, INVALID, "oidc: '%.*s' cannot be the name of an issuer", STR_ARG(name)),
-            "use 1 to 32 of a-z, 0-9 and -; the name cert is reserved", diag);
+            "write NAME or TENANT/NAME, each with 1 to 32 of a-z, 0-9 and -; the name cert is "
+            "reserved",
+            diag);
     if (!oidc__is_safe_url(url) || str_find(url, '?') >= 0 || str_find(url, '#') >= 0)
         return with_remedy(FAIL(diag, INVALID, "oidc %.*s: '%.*s' cannot be the URL of an issuer",
                                 STR_ARG(name), STR_ARG(url)),

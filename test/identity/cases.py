@@ -150,6 +150,38 @@ def two_issuers_have_their_own_subjects(world: World, provider: Provider) -> Non
     assert world.sees_shop(lab)
 
 
+def the_users_of_an_issuer_belong_to_its_tenant(world: World, provider: Provider) -> None:
+    world.serve(provider.setting("acme/corp"))
+    etl, report = provider.token("etl"), provider.token("report")
+    engineers = provider.group("engineers", "acme/corp")
+
+    def run(token: str, line: str, exit_code: int = 0) -> str:
+        return world.command(*line.split(), "--token", token, exit_code=exit_code)
+
+    assert_error(world.ask_whoami(etl), 401, "tenant")
+    run(world.administrator, "tenant create acme")
+    assert world.whoami(etl)["user"].startswith("user:acme/corp~")
+    world.grant(engineers, "read")
+    world.grant("everyone", "read")
+    assert not world.sees_shop(etl)  # the warehouse is outside the tenant
+    run(world.administrator, "tenant add acme lake")
+    run(world.administrator, "revoke read on namespace shop from everyone")
+    assert world.sees_shop(etl) and not world.sees_shop(report)
+
+    run(world.administrator, f"grant own on tenant acme to {engineers}")
+    run(etl, "role create acme/readers")
+    run(etl, f"role add acme/readers {provider.group('analysts', 'acme/corp')}")
+    run(etl, "grant read on namespace shop to role:acme/readers")
+    assert world.sees_shop(report)
+    run(etl, "role add acme/readers group:shared~a/b")
+    run(etl, "role add acme/readers group:other/corp~analysts", exit_code=5)
+    run(etl, f"token create {world.whoami(report)['user']}", exit_code=1)
+
+    run(world.administrator, "tenant release lake")
+    run(world.administrator, "tenant drop acme --yes")
+    assert_error(world.ask_whoami(etl), 401, "dropped")
+
+
 def tarn_login_outlives_its_token(world: World, provider: Provider) -> None:
     world.serve(provider.setting())
     world.grant(provider.group(PERSON.group), "read")
@@ -178,6 +210,7 @@ WITH_EACH_PROVIDER: list[Callable[[World, Provider], None]] = [
     groups_decide_what_pyiceberg_may_do,
     a_token_for_another_audience_gets_401,
     two_issuers_have_their_own_subjects,
+    the_users_of_an_issuer_belong_to_its_tenant,
 ]
 
 
