@@ -6,6 +6,8 @@
 #include "access/manage.h"
 #include "access/rows.h"
 
+#include <stdio.h>
+
 /* Dropping a role and revoking everything read all grants, on the thread that evaluates commits. */
 enum { CHANGES_MAX = 10000, SCANS_MAX = 100 };
 
@@ -235,6 +237,19 @@ static status change_one(struct access_context *access, const struct json *json,
     return FAIL(diag, INVALID, "there is no action \"%.*s\"", STR_ARG(str_cut(name, 40)));
 }
 
+/* `tarn access apply` reads the number. */
+static status name_change(status failure, size_t number, size_t count, struct diag *diag)
+{
+    char why[DIAG_TEXT];
+    if (count == 1)
+        return failure;
+    (void)snprintf(why, sizeof(why), "%s", diag_message(diag, failure.code));
+    if (diag != NULL)
+        diag_reset(diag);
+    return diag_fail(diag, failure.code, __FILE__, __LINE__, "change %zu of %zu: %s", number, count,
+                     why);
+}
+
 status access_change(struct access_context *access, const struct json *body, struct buf *answer)
 {
     struct kv_batch *batch = access->catalog.batch;
@@ -242,6 +257,7 @@ status access_change(struct access_context *access, const struct json *body, str
     size_t start = kv_batch_mark(batch);
     size_t changed = 0;
     size_t scans = 0;
+    size_t number = 0;
     bool is_dry = false;
     bool found = false;
     TRY(json_need_array(body, "changes", "the request", access->catalog.diag, &access->changes));
@@ -250,7 +266,10 @@ status access_change(struct access_context *access, const struct json *body, str
         return FAIL(access->catalog.diag, INVALID, "a request has at most %d changes", CHANGES_MAX);
     for (struct json_iter iter = json_iter(access->changes); json_next(&iter, NULL, &item);) {
         size_t mark = kv_batch_mark(batch);
-        TRY(change_one(access, item, &scans));
+        status made = change_one(access, item, &scans);
+        number++;
+        if (!is_ok(made))
+            return name_change(made, number, json_size(access->changes), access->catalog.diag);
         if (kv_batch_mark(batch) == mark)
             continue;
         changed++;

@@ -161,6 +161,31 @@ def odd_names_survive(world: World) -> None:
     assert world.json("access export") == as_json
 
 
+def a_refusal_names_the_change(world: World) -> None:
+    world.serve_shop()
+    world.tarn("role create readers")
+    world.tarn("role add readers ann role:nosuch bob", "change 2 of 3: there is no role nosuch", 3)
+    world.tarn("role add readers role:nosuch", "there is no role nosuch", 3)
+    assert "change 1" not in world.errors
+    world.tarn("grant grant on server to ann")
+    world.tarn("forbid grant on table shop.orders to ann")
+    world.write("rights.yaml", """roles: {readers: []}
+grants:
+  - {to: ann, privileges: [grant], on: server}
+  - {to: bob, privileges: [read], on: namespace shop}
+  - {to: bob, privileges: [read], on: table shop.nosuch}
+forbids:
+  - {to: ann, privileges: [grant], on: table shop.orders}
+""")
+    world.tarn("access apply rights.yaml --yes", "rights.yaml:5: ", 3)
+    assert "change 2" not in world.errors
+    world.tarn("grant read on namespace shop to everyone")
+    world.write("rights.yaml", world.read("rights.yaml").replace("nosuch", "orders").replace(
+        "forbids:", "  - {to: everyone, privileges: [read], on: namespace shop}\nforbids:"))
+    world.tarn(f"access apply rights.yaml --yes --token {world.token_of('ann')}",
+               "rights.yaml:5: ", 5)
+
+
 def applying_user_keeps_its_right(world: World) -> None:
     world.serve_shop()
     ann = f"--token {world.token_of('ann')}"
@@ -220,4 +245,5 @@ def manual_lists_the_operations(world: World) -> None:
 
 CASES = [any_file_follows_any_other, grant_and_ask, roles_and_conditions, mistakes,
          file_makes_the_server_equal, odd_names_survive, applying_user_keeps_its_right,
+         a_refusal_names_the_change,
          manual_lists_the_operations]

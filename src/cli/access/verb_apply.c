@@ -7,7 +7,6 @@
 #include "cli/client.h"
 
 #define CHANGES "/access/changes"
-enum { CHANGES_MAX = 10000 }; /* of one request */
 
 int cli_access_export(struct cli *cli)
 {
@@ -59,56 +58,60 @@ int cli_access_diff(struct cli *cli)
     return CLI_OK;
 }
 
-/* Asks whether the server would accept the first `count` changes. */
-static int try_changes(struct client *client, const struct rights *plan, size_t count,
-                       struct reply *out)
+/* The change that the server's message names, or NULL. Removes that name from the message. */
+static const struct change *refused_change(const struct rights *plan, struct str *message)
 {
-    struct cli dry = *client->cli;
-    dry.dry_run = true;
-    return client_call(client, "POST", STR(CHANGES), change_request(&dry, plan->facts, count), out);
+    const struct str start = STR("change ");
+    struct str rest = *message;
+    struct str word = STR("");
+    uint64_t number = 0;
+    if (plan->count == 1)
+        return &plan->facts[0];
+    if (!str_starts(rest, start))
+        return NULL;
+    rest = str_from_pos(rest, start.size);
+    if (!str_split(&rest, ' ', &word) || !str_to_u64(word, &number) || number == 0 ||
+        number > plan->count)
+        return NULL;
+    *message = str_trim(str_from_pos(rest, (size_t)(str_find(rest, ':') + 1)));
+    return &plan->facts[number - 1];
 }
 
-/* The server does not say which change it has refused, so this halves the list until it knows. */
-static int blame(struct client *client, const struct rights *plan, struct reply refusal)
+static int blame(struct client *client, const struct rights *plan, const struct reply *refusal)
 {
     struct cli *cli = client->cli;
-    size_t good = 0;
-    size_t bad = plan->count;
-    while (bad - good > 1) {
-        struct reply reply;
-        size_t middle = good + (bad - good) / 2;
-        int exit_code = try_changes(client, plan, middle, &reply);
-        if (exit_code != CLI_OK)
-            return exit_code;
-        *(reply.status_code == 200 ? &good : &bad) = middle;
-        if (reply.status_code != 200)
-            refusal = reply;
-    }
-    const struct change *change = &plan->facts[good];
-    if (change->line == 0)
-        return client_refused(client, "POST", STR(CHANGES), &refusal, NULL);
-    struct str what = arena_printf(cli->arena, "%s:%zu: %.*s", cli->args->words[0], change->line,
-                                   STR_ARG(reply_text(json_get(refusal.json, "error"), "message")));
+    struct str message = reply_text(json_get(refusal->json, "error"), "message");
+    const struct change *change = refused_change(plan, &message);
+    int http = refusal->status_code;
+    if (change == NULL || (http != 400 && http != 403 && http != 404))
+        return client_refused(client, "POST", STR(CHANGES), refusal, NULL);
+    struct str what = change->line == 0
+                          ? arena_copy(cli->arena, message)
+                          : arena_printf(cli->arena, "%s:%zu: %.*s", cli->args->words[0],
+                                         change->line, STR_ARG(message));
     struct str cause = arena_printf(cli->arena, "the server refuses this change: %s",
                                     change_text(cli->arena, change).data);
-    return print_problem(cli, refusal.status_code == 404 ? CLI_NOT_FOUND : CLI_FAILURE, what.data,
-                         cause.data, "correct the file; nothing was changed");
+    if (http == 403)
+        return print_problem(cli, CLI_DENIED, what.data, cause.data,
+                             "`tarn whoami` shows who you are; nothing was changed");
+    return print_problem(cli, http == 404 ? CLI_NOT_FOUND : CLI_FAILURE, what.data, cause.data,
+                         "correct the file; nothing was changed");
 }
 
-/* A missing privilege is not searched for, since each refusal would be an audit record. */
+/* Asks whether the server would accept the changes. */
 static int check_plan(struct cli *cli, const struct rights *plan)
 {
+    struct cli dry = *cli;
     struct client client;
     struct reply reply;
     int exit_code = client_open_management(cli, &client);
     if (exit_code != CLI_OK)
         return exit_code;
-    exit_code = try_changes(&client, plan, plan->count, &reply);
-    if (exit_code == CLI_OK && plan->count <= CHANGES_MAX &&
-        (reply.status_code == 400 || reply.status_code == 404))
-        exit_code = blame(&client, plan, reply);
-    else if (exit_code == CLI_OK && reply.status_code != 200)
-        exit_code = client_refused(&client, "POST", STR(CHANGES), &reply, NULL);
+    dry.dry_run = true;
+    exit_code = client_call(&client, "POST", STR(CHANGES),
+                            change_request(&dry, plan->facts, plan->count), &reply);
+    if (exit_code == CLI_OK && reply.status_code != 200)
+        exit_code = blame(&client, plan, &reply);
     client_close(&client);
     return exit_code;
 }
