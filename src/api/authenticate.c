@@ -132,6 +132,23 @@ static status check_anonymous(const struct authenticator *self, struct http_exch
     return checking_locally(self->checking, exchange, RULE_INFO, diag, &access);
 }
 
+/* A node without a state can check no token. On a port with probes it says what it waits for,
+ * which /readyz tells everybody there anyway. */
+static status check_waiting(const struct authenticator *self, struct http_exchange *exchange,
+                            struct diag *diag)
+{
+    if (self->is_probe == NULL || !self->is_demanded)
+        return OK;
+    struct node_status *node = ARENA_NEW(exchange->arena, struct node_status);
+    if (node == NULL)
+        return FAIL(diag, NOMEM, "no memory for the status of this node");
+    node_status(self->checking->node, node);
+    if (!node->is_waiting)
+        return OK;
+    return FAIL(diag, UNAVAILABLE, "this node can check no token before it is in a cluster%s%s",
+                node->waits_for[0] != 0 ? "; " : "", node->waits_for);
+}
+
 /* All tokens of a user share its rate. Clients without a user share that of their address. */
 static status check_rate(const struct authenticator *self, struct http_exchange *exchange,
                          struct diag *diag)
@@ -211,6 +228,8 @@ static void pass(const struct authenticator *self, struct http_exchange *exchang
 {
     struct diag diag = {.count = 0};
     status result = identify(self, exchange, shown, &diag);
+    if (is_ok(result))
+        result = check_waiting(self, exchange, &diag);
     if (is_ok(result))
         result = check_rate(self, exchange, &diag);
     if (is_ok(result))

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import duckdb
+import requests
 from provider import Provider
 from world import TIMEOUT_S, World, wait_for
 
@@ -110,6 +111,14 @@ def later_and_recovery(world: World) -> None:
     world.tarn("auth init --data data --later", "access control is on")
     assert not (world.folder / "data" / "bootstrap.token").exists()
     world.tarn("can-i own on server", "yes")
+
+
+def a_waiting_node_says_what_it_waits_for(world: World) -> None:
+    world.serve("--auth --node-name n4 --peer-listen 127.0.0.1:0")
+    for flags in ("", f"--token tarn_{'0' * 64}"):
+        world.tarn(f"cluster status --admin-uri {world.admin_uri} {flags}", "tarn cluster add n4", 6)
+    answer = requests.get(f"{world.uri}/v1/config", timeout=TIMEOUT_S)
+    assert answer.status_code == 503 and "n4" not in answer.text, answer.text
 
 
 def tokens(world: World) -> None:
@@ -235,4 +244,4 @@ def connect_names_the_token(world: World) -> None:
 CASES = [device_flow_slows_down, device_flow_and_refresh, connect_names_the_token, first_steps,
          later_and_recovery, tokens, profiles_of_two_servers, token_stays_with_its_server,
          profile_keeps_the_authority, worker_follows_its_token_file,
-         program_gets_the_token_of_its_worker]
+         program_gets_the_token_of_its_worker, a_waiting_node_says_what_it_waits_for]
