@@ -40,6 +40,14 @@ def device_flow_slows_down(world: World) -> None:
     assert provider.poll_times[1] - provider.poll_times[0] >= 6
 
 
+def device_flow_reports_a_lost_answer(world: World) -> None:
+    provider = serve_with_provider(world)
+    provider.polls = ["server_error", "invalid_grant"]
+    world.tarn("login", "answered HTTP 500", 6)
+    provider.polls = ["server_error", "authorization_pending", "invalid_grant"]
+    world.tarn("login", "refused the login: invalid_grant", 5)
+
+
 def device_flow_and_refresh(world: World) -> None:
     provider = serve_with_provider(world)
     world.tarn("login --issuer crop", "one of: corp", 2)
@@ -244,4 +252,5 @@ def connect_names_the_token(world: World) -> None:
 CASES = [device_flow_slows_down, device_flow_and_refresh, connect_names_the_token, first_steps,
          later_and_recovery, tokens, profiles_of_two_servers, token_stays_with_its_server,
          profile_keeps_the_authority, worker_follows_its_token_file,
-         program_gets_the_token_of_its_worker, a_waiting_node_says_what_it_waits_for]
+         program_gets_the_token_of_its_worker, a_waiting_node_says_what_it_waits_for,
+         device_flow_reports_a_lost_answer]

@@ -80,7 +80,10 @@ class Provider:
                          "verification_uri": f"{self.url}/confirm", "expires_in": 60}
         if form.get("device_code") == "d&1":
             self.poll_times.append(time.monotonic())
-            return (400, {"error": self.polls.pop(0)}) if self.polls else (200, self.tokens())
+            if not self.polls:
+                return 200, self.tokens()
+            error = self.polls.pop(0)
+            return 500 if error == "server_error" else 400, {"error": error}
         if form.get("refresh_token") == f"refresh+{self.issued}":
             return 200, self.tokens()
         return 400, {"error": "invalid_grant"}

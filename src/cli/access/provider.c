@@ -191,6 +191,16 @@ static bool instruct(struct cli *cli, struct provider *provider)
     return true;
 }
 
+/* A code works once. So the provider may have used it up for an answer that did not arrive. */
+static status fail_after_loss(const struct diag *lost, struct diag *diag)
+{
+    status failed =
+        FAIL(diag, UNAVAILABLE, "the code is used up, and the answer with the tokens was lost: %s",
+             diag_message(lost, STATUS_UNAVAILABLE));
+    (void)FAIL(diag, UNAVAILABLE, "run `tarn login` again");
+    return failed;
+}
+
 static status wait_for_tokens(struct provider *provider, const char *device_code, struct diag *diag)
 {
     const char *const fields[] = {"grant_type",  "urn:ietf:params:oauth:grant-type:device_code",
@@ -199,13 +209,14 @@ static status wait_for_tokens(struct provider *provider, const char *device_code
                                   NULL};
     uint64_t interval_s = u64_max(number_of(provider->answer, "interval", INTERVAL_S), 1);
     uint64_t wait_s = u64_min(number_of(provider->answer, "expires_in", WAIT_S_MAX), WAIT_S_MAX);
+    struct diag lost = {.count = 0}; /* why the first of the last polls has failed */
     int failures = 0;
     for (uint64_t waited_s = 0; waited_s < wait_s;) {
         interval_s = u64_min(interval_s, INTERVAL_S_MAX);
         http_client_pause((uint32_t)interval_s * 1000);
         waited_s += interval_s;
         bool is_last = ++failures == FAILURES_MAX;
-        status asked = ask(provider, provider->profile->token_endpoint, fields, NULL);
+        status asked = ask(provider, provider->profile->token_endpoint, fields, &lost);
         if (!is_ok(asked) && is_last)
             return FAIL(diag, UNAVAILABLE, "no answer from the identity provider at %s",
                         provider->profile->token_endpoint);
@@ -217,6 +228,9 @@ static status wait_for_tokens(struct provider *provider, const char *device_code
         struct str error = str_from(text_of(provider, provider->answer, "error"));
         if (str_is(error, "expired_token"))
             break;
+        if (str_is(error, "invalid_grant") && lost.count > 0)
+            return fail_after_loss(&lost, diag);
+        diag_reset(&lost);
         if (str_is(error, "slow_down"))
             interval_s += INTERVAL_S;
         else if (!str_is(error, "authorization_pending"))
