@@ -31,7 +31,7 @@ static const struct {
     [CHANGE_REMOVE_MEMBER] = {"remove-member", "- remove", "removed", "from",
                               "the role has no such member"}};
 
-static void write_change(struct json_writer *w, struct arena *arena, const struct change *change)
+static void write_change(struct json_writer *w, const struct change *change)
 {
     const struct statement *statement = &change->statement;
     jw_object(w);
@@ -61,7 +61,10 @@ static void write_change(struct json_writer *w, struct arena *arena, const struc
         jw_key(w, "managed");
         jw_bool(w, change->action == CHANGE_MANAGE);
     }
-    statement_write_condition(w, arena, &statement->condition);
+    if (!condition_is_empty(&statement->condition)) {
+        jw_key(w, "condition");
+        condition_write(w, &statement->condition);
+    }
     jw_end(w);
 }
 
@@ -75,7 +78,7 @@ struct str change_request(struct cli *cli, const struct change *changes, size_t 
     jw_key(&w, "changes");
     jw_array(&w);
     for (size_t i = 0; i < count; i++)
-        write_change(&w, cli->arena, &changes[i]);
+        write_change(&w, &changes[i]);
     jw_end(&w);
     jw_key(&w, "dry-run");
     jw_bool(&w, cli->dry_run);

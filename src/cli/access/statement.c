@@ -191,35 +191,6 @@ int statement_compare_conditions(const struct condition *a, const struct conditi
     return order != 0 ? order : str_cmp(a->value, b->value);
 }
 
-void statement_write_condition(struct json_writer *w, struct arena *arena,
-                               const struct condition *condition)
-{
-    const struct condition none = {.from_ms = 0};
-    if (statement_compare_conditions(condition, &none) == 0)
-        return;
-    jw_key(w, "condition");
-    jw_object(w);
-    if (condition->from_ms != 0) {
-        jw_key(w, "from");
-        jw_str(w, moment_text(arena, condition->from_ms));
-    }
-    if (condition->until_ms != 0) {
-        jw_key(w, "until");
-        jw_str(w, moment_text(arena, condition->until_ms));
-    }
-    if (condition->network.size > 0) {
-        jw_key(w, "network");
-        jw_str(w, condition->network);
-    }
-    if (condition->property.size > 0) {
-        jw_key(w, "property");
-        jw_str(w, condition->property);
-        jw_key(w, "value");
-        jw_str(w, condition->value);
-    }
-    jw_end(w);
-}
-
 /* --- for people --- */
 
 struct str statement_flags(struct arena *arena, const struct statement *statement)

@@ -5,18 +5,10 @@
  *
  * Subjects and conditions have one form each, so two statements that mean the same are equal.
  */
+#include "access/condition.h"
 #include "access/privileges.h"
 #include "cli/access/scope.h"
 #include "cli/cli.h"
-
-/* Empty texts and times of 0 are absent. */
-struct condition {
-    uint64_t from_ms;
-    uint64_t until_ms;
-    struct str network;
-    struct str property;
-    struct str value;
-};
 
 struct statement {
     bool is_forbid;
@@ -47,9 +39,6 @@ status statement_misspelled(struct cli *cli, const char *what, struct diag *diag
 /* A statement in the server's answer. INVALID, NOMEM. */
 status statement_read(struct arena *arena, const struct json *object, struct diag *diag,
                       struct statement *out);
-/* Writes the member "condition" of the object that is open, if there is a condition. */
-void statement_write_condition(struct json_writer *w, struct arena *arena,
-                               const struct condition *condition);
 /* The grant option and the condition as flags: "--until 2027-01-31T00:00:00Z". */
 struct str statement_flags(struct arena *arena, const struct statement *statement);
 int statement_compare_conditions(const struct condition *a, const struct condition *b);
