@@ -30,6 +30,16 @@ static bool may_be_enforced(const struct checking *checking, const struct access
     return caller->is_demanded || atomic_load(&checking->is_on);
 }
 
+/* For a caller without proof. It asks the state, because checking->is_on lags behind it. */
+static bool needs_proof(const struct checking *checking, struct http_exchange *exchange)
+{
+    struct access_context access;
+    ASSERT(exchange->caller->proof == PROOF_NONE);
+    return may_be_enforced(checking, exchange->caller) ||
+           checking_locally(checking, exchange, RULE_INFO, NULL, &access).code ==
+               STATUS_UNAUTHENTICATED;
+}
+
 /* --- proofs --- */
 
 /* A connection may live longer than its certificate. */
@@ -69,8 +79,7 @@ status authenticate_show_jwt(const struct checking *checking, struct http_exchan
     struct access_caller *caller = exchange->caller;
     struct oidc_identity identity;
     status result = oidc_verify(checking->oidc, token, exchange->arena, diag, &identity);
-    if (!is_ok(result) && result.code != STATUS_UNAUTHENTICATED &&
-        may_be_enforced(checking, caller))
+    if (!is_ok(result) && result.code != STATUS_UNAUTHENTICATED && needs_proof(checking, exchange))
         return result;
     if (!is_ok(result)) {
         caller->refusal = arena_copy(exchange->arena, str_from(diag_message(diag, result.code)));
