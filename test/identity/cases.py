@@ -3,6 +3,7 @@
 
 import json
 import re
+import signal
 import time
 from collections.abc import Callable
 from typing import Any
@@ -190,7 +191,10 @@ def tarn_login_outlives_its_token(world: World, provider: Provider) -> None:
     line = login.stderr.readline()
     url = re.search(re.escape(provider.issuer) + r"\S+", line)
     assert url is not None, line
+    # Keycloak 26.7 answers 500 to a poll in the middle of the confirmation, and drops the code.
+    login.send_signal(signal.SIGSTOP)
     browser.confirm(url[0], PERSON.name, SECRET)
+    login.send_signal(signal.SIGCONT)
     assert login.wait(TIMEOUT_S) == 0, login.stderr.read()
     before = json.loads(world.command("whoami", "-o", "json"))
     assert provider.group(PERSON.group) in before["subjects"], before
