@@ -305,7 +305,7 @@ def an_unknown_authority_gets_no_request(world: World) -> None:
     world.serve(f"k8s={cluster.issuer},audience=tarn")
     assert_error(world.ask_whoami(cluster.token("jobs", "etl")), 503, "could not fetch the keys")
     assert cluster.paths == []
-    assert "certificate" in nodes.tail(world.node.log)
+    world.wait_for_log("certificate")
 
 
 ALONE: list[Callable[[World], None]] = [
@@ -333,7 +333,7 @@ def service_accounts_of_a_real_kubernetes(world: World) -> None:
 
     world.serve(f"{setting},ca={cluster.ca_file}")
     assert_error(world.ask_whoami(etl), 503, "could not fetch the keys")
-    assert "status 403" in nodes.tail(world.node.log)
+    world.wait_for_log("status 403")
     world.grant("user:k8s~system:serviceaccount:jobs:etl", "read")
     world.grant("group:k8s~reports", "write", on=APP_KEYS)
     for options in (f"ca={cluster.ca_file},token-file={reader}", f"jwks={keys}",

@@ -5,6 +5,7 @@ import contextlib
 import os
 import subprocess
 import sys
+import time
 from pathlib import Path
 from typing import Any
 
@@ -79,6 +80,13 @@ class World:
         answer = self.ask_whoami(token)
         assert answer.ok, answer.text
         return answer.json()
+
+    def wait_for_log(self, text: str) -> None:
+        """The node may write a line after its answer."""
+        deadline = time.monotonic() + TIMEOUT_S
+        while text not in nodes.tail(self.node.log):
+            assert time.monotonic() < deadline, f"the log does not have {text!r}"
+            time.sleep(0.05)
 
     def catalog(self, **properties: Any) -> Any:
         """A PyIceberg catalog."""
