@@ -44,7 +44,8 @@ class ApiServer:
         children = [
             self.start("etcd", "--data-dir=etcd", f"--listen-client-urls={etcd}",
                        f"--advertise-client-urls={etcd}", f"--listen-peer-urls={peer}",
-                       f"--initial-advertise-peer-urls={peer}", f"--initial-cluster=default={peer}"),
+                       f"--initial-advertise-peer-urls={peer}",
+                       f"--initial-cluster=default={peer}"),
             self.start("kube-apiserver", f"--etcd-servers={etcd}", "--bind-address=127.0.0.1",
                        "--advertise-address=127.0.0.1", f"--secure-port={port}", "--cert-dir=certs",
                        f"--service-account-issuer={self.issuer}",

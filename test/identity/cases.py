@@ -336,8 +336,8 @@ def service_accounts_of_a_real_kubernetes(world: World) -> None:
     world.wait_for_log("status 403")
     world.grant("user:k8s~system:serviceaccount:jobs:etl", "read")
     world.grant("group:k8s~reports", "write", on=APP_KEYS)
-    for options in (f"ca={cluster.ca_file},token-file={reader}", f"jwks={keys}",
-                    f"ca={cluster.ca_file},token-file={reader},jwks={cluster.issuer}/openid/v1/jwks"):
+    inside = f"ca={cluster.ca_file},token-file={reader}"
+    for options in (inside, f"{inside},jwks={cluster.issuer}/openid/v1/jwks", f"jwks={keys}"):
         world.node.stop()
         world.node.arguments = ["--oidc", f"{setting},{options}"]
         world.node.start()

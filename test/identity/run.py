@@ -88,7 +88,7 @@ def main() -> int:
     if apiserver.FOLDER:
         verdicts += run_cases(chosen({case.__name__: case for case in cases.WITH_KUBERNETES}))
     else:
-        print("# the case with Kubernetes is skipped; TARN_KUBERNETES names kube-apiserver's folder")
+        print("# Kubernetes' case is skipped; TARN_KUBERNETES names kube-apiserver's folder")
     if Keycloak.is_installed():
         verdicts += run_with(Keycloak, cases.WITH_EACH_PROVIDER + cases.WITH_KEYCLOAK)
     else:

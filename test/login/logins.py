@@ -124,7 +124,8 @@ def later_and_recovery(world: World) -> None:
 def a_waiting_node_says_what_it_waits_for(world: World) -> None:
     world.serve("--auth --node-name n4 --peer-listen 127.0.0.1:0")
     for flags in ("", f"--token tarn_{'0' * 64}"):
-        world.tarn(f"cluster status --admin-uri {world.admin_uri} {flags}", "tarn cluster add n4", 6)
+        world.tarn(f"cluster status --admin-uri {world.admin_uri} {flags}",
+                   "tarn cluster add n4", 6)
     answer = requests.get(f"{world.uri}/v1/config", timeout=TIMEOUT_S)
     assert answer.status_code == 503 and "n4" not in answer.text, answer.text
 
