@@ -91,6 +91,12 @@ static void peer_event(struct core *core, struct core_node *node, enum raft_even
     (void)is_ok(node_step(core, node, (struct raft_event){.type = type, .peer = peer}));
 }
 
+/* Either may be told of a peer that is gone, and of one that is not. */
+static enum raft_event_type loss_or_silence(const struct core *core)
+{
+    return core->now_ns % 2 == 0 ? RAFT_EVENT_PEER_LOST : RAFT_EVENT_PEER_SILENT;
+}
+
 static void node_event(struct core *core, struct sim_event *event)
 {
     struct core_node *node = &core->nodes[event->slot];
@@ -101,7 +107,7 @@ static void node_event(struct core *core, struct sim_event *event)
     case CORE_APPLY: node_apply(core, node); break;
     case CORE_SNAPSHOT: node_snapshot(core, node); break;
     case CORE_FETCHED: node_fetched(core, node, event->number); break;
-    case CORE_PEER_LOST: peer_event(core, node, RAFT_EVENT_PEER_LOST, event->number); break;
+    case CORE_PEER_LOST: peer_event(core, node, loss_or_silence(core), event->number); break;
     case CORE_UNREACHABLE:
         peer_event(core, node, RAFT_EVENT_PEER_UNREACHABLE, event->number);
         break;

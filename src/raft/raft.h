@@ -107,7 +107,9 @@ enum raft_event_type {
     RAFT_EVENT_PROPOSE_CONFIG, /* `config`, payload in entries[0]; only on a leader with a committed
                                     entry of its term; one change at a time (bug B32) */
     RAFT_EVENT_TRANSFER,       /* leadership to `peer`, 0: to the most advanced voter */
-    RAFT_EVENT_FORGET_LEADER
+    RAFT_EVENT_FORGET_LEADER,
+    RAFT_EVENT_PEER_SILENT /* `peer` seems to stand still or to be cut off: if it is the leader,
+                              pre-vote at once, but never inside a granted lease */
 };
 
 struct raft_event {

@@ -10,8 +10,12 @@
  * - A node votes whatever its own configuration says, since that may be old (§4.2.2, B13). The
  *   candidate decides whose votes count.
  * - A node that hears from a living leader, or has granted it a lease, does not vote, unless the
- *   leader asked for the election itself (transfer). A closed connection ends the first reason, but
- *   not the second.
+ *   leader asked for the election itself (transfer). A closed connection or a silent leader ends
+ *   the first reason, but not the second.
+ * - A node that has lost its leader in one of these ways is in a hurry for two election timeouts:
+ *   it repeats what fails after a jitter, not after a timeout. It still needs a majority that has
+ *   lost the leader, too.
+ * - Of two pre-candidates that ask each other, one gives way, so that the votes are not split.
  */
 #include "raft/raft_internal.h"
 
@@ -23,6 +27,30 @@ static uint64_t jittered(struct raft *raft, uint64_t wait_ns)
 void raft__reset_election_timer(struct raft *raft)
 {
     raft->election_due_ns = jittered(raft, raft->options.election_timeout_ns);
+}
+
+static bool is_hurried(const struct raft *raft)
+{
+    return raft->now_ns < raft->hurry_until_ns;
+}
+
+static uint64_t after_jitters(struct raft *raft, unsigned jitters)
+{
+    return jittered(raft, jitters * u64_max(raft->options.lost_jitter_ns, 1));
+}
+
+/* Asks again soon, for a while: the other nodes may notice the loss a little later, or the votes
+ * may be split. */
+static void hurry(struct raft *raft, unsigned jitters)
+{
+    if (is_hurried(raft))
+        raft->election_due_ns = u64_min(raft->election_due_ns, after_jitters(raft, jitters));
+}
+
+static void set_retry(struct raft *raft, unsigned jitters)
+{
+    raft__reset_election_timer(raft);
+    hurry(raft, jitters);
 }
 
 /* The lease also binds the only voter that is left. The leader that removed the others, and itself,
@@ -38,7 +66,7 @@ bool raft__is_sticky(const struct raft *raft)
         return false;
     if (raft->role == RAFT_LEADER || is_leased(raft))
         return true;
-    return raft->leader != 0 && !raft->leader_lost &&
+    return raft->leader != 0 && !is_hurried(raft) &&
            raft->now_ns < raft->leader_heard_ns + raft->options.election_timeout_ns;
 }
 
@@ -74,10 +102,9 @@ void raft__become_follower(struct raft *raft, uint64_t term, uint64_t leader)
     if (changed && RAFT_BUG != 27)
         raft__refuse_reads(raft);
     if (raft->role != RAFT_FOLLOWER || changed)
-        raft__reset_election_timer(raft);
+        set_retry(raft, 2);
     raft->role = RAFT_FOLLOWER;
     raft->leader = leader;
-    raft->leader_lost = false;
     raft->leader_heard_ns = raft->now_ns;
     raft->vote_sequence = 0;
     raft->transfer_target = 0;
@@ -154,18 +181,6 @@ static void ask_voters(struct raft *raft, enum raft_message_type type, uint64_t 
         ask->log_term = raft__log_term(raft, raft->log.last);
         ask->forced = forced;
     }
-}
-
-/* Asks again soon, for a while: the other nodes may notice a closed connection a little later, or
- * the votes may be split. */
-static void set_retry(struct raft *raft, unsigned jitters)
-{
-    raft__reset_election_timer(raft);
-    bool hurried = raft->leader_lost &&
-                   raft->now_ns < raft->leader_heard_ns + 2 * raft->options.election_timeout_ns;
-    uint64_t soon = jittered(raft, jitters * u64_max(raft->options.lost_jitter_ns, 1));
-    if (hurried)
-        raft->election_due_ns = u64_min(raft->election_due_ns, soon);
 }
 
 static void pre_campaign(struct raft *raft)
@@ -247,6 +262,31 @@ static bool is_up_to_date(const struct raft *raft, const struct raft_message *me
     return message->log_term > term || (message->log_term == term && message->log_index >= index);
 }
 
+/* Whether the sender, whose log is up to date, goes first: by its log, else by its lower id. */
+static bool goes_first(const struct raft *raft, const struct raft_message *message)
+{
+    bool is_equal = message->log_index == raft->log.last &&
+                    message->log_term == raft__log_term(raft, raft->log.last);
+    return !is_equal || message->from < raft->id;
+}
+
+/* This node has granted a pre-vote. If it campaigned now, each of the two would vote for itself. */
+static void give_way(struct raft *raft, const struct raft_message *message)
+{
+    if (raft->role == RAFT_PRE_CANDIDATE && goes_first(raft, message))
+        raft__become_follower(raft, raft->hard.term, 0);
+    else if (raft->role == RAFT_FOLLOWER)
+        raft->election_due_ns = u64_max(raft->election_due_ns, after_jitters(raft, 1));
+}
+
+/* A node with an older log has lost the leader, too. It cannot win, and this one need not wait. */
+static void go_ahead(struct raft *raft)
+{
+    bool has_not_voted = raft->role == RAFT_PRE_CANDIDATE || raft->leader != 0;
+    if (is_hurried(raft) && has_not_voted)
+        raft->election_due_ns = raft->now_ns;
+}
+
 void raft__on_pre_vote(struct raft *raft, const struct raft_message *message)
 {
     if (raft__is_sticky(raft))
@@ -255,8 +295,12 @@ void raft__on_pre_vote(struct raft *raft, const struct raft_message *message)
                  is_up_to_date(raft, message);
     struct raft_message *reply = raft__reply(raft, RAFT_PRE_VOTE_RESULT, message->from);
     reply->reject = !grant;
-    if (grant)
+    if (grant) {
         reply->term = message->term;
+        give_way(raft, message);
+    } else if (!is_up_to_date(raft, message)) {
+        go_ahead(raft);
+    }
 }
 
 void raft__on_vote(struct raft *raft, const struct raft_message *message)
@@ -290,15 +334,29 @@ void raft__on_vote_result(struct raft *raft, const struct raft_message *message)
     struct raft_peer *peer = raft__peer(raft, message->from);
     ASSERT(peer != NULL);
     peer->vote = message->reject ? RAFT_VOTE_REFUSED : RAFT_VOTE_GRANTED;
+    if (message->reject && !pre)
+        hurry(raft, 1); /* the lost leader's vote, which may be needed now, will not come */
     count_votes(raft);
+}
+
+static void lose_leader(struct raft *raft, uint64_t wait_ns)
+{
+    uint64_t from = u64_max(raft->lease_until_ns, raft->now_ns);
+    raft->hurry_until_ns = raft->now_ns + 2 * raft->options.election_timeout_ns;
+    raft->election_due_ns = u64_min(raft->election_due_ns, from + wait_ns);
 }
 
 void raft__peer_lost(struct raft *raft, uint64_t peer)
 {
     if (raft->role != RAFT_FOLLOWER || raft->leader != peer)
         return;
-    raft->leader_lost = true;
-    uint64_t from = is_leased(raft) ? raft->lease_until_ns : raft->now_ns;
-    uint64_t soon = from + prng_below(&raft->prng, raft->options.lost_jitter_ns + 1);
-    raft->election_due_ns = u64_min(raft->election_due_ns, soon);
+    raft->lost_leader = peer;
+    raft->late_until_ns = raft->now_ns + raft->options.heartbeat_ns;
+    lose_leader(raft, prng_below(&raft->prng, raft->options.lost_jitter_ns + 1));
+}
+
+void raft__peer_silent(struct raft *raft, uint64_t peer)
+{
+    if (raft->role == RAFT_FOLLOWER && raft->leader == peer)
+        lose_leader(raft, 0);
 }

@@ -138,7 +138,9 @@ struct raft {
 
     uint64_t election_due_ns;
     uint64_t leader_heard_ns;
-    bool leader_lost;        /* its connection closed, nothing heard since */
+    uint64_t hurry_until_ns; /* the leader was lost or silent, and none was heard since; 0: no */
+    uint64_t late_until_ns;  /* until then, messages of the lost leader are taken for old ones */
+    uint64_t lost_leader;
     uint64_t lease_until_ns; /* promised: no vote before */
     uint64_t fetch_from;     /* a snapshot is being fetched from this member, 0: none */
     uint64_t fetch_index;
@@ -208,6 +210,7 @@ void raft__on_pre_vote(struct raft *raft, const struct raft_message *message);
 void raft__on_vote(struct raft *raft, const struct raft_message *message);
 void raft__on_vote_result(struct raft *raft, const struct raft_message *message);
 void raft__peer_lost(struct raft *raft, uint64_t peer);
+void raft__peer_silent(struct raft *raft, uint64_t peer);
 
 /* raft_follow.c */
 void raft__on_append(struct raft *raft, const struct raft_message *message);

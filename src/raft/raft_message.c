@@ -101,7 +101,10 @@ static bool follow(struct raft *raft, const struct raft_message *message)
     if (raft->role != RAFT_FOLLOWER || raft->leader != message->from)
         raft__become_follower(raft, raft->hard.term, message->from);
     raft->leader_heard_ns = raft->now_ns;
-    raft->leader_lost = false;
+    /* The end of one connection may be noticed before the last messages of another are read. */
+    if (message->from == raft->lost_leader && raft->now_ns < raft->late_until_ns)
+        return true;
+    raft->hurry_until_ns = 0;
     raft__reset_election_timer(raft);
     return true;
 }

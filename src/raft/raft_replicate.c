@@ -29,7 +29,7 @@ void raft__lead(struct raft *raft)
     raft->election_due_ns = UINT64_MAX;
     raft->heartbeat_due_ns = raft->now_ns + raft->options.heartbeat_ns;
     raft->fetch_from = 0;
-    raft->leader_lost = false;
+    raft->hurry_until_ns = 0;
     raft->read_position = raft->read_sent = 0;
     raft->transfer_target = 0;
     raft->timeout_sent = false;
@@ -433,6 +433,8 @@ void raft__peer_unreachable(struct raft *raft, uint64_t id, bool lost)
 void raft__peer_found(struct raft *raft, uint64_t id)
 {
     struct raft_peer *peer = raft__peer(raft, id);
+    if (id == raft->lost_leader)
+        raft->late_until_ns = 0;
     if (raft->role == RAFT_LEADER && peer != NULL && peer->state == RAFT_PROBE)
         peer->probe_sent = false;
 }

@@ -123,6 +123,7 @@ static status dispatch(struct raft *raft, const struct raft_event *event, struct
     case RAFT_EVENT_PEER_UNREACHABLE: raft__peer_unreachable(raft, event->peer, false); return OK;
     case RAFT_EVENT_LOG_READ: return raft__log_was_read(raft, event, diag);
     case RAFT_EVENT_PEER_FOUND: raft__peer_found(raft, event->peer); return OK;
+    case RAFT_EVENT_PEER_SILENT: raft__peer_silent(raft, event->peer); return OK;
     case RAFT_EVENT_PEER_LOST:
         raft__peer_unreachable(raft, event->peer, true);
         raft__peer_lost(raft, event->peer);

@@ -368,6 +368,153 @@ static void a_lost_leader_is_replaced_at_once(void **state)
     cluster_close(&c);
 }
 
+static void tell(struct cluster *c, uint64_t id, enum raft_event_type type, uint64_t peer)
+{
+    assert_int_equal(cluster_step(c, id, (struct raft_event){.type = type, .peer = peer}),
+                     STATUS_OK);
+}
+
+/* How long nodes 2 and 3 take to elect one of them in term 2. */
+static uint64_t time_to_replace(struct cluster *c)
+{
+    uint64_t began = c->now_ns;
+    for (cluster_run(c); cluster_leader(c) <= 1; cluster_run(c)) {
+        c->now_ns++;
+        for (uint64_t id = 2; id <= 3; id++)
+            if (cluster_node(c, id)->deadline_ns <= c->now_ns)
+                assert_int_equal(cluster_tick(c, id), STATUS_OK);
+        assert_true(c->now_ns - began < 4 * TIMEOUT_NS);
+    }
+    assert_int_equal(raft_term(raft_of(c, cluster_leader(c))), 2);
+    return c->now_ns - began;
+}
+
+static void open_with_leader(struct cluster *c, uint64_t seed)
+{
+    cluster_open(c, 3, 0, seed);
+    cluster_elect(c, 1);
+}
+
+/* Both ask at the same moment, and both are granted their pre-vote. */
+static void rivals_do_not_split_the_votes(void **state)
+{
+    struct cluster c;
+    (void)state;
+    open_with_leader(&c, 1);
+    cluster_isolate(&c, 1, true);
+    for (uint64_t id = 2; id <= 3; id++) {
+        tell(&c, id, RAFT_EVENT_PEER_SILENT, 1);
+        assert_int_equal(cluster_tick(&c, id), STATUS_OK);
+        assert_int_equal(raft_role(raft_of(&c, id)), RAFT_PRE_CANDIDATE);
+    }
+    assert_int_equal(time_to_replace(&c), 0);
+    cluster_close(&c);
+}
+
+static void who_grants_a_pre_vote_does_not_campaign_meanwhile(void **state)
+{
+    struct cluster c;
+    (void)state;
+    open_with_leader(&c, 1);
+    tell(&c, 2, RAFT_EVENT_PEER_SILENT, 1);
+    assert_int_equal(cluster_receive(&c, vote(RAFT_PRE_VOTE, 3, 2, 2, 1, 1)), STATUS_OK);
+    assert_int_equal(cluster_tick(&c, 2), STATUS_OK);
+    assert_int_equal(raft_role(raft_of(&c, 2)), RAFT_FOLLOWER);
+    cluster_close(&c);
+}
+
+/* The one with the longer log asks first, while the other still trusts the leader. */
+static void a_lagging_rival_starts_the_one_who_can_win(void **state)
+{
+    struct cluster c;
+    (void)state;
+    open_with_leader(&c, 1);
+    cluster_cut(&c, 1, 2, true);
+    assert_int_equal(cluster_propose(&c, 1, "a"), STATUS_OK);
+    cluster_run(&c);
+    cluster_isolate(&c, 1, true);
+    for (uint64_t id = 3; id >= 2; id--) {
+        tell(&c, id, RAFT_EVENT_PEER_SILENT, 1);
+        assert_int_equal(cluster_tick(&c, id), STATUS_OK);
+        cluster_run(&c);
+    }
+    assert_in_range(time_to_replace(&c), 0, 1);
+    assert_int_equal(cluster_leader(&c), 3);
+    cluster_close(&c);
+}
+
+static void a_late_message_does_not_revive_a_lost_leader(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 0; seed < 20; seed++) {
+        struct cluster c;
+        open_with_leader(&c, seed);
+        cluster_crash(&c, 1, 0);
+        for (uint64_t id = 2; id <= 3; id++)
+            tell(&c, id, RAFT_EVENT_PEER_LOST, 1);
+        assert_int_equal(cluster_receive(&c, vote(RAFT_HEARTBEAT, 1, 3, 1, 0, 0)), STATUS_OK);
+        assert_in_range(time_to_replace(&c), 0, c.options.lost_jitter_ns);
+        cluster_close(&c);
+    }
+}
+
+static void a_leader_that_is_connected_again_is_trusted(void **state)
+{
+    struct cluster c;
+    (void)state;
+    open_with_leader(&c, 1);
+    tell(&c, 2, RAFT_EVENT_PEER_LOST, 1);
+    tell(&c, 2, RAFT_EVENT_PEER_FOUND, 1);
+    assert_int_equal(cluster_receive(&c, vote(RAFT_HEARTBEAT, 1, 2, 1, 0, 0)), STATUS_OK);
+    assert_true(cluster_node(&c, 2)->deadline_ns >= c.now_ns + TIMEOUT_NS);
+    cluster_close(&c);
+}
+
+/* The voter got one more entry after its pre-vote, so it refuses the vote. */
+static void a_refused_vote_costs_no_timeout(void **state)
+{
+    struct cluster c;
+    (void)state;
+    open_with_leader(&c, 1);
+    tell(&c, 2, RAFT_EVENT_PEER_LOST, 1);
+    assert_int_equal(cluster_receive(&c, vote(RAFT_VOTE, 3, 2, 2, 0, 0)), STATUS_OK);
+    assert_int_equal(raft_term(raft_of(&c, 2)), 2);
+    assert_true(cluster_node(&c, 2)->deadline_ns < c.now_ns + TIMEOUT_NS / 4);
+    cluster_close(&c);
+}
+
+static void one_false_alarm_deposes_nobody(void **state)
+{
+    struct cluster c;
+    (void)state;
+    open_with_leader(&c, 1);
+    tell(&c, 2, RAFT_EVENT_PEER_SILENT, 1);
+    assert_int_equal(cluster_tick(&c, 2), STATUS_OK);
+    cluster_run(&c);
+    cluster_pass(&c, 3 * TIMEOUT_NS);
+    assert_int_equal(raft_leader(raft_of(&c, 2)), 1);
+    assert_int_equal(raft_term(raft_of(&c, 2)), 1);
+    cluster_close(&c);
+}
+
+static void a_silent_leader_keeps_its_lease(void **state)
+{
+    struct cluster c;
+    struct raft_options options = cluster_options(1);
+    (void)state;
+    options.lease_ns = TIMEOUT_NS / 2;
+    cluster_open_with(&c, 3, 0, &options);
+    cluster_elect(&c, 1);
+    cluster_pass(&c, HEARTBEAT_NS);
+    assert_true(raft_has_lease(raft_of(&c, 1), c.now_ns));
+    cluster_isolate(&c, 1, true);
+    for (uint64_t id = 2; id <= 3; id++)
+        tell(&c, id, RAFT_EVENT_PEER_SILENT, 1);
+    assert_in_range(time_to_replace(&c), options.lease_ns - HEARTBEAT_NS, options.lease_ns);
+    assert_false(raft_has_lease(raft_of(&c, 1), c.now_ns));
+    cluster_close(&c);
+}
+
 /* A damaged log votes as if it were whole, does not campaign, and heals. */
 static void damaged_logs_vote_as_if_whole(void **state)
 {
@@ -455,6 +602,14 @@ int main(void)
         cmocka_unit_test(b9_partial_partitions_keep_one_leader),
         cmocka_unit_test(b10_disturbers_are_ignored),
         cmocka_unit_test(a_lost_leader_is_replaced_at_once),
+        cmocka_unit_test(rivals_do_not_split_the_votes),
+        cmocka_unit_test(who_grants_a_pre_vote_does_not_campaign_meanwhile),
+        cmocka_unit_test(a_lagging_rival_starts_the_one_who_can_win),
+        cmocka_unit_test(a_late_message_does_not_revive_a_lost_leader),
+        cmocka_unit_test(a_leader_that_is_connected_again_is_trusted),
+        cmocka_unit_test(a_refused_vote_costs_no_timeout),
+        cmocka_unit_test(one_false_alarm_deposes_nobody),
+        cmocka_unit_test(a_silent_leader_keeps_its_lease),
         cmocka_unit_test(damaged_logs_vote_as_if_whole),
         cmocka_unit_test(damaged_logs_are_repaired),
     };
