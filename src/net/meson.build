@@ -10,7 +10,7 @@ net_lib = static_library('net',
   'http/http_tls.c', 'http/transport.c',
   'peer/peer.c', 'peer/peer_conn.c', 'peer/peer_dial.c', 'peer/peer_frame.c',
   'peer/peer_handshake.c', 'peer/peer_node.c', 'peer/peer_refusal.c', 'peer/peer_send.c',
-  'peer/peer_socket.c', 'peer/peer_timer.c',
+  'peer/peer_pulse.c', 'peer/peer_silence.c', 'peer/peer_socket.c', 'peer/peer_timer.c',
   include_directories: src_inc,
   dependencies: [base_dep, env_dep, libuv_dep, llhttp_dep, nghttp2_dep, curl_dep, openssl_dep,
                  isal_dep, zlib_dep, zstd_dep, threads_dep])

@@ -59,6 +59,8 @@ static void publish(struct node *node)
         atomic_store(&node->leader_heard_ns, heard_ns);
     if (raft != NULL && raft_term(raft) != atomic_load(&node->term))
         atomic_store(&node->term, raft_term(raft));
+    if (node->transport != NULL)
+        peer_transport_set_leader(node->transport, raft == NULL || stopped ? 0 : raft_leader(raft));
     set_flag(&node->stopped, stopped);
     if (replica_has_failed(node->replica))
         set_flag(&node->failed, true);

@@ -132,6 +132,7 @@ static void handle(struct node *node, const struct node_event *event)
         form_observe(&node->form, event->member.name, false, false);
         replica_peer_lost(node->replica, event->from);
         break;
+    case NODE_EVENT_SILENT: replica_peer_silent(node->replica, event->from); break;
     case NODE_EVENT_REPLY:
         replica_forward_reply(node->replica, event->from, event->id, event->result,
                               (struct str){event->bytes, event->size});

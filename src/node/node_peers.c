@@ -62,6 +62,14 @@ static void on_lost(void *context, const struct peer_info *peer, enum peer_loss 
     post_about(node, NODE_EVENT_LOST, peer, (struct str){NULL, 0});
 }
 
+static void on_silent(void *context, const struct peer_info *leader, uint64_t silent_ms)
+{
+    struct node *node = context;
+    LOG(node->log, INFO, "peer.silent", "the leader is silent: it stands still or is cut off",
+        CSTR("peer", leader->name), U64("silent_ms", silent_ms));
+    post_about(node, NODE_EVENT_SILENT, leader, (struct str){NULL, 0});
+}
+
 static bool on_hello(void *context, const struct peer_info *peer, char *reason, size_t reason_size)
 {
     struct node *node = context;
@@ -79,7 +87,8 @@ static bool on_hello(void *context, const struct peer_info *peer, char *reason, 
 static const struct peer_handlers handlers = {.on_message = on_message,
                                               .on_connected = on_connected,
                                               .on_lost = on_lost,
-                                              .on_hello = on_hello};
+                                              .on_hello = on_hello,
+                                              .on_silent = on_silent};
 
 /* --- opening --- */
 
@@ -135,6 +144,13 @@ static const char *or_null(const char *text)
     return text[0] == '\0' ? NULL : text;
 }
 
+/* An election timeout above the default asks for patience, and gets all of it. */
+static uint32_t pulse_ms(const struct node_options *options)
+{
+    enum { PULSE_MS = 20 };
+    return options->election_timeout_ns > REPLICA_ELECTION_TIMEOUT_NS ? 0 : PULSE_MS;
+}
+
 static struct peer_config make_config(const struct node_options *options, const struct texts *texts)
 {
     return (struct peer_config){
@@ -146,7 +162,9 @@ static struct peer_config make_config(const struct node_options *options, const 
         .peer_address = texts->peer_address,
         .api_address = texts->api_address,
         .tls = {or_null(texts->ca), or_null(texts->cert), or_null(texts->key)},
-        .insecure = options->insecure};
+        .insecure = options->insecure,
+        .pulse_ms = pulse_ms(options),
+        .pulse_version = WIRE_VERSION_PULSE};
 }
 
 static status open_transport(struct node *node, struct texts *texts, struct diag *diag)

@@ -10,13 +10,13 @@
  *
  * Version 1: all messages but pieces. Version 2: heartbeat results carry a digest. Version 3: a
  * message too large for a frame is sent in pieces over BULK. Version 4: members report their
- * condition.
+ * condition. Version 5: the leader's transport sends pulses (net/peer/peer.h).
  */
 #include "base/buf.h"
 #include "kv/store.h"
 #include "raft/raft.h"
 
-enum { WIRE_VERSION_MAX = 4, WIRE_ENTRIES_MAX = 4096 };
+enum { WIRE_VERSION_MAX = 5, WIRE_VERSION_PULSE = 5, WIRE_ENTRIES_MAX = 4096 };
 
 /* The numbers are part of the protocol: only append new ones. 1 to 31 are those of enum
  * raft_message_type. */

@@ -183,6 +183,7 @@ static void close_all(struct peer_transport *transport)
     peer__dials_close(transport);
     close_handle((uv_handle_t *)&transport->listener);
     close_handle((uv_handle_t *)&transport->timer);
+    close_handle((uv_handle_t *)&transport->pulse.timer);
     close_handle((uv_handle_t *)&transport->wakeup);
 }
 
@@ -237,6 +238,7 @@ void peer_transport_counters(struct peer_transport *transport, struct peer_count
     READ_COUNTER(accepted);
     READ_COUNTER(dialed);
     READ_COUNTER(lost);
+    READ_COUNTER(received_pulses);
 #undef READ_COUNTER
 }
 
@@ -364,7 +366,9 @@ static status start_thread(struct peer_transport *transport, struct diag *diag)
     sigset_t before;
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    int error = pthread_create(&transport->thread, NULL, run_loop, transport);
+    int error = peer__pulse_start(transport);
+    if (error == 0)
+        error = pthread_create(&transport->thread, NULL, run_loop, transport);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (error != 0)
         return FAIL(diag, IO, "could not start a thread: %s",
@@ -389,10 +393,12 @@ static status open_handles(struct peer_transport *transport, struct diag *diag)
         return FAIL(diag, IO, "could not make an event loop");
     if (uv_async_init(&transport->uv, &transport->wakeup, on_wakeup) == 0) {
         (void)uv_timer_init(&transport->uv, &transport->timer);
+        (void)uv_timer_init(&transport->uv, &transport->pulse.timer);
         if (uv_poll_init(&transport->uv, &transport->listener, transport->listener_fd) == 0 &&
             uv_poll_start(&transport->listener, UV_READABLE, on_listener) == 0)
             return OK;
         close_handle((uv_handle_t *)&transport->timer);
+        close_handle((uv_handle_t *)&transport->pulse.timer);
         close_handle((uv_handle_t *)&transport->wakeup);
     }
     (void)uv_run(&transport->uv, UV_RUN_DEFAULT);
@@ -406,6 +412,7 @@ static void free_transport(struct peer_transport *transport)
         (void)close(transport->listener_fd);
     tls_context_close(transport->tls);
     peer__dials_free(transport->members);
+    peer__pulse_deinit(transport);
     (void)pthread_mutex_destroy(&transport->lock);
     mem_free(transport->scratch);
     mem_free(transport);
@@ -429,6 +436,7 @@ static status open_parts(struct peer_transport *transport, struct diag *diag)
     status started = start_thread(transport, diag);
     if (is_ok(started))
         return OK;
+    peer__pulse_stop(transport);
     close_all(transport);
     (void)uv_run(&transport->uv, UV_RUN_DEFAULT);
     (void)uv_loop_close(&transport->uv);
@@ -452,6 +460,7 @@ status peer_transport_open(const struct peer_config *config, const struct peer_h
     transport->log = log;
     transport->metrics = metrics;
     copy_config(transport, config);
+    peer__pulse_init(transport);
     status opened = open_parts(transport, diag);
     if (!is_ok(opened)) {
         free_transport(transport);
@@ -465,6 +474,7 @@ void peer_transport_close(struct peer_transport *transport)
 {
     if (transport == NULL)
         return;
+    peer__pulse_stop(transport);
     (void)pthread_mutex_lock(&transport->lock);
     transport->stop_wanted = true;
     (void)pthread_mutex_unlock(&transport->lock);

@@ -25,6 +25,12 @@
  *   has replaced. So after goodbyes, on_connected may come twice without on_lost in between. A
  *   process that ends sends no goodbye, however it ends, because the other nodes must learn of its
  *   end. Messages that arrived before the loss may still be delivered after on_lost.
+ *
+ * When the leader is silent
+ *   A process that stands still, or is cut off, closes no connection. So the leader sends pulses,
+ *   from a thread that waits for no disk and no lock of the owner, and the other nodes call
+ *   on_silent when they have listened in vain (peer_silence.h). That is a hint: it may be wrong,
+ *   and it does not come for a leader that has sent no pulses.
  */
 #include "base/log.h"
 #include "base/metric.h"
@@ -85,6 +91,8 @@ struct peer_handlers {
      * in `reason` (NUL-terminated) is logged on both sides.
      */
     bool (*on_hello)(void *context, const struct peer_info *peer, char *reason, size_t reason_size);
+    /* No byte of the leader arrived for `silent_ms`. Once, until it is heard again. */
+    void (*on_silent)(void *context, const struct peer_info *leader, uint64_t silent_ms);
 };
 
 /* Everything is copied by open. */
@@ -105,6 +113,8 @@ struct peer_config {
     uint32_t handshake_timeout_ms; /* 0: 5,000 */
     uint32_t silence_timeout_ms;   /* of unanswered bytes or probes; 0: 3,000 */
     uint32_t backoff_ms_max;       /* between dials, from 10 ms; 0: 1,000 */
+    uint32_t pulse_ms;             /* between a leader's pulses; 0: none are sent or expected */
+    uint8_t pulse_version;         /* the first wire version that knows pulses */
 };
 
 /* Checks a configuration without opening anything. INVALID; the message tells the operator what to
@@ -143,6 +153,9 @@ status peer_transport_set_members(struct peer_transport *transport,
  * are closed with a goodbye and dialed again. Any thread.
  */
 void peer_transport_set_cluster(struct peer_transport *transport, struct uuid cluster);
+/* Who leads; 0: not known. If it is this node, it sends pulses; else it expects them. Any thread,
+ * and cheap if nothing changes. */
+void peer_transport_set_leader(struct peer_transport *transport, uint64_t node_id);
 
 /*
  * Sends one message made of `parts`, one after another. Any thread, never blocks, copies what it
@@ -171,5 +184,6 @@ struct peer_counters {
     uint64_t accepted;
     uint64_t dialed;
     uint64_t lost;
+    uint64_t received_pulses;
 };
 void peer_transport_counters(struct peer_transport *transport, struct peer_counters *out);

@@ -159,6 +159,8 @@ static void take_open(struct peer_conn *conn, const struct peer_frame *frame)
         bad_frame(conn);
     else if (frame->kind == PEER_FRAME_GOODBYE)
         peer__conn_close(conn, PEER_END_GOODBYE);
+    else if (frame->kind == PEER_FRAME_PULSE)
+        peer__pulse_received(conn);
     else if (frame->kind != PEER_FRAME_MESSAGE)
         bad_frame(conn);
     else {
@@ -237,8 +239,10 @@ static ssize_t receive(struct peer_conn *conn, char *out, size_t size)
     do
         n = recv(conn->fd, out, size, MSG_DONTWAIT);
     while (n < 0 && errno == EINTR);
-    if (n > 0)
+    if (n > 0) {
+        peer__pulse_heard(conn);
         return n;
+    }
     if (n < 0 && (errno == EAGAIN))
         return 0;
     close_for(conn, n == 0 ? 0 : errno);

@@ -11,7 +11,8 @@ enum peer_frame_kind {
     PEER_FRAME_REFUSE = 3,  /* from either side: a reason; then it closes */
     PEER_FRAME_READY = 4,   /* from the dialer: it accepts, and messages may follow */
     PEER_FRAME_MESSAGE = 5,
-    PEER_FRAME_GOODBYE = 6 /* the connection is closed on purpose: no loss */
+    PEER_FRAME_GOODBYE = 6, /* the connection is closed on purpose: no loss */
+    PEER_FRAME_PULSE = 7    /* from a leader: its process runs */
 };
 
 enum {

@@ -7,6 +7,7 @@
  * are guarded by the lock of their struct. Lock order: none is taken while another is held.
  */
 #include "net/peer/peer_frame.h"
+#include "net/peer/peer_silence.h"
 
 #include <netinet/in.h>
 #include <pthread.h>
@@ -128,6 +129,19 @@ struct peer_dial {
     uint64_t next_ms; /* when to dial again, while there is no connection */
 };
 
+/* The pulses that this node sends as a leader, and those that it expects as a follower. */
+struct peer_pulse {
+    _Atomic uint64_t leader; /* any thread */
+    pthread_t thread;
+    bool has_thread;
+    pthread_mutex_t lock;
+    pthread_cond_t wake;
+    bool stop; /* locked */
+    uv_timer_t timer;
+    uint64_t watched; /* the leader whose pulses have arrived; 0: none */
+    struct peer_silence silence;
+};
+
 struct peer_transport {
     struct peer_config config; /* its texts are the members below */
     char host[64];
@@ -160,6 +174,7 @@ struct peer_transport {
     uint64_t sequence;
     char *scratch;                               /* PEER_READ_SIZE of ciphertext */
     struct peer_refusal refusals[PEER_REFUSALS]; /* logged lately */
+    struct peer_pulse pulse;
 
     pthread_mutex_t lock;
     struct uuid cluster;       /* locked */
@@ -182,6 +197,7 @@ struct peer_transport {
         _Atomic uint64_t accepted;
         _Atomic uint64_t dialed;
         _Atomic uint64_t lost;
+        _Atomic uint64_t received_pulses;
     } counters;
 };
 
@@ -256,6 +272,17 @@ void peer__dials_free(struct peer_dial *list);
  * new id, and may be the wanted node after it lost its disk: then the name is enough. */
 bool peer__is_meant(uint64_t wanted_id, const char *wanted_name, uint64_t id, const char *name,
                     bool is_fresh);
+
+/* --- peer_pulse.c --- */
+void peer__pulse_init(struct peer_transport *transport);
+/* The thread that sends pulses. Returns an errno, or 0. */
+int peer__pulse_start(struct peer_transport *transport);
+void peer__pulse_stop(struct peer_transport *transport);
+void peer__pulse_deinit(struct peer_transport *transport);
+/* A pulse has arrived. */
+void peer__pulse_received(const struct peer_conn *conn);
+/* Any bytes have arrived. */
+void peer__pulse_heard(const struct peer_conn *conn);
 
 /* --- peer_refusal.c --- */
 /* Counts and logs a refusal; the same one is logged once a minute. */

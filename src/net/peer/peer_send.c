@@ -168,7 +168,7 @@ enum peer_sent peer__conn_send(struct peer_conn *conn, enum peer_frame_kind kind
     char header[PEER_FRAME_HEADER];
     struct iovec iov[PARTS_MAX + 1];
     char *rest = NULL;
-    bool is_handshake = kind != PEER_FRAME_MESSAGE && kind != PEER_FRAME_GOODBYE;
+    bool is_handshake = kind < PEER_FRAME_MESSAGE;
     uint8_t version = is_handshake ? PEER_FRAME_VERSION_HANDSHAKE : conn->version;
     peer_frame_header(version, kind, parts, count, header);
     iov[0] = (struct iovec){.iov_base = header, .iov_len = sizeof(header)};

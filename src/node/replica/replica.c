@@ -17,7 +17,7 @@ struct node_options node_options_default(void)
 static void fill_defaults(struct node_options *options)
 {
     if (options->election_timeout_ns == 0)
-        options->election_timeout_ns = UINT64_C(300000000);
+        options->election_timeout_ns = REPLICA_ELECTION_TIMEOUT_NS;
     if (options->heartbeat_ns == 0)
         options->heartbeat_ns = UINT64_C(50000000);
     if (options->retain_entries == 0)

@@ -23,6 +23,7 @@ struct replica;
 
 enum replica_channel { REPLICA_CONTROL, REPLICA_BULK };
 
+enum { REPLICA_ELECTION_TIMEOUT_NS = 300000000 }; /* the default */
 enum { REPLICA_NAME_MAX = 64, REPLICA_ADDRESS_MAX = 256 };
 /* An entry, or a forwarded request, and its envelope must fit into one message between nodes. With
  * a node of wire version 2 or below that is one frame; else message_bytes_max less the envelope. */
@@ -134,6 +135,8 @@ void replica_change(struct replica *replica, struct node_change *change); /* kep
 status replica_receive(struct replica *replica, uint64_t from, uint32_t wire_version,
                        struct str bytes, struct diag *diag);
 void replica_peer_lost(struct replica *replica, uint64_t id);
+/* A hint that the peer stands still or is cut off; it may be wrong. */
+void replica_peer_silent(struct replica *replica, uint64_t id);
 void replica_peer_connected(struct replica *replica, uint64_t id, uint32_t wire_version);
 /* A node without a cluster has connected: the leader may add it (autopilot.h decides). */
 void replica_peer_fresh(struct replica *replica, const struct replica_member *peer, bool is_listed);

@@ -182,6 +182,13 @@ void replica_peer_lost(struct replica *replica, uint64_t id)
         (void)!is_ok(replica__step(replica, &event));
 }
 
+void replica_peer_silent(struct replica *replica, uint64_t id)
+{
+    struct raft_event event = {.type = RAFT_EVENT_PEER_SILENT, .peer = id};
+    if (replica->started && !replica_is_stopped(replica) && !replica__is_installing(replica))
+        (void)!is_ok(replica__step(replica, &event));
+}
+
 void replica_peer_connected(struct replica *replica, uint64_t id, uint32_t wire_version)
 {
     struct replica_peer *peer = replica__peer(replica, id, true);

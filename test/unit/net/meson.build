@@ -10,7 +10,7 @@ foreach name : ['grpc', 'http_local', 'http_request', 'log_sink', 'pool', 'seal'
   test(name, executable('net_' + name + '_test', name + '_test.c',
     include_directories: inc, dependencies: [net_dep, cmocka_dep]), suite: 'unit/net', timeout: 60)
 endforeach
-foreach name : ['peer', 'peer_tls']
+foreach name : ['peer', 'peer_silence', 'peer_tls']
   test(name, executable('net_' + name + '_test', name + '_test.c', 'peer_test_support.c',
     include_directories: inc, dependencies: [net_dep, cmocka_dep]), suite: 'unit/net', timeout: 60)
 endforeach

@@ -79,6 +79,16 @@ static bool on_hello(void *context, const struct peer_info *peer, char *reason, 
     return refuse == NULL;
 }
 
+static void on_silent(void *context, const struct peer_info *leader, uint64_t silent_ms)
+{
+    struct peer_test_node *node = context;
+    (void)leader;
+    (void)silent_ms;
+    (void)pthread_mutex_lock(&node->lock);
+    node->silent++;
+    (void)pthread_mutex_unlock(&node->lock);
+}
+
 void peer_test_init(struct peer_test_node *node, uint64_t id)
 {
     static const char *const names[] = {"n0", "n1", "n2", "n3", "n4", "n5"};
@@ -93,7 +103,8 @@ void peer_test_init(struct peer_test_node *node, uint64_t id)
 
 void peer_test_open(struct peer_test_node *node)
 {
-    static const struct peer_handlers handlers = {on_message, on_connected, on_lost, on_hello};
+    static const struct peer_handlers handlers = {on_message, on_connected, on_lost, on_hello,
+                                                  on_silent};
     struct diag diag = {.count = 0};
     status opened = peer_transport_open(&node->config, &handlers, node, node->log, NULL, &diag,
                                         &node->transport);

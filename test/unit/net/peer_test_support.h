@@ -24,6 +24,7 @@ struct peer_test_node {
     uint64_t lost;
     enum peer_loss last_loss;
     uint64_t last_lost_id;
+    uint64_t silent;
     uint64_t hellos;
     struct peer_info last_hello;
     uint64_t messages;
