@@ -5,12 +5,18 @@ The prober begins a write every 2 ms on the surviving nodes in turn, whatever be
 ones, so neither a hanging call nor a slow retry is part of the number. What counts is the first
 success of a write that was begun after the fault: answers to earlier ones may still arrive. The
 time runs from just before the fault was made.
+
+A false alarm is an election that no fault has caused. They are counted as the terms that a cluster
+goes through under a load of writes.
 """
 
 import json
+import os
 import select
+import signal
 import subprocess
 import time
+from collections.abc import Callable
 
 import nodes
 
@@ -39,15 +45,17 @@ def _read_until_success(prober, since_ns):
 
 def _strike(cluster, leader, nemesis):
     if nemesis == "kill":
-        leader.kill()
+        leader.signal(signal.SIGKILL)  # its end may wait for the disk, and is not waited for
     elif nemesis == "pause":
         leader.pause()
+        os.waitid(os.P_PID, leader.process.pid, os.WSTOPPED)  # its threads stop one by one
     else:
         cluster.spaces.isolate(leader.index)
 
 
 def _undo(cluster, leader, nemesis):
     if nemesis == "kill":
+        leader.kill()
         leader.start()
     elif nemesis == "pause":
         leader.resume()
@@ -75,12 +83,31 @@ def one(cluster, nemesis):
     return took_ms
 
 
-def trials(make, nemesis, count, folder, say):
-    """The times of `count` failovers of one cluster."""
+def _term(cluster: nodes.Cluster) -> int:
+    cluster.wait_whole()
+    return max(row["term"] for row in cluster.status(timeout_ms=5000))
+
+
+def trials(make: Callable[..., nodes.Cluster], nemesis: str, count: int, folder: str | None,
+           say: Callable[[str], None]) -> tuple[list[float], int]:
+    """The times of `count` failovers of one cluster, and the terms beyond one for each."""
     times = []
     with make(namespaces=nemesis == "partition", folder=folder) as cluster:
+        first = _term(cluster)
         for i in range(count):
             times.append(one(cluster, nemesis))
             if i % 10 == 9:
-                say(f"  {i + 1} of {count}, the last {times[-1]:.0f} ms")
-    return times
+                say(f"  {i + 1} of {count}, the last ten: "
+                    + " ".join(f"{took:.0f}" for took in times[-10:]) + " ms")
+        return times, _term(cluster) - first - count
+
+
+def false_alarms(make: Callable[..., nodes.Cluster], seconds: int, folder: str | None) -> int:
+    """The terms that begin while 64 writes are under way through all nodes, and nothing fails."""
+    with make(folder=folder) as cluster:
+        first = _term(cluster)
+        done = nodes.probe("load", "--depth", 64, "--connections", 6, "--ms", seconds * 1000,
+                           *cluster.endpoints(), timeout=seconds + 60)
+        if not done or not done[0]["ok"]:
+            raise nodes.Untrue("no write of the load succeeded", cluster.tails())
+        return _term(cluster) - first

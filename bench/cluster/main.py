@@ -169,11 +169,17 @@ def bench_failover(arguments, results):
             if nemesis == "partition" and why_not:
                 continue
             say(f"{case}, {nemesis}, {count} trials")
-            times = failover.trials(make, nemesis, count, arguments.data, say)
+            times, extra_terms = failover.trials(make, nemesis, count, arguments.data, say)
             results.add(case, f"{nemesis}_median_ms", statistics.median(times), "ms")
             results.add(case, f"{nemesis}_min_ms", min(times), "ms")
             results.add(case, f"{nemesis}_max_ms", max(times), "ms")
             results.add(case, f"{nemesis}_trials", count, "trials")
+            results.add(case, f"{nemesis}_extra_terms", extra_terms, "terms")
+        if not arguments.nemesis:
+            seconds = 1 if arguments.quick else arguments.seconds or 60
+            say(f"{case}, writes without a fault, {seconds} s")
+            results.add(case, "false_alarms", failover.false_alarms(make, seconds, arguments.data),
+                        "terms")
 
 
 # consensus.md 5.3 puts 10 us on each step of a message: into the leader, to the follower and back,
@@ -225,8 +231,8 @@ def parse():
                         help="a smoke run; its numbers mean nothing")
     parser.add_argument("--repeat", type=int, default=3)
     parser.add_argument("--seconds", type=int,
-                        help="length of one measurement (default: etcd 2, limit 5)")
-    parser.add_argument("--trials", type=int, default=50, help="failovers of each kind")
+                        help="length of one measurement (default: etcd 2, limit 5, failover 60)")
+    parser.add_argument("--trials", type=int, default=100, help="failovers of each kind")
     parser.add_argument("--others", type=int, default=10, help="and of etcd's, at most")
     parser.add_argument("--nemesis", action="append", choices=failover.NEMESES)
     parser.add_argument("--only", action="append", metavar="CASE",
