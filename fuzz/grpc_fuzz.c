@@ -25,7 +25,7 @@ static void keep_answer(struct http_exchange *exchange, const struct http_respon
     }
 }
 
-static const struct http_exchange_ops ops = {keep_answer, NULL, NULL, NULL, true};
+static const struct http_exchange_ops ops = {.respond = keep_answer, .has_trailers = true};
 
 static void check_call(struct fake *fake)
 {

@@ -9,7 +9,7 @@
 #include "api/rest/token.h"
 #include "net/http/grpc.h"
 
-bool api_wants_no_body(void *context, const struct http_exchange *exchange)
+bool api_streams_body(void *context, const struct http_exchange *exchange)
 {
     (void)context;
     return grpc_is_request(exchange) && etcd_refuses_stream(exchange->path);

@@ -48,6 +48,6 @@ struct api {
 /* An http_handler; `context` is a struct api that outlives the server. */
 void api_handle(void *context, struct http_exchange *exchange);
 /* Whether the request is answered without its body, which may have no end. */
-bool api_wants_no_body(void *context, const struct http_exchange *exchange);
+bool api_streams_body(void *context, const struct http_exchange *exchange);
 /* Whether a client may send the request before it has an identity. */
 bool api_is_login(const struct http_exchange *exchange);

@@ -558,7 +558,7 @@ static status open_http(struct server *server, struct diag *diag)
                                            .threads = config->http_threads,
                                            .limits = config->limits,
                                            .tls = server->tls,
-                                           .wants_no_body = api_wants_no_body};
+                                           .streams_body = api_streams_body};
     struct http_server_config admin = {.host = config->admin_host,
                                        .port = config->admin_port,
                                        .threads = 1,

@@ -10,9 +10,12 @@
  */
 #include "net/http/grpc.h"
 
+#include "base/hex.h"
+#include "net/http/http_live.h"
+
 #include <uv.h>
 
-enum { PREFIX_SIZE = 5, MESSAGE_TEXT_MAX = 1024, TIMEOUT_DIGITS_MAX = 8 };
+enum { MESSAGE_TEXT_MAX = 1024, TIMEOUT_DIGITS_MAX = 8 };
 
 static const char *const code_texts[] = {"0", "1",  "2",  "3",  "4",  "5",  "6",  "7", "8",
                                          "9", "10", "11", "12", "13", "14", "15", "16"};
@@ -75,24 +78,37 @@ static bool check_flag(const struct http_exchange *exchange, uint8_t flag, struc
     return refuse(out, GRPC_UNIMPLEMENTED, "compressed messages are not accepted; send identity");
 }
 
-bool grpc_read_message(const struct http_exchange *exchange, struct str *out_message,
-                       struct grpc_error *out_error)
+bool grpc_take_message(const struct http_exchange *exchange, struct str *input, size_t size_max,
+                       struct str *out_message, struct grpc_error *out_error)
 {
-    struct cursor cursor = cursor_of(exchange->body);
+    struct cursor cursor = cursor_of(*input);
     uint8_t flag = cursor_u8(&cursor);
     uint32_t size = 0;
     for (int i = 0; i < 4; i++)
         size = size << 8 | cursor_u8(&cursor);
-    if (cursor.failed)
-        return refuse(out_error, GRPC_INTERNAL, "the call has no complete message");
-    if (!check_flag(exchange, flag, out_error))
+    out_error->code = GRPC_OK;
+    if (cursor.failed || !check_flag(exchange, flag, out_error))
         return false;
+    if (size > size_max)
+        return refuse(out_error, GRPC_RESOURCE_EXHAUSTED, "grpc: received message larger than max");
     if (size > cursor_left(&cursor))
-        return refuse(out_error, GRPC_INTERNAL, "the message is cut off");
-    if (size < cursor_left(&cursor))
-        return refuse(out_error, GRPC_INTERNAL, "a unary call has exactly one message");
+        return false;
     *out_message = cursor_bytes(&cursor, size);
+    *input = str_from_pos(*input, GRPC_PREFIX_SIZE + size);
     return true;
+}
+
+bool grpc_read_message(const struct http_exchange *exchange, struct str *out_message,
+                       struct grpc_error *out_error)
+{
+    struct str rest = exchange->body;
+    if (rest.size < GRPC_PREFIX_SIZE)
+        return refuse(out_error, GRPC_INTERNAL, "the call has no complete message");
+    if (!grpc_take_message(exchange, &rest, SIZE_MAX, out_message, out_error))
+        return out_error->code == GRPC_OK &&
+               refuse(out_error, GRPC_INTERNAL, "the message is cut off");
+    return rest.size == 0 ||
+           refuse(out_error, GRPC_INTERNAL, "a unary call has exactly one message");
 }
 
 static uint64_t unit_ns(char unit)
@@ -146,10 +162,17 @@ bool grpc_is_late(const struct http_exchange *exchange)
 
 /* --- the answer --- */
 
+void grpc_write_prefix(char out[GRPC_PREFIX_SIZE], size_t size)
+{
+    out[0] = 0;
+    for (size_t i = 0; i < 4; i++)
+        out[1 + i] = (char)(unsigned char)(size >> (24 - 8 * i));
+}
+
 void grpc_message_begin(struct buf *buf)
 {
     ASSERT(buf->size == 0);
-    buf_append(buf, "\0\0\0\0\0", PREFIX_SIZE);
+    buf_append(buf, "\0\0\0\0\0", GRPC_PREFIX_SIZE);
 }
 
 void grpc_respond(struct http_exchange *exchange, struct buf *message)
@@ -161,10 +184,8 @@ void grpc_respond(struct http_exchange *exchange, struct buf *message)
         grpc_respond_status(exchange, result.code, &diag);
         return;
     }
-    ASSERT(message->size >= PREFIX_SIZE);
-    size_t size = message->size - PREFIX_SIZE;
-    for (size_t i = 0; i < 4; i++)
-        message->data[1 + i] = (char)(unsigned char)(size >> (24 - 8 * i));
+    ASSERT(message->size >= GRPC_PREFIX_SIZE);
+    grpc_write_prefix(message->data, message->size - GRPC_PREFIX_SIZE);
     const struct http_response response = {.status_code = 200,
                                            .content_type = STR("application/grpc"),
                                            .body = buf_view(message),
@@ -206,6 +227,57 @@ void grpc_respond_error(struct http_exchange *exchange, enum grpc_code code, str
         .headers = headers,
         .header_count = code == GRPC_UNIMPLEMENTED ? COUNTOF(headers) : COUNTOF(headers) - 1};
     http_respond(exchange, &response);
+}
+
+void grpc_end(struct http_exchange *exchange, enum grpc_code code, struct str message)
+{
+    const struct http_header fields[] = {
+        {STR("grpc-status"), str_from(code_texts[code])},
+        {STR("grpc-message"), percent_encode(exchange->arena, message)}};
+    size_t count = code == GRPC_OK ? 1 : 2;
+    struct http_response response = {.status_code = 200, .content_type = STR("application/grpc")};
+    if (http_live_is_open(exchange->live)) {
+        response.trailers = fields;
+        response.trailer_count = count;
+    } else {
+        response.headers = fields;
+        response.header_count = count;
+    }
+    http_live_end(exchange->live, &response);
+}
+
+static struct str percent_decode(struct arena *arena, struct str text)
+{
+    char *out = arena_alloc(arena, text.size + 1);
+    size_t at = 0;
+    for (size_t i = 0; out != NULL && i < text.size; i++) {
+        bool is_code = text.data[i] == '%' && i + 2 < text.size &&
+                       hex_digit(text.data[i + 1]) >= 0 && hex_digit(text.data[i + 2]) >= 0;
+        out[at++] = is_code ? (char)(hex_digit(text.data[i + 1]) << 4 | hex_digit(text.data[i + 2]))
+                            : text.data[i];
+        i += is_code ? 2 : 0;
+    }
+    return (struct str){out == NULL ? "" : out, at};
+}
+
+enum grpc_code grpc_outcome(const struct http_response *response, struct arena *arena,
+                            struct str *out_message)
+{
+    bool has_trailers = response->trailer_count > 0;
+    const struct http_header *fields = has_trailers ? response->trailers : response->headers;
+    size_t count = has_trailers ? response->trailer_count : response->header_count;
+    uint64_t code = UINT64_MAX;
+    *out_message = STR("");
+    for (size_t i = 0; i < count; i++) {
+        if (str_is(fields[i].name, "grpc-status") && !str_to_u64(fields[i].value, &code))
+            code = UINT64_MAX;
+        if (str_is(fields[i].name, "grpc-message"))
+            *out_message = percent_decode(arena, fields[i].value);
+    }
+    if (code <= GRPC_UNAUTHENTICATED)
+        return (enum grpc_code)code;
+    *out_message = STR("the answer has no status of gRPC");
+    return GRPC_UNKNOWN;
 }
 
 void grpc_respond_status(struct http_exchange *exchange, int32_t status_code,

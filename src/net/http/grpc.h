@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * grpc.h - unary calls of gRPC over an HTTP exchange
+ * grpc.h - calls of gRPC over an HTTP exchange
  * (https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md). The handler interprets the
  * messages. These functions keep no state.
  */
@@ -44,6 +44,10 @@ bool grpc_is_request(const struct http_exchange *exchange);
  */
 bool grpc_read_message(const struct http_exchange *exchange, struct str *out_message,
                        struct grpc_error *out_error);
+/* Takes the first message of a stream off `input`; *out_message is borrowed from it. False: it has
+ * not arrived completely, or *out_error has a code. */
+bool grpc_take_message(const struct http_exchange *exchange, struct str *input, size_t size_max,
+                       struct str *out_message, struct grpc_error *out_error);
 /* A grpc-timeout value, such as "250m", in nanoseconds (saturating). False: malformed. */
 bool grpc_parse_timeout(struct str text, uint64_t *out_ns);
 /* False: the exchange's timeout is malformed. */
@@ -52,6 +56,15 @@ bool grpc_check_timeout(const struct http_exchange *exchange, struct grpc_error 
 uint64_t grpc_deadline_ns(const struct http_exchange *exchange);
 /* Whether that deadline has passed. */
 bool grpc_is_late(const struct http_exchange *exchange);
+
+enum { GRPC_PREFIX_SIZE = 5 };
+/* Writes what stands in front of a message of `size` bytes. */
+void grpc_write_prefix(char out[GRPC_PREFIX_SIZE], size_t size);
+/* Ends an exchange that stays open (http_live.h). The message is copied. */
+void grpc_end(struct http_exchange *exchange, enum grpc_code code, struct str message);
+/* The outcome in an answer. Its message is decoded into the arena. */
+enum grpc_code grpc_outcome(const struct http_response *response, struct arena *arena,
+                            struct str *out_message);
 
 /* Begins a message in an empty buffer of the exchange's arena: leaves room for the prefix. */
 void grpc_message_begin(struct buf *buf);

@@ -83,6 +83,7 @@ struct http_channel {
 
 struct access_caller;
 struct http_exchange;
+struct http_live;
 /* What carries an exchange: a connection of HTTP/1.1, a stream of HTTP/2, or a local caller. */
 struct http_exchange_ops {
     void (*respond)(struct http_exchange *exchange, const struct http_response *response);
@@ -90,6 +91,8 @@ struct http_exchange_ops {
     void (*gather)(struct http_exchange *exchange, void (*fn)(struct http_exchange *first));
     bool (*is_abandoned)(const struct http_exchange *exchange);
     bool has_trailers; /* a response's trailers reach the client */
+    bool (*is_alone)(const struct http_exchange *exchange); /* NULL: always */
+    void (*go_live)(struct http_live *live); /* NULL: the exchange cannot stay open */
 };
 
 struct http_exchange {
@@ -112,6 +115,7 @@ struct http_exchange {
     void *user;                     /* the handler's own */
     void *helper;                   /* for code that has the exchange on behalf of the handler */
     struct http_exchange *gathered; /* the next one in a list of gathered exchanges */
+    struct http_live *live;         /* see http_live.h; NULL: one request, one answer */
 };
 
 typedef void (*http_handler)(void *context, struct http_exchange *exchange);
@@ -136,6 +140,8 @@ void http_exchange_gather(struct http_exchange *exchange, void (*fn)(struct http
 /* Loop thread only. True: the client has disconnected. The handler must still answer; the answer is
  * dropped. */
 bool http_exchange_is_abandoned(const struct http_exchange *exchange);
+/* Loop thread only. Whether its connection has no other request that awaits one answer. */
+bool http_exchange_is_alone(const struct http_exchange *exchange);
 /* Whether trailers reach the client: not with HTTP/1.1. */
 bool http_exchange_has_trailers(const struct http_exchange *exchange);
 

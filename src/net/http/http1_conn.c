@@ -33,8 +33,7 @@ static struct http_conn *conn_of(const struct http_exchange *exchange)
 
 /* --- the exchange --- */
 
-/* conn->response is set: sends it, then goes on with the connection. */
-static void answer(struct http_conn *conn)
+void http1__respond(struct http_conn *conn)
 {
     conn->answer_waits = conn->write_pending;
     if (conn->answer_waits) {
@@ -57,7 +56,7 @@ static void answer(struct http_conn *conn)
 
 static void answer_on_loop(struct http_exchange *exchange)
 {
-    answer(conn_of(exchange));
+    http1__respond(conn_of(exchange));
 }
 
 static void respond(struct http_exchange *exchange, const struct http_response *response)
@@ -66,7 +65,7 @@ static void respond(struct http_exchange *exchange, const struct http_response *
     ASSERT(conn->exchange_count > 0 && conn->response.status_code == 0);
     http__response_copy(exchange->arena, response, &conn->response);
     if (can_answer_here(conn))
-        answer(conn);
+        http1__respond(conn);
     else
         http__loop_post(conn->loop, &conn->post, exchange, answer_on_loop);
 }
@@ -84,10 +83,12 @@ static void gather(struct http_exchange *exchange, void (*fn)(struct http_exchan
 
 static bool is_abandoned(const struct http_exchange *exchange)
 {
-    return conn_of(exchange)->state == CONN_CLOSED;
+    const struct http_conn *conn = conn_of(exchange);
+    return conn->state == CONN_CLOSED || (exchange->live != NULL && conn->peer_ended);
 }
 
-static const struct http_exchange_ops exchange_ops = {respond, post, gather, is_abandoned, false};
+static const struct http_exchange_ops exchange_ops = {respond, post, gather, is_abandoned,
+                                                      .go_live = http1__go_live};
 
 /* --- requests --- */
 
@@ -128,7 +129,7 @@ static void refuse(struct http_conn *conn, int code, const char *text)
     conn->must_close = true;
     conn->must_linger = true;
     conn->exchange_count = 1;
-    answer(conn);
+    http1__respond(conn);
 }
 
 static void say_continue(struct http_conn *conn)
@@ -281,8 +282,23 @@ static void resume(struct http_conn *conn)
     settle(conn);
 }
 
+void http1__finish_and_resume(struct http_conn *conn)
+{
+    bool is_closed = conn->state == CONN_CLOSED;
+    http1__answer_finish(conn);
+    if (!is_closed)
+        resume(conn);
+}
+
+static void on_input_ended(struct http_conn *conn)
+{
+    http__live_poke(conn->exchange.live);
+    settle(conn);
+}
+
 static void abandon(struct http_conn *conn)
 {
+    http__live_poke(conn->exchange.live);
     bool has_response = conn->is_answered || conn->answer_waits;
     if (has_response && !conn->write_pending)
         http1__answer_finish(conn);
@@ -291,8 +307,12 @@ static void abandon(struct http_conn *conn)
 /* The bytes that waited in libuv are written, or the body that paused goes on. */
 static void on_written(struct http_conn *conn)
 {
+    if (conn->exchange.live != NULL) {
+        conn->exchange.live->flush(conn->exchange.live);
+        return;
+    }
     if (conn->answer_waits) {
-        answer(conn);
+        http1__respond(conn);
         return;
     }
     if (conn->state == CONN_CLOSED) {
@@ -341,7 +361,7 @@ static void sweep(struct http_conn *conn, uint64_t now_ms)
             http__conn_abort(conn);
         }
         break;
-    case CONN_HANDLING:
+    case CONN_HANDLING: http__live_poke(conn->exchange.live); break;
     case CONN_HTTP2:
     case CONN_LINGER:
     case CONN_CLOSED: break;
@@ -360,7 +380,7 @@ static void free_parts(struct http_conn *conn)
 
 static const struct http_protocol protocol = {
     .input = on_input,
-    .input_ended = settle,
+    .input_ended = on_input_ended,
     .written = on_written,
     .sweep = sweep,
     .abandon = abandon,

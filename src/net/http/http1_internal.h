@@ -16,6 +16,13 @@ enum {
 /* http1_conn.c */
 /* A new connection uses HTTP/1.1, unless it begins with HTTP/2's preface. */
 void http1__begin(struct http_conn *conn);
+/* conn->response is set: sends it, then goes on with the connection. */
+void http1__respond(struct http_conn *conn);
+/* The whole answer is sent: goes on with the connection, which may be freed. */
+void http1__finish_and_resume(struct http_conn *conn);
+
+/* http1_live.c */
+void http1__go_live(struct http_live *live);
 
 /* http1_answer.c: sends conn->response. */
 void http1__answer(struct http_conn *conn);

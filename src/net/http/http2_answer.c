@@ -60,12 +60,17 @@ static void add_identity(struct fields *fields, struct http2_stream *stream)
         (struct str){stream->trace_text, sizeof(stream->trace_text)}, ONCE);
 }
 
+static bool is_live(const struct http2_stream *stream)
+{
+    return stream->exchange.live != NULL && stream->exchange.live->is_open;
+}
+
 static void add_length(struct fields *fields, struct http2_stream *stream)
 {
     const struct http_response *response = &stream->response;
     uint64_t length = response->content_length;
     int code = response->status_code;
-    bool is_known = response->stream == NULL || response->has_content_length;
+    bool is_known = (response->stream == NULL || response->has_content_length) && !is_live(stream);
     if (code == 204 || code == 304 || response->trailer_count > 0 || !is_known)
         return;
     if (response->stream == NULL)
@@ -165,6 +170,12 @@ static ssize_t on_data_wanted(nghttp2_session *session, int32_t id, uint8_t *out
     (void)id;
     (void)out;
     (void)user_data;
+    if (stream->piece.size == 0 && is_live(stream)) {
+        stream->piece = http__live_next(stream->exchange.live);
+        stream->body_ended = stream->exchange.live->is_released;
+        if (stream->piece.size == 0 && !stream->body_ended)
+            return NGHTTP2_ERR_DEFERRED;
+    }
     if (stream->piece.size == 0 && !stream->body_ended && !is_ok(refill(stream)))
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     size_t size = u64_min(stream->piece.size, length);
@@ -261,7 +272,7 @@ static bool has_no_body(const struct http2_stream *stream)
     int code = stream->response.status_code;
     return stream->exchange.method == HTTP_METHOD_HEAD || code == 204 || code == 304 ||
            (stream->response.stream == NULL && stream->response.body.size == 0 &&
-            stream->response.trailer_count == 0);
+            !is_live(stream) && stream->response.trailer_count == 0);
 }
 
 void http2__answer(struct http2_stream *stream)
@@ -274,7 +285,7 @@ void http2__answer(struct http2_stream *stream)
     begin_window(stream, stream->answered_ms);
     if (stream->response.stream != NULL && stream->exchange.method != HTTP_METHOD_HEAD)
         begin_stream(stream);
-    if (stream->response.stream == NULL) {
+    if (stream->response.stream == NULL && !is_live(stream)) {
         stream->piece = stream->response.body;
         stream->body_ended = true;
     }

@@ -23,7 +23,7 @@ struct http2_stream {
     bool is_complete; /* the whole request has arrived */
     bool is_answered;
     bool is_refused;    /* by the server itself; further input is dropped */
-    bool has_no_use;    /* the handler got the request without its body, which is dropped */
+    bool is_early;      /* the handler got the request before its body (http_live.h) */
     bool body_in_arena; /* and so not charged to the server's budget */
     bool has_content_length;
     bool body_ended; /* `piece` is the last of the answer */
@@ -57,6 +57,7 @@ struct http2_stream {
 struct http2 {
     nghttp2_session *session;
     struct http2_stream *streams;
+    uint32_t live_count; /* of streams that stay open (http_live.h) */
     bool in_session;     /* inside a call of nghttp2: the connection must not be ended now */
     bool is_broken;      /* a frame could not be submitted: the connection must end */
     bool is_full;        /* the scratch had no room for a frame */
@@ -107,6 +108,13 @@ void http2__stream_complete(struct http2_stream *stream);
 void http2__stream_closed(struct http2_stream *stream);
 void http2__stream_sweep(struct http2_stream *stream, uint64_t now_ms);
 void http2__streams_free(struct http_loop *loop);
+/* Removes the first bytes of the body. */
+void http2__stream_consume(struct http2_stream *stream, size_t size);
+/* The handler does not hold the stream any more: frees it if it is closed. False: it is freed. */
+bool http2__stream_release(struct http2_stream *stream);
+
+/* http2_live.c */
+void http2__go_live(struct http_live *live);
 
 /* http2_answer.c: sends stream->response. */
 void http2__answer(struct http2_stream *stream);

@@ -65,6 +65,8 @@ static void finish(struct http2_stream *stream)
     if (stream->response.stream != NULL)
         stream->response.stream->close(stream->response.stream);
     http__count_end(loop->server, &stream->exchange, stream->response.status_code);
+    h2->live_count -= stream->exchange.live != NULL ? 1 : 0;
+    http__live_free(&stream->exchange);
     mem_free(stream->buffer);
     free_body(stream);
     if (stream->prev != NULL)
@@ -101,8 +103,19 @@ void http2__stream_closed(struct http2_stream *stream)
 {
     ASSERT(stream->is_open);
     stream->is_open = false;
-    if (!stream->is_held)
+    if (stream->is_held)
+        http__live_poke(stream->exchange.live);
+    else
         finish(stream);
+}
+
+bool http2__stream_release(struct http2_stream *stream)
+{
+    bool is_open = stream->is_open;
+    stream->is_held = false;
+    if (!is_open)
+        finish(stream);
+    return is_open;
 }
 
 /* --- the exchange --- */
@@ -110,11 +123,8 @@ void http2__stream_closed(struct http2_stream *stream)
 static void answer(struct http_exchange *exchange)
 {
     struct http2_stream *stream = stream_of(exchange);
-    stream->is_held = false;
-    if (stream->is_open)
+    if (http2__stream_release(stream))
         http2__answer(stream);
-    else
-        finish(stream);
 }
 
 static void respond(struct http_exchange *exchange, const struct http_response *response)
@@ -145,15 +155,27 @@ static bool is_abandoned(const struct http_exchange *exchange)
     return !stream_of(exchange)->is_open;
 }
 
-static const struct http_exchange_ops exchange_ops = {respond, post, gather, is_abandoned, true};
+static bool is_alone(const struct http_exchange *exchange)
+{
+    const struct http_conn *conn = stream_of(exchange)->conn;
+    return conn->exchange_count - conn->h2->live_count <= 1;
+}
+
+static const struct http_exchange_ops exchange_ops = {
+    respond, post, gather, is_abandoned, true, is_alone, http2__go_live};
 
 /* Sends the server's own answer. Further input of this stream is dropped. */
 static void refuse(struct http2_stream *stream, int code, const char *text)
 {
     struct http_conn *conn = stream->conn;
-    if (stream->is_refused || stream->has_no_use)
+    if (stream->is_refused)
         return;
     stream->is_refused = true;
+    if (stream->is_early) { /* its handler has the answer */
+        http__count_rejected(conn->loop->server, "too_large");
+        http2__reset(stream, NGHTTP2_ENHANCE_YOUR_CALM);
+        return;
+    }
     stream->exchange.ops = &exchange_ops;
     stream->exchange.arena = &stream->arena;
     http__exchange_identify(&stream->exchange, &conn->loop->prng, stream->request_id_text);
@@ -324,14 +346,14 @@ static void check_head(struct http2_stream *stream)
         check_expect(stream);
 }
 
-/* The handler may take the request now if it does not need the body. */
+/* The handler takes the request now if it reads the body as it arrives. */
 static void offer_head(struct http2_stream *stream)
 {
     const struct http_server *server = stream->conn->loop->server;
     fill_exchange(stream);
-    if (!server->wants_no_body(server->context, &stream->exchange))
+    if (!server->streams_body(server->context, &stream->exchange))
         return;
-    stream->has_no_use = true;
+    stream->is_early = true;
     hand_over(stream);
 }
 
@@ -346,7 +368,7 @@ void http2__stream_head(struct http2_stream *stream)
         return;
     }
     check_head(stream);
-    if (!stream->is_refused && !stream->is_complete && server->wants_no_body != NULL)
+    if (!stream->is_refused && !stream->is_complete && server->streams_body != NULL)
         offer_head(stream);
 }
 
@@ -374,14 +396,16 @@ static char *alloc_body(struct http2_stream *stream, bool in_arena, size_t capac
     return body;
 }
 
-/* Small bodies lie in the arena, which costs nothing; others are charged to the budget. */
+/* Small bodies lie in the arena, which costs nothing, unless a handler has the arena already.
+ * Others are charged to the budget. */
 static bool grow_body(struct http2_stream *stream, size_t need)
 {
     size_t goal = stream->conn->loop->server->limits.body_bytes_max;
     if (stream->has_content_length)
         goal = stream->content_length;
-    bool in_arena = need <= BODY_IN_ARENA_MAX;
-    size_t capacity = u64_max(stream->body_capacity * 2, in_arena ? 0 : BODY_FIRST);
+    bool in_arena = need <= BODY_IN_ARENA_MAX && !stream->is_early;
+    size_t capacity =
+        u64_max(stream->body_capacity * 2, need <= BODY_IN_ARENA_MAX ? 0 : BODY_FIRST);
     capacity = u64_max(u64_min(capacity, goal), need);
     char *body = alloc_body(stream, in_arena, capacity);
     if (body == NULL)
@@ -397,7 +421,7 @@ static bool grow_body(struct http2_stream *stream, size_t need)
 
 void http2__stream_data(struct http2_stream *stream, const char *data, size_t size)
 {
-    if (stream->is_refused || stream->has_no_use || size == 0)
+    if (stream->is_refused || (stream->is_early && !stream->is_held) || size == 0)
         return;
     if (size > stream->conn->loop->server->limits.body_bytes_max - stream->body_size) {
         refuse(stream, 413, "the request body is too large");
@@ -410,6 +434,20 @@ void http2__stream_data(struct http2_stream *stream, const char *data, size_t si
     }
     memcpy(stream->body + stream->body_size, data, size);
     stream->body_size += size;
+    http__live_poke(stream->exchange.live);
+}
+
+void http2__stream_consume(struct http2_stream *stream, size_t size)
+{
+    ASSERT(size <= stream->body_size);
+    stream->body_size -= size;
+    if (stream->body_size > 0) {
+        memmove(stream->body, stream->body + size, stream->body_size);
+        return;
+    }
+    free_body(stream);
+    stream->body = NULL;
+    stream->body_capacity = 0;
 }
 
 /* --- the end --- */
@@ -417,7 +455,8 @@ void http2__stream_data(struct http2_stream *stream, const char *data, size_t si
 void http2__stream_complete(struct http2_stream *stream)
 {
     ASSERT(stream->is_complete);
-    if (stream->is_refused || stream->has_no_use)
+    http__live_poke(stream->exchange.live);
+    if (stream->is_refused || stream->is_early)
         return;
     fill_exchange(stream);
     hand_over(stream);
@@ -442,8 +481,10 @@ void http2__stream_sweep(struct http2_stream *stream, uint64_t now_ms)
 {
     if (!stream->is_open)
         return;
-    if (!stream->is_answered) {
-        if (!stream->is_complete && !stream->has_no_use)
+    if (stream->exchange.live != NULL && stream->is_held) {
+        http__live_poke(stream->exchange.live);
+    } else if (!stream->is_answered) {
+        if (!stream->is_complete && !stream->is_early)
             sweep_upload(stream, now_ms);
     } else if (http2__is_read_too_slowly(stream, now_ms) ||
                http__is_overdue(&stream->response, stream->answered_ms, now_ms)) {

@@ -53,6 +53,11 @@ bool http_exchange_is_abandoned(const struct http_exchange *exchange)
     return exchange->ops->is_abandoned(exchange);
 }
 
+bool http_exchange_is_alone(const struct http_exchange *exchange)
+{
+    return exchange->ops->is_alone == NULL || exchange->ops->is_alone(exchange);
+}
+
 bool http_exchange_has_trailers(const struct http_exchange *exchange)
 {
     return exchange->ops->has_trailers;

@@ -6,6 +6,7 @@
  * Threads: a connection belongs to its loop's thread. Only the members marked "shared" are used by
  * other threads, under the loop's lock or as atomics.
  */
+#include "net/http/http_live.h"
 #include "net/http/http_request.h"
 
 #include <pthread.h>
@@ -55,6 +56,35 @@ struct http_tls;
 struct http2;
 struct http2_stream;
 
+/* An exchange that stays open (http_live.h). It lies in the exchange's arena. */
+struct http_live_bytes {
+    char *data;
+    size_t size;
+    size_t capacity;
+};
+struct http_live {
+    struct http_exchange *exchange;
+    void (*turn)(void *context);
+    void *context;
+    /* Set by the protocol's go_live. */
+    struct http_conn *conn;
+    struct str (*input)(struct http_live *live, bool *out_ended);
+    void (*consume)(struct http_live *live, size_t size);
+    /* Sends what it can. Finishes the exchange once it is released and all is sent. */
+    void (*flush)(struct http_live *live);
+    bool is_chunked;
+
+    struct http_post post; /* shared */
+    _Atomic bool is_woken; /* shared: `post` is in the inbox */
+    bool is_open;
+    bool is_ended;
+    bool is_released; /* it is ended, and no turn is outstanding */
+    bool was_full;
+    struct http_response response;
+    struct http_live_bytes waiting;
+    struct http_live_bytes sending; /* does not move until it is sent */
+};
+
 /* Blocks that nghttp2 has given back, by size (http2_memory.c). */
 enum { HTTP2_MEMORY_CLASSES = 9 };
 struct http2_memory {
@@ -94,6 +124,7 @@ struct http_conn {
     bool peer_ended;         /* the client has sent its FIN */
     bool handle_closed;      /* libuv is done with `tcp` */
     bool write_pending;      /* libuv has not finished write_request */
+    bool is_probed;          /* TCP's keep-alive is on */
     uint64_t since_ms;       /* when `state` was entered */
     uint64_t window_ms;      /* start of the current rate window; 0: none yet */
     uint64_t window_bytes;
@@ -172,7 +203,7 @@ struct http_server {
     struct http_limits limits;
     struct tls_context *tls;
     http_handler handler;
-    bool (*wants_no_body)(void *context, const struct http_exchange *exchange);
+    bool (*streams_body)(void *context, const struct http_exchange *exchange);
     void *context;
     struct log *log;
     struct metrics *metrics;
@@ -220,6 +251,13 @@ enum send_result { SEND_DONE, SEND_PENDING, SEND_BROKEN };
  * get a turn.
  */
 enum send_result http__send(struct http_conn *conn, struct str tail, bool yield);
+
+/* http_live.c */
+/* Gives the handler a turn, unless it has ended the exchange. NULL is fine. */
+void http__live_poke(struct http_live *live);
+/* The bytes of the last call are sent. Returns the next ones, which may be none. */
+struct str http__live_next(struct http_live *live);
+void http__live_free(struct http_exchange *exchange);
 
 /* http_tls.c */
 /* Sets conn->tls. False: no memory. */

@@ -173,7 +173,8 @@ static bool is_abandoned(const struct http_exchange *exchange)
     return false;
 }
 
-static const struct http_exchange_ops exchange_ops = {respond, post, gather, is_abandoned, true};
+static const struct http_exchange_ops exchange_ops = {respond, post, gather, is_abandoned,
+                                                      .has_trailers = true};
 
 /* --- requests --- */
 

@@ -133,7 +133,7 @@ status http_server_open(const struct http_server_config *config, http_handler ha
     server->lacks_descriptors = limits.connections_max < config->limits.connections_max;
     server->tls = config->tls;
     server->handler = handler;
-    server->wants_no_body = config->wants_no_body;
+    server->streams_body = config->streams_body;
     server->context = context;
     server->log = log;
     server->metrics = metrics;

@@ -45,10 +45,9 @@ struct http_server_config {
     struct http_limits limits;
     struct tls_context *tls; /* of role TLS_API, kept; NULL: plain HTTP */
     /* HTTP/2 only. Called on a loop thread when the head of a request has arrived, but not its
-     * body. True: the handler gets the request now, without the body. This is for calls that are
-     * refused in any case: the client of a stream waits for the answer before it ends the request.
-     * NULL: never. */
-    bool (*wants_no_body)(void *context, const struct http_exchange *exchange);
+     * body. True: the handler gets the request now, without the body. It reads the body as it
+     * arrives (http_live.h), or refuses the request. NULL: never. */
+    bool (*streams_body)(void *context, const struct http_exchange *exchange);
 };
 
 struct http_server;

@@ -45,8 +45,9 @@ static void keep_answer(struct http_exchange *exchange, const struct http_respon
     put_headers(fake, response->trailers, response->trailer_count);
 }
 
-static const struct http_exchange_ops with_trailers = {keep_answer, NULL, NULL, NULL, true};
-static const struct http_exchange_ops without_trailers = {keep_answer, NULL, NULL, NULL, false};
+static const struct http_exchange_ops with_trailers = {.respond = keep_answer,
+                                                       .has_trailers = true};
+static const struct http_exchange_ops without_trailers = {.respond = keep_answer};
 
 static void fake_open(struct fake *fake, const char *content_type)
 {

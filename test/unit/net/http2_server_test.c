@@ -428,7 +428,7 @@ static void test_continue_is_said_to_who_waits(void **state)
     fixture_close(&f);
 }
 
-static void test_who_wants_no_body_answers_before_the_end(void **state)
+static void test_who_streams_body_answers_before_the_end(void **state)
 {
     struct fixture f;
     struct h2_client client;
@@ -468,7 +468,7 @@ int main(void)
         cmocka_unit_test(test_drain_lets_streams_finish),
         cmocka_unit_test(test_a_narrow_window_gets_everything),
         cmocka_unit_test(test_continue_is_said_to_who_waits),
-        cmocka_unit_test(test_who_wants_no_body_answers_before_the_end),
+        cmocka_unit_test(test_who_streams_body_answers_before_the_end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -181,7 +181,7 @@ static void handle(void *context, struct http_exchange *x)
         (void)pthread_detach(thread);
 }
 
-static bool wants_no_body(void *context, const struct http_exchange *x)
+static bool streams_body(void *context, const struct http_exchange *x)
 {
     (void)context;
     return str_is(x->path, "/no-body");
@@ -200,7 +200,7 @@ void fixture_open_tls(struct fixture *f, const struct http_limits *limits, uint3
                                         .threads = threads,
                                         .tls = tls,
                                         .limits = limits == NULL ? http_limits_default() : *limits,
-                                        .wants_no_body = wants_no_body};
+                                        .streams_body = streams_body};
     memset(f, 0, sizeof(*f));
     assert_true(is_ok(metrics_create(&diag, &f->metrics)));
     status opened = http_server_open(&config, handle, f, NULL, f->metrics, &diag, &f->server);
