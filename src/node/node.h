@@ -56,6 +56,7 @@ struct node_task {
     struct arena *arena;   /* batch and payload are built here */
     struct diag *diag;     /* may be NULL */
     struct kv_trace trace; /* zeros: none */
+    bool is_one_of_many;   /* its thread has more to do, so it is never carried out inline */
 
     /* Owned by the node while submitted. */
     struct node_task *next;
@@ -255,6 +256,9 @@ uint64_t node_term(const struct node *node);
 /* Whether this node leads and is ready to evaluate tasks. Other nodes answer a task with
  * NOT_LEADER. */
 bool node_is_leader(const struct node *node);
+/* Whether no leader was heard for so many election timeouts, each at least 300 ms; on a leader: no
+ * majority. */
+bool node_lacks_leader(const struct node *node, uint32_t timeouts);
 
 /* The log's time now, in unix milliseconds. Compare stamps of the log with this time, not with this
  * node's clock, to see what is due. Any thread. */
@@ -309,4 +313,5 @@ void node_status(struct node *node, struct node_status *out);
 struct node_listener {
     void (*applied)(struct node_listener *self);
 };
-void node_listen(struct node *node, struct node_listener *listener);
+enum node_listener_place { NODE_LISTENER_PUBLISHER, NODE_LISTENER_WATCHES, NODE_LISTENERS };
+void node_listen(struct node *node, enum node_listener_place place, struct node_listener *listener);

@@ -119,9 +119,11 @@ static void host_forwarded(struct replica_host *self, uint64_t from, uint64_t id
 
 static void host_applied(struct replica_host *self)
 {
-    struct node_listener *listener = atomic_load(&node_of(self)->listener);
-    if (listener != NULL)
-        listener->applied(listener);
+    for (size_t i = 0; i < NODE_LISTENERS; i++) {
+        struct node_listener *listener = atomic_load(&node_of(self)->listeners[i]);
+        if (listener != NULL)
+            listener->applied(listener);
+    }
 }
 
 const struct replica_host_ops node__host_ops = {.send = host_send,

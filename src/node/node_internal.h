@@ -188,7 +188,7 @@ struct node {
     atomic_bool reads_asked; /* reads wait for a majority's answer: a pass will follow */
     atomic_bool failed;
     atomic_bool closing;
-    _Atomic(struct node_listener *) listener;
+    _Atomic(struct node_listener *) listeners[NODE_LISTENERS];
 };
 
 enum { NODE_EVENT_BYTES_MAX = 64 << 20, NODE_BULK_BYTES_MAX = 32 << 20 };

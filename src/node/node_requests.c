@@ -40,7 +40,7 @@ status node_submit(struct node *node, struct node_task *task, struct diag *diag)
     if (!replica_admit(node->replica, &others))
         return FAIL(diag, EXHAUSTED, "this node has %" PRIu32 " writes in progress; try again",
                     node->options.tasks_max);
-    bool lonely = others == 0 && node->options.run_single_task_inline;
+    bool lonely = others == 0 && node->options.run_single_task_inline && !task->is_one_of_many;
     if (!enqueue(node, task, !lonely)) {
         replica_dismiss(node->replica);
         return FAIL(diag, UNAVAILABLE, "this node is shutting down");
@@ -182,6 +182,12 @@ bool node_is_leader(const struct node *node)
     return atomic_load(&node->is_leader);
 }
 
+bool node_lacks_leader(const struct node *node, uint32_t timeouts)
+{
+    uint64_t timeout_ns = u64_max(node->options.election_timeout_ns, UINT64_C(300000000));
+    return age_ns(node) > timeouts * timeout_ns;
+}
+
 uint64_t node_term(const struct node *node)
 {
     return atomic_load(&node->term);
@@ -192,9 +198,9 @@ uint64_t node_log_time_ms(const struct node *node)
     return replica_log_time_ms(node->replica);
 }
 
-void node_listen(struct node *node, struct node_listener *listener)
+void node_listen(struct node *node, enum node_listener_place place, struct node_listener *listener)
 {
-    atomic_store(&node->listener, listener);
+    atomic_store(&node->listeners[place], listener);
 }
 
 /* --- status --- */

@@ -343,7 +343,7 @@ status publisher_open(struct env *env, struct node *node, struct stores *stores,
         mem_free(publisher);
         return result;
     }
-    node_listen(node, &publisher->listener);
+    node_listen(node, NODE_LISTENER_PUBLISHER, &publisher->listener);
     *out = publisher;
     return OK;
 }
@@ -352,7 +352,7 @@ void publisher_close(struct publisher *publisher)
 {
     if (publisher == NULL)
         return;
-    node_listen(publisher->node, NULL);
+    node_listen(publisher->node, NODE_LISTENER_PUBLISHER, NULL);
     background_stop(&publisher->background);
     writers_close(publisher->writers);
     background_close(&publisher->background);
