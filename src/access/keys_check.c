@@ -4,6 +4,7 @@
  * transaction are checked, whichever will run.
  */
 #include "access/requests.h"
+#include "coord/lease.h"
 
 static status need(struct access_context *access, struct str key, struct str range_end,
                    uint32_t privilege)
@@ -22,6 +23,32 @@ static status need(struct access_context *access, struct str key, struct str ran
     if (!is_ok(result))
         access_note(access, &keys);
     return result;
+}
+
+/* Who uses a lease decides about the life of all its keys. */
+static status need_lease(struct access_context *access, int64_t id, uint32_t privilege)
+{
+    const struct access_object all = {.kind = ACCESS_KEYS, .exists = true};
+    struct coord_context context = {
+        .view = access->catalog.view, .arena = access->catalog.arena, .diag = access->catalog.diag};
+    struct access_held held;
+    struct coord_names keys;
+    if (id == 0)
+        return OK;
+    TRY(access_held(access, &all, &held));
+    if ((held.privileges & privilege) != 0)
+        return OK;
+    TRY(coord_lease_keys(&context, id, &keys));
+    for (size_t i = 0; i < keys.count; i++)
+        TRY(need(access, keys.items[i], STR(""), privilege));
+    return OK;
+}
+
+static status check_renewals(struct access_context *access, const struct coord_leases *leases)
+{
+    for (size_t i = 0; i < leases->count; i++)
+        TRY(need_lease(access, leases->items[i].id, PRIVILEGE_WRITE));
+    return OK;
 }
 
 static status check_all(struct access_context *access, const struct coord_requests *requests)
@@ -47,11 +74,19 @@ status access_check_keys(struct access_context *access, const struct coord_reque
     switch ((enum coord_kind)request->kind) {
     case COORD_RANGE:
         return need(access, request->range.key, request->range.range_end, PRIVILEGE_READ);
-    case COORD_PUT: return need(access, request->put.key, STR(""), PRIVILEGE_WRITE);
+    case COORD_PUT:
+        TRY(need(access, request->put.key, STR(""), PRIVILEGE_WRITE));
+        return need_lease(access, request->put.lease, PRIVILEGE_WRITE);
     case COORD_DELETE:
         return need(access, request->remove.key, request->remove.range_end, PRIVILEGE_WRITE);
     case COORD_TXN: return check_txn(access, &request->txn);
     case COORD_COMPACT: return need(access, STR(""), STR("\0"), PRIVILEGE_WRITE);
+    case COORD_LEASE_REVOKE: return need_lease(access, request->lease.id, PRIVILEGE_WRITE);
+    case COORD_LEASE_RENEW: return check_renewals(access, &request->renew);
+    case COORD_LEASE_TIME:
+        return request->lease.keys ? need_lease(access, request->lease.id, PRIVILEGE_READ) : OK;
+    case COORD_LEASE_GRANT:
+    case COORD_LEASE_LIST:
     case COORD_NOTHING: break;
     }
     return OK;

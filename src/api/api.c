@@ -7,23 +7,22 @@
 #include "api/manage/manage.h"
 #include "api/rest/rest.h"
 #include "api/rest/token.h"
-#include "net/http/grpc.h"
 
 bool api_streams_body(void *context, const struct http_exchange *exchange)
 {
     (void)context;
-    return grpc_is_request(exchange) && etcd_refuses_stream(exchange->path);
+    return etcd_streams_body(exchange);
 }
 
 bool api_is_login(const struct http_exchange *exchange)
 {
-    return etcd_is_login(exchange->path) || token_is_request(exchange) || manage_is_login(exchange);
+    return etcd_is_login(exchange) || token_is_request(exchange) || manage_is_login(exchange);
 }
 
 void api_handle(void *context, struct http_exchange *exchange)
 {
     struct api *api = context;
-    if (grpc_is_request(exchange))
+    if (etcd_is_request(exchange))
         etcd_handle(&api->etcd, exchange);
     else if (!manage_handle(api, exchange) && !token_handle(&api->checking, exchange))
         rest_handle(api, exchange);

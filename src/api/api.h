@@ -47,7 +47,7 @@ struct api {
 
 /* An http_handler; `context` is a struct api that outlives the server. */
 void api_handle(void *context, struct http_exchange *exchange);
-/* Whether the request is answered without its body, which may have no end. */
+/* Whether the handler gets the request before its body, which may have no end. */
 bool api_streams_body(void *context, const struct http_exchange *exchange);
 /* Whether a client may send the request before it has an identity. */
 bool api_is_login(const struct http_exchange *exchange);

@@ -17,9 +17,10 @@ static void refuse(const struct authenticator *self, struct http_exchange *excha
                    const struct diag *diag)
 {
     checking_report_write(self->checking, false, result);
-    if (!grpc_is_request(exchange))
+    bool lacks_certificate = self->needs_certificate && exchange->channel.certificate_expiry_s == 0;
+    if (!etcd_is_request(exchange) || (lacks_certificate && !grpc_is_request(exchange)))
         http_respond_status(exchange, result.code, diag);
-    else if (self->needs_certificate && exchange->channel.certificate_expiry_s == 0)
+    else if (lacks_certificate)
         grpc_respond_status(exchange, result.code, diag);
     else
         etcd_refuse(exchange, result.code, diag);

@@ -6,7 +6,7 @@
 
 #include "net/http/grpc.h"
 
-enum { TIMEOUT_MS = 15000 };
+enum { TIMEOUT_MS = 15000, GRPC_TIMEOUT_MS = 7000 }; /* the second one is etcd's */
 
 struct forwarding {
     struct http_exchange *exchange;
@@ -77,8 +77,9 @@ void forward_exchange(struct node *node, struct env *env, struct http_exchange *
     call->forward.done = forwarded;
     call->forward.diag = &call->diag;
     call->forward.may_repeat = may_repeat;
-    call->forward.deadline_ns = u64_min(
-        env->ops->monotonic_ns(env) + (uint64_t)TIMEOUT_MS * 1000000, grpc_deadline_ns(exchange));
+    uint64_t timeout_ms = grpc_is_request(exchange) ? GRPC_TIMEOUT_MS : TIMEOUT_MS;
+    call->forward.deadline_ns =
+        u64_min(env->ops->monotonic_ns(env) + timeout_ms * 1000000, grpc_deadline_ns(exchange));
     status result = forward_wire_write_request(exchange, port, &diag, &call->forward.bytes);
     if (is_ok(result))
         node_forward_submit(node, &call->forward);

@@ -90,27 +90,29 @@ struct server {
 
 void server_config_default(struct server_config *config)
 {
-    *config = (struct server_config){.listen_host = "127.0.0.1",
-                                     .listen_port = 8181,
-                                     .admin_host = "127.0.0.1",
-                                     .admin_port = 8182,
-                                     .http_threads = 2,
-                                     .limits = http_limits_default(),
-                                     .node = node_options_default(),
-                                     .idempotency_lifetime_ms = UINT64_C(30) * 60 * 1000,
-                                     .page_size_max = 1000,
-                                     .events_max = 100000,
-                                     .audit_max = 200000,
-                                     .events_age_ms = UINT64_C(7) * 24 * 3600 * 1000,
-                                     .drain_wait_ms = 8000,
-                                     .drain_timeout_ms = 20000,
-                                     .election_timeout_ms = 300,
-                                     .heartbeat_ms = 50,
-                                     .body_cache_bytes = (size_t)256 << 20,
-                                     .purge_rate = 1000,
-                                     .default_warehouse = "lake",
-                                     .warehouses = {{"lake", NULL, PUBLISH_SYNC}},
-                                     .warehouse_count = 1};
+    *config = (struct server_config){
+        .listen_host = "127.0.0.1",
+        .listen_port = 8181,
+        .admin_host = "127.0.0.1",
+        .admin_port = 8182,
+        .http_threads = 2,
+        .limits = http_limits_default(),
+        .node = node_options_default(),
+        .idempotency_lifetime_ms = UINT64_C(30) * 60 * 1000,
+        .page_size_max = 1000,
+        .events_max = 100000,
+        .audit_max = 200000,
+        .events_age_ms = UINT64_C(7) * 24 * 3600 * 1000,
+        .drain_wait_ms = 8000,
+        .drain_timeout_ms = 20000,
+        .election_timeout_ms = 300,
+        .heartbeat_ms = 50,
+        .body_cache_bytes = (size_t)256 << 20,
+        .purge_rate = 1000,
+        .etcd = {.progress_interval_ms = 600000, .watch_bytes_max = 256 << 20},
+        .default_warehouse = "lake",
+        .warehouses = {{"lake", NULL, PUBLISH_SYNC}},
+        .warehouse_count = 1};
 }
 
 static bool is_loopback(const char *host)
@@ -754,7 +756,7 @@ static status open_parts(struct server *server, struct diag *diag)
     server->api.metrics = server->metrics;
     TRY(rebases_open(&server->api, diag, &server->api.rebases));
     TRY(open_checking(server, diag));
-    TRY(etcd_open(&server->api.etcd, &server->api.checking, diag));
+    TRY(etcd_open(&server->api.etcd, &server->api.checking, &config->etcd, diag));
     server->api.verify_metadata_files = config->verify_metadata_files;
     metrics_on_write(server->metrics, admin_refresh, &server->api);
     name_node(server);
@@ -949,6 +951,7 @@ void server_close(struct server *server)
     oidc_close(server->api.checking.oidc);
     rate_limit_close(server->rate);
     rate_limit_close(server->tenant_rate);
+    etcd_stop(&server->api.etcd);
     node_close(server->node);
     etcd_close(&server->api.etcd);
     stores_destroy(server->stores);

@@ -4,6 +4,7 @@
  * server.h - `tarn serve`: a node, the publisher, the REST API on one port and the admin API on
  * another.
  */
+#include "api/etcd/etcd.h"
 #include "base/log.h"
 #include "catalog/catalog.h"
 #include "env/env.h"
@@ -45,6 +46,7 @@ struct server_config {
     uint64_t events_max;    /* requests in the change feed of a warehouse; 0: it is off */
     uint64_t events_age_ms; /* how long they are kept; 0: no limit */
     /* How long new connections are accepted after a stop, if there is a load balancer. */
+    struct etcd_options etcd;
     uint32_t drain_wait_ms;
     uint32_t drain_timeout_ms;
     size_t body_cache_bytes;       /* finished answers of large tables kept in memory; 0: none */

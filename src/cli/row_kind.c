@@ -116,6 +116,10 @@ static const char *etcd_text(char kind)
     case 'k': return "etcd's keys";
     case 'h': return "earlier versions of etcd's keys";
     case 'r': return "changes of etcd's keys by revision";
+    case 'l': return "leases";
+    case 'a': return "keys of leases";
+    case 'd': return "leases by their expiry";
+    case 't': return "clock of leases";
     default: return "";
     }
 }

@@ -15,23 +15,26 @@ static struct command_context context_of(const struct command *command,
                                          const struct command_entry *entry, struct diag *diag)
 {
     struct kv_reader *view = kv_batch_reader(entry->batch);
-    return (struct command_context){
-        .catalog = {.batch = entry->batch,
-                    .view = view,
-                    .arena = entry->arena,
-                    .prng = entry->prng,
-                    .stamp = entry->stamp,
-                    .options = command->options,
-                    .lock = command->lock.lock,
-                    .diag = diag},
-        .jobs = {.batch = entry->batch,
-                 .view = view,
-                 .arena = entry->arena,
-                 .stamp = entry->stamp,
-                 .index = entry->index,
-                 .zones = command->zones,
-                 .diag = diag},
-        .coord = {.batch = entry->batch, .view = view, .arena = entry->arena, .diag = diag}};
+    return (struct command_context){.catalog = {.batch = entry->batch,
+                                                .view = view,
+                                                .arena = entry->arena,
+                                                .prng = entry->prng,
+                                                .stamp = entry->stamp,
+                                                .options = command->options,
+                                                .lock = command->lock.lock,
+                                                .diag = diag},
+                                    .jobs = {.batch = entry->batch,
+                                             .view = view,
+                                             .arena = entry->arena,
+                                             .stamp = entry->stamp,
+                                             .index = entry->index,
+                                             .zones = command->zones,
+                                             .diag = diag},
+                                    .coord = {.batch = entry->batch,
+                                              .view = view,
+                                              .arena = entry->arena,
+                                              .prng = entry->prng,
+                                              .diag = diag}};
 }
 
 status command_request(struct command *command, struct command_context *context,

@@ -246,7 +246,9 @@ static status check_duplicates(struct coord_context *context, const struct coord
 status coord_check(struct coord_context *context, const struct coord_request *request)
 {
     context->error = COORD_ERROR_NONE;
-    if (request->kind == COORD_COMPACT)
+    if (request->kind == COORD_LEASE_RENEW && request->renew.count > COORD_RENEWALS_MAX)
+        return coord__refuse(context, COORD_ERROR_REQUEST_TOO_LARGE);
+    if (request->kind >= COORD_COMPACT)
         return OK;
     TRY(check_op(context, request, COORD_TXN_OPS_MAX));
     return request->kind == COORD_TXN ? check_duplicates(context, &request->txn) : OK;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * coord.h - etcd's key-value service as pure functions: (view, request) -> (batch, response).
+ * coord.h - etcd's keys and leases as pure functions: (view, request) -> (batch, response).
  *
  * Every change of the key space happens at a revision, one for each request that changes
  * something; old revisions stay readable until they are compacted. Requests and answers are plain
@@ -10,9 +10,10 @@
  * No I/O, no clock, no threads: coord_mutate runs on the core thread, coord_read on any thread
  * over a snapshot.
  */
+#include "base/prng.h"
 #include "kv/kv.h"
 
-enum { COORD_TXN_OPS_MAX = 128, COORD_REQUEST_MAX_BYTES = 1536 * 1024 };
+enum { COORD_TXN_OPS_MAX = 128, COORD_RENEWALS_MAX = 1024, COORD_REQUEST_MAX_BYTES = 1536 * 1024 };
 
 enum coord_error {
     COORD_ERROR_NONE,
@@ -107,7 +108,30 @@ struct coord_compare {
     };
 };
 
-enum coord_kind { COORD_NOTHING, COORD_RANGE, COORD_PUT, COORD_DELETE, COORD_TXN, COORD_COMPACT };
+/* A lease in a request or in a list. Times to live are in seconds. */
+struct coord_lease {
+    int64_t id;
+    int64_t ttl;
+    bool keys; /* LEASE_TIME: list its keys */
+};
+struct coord_leases {
+    struct coord_lease *items;
+    size_t count;
+};
+
+enum coord_kind {
+    COORD_NOTHING,
+    COORD_RANGE,
+    COORD_PUT,
+    COORD_DELETE,
+    COORD_TXN,
+    COORD_COMPACT,
+    COORD_LEASE_GRANT,
+    COORD_LEASE_REVOKE,
+    COORD_LEASE_RENEW,
+    COORD_LEASE_TIME,
+    COORD_LEASE_LIST
+};
 struct coord_request;
 struct coord_compares {
     struct coord_compare *items;
@@ -127,13 +151,15 @@ struct coord_compact {
     bool physical;
 };
 struct coord_request {
-    int32_t kind; /* enum coord_kind; inside of a transaction never COORD_COMPACT */
+    int32_t kind; /* enum coord_kind; inside of a transaction at most COORD_TXN */
     union {
         struct coord_range range;
         struct coord_put put;
         struct coord_delete remove;
         struct coord_txn txn;
         struct coord_compact compact;
+        struct coord_lease lease; /* GRANT, REVOKE, TIME */
+        struct coord_leases renew;
     };
 };
 
@@ -168,17 +194,40 @@ struct coord_txn_response {
 };
 struct coord_compact_response {
     struct coord_header header;
-    bool cleaning; /* rows are left to remove: call coord_clean until there are no more */
+};
+struct coord_names {
+    struct str *items;
+    size_t count;
+};
+struct coord_lease_response {
+    struct coord_header header;
+    int64_t id;
+    int64_t ttl; /* TIME: what is left, or -1 if there is no such lease */
+    int64_t granted_ttl;
+    struct coord_names keys;
+};
+struct coord_leases_response {
+    struct coord_header header;
+    struct coord_leases leases; /* RENEW: in the order of the request; ttl 0: no such lease */
 };
 struct coord_response {
-    int32_t kind; /* the request's */
+    int32_t kind;       /* the request's */
+    bool is_unfinished; /* call coord_finish, in entries of their own, until this is false */
     union {
         struct coord_range_response range;
         struct coord_put_response put;
         struct coord_delete_response remove;
         struct coord_txn_response txn;
         struct coord_compact_response compact;
+        struct coord_lease_response lease;   /* GRANT, REVOKE, TIME */
+        struct coord_leases_response leases; /* RENEW, LIST */
     };
+};
+
+/* A reading of the leader's timer (lease.h). Readings of different epochs cannot be compared. */
+struct coord_time {
+    uint64_t epoch;
+    uint64_t ms;
 };
 
 /* What one call may use. For a read `batch` is NULL; for a change the entry point sets `view`. */
@@ -188,11 +237,13 @@ struct coord_context {
     struct arena *arena; /* the answer's keys and arrays, and in a change its values too, live here;
                             a read's values are borrowed from the view */
     struct diag *diag;
+    struct coord_time time; /* for changes of leases */
+    struct prng *prng;      /* for the ids of new leases */
     enum coord_error error; /* out: set with every refusal */
 };
 
-/* Whether the request goes through the log: put, delete, compact, and transactions that hold one
- * of these (in any branch). */
+/* Whether the leader evaluates the request: put, delete, compact, transactions that hold one of
+ * these (in any branch), and whatever needs the time of leases. */
 bool coord_is_write(const struct coord_request *request);
 /* Refuses requests that are invalid in every state, as etcd does before it proposes: empty keys,
  * too many operations, a key put twice. Any thread, before coord_mutate or coord_read. */
@@ -204,8 +255,18 @@ status coord_mutate(struct coord_context *context, const struct coord_request *r
 /* Evaluates any other checked request. */
 status coord_read(struct coord_context *context, const struct coord_request *request,
                   struct coord_response *out);
-/* After a compaction: removes up to `rows_max` rows that no readable revision needs. */
-status coord_clean(struct coord_context *context, uint32_t rows_max, bool *out_more);
-/* The newest revision (1: nothing was ever written) and the compacted one (-1: none). */
-status coord_revisions(struct kv_reader *view, struct diag *diag, int64_t *out_newest,
-                       int64_t *out_compacted);
+/* One more step of a request that is too large for one entry: a physical compaction, or the
+ * revocation of a lease with very many keys. */
+status coord_finish(struct coord_context *context, const struct coord_request *request,
+                    struct coord_response *response);
+/* Removes the rows of about `rows_max` changes that a compaction at `up_to` or later has made
+ * unreadable. */
+status coord_clean(struct coord_context *context, int64_t up_to, uint32_t rows_max, bool *out_more);
+
+struct coord_revisions {
+    int64_t newest;    /* 1: nothing was ever written */
+    int64_t compacted; /* -1: none */
+    int64_t cleaned;   /* coord_clean has come so far */
+    int64_t kept;      /* all changes of this revision and of later ones can still be read */
+};
+status coord_revisions(struct kv_reader *view, struct diag *diag, struct coord_revisions *out);

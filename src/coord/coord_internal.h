@@ -4,18 +4,23 @@
  * coord_internal.h - the rows of etcd's key space, and the functions of each file in coord/.
  *
  * Rows (kv/keys.h); integers are varints:
- *   E c  revision, compacted + 1, cleaned
+ *   E c  revision, compacted + 1, cleaned, [1: the changes of revision `cleaned` are kept]
  *   E k  create revision, mod revision, its sub, version, lease
  *   E h  the revision that replaced it, then the bytes of its E k row
  *   E r  kind (byte: 1 put, 2 delete), revision and sub of the version before (0, 0: none),
  *        [create revision, version, lease of a put], size of the key, key, value
+ *   E l  granted seconds (0: it is being revoked), expiry by the clock of leases
+ *   E t  that clock in milliseconds, and the epoch and reading of the timer that last moved it
+ *   E a, E d  nothing
  *
  * C1  A value is written once, in its E r row, whatever happens to the key later.
  * C2  For each key at most one version is live (E k). Every other one that a readable revision can
  *     see has an E h row, and is seen by revisions r with mod <= r < replaced.
  * C3  A revision puts a key at most once, so (key, mod revision) names a version.
  * C4  For the changes up to `cleaned`, the versions that they replaced are removed, and so are the
- *     rows of deletions. cleaned <= compacted.
+ *     rows of deletions. The E r rows of revision `cleaned` itself stay, since a watch may begin
+ *     there. cleaned <= compacted.
+ * C5  A live version has a lease exactly if there is an E a row for it. Each lease has one E d row.
  */
 #include "coord/coord.h"
 #include "kv/keys.h"
@@ -26,14 +31,27 @@ struct coord_space {
     int64_t revision;  /* newest before this request */
     int64_t compacted; /* -1: never */
     int64_t cleaned;
-    uint32_t changes; /* made by this request; also the next sub */
+    bool keeps_cleaned; /* see C4; false in a state that was last cleaned by version 0.2 */
+    uint32_t changes;   /* made by this request; also the next sub */
 };
 static inline int64_t space__now(const struct coord_space *space)
 {
     return space->revision + (space->changes > 0 ? 1 : 0);
 }
 
+/* The varints in front of a row's bytes. */
+struct row_head {
+    unsigned char data[8 * 10];
+    size_t size;
+};
+void rows__head_number(struct row_head *head, uint64_t value);
+static inline struct str rows__head_str(const struct row_head *head)
+{
+    return (struct str){(const char *)head->data, head->size};
+}
+
 /* rows.c */
+TN_COLD status rows__corrupt(struct coord_context *context, const char *what);
 TN_COLD status coord__refuse(struct coord_context *context, enum coord_error error);
 TN_COLD status coord__no_memory(struct coord_context *context);
 status space__open(struct coord_context *context, struct coord_space *out);
@@ -59,6 +77,14 @@ status rows__change_put(struct coord_context *context, const struct coord_change
 /* Key and value are borrowed from the row. `key` is the row's key. */
 status rows__change_decode(struct coord_context *context, struct str key, struct str row,
                            struct coord_change *out);
+/* Scans the changes of the revisions from `first` to `last`, in order. */
+status rows__changes_open(struct coord_context *context, int64_t first, int64_t last,
+                          struct kv_cursor **out);
+status rows__changes_next(struct coord_context *context, struct kv_cursor *cursor,
+                          struct coord_change *out, bool *out_found);
+/* The version that a change has replaced, with its value, unless it was cleaned away. */
+status rows__before_get(struct coord_context *context, const struct coord_change *change,
+                        struct coord_kv *out, bool *out_found);
 /* Reads the value of a version. It is copied if the context has a batch. */
 status rows__value_get(struct coord_context *context, struct coord_kv *kv);
 
@@ -93,6 +119,8 @@ status write__put(struct coord_space *space, const struct coord_put *request,
                   struct coord_put_response *out);
 status write__delete(struct coord_space *space, const struct coord_delete *request,
                      struct coord_delete_response *out);
+/* Deletes a key that exists. */
+status write__delete_key(struct coord_space *space, struct str name);
 /* Checks what a put requires of the present state. */
 status write__check_put(struct coord_space *space, const struct coord_put *request);
 
@@ -102,4 +130,15 @@ status txn__run(struct coord_space *space, const struct coord_txn *request,
 
 /* compact.c */
 status compact__run(struct coord_space *space, const struct coord_compact *request,
-                    struct coord_compact_response *out);
+                    struct coord_response *out);
+status compact__finish(struct coord_context *context, const struct coord_compact *request,
+                       bool *out_more);
+
+/* lease.c */
+status lease__run(struct coord_space *space, const struct coord_request *request,
+                  struct coord_response *out);
+status lease__finish(struct coord_context *context, int64_t id, struct coord_response *response);
+/* LEASE_NOT_FOUND */
+status lease__check(struct coord_context *context, int64_t id);
+/* Moves a key from one lease to another; 0 is none. */
+status lease__attach(struct coord_context *context, struct str name, int64_t from, int64_t to);

@@ -17,7 +17,11 @@ bool coord_is_write(const struct coord_request *request)
     switch (request->kind) {
     case COORD_PUT:
     case COORD_DELETE:
-    case COORD_COMPACT: return true;
+    case COORD_COMPACT:
+    case COORD_LEASE_GRANT:
+    case COORD_LEASE_REVOKE:
+    case COORD_LEASE_RENEW:
+    case COORD_LEASE_TIME: return true;
     case COORD_TXN: return any_write(&request->txn.success) || any_write(&request->txn.failure);
     default: return false;
     }
@@ -32,7 +36,12 @@ static status run(struct coord_space *space, const struct coord_request *request
     case COORD_PUT: return write__put(space, &request->put, &out->put);
     case COORD_DELETE: return write__delete(space, &request->remove, &out->remove);
     case COORD_TXN: return txn__run(space, &request->txn, &out->txn);
-    case COORD_COMPACT: return compact__run(space, &request->compact, &out->compact);
+    case COORD_COMPACT: return compact__run(space, &request->compact, out);
+    case COORD_LEASE_GRANT:
+    case COORD_LEASE_REVOKE:
+    case COORD_LEASE_RENEW:
+    case COORD_LEASE_TIME:
+    case COORD_LEASE_LIST: return lease__run(space, request, out);
     default: return FAIL(space->context->diag, INTERNAL, "no such operation");
     }
 }
@@ -62,6 +71,17 @@ status coord_mutate(struct coord_context *context, const struct coord_request *r
     else
         kv_batch_rewind(context->batch, mark);
     return result;
+}
+
+status coord_finish(struct coord_context *context, const struct coord_request *request,
+                    struct coord_response *response)
+{
+    ASSERT(context->batch != NULL);
+    context->view = kv_batch_reader(context->batch);
+    if (request->kind == COORD_COMPACT)
+        return compact__finish(context, &request->compact, &response->is_unfinished);
+    ASSERT(request->kind == COORD_LEASE_REVOKE);
+    return lease__finish(context, request->lease.id, response);
 }
 
 status coord_read(struct coord_context *context, const struct coord_request *request,

@@ -4,24 +4,12 @@
  */
 #include "coord/coord_internal.h"
 
-enum { ROW_HEAD_MAX = 8 * 10 }; /* the varints in front of a row's bytes */
-
-struct head {
-    unsigned char data[ROW_HEAD_MAX];
-    size_t size;
-};
-
-static void head_number(struct head *head, uint64_t value)
+void rows__head_number(struct row_head *head, uint64_t value)
 {
-    ASSERT(head->size + 10 <= ROW_HEAD_MAX);
+    ASSERT(head->size + 10 <= sizeof(head->data));
     for (; value >= 0x80; value >>= 7)
         head->data[head->size++] = (unsigned char)(value | 0x80);
     head->data[head->size++] = (unsigned char)value;
-}
-
-static struct str head_str(const struct head *head)
-{
-    return (struct str){(const char *)head->data, head->size};
 }
 
 static const struct {
@@ -60,21 +48,22 @@ status coord__no_memory(struct coord_context *context)
                 "could not answer the request: it needs more memory than a request may take");
 }
 
-static status corrupt(struct coord_context *context, const char *what)
+status rows__corrupt(struct coord_context *context, const char *what)
 {
     return FAIL(context->diag, CORRUPT, "a row of the key space (%s) cannot be read", what);
 }
 
 /* --- counters --- */
 
-status coord_revisions(struct kv_reader *view, struct diag *diag, int64_t *out_newest,
-                       int64_t *out_compacted)
+status coord_revisions(struct kv_reader *view, struct diag *diag, struct coord_revisions *out)
 {
     struct coord_context context = {.view = view, .diag = diag};
     struct coord_space space;
     TRY(space__open(&context, &space));
-    *out_newest = space.revision;
-    *out_compacted = space.compacted;
+    *out = (struct coord_revisions){.newest = space.revision,
+                                    .compacted = space.compacted,
+                                    .cleaned = space.cleaned,
+                                    .kept = space.cleaned + (space.keeps_cleaned ? 0 : 1)};
     return OK;
 }
 
@@ -83,7 +72,7 @@ status space__open(struct coord_context *context, struct coord_space *out)
     struct key key = key_etcd_counters();
     struct str row;
     bool found = false;
-    *out = (struct coord_space){context, 1, -1, 0, 0};
+    *out = (struct coord_space){.context = context, .revision = 1, .compacted = -1};
     TRY(kv_get(context->view, key_str(&key), context->diag, &row, &found));
     if (!found)
         return OK;
@@ -91,17 +80,21 @@ status space__open(struct coord_context *context, struct coord_space *out)
     out->revision = (int64_t)cursor_varint(&at);
     out->compacted = (int64_t)cursor_varint(&at) - 1;
     out->cleaned = (int64_t)cursor_varint(&at);
-    return at.failed ? corrupt(context, "counters") : OK;
+    out->keeps_cleaned = cursor_left(&at) > 0 && cursor_varint(&at) == 1;
+    return at.failed ? rows__corrupt(context, "counters") : OK;
 }
 
 status space__save(const struct coord_space *space)
 {
     struct key key = key_etcd_counters();
-    struct head head = {.size = 0};
-    head_number(&head, (uint64_t)space__now(space));
-    head_number(&head, (uint64_t)(space->compacted + 1));
-    head_number(&head, (uint64_t)space->cleaned);
-    return kv_put(space->context->batch, key_str(&key), head_str(&head), space->context->diag);
+    struct row_head head = {.size = 0};
+    rows__head_number(&head, (uint64_t)space__now(space));
+    rows__head_number(&head, (uint64_t)(space->compacted + 1));
+    rows__head_number(&head, (uint64_t)space->cleaned);
+    if (space->keeps_cleaned)
+        rows__head_number(&head, 1);
+    return kv_put(space->context->batch, key_str(&key), rows__head_str(&head),
+                  space->context->diag);
 }
 
 /* --- live and past versions --- */
@@ -119,7 +112,7 @@ static bool live_read(struct cursor *at, struct coord_kv *out)
 status rows__live_decode(struct coord_context *context, struct str row, struct coord_kv *out)
 {
     struct cursor at = cursor_of(row);
-    return live_read(&at, out) ? OK : corrupt(context, "a key");
+    return live_read(&at, out) ? OK : rows__corrupt(context, "a key");
 }
 
 status rows__live_get(struct coord_context *context, struct str name, struct coord_kv *out,
@@ -139,18 +132,18 @@ status rows__live_get(struct coord_context *context, struct str name, struct coo
 status rows__live_put(struct coord_context *context, const struct coord_kv *kv)
 {
     struct key key = key_etcd_live(kv->key);
-    struct head head = {.size = 0};
-    head_number(&head, (uint64_t)kv->create_revision);
-    head_number(&head, (uint64_t)kv->mod_revision);
-    head_number(&head, kv->sub);
-    head_number(&head, (uint64_t)kv->version);
-    head_number(&head, (uint64_t)kv->lease);
-    return kv_put(context->batch, key_str(&key), head_str(&head), context->diag);
+    struct row_head head = {.size = 0};
+    rows__head_number(&head, (uint64_t)kv->create_revision);
+    rows__head_number(&head, (uint64_t)kv->mod_revision);
+    rows__head_number(&head, kv->sub);
+    rows__head_number(&head, (uint64_t)kv->version);
+    rows__head_number(&head, (uint64_t)kv->lease);
+    return kv_put(context->batch, key_str(&key), rows__head_str(&head), context->diag);
 }
 
 /* Puts head and tail as one row without a second copy. */
 static status put_joined(struct coord_context *context, const struct key *key,
-                         const struct head *head, struct str middle, struct str tail)
+                         const struct row_head *head, struct str middle, struct str tail)
 {
     size_t size = head->size + middle.size + tail.size;
     char *row = arena_alloc(context->arena, size);
@@ -168,8 +161,8 @@ status rows__past_put(struct coord_context *context, const struct coord_kv *kv, 
                       int64_t replaced)
 {
     struct key key = key_etcd_past(kv->key, (uint64_t)kv->mod_revision);
-    struct head head = {.size = 0};
-    head_number(&head, (uint64_t)replaced);
+    struct row_head head = {.size = 0};
+    rows__head_number(&head, (uint64_t)replaced);
     return put_joined(context, &key, &head, live_row, STR(""));
 }
 
@@ -178,7 +171,7 @@ status rows__past_decode(struct coord_context *context, struct str row, struct c
 {
     struct cursor at = cursor_of(row);
     *out_replaced = (int64_t)cursor_varint(&at);
-    return live_read(&at, out) ? OK : corrupt(context, "an older version");
+    return live_read(&at, out) ? OK : rows__corrupt(context, "an older version");
 }
 
 /* --- changes --- */
@@ -187,16 +180,16 @@ status rows__change_put(struct coord_context *context, const struct coord_change
 {
     const struct coord_kv *kv = &change->kv;
     struct key key = key_etcd_change((uint64_t)kv->mod_revision, kv->sub);
-    struct head head = {.size = 0};
-    head_number(&head, change->kind);
-    head_number(&head, (uint64_t)change->before_revision);
-    head_number(&head, change->before_sub);
+    struct row_head head = {.size = 0};
+    rows__head_number(&head, change->kind);
+    rows__head_number(&head, (uint64_t)change->before_revision);
+    rows__head_number(&head, change->before_sub);
     if (change->kind == COORD_CHANGE_PUT) {
-        head_number(&head, (uint64_t)kv->create_revision);
-        head_number(&head, (uint64_t)kv->version);
-        head_number(&head, (uint64_t)kv->lease);
+        rows__head_number(&head, (uint64_t)kv->create_revision);
+        rows__head_number(&head, (uint64_t)kv->version);
+        rows__head_number(&head, (uint64_t)kv->lease);
     }
-    head_number(&head, kv->key.size);
+    rows__head_number(&head, kv->key.size);
     return put_joined(context, &key, &head, kv->key, kv->value);
 }
 
@@ -214,11 +207,42 @@ status rows__change_decode(struct coord_context *context, struct str key, struct
         out->kv.version = (int64_t)cursor_varint(&at);
         out->kv.lease = (int64_t)cursor_varint(&at);
     } else if (out->kind != COORD_CHANGE_DELETE) {
-        return corrupt(context, "a change");
+        return rows__corrupt(context, "a change");
     }
     out->kv.key = cursor_bytes(&at, cursor_varint(&at));
     out->kv.value = cursor_bytes(&at, cursor_left(&at));
-    return at.failed ? corrupt(context, "a change") : OK;
+    return at.failed ? rows__corrupt(context, "a change") : OK;
+}
+
+status rows__changes_open(struct coord_context *context, int64_t first, int64_t last,
+                          struct kv_cursor **out)
+{
+    struct key from = key_etcd_change((uint64_t)first, 0);
+    struct key to = key_etcd_change((uint64_t)last + 1, 0);
+    return kv_scan(context->view, context->arena, key_str(&from), key_str(&to), context->diag, out);
+}
+
+status rows__changes_next(struct coord_context *context, struct kv_cursor *cursor,
+                          struct coord_change *out, bool *out_found)
+{
+    struct str key;
+    struct str row;
+    TRY(kv_next(cursor, context->diag, &key, &row, out_found));
+    return *out_found ? rows__change_decode(context, key, row, out) : OK;
+}
+
+status rows__before_get(struct coord_context *context, const struct coord_change *change,
+                        struct coord_kv *out, bool *out_found)
+{
+    struct key key = key_etcd_change((uint64_t)change->before_revision, change->before_sub);
+    struct coord_change before;
+    struct str row;
+    TRY(kv_get(context->view, key_str(&key), context->diag, &row, out_found));
+    if (!*out_found)
+        return OK;
+    TRY(rows__change_decode(context, key_str(&key), row, &before));
+    *out = before.kv;
+    return OK;
 }
 
 status rows__value_get(struct coord_context *context, struct coord_kv *kv)
@@ -229,10 +253,10 @@ status rows__value_get(struct coord_context *context, struct coord_kv *kv)
     struct coord_change change;
     TRY(kv_get(context->view, key_str(&key), context->diag, &row, &found));
     if (!found)
-        return corrupt(context, "a value is missing");
+        return rows__corrupt(context, "a value is missing");
     TRY(rows__change_decode(context, key_str(&key), row, &change));
     if (change.kind != COORD_CHANGE_PUT || !str_eq(change.kv.key, kv->key))
-        return corrupt(context, "a value is another key's");
+        return rows__corrupt(context, "a value is another key's");
     kv->value = change.kv.value;
     if (context->batch == NULL)
         return OK;

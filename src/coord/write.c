@@ -34,7 +34,7 @@ status write__check_put(struct coord_space *space, const struct coord_put *reque
     struct str row;
     bool found = true;
     if (request->lease != 0)
-        return coord__refuse(space->context, COORD_ERROR_LEASE_NOT_FOUND);
+        TRY(lease__check(space->context, request->lease));
     if (request->ignore_value || request->ignore_lease)
         TRY(rows__live_get(space->context, request->key, &before, &row, &found));
     return found ? OK : coord__refuse(space->context, COORD_ERROR_KEY_NOT_FOUND);
@@ -51,6 +51,7 @@ static status put_rows(struct coord_space *space, const struct coord_kv *before,
     if (existed)
         TRY(retire(space, before, row, &change));
     change.kv = *kv;
+    TRY(lease__attach(space->context, kv->key, existed ? before->lease : 0, kv->lease));
     TRY(rows__live_put(space->context, kv));
     TRY(rows__change_put(space->context, &change));
     space->changes++;
@@ -67,7 +68,7 @@ status write__put(struct coord_space *space, const struct coord_put *request,
     struct coord_put_response made = {.header = {.revision = space->revision + 1}};
     TRY(write__check_put(space, request));
     TRY(rows__live_get(context, request->key, &before, &row, &existed));
-    struct coord_kv kv = {.key = request->key, .value = request->value};
+    struct coord_kv kv = {.key = request->key, .value = request->value, .lease = request->lease};
     if ((request->prev_kv || request->ignore_value) && existed) {
         struct coord_kv *prev = NULL;
         TRY(previous(space, &before, &prev));
@@ -82,20 +83,22 @@ status write__put(struct coord_space *space, const struct coord_put *request,
     return OK;
 }
 
-static status delete_one(struct coord_space *space, const struct coord_kv *kv)
+status write__delete_key(struct coord_space *space, struct str name)
 {
     struct coord_context *context = space->context;
-    struct key key = key_etcd_live(kv->key);
+    struct key key = key_etcd_live(name);
     struct coord_kv before;
     struct str row;
     bool found = false;
-    TRY(rows__live_get(context, kv->key, &before, &row, &found));
-    ASSERT(found);
+    TRY(rows__live_get(context, name, &before, &row, &found));
+    if (!found)
+        return rows__corrupt(context, "a key is missing");
     struct coord_change change = {
         .kind = COORD_CHANGE_DELETE,
-        .kv = {.key = kv->key, .mod_revision = space->revision + 1, .sub = space->changes}};
+        .kv = {.key = name, .mod_revision = space->revision + 1, .sub = space->changes}};
     TRY(retire(space, &before, row, &change));
     TRY(rows__change_put(context, &change));
+    TRY(lease__attach(context, name, before.lease, 0));
     TRY(kv_delete(context->batch, key_str(&key), context->diag));
     space->changes++;
     return OK;
@@ -112,7 +115,7 @@ status write__delete(struct coord_space *space, const struct coord_delete *reque
     for (size_t i = 0; request->prev_kv && i < found.count; i++)
         TRY(rows__value_get(space->context, &found.items[i]));
     for (size_t i = 0; i < found.count; i++)
-        TRY(delete_one(space, &found.items[i]));
+        TRY(write__delete_key(space, found.items[i].key));
     if (request->prev_kv)
         made.prev_kvs = found;
     made.header.revision = space__now(space);

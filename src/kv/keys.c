@@ -257,6 +257,34 @@ struct key key_etcd_change(uint64_t revision, uint32_t sub)
     return key;
 }
 
+struct key key_etcd_lease(uint64_t lease)
+{
+    struct key key = etcd_key('l');
+    key_u64(&key, lease);
+    return key;
+}
+
+struct key key_etcd_attached(uint64_t lease, struct str name)
+{
+    struct key key = etcd_key('a');
+    key_u64(&key, lease);
+    key_raw(&key, name.data, name.size);
+    return key;
+}
+
+struct key key_etcd_due(uint64_t expiry_ms, uint64_t lease)
+{
+    struct key key = etcd_key('d');
+    key_u64(&key, expiry_ms);
+    key_u64(&key, lease);
+    return key;
+}
+
+struct key key_etcd_clock(void)
+{
+    return etcd_key('t');
+}
+
 struct key key_etcd_live_from(struct str name)
 {
     struct key key = etcd_key('k');

@@ -56,6 +56,10 @@
  *   E k <key>                             the live version of a key
  *   E h <key*> 00 01 <~revision:u64>      a version that was replaced or deleted, newest first
  *   E r <revision:u64> <sub:u32>          one change: a put with its value, or a delete
+ *   E l <lease:u64>                       lease
+ *   E a <lease:u64> <key>                 the keys of a lease
+ *   E d <expiry_ms:u64> <lease:u64>       leases by their expiry
+ *   E t                                   the clock of leases
  *   J c                                   jobs: counters; <text> below ends with a zero byte
  *   J j <name>                            definition of a job
  *   J o <event text> <name>               definitions that wait for an event
@@ -232,10 +236,14 @@ struct key key_access(enum key_access_kind kind);
 /* Etcd's key space. A key is at most KEY_ETCD_MAX bytes, each 00 in it counted twice. */
 enum { KEY_ETCD_MAX = KEY_SIZE_MAX - 12, KEY_ETCD_HEAD = 2 };
 bool key_etcd_fits(struct str name);
-struct key key_etcd_counters(void);                           /* E c */
-struct key key_etcd_live(struct str name);                    /* E k */
-struct key key_etcd_past(struct str name, uint64_t revision); /* E h */
-struct key key_etcd_change(uint64_t revision, uint32_t sub);  /* E r */
+struct key key_etcd_counters(void);                            /* E c */
+struct key key_etcd_live(struct str name);                     /* E k */
+struct key key_etcd_past(struct str name, uint64_t revision);  /* E h */
+struct key key_etcd_change(uint64_t revision, uint32_t sub);   /* E r */
+struct key key_etcd_lease(uint64_t lease);                     /* E l */
+struct key key_etcd_attached(uint64_t lease, struct str name); /* E a; no name: the prefix */
+struct key key_etcd_due(uint64_t expiry_ms, uint64_t lease);   /* E d */
+struct key key_etcd_clock(void);                               /* E t */
 /* Bounds of a scan: the first row that a key >= name could have. `name` may be of any size. */
 struct key key_etcd_live_from(struct str name);
 struct key key_etcd_past_from(struct str name);

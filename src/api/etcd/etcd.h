@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * etcd.h - etcd's gRPC API (v3) over a node: KV, and as much of Cluster and Maintenance as clients
- * need to find their way. docs/coordination.md says what is offered.
+ * etcd.h - etcd's API (v3) over a node, as gRPC and as its JSON gateway. docs/coordination.md says
+ * what is offered; README.md in this folder says how.
  */
 #include "api/checking.h"
 #include "base/log.h"
@@ -11,16 +11,24 @@
 
 #include <stdatomic.h>
 
-enum { ETCD_METHODS_MAX = 16 };
+enum { ETCD_METHODS_MAX = 64 };
 
 struct etcd_deadlines;
+struct etcd_keeper;
+
+struct etcd_options {
+    uint64_t progress_interval_ms; /* for watchers that ask for progress_notify */
+    size_t watch_bytes_max;        /* of all watchers of the node */
+};
 
 struct etcd {
     struct node *node;
     struct env *env;
     struct log *log; /* may be NULL */
     const struct checking *checking;
+    struct etcd_options options;
     struct etcd_deadlines *deadlines;
+    struct etcd_keeper *keeper;
     uint32_t route_labels[ETCD_METHODS_MAX];
     /* For the headers of answers, which name the node that answered. They never change once they
      * are set. cluster_id is set last, and is 0 until then. */
@@ -29,17 +37,21 @@ struct etcd {
 };
 
 /* `checking` must stay valid until etcd_close. NOMEM. */
-status etcd_open(struct etcd *etcd, const struct checking *checking, struct diag *diag);
+status etcd_open(struct etcd *etcd, const struct checking *checking,
+                 const struct etcd_options *options, struct diag *diag);
+/* Ends the background work, before node_close. A struct of zeros is fine. */
+void etcd_stop(struct etcd *etcd);
 /* To be called after node_close, which ends the writes whose clients have given up. A struct of
  * zeros is fine. */
 void etcd_close(struct etcd *etcd);
-/* Whether the path is that of a streaming method that is not offered. Such a call is refused
- * without waiting for its end. */
-bool etcd_refuses_stream(struct str path);
-/* An http_handler for gRPC requests (net/http/grpc.h); `context` is a struct etcd that outlives the
- * server. */
+
+/* Whether the request is one of gRPC or of the JSON gateway. */
+bool etcd_is_request(const struct http_exchange *exchange);
+/* Whether its client may go on sending: the handler must get it before its end. */
+bool etcd_streams_body(const struct http_exchange *exchange);
+/* Whether it turns a password into a token. */
+bool etcd_is_login(const struct http_exchange *exchange);
+/* An http_handler for such requests; `context` is a struct etcd that outlives the server. */
 void etcd_handle(void *context, struct http_exchange *exchange);
-/* Whether the method is the one that turns a password into a token. */
-bool etcd_is_login(struct str path);
 /* etcd_answer.c: answers with a failure of status.def, with etcd's text for it. */
 void etcd_refuse(struct http_exchange *exchange, int32_t code, const struct diag *diag);

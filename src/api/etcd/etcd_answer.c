@@ -9,30 +9,41 @@
 #include "api/etcd/etcd_call.h"
 #include "api/forward.h"
 #include "base/hash.h"
+#include "base/json.h"
 
 enum { ANSWER_MAX = 1 << 30 };
 
-static void learn_names(struct etcd_call *call)
+static void learn_names(struct etcd *etcd)
 {
-    struct etcd *etcd = call->etcd;
-    struct node_status *node = ARENA_NEW(call->exchange->arena, struct node_status);
+    struct node_status *node = mem_alloc(sizeof(*node));
     if (node == NULL)
         return;
     node_status(etcd->node, node);
-    if (node->cluster_id[0] == '\0')
-        return; /* the node still waits for its cluster */
-    atomic_store(&etcd->member_id, node->node_id);
-    atomic_store(&etcd->cluster_id, hash128(str_from(node->cluster_id), 0).low);
+    if (node->cluster_id[0] != '\0') { /* else the node still waits for its cluster */
+        atomic_store(&etcd->member_id, node->node_id);
+        atomic_store(&etcd->cluster_id, hash128(str_from(node->cluster_id), 0).low);
+    }
+    mem_free(node);
+}
+
+static void fill_header(struct etcd *etcd, struct coord_header *header)
+{
+    if (atomic_load(&etcd->cluster_id) == 0)
+        learn_names(etcd);
+    header->cluster_id = atomic_load(&etcd->cluster_id);
+    header->member_id = atomic_load(&etcd->member_id);
+    header->raft_term = node_term(etcd->node);
 }
 
 void etcd__fill_header(struct etcd_call *call, struct coord_header *header)
 {
-    struct etcd *etcd = call->etcd;
-    if (atomic_load(&etcd->cluster_id) == 0)
-        learn_names(call);
-    header->cluster_id = atomic_load(&etcd->cluster_id);
-    header->member_id = atomic_load(&etcd->member_id);
-    header->raft_term = node_term(etcd->node);
+    fill_header(call->etcd, header);
+}
+
+void etcd__sign(struct etcd *etcd, const struct wire_message *message, void *response)
+{
+    if (message->field_count > 0 && message->fields[0].message == &etcd_header)
+        fill_header(etcd, (void *)((char *)response + message->fields[0].offset));
 }
 
 void etcd__respond(struct etcd_call *call, const struct wire_message *message, const void *response)
@@ -56,10 +67,10 @@ void etcd__respond(struct etcd_call *call, const struct wire_message *message, c
 struct refusal {
     int32_t code;
     enum grpc_code grpc;
-    const char *text; /* NULL: the text in diag */
+    const char *text;
 };
 
-static struct refusal refusal_of(int32_t code)
+struct grpc_error etcd__error_of(int32_t code, const struct diag *diag)
 {
     static const struct refusal known[] = {
         {STATUS_TOO_LARGE, GRPC_INVALID_ARGUMENT, "etcdserver: request is too large"},
@@ -76,8 +87,35 @@ static struct refusal refusal_of(int32_t code)
     };
     for (size_t i = 0; i < COUNTOF(known); i++)
         if (known[i].code == code)
-            return known[i];
-    return (struct refusal){code, grpc_code_of(code), NULL};
+            return (struct grpc_error){known[i].grpc, known[i].text};
+    return (struct grpc_error){grpc_code_of(code),
+                               diag == NULL ? status_text(code) : diag_message(diag, code)};
+}
+
+/* https://github.com/googleapis/googleapis/blob/master/google/rpc/code.proto */
+struct http_response etcd__json_error(struct arena *arena, enum grpc_code code, struct str text,
+                                      bool is_in_stream)
+{
+    static const int http_codes[] = {200, 499, 500, 400, 504, 404, 409, 403, 429,
+                                     400, 409, 400, 501, 500, 503, 500, 401};
+    struct buf body;
+    buf_init(&body, arena, ANSWER_MAX);
+    buf_printf(&body, "%s{\"code\":%d,\"message\":", is_in_stream ? "{\"error\":" : "", (int)code);
+    json_write_string(&body, text);
+    buf_str(&body, is_in_stream ? STR("}}\n") : STR("}"));
+    return (struct http_response){.status_code = http_codes[code],
+                                  .content_type = STR("application/json"),
+                                  .body = buf_view(&body)};
+}
+
+void etcd__respond_error(struct http_exchange *exchange, enum grpc_code code, struct str text)
+{
+    if (grpc_is_request(exchange)) {
+        grpc_respond_error(exchange, code, text);
+        return;
+    }
+    const struct http_response response = etcd__json_error(exchange->arena, code, text, false);
+    http_respond(exchange, &response);
 }
 
 void etcd__refuse_late(struct http_exchange *exchange)
@@ -89,8 +127,7 @@ void etcd__refuse_late(struct http_exchange *exchange)
  * deadline. */
 void etcd_refuse(struct http_exchange *exchange, int32_t code, const struct diag *diag)
 {
-    struct refusal refusal = refusal_of(code);
-    const char *text = refusal.text != NULL ? refusal.text : diag_message(diag, code);
+    struct grpc_error error = etcd__error_of(code, diag);
     if (code == STATUS_COMMIT_UNKNOWN && grpc_is_late(exchange)) {
         etcd__refuse_late(exchange);
         return;
@@ -98,17 +135,19 @@ void etcd_refuse(struct http_exchange *exchange, int32_t code, const struct diag
     if (code == STATUS_NOT_LEADER && !forward_may(exchange))
         forward_answer_not_leader(exchange);
     else
-        grpc_respond_error(exchange, refusal.grpc, str_from(text));
+        etcd__respond_error(exchange, error.code, str_from(error.message));
 }
 
 static void answer_failure(struct etcd_call *call)
 {
-    if (call->error != COORD_ERROR_NONE) {
-        grpc_respond_error(call->exchange, (enum grpc_code)coord_error_grpc(call->error),
-                           str_from(coord_error_text(call->error)));
+    const struct grpc_error *refusal = &call->change.refusal;
+    bool is_undecided =
+        call->result.code == STATUS_NOT_LEADER || call->result.code == STATUS_COMMIT_UNKNOWN;
+    if (refusal->code != GRPC_OK && !is_undecided) {
+        grpc_respond_error(call->exchange, refusal->code, str_from(refusal->message));
         return;
     }
-    if (!coord_is_write(&call->request) && call->result.code == STATUS_UNAVAILABLE &&
+    if (!call->is_write && call->result.code == STATUS_UNAVAILABLE &&
         grpc_is_late(call->exchange)) {
         etcd__refuse_late(call->exchange);
         return;
@@ -127,7 +166,9 @@ void etcd__answer(struct http_exchange *exchange)
         answer_failure(call);
         return;
     }
-    /* Every response begins with its header. */
-    etcd__fill_header(call, &call->response.range.header);
-    etcd__respond(call, call->method->response, &call->response.range);
+    void *response = call->change.response;
+    if (call->method->kind != COORD_NOTHING)
+        response = &((struct coord_response *)response)->range;
+    etcd__sign(call->etcd, call->method->response, response);
+    etcd__respond(call, call->method->response, response);
 }

@@ -8,6 +8,27 @@
 #include "api/etcd/etcd_call.h"
 #include "auth/credentials.h"
 
+struct etcd_login_request {
+    struct str name;
+    struct str password;
+};
+struct etcd_login_response {
+    struct coord_header header;
+    struct str token;
+};
+
+#define WIRE_TYPE struct etcd_login_request
+static const struct wire_message etcd_login_request =
+    WIRE_TABLE("etcdserverpb.AuthenticateRequest", WIRE_FIELD(1, STRING, name, "name"),
+               WIRE_FIELD(2, STRING, password, "password"));
+#undef WIRE_TYPE
+
+#define WIRE_TYPE struct etcd_login_response
+static const struct wire_message etcd_login_response = WIRE_TABLE(
+    "etcdserverpb.AuthenticateResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header),
+    WIRE_FIELD(2, STRING, token, "token"));
+#undef WIRE_TYPE
+
 static void read_ready(struct http_exchange *exchange)
 {
     struct etcd_call *call = exchange->user;
@@ -51,7 +72,7 @@ static void show_jwt(struct http_exchange *exchange)
         grpc_respond_status(exchange, call->result.code, &call->diag);
 }
 
-void etcd__authenticate(struct etcd_call *call, struct str body)
+static void authenticate(struct etcd_call *call, struct str body)
 {
     struct http_exchange *exchange = call->exchange;
     struct etcd_login_request request;
@@ -73,3 +94,13 @@ void etcd__authenticate(struct etcd_call *call, struct str body)
     else if (!authenticate_waits_for_keys(call->etcd->checking, exchange, call->password, show_jwt))
         show_jwt(exchange);
 }
+
+static const struct etcd_method methods[] = {
+    {ETCD_PATH("/etcdserverpb.Auth/Authenticate"),
+     {"auth/authenticate"},
+     RULE_ETCD_AUTHENTICATE,
+     &etcd_login_request,
+     &etcd_login_response,
+     .run = authenticate},
+};
+const struct etcd_service etcd_auth_service = {methods, COUNTOF(methods)};

@@ -1,68 +1,88 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * etcd_call.h - the state of one gRPC call. It is in the exchange's arena.
+ * etcd_call.h - the state of one unary gRPC call. It is in the exchange's arena.
  *
- * Life: etcd_handle (loop thread) decodes and checks -> a write is evaluated on the core thread or
+ * Life: etcd__call (loop thread) decodes and checks -> a write is evaluated on the core thread or
  * forwarded to the leader, a read waits for a snapshot that is fresh enough -> etcd__answer (loop
  * thread). The thread that has the call owns the arena. A write with a deadline has its own memory
  * and may outlive the call (etcd_deadline.c).
  */
-#include "api/etcd/etcd.h"
-#include "api/etcd/etcd_proto.h"
+#include "api/etcd/etcd_method.h"
 #include "api/reading.h"
 #include "api/writing.h"
-#include "net/http/grpc.h"
 
-/* The parts of a write, which are in the call or in the write's own memory. */
+/* A request and what becomes of it. For a method with a `kind` the two are a struct coord_request
+ * and a struct coord_response; else the structs of the method's messages. */
 struct etcd_change {
-    const struct coord_request *request;
-    struct coord_response *response;
-    enum coord_error *error;
+    struct etcd *etcd;
+    void *request;
+    void *response;
+    struct grpc_error refusal; /* if it has a code, a failure is answered with it */
 };
 
-struct etcd_method;
 struct etcd_write;
 struct etcd_call {
     struct etcd *etcd;
     struct http_exchange *exchange;
     const struct etcd_method *method;
-    struct coord_request request;
-    struct coord_response response;
-    enum coord_error error;
+    struct etcd_change change;
+    struct str body; /* of a write */
+    bool is_write;
     status result;
     struct api_read read; /* its values lie in the snapshot */
     struct proposal proposal;
-    struct etcd_change change;
     struct etcd_write *write; /* instead of the proposal, where the client set a deadline */
-    struct arena clean_arena; /* of one step of cleaning after a compaction */
-    bool cleaning;            /* a step is running */
+    struct arena step_arena;  /* of one step of an unfinished request */
+    bool has_step;            /* a step is running */
     struct str password;      /* of a login */
     struct diag diag;         /* large, and last: not zeroed */
 };
 
-struct etcd_method {
-    struct str path;
-    enum access_rule_id rule;
-    /* For a KV method: its request and response inside of the call. */
-    enum coord_kind kind;
-    const struct wire_message *request;
-    const struct wire_message *response;
-    struct command_operation write; /* a struct etcd_change is its user */
-    /* For any other method. `body` is the request's message. */
-    void (*run)(struct etcd_call *call, struct str body);
-};
+/* etcd_call.c: takes over a unary gRPC call. */
+void etcd__call(struct etcd *etcd, const struct etcd_method *method,
+                struct http_exchange *exchange);
+/* Decodes the request, and makes an empty response, both in the arena. */
+status etcd__change_open(const struct etcd_call *call, struct str body, struct arena *arena,
+                         struct diag *diag, struct etcd_change *out);
+size_t etcd__response_size(const struct etcd_method *method);
+/* Carries out call->method->write, here or on the leader, and answers. */
+void etcd__write(struct etcd_call *call, struct str body);
+/* Passes the call on to the leader, which then runs it from the start. */
+void etcd__forward(struct http_exchange *exchange);
 
-/* etcd_answer.c: sends call->result and call->response. Loop thread; the call has been freed
+/* etcd_kv.c: the parts of the methods with a `kind`. */
+status etcd__coord_check(struct etcd_call *call, struct str body);
+status etcd__coord_read(struct etcd_call *call, struct access_context *access);
+status etcd__coord_apply(struct command *command, struct command_context *context);
+status etcd__coord_authorize(struct command *command, struct access_context *access);
+#define ETCD_COORD_WRITE(name)                                                                     \
+    {                                                                                              \
+        (name), etcd__coord_apply, etcd__coord_authorize                                           \
+    }
+
+/* etcd_answer.c: sends call->result and the response. Loop thread; the call has been freed
  * afterwards. */
 void etcd__answer(struct http_exchange *exchange);
 /* Answers "context deadline exceeded": the client does not wait any more. */
 void etcd__refuse_late(struct http_exchange *exchange);
-/* Sends an answer other than call->response. */
+/* Sends an answer other than call->change.response. */
 void etcd__respond(struct etcd_call *call, const struct wire_message *message,
                    const void *response);
 /* Fills everything but the revision. */
 void etcd__fill_header(struct etcd_call *call, struct coord_header *header);
+/* The same for any response; does nothing if its message has no header. */
+void etcd__sign(struct etcd *etcd, const struct wire_message *message, void *response);
+/* etcd's code and text for a failure of status.def. The text may lie in `diag`. */
+struct grpc_error etcd__error_of(int32_t code, const struct diag *diag);
+/* Answers a request of gRPC or of the gateway with an error. */
+void etcd__respond_error(struct http_exchange *exchange, enum grpc_code code, struct str text);
+/* The gateway's form of an error; in a stream it is wrapped. */
+struct http_response etcd__json_error(struct arena *arena, enum grpc_code code, struct str text,
+                                      bool is_in_stream);
+
+/* etcd_cluster.c: fills the header, and gets the node's status. False: the call is answered. */
+bool etcd__looked(struct etcd_call *call, struct coord_header *header, struct node_status **out);
 
 /* etcd_deadline.c */
 status etcd__deadlines_open(struct env *env, struct diag *diag, struct etcd_deadlines **out);
@@ -72,11 +92,3 @@ void etcd__deadlines_close(struct etcd_deadlines *all);
  * Loop thread. */
 status etcd__write_within(struct etcd_call *call, struct str body, uint64_t deadline_ns,
                           void (*then)(struct http_exchange *exchange));
-
-/* etcd_cluster.c */
-void etcd__member_list(struct etcd_call *call, struct str body);
-void etcd__status(struct etcd_call *call, struct str body);
-void etcd__alarm(struct etcd_call *call, struct str body);
-
-/* etcd_auth.c */
-void etcd__authenticate(struct etcd_call *call, struct str body);

@@ -5,25 +5,54 @@
 #include "api/etcd/etcd_call.h"
 #include "raft/raft_config.h"
 
-/* The release of etcd's API whose rules hold here; clients check it for features. */
-#define ETCD_API_VERSION "3.5.0+tarn-" TARN_VERSION
+struct etcd_member {
+    uint64_t id;
+    struct str name;
+    struct etcd_texts peer_urls;
+    struct etcd_texts client_urls;
+    bool is_learner;
+};
+struct etcd_members {
+    struct etcd_member *items;
+    size_t count;
+};
+struct etcd_member_list {
+    struct coord_header header;
+    struct etcd_members members;
+};
+
+#define WIRE_TYPE struct etcd_member
+static const struct wire_message member_message = WIRE_TABLE(
+    "etcdserverpb.Member", WIRE_FIELD(1, UINT64, id, "ID"), WIRE_FIELD(2, STRING, name, "name"),
+    WIRE_FIELD(3, TEXTS, peer_urls, "peerURLs"), WIRE_FIELD(4, TEXTS, client_urls, "clientURLs"),
+    WIRE_FIELD(5, BOOL, is_learner, "isLearner"));
+#undef WIRE_TYPE
+
+#define WIRE_TYPE struct etcd_member_list
+static const struct wire_message etcd_member_list_response = WIRE_TABLE(
+    "etcdserverpb.MemberListResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header),
+    WIRE_SUB(2, REPEATED, members, "members", member_message));
+#undef WIRE_TYPE
+
+static const struct wire_message list_request = WIRE_EMPTY("etcdserverpb.MemberListRequest");
 
 /* The newest revision, and the node's status in the arena. */
 static status look(struct etcd_call *call, int64_t *out_revision, struct node_status **out_node)
 {
     struct kv_snapshot *snapshot = NULL;
-    int64_t compacted = 0;
+    struct coord_revisions state = {.newest = 0};
     *out_node = ARENA_NEW(call->exchange->arena, struct node_status);
     if (*out_node == NULL)
         return FAIL(&call->diag, NOMEM, "out of memory");
     node_status(call->etcd->node, *out_node);
     TRY(node_read(call->etcd->node, &call->diag, &snapshot));
-    status result = coord_revisions(&snapshot->reader, &call->diag, out_revision, &compacted);
+    status result = coord_revisions(&snapshot->reader, &call->diag, &state);
+    *out_revision = state.newest;
     kv_snapshot_close(snapshot);
     return result;
 }
 
-static bool looked(struct etcd_call *call, struct coord_header *header, struct node_status **out)
+bool etcd__looked(struct etcd_call *call, struct coord_header *header, struct node_status **out)
 {
     call->result = look(call, &header->revision, out);
     if (!is_ok(call->result))
@@ -68,13 +97,13 @@ static void fill_member(struct http_exchange *exchange, const struct node_member
     };
 }
 
-void etcd__member_list(struct etcd_call *call, struct str body)
+static void member_list(struct etcd_call *call, struct str body)
 {
     struct http_exchange *exchange = call->exchange;
     struct etcd_member_list answer = {.members = {.count = 0}};
     struct node_status *node = NULL;
     (void)body; /* whether to answer linearizably; all nodes know the members */
-    if (!looked(call, &answer.header, &node))
+    if (!etcd__looked(call, &answer.header, &node))
         return;
     answer.header.revision = 0; /* etcd leaves it out here */
     struct etcd_member *members =
@@ -91,38 +120,12 @@ void etcd__member_list(struct etcd_call *call, struct str body)
     etcd__respond(call, &etcd_member_list_response, &answer);
 }
 
-void etcd__status(struct etcd_call *call, struct str body)
-{
-    struct etcd_status answer = {.version = STR(ETCD_API_VERSION)};
-    struct node_status *node = NULL;
-    (void)body; /* has no fields */
-    if (!looked(call, &answer.header, &node))
-        return;
-    answer.db_size = (int64_t)node->state_bytes;
-    answer.db_size_in_use = (int64_t)node->state_used_bytes;
-    answer.leader = node->leader_id;
-    answer.raft_index = node->commit_index;
-    answer.raft_term = node->term;
-    answer.raft_applied_index = node->applied_index;
-    etcd__respond(call, &etcd_status_response, &answer);
-}
-
-/* There are no alarms here: a full disk refuses writes by itself, and accepts them when it has
- * space again. */
-void etcd__alarm(struct etcd_call *call, struct str body)
-{
-    struct etcd_alarm_request request;
-    struct etcd_alarm_response answer = {0};
-    enum { ACTIVATE = 1 };
-    call->result =
-        wire_decode(&etcd_alarm_request, body, call->exchange->arena, &call->diag, &request);
-    if (!is_ok(call->result)) {
-        etcd__answer(call->exchange);
-    } else if (request.action == ACTIVATE) {
-        grpc_respond_error(call->exchange, GRPC_UNIMPLEMENTED,
-                           STR("tarn does not offer to raise alarms"));
-    } else {
-        etcd__fill_header(call, &answer.header);
-        etcd__respond(call, &etcd_alarm_response, &answer);
-    }
-}
+static const struct etcd_method methods[] = {
+    {ETCD_PATH("/etcdserverpb.Cluster/MemberList"),
+     {"cluster/member/list"},
+     RULE_ETCD_MEMBER_LIST,
+     &list_request,
+     &etcd_member_list_response,
+     .run = member_list},
+};
+const struct etcd_service etcd_cluster_service = {methods, COUNTOF(methods)};

@@ -29,9 +29,6 @@ struct etcd_write {
     struct proposal proposal;
     struct etcd_change change;
     struct arena arena;
-    struct coord_request request;
-    struct coord_response response;
-    enum coord_error error;
     status result;
     struct diag diag;
 };
@@ -173,10 +170,11 @@ static void finish(struct http_exchange *exchange)
 {
     struct etcd_call *call = exchange->user;
     struct etcd_write *write = call->write;
-    call->response = write->response;
-    call->error = write->error;
+    memcpy(call->change.response, write->change.response, etcd__response_size(call->method));
+    call->change.refusal = write->change.refusal;
     call->result = write->result;
-    call->diag = write->diag;
+    if (!is_ok(write->result))
+        call->diag = write->diag;
     write->then(exchange);
     destroy(write); /* the answer has been copied out of it */
 }
@@ -199,10 +197,7 @@ static status prepare(struct etcd_write *write, struct etcd_call *call, struct s
     command->caller = access_caller_copy(command->caller, &write->arena);
     if (copy.data == NULL || command->caller == NULL)
         return FAIL(&call->diag, NOMEM, "out of memory");
-    write->request.kind = call->request.kind;
-    write->response.kind = call->response.kind;
-    return wire_decode(call->method->request, copy, &write->arena, &call->diag,
-                       &write->request.range);
+    return etcd__change_open(call, copy, &write->arena, &call->diag, &write->change);
 }
 
 status etcd__write_within(struct etcd_call *call, struct str body, uint64_t deadline_ns,
@@ -217,11 +212,11 @@ status etcd__write_within(struct etcd_call *call, struct str body, uint64_t dead
     write->deadlines = etcd->deadlines;
     write->deadline_ns = deadline_ns;
     arena_init(&write->arena, call->exchange->arena->allocator, WRITE_MEMORY);
-    write->change = (struct etcd_change){&write->request, &write->response, &write->error};
     write->proposal = (struct proposal){.command = call->proposal.command,
                                         .task = writing_task(call->exchange, done, &write->diag)};
     write->proposal.command.user = &write->change;
     write->proposal.task.arena = &write->arena;
+    write->proposal.task.is_one_of_many = call->proposal.task.is_one_of_many;
     call->write = write;
     status result = prepare(write, call, body);
     if (is_ok(result)) {

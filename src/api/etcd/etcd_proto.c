@@ -1,225 +1,139 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * etcd_proto.c - the tables. Numbers and kinds are those of etcd's api/etcdserverpb/rpc.proto and
- * api/mvccpb/kv.proto.
+ * etcd_proto.c - the tables of the KV service. Names, numbers and kinds are those of etcd's
+ * api/etcdserverpb/rpc.proto and api/mvccpb/kv.proto.
  */
 #include "api/etcd/etcd_proto.h"
 
-#define FIELD(number_, kind_, type, name)                                                          \
-    {                                                                                              \
-        .number = (number_), .kind = WIRE_##kind_, .offset = offsetof(type, name)                  \
-    }
-#define SUB(number_, kind_, type, name, message_)                                                  \
-    {                                                                                              \
-        .number = (number_), .kind = WIRE_##kind_, .offset = offsetof(type, name),                 \
-        .message = &(message_)                                                                     \
-    }
-/* One field of a oneof. It is set if `which` has the value `value`. */
-#define CASE(number_, kind_, type, name, which, value)                                             \
-    {                                                                                              \
-        .number = (number_), .kind = WIRE_##kind_, .offset = offsetof(type, name),                 \
-        .case_offset = offsetof(type, which), .case_value = (value)                                \
-    }
-#define CASE_SUB(number_, type, name, message_, which, value)                                      \
-    {                                                                                              \
-        .number = (number_), .kind = WIRE_MESSAGE, .offset = offsetof(type, name),                 \
-        .message = &(message_), .case_offset = offsetof(type, which), .case_value = (value)        \
-    }
-#define MESSAGE(table, type)                                                                       \
-    {                                                                                              \
-        .fields = (table), .field_count = COUNTOF(table), .size = sizeof(type)                     \
-    }
-
 /* --- parts --- */
 
-static const struct wire_field header_fields[] = {
-    FIELD(1, INT64, struct coord_header, cluster_id),
-    FIELD(2, INT64, struct coord_header, member_id),
-    FIELD(3, INT64, struct coord_header, revision),
-    FIELD(4, INT64, struct coord_header, raft_term),
-};
-static const struct wire_message header = MESSAGE(header_fields, struct coord_header);
+#define WIRE_TYPE struct coord_header
+const struct wire_message etcd_header = WIRE_TABLE(
+    "etcdserverpb.ResponseHeader", WIRE_FIELD(1, UINT64, cluster_id, "cluster_id"),
+    WIRE_FIELD(2, UINT64, member_id, "member_id"), WIRE_FIELD(3, INT64, revision, "revision"),
+    WIRE_FIELD(4, UINT64, raft_term, "raft_term"));
+#undef WIRE_TYPE
 
-static const struct wire_field kv_fields[] = {
-    FIELD(1, BYTES, struct coord_kv, key),
-    FIELD(2, INT64, struct coord_kv, create_revision),
-    FIELD(3, INT64, struct coord_kv, mod_revision),
-    FIELD(4, INT64, struct coord_kv, version),
-    FIELD(5, BYTES, struct coord_kv, value),
-    FIELD(6, INT64, struct coord_kv, lease),
-};
-static const struct wire_message kv = MESSAGE(kv_fields, struct coord_kv);
+#define WIRE_TYPE struct coord_kv
+const struct wire_message etcd_key_value = WIRE_TABLE(
+    "mvccpb.KeyValue", WIRE_FIELD(1, BYTES, key, "key"),
+    WIRE_FIELD(2, INT64, create_revision, "create_revision"),
+    WIRE_FIELD(3, INT64, mod_revision, "mod_revision"), WIRE_FIELD(4, INT64, version, "version"),
+    WIRE_FIELD(5, BYTES, value, "value"), WIRE_FIELD(6, INT64, lease, "lease"));
+#undef WIRE_TYPE
 
 /* --- requests --- */
 
-static const struct wire_field range_request_fields[] = {
-    FIELD(1, BYTES, struct coord_range, key),
-    FIELD(2, BYTES, struct coord_range, range_end),
-    FIELD(3, INT64, struct coord_range, limit),
-    FIELD(4, INT64, struct coord_range, revision),
-    FIELD(5, INT32, struct coord_range, sort_order),
-    FIELD(6, INT32, struct coord_range, sort_target),
-    FIELD(7, BOOL, struct coord_range, serializable),
-    FIELD(8, BOOL, struct coord_range, keys_only),
-    FIELD(9, BOOL, struct coord_range, count_only),
-    FIELD(10, INT64, struct coord_range, min_mod_revision),
-    FIELD(11, INT64, struct coord_range, max_mod_revision),
-    FIELD(12, INT64, struct coord_range, min_create_revision),
-    FIELD(13, INT64, struct coord_range, max_create_revision),
-};
-const struct wire_message etcd_range_request = MESSAGE(range_request_fields, struct coord_range);
+static const struct wire_enum sort_order =
+    WIRE_VALUES("etcdserverpb.RangeRequest.SortOrder", "NONE", "ASCEND", "DESCEND");
+static const struct wire_enum sort_target =
+    WIRE_VALUES("etcdserverpb.RangeRequest.SortTarget", "KEY", "VERSION", "CREATE", "MOD", "VALUE");
+#define WIRE_TYPE struct coord_range
+const struct wire_message etcd_range_request = WIRE_TABLE(
+    "etcdserverpb.RangeRequest", WIRE_FIELD(1, BYTES, key, "key"),
+    WIRE_FIELD(2, BYTES, range_end, "range_end"), WIRE_FIELD(3, INT64, limit, "limit"),
+    WIRE_FIELD(4, INT64, revision, "revision"),
+    WIRE_CHOICE(5, ENUM, sort_order, "sort_order", sort_order),
+    WIRE_CHOICE(6, ENUM, sort_target, "sort_target", sort_target),
+    WIRE_FIELD(7, BOOL, serializable, "serializable"), WIRE_FIELD(8, BOOL, keys_only, "keys_only"),
+    WIRE_FIELD(9, BOOL, count_only, "count_only"),
+    WIRE_FIELD(10, INT64, min_mod_revision, "min_mod_revision"),
+    WIRE_FIELD(11, INT64, max_mod_revision, "max_mod_revision"),
+    WIRE_FIELD(12, INT64, min_create_revision, "min_create_revision"),
+    WIRE_FIELD(13, INT64, max_create_revision, "max_create_revision"));
+#undef WIRE_TYPE
 
-static const struct wire_field put_request_fields[] = {
-    FIELD(1, BYTES, struct coord_put, key),         FIELD(2, BYTES, struct coord_put, value),
-    FIELD(3, INT64, struct coord_put, lease),       FIELD(4, BOOL, struct coord_put, prev_kv),
-    FIELD(5, BOOL, struct coord_put, ignore_value), FIELD(6, BOOL, struct coord_put, ignore_lease),
-};
-const struct wire_message etcd_put_request = MESSAGE(put_request_fields, struct coord_put);
+#define WIRE_TYPE struct coord_put
+const struct wire_message etcd_put_request = WIRE_TABLE(
+    "etcdserverpb.PutRequest", WIRE_FIELD(1, BYTES, key, "key"),
+    WIRE_FIELD(2, BYTES, value, "value"), WIRE_FIELD(3, INT64, lease, "lease"),
+    WIRE_FIELD(4, BOOL, prev_kv, "prev_kv"), WIRE_FIELD(5, BOOL, ignore_value, "ignore_value"),
+    WIRE_FIELD(6, BOOL, ignore_lease, "ignore_lease"));
+#undef WIRE_TYPE
 
-static const struct wire_field delete_request_fields[] = {
-    FIELD(1, BYTES, struct coord_delete, key),
-    FIELD(2, BYTES, struct coord_delete, range_end),
-    FIELD(3, BOOL, struct coord_delete, prev_kv),
-};
-const struct wire_message etcd_delete_request = MESSAGE(delete_request_fields, struct coord_delete);
+#define WIRE_TYPE struct coord_delete
+const struct wire_message etcd_delete_request = WIRE_TABLE(
+    "etcdserverpb.DeleteRangeRequest", WIRE_FIELD(1, BYTES, key, "key"),
+    WIRE_FIELD(2, BYTES, range_end, "range_end"), WIRE_FIELD(3, BOOL, prev_kv, "prev_kv"));
+#undef WIRE_TYPE
 
-static const struct wire_field compare_fields[] = {
-    FIELD(1, INT32, struct coord_compare, result),
-    FIELD(2, INT32, struct coord_compare, target),
-    FIELD(3, BYTES, struct coord_compare, key),
-    CASE(4, INT64, struct coord_compare, number, given, 1 + COORD_COMPARE_VERSION),
-    CASE(5, INT64, struct coord_compare, number, given, 1 + COORD_COMPARE_CREATE),
-    CASE(6, INT64, struct coord_compare, number, given, 1 + COORD_COMPARE_MOD),
-    CASE(7, BYTES, struct coord_compare, value, given, 1 + COORD_COMPARE_VALUE),
-    CASE(8, INT64, struct coord_compare, number, given, 1 + COORD_COMPARE_LEASE),
-    FIELD(64, BYTES, struct coord_compare, range_end),
-};
-static const struct wire_message compare = MESSAGE(compare_fields, struct coord_compare);
+static const struct wire_enum result =
+    WIRE_VALUES("etcdserverpb.Compare.CompareResult", "EQUAL", "GREATER", "LESS", "NOT_EQUAL");
+static const struct wire_enum target =
+    WIRE_VALUES("etcdserverpb.Compare.CompareTarget", "VERSION", "CREATE", "MOD", "VALUE", "LEASE");
+#define WIRE_TYPE struct coord_compare
+static const struct wire_message compare = WIRE_TABLE(
+    "etcdserverpb.Compare", WIRE_CHOICE(1, ENUM, result, "result", result),
+    WIRE_CHOICE(2, ENUM, target, "target", target), WIRE_FIELD(3, BYTES, key, "key"),
+    WIRE_CASE(4, INT64, number, "version", NULL, given, 1 + COORD_COMPARE_VERSION),
+    WIRE_CASE(5, INT64, number, "create_revision", NULL, given, 1 + COORD_COMPARE_CREATE),
+    WIRE_CASE(6, INT64, number, "mod_revision", NULL, given, 1 + COORD_COMPARE_MOD),
+    WIRE_CASE(7, BYTES, value, "value", NULL, given, 1 + COORD_COMPARE_VALUE),
+    WIRE_CASE(8, INT64, number, "lease", NULL, given, 1 + COORD_COMPARE_LEASE),
+    WIRE_FIELD(64, BYTES, range_end, "range_end"));
+#undef WIRE_TYPE
 
-static const struct wire_field op_fields[] = {
-    CASE_SUB(1, struct coord_request, range, etcd_range_request, kind, COORD_RANGE),
-    CASE_SUB(2, struct coord_request, put, etcd_put_request, kind, COORD_PUT),
-    CASE_SUB(3, struct coord_request, remove, etcd_delete_request, kind, COORD_DELETE),
-    CASE_SUB(4, struct coord_request, txn, etcd_txn_request, kind, COORD_TXN),
-};
-static const struct wire_message op = MESSAGE(op_fields, struct coord_request);
+#define WIRE_TYPE struct coord_request
+static const struct wire_message op = WIRE_TABLE(
+    "etcdserverpb.RequestOp",
+    WIRE_CASE(1, MESSAGE, range, "request_range", &etcd_range_request, kind, COORD_RANGE),
+    WIRE_CASE(2, MESSAGE, put, "request_put", &etcd_put_request, kind, COORD_PUT),
+    WIRE_CASE(3, MESSAGE, remove, "request_delete_range", &etcd_delete_request, kind, COORD_DELETE),
+    WIRE_CASE(4, MESSAGE, txn, "request_txn", &etcd_txn_request, kind, COORD_TXN));
+#undef WIRE_TYPE
 
-static const struct wire_field txn_request_fields[] = {
-    SUB(1, REPEATED, struct coord_txn, compare, compare),
-    SUB(2, REPEATED, struct coord_txn, success, op),
-    SUB(3, REPEATED, struct coord_txn, failure, op),
-};
-const struct wire_message etcd_txn_request = MESSAGE(txn_request_fields, struct coord_txn);
+#define WIRE_TYPE struct coord_txn
+const struct wire_message etcd_txn_request = WIRE_TABLE(
+    "etcdserverpb.TxnRequest", WIRE_SUB(1, REPEATED, compare, "compare", compare),
+    WIRE_SUB(2, REPEATED, success, "success", op), WIRE_SUB(3, REPEATED, failure, "failure", op));
+#undef WIRE_TYPE
 
-static const struct wire_field compact_request_fields[] = {
-    FIELD(1, INT64, struct coord_compact, revision),
-    FIELD(2, BOOL, struct coord_compact, physical),
-};
+#define WIRE_TYPE struct coord_compact
 const struct wire_message etcd_compact_request =
-    MESSAGE(compact_request_fields, struct coord_compact);
-
-static const struct wire_field alarm_request_fields[] = {
-    FIELD(1, INT32, struct etcd_alarm_request, action),
-    FIELD(2, INT64, struct etcd_alarm_request, member_id),
-    FIELD(3, INT32, struct etcd_alarm_request, alarm),
-};
-const struct wire_message etcd_alarm_request =
-    MESSAGE(alarm_request_fields, struct etcd_alarm_request);
-
-static const struct wire_field login_request_fields[] = {
-    FIELD(1, BYTES, struct etcd_login_request, name),
-    FIELD(2, BYTES, struct etcd_login_request, password),
-};
-const struct wire_message etcd_login_request =
-    MESSAGE(login_request_fields, struct etcd_login_request);
+    WIRE_TABLE("etcdserverpb.CompactionRequest", WIRE_FIELD(1, INT64, revision, "revision"),
+               WIRE_FIELD(2, BOOL, physical, "physical"));
+#undef WIRE_TYPE
 
 /* --- responses --- */
 
-static const struct wire_field range_response_fields[] = {
-    SUB(1, MESSAGE, struct coord_range_response, header, header),
-    SUB(2, REPEATED, struct coord_range_response, kvs, kv),
-    FIELD(3, BOOL, struct coord_range_response, more),
-    FIELD(4, INT64, struct coord_range_response, count),
-};
+#define WIRE_TYPE struct coord_range_response
 const struct wire_message etcd_range_response =
-    MESSAGE(range_response_fields, struct coord_range_response);
+    WIRE_TABLE("etcdserverpb.RangeResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header),
+               WIRE_SUB(2, REPEATED, kvs, "kvs", etcd_key_value), WIRE_FIELD(3, BOOL, more, "more"),
+               WIRE_FIELD(4, INT64, count, "count"));
+#undef WIRE_TYPE
 
-static const struct wire_field put_response_fields[] = {
-    SUB(1, MESSAGE, struct coord_put_response, header, header),
-    SUB(2, POINTER, struct coord_put_response, prev_kv, kv),
-};
+#define WIRE_TYPE struct coord_put_response
 const struct wire_message etcd_put_response =
-    MESSAGE(put_response_fields, struct coord_put_response);
+    WIRE_TABLE("etcdserverpb.PutResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header),
+               WIRE_SUB(2, POINTER, prev_kv, "prev_kv", etcd_key_value));
+#undef WIRE_TYPE
 
-static const struct wire_field delete_response_fields[] = {
-    SUB(1, MESSAGE, struct coord_delete_response, header, header),
-    FIELD(2, INT64, struct coord_delete_response, deleted),
-    SUB(3, REPEATED, struct coord_delete_response, prev_kvs, kv),
-};
-const struct wire_message etcd_delete_response =
-    MESSAGE(delete_response_fields, struct coord_delete_response);
+#define WIRE_TYPE struct coord_delete_response
+const struct wire_message etcd_delete_response = WIRE_TABLE(
+    "etcdserverpb.DeleteRangeResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header),
+    WIRE_FIELD(2, INT64, deleted, "deleted"),
+    WIRE_SUB(3, REPEATED, prev_kvs, "prev_kvs", etcd_key_value));
+#undef WIRE_TYPE
 
-static const struct wire_field answer_fields[] = {
-    CASE_SUB(1, struct coord_response, range, etcd_range_response, kind, COORD_RANGE),
-    CASE_SUB(2, struct coord_response, put, etcd_put_response, kind, COORD_PUT),
-    CASE_SUB(3, struct coord_response, remove, etcd_delete_response, kind, COORD_DELETE),
-    CASE_SUB(4, struct coord_response, txn, etcd_txn_response, kind, COORD_TXN),
-};
-static const struct wire_message answer = MESSAGE(answer_fields, struct coord_response);
+#define WIRE_TYPE struct coord_response
+static const struct wire_message answer = WIRE_TABLE(
+    "etcdserverpb.ResponseOp",
+    WIRE_CASE(1, MESSAGE, range, "response_range", &etcd_range_response, kind, COORD_RANGE),
+    WIRE_CASE(2, MESSAGE, put, "response_put", &etcd_put_response, kind, COORD_PUT),
+    WIRE_CASE(3, MESSAGE, remove, "response_delete_range", &etcd_delete_response, kind,
+              COORD_DELETE),
+    WIRE_CASE(4, MESSAGE, txn, "response_txn", &etcd_txn_response, kind, COORD_TXN));
+#undef WIRE_TYPE
 
-static const struct wire_field txn_response_fields[] = {
-    SUB(1, MESSAGE, struct coord_txn_response, header, header),
-    FIELD(2, BOOL, struct coord_txn_response, succeeded),
-    SUB(3, REPEATED, struct coord_txn_response, responses, answer),
-};
+#define WIRE_TYPE struct coord_txn_response
 const struct wire_message etcd_txn_response =
-    MESSAGE(txn_response_fields, struct coord_txn_response);
+    WIRE_TABLE("etcdserverpb.TxnResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header),
+               WIRE_FIELD(2, BOOL, succeeded, "succeeded"),
+               WIRE_SUB(3, REPEATED, responses, "responses", answer));
+#undef WIRE_TYPE
 
-static const struct wire_field compact_response_fields[] = {
-    SUB(1, MESSAGE, struct coord_compact_response, header, header),
-};
-const struct wire_message etcd_compact_response =
-    MESSAGE(compact_response_fields, struct coord_compact_response);
-
-static const struct wire_field member_fields[] = {
-    FIELD(1, INT64, struct etcd_member, id),
-    FIELD(2, BYTES, struct etcd_member, name),
-    FIELD(3, TEXTS, struct etcd_member, peer_urls),
-    FIELD(4, TEXTS, struct etcd_member, client_urls),
-    FIELD(5, BOOL, struct etcd_member, is_learner),
-};
-static const struct wire_message member = MESSAGE(member_fields, struct etcd_member);
-
-static const struct wire_field member_list_fields[] = {
-    SUB(1, MESSAGE, struct etcd_member_list, header, header),
-    SUB(2, REPEATED, struct etcd_member_list, members, member),
-};
-const struct wire_message etcd_member_list_response =
-    MESSAGE(member_list_fields, struct etcd_member_list);
-
-static const struct wire_field status_fields[] = {
-    SUB(1, MESSAGE, struct etcd_status, header, header),
-    FIELD(2, BYTES, struct etcd_status, version),
-    FIELD(3, INT64, struct etcd_status, db_size),
-    FIELD(4, INT64, struct etcd_status, leader),
-    FIELD(5, INT64, struct etcd_status, raft_index),
-    FIELD(6, INT64, struct etcd_status, raft_term),
-    FIELD(7, INT64, struct etcd_status, raft_applied_index),
-    FIELD(8, TEXTS, struct etcd_status, errors),
-    FIELD(9, INT64, struct etcd_status, db_size_in_use),
-    FIELD(10, BOOL, struct etcd_status, is_learner),
-};
-const struct wire_message etcd_status_response = MESSAGE(status_fields, struct etcd_status);
-
-static const struct wire_field alarm_response_fields[] = {
-    SUB(1, MESSAGE, struct etcd_alarm_response, header, header),
-};
-const struct wire_message etcd_alarm_response =
-    MESSAGE(alarm_response_fields, struct etcd_alarm_response);
-
-static const struct wire_field login_response_fields[] = {
-    SUB(1, MESSAGE, struct etcd_login_response, header, header),
-    FIELD(2, BYTES, struct etcd_login_response, token),
-};
-const struct wire_message etcd_login_response =
-    MESSAGE(login_response_fields, struct etcd_login_response);
+#define WIRE_TYPE struct coord_compact_response
+const struct wire_message etcd_compact_response = WIRE_TABLE(
+    "etcdserverpb.CompactionResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header));
+#undef WIRE_TYPE

@@ -8,8 +8,6 @@
  */
 #include "api/etcd/etcd_wire.h"
 
-#include "base/buf.h"
-
 enum wire_type { TYPE_VARINT, TYPE_FIXED64, TYPE_BYTES, TYPE_GROUP, TYPE_GROUP_END, TYPE_FIXED32 };
 enum { FIELD_NUMBER_MAX = (1 << 29) - 1 };
 
@@ -93,7 +91,7 @@ static bool read_piece(struct cursor *at, struct piece *out)
 
 static enum wire_type type_of(enum wire_kind kind)
 {
-    return kind == WIRE_INT64 || kind == WIRE_INT32 || kind == WIRE_BOOL ? TYPE_VARINT : TYPE_BYTES;
+    return kind >= WIRE_INT64 && kind <= WIRE_BOOL ? TYPE_VARINT : TYPE_BYTES;
 }
 
 /* Clients send fields in order, so the search starts at `hint`, the place of the last field. */
@@ -106,7 +104,8 @@ static const struct wire_field *find_field(const struct wire_message *message,
         if (field->number != piece->number)
             continue;
         *hint = i;
-        return type_of(field->kind) == piece->type ? field : NULL;
+        bool is_unpacked = field->kind == WIRE_FLAGS && piece->type == TYPE_VARINT;
+        return type_of(field->kind) == piece->type || is_unpacked ? field : NULL;
     }
     return NULL;
 }
@@ -128,16 +127,6 @@ static status no_memory(const struct decoder *decoder)
     return FAIL(decoder->diag, NOMEM, "could not read the request: out of memory");
 }
 
-static size_t item_size(const struct wire_field *field)
-{
-    return field->kind == WIRE_TEXTS ? sizeof(struct str) : field->message->size;
-}
-
-static bool is_list(const struct wire_field *field)
-{
-    return field->kind == WIRE_REPEATED || field->kind == WIRE_TEXTS;
-}
-
 static size_t count_field(struct str bytes, const struct wire_field *field)
 {
     struct cursor at = cursor_of(bytes);
@@ -155,14 +144,14 @@ static status reserve_lists(const struct decoder *decoder, const struct wire_mes
     for (size_t i = 0; i < message->field_count; i++) {
         const struct wire_field *field = &message->fields[i];
         struct wire_list *list = member(out, field->offset);
-        size_t more = is_list(field) ? count_field(bytes, field) : 0;
+        size_t more = wire_is_list(field) ? count_field(bytes, field) : 0;
         if (more == 0)
             continue;
-        char *items = arena_alloc(decoder->arena, (list->count + more) * item_size(field));
+        char *items = arena_alloc(decoder->arena, (list->count + more) * wire_item_size(field));
         if (items == NULL)
             return no_memory(decoder);
         if (list->count > 0)
-            memcpy(items, list->items, list->count * item_size(field));
+            memcpy(items, list->items, list->count * wire_item_size(field));
         list->items = items;
     }
     return OK;
@@ -193,8 +182,8 @@ static status decode_message(const struct decoder *decoder, const struct wire_fi
     return decode(decoder, field->message, bytes, depth - 1, item);
 }
 
-/* Marks the field of a oneof as set. Another field may have left data in the shared memory. */
-static void choose_case(const struct wire_field *field, void *out)
+/* Another field may have left data in the shared memory. */
+void wire_choose(const struct wire_field *field, void *out)
 {
     int32_t *chosen = member(out, field->case_offset);
     if (field->case_value == 0 || *chosen == field->case_value)
@@ -204,16 +193,34 @@ static void choose_case(const struct wire_field *field, void *out)
         memset(member(out, field->offset), 0, field->message->size);
 }
 
+/* Values without a bit are unknown to this version, and ignored. */
+static bool decode_flags(const struct piece *piece, uint32_t *flags)
+{
+    struct cursor at = cursor_of(piece->type == TYPE_BYTES ? piece->bytes : STR(""));
+    for (bool first = piece->type == TYPE_VARINT; !at.failed && (first || cursor_left(&at) > 0);
+         first = false) {
+        uint64_t value = first ? piece->varint : cursor_varint(&at);
+        *flags |= value < 32 ? UINT32_C(1) << value : 0;
+    }
+    return !at.failed;
+}
+
 static status decode_field(const struct decoder *decoder, const struct wire_field *field,
                            const struct piece *piece, unsigned depth, void *out)
 {
     void *at = member(out, field->offset);
-    choose_case(field, out);
+    wire_choose(field, out);
     switch (field->kind) {
+    case WIRE_STRING:
     case WIRE_BYTES: *(struct str *)at = piece->bytes; return OK;
+    case WIRE_UINT64:
     case WIRE_INT64: *(uint64_t *)at = piece->varint; return OK;
+    case WIRE_FLAGS: return decode_flags(piece, at) ? OK : malformed(decoder);
+    case WIRE_UINT32:
+    case WIRE_ENUM:
     case WIRE_INT32: *(int32_t *)at = (int32_t)(uint32_t)piece->varint; return OK;
     case WIRE_BOOL: *(bool *)at = piece->varint != 0; return OK;
+    case WIRE_BLOBS:
     case WIRE_TEXTS: {
         struct wire_list *list = at;
         ((struct str *)list->items)[list->count++] = piece->bytes;
@@ -283,8 +290,10 @@ static bool is_chosen(const struct wire_field *field, const void *from)
 /* The value of a varint field; negative numbers are ten bytes long, also those of 32 bits. */
 static uint64_t varint_of(const struct wire_field *field, const void *at)
 {
-    if (field->kind == WIRE_INT64)
+    if (field->kind == WIRE_INT64 || field->kind == WIRE_UINT64)
         return *(const uint64_t *)at;
+    if (field->kind == WIRE_UINT32 || field->kind == WIRE_FLAGS)
+        return *(const uint32_t *)at;
     if (field->kind == WIRE_BOOL)
         return *(const bool *)at ? 1 : 0;
     return (uint64_t)(int64_t) * (const int32_t *)at;
@@ -299,24 +308,24 @@ static size_t list_size(const struct wire_field *field, const struct wire_list *
 {
     size_t total = 0;
     for (size_t i = 0; i < list->count; i++) {
-        const void *item = member_const(list->items, i * item_size(field));
-        total += delimited_size(field, field->kind == WIRE_TEXTS ? ((const struct str *)item)->size
-                                                                 : wire_size(field->message, item));
+        const void *item = member_const(list->items, i * wire_item_size(field));
+        total += delimited_size(field, field->message == NULL ? ((const struct str *)item)->size
+                                                              : wire_size(field->message, item));
     }
     return total;
 }
 
 /* Default values are left out, except in a oneof, where the field shows which one is set. */
-static bool is_present(const struct wire_field *field, const void *from)
+bool wire_has(const struct wire_field *field, const void *from)
 {
     const void *at = member_const(from, field->offset);
     if (!is_chosen(field, from))
         return false;
     if (field->case_value != 0 || field->kind == WIRE_MESSAGE)
         return true;
-    if (is_list(field))
+    if (wire_is_list(field))
         return ((const struct wire_list *)at)->count > 0;
-    if (field->kind == WIRE_BYTES)
+    if (field->kind <= WIRE_STRING)
         return ((const struct str *)at)->size > 0;
     if (field->kind == WIRE_POINTER)
         return *(void *const *)at != NULL;
@@ -326,14 +335,16 @@ static bool is_present(const struct wire_field *field, const void *from)
 static size_t field_size(const struct wire_field *field, const void *from)
 {
     const void *at = member_const(from, field->offset);
-    if (is_list(field))
+    if (wire_is_list(field))
         return list_size(field, at);
-    if (field->kind == WIRE_BYTES)
+    if (field->kind <= WIRE_STRING)
         return delimited_size(field, ((const struct str *)at)->size);
     if (field->kind == WIRE_MESSAGE)
         return delimited_size(field, wire_size(field->message, at));
     if (field->kind == WIRE_POINTER)
         return delimited_size(field, wire_size(field->message, *(void *const *)at));
+    if (field->kind == WIRE_FLAGS)
+        return delimited_size(field, (size_t)__builtin_popcountll(varint_of(field, at)));
     return varint_size(tag_of(field)) + varint_size(varint_of(field, at));
 }
 
@@ -341,7 +352,7 @@ size_t wire_size(const struct wire_message *message, const void *from)
 {
     size_t total = 0;
     for (size_t i = 0; i < message->field_count; i++)
-        if (is_present(&message->fields[i], from))
+        if (wire_has(&message->fields[i], from))
             total += field_size(&message->fields[i], from);
     return total;
 }
@@ -364,7 +375,7 @@ static char *text_before(char *end, const struct wire_field *field, struct str t
 
 static char *item_before(char *end, const struct wire_field *field, const void *item)
 {
-    if (field->kind == WIRE_TEXTS)
+    if (field->message == NULL)
         return text_before(end, field, *(const struct str *)item);
     return prefix_before(message_before(end, field->message, item), end, field);
 }
@@ -372,28 +383,39 @@ static char *item_before(char *end, const struct wire_field *field, const void *
 static char *list_before(char *end, const struct wire_field *field, const struct wire_list *list)
 {
     for (size_t i = list->count; i-- > 0;)
-        end = item_before(end, field, member_const(list->items, i * item_size(field)));
+        end = item_before(end, field, member_const(list->items, i * wire_item_size(field)));
     return end;
+}
+
+static char *flags_before(char *end, const struct wire_field *field, uint64_t flags)
+{
+    char *start = end;
+    for (unsigned value = 32; value-- > 0;)
+        if ((flags >> value & 1) != 0)
+            start = varint_before(start, value);
+    return prefix_before(start, end, field);
 }
 
 static char *field_before(char *end, const struct wire_field *field, const void *from)
 {
     const void *at = member_const(from, field->offset);
-    if (is_list(field))
+    if (wire_is_list(field))
         return list_before(end, field, at);
-    if (field->kind == WIRE_BYTES)
+    if (field->kind <= WIRE_STRING)
         return text_before(end, field, *(const struct str *)at);
     if (field->kind == WIRE_MESSAGE)
         return item_before(end, field, at);
     if (field->kind == WIRE_POINTER)
         return item_before(end, field, *(void *const *)at);
+    if (field->kind == WIRE_FLAGS)
+        return flags_before(end, field, varint_of(field, at));
     return varint_before(varint_before(end, varint_of(field, at)), tag_of(field));
 }
 
 static char *message_before(char *end, const struct wire_message *message, const void *from)
 {
     for (size_t i = message->field_count; i-- > 0;)
-        if (is_present(&message->fields[i], from))
+        if (wire_has(&message->fields[i], from))
             end = field_before(end, &message->fields[i], from);
     return end;
 }

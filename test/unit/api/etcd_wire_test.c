@@ -3,7 +3,7 @@
  * etcd_wire_test.c - protobuf by tables: vectors made by hand from the encoding's rules, forms that
  * other writers may choose, and what must be refused.
  */
-#include "api/etcd/etcd_proto.h"
+#include "api/etcd/etcd_method.h"
 #include "base/buf.h"
 #include "failing_allocator.h"
 
@@ -175,12 +175,12 @@ static void test_responses(void **state)
     struct coord_put_response put = {.prev_kv = &kv};
     assert_bytes(encoded(*state, &etcd_put_response, &put),
                  BYTES("\x0a\x00\x12\x0c\x0a\x01k\x10\x02\x18\x03\x20\x02\x2a\x01v"));
-    struct str urls[] = {STR("a"), STR("")};
-    struct etcd_member member = {.id = 5, .client_urls = {urls, 2}};
-    struct etcd_member_list list = {.members = {&member, 1}};
-    assert_bytes(encoded(*state, &etcd_member_list_response, &list),
-                 BYTES("\x0a\x00\x12\x07\x08\x05\x22\x01"
-                       "a\x22\x00"));
+    struct str keys[] = {STR("a"), STR("")};
+    const struct etcd_method *time =
+        etcd_method_find(STR("/etcdserverpb.Lease/LeaseTimeToLive"), NULL);
+    struct coord_lease_response lease = {.id = 5, .keys = {keys, 2}};
+    assert_bytes(encoded(*state, time->response, &lease), BYTES("\x0a\x00\x10\x05\x2a\x01"
+                                                                "a\x2a\x00"));
 }
 
 static void test_malformed(void **state)

@@ -77,7 +77,7 @@ int fixture_clean(struct coord_fixture *fixture, uint32_t rows)
         struct coord_context context = {.arena = &fixture->arena, .diag = &fixture->diag};
         ASSERT(is_ok(kv_store_snapshot(fixture->store, &fixture->diag, &snapshot)));
         ASSERT(is_ok(kv_batch_create(&fixture->arena, &snapshot->reader, NULL, &context.batch)));
-        ASSERT(is_ok(coord_clean(&context, rows, &more)));
+        ASSERT(is_ok(coord_clean(&context, INT64_MAX, rows, &more)));
         apply(fixture, context.batch);
         kv_snapshot_close(snapshot);
         steps++;

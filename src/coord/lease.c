@@ -1,0 +1,355 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * lease.c - leases: grant, renewal, revocation, expiry. lease.h describes their clock.
+ *
+ * L1  An evaluation that relies on the clock first claims it for its own epoch. So time that an
+ *     earlier leader has counted and not saved can never be added later.
+ * L2  A revocation deletes all keys at one revision, unless they do not fit into one entry. Then
+ *     the lease is marked and cannot be used any more, and later entries delete the rest.
+ */
+#include "coord/lease.h"
+
+#include "coord/coord_internal.h"
+
+/* About the bytes that the rows of a deletion add to an entry, besides four times its key. */
+enum { DELETION_BYTES = 160, ENTRY_BYTES_MAX = 4 << 20, EXPIRIES_MAX = 1000 };
+static const int64_t ttl_max = INT64_C(9000000000);
+
+/* --- the clock --- */
+
+struct coord_time coord_timer_read(struct coord_timer *timer, uint64_t now_ns, bool leads)
+{
+    const uint64_t ms = 1000000;
+    uint64_t step_ns = now_ns - u64_min(timer->read_ns, now_ns);
+    timer->read_ns += step_ns;
+    if (leads && step_ns <= COORD_TIMER_STEP_MAX_MS * ms)
+        timer->led_ns += step_ns;
+    return (struct coord_time){timer->epoch, timer->led_ns / ms};
+}
+
+struct clock {
+    uint64_t now_ms;
+    uint64_t unsaved_ms;
+    bool is_claimed; /* the row is of this epoch */
+};
+
+static status clock_read(struct coord_context *context, struct clock *out)
+{
+    struct key key = key_etcd_clock();
+    struct str row;
+    bool found = false;
+    *out = (struct clock){.now_ms = 0};
+    TRY(kv_get(context->view, key_str(&key), context->diag, &row, &found));
+    if (!found)
+        return OK;
+    struct cursor at = cursor_of(row);
+    out->now_ms = cursor_varint(&at);
+    out->is_claimed = cursor_varint(&at) == context->time.epoch;
+    uint64_t saved_at_ms = cursor_varint(&at);
+    if (out->is_claimed && context->time.ms > saved_at_ms)
+        out->unsaved_ms = context->time.ms - saved_at_ms;
+    out->now_ms += out->unsaved_ms;
+    return at.failed ? rows__corrupt(context, "the clock of leases") : OK;
+}
+
+static status clock_save(struct coord_context *context, const struct clock *clock)
+{
+    struct key key = key_etcd_clock();
+    struct row_head head = {.size = 0};
+    rows__head_number(&head, clock->now_ms);
+    rows__head_number(&head, context->time.epoch);
+    rows__head_number(&head, context->time.ms);
+    return kv_put(context->batch, key_str(&key), rows__head_str(&head), context->diag);
+}
+
+/* --- rows --- */
+
+struct lease {
+    int64_t id;
+    bool exists;
+    int64_t ttl; /* 0: there is no such lease, or it is being revoked */
+    uint64_t expiry_ms;
+};
+
+static status lease_get(struct coord_context *context, int64_t id, struct lease *out)
+{
+    struct key key = key_etcd_lease((uint64_t)id);
+    struct str row;
+    *out = (struct lease){.id = id};
+    TRY(kv_get(context->view, key_str(&key), context->diag, &row, &out->exists));
+    if (!out->exists)
+        return OK;
+    struct cursor at = cursor_of(row);
+    out->ttl = (int64_t)cursor_varint(&at);
+    out->expiry_ms = cursor_varint(&at);
+    return at.failed ? rows__corrupt(context, "a lease") : OK;
+}
+
+static status lease_unfile(struct coord_context *context, const struct lease *lease)
+{
+    struct key due = key_etcd_due(lease->expiry_ms, (uint64_t)lease->id);
+    return lease->exists ? kv_delete(context->batch, key_str(&due), context->diag) : OK;
+}
+
+static status lease_put(struct coord_context *context, const struct lease *before, int64_t ttl,
+                        uint64_t expiry_ms)
+{
+    struct key key = key_etcd_lease((uint64_t)before->id);
+    struct key due = key_etcd_due(expiry_ms, (uint64_t)before->id);
+    struct row_head head = {.size = 0};
+    rows__head_number(&head, (uint64_t)ttl);
+    rows__head_number(&head, expiry_ms);
+    TRY(lease_unfile(context, before));
+    TRY(kv_put(context->batch, key_str(&due), STR(""), context->diag));
+    return kv_put(context->batch, key_str(&key), rows__head_str(&head), context->diag);
+}
+
+status lease__check(struct coord_context *context, int64_t id)
+{
+    struct lease lease;
+    TRY(lease_get(context, id, &lease));
+    return lease.ttl > 0 ? OK : coord__refuse(context, COORD_ERROR_LEASE_NOT_FOUND);
+}
+
+status lease__attach(struct coord_context *context, struct str name, int64_t from, int64_t to)
+{
+    if (from != 0 && from != to) {
+        struct key key = key_etcd_attached((uint64_t)from, name);
+        TRY(kv_delete(context->batch, key_str(&key), context->diag));
+    }
+    if (to == 0 || from == to)
+        return OK;
+    struct key key = key_etcd_attached((uint64_t)to, name);
+    return kv_put(context->batch, key_str(&key), STR(""), context->diag);
+}
+
+/* Takes the keys while *bytes_left is above 0, and counts it down. */
+static status read_keys(struct coord_context *context, struct kv_cursor *cursor,
+                        int64_t *bytes_left, struct buf *names, bool *out_more)
+{
+    for (;;) {
+        struct str key;
+        struct str row;
+        TRY(kv_next(cursor, context->diag, &key, &row, out_more));
+        if (!*out_more || *bytes_left <= 0)
+            return OK;
+        struct str name = arena_copy(context->arena, str_from_pos(key, KEY_ETCD_HEAD + 8));
+        buf_append(names, &name, sizeof(name));
+        if (name.data == NULL || names->failed != STATUS_OK)
+            return coord__no_memory(context);
+        *bytes_left -= DELETION_BYTES + 4 * (int64_t)name.size;
+    }
+}
+
+static status keys_within(struct coord_context *context, int64_t id, int64_t *bytes_left,
+                          struct coord_names *out, bool *out_more)
+{
+    struct key prefix = key_etcd_attached((uint64_t)id, STR(""));
+    struct kv_cursor *cursor = NULL;
+    struct buf names;
+    buf_init(&names, context->arena, SIZE_MAX);
+    TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
+    status result = read_keys(context, cursor, bytes_left, &names, out_more);
+    kv_close(cursor);
+    *out = (struct coord_names){(void *)names.data, names.size / sizeof(struct str)};
+    return result;
+}
+
+status coord_lease_keys(struct coord_context *context, int64_t id, struct coord_names *out)
+{
+    int64_t bytes_left = INT64_MAX;
+    bool more = false;
+    return keys_within(context, id, &bytes_left, out, &more);
+}
+
+/* The first leases that expire at `until_ms` or before, soonest first. */
+static status list_due(struct coord_context *context, uint64_t until_ms, size_t count_max,
+                       struct coord_leases *out)
+{
+    struct key from = key_etcd_due(0, 0);
+    struct key to = key_etcd_due(until_ms + 1, 0);
+    struct kv_cursor *cursor = NULL;
+    struct buf leases;
+    bool found = true;
+    status result = OK;
+    buf_init(&leases, context->arena, SIZE_MAX);
+    TRY(kv_scan(context->view, context->arena, key_str(&from), key_str(&to), context->diag,
+                &cursor));
+    for (size_t count = 0; count < count_max; count++) {
+        struct str key;
+        struct str row;
+        result = kv_next(cursor, context->diag, &key, &row, &found);
+        if (!is_ok(result) || !found)
+            break;
+        const struct coord_lease lease = {.id = (int64_t)key_read_u64(key, KEY_ETCD_HEAD + 8)};
+        buf_append(&leases, &lease, sizeof(lease));
+    }
+    kv_close(cursor);
+    *out = (struct coord_leases){(void *)leases.data, leases.size / sizeof(struct coord_lease)};
+    return is_ok(result) && leases.failed != STATUS_OK ? coord__no_memory(context) : result;
+}
+
+/* --- requests --- */
+
+static uint64_t promised_ms(const struct clock *clock, int64_t ttl)
+{
+    return clock->now_ms + (uint64_t)ttl * 1000;
+}
+
+static status grant(struct coord_context *context, const struct coord_lease *request,
+                    struct coord_lease_response *out)
+{
+    struct lease lease = {.exists = true};
+    struct clock clock;
+    int64_t ttl = request->ttl < COORD_TTL_MIN ? COORD_TTL_MIN : request->ttl;
+    if (ttl > ttl_max)
+        return coord__refuse(context, COORD_ERROR_LEASE_TTL_TOO_LARGE);
+    if (request->id != 0)
+        TRY(lease_get(context, request->id, &lease));
+    while (request->id == 0 && (lease.exists || lease.id == 0))
+        TRY(lease_get(context, (int64_t)(prng_u64(context->prng) >> 1), &lease));
+    if (lease.exists)
+        return coord__refuse(context, COORD_ERROR_LEASE_EXISTS);
+    TRY(clock_read(context, &clock));
+    TRY(lease_put(context, &lease, ttl, promised_ms(&clock, ttl) + COORD_LEASE_SLACK_MS));
+    out->id = lease.id;
+    out->ttl = ttl;
+    return clock_save(context, &clock);
+}
+
+static status renew(struct coord_context *context, const struct coord_leases *request,
+                    struct coord_leases *out)
+{
+    struct clock clock;
+    bool saves = false;
+    *out = (struct coord_leases){
+        ARENA_ARRAY(context->arena, struct coord_lease, request->count + 1), request->count};
+    if (out->items == NULL)
+        return coord__no_memory(context);
+    TRY(clock_read(context, &clock));
+    for (size_t i = 0; i < request->count; i++) {
+        struct lease lease;
+        TRY(lease_get(context, request->items[i].id, &lease));
+        out->items[i] = (struct coord_lease){.id = lease.id, .ttl = lease.ttl};
+        uint64_t until_ms = promised_ms(&clock, lease.ttl);
+        if (lease.ttl == 0 || (clock.is_claimed && lease.expiry_ms > until_ms))
+            continue;
+        TRY(lease_put(context, &lease, lease.ttl, until_ms + COORD_LEASE_SLACK_MS));
+        saves = true;
+    }
+    return saves ? clock_save(context, &clock) : OK;
+}
+
+static status time_left(struct coord_context *context, const struct coord_lease *request,
+                        struct coord_lease_response *out)
+{
+    struct lease lease;
+    struct clock clock;
+    TRY(lease_get(context, request->id, &lease));
+    TRY(clock_read(context, &clock));
+    uint64_t end_ms = clock.now_ms + COORD_LEASE_SLACK_MS + 1;
+    out->id = request->id;
+    out->granted_ttl = lease.ttl;
+    out->ttl = lease.ttl == 0 ? -1 : (int64_t)((u64_max(lease.expiry_ms, end_ms) - end_ms) / 1000);
+    return request->keys && lease.ttl > 0 ? coord_lease_keys(context, lease.id, &out->keys) : OK;
+}
+
+static status remove_lease(struct coord_space *space, const struct lease *lease,
+                           int64_t *bytes_left, bool *out_more)
+{
+    struct coord_context *context = space->context;
+    struct key key = key_etcd_lease((uint64_t)lease->id);
+    struct coord_names names;
+    TRY(keys_within(context, lease->id, bytes_left, &names, out_more));
+    for (size_t i = 0; i < names.count; i++)
+        TRY(write__delete_key(space, names.items[i]));
+    if (*out_more)
+        return lease_put(context, lease, 0, 0);
+    TRY(lease_unfile(context, lease));
+    return kv_delete(context->batch, key_str(&key), context->diag);
+}
+
+static status revoke(struct coord_space *space, int64_t id, bool *out_more)
+{
+    struct lease lease;
+    int64_t bytes_left = ENTRY_BYTES_MAX;
+    TRY(lease_get(space->context, id, &lease));
+    if (!lease.exists)
+        return coord__refuse(space->context, COORD_ERROR_LEASE_NOT_FOUND);
+    return remove_lease(space, &lease, &bytes_left, out_more);
+}
+
+static status run(struct coord_space *space, const struct coord_request *request,
+                  struct coord_response *out)
+{
+    struct coord_context *context = space->context;
+    switch (request->kind) {
+    case COORD_LEASE_GRANT: return grant(context, &request->lease, &out->lease);
+    case COORD_LEASE_REVOKE: return revoke(space, request->lease.id, &out->is_unfinished);
+    case COORD_LEASE_RENEW: return renew(context, &request->renew, &out->leases.leases);
+    case COORD_LEASE_TIME: return time_left(context, &request->lease, &out->lease);
+    default: return list_due(context, UINT64_MAX - 1, SIZE_MAX, &out->leases.leases);
+    }
+}
+
+status lease__run(struct coord_space *space, const struct coord_request *request,
+                  struct coord_response *out)
+{
+    TRY(run(space, request, out));
+    out->lease.header.revision = space__now(space); /* every response begins with its header */
+    return OK;
+}
+
+status lease__finish(struct coord_context *context, int64_t id, struct coord_response *response)
+{
+    struct coord_space space;
+    struct lease lease;
+    int64_t bytes_left = ENTRY_BYTES_MAX;
+    TRY(space__open(context, &space));
+    TRY(lease_get(context, id, &lease));
+    response->is_unfinished = false;
+    if (lease.exists && lease.ttl == 0) /* else its expiry has done the rest */
+        TRY(remove_lease(&space, &lease, &bytes_left, &response->is_unfinished));
+    response->lease.header.revision = space__now(&space);
+    return space.changes > 0 ? space__save(&space) : OK;
+}
+
+/* --- expiry --- */
+
+status coord_expiry_is_due(struct coord_context *context, bool *out)
+{
+    struct clock clock;
+    struct coord_leases first;
+    TRY(clock_read(context, &clock));
+    bool saves = !clock.is_claimed || clock.unsaved_ms >= COORD_CLOCK_SAVE_MS;
+    TRY(list_due(context, saves ? UINT64_MAX - 1 : clock.now_ms, 1, &first));
+    *out = first.count > 0;
+    return OK;
+}
+
+status coord_expire(struct coord_context *context)
+{
+    struct coord_space space;
+    struct coord_leases due;
+    struct clock clock;
+    int64_t bytes_left = ENTRY_BYTES_MAX;
+    bool more = false;
+    context->view = kv_batch_reader(context->batch);
+    TRY(space__open(context, &space));
+    TRY(clock_read(context, &clock));
+    TRY(list_due(context, clock.now_ms, EXPIRIES_MAX, &due));
+    int64_t before = space.revision;
+    /* Each lease gets the same room as in a revocation, so an entry is at most half larger. */
+    for (size_t i = 0; i < due.count && bytes_left > ENTRY_BYTES_MAX / 2; i++) {
+        struct lease lease;
+        int64_t own_left = ENTRY_BYTES_MAX;
+        TRY(lease_get(context, due.items[i].id, &lease));
+        TRY(remove_lease(&space, &lease, &own_left, &more));
+        bytes_left -= ENTRY_BYTES_MAX - own_left;
+        space.revision = space__now(&space);
+        space.changes = 0;
+    }
+    if (space.revision != before)
+        TRY(space__save(&space));
+    return clock_save(context, &clock);
+}
