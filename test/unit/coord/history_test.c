@@ -159,7 +159,8 @@ static void random_compact(struct coord_fixture *fixture, struct model *model, s
         fixture_clean(fixture, 1 + (uint32_t)prng_below(prng, 8));
 }
 
-/* After the newest revision is compacted only what is live is left. */
+/* After the newest revision is compacted only what is live is left, if that revision is a
+ * put: its own changes stay (C4). */
 static void check_nothing_is_left(struct coord_fixture *fixture, struct model *model)
 {
     struct coord_request request = compact_of(model->newest);
@@ -196,6 +197,7 @@ static void run_history(uint64_t seed)
         check_range(&fixture, &model, &prng);
         check_range(&fixture, &model, &prng);
     }
+    random_put(&fixture, &model, &prng);
     check_nothing_is_left(&fixture, &model);
     fixture_close(&fixture);
 }

@@ -220,7 +220,12 @@ static void test_compact(void **state)
     fixture_clean(*state, 100);
     get.range.revision = 0;
     EXPECT(*state, get, "rev 5 count 1: a=3@2,4,2");
-    assert_int_equal(fixture_rows(*state), 3); /* counters, a live, a's value */
+    assert_int_equal(fixture_rows(*state), 4); /* counters, a live, a's value, b's deletion (C4) */
+    put(*state, "a", "4");
+    compact = compact_of(6);
+    EXPECT(*state, compact, "rev 6");
+    fixture_clean(*state, 100);
+    assert_int_equal(fixture_rows(*state), 3);
 }
 
 static void test_compact_at_zero_works_once(void **state)

@@ -197,6 +197,12 @@ static void test_overlaps_that_are_allowed(void **state)
     struct coord_request compact = compact_of(4);
     EXPECT(*state, compact, "rev 4");
     fixture_clean(*state, 1);
+    assert_int_equal(fixture_rows(*state), 6); /* counters, d, and x until the next step (C4) */
+    struct coord_request later = put_of("d", "2");
+    compact = compact_of(5);
+    EXPECT(*state, later, "rev 5");
+    EXPECT(*state, compact, "rev 5");
+    fixture_clean(*state, 1);
     assert_int_equal(fixture_rows(*state), 3); /* counters and d */
 }
 
