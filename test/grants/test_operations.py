@@ -25,6 +25,9 @@ ELSEWHERE = {
     "identity.the_first_token_works_once": "ACCESS_STATUS ACCESS_LOGIN ACCESS_INIT",
     "identity.the_admin_port": "CLUSTER_SHOW CLUSTER_CHANGE SNAPSHOT_TAKE PROBE",
     "engines.etcdctl": "ETCD_AUTHENTICATE",
+    "etcd_streams.a_revocation_ends_a_watch": "KEY_WATCH",
+    "etcd_streams.locks_and_elections": "KEY_LOCK",
+    "etcd_streams.the_lease_of_another_user": "LEASE_GRANT LEASE_RENEW LEASE_REVOKE LEASE_SHOW",
     "engines.every_call_of_etcd": "KEY_RANGE KEY_PUT KEY_DELETE KEY_TRANSACTION KEY_COMPACT "
                                   "ETCD_MEMBER_LIST ETCD_STATUS ETCD_ALARM"}
 
