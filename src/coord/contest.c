@@ -83,7 +83,7 @@ struct contest_place contest_place_of(struct contender *contender,
         contender->revision = found->items[0].create_revision;
         return (struct contest_place){.state = CONTEST_RETURNED, .value = found->items[0].value};
     }
-    if (contender->revision == 0)
+    if (answer->succeeded && parts->count == 2) /* contest_enter has made the key */
         contender->revision = answer->header.revision;
     if (found->count > 0)
         return (struct contest_place){.state = CONTEST_WAITS, .before = found->items[0].key};

@@ -13,6 +13,8 @@
 
 /* About the bytes that the rows of a deletion add to an entry, besides four times its key. */
 enum { DELETION_BYTES = 160, ENTRY_BYTES_MAX = 4 << 20, EXPIRIES_MAX = 1000 };
+/* The slack that a renewal always leaves, for a leader whose clock is a little fast. */
+enum { SPARE_MS = 50 };
 static const int64_t ttl_max = INT64_C(9000000000);
 
 /* --- the clock --- */
@@ -162,11 +164,12 @@ status coord_lease_keys(struct coord_context *context, int64_t id, struct coord_
     return keys_within(context, id, &bytes_left, out, &more);
 }
 
-/* The first leases that expire at `until_ms` or before, soonest first. */
-static status list_due(struct coord_context *context, uint64_t until_ms, size_t count_max,
-                       struct coord_leases *out)
+/* The first leases that expire from `from_ms` to `until_ms`, soonest first. Those that are being
+ * revoked expire at 0. */
+static status list_due(struct coord_context *context, uint64_t from_ms, uint64_t until_ms,
+                       size_t count_max, struct coord_leases *out)
 {
-    struct key from = key_etcd_due(0, 0);
+    struct key from = key_etcd_due(from_ms, 0);
     struct key to = key_etcd_due(until_ms + 1, 0);
     struct kv_cursor *cursor = NULL;
     struct buf leases;
@@ -232,7 +235,7 @@ static status renew(struct coord_context *context, const struct coord_leases *re
         TRY(lease_get(context, request->items[i].id, &lease));
         out->items[i] = (struct coord_lease){.id = lease.id, .ttl = lease.ttl};
         uint64_t until_ms = promised_ms(&clock, lease.ttl);
-        if (lease.ttl == 0 || (clock.is_claimed && lease.expiry_ms > until_ms))
+        if (lease.ttl == 0 || (clock.is_claimed && lease.expiry_ms >= until_ms + SPARE_MS))
             continue;
         TRY(lease_put(context, &lease, lease.ttl, until_ms + COORD_LEASE_SLACK_MS));
         saves = true;
@@ -288,7 +291,7 @@ static status run(struct coord_space *space, const struct coord_request *request
     case COORD_LEASE_REVOKE: return revoke(space, request->lease.id, &out->is_unfinished);
     case COORD_LEASE_RENEW: return renew(context, &request->renew, &out->leases.leases);
     case COORD_LEASE_TIME: return time_left(context, &request->lease, &out->lease);
-    default: return list_due(context, UINT64_MAX - 1, SIZE_MAX, &out->leases.leases);
+    default: return list_due(context, 1, UINT64_MAX - 1, SIZE_MAX, &out->leases.leases);
     }
 }
 
@@ -322,7 +325,7 @@ status coord_expiry_is_due(struct coord_context *context, bool *out)
     struct coord_leases first;
     TRY(clock_read(context, &clock));
     bool saves = !clock.is_claimed || clock.unsaved_ms >= COORD_CLOCK_SAVE_MS;
-    TRY(list_due(context, saves ? UINT64_MAX - 1 : clock.now_ms, 1, &first));
+    TRY(list_due(context, 0, saves ? UINT64_MAX - 1 : clock.now_ms, 1, &first));
     *out = first.count > 0;
     return OK;
 }
@@ -337,7 +340,7 @@ status coord_expire(struct coord_context *context)
     context->view = kv_batch_reader(context->batch);
     TRY(space__open(context, &space));
     TRY(clock_read(context, &clock));
-    TRY(list_due(context, clock.now_ms, EXPIRIES_MAX, &due));
+    TRY(list_due(context, 0, clock.now_ms, EXPIRIES_MAX, &due));
     int64_t before = space.revision;
     /* Each lease gets the same room as in a revocation, so an entry is at most half larger. */
     for (size_t i = 0; i < due.count && bytes_left > ENTRY_BYTES_MAX / 2; i++) {

@@ -16,7 +16,7 @@
 enum {
     COORD_TTL_MIN = 2,
     COORD_CLOCK_SAVE_MS = 1000,
-    /* A lease lasts so much longer than promised. Renewals within this time write nothing. */
+    /* A lease lasts so much longer than promised. Renewals soon after another write nothing. */
     COORD_LEASE_SLACK_MS = 250,
     COORD_TIMER_STEP_MAX_MS = 1000 /* a longer gap between two readings was a pause */
 };

@@ -138,6 +138,7 @@ static bool add(struct watch_stream *stream, int64_t id, struct str key,
         return false;
     *place_of(stream, id) = watcher;
     stream->count++;
+    (void)watch_collect(stream); /* W1: if it begins in the past, it is due at once */
     return true;
 }
 

@@ -134,7 +134,7 @@ static struct watch_span *span_for(struct watch_hub *hub, struct str key, struct
 static bool note(struct watcher *watcher, struct watch_interval hit)
 {
     struct ring *noted = &watcher->stream->noted;
-    if (hit.last < watcher->start)
+    if (hit.last < watcher->start || hit.last < hit.first)
         return false;
     watcher->note.last = hit.last;
     if (ring_is_linked(&watcher->in_noted))
@@ -220,9 +220,11 @@ static void hit_all(struct hits *hits, struct watch_span *span, struct watch_int
     }
 }
 
-static void note_all(const struct hits *hits)
+/* After a failure the hits may reach into a revision that the next advance reads again. */
+static void note_all(const struct hits *hits, int64_t position)
 {
     for (struct watch_span *span = hits->first; span != NULL; span = span->hit_next) {
+        span->hit.last = span->hit.last < position ? span->hit.last : position;
         for (struct ring *at = span->watchers.next; at != &span->watchers; at = at->next) {
             struct watcher *watcher = CONTAINER_OF(at, struct watcher, in_span);
             if (note(watcher, span->hit))
@@ -269,7 +271,7 @@ status watch_hub_advance(struct watch_hub *hub, struct coord_context *context, b
     TRY(coord_revisions(context->view, context->diag, &state));
     hub__lock(hub, true);
     status result = advance(hub, context, &state, &hits);
-    note_all(&hits);
+    note_all(&hits, hub->position);
     *out_more = hub->root != NULL && hub->position < state.newest;
     hub__lock(hub, false);
     return result;
