@@ -6,7 +6,8 @@
 
 void fixture_open(struct coord_fixture *fixture)
 {
-    *fixture = (struct coord_fixture){.index = 0};
+    *fixture = (struct coord_fixture){.time = {.epoch = 1}};
+    prng_init(&fixture->prng, 1);
     arena_init(&fixture->arena, allocator_heap(), UINT64_C(1) << 30);
     ASSERT(is_ok(mem_store_open(allocator_heap(), &fixture->diag, &fixture->store)));
 }
@@ -34,11 +35,41 @@ static void apply(struct coord_fixture *fixture, const struct kv_batch *batch)
     ASSERT(is_ok(kv_store_apply(fixture->store, &entry, 1, &fixture->diag)));
 }
 
+void fixture_begin(struct coord_fixture *fixture, bool writes, struct coord_visit *out)
+{
+    ASSERT(is_ok(kv_store_snapshot(fixture->store, &fixture->diag, &out->snapshot)));
+    struct kv_reader *view = &out->snapshot->reader;
+    out->context = (struct coord_context){
+        .view = view, .arena = &fixture->arena, .time = fixture->time, .prng = &fixture->prng};
+    if (writes)
+        ASSERT(is_ok(kv_batch_create(&fixture->arena, view, NULL, &out->context.batch)));
+}
+
+void fixture_end(struct coord_fixture *fixture, struct coord_visit *visit)
+{
+    if (visit->context.batch != NULL)
+        apply(fixture, visit->context.batch);
+    kv_snapshot_close(visit->snapshot);
+}
+
+void fixture_small_arena(struct arena *arena, size_t bytes)
+{
+    arena_init(arena, allocator_heap(), SIZE_MAX / 2);
+    char *memory = arena_alloc(arena, bytes + 16);
+    ASSERT(memory != NULL);
+    arena->next = memory;
+    arena->end = memory + bytes;
+    arena->budget_bytes = arena->used_bytes;
+}
+
 static status evaluate(struct coord_fixture *fixture, struct kv_snapshot *snapshot,
                        const struct coord_request *request, struct coord_response *out)
 {
-    struct coord_context context = {
-        .view = &snapshot->reader, .arena = &fixture->arena, .diag = &fixture->diag};
+    struct coord_context context = {.view = &snapshot->reader,
+                                    .arena = &fixture->arena,
+                                    .diag = &fixture->diag,
+                                    .time = fixture->time,
+                                    .prng = &fixture->prng};
     status result = coord_check(&context, request);
     if (is_ok(result) && coord_is_write(request)) {
         ASSERT(is_ok(kv_batch_create(&fixture->arena, &snapshot->reader, NULL, &context.batch)));

@@ -15,6 +15,8 @@ struct coord_fixture {
     struct diag diag;
     uint64_t index;
     enum coord_error error; /* of the last request */
+    struct coord_time time; /* the leader's timer */
+    struct prng prng;
 };
 void fixture_open(struct coord_fixture *fixture);
 void fixture_close(struct coord_fixture *fixture);
@@ -24,6 +26,15 @@ status fixture_run(struct coord_fixture *fixture, const struct coord_request *re
                    struct coord_response *out);
 /* Removes what compaction left, `rows` at a time; returns the number of steps. */
 int fixture_clean(struct coord_fixture *fixture, uint32_t rows);
+/* A context over the present state, with a batch if it `writes`. fixture_end applies that. */
+struct coord_visit {
+    struct kv_snapshot *snapshot;
+    struct coord_context context;
+};
+void fixture_begin(struct coord_fixture *fixture, bool writes, struct coord_visit *out);
+void fixture_end(struct coord_fixture *fixture, struct coord_visit *visit);
+/* Makes an arena that gives exactly so many bytes, a multiple of 16. */
+void fixture_small_arena(struct arena *arena, size_t bytes);
 /* Rows in the store. */
 uint64_t fixture_rows(const struct coord_fixture *fixture);
 /* Runs it and writes the answer as text. */

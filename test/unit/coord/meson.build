@@ -4,7 +4,7 @@ coord_fixture = static_library('coord_fixture', 'coord_fixture.c',
 coord_fixture_dep = declare_dependency(link_with: coord_fixture,
   include_directories: include_directories('.'), dependencies: [coord_dep, kv_dep, base_dep])
 
-foreach name : ['kv', 'txn', 'history']
+foreach name : ['kv', 'txn', 'history', 'lease', 'watch', 'contest']
   test('coord-' + name,
     executable('coord_' + name + '_test', name + '_test.c',
       dependencies: [coord_fixture_dep, test_support_dep, cmocka_dep]),
