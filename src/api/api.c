@@ -16,7 +16,8 @@ bool api_streams_body(void *context, const struct http_exchange *exchange)
 
 bool api_is_login(const struct http_exchange *exchange)
 {
-    return etcd_is_login(exchange) || token_is_request(exchange) || manage_is_login(exchange);
+    return etcd_is_login(exchange) || token_is_request(exchange) || manage_is_login(exchange) ||
+           etcd_is_probe(exchange);
 }
 
 void api_handle(void *context, struct http_exchange *exchange)
@@ -24,6 +25,8 @@ void api_handle(void *context, struct http_exchange *exchange)
     struct api *api = context;
     if (etcd_is_request(exchange))
         etcd_handle(&api->etcd, exchange);
+    else if (etcd_is_probe(exchange))
+        etcd_probe(&api->etcd, exchange);
     else if (!manage_handle(api, exchange) && !token_handle(&api->checking, exchange))
         rest_handle(api, exchange);
 }

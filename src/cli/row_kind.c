@@ -120,6 +120,7 @@ static const char *etcd_text(char kind)
     case 'a': return "keys of leases";
     case 'd': return "leases by their expiry";
     case 't': return "clock of leases";
+    case 'm': return "alarms";
     default: return "";
     }
 }

@@ -4,13 +4,15 @@
  * coord_internal.h - the rows of etcd's key space, and the functions of each file in coord/.
  *
  * Rows (kv/keys.h); integers are varints:
- *   E c  revision, compacted + 1, cleaned, [1: the changes of revision `cleaned` are kept]
+ *   E c  revision, compacted + 1, cleaned, [1: the changes of revision `cleaned` are kept],
+ *        [bit 1 << type for each type of alarm that is raised]
  *   E k  create revision, mod revision, its sub, version, lease
  *   E h  the revision that replaced it, then the bytes of its E k row
  *   E r  kind (byte: 1 put, 2 delete), revision and sub of the version before (0, 0: none),
  *        [create revision, version, lease of a put], size of the key, key, value
  *   E l  granted seconds (0: it is being revoked), expiry by the clock of leases
  *   E t  that clock in milliseconds, and the epoch and reading of the timer that last moved it
+ *   E m  member and type of each alarm
  *   E a, E d  nothing
  *
  * C1  A value is written once, in its E r row, whatever happens to the key later.
@@ -32,6 +34,7 @@ struct coord_space {
     int64_t compacted; /* -1: never */
     int64_t cleaned;
     bool keeps_cleaned; /* see C4; false in a state that was last cleaned by version 0.2 */
+    uint32_t alarms;    /* as in the row */
     uint32_t changes;   /* made by this request; also the next sub */
 };
 static inline int64_t space__now(const struct coord_space *space)
@@ -133,6 +136,9 @@ status compact__run(struct coord_space *space, const struct coord_compact *reque
                     struct coord_response *out);
 status compact__finish(struct coord_context *context, const struct coord_compact *request,
                        bool *out_more);
+
+/* alarm.c: refuses a change that an alarm forbids. */
+status alarm__check(const struct coord_space *space, const struct coord_request *request);
 
 /* lease.c */
 status lease__run(struct coord_space *space, const struct coord_request *request,

@@ -50,6 +50,8 @@ static status run_and_save(struct coord_space *space, const struct coord_request
                            struct coord_response *out)
 {
     int64_t compacted = space->compacted;
+    if (space->alarms != 0)
+        TRY(alarm__check(space, request));
     TRY(run(space, request, out));
     bool changed = space->changes > 0 || space->compacted != compacted;
     return changed ? space__save(space) : OK;

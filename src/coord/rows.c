@@ -81,6 +81,7 @@ status space__open(struct coord_context *context, struct coord_space *out)
     out->compacted = (int64_t)cursor_varint(&at) - 1;
     out->cleaned = (int64_t)cursor_varint(&at);
     out->keeps_cleaned = cursor_left(&at) > 0 && cursor_varint(&at) == 1;
+    out->alarms = cursor_left(&at) > 0 ? (uint32_t)cursor_varint(&at) : 0;
     return at.failed ? rows__corrupt(context, "counters") : OK;
 }
 
@@ -91,8 +92,10 @@ status space__save(const struct coord_space *space)
     rows__head_number(&head, (uint64_t)space__now(space));
     rows__head_number(&head, (uint64_t)(space->compacted + 1));
     rows__head_number(&head, (uint64_t)space->cleaned);
-    if (space->keeps_cleaned)
-        rows__head_number(&head, 1);
+    if (space->keeps_cleaned || space->alarms != 0)
+        rows__head_number(&head, space->keeps_cleaned);
+    if (space->alarms != 0)
+        rows__head_number(&head, space->alarms);
     return kv_put(space->context->batch, key_str(&key), rows__head_str(&head),
                   space->context->diag);
 }

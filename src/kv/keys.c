@@ -285,6 +285,11 @@ struct key key_etcd_clock(void)
     return etcd_key('t');
 }
 
+struct key key_etcd_alarms(void)
+{
+    return etcd_key('m');
+}
+
 struct key key_etcd_live_from(struct str name)
 {
     struct key key = etcd_key('k');

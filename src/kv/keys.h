@@ -60,6 +60,7 @@
  *   E a <lease:u64> <key>                 the keys of a lease
  *   E d <expiry_ms:u64> <lease:u64>       leases by their expiry
  *   E t                                   the clock of leases
+ *   E m                                   alarms
  *   J c                                   jobs: counters; <text> below ends with a zero byte
  *   J j <name>                            definition of a job
  *   J o <event text> <name>               definitions that wait for an event
@@ -244,6 +245,7 @@ struct key key_etcd_lease(uint64_t lease);                     /* E l */
 struct key key_etcd_attached(uint64_t lease, struct str name); /* E a; no name: the prefix */
 struct key key_etcd_due(uint64_t expiry_ms, uint64_t lease);   /* E d */
 struct key key_etcd_clock(void);                               /* E t */
+struct key key_etcd_alarms(void);                              /* E m */
 /* Bounds of a scan: the first row that a key >= name could have. `name` may be of any size. */
 struct key key_etcd_live_from(struct str name);
 struct key key_etcd_past_from(struct str name);

@@ -25,6 +25,7 @@ status etcd_open(struct etcd *etcd, const struct checking *checking,
         ASSERT(i < ETCD_METHODS_MAX);
         etcd->route_labels[i] = metrics_label(checking->metrics, LABEL_HTTP_ROUTE, method->path);
     }
+    etcd->probe_label = metrics_label(checking->metrics, LABEL_HTTP_ROUTE, STR("/{probe}"));
     TRY(etcd__deadlines_open(etcd->env, diag, &etcd->deadlines));
     return etcd_keeper_open(etcd, diag, &etcd->keeper);
 }

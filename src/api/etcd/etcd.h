@@ -30,6 +30,7 @@ struct etcd {
     struct etcd_deadlines *deadlines;
     struct etcd_keeper *keeper;
     uint32_t route_labels[ETCD_METHODS_MAX];
+    uint32_t probe_label;
     /* For the headers of answers, which name the node that answered. They never change once they
      * are set. cluster_id is set last, and is 0 until then. */
     atomic_uint_least64_t cluster_id;
@@ -49,9 +50,12 @@ void etcd_close(struct etcd *etcd);
 bool etcd_is_request(const struct http_exchange *exchange);
 /* Whether its client may go on sending: the handler must get it before its end. */
 bool etcd_streams_body(const struct http_exchange *exchange);
-/* Whether it turns a password into a token. */
+/* Whether its method needs no identity: a login, or a probe. */
 bool etcd_is_login(const struct http_exchange *exchange);
 /* An http_handler for such requests; `context` is a struct etcd that outlives the server. */
 void etcd_handle(void *context, struct http_exchange *exchange);
+/* etcd_probe.c: /version, /health and the like, which need no identity. */
+bool etcd_is_probe(const struct http_exchange *exchange);
+void etcd_probe(struct etcd *etcd, struct http_exchange *exchange);
 /* etcd_answer.c: answers with a failure of status.def, with etcd's text for it. */
 void etcd_refuse(struct http_exchange *exchange, int32_t code, const struct diag *diag);

@@ -57,7 +57,7 @@ static void read_ready(struct http_exchange *exchange)
     etcd__answer(exchange);
 }
 
-static void start_read(struct etcd_call *call)
+void etcd__read(struct etcd_call *call)
 {
     call->read.borrows = true; /* the answer is copied out of the snapshot at once */
     uint64_t deadline_ns = grpc_deadline_ns(call->exchange);
@@ -230,7 +230,7 @@ static void run(struct etcd_call *call, struct str body)
     else if (writes)
         etcd__write(call, body);
     else
-        start_read(call);
+        etcd__read(call);
 }
 
 void etcd__call(struct etcd *etcd, const struct etcd_method *method, struct http_exchange *exchange)

@@ -46,6 +46,8 @@ void etcd__call(struct etcd *etcd, const struct etcd_method *method,
 status etcd__change_open(const struct etcd_call *call, struct str body, struct arena *arena,
                          struct diag *diag, struct etcd_change *out);
 size_t etcd__response_size(const struct etcd_method *method);
+/* Calls call->method->read with a snapshot as fresh as call->read.read asks, and answers. */
+void etcd__read(struct etcd_call *call);
 /* Carries out call->method->write, here or on the leader, and answers. */
 void etcd__write(struct etcd_call *call, struct str body);
 /* Passes the call on to the leader, which then runs it from the start. */

@@ -2,7 +2,7 @@
 /*
  * etcd_cluster.c - the members and their state, in the form of etcd's API.
  */
-#include "api/etcd/etcd_call.h"
+#include "api/etcd/etcd_operations.h"
 #include "raft/raft_config.h"
 
 struct etcd_member {
@@ -34,17 +34,43 @@ static const struct wire_message etcd_member_list_response = WIRE_TABLE(
     WIRE_SUB(2, REPEATED, members, "members", member_message));
 #undef WIRE_TYPE
 
-static const struct wire_message list_request = WIRE_EMPTY("etcdserverpb.MemberListRequest");
+struct list_request {
+    bool linearizable;
+};
+#define WIRE_TYPE struct list_request
+static const struct wire_message list_request =
+    WIRE_TABLE("etcdserverpb.MemberListRequest", WIRE_FIELD(1, BOOL, linearizable, "linearizable"));
+#undef WIRE_TYPE
+
+const struct node_member_status *etcd__member(const struct node_status *node, uint64_t id)
+{
+    for (size_t i = 0; i < node->member_count; i++)
+        if (node->members[i].id == id)
+            return &node->members[i];
+    return NULL;
+}
+
+bool etcd__is_learner(const struct node_status *node, uint64_t id)
+{
+    const struct node_member_status *member = etcd__member(node, id);
+    return member != NULL && (member->roles & RAFT_LEARNER) != 0;
+}
+
+status etcd__node_status(struct etcd_call *call, struct node_status **out)
+{
+    *out = ARENA_NEW(call->exchange->arena, struct node_status);
+    if (*out == NULL)
+        return FAIL(&call->diag, NOMEM, "out of memory");
+    node_status(call->etcd->node, *out);
+    return OK;
+}
 
 /* The newest revision, and the node's status in the arena. */
 static status look(struct etcd_call *call, int64_t *out_revision, struct node_status **out_node)
 {
     struct kv_snapshot *snapshot = NULL;
     struct coord_revisions state = {.newest = 0};
-    *out_node = ARENA_NEW(call->exchange->arena, struct node_status);
-    if (*out_node == NULL)
-        return FAIL(&call->diag, NOMEM, "out of memory");
-    node_status(call->etcd->node, *out_node);
+    TRY(etcd__node_status(call, out_node));
     TRY(node_read(call->etcd->node, &call->diag, &snapshot));
     status result = coord_revisions(&snapshot->reader, &call->diag, &state);
     *out_revision = state.newest;
@@ -90,34 +116,41 @@ static void fill_member(struct http_exchange *exchange, const struct node_member
     urls[1] = peer_url(exchange->arena, from);
     *out = (struct etcd_member){
         .id = from->id,
-        .name = str_from(from->name),
+        .name = str_from(from->name[0] == '\0' ? "default" : from->name), /* none: "unstarted" */
         .client_urls = {.items = &urls[0], .count = urls[0].size > 0},
         .peer_urls = {.items = &urls[1], .count = urls[1].size > 0},
         .is_learner = (from->roles & RAFT_LEARNER) != 0,
     };
 }
 
-static void member_list(struct etcd_call *call, struct str body)
+static status fill_members(struct etcd_call *call, struct etcd_members *out)
 {
     struct http_exchange *exchange = call->exchange;
-    struct etcd_member_list answer = {.members = {.count = 0}};
     struct node_status *node = NULL;
-    (void)body; /* whether to answer linearizably; all nodes know the members */
-    if (!etcd__looked(call, &answer.header, &node))
-        return;
-    answer.header.revision = 0; /* etcd leaves it out here */
-    struct etcd_member *members =
-        arena_alloc(exchange->arena, sizeof(*members) * (node->member_count + 1));
-    struct str *urls = arena_alloc(exchange->arena, sizeof(*urls) * 2 * (node->member_count + 1));
-    if (members == NULL || urls == NULL) {
-        etcd_refuse(exchange, STATUS_NOMEM, NULL);
-        return;
-    }
+    TRY(etcd__node_status(call, &node));
+    struct str *urls = ARENA_ARRAY(exchange->arena, struct str, 2 * COUNTOF(node->members));
+    out->items = ARENA_ARRAY(exchange->arena, struct etcd_member, COUNTOF(node->members));
+    if (out->items == NULL || urls == NULL)
+        return FAIL(&call->diag, NOMEM, "out of memory");
     for (size_t i = 0; i < node->member_count; i++)
-        fill_member(exchange, &node->members[i], urls + 2 * i, &members[i]);
-    answer.members.items = members;
-    answer.members.count = node->member_count;
-    etcd__respond(call, &etcd_member_list_response, &answer);
+        fill_member(exchange, &node->members[i], urls + 2 * i, &out->items[i]);
+    out->count = node->member_count;
+    return OK;
+}
+
+static status list_members(struct etcd_call *call, struct access_context *access)
+{
+    struct etcd_member_list *response = call->change.response;
+    TRY(access_check_rule(access, NULL, NULL));
+    return fill_members(call, &response->members);
+}
+
+static void member_list(struct etcd_call *call, struct str body)
+{
+    const struct list_request *request = call->change.request;
+    (void)body;
+    call->read.read.consistency = request->linearizable ? NODE_LINEARIZABLE : NODE_STALE;
+    etcd__read(call);
 }
 
 static const struct etcd_method methods[] = {
@@ -126,6 +159,7 @@ static const struct etcd_method methods[] = {
      RULE_ETCD_MEMBER_LIST,
      &list_request,
      &etcd_member_list_response,
+     .read = list_members,
      .run = member_list},
 };
 const struct etcd_service etcd_cluster_service = {methods, COUNTOF(methods)};

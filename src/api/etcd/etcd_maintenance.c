@@ -2,11 +2,14 @@
 /*
  * etcd_maintenance.c - the Maintenance service.
  */
-#include "api/etcd/etcd_call.h"
+#include "api/etcd/etcd_operations.h"
 
-/* The release of etcd's API whose rules hold here; clients check it for features. */
-#define ETCD_API_VERSION "3.6.0+tarn-" TARN_VERSION
+#include <inttypes.h>
 
+struct downgrade_info {
+    bool enabled;
+    struct str target_version;
+};
 struct etcd_status {
     struct coord_header header;
     struct str version;
@@ -18,15 +21,16 @@ struct etcd_status {
     struct etcd_texts errors;
     int64_t db_size_in_use;
     bool is_learner;
+    struct str storage_version;
+    int64_t db_size_quota;
+    struct downgrade_info downgrade_info;
 };
-struct etcd_alarm_request {
-    int32_t action; /* 0 get, 1 activate, 2 deactivate */
-    uint64_t member_id;
-    int32_t alarm;
-};
-struct etcd_alarm_response {
-    struct coord_header header;
-};
+
+#define WIRE_TYPE struct downgrade_info
+static const struct wire_message downgrade_info =
+    WIRE_TABLE("etcdserverpb.DowngradeInfo", WIRE_FIELD(1, BOOL, enabled, "enabled"),
+               WIRE_FIELD(2, STRING, target_version, "targetVersion"));
+#undef WIRE_TYPE
 
 static const struct wire_message status_request = WIRE_EMPTY("etcdserverpb.StatusRequest");
 
@@ -38,58 +42,59 @@ static const struct wire_message etcd_status_response = WIRE_TABLE(
     WIRE_FIELD(6, UINT64, raft_term, "raftTerm"),
     WIRE_FIELD(7, UINT64, raft_applied_index, "raftAppliedIndex"),
     WIRE_FIELD(8, TEXTS, errors, "errors"), WIRE_FIELD(9, INT64, db_size_in_use, "dbSizeInUse"),
-    WIRE_FIELD(10, BOOL, is_learner, "isLearner"));
+    WIRE_FIELD(10, BOOL, is_learner, "isLearner"),
+    WIRE_FIELD(11, STRING, storage_version, "storageVersion"),
+    WIRE_FIELD(12, INT64, db_size_quota, "dbSizeQuota"),
+    WIRE_SUB(13, MESSAGE, downgrade_info, "downgradeInfo", downgrade_info));
 #undef WIRE_TYPE
 
-static const struct wire_enum alarm_action =
-    WIRE_VALUES("etcdserverpb.AlarmRequest.AlarmAction", "GET", "ACTIVATE", "DEACTIVATE");
-static const struct wire_enum alarm_type =
-    WIRE_VALUES("etcdserverpb.AlarmType", "NONE", "NOSPACE", "CORRUPT");
-#define WIRE_TYPE struct etcd_alarm_request
-static const struct wire_message etcd_alarm_request = WIRE_TABLE(
-    "etcdserverpb.AlarmRequest", WIRE_CHOICE(1, ENUM, action, "action", alarm_action),
-    WIRE_FIELD(2, UINT64, member_id, "memberID"), WIRE_CHOICE(3, ENUM, alarm, "alarm", alarm_type));
-#undef WIRE_TYPE
-
-#define WIRE_TYPE struct etcd_alarm_response
-static const struct wire_message etcd_alarm_response =
-    WIRE_TABLE("etcdserverpb.AlarmResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header));
-#undef WIRE_TYPE
-
-static void show_status(struct etcd_call *call, struct str body)
+static status list_errors(struct coord_context *context, const struct node_status *node,
+                          struct etcd_texts *out)
 {
-    struct etcd_status answer = {.version = STR(ETCD_API_VERSION)};
-    struct node_status *node = NULL;
-    (void)body; /* has no fields */
-    if (!etcd__looked(call, &answer.header, &node))
-        return;
-    answer.db_size = (int64_t)node->state_bytes;
-    answer.db_size_in_use = (int64_t)node->state_used_bytes;
-    answer.leader = node->leader_id;
-    answer.raft_index = node->commit_index;
-    answer.raft_term = node->term;
-    answer.raft_applied_index = node->applied_index;
-    etcd__respond(call, &etcd_status_response, &answer);
+    struct coord_alarms alarms;
+    TRY(etcd__alarms(context, node, &alarms));
+    out->items = ARENA_ARRAY(context->arena, struct str, alarms.count + 1);
+    if (out->items == NULL)
+        return FAIL(context->diag, NOMEM, "out of memory");
+    if (node->leader_id == 0)
+        out->items[out->count++] = STR("etcdserver: no leader");
+    for (size_t i = 0; i < alarms.count; i++)
+        out->items[out->count++] =
+            arena_printf(context->arena, "memberID:%" PRIu64 " alarm:%s ",
+                         alarms.items[i].member_id, etcd__alarm_name(alarms.items[i].type));
+    return OK;
 }
 
-/* There are no alarms here: a full disk refuses writes by itself, and accepts them when it has
- * space again. */
-static void show_alarms(struct etcd_call *call, struct str body)
+static status read_status(struct etcd_call *call, struct access_context *access)
 {
-    struct etcd_alarm_request request;
-    struct etcd_alarm_response answer = {0};
-    enum { ACTIVATE = 1 };
-    call->result =
-        wire_decode(&etcd_alarm_request, body, call->exchange->arena, &call->diag, &request);
-    if (!is_ok(call->result)) {
-        etcd__answer(call->exchange);
-    } else if (request.action == ACTIVATE) {
-        grpc_respond_error(call->exchange, GRPC_UNIMPLEMENTED,
-                           STR("tarn does not offer to raise alarms"));
-    } else {
-        etcd__fill_header(call, &answer.header);
-        etcd__respond(call, &etcd_alarm_response, &answer);
-    }
+    struct etcd_status *answer = call->change.response;
+    struct coord_context context = {
+        .view = access->catalog.view, .arena = call->exchange->arena, .diag = &call->diag};
+    struct coord_revisions revisions;
+    struct node_status *node = NULL;
+    TRY(access_check_rule(access, NULL, NULL));
+    TRY(etcd__node_status(call, &node));
+    TRY(coord_revisions(context.view, context.diag, &revisions));
+    *answer = (struct etcd_status){.header = {.revision = revisions.newest},
+                                   .version = STR(ETCD_VERSION "+tarn-" TARN_VERSION),
+                                   .db_size = (int64_t)node->state_bytes,
+                                   .leader = node->leader_id,
+                                   .raft_index = node->commit_index,
+                                   .raft_term = node->term,
+                                   .raft_applied_index = node->applied_index,
+                                   .db_size_in_use = (int64_t)node->state_used_bytes,
+                                   .is_learner = etcd__is_learner(node, node->node_id),
+                                   .storage_version = STR(ETCD_VERSION),
+                                   .db_size_quota = (int64_t)node->state_quota_bytes};
+    return list_errors(&context, node, &answer->errors);
+}
+
+/* For methods that speak of this node, and so work without a quorum. */
+static void read_here(struct etcd_call *call, struct str body)
+{
+    (void)body;
+    call->read.read.consistency = NODE_STALE;
+    etcd__read(call);
 }
 
 static const struct etcd_method methods[] = {
@@ -98,12 +103,7 @@ static const struct etcd_method methods[] = {
      RULE_ETCD_STATUS,
      &status_request,
      &etcd_status_response,
-     .run = show_status},
-    {ETCD_PATH("/etcdserverpb.Maintenance/Alarm"),
-     {"maintenance/alarm"},
-     RULE_ETCD_ALARM,
-     &etcd_alarm_request,
-     &etcd_alarm_response,
-     .run = show_alarms},
+     .read = read_status,
+     .run = read_here},
 };
 const struct etcd_service etcd_maintenance_service = {methods, COUNTOF(methods)};

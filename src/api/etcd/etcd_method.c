@@ -5,8 +5,9 @@
 #include "api/etcd/etcd_method.h"
 
 static const struct etcd_service *const services[] = {
-    &etcd_kv_service,       &etcd_lease_service,   &etcd_watch_service,       &etcd_lock_service,
-    &etcd_election_service, &etcd_cluster_service, &etcd_maintenance_service, &etcd_auth_service,
+    &etcd_kv_service,          &etcd_lease_service,   &etcd_watch_service, &etcd_lock_service,
+    &etcd_election_service,    &etcd_cluster_service, &etcd_alarm_service, &etcd_health_service,
+    &etcd_maintenance_service, &etcd_auth_service,
 };
 
 const struct etcd_method *etcd_method_at(size_t number)
@@ -83,5 +84,5 @@ bool etcd_streams_body(const struct http_exchange *exchange)
 bool etcd_is_login(const struct http_exchange *exchange)
 {
     const struct etcd_method *method = etcd_method_of(exchange, NULL);
-    return method != NULL && method->rule == RULE_ETCD_AUTHENTICATE;
+    return method != NULL && (method->rule == RULE_ETCD_AUTHENTICATE || method->rule == RULE_PROBE);
 }

@@ -51,6 +51,8 @@ extern const struct etcd_service etcd_watch_service;
 extern const struct etcd_service etcd_lock_service;
 extern const struct etcd_service etcd_election_service;
 extern const struct etcd_service etcd_cluster_service;
+extern const struct etcd_service etcd_alarm_service;
+extern const struct etcd_service etcd_health_service;
 extern const struct etcd_service etcd_maintenance_service;
 extern const struct etcd_service etcd_auth_service;
 
