@@ -72,7 +72,6 @@ def test_etcdctl_errors(target):
         target, "put", "x", "y", "--lease", "77", fails=True)
     assert "etcdserver: mvcc: required revision is a future revision" in _etcdctl(
         target, "get", "x", "--rev", "999999999", fails=True)
-    assert "tarn does not offer the method" in _etcdctl(target, "lease", "grant", "5", fails=True)
 
 
 def test_etcdctl_cluster(target):

@@ -24,9 +24,10 @@ sys.path.insert(0, os.path.join(os.path.dirname(HERE), "support"))
 import harness  # noqa: E402
 
 
-def discover(patterns):
+def discover(folder, patterns):
     tests = []
-    for path in sorted(glob.glob(os.path.join(HERE, "test_*.py"))):
+    sys.path.insert(0, folder)
+    for path in sorted(glob.glob(os.path.join(folder, "test_*.py"))):
         module = importlib.import_module(os.path.basename(path)[:-3])
         tests += [(f"{module.__name__[5:]}.{name[5:]}", value)
                   for name, value in vars(module).items()
@@ -71,11 +72,12 @@ def main():
     parser.add_argument("--binary", default=os.environ.get(
         "TARN", os.path.join(harness.ROOT, "build", "tarn")))
     parser.add_argument("--jobs", type=int, default=3)
+    parser.add_argument("--tests", default=HERE, help="another folder with such tests")
     args = parser.parse_args()
     counts = {"ok": 0, "FAIL": 0, "skip": 0}
     with concurrent.futures.ThreadPoolExecutor(args.jobs) as pool:
         runs = [pool.submit(run_one, name, function, os.path.abspath(args.binary))
-                for name, function in discover(args.patterns)]
+                for name, function in discover(args.tests, args.patterns)]
         for run in concurrent.futures.as_completed(runs):
             verdict, text = run.result()
             counts[verdict] += 1

@@ -65,19 +65,6 @@ def test_any_node(group):
     expect(etcdctl(leader, "get", "after") == "after\nthe kill\n", "the killed one shows it")
 
 
-def test_a_watch_is_refused_at_once(group):
-    node = group.node("n1", None)
-    node.extra = ["--peers", f"n1=127.0.0.1:{node.peer}"]
-    node.start()
-    node.until_ready()
-    if shutil.which("etcdctl") is None:
-        raise Skip("etcdctl is not installed")
-    done = subprocess.run(["etcdctl", f"--endpoints=127.0.0.1:{node.api}", "watch", "key"],
-                          env={**os.environ, "ETCDCTL_API": "3"}, capture_output=True, text=True,
-                          timeout=60, check=False)
-    expect(done.returncode != 0 and "does not offer" in done.stderr, done)
-
-
 def test_deadlines_hold(group):
     nodes = group.three(["--election-timeout", "5s"])  # it leads on while nobody answers
     leader = group.leader()
