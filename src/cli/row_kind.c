@@ -115,6 +115,8 @@ static const char *etcd_text(char kind)
     case 'c': return "counters of etcd's key space";
     case 'k': return "etcd's keys";
     case 'h': return "earlier versions of etcd's keys";
+    case 'K': return "etcd's long keys";
+    case 'H': return "earlier versions of etcd's long keys";
     case 'r': return "changes of etcd's keys by revision";
     case 'l': return "leases";
     case 'a': return "keys of leases";

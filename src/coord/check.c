@@ -30,7 +30,7 @@ static status check_put(struct coord_context *context, const struct coord_put *p
         return coord__refuse(context, COORD_ERROR_VALUE_PROVIDED);
     if (put->ignore_lease && put->lease != 0)
         return coord__refuse(context, COORD_ERROR_LEASE_PROVIDED);
-    return key_etcd_fits(put->key) ? OK : coord__refuse(context, COORD_ERROR_KEY_TOO_LONG);
+    return OK;
 }
 
 static status check_txn(struct coord_context *context, const struct coord_txn *txn, size_t ops_max);

@@ -13,7 +13,9 @@
  *   E l  granted seconds (0: it is being revoked), expiry by the clock of leases
  *   E t  that clock in milliseconds, and the epoch and reading of the timer that last moved it
  *   E m  member and type of each alarm
- *   E a, E d  nothing
+ *   E K, E H  as E k and E h
+ *   E a  the key, if it is long
+ *   E d  nothing
  *
  * C1  A value is written once, in its E r row, whatever happens to the key later.
  * C2  For each key at most one version is live (E k). Every other one that a readable revision can
@@ -23,6 +25,8 @@
  *     rows of deletions. The E r rows of revision `cleaned` itself stay, since a watch may begin
  *     there. cleaned <= compacted.
  * C5  A live version has a lease exactly if there is an E a row for it. Each lease has one E d row.
+ * C6  The rows of a long key have only its slot (kv/keys.h); its name is read from the E r row of
+ *     the version. A slot has one live key at a time: a put of another one is refused.
  */
 #include "coord/coord.h"
 #include "kv/keys.h"
@@ -63,6 +67,8 @@ status rows__live_decode(struct coord_context *context, struct str row, struct c
 /* The live version of a key, without its value. */
 status rows__live_get(struct coord_context *context, struct str key, struct coord_kv *out,
                       struct str *out_row, bool *out_found);
+/* C6. The name of a version that a readable revision sees; it is borrowed from the view. */
+status rows__name_get(struct coord_context *context, const struct coord_kv *kv, struct str *out);
 status rows__live_put(struct coord_context *context, const struct coord_kv *kv);
 status rows__past_put(struct coord_context *context, const struct coord_kv *kv, struct str live_row,
                       int64_t replaced);

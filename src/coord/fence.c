@@ -68,44 +68,54 @@ status coord_fence_keys(struct coord_context *context, const struct coord_fence 
     return OK;
 }
 
-static status lowest_of(struct coord_context *context, const struct coord_fence *fence,
-                        struct kv_cursor *cursor, int64_t *out)
+struct contenders {
+    size_t count;
+    int64_t lowest; /* create revision; 0: there is none */
+};
+
+static status read_contenders(struct coord_context *context, const struct key *from,
+                              const struct key *to, struct contenders *all)
 {
-    int64_t lowest = 0;
-    for (size_t count = 0; count <= COORD_FENCE_CONTENDERS_MAX; count++) {
+    struct kv_cursor *cursor = NULL;
+    status result = OK;
+    TRY(kv_scan(context->view, context->arena, key_str(from), key_str(to), context->diag, &cursor));
+    for (; is_ok(result) && all->count <= COORD_FENCE_CONTENDERS_MAX; all->count++) {
         struct str key;
         struct str row;
-        struct coord_kv kv;
+        struct coord_kv kv = {.create_revision = 0};
         bool found = false;
-        TRY(kv_next(cursor, context->diag, &key, &row, &found));
-        if (!found) {
-            *out = lowest;
-            return OK;
-        }
-        TRY(rows__live_decode(context, row, &kv));
-        if (lowest == 0 || kv.create_revision < lowest)
-            lowest = kv.create_revision;
+        result = kv_next(cursor, context->diag, &key, &row, &found);
+        if (!is_ok(result) || !found)
+            break;
+        result = rows__live_decode(context, row, &kv);
+        if (all->lowest == 0 || kv.create_revision < all->lowest)
+            all->lowest = kv.create_revision;
     }
-    return FAIL(context->diag, INVALID,
-                "cannot check the fence: more than %d keys begin with \"%.*s/\"; give the lock a "
-                "name that no other keys use",
-                COORD_FENCE_CONTENDERS_MAX, STR_ARG(fence->lock));
+    kv_close(cursor);
+    return result;
 }
 
 /* F1. The create revision of the holder; 0: there is none. */
 static status find_holder(struct coord_context *context, const struct coord_fence *fence,
                           int64_t *out)
 {
+    _Static_assert((int)COORD_LOCK_NAME_MAX < (int)KEY_ETCD_STEM, "F1");
     struct coord_range keys = {.limit = 0};
-    struct kv_cursor *cursor = NULL;
+    struct contenders all = {.count = 0};
     TRY(coord_fence_keys(context, fence, &keys));
     struct key from = key_etcd_live_from(keys.key);
     struct key to = key_etcd_live_from(keys.range_end);
-    TRY(kv_scan(context->view, context->arena, key_str(&from), key_str(&to), context->diag,
-                &cursor));
-    status result = lowest_of(context, fence, cursor, out);
-    kv_close(cursor);
-    return result;
+    TRY(read_contenders(context, &from, &to, &all));
+    from = key_etcd_long_from(KEY_ETCD_LONG_LIVE, keys.key);
+    to = key_etcd_long_from(KEY_ETCD_LONG_LIVE, keys.range_end);
+    TRY(read_contenders(context, &from, &to, &all));
+    if (all.count > COORD_FENCE_CONTENDERS_MAX)
+        return FAIL(context->diag, INVALID,
+                    "cannot check the fence: more than %d keys begin with \"%.*s/\"; give the lock "
+                    "a name that no other keys use",
+                    COORD_FENCE_CONTENDERS_MAX, STR_ARG(fence->lock));
+    *out = all.lowest;
+    return OK;
 }
 
 static status check_key(struct coord_context *context, const struct coord_fence *fence,

@@ -11,6 +11,8 @@
 
 #include "coord/coord_internal.h"
 
+#include <stdlib.h>
+
 /* About the bytes that the rows of a deletion add to an entry, besides four times its key. */
 enum { DELETION_BYTES = 160, ENTRY_BYTES_MAX = 4 << 20, EXPIRIES_MAX = 1000 };
 /* The slack that a renewal always leaves, for a leader whose clock is a little fast. */
@@ -122,7 +124,8 @@ status lease__attach(struct coord_context *context, struct str name, int64_t fro
     if (to == 0 || from == to)
         return OK;
     struct key key = key_etcd_attached((uint64_t)to, name);
-    return kv_put(context->batch, key_str(&key), STR(""), context->diag);
+    return kv_put(context->batch, key_str(&key), key_etcd_fits(name) ? STR("") : name,
+                  context->diag);
 }
 
 /* Takes the keys while *bytes_left is above 0, and counts it down. */
@@ -135,12 +138,18 @@ static status read_keys(struct coord_context *context, struct kv_cursor *cursor,
         TRY(kv_next(cursor, context->diag, &key, &row, out_more));
         if (!*out_more || *bytes_left <= 0)
             return OK;
-        struct str name = arena_copy(context->arena, str_from_pos(key, KEY_ETCD_HEAD + 8));
+        struct str name =
+            arena_copy(context->arena, row.size > 0 ? row : str_from_pos(key, KEY_ETCD_HEAD + 8));
         buf_append(names, &name, sizeof(name));
         if (name.data == NULL || names->failed != STATUS_OK)
             return coord__no_memory(context);
         *bytes_left -= DELETION_BYTES + 4 * (int64_t)name.size;
     }
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return str_cmp(*(const struct str *)a, *(const struct str *)b);
 }
 
 static status keys_within(struct coord_context *context, int64_t id, int64_t *bytes_left,
@@ -154,6 +163,8 @@ static status keys_within(struct coord_context *context, int64_t id, int64_t *by
     status result = read_keys(context, cursor, bytes_left, &names, out_more);
     kv_close(cursor);
     *out = (struct coord_names){(void *)names.data, names.size / sizeof(struct str)};
+    if (out->count > 1) /* the rows of long keys are not in order */
+        qsort(out->items, out->count, sizeof(*out->items), by_name);
     return result;
 }
 

@@ -6,8 +6,13 @@
  *     by key: of each key it sees the version that was made at or before it, and was not replaced
  *     by then.
  * R2  Values are read last, and only those of the answer.
+ * R3  Long keys have rows of their own, which are in order only by their stems. They are scanned
+ *     after the others, and sorted in. A row alone tells whether a revision sees it (C2). So a name
+ *     is read only if it may be in the answer, or if it has the stem of a bound.
  */
 #include "coord/coord_internal.h"
+
+#include <stdlib.h>
 
 /* --- scanning versions --- */
 
@@ -139,8 +144,8 @@ struct collection {
     size_t capacity;
 };
 
-static status collect(struct coord_context *context, struct collection *all,
-                      const struct coord_kv *kv)
+static status append(struct coord_context *context, struct collection *all,
+                     const struct coord_kv *kv)
 {
     if (all->count == all->capacity) {
         size_t capacity = all->capacity == 0 ? 8 : 2 * all->capacity;
@@ -152,13 +157,125 @@ static status collect(struct coord_context *context, struct collection *all,
         all->items = items;
         all->capacity = capacity;
     }
-    struct str key = arena_copy(context->arena, kv->key);
-    if (key.data == NULL)
-        return coord__no_memory(context);
-    all->items[all->count] = *kv;
-    all->items[all->count++].key = key;
+    all->items[all->count++] = *kv;
     return OK;
 }
+
+static status own_name(struct coord_context *context, struct coord_kv *kv)
+{
+    kv->key = arena_copy(context->arena, kv->key);
+    return kv->key.data == NULL ? coord__no_memory(context) : OK;
+}
+
+/* --- long keys (R3) --- */
+
+enum { STEM_END = KEY_ETCD_HEAD + KEY_ETCD_STEM };
+
+struct long_scan {
+    struct coord_context *context;
+    const struct range_ask *ask;
+    enum key_etcd_long kind;
+    struct key from;
+    struct key to;
+    struct collection *all; /* the names that are added are borrowed from the view */
+    int64_t count;
+    size_t taken;
+    char taken_stem[STEM_END]; /* of the last one taken */
+};
+
+static int by_name(const void *a, const void *b)
+{
+    return str_cmp(((const struct coord_kv *)a)->key, ((const struct coord_kv *)b)->key);
+}
+
+static void keep_first(struct collection *all, size_t keep)
+{
+    qsort(all->items, all->count, sizeof(*all->items), by_name);
+    all->count = (size_t)u64_min(all->count, keep);
+}
+
+static bool has_stem(struct str key, const struct key *bound)
+{
+    return bound->size >= STEM_END && memcmp(key.data, bound->data, STEM_END) == 0;
+}
+
+static bool is_inside(const struct range_ask *ask, struct str name)
+{
+    return str_cmp(name, ask->key) >= 0 &&
+           (range__is_all_above(ask->range_end) || str_cmp(name, ask->range_end) < 0);
+}
+
+static status take_long(struct long_scan *scan, struct str key, struct str row)
+{
+    const struct range_ask *ask = scan->ask;
+    struct coord_kv kv = {.version = 0};
+    int64_t replaced = INT64_MAX;
+    if (key.size < STEM_END)
+        return rows__corrupt(scan->context, "a long key");
+    TRY(scan->kind == KEY_ETCD_LONG_LIVE ? rows__live_decode(scan->context, row, &kv)
+                                         : rows__past_decode(scan->context, row, &kv, &replaced));
+    if (ask->revision != 0 && (kv.mod_revision > ask->revision || replaced <= ask->revision))
+        return OK;
+    bool may_be_early = scan->taken < ask->keep ||
+                        (scan->taken > 0 && memcmp(key.data, scan->taken_stem, STEM_END) == 0);
+    bool is_wanted = may_be_early && passes(ask->filter, &kv);
+    bool is_at_bound = has_stem(key, &scan->from) || has_stem(key, &scan->to);
+    if (is_wanted || is_at_bound)
+        TRY(rows__name_get(scan->context, &kv, &kv.key));
+    if (is_at_bound && !is_inside(ask, kv.key))
+        return OK;
+    scan->count++;
+    if (!is_wanted)
+        return OK;
+    scan->taken++;
+    memcpy(scan->taken_stem, key.data, STEM_END);
+    TRY(append(scan->context, scan->all, &kv));
+    if (scan->all->count / 2 > ask->keep) /* any number of keys may have one stem */
+        keep_first(scan->all, ask->keep);
+    return OK;
+}
+
+static status scan_long(struct long_scan *scan, enum key_etcd_long kind)
+{
+    const struct range_ask *ask = scan->ask;
+    struct kv_cursor *cursor = NULL;
+    bool found = true;
+    status result = OK;
+    scan->kind = kind;
+    scan->taken = 0;
+    scan->from = key_etcd_long_from(kind, ask->key);
+    scan->to = range__is_all_above(ask->range_end) ? key_etcd_long_end(kind)
+                                                   : key_etcd_long_behind(kind, ask->range_end);
+    TRY(scan_rows(scan->context, &scan->from, &scan->to, &cursor));
+    while (is_ok(result) && found) {
+        struct str key;
+        struct str row;
+        result = kv_next(cursor, scan->context->diag, &key, &row, &found);
+        if (is_ok(result) && found)
+            result = take_long(scan, key, row);
+    }
+    kv_close(cursor);
+    return result;
+}
+
+static status collect_long(struct coord_context *context, const struct range_ask *ask,
+                           struct collection *all, int64_t *count)
+{
+    struct long_scan scan = {.context = context, .ask = ask, .all = all};
+    TRY(scan_long(&scan, KEY_ETCD_LONG_LIVE));
+    if (ask->revision != 0)
+        TRY(scan_long(&scan, KEY_ETCD_LONG_PAST));
+    *count += scan.count;
+    if (scan.count == 0 || all->count == 0)
+        return OK;
+    keep_first(all, ask->keep);
+    for (size_t i = 0; i < all->count; i++)
+        if (!key_etcd_fits(all->items[i].key))
+            TRY(own_name(context, &all->items[i]));
+    return OK;
+}
+
+/* --- ranges and single keys --- */
 
 static status collect_all(struct version_scan *scan, const struct range_ask *ask,
                           struct collection *all, int64_t *count)
@@ -170,8 +287,10 @@ static status collect_all(struct version_scan *scan, const struct range_ask *ask
         if (!found)
             return OK;
         ++*count;
-        if (all->count < ask->keep && passes(ask->filter, &kv))
-            TRY(collect(scan->context, all, &kv));
+        if (all->count >= ask->keep || !passes(ask->filter, &kv))
+            continue;
+        TRY(own_name(scan->context, &kv));
+        TRY(append(scan->context, all, &kv));
     }
 }
 
@@ -187,7 +306,7 @@ static status collect_range(struct coord_context *context, const struct range_as
     if (is_ok(result))
         result = collect_all(scan, ask, all, count);
     scan_close(scan);
-    return result;
+    return is_ok(result) ? collect_long(context, ask, all, count) : result;
 }
 
 /* Finds the version of one key that a revision sees in the past rows: the first one that is not
@@ -209,7 +328,12 @@ static status find_past(struct coord_context *context, struct str name, int64_t 
         *out_found = replaced > revision;
     }
     kv_close(cursor);
-    return result;
+    if (!is_ok(result) || !*out_found || key_etcd_fits(name))
+        return result;
+    struct str owner = name;
+    TRY(rows__name_get(context, out, &owner));
+    *out_found = str_eq(owner, name);
+    return OK;
 }
 
 static status collect_one(struct coord_context *context, const struct range_ask *ask,
@@ -219,8 +343,7 @@ static status collect_one(struct coord_context *context, const struct range_ask 
     struct str row;
     bool found = false;
     TRY(rows__live_get(context, ask->key, &kv, &row, &found));
-    if (ask->revision != 0 && key_etcd_fits(ask->key) &&
-        (!found || kv.mod_revision > ask->revision))
+    if (ask->revision != 0 && (!found || kv.mod_revision > ask->revision))
         TRY(find_past(context, ask->key, ask->revision, &kv, &found));
     *count = found ? 1 : 0;
     if (!found || ask->keep == 0 || !passes(ask->filter, &kv))

@@ -121,21 +121,36 @@ status rows__live_decode(struct coord_context *context, struct str row, struct c
 status rows__live_get(struct coord_context *context, struct str name, struct coord_kv *out,
                       struct str *out_row, bool *out_found)
 {
-    *out_found = false;
-    if (!key_etcd_fits(name))
-        return OK;
     struct key key = key_etcd_live(name);
     TRY(kv_get(context->view, key_str(&key), context->diag, out_row, out_found));
     if (!*out_found)
         return OK;
     *out = (struct coord_kv){.key = name};
-    return rows__live_decode(context, *out_row, out);
+    TRY(rows__live_decode(context, *out_row, out));
+    struct str owner = name;
+    if (key_etcd_fits(name))
+        return OK;
+    TRY(rows__name_get(context, out, &owner));
+    *out_found = str_eq(owner, name);
+    return OK;
+}
+
+/* C6. A key that has a version owns its slot already. */
+static status check_slot(struct coord_context *context, const struct key *key,
+                         const struct coord_kv *kv)
+{
+    struct str row;
+    bool is_taken = false;
+    if (kv->version == 1 && !key_etcd_fits(kv->key))
+        TRY(kv_get(context->view, key_str(key), context->diag, &row, &is_taken));
+    return is_taken ? coord__refuse(context, COORD_ERROR_KEY_COLLIDES) : OK;
 }
 
 status rows__live_put(struct coord_context *context, const struct coord_kv *kv)
 {
     struct key key = key_etcd_live(kv->key);
     struct row_head head = {.size = 0};
+    TRY(check_slot(context, &key, kv));
     rows__head_number(&head, (uint64_t)kv->create_revision);
     rows__head_number(&head, (uint64_t)kv->mod_revision);
     rows__head_number(&head, kv->sub);
@@ -248,17 +263,33 @@ status rows__before_get(struct coord_context *context, const struct coord_change
     return OK;
 }
 
-status rows__value_get(struct coord_context *context, struct coord_kv *kv)
+/* The put that made a version. */
+static status put_of(struct coord_context *context, const struct coord_kv *kv,
+                     struct coord_change *out)
 {
     struct key key = key_etcd_change((uint64_t)kv->mod_revision, kv->sub);
     struct str row;
     bool found = false;
-    struct coord_change change;
     TRY(kv_get(context->view, key_str(&key), context->diag, &row, &found));
     if (!found)
         return rows__corrupt(context, "a value is missing");
-    TRY(rows__change_decode(context, key_str(&key), row, &change));
-    if (change.kind != COORD_CHANGE_PUT || !str_eq(change.kv.key, kv->key))
+    TRY(rows__change_decode(context, key_str(&key), row, out));
+    return out->kind == COORD_CHANGE_PUT ? OK : rows__corrupt(context, "a value is a deletion");
+}
+
+status rows__name_get(struct coord_context *context, const struct coord_kv *kv, struct str *out)
+{
+    struct coord_change change = {.before_sub = 0};
+    TRY(put_of(context, kv, &change));
+    *out = change.kv.key;
+    return OK;
+}
+
+status rows__value_get(struct coord_context *context, struct coord_kv *kv)
+{
+    struct coord_change change = {.before_sub = 0};
+    TRY(put_of(context, kv, &change));
+    if (!str_eq(change.kv.key, kv->key))
         return rows__corrupt(context, "a value is another key's");
     kv->value = change.kv.value;
     if (context->batch == NULL)

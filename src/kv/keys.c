@@ -7,9 +7,9 @@
  * K2  A key never exceeds KEY_SIZE_MAX: fields have fixed sizes and there is at most one name.
  * K3  A name is stored verbatim up to KEY_NAME_MAX bytes. A longer name takes exactly KEY_NAME_MAX
  *     + 16 bytes, a size that no verbatim name has. So the two forms are never equal.
- * K4  key_etcd_fits checks that a name of etcd's key space fits. Such a name is never hashed, since
- *     ranges need its order. The bound of a scan may be cut to KEY_SIZE_MAX, since every stored
- *     name is shorter.
+ * K4  A name of etcd's key space that fits is stored verbatim, since ranges need its order. The
+ *     bound of a scan may be cut to KEY_SIZE_MAX, since every such name is shorter.
+ * K5  The slot of a long name is longer than any name that fits. So the two are never equal.
  */
 #include "kv/keys.h"
 
@@ -209,11 +209,42 @@ static struct key etcd_key(char kind)
 bool key_etcd_fits(struct str name)
 {
     size_t size = name.size;
-    if (size > KEY_ETCD_MAX)
-        return false;
+    if (size > KEY_ETCD_MAX || size <= KEY_ETCD_MAX / 2)
+        return size <= KEY_ETCD_MAX;
     for (size_t i = 0; i < name.size; i++)
         size += name.data[i] == 0;
     return size <= KEY_ETCD_MAX;
+}
+
+static void key_fill(struct key *key, unsigned char byte, size_t count)
+{
+    ASSERT(count <= KEY_SIZE_MAX - key->size);
+    memset(key->data + key->size, byte, count);
+    key->size += count;
+}
+
+static void key_stem(struct key *key, struct str name)
+{
+    size_t size = name.size < KEY_ETCD_STEM ? name.size : KEY_ETCD_STEM;
+    key_raw(key, name.data, size);
+    key_fill(key, 0, KEY_ETCD_STEM - size);
+}
+
+static void key_slot(struct key *key, struct str name)
+{
+    _Static_assert(KEY_ETCD_STEM + 16 > KEY_ETCD_MAX, "K5");
+    XXH128_hash_t hash = XXH3_128bits(name.data, name.size);
+    key_stem(key, name);
+    key_u64(key, hash.high64);
+    key_u64(key, hash.low64);
+}
+
+static void key_name_or_slot(struct key *key, struct str name, bool fits)
+{
+    if (fits)
+        key_raw(key, name.data, name.size);
+    else
+        key_slot(key, name);
 }
 
 struct key key_etcd_counters(void)
@@ -223,8 +254,9 @@ struct key key_etcd_counters(void)
 
 struct key key_etcd_live(struct str name)
 {
-    struct key key = etcd_key('k');
-    key_raw(&key, name.data, name.size);
+    bool fits = key_etcd_fits(name);
+    struct key key = etcd_key(fits ? 'k' : KEY_ETCD_LONG_LIVE);
+    key_name_or_slot(&key, name, fits);
     return key;
 }
 
@@ -240,11 +272,15 @@ static void key_escaped(struct key *key, struct str name)
 
 struct key key_etcd_past(struct str name, uint64_t revision)
 {
-    ASSERT(key_etcd_fits(name));
-    struct key key = etcd_key('h');
-    key_escaped(&key, name);
-    key_byte(&key, 0);
-    key_byte(&key, 1);
+    bool fits = key_etcd_fits(name);
+    struct key key = etcd_key(fits ? 'h' : KEY_ETCD_LONG_PAST);
+    if (fits) {
+        key_escaped(&key, name);
+        key_byte(&key, 0);
+        key_byte(&key, 1);
+    } else {
+        key_slot(&key, name);
+    }
     key_u64(&key, ~revision);
     return key;
 }
@@ -268,7 +304,7 @@ struct key key_etcd_attached(uint64_t lease, struct str name)
 {
     struct key key = etcd_key('a');
     key_u64(&key, lease);
-    key_raw(&key, name.data, name.size);
+    key_name_or_slot(&key, name, key_etcd_fits(name));
     return key;
 }
 
@@ -303,6 +339,25 @@ struct key key_etcd_past_from(struct str name)
     struct key key = etcd_key('h');
     key_escaped(&key, name);
     return key;
+}
+
+struct key key_etcd_long_from(enum key_etcd_long kind, struct str name)
+{
+    struct key key = etcd_key((char)kind);
+    key_stem(&key, name);
+    return key;
+}
+
+struct key key_etcd_long_behind(enum key_etcd_long kind, struct str name)
+{
+    struct key key = key_etcd_long_from(kind, name);
+    key_fill(&key, 0xff, KEY_SIZE_MAX - key.size); /* no version has the revision 0 */
+    return key;
+}
+
+struct key key_etcd_long_end(enum key_etcd_long kind)
+{
+    return etcd_key((char)(kind + 1));
 }
 
 struct key key_etcd_live_end(void)

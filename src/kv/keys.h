@@ -55,9 +55,11 @@
  *   E c                                   etcd's key space (coord/): its counters
  *   E k <key>                             the live version of a key
  *   E h <key*> 00 01 <~revision:u64>      a version that was replaced or deleted, newest first
+ *   E K <slot>                            as E k, for a long key (key_etcd_fits)
+ *   E H <slot> <~revision:u64>            as E h, for a long key
  *   E r <revision:u64> <sub:u32>          one change: a put with its value, or a delete
  *   E l <lease:u64>                       lease
- *   E a <lease:u64> <key>                 the keys of a lease
+ *   E a <lease:u64> <key>                 the keys of a lease; a long key has its slot here
  *   E d <expiry_ms:u64> <lease:u64>       leases by their expiry
  *   E t                                   the clock of leases
  *   E m                                   alarms
@@ -234,8 +236,13 @@ enum key_access_kind {
 };
 struct key key_access(enum key_access_kind kind);
 
-/* Etcd's key space. A key is at most KEY_ETCD_MAX bytes, each 00 in it counted twice. */
-enum { KEY_ETCD_MAX = KEY_SIZE_MAX - 12, KEY_ETCD_HEAD = 2 };
+/*
+ * Etcd's key space. A name fits if it has at most KEY_ETCD_MAX bytes, each 00 in it counted twice.
+ * Any other one is long, and the functions below make the keys of its slot: its first KEY_ETCD_STEM
+ * bytes, filled up with zeros, and a hash of 16 bytes. Slots are in the order of their names only
+ * as far as the stems differ, and two names may have the same slot.
+ */
+enum { KEY_ETCD_MAX = KEY_SIZE_MAX - 12, KEY_ETCD_STEM = KEY_SIZE_MAX - 26, KEY_ETCD_HEAD = 2 };
 bool key_etcd_fits(struct str name);
 struct key key_etcd_counters(void);                            /* E c */
 struct key key_etcd_live(struct str name);                     /* E k */
@@ -249,6 +256,11 @@ struct key key_etcd_alarms(void);                              /* E m */
 /* Bounds of a scan: the first row that a key >= name could have. `name` may be of any size. */
 struct key key_etcd_live_from(struct str name);
 struct key key_etcd_past_from(struct str name);
+/* The same for long names: before and behind all rows with the stem of `name`; behind all rows. */
+enum key_etcd_long { KEY_ETCD_LONG_LIVE = 'K', KEY_ETCD_LONG_PAST = 'H' };
+struct key key_etcd_long_from(enum key_etcd_long kind, struct str name);
+struct key key_etcd_long_behind(enum key_etcd_long kind, struct str name);
+struct key key_etcd_long_end(enum key_etcd_long kind);
 /* Keys after all live or past rows. */
 struct key key_etcd_live_end(void);
 struct key key_etcd_past_end(void);

@@ -14,6 +14,9 @@ import etcd_wire
 import harness
 
 STEPS = 1500
+# The longest key that is stored as it is, and others. There are few, since etcd's order of equal
+# items is stable only up to 12.
+LONG_KEYS = [b"a" * 488, b"a" * 600 + b"\0", b"a" * 600 + b"b", b"a" + b"\0" * 300, b"a" * 5000]
 # Of several reasons to refuse a transaction etcd 3.4 names one of the puts first, later releases
 # and tarn the first one in order.
 BY_STATE = ("etcdserver: key not found", "etcdserver: requested lease not found",
@@ -122,9 +125,13 @@ class Script:
     def _key(self):
         if self._chance(0.01):
             return b""
+        if self._chance(0.3):
+            return self.random.choice(LONG_KEYS)
         return self.random.choice([b"a", b"a\0", b"a\0\1", b"aa", b"ab", b"b", b"ba", b"c", b"\0"])
 
     def _end(self):
+        if self._chance(0.15):
+            return self.random.choice(LONG_KEYS)
         return self.random.choice([b"", b"", b"\0", b"aa", b"b", b"c", b"zz"])
 
     def _range(self):

@@ -112,6 +112,19 @@ static void a_key_and_a_later_revision(void **state)
     HOLDS("l/b@6");
 }
 
+static void a_long_key_is_a_contender(void **state)
+{
+    struct coord_fixture *fixture = *state;
+    const char *contender = arena_printf(&fixture->arena, "l/%0600d", 0).data;
+    run(fixture, put_of(arena_printf(&fixture->arena, "l%0600d", 0).data, ""));
+    run(fixture, put_of(contender, "")); /* 3 */
+    run(fixture, put_of("l/a", ""));
+    HOLDS("l:3");
+    REFUSED("l/a@4");
+    run(fixture, delete_of(contender, NULL));
+    HOLDS("l/a@4");
+}
+
 static void contenders_have_a_limit(void **state)
 {
     enum { AT_ONCE = 100 };
@@ -133,6 +146,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(texts, setup, teardown),
         cmocka_unit_test_setup_teardown(the_oldest_contender_holds, setup, teardown),
         cmocka_unit_test_setup_teardown(a_key_and_a_later_revision, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_long_key_is_a_contender, setup, teardown),
         cmocka_unit_test_setup_teardown(contenders_have_a_limit, setup, teardown)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,21 +4,26 @@
  *
  * Keys have zero bytes and prefixes of each other, so that the order of past rows is put to the
  * test. After each step some range at some revision is compared; compactions come now and then.
+ * Half of the histories have long keys, which share long prefixes with each other and with keys
+ * that just fit.
  */
 #include "base/prng.h"
 #include "coord_fixture.h"
+#include "kv/keys.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include <cmocka.h>
 
 enum { NAMES = 12, REVISIONS = 400 };
 
-static const struct str names[NAMES] = {{"a", 1},       {"a\0", 2},  {"a\0\0", 3}, {"a\0\1", 3},
-                                        {"a\0\xff", 3}, {"a\1", 2},  {"a\1\0", 3}, {"aa", 2},
-                                        {"b", 1},       {"b\0a", 3}, {"ba", 2},    {"\xff", 1}};
+static struct str names[NAMES]; /* of this history, in order */
+static const struct str short_names[NAMES] = {
+    {"a", 1},     {"a\0", 2}, {"a\0\0", 3}, {"a\0\1", 3}, {"a\0\xff", 3}, {"a\1", 2},
+    {"a\1\0", 3}, {"aa", 2},  {"b", 1},     {"b\0a", 3},  {"ba", 2},      {"\xff", 1}};
 
 struct model_kv {
     int64_t create;
@@ -31,6 +36,39 @@ struct model {
     int64_t newest;
     int64_t compacted;
 };
+
+static int by_bytes(const void *a, const void *b)
+{
+    return str_cmp(*(const struct str *)a, *(const struct str *)b);
+}
+
+/* One byte many times, about as often as fits a stem or a row's key, and a few others. */
+static struct str long_name(struct arena *arena, struct prng *prng, char filler)
+{
+    static const size_t sizes[] = {
+        1,    KEY_ETCD_MAX / 2 - 1, KEY_ETCD_STEM - 2, KEY_ETCD_MAX - 1, KEY_SIZE_MAX, 600, 600,
+        70000};
+    size_t size = sizes[prng_below(prng, COUNTOF(sizes))];
+    char *name = arena_alloc(arena, size + 3);
+    assert_non_null(name);
+    memset(name, filler, size);
+    for (uint64_t more = prng_below(prng, 4); more > 0; more--)
+        name[size++] = "\0\1k\xff"[prng_below(prng, 4)];
+    return (struct str){name, size};
+}
+
+static void choose_names(struct arena *arena, struct prng *prng, uint64_t seed)
+{
+    memcpy(names, short_names, sizeof(names));
+    for (size_t count = 0; count < NAMES && seed % 2 == 0;) {
+        bool is_new = true;
+        names[count] = long_name(arena, prng, "\0k\xff"[seed % 3]);
+        for (size_t i = 0; i < count; i++)
+            is_new = is_new && !str_eq(names[i], names[count]);
+        count += is_new;
+    }
+    qsort(names, NAMES, sizeof(*names), by_bytes);
+}
 
 static struct str value_of(struct arena *arena, uint32_t value)
 {
@@ -73,6 +111,9 @@ static void check_range(struct coord_fixture *fixture, const struct model *model
     int64_t revision = (int64_t)prng_below(prng, (uint64_t)model->newest + 2);
     random_range(prng, &request.range.key, &request.range.range_end);
     request.range.revision = revision;
+    request.range.limit = (int64_t)prng_below(prng, 4);
+    request.range.count_only = prng_below(prng, 8) == 0;
+    request.range.min_create_revision = prng_below(prng, 8) == 0 ? model->newest - 10 : 0;
     status result = fixture_run(fixture, &request, &response);
     if (revision > model->newest || (revision > 0 && revision < model->compacted)) {
         assert_int_equal(fixture->error, revision > model->newest ? COORD_ERROR_FUTURE_REVISION
@@ -82,9 +123,17 @@ static void check_range(struct coord_fixture *fixture, const struct model *model
     assert_true(is_ok(result));
     const struct model_kv *state = model->at[revision == 0 ? model->newest : revision];
     size_t count = 0;
+    size_t inside = 0;
+    bool more = false;
     for (size_t i = 0; i < NAMES; i++) {
         if (state[i].version == 0 ||
             !is_inside(names[i], request.range.key, request.range.range_end))
+            continue;
+        inside++;
+        if (request.range.count_only || state[i].create < request.range.min_create_revision)
+            continue;
+        more = request.range.limit > 0 && count == (size_t)request.range.limit;
+        if (more)
             continue;
         assert_true(count < response.range.kvs.count);
         const struct coord_kv *kv = &response.range.kvs.items[count++];
@@ -95,7 +144,8 @@ static void check_range(struct coord_fixture *fixture, const struct model *model
         assert_int_equal(kv->version, state[i].version);
     }
     assert_int_equal(response.range.kvs.count, count);
-    assert_int_equal(response.range.count, count);
+    assert_int_equal(response.range.count, inside);
+    assert_int_equal(response.range.more, more);
 }
 
 static void random_put(struct coord_fixture *fixture, struct model *model, struct prng *prng)
@@ -184,6 +234,7 @@ static void run_history(uint64_t seed)
     model.compacted = -1;
     prng_init(&prng, seed);
     fixture_open(&fixture);
+    choose_names(&fixture.arena, &prng, seed);
     while (model.newest < REVISIONS - 2) {
         uint64_t dice = prng_below(&prng, 100);
         if (dice < 60)
@@ -205,7 +256,7 @@ static void run_history(uint64_t seed)
 static void test_history(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 20; seed++)
+    for (uint64_t seed = 1; seed <= 48; seed++)
         run_history(seed);
 }
 

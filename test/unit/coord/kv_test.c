@@ -150,15 +150,7 @@ static void test_keys_that_are_refused(void **state)
     request = put_of("", "1");
     request.put.key = (struct str){name, 488};
     EXPECT(*state, request, "rev 2");
-    request.put.key.size = 489;
-    EXPECT(*state, request,
-           "etcdserver: key is too long (488 bytes at most, each zero byte counted twice)");
-    name[0] = 0;
-    request.put.key.size = 488;
-    EXPECT(*state, request,
-           "etcdserver: key is too long (488 bytes at most, each zero byte counted twice)");
-    name[0] = 'k';
-    /* Bounds may be longer than any key. */
+    /* Bounds may be longer than any row's key. */
     request = get_of("", NULL);
     request.range.key = (struct str){name, 600};
     EXPECT(*state, request, "rev 2 count 0:");

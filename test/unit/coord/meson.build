@@ -14,3 +14,8 @@ endforeach
 test('coord-fence',
   executable('coord_fence_test', 'fence_test.c', dependencies: [coord_fixture_dep, cmocka_dep]),
   suite: 'unit/coord', timeout: 60)
+
+test('coord-long-keys',
+  executable('coord_long_keys_test', 'long_keys_test.c',
+    dependencies: [coord_fixture_dep, cmocka_dep]),
+  suite: 'unit/coord', timeout: 60)
