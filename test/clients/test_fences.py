@@ -1,12 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tarn-Fence: only the holder of a lock writes (docs/fences.md)."""
 
+import os
+import subprocess
 import time
 from typing import Any, Callable
 
 import etcd_wire
 from harness import Response, Target, assert_error, needs_node, set_properties, snapshot
 from pyiceberg.exceptions import ForbiddenError
+from test_etcd import _need
 from test_jobs import expire, numbers, submitted
 from test_worker import ended, workers
 
@@ -60,6 +63,41 @@ def test_pyiceberg_that_lost_its_lock(target: Target) -> None:
     forbidden(lambda: first.append(numbers(40)), "was not created at")
     rows = sorted(catalog.load_table(name).scan().to_arrow()["id"].to_pylist())
     assert rows == [*range(10), *range(30, 40)], rows
+
+
+@needs_node
+def test_under_etcdctl_lock(target: Target) -> None:
+    """The first holder loses its lease while its command runs, and the second one takes over."""
+    lock, name = target.name("lock"), (target.namespace(), "t")
+    target.catalog().create_table(name, numbers(0).schema, properties={DEMAND: lock})
+    etcdctl = [_need(target, "etcdctl"), "--endpoints", target.address]
+    environment = {**os.environ, "ETCDCTL_API": "3"}
+
+    def contend() -> subprocess.Popen[str]:
+        return subprocess.Popen(
+            [*etcdctl, "lock", lock, "--", "sh", "-c", "echo $ETCD_LOCK_KEY@$ETCD_LOCK_REV; "
+             "while kill -0 $PPID 2>&-; do sleep 0.1; done"],
+            stdout=subprocess.PIPE, text=True, env=environment)
+
+    def append(fence: str, first: int) -> None:
+        target.catalog(**{"header.Tarn-Fence": fence}).load_table(name).append(numbers(first))
+
+    holders = [contend()]
+    try:
+        old = holders[0].stdout.readline().strip()
+        holders.append(contend())
+        append(old, 0)
+        lease = old.rpartition("@")[0].rpartition("/")[2]
+        subprocess.run([*etcdctl, "lease", "revoke", lease], env=environment, check=True,
+                       capture_output=True, timeout=60)
+        append(holders[1].stdout.readline().strip(), 10)
+        forbidden(lambda: append(old, 20), "is gone")
+    finally:
+        for holder in holders:
+            holder.kill()
+            holder.wait()
+            holder.stdout.close()
+    assert len(target.catalog().load_table(name).scan().to_arrow()) == 20
 
 
 @needs_node
