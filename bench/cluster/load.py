@@ -9,7 +9,7 @@ import tempfile
 import nodes
 
 # In flight: connections and streams of each.
-SHAPES = {1: (1, 1), 64: (4, 16), 1000: (10, 100)}
+SHAPES = {1: (1, 1), 64: (4, 16), 1000: (10, 100), "1000_one_connection": (1, 1000)}
 KEY, VALUE = b"00000000", b"x" * 256
 PATHS = {"put": "etcdserverpb.KV/Put", "get": "etcdserverpb.KV/Range",
          "get-local": "etcdserverpb.KV/Range"}
@@ -62,7 +62,7 @@ def drive(endpoint, operation, depth, seconds):
             rows = [line.split() for line in lines]
     times = sorted(int(row[2]) for row in rows if row[1] == "200")
     failed = int(re.search(r"(\d+) failed", done.stdout)[1])
-    if not times or failed > depth:
+    if not times or failed > clients * streams:
         raise nodes.Untrue(f"h2load: {failed} failed of {len(rows)}:\n{done.stdout}")
     if operation == "put" and after - before < len(times):
         raise nodes.Untrue(f"{len(times)} writes were answered, {after - before} took effect")
@@ -74,14 +74,14 @@ def drive(endpoint, operation, depth, seconds):
             "p99_us": percentile(times, 0.99), "count": len(times)}
 
 
-def official(endpoints, clients, total):
+def official(endpoints, connections, clients, total):
     """etcd's own benchmark tool with distinct keys, or None where it was not built."""
     tool = nodes.BUILD / "benchmark"
     if not os.access(tool, os.X_OK):
         return None
     done = subprocess.run(
         [tool, f"--endpoints={','.join(endpoints)}", "--target-leader",
-         f"--conns={min(clients, 100)}", f"--clients={clients}", "put", "--key-size=8",
+         f"--conns={connections}", f"--clients={clients}", "put", "--key-size=8",
          "--sequential-keys", f"--total={total}", "--val-size=256"],
         capture_output=True, text=True, timeout=120, check=False)
     rate = re.search(r"Requests/sec:\s+([\d.]+)", done.stdout)

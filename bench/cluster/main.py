@@ -2,6 +2,7 @@
 """./dev bench etcd|failover|limit: tarn and etcd side by side; the method is in ../README.md."""
 
 import argparse
+import functools
 import json
 import os
 import re
@@ -13,9 +14,9 @@ import time
 import failover
 import load
 import nodes
+import streams
 from nodes import Untrue
 
-DEPTHS = (1, 64, 1000)
 ORDER = ("per_second", "p50", "p99")
 
 
@@ -58,21 +59,23 @@ def say(text):
     print(text, file=sys.stderr, flush=True)
 
 
-def fill_and_weigh(cluster, case, results, writes):
+def fill_and_weigh(cluster, case, results, writes, name="memory"):
     """Memory of a node after the same number of writes to distinct keys on every side."""
     leader = cluster.leader()
     nodes.probe("load", "--depth", 1000, "--connections", 10, "--keys", writes, "--limit", writes,
-                "--ms", 60000, "--timeout-ms", 10000, leader.endpoint, timeout=90)
+                "--ms", 600000, "--timeout-ms", 30000, leader.endpoint, timeout=630)
     cluster.wait_whole()
+    if nodes.probe("status", leader.endpoint)[0]["revision"] < writes * 0.99:
+        raise Untrue(f"fewer than {writes} writes took effect")
     sizes = [node.rss_bytes() / (1 << 20) for node in cluster.nodes]
-    results.add(case, "memory_leader", leader.rss_bytes() / (1 << 20), "MiB")
-    results.add(case, "memory_mean", statistics.mean(sizes), "MiB")
+    results.add(case, f"{name}_leader", leader.rss_bytes() / (1 << 20), "MiB")
+    results.add(case, f"{name}_mean", statistics.mean(sizes), "MiB")
 
 
 def measure_load(cluster, case, results, seconds):
     """Writes, then reads, at each depth, all on the leader."""
     for operation, name in (("put", "writes"), ("get", "reads")):
-        for depth in DEPTHS:
+        for depth in load.SHAPES:
             leader = cluster.leader()
             before = cluster.cpu_seconds()
             got = load.drive(leader.endpoint, operation, depth, seconds)
@@ -86,10 +89,20 @@ def measure_load(cluster, case, results, seconds):
 
 def measure_official(cluster, case, results, total):
     """etcd's own tool on the leader."""
-    for clients, count in ((1, max(total // 20, 200)), (1000, total)):
-        got = load.official(cluster.endpoints(), clients, count)
+    for name, connections, clients, count in (("1", 1, 1, max(total // 20, 200)),
+                                              ("1000", 100, 1000, total),
+                                              ("1000_one_connection", 1, 1000, total)):
+        got = load.official(cluster.endpoints(), connections, clients, count)
         if got:
-            results.add(case, f"official_writes_per_second_{clients}", got["per_s"], "1/s")
+            results.add(case, f"official_writes_per_second_{name}", got["per_s"], "1/s")
+
+
+def measure_streams(cluster, case, results, seconds, count):
+    """Watches and keep-alives."""
+    results.add(case, "watcher_bytes", streams.watcher_bytes(cluster, count), "B")
+    results.add(case, "events_per_second", streams.events_per_second(cluster, count // 50), "1/s")
+    results.add(case, "keepalives_per_second",
+                streams.keepalives_per_second(cluster, count, seconds), "1/s")
 
 
 def measure_recovery(cluster, case, results, seconds):
@@ -129,28 +142,57 @@ CATALOG_METRICS = {"commits_per_second": "catalog_commits_per_second",
                    "latency_p50": "catalog_commit_p50", "latency_p99": "catalog_commit_p99"}
 
 
+def measure_calls(cluster, case, results, seconds, writes):
+    """Unary calls, and the recovery of a follower."""
+    fill_and_weigh(cluster, case, results, writes)
+    measure_load(cluster, case, results, seconds)
+    measure_official(cluster, case, results, writes)
+    measure_recovery(cluster, case, results, seconds)
+
+
+def on_fresh_cluster(make, case, results, arguments, measure, *more):
+    """A failure of etcd is told and counted, and the benchmark goes on."""
+    try:
+        with make(folder=arguments.data) as cluster:
+            measure(cluster, case, results, *more)
+    except (Untrue, OSError, subprocess.SubprocessError) as problem:
+        if case == "tarn":
+            raise
+        say(f"{case} has failed in {measure.__name__}, and is measured no further there: {problem}")
+        results.add(case, f"failed_in_{measure.__name__}", 1, "runs")
+
+
+RATIOS = {"writes_ratio_1000": "writes_per_second_1000",
+          "writes_ratio_one_connection": "writes_per_second_1000_one_connection",
+          "official_ratio_one_connection": "official_writes_per_second_1000_one_connection",
+          "p50_ratio_1": "writes_p50_1",
+          "reads_ratio_1000": "reads_per_second_1000",
+          "reads_ratio_one_connection": "reads_per_second_1000_one_connection",
+          "watch_ratio": "events_per_second",
+          "keepalive_ratio": "keepalives_per_second",
+          "memory_ratio": "memory_mean",
+          "memory_ratio_million": "memory_million_mean"}
+
+
 def bench_etcd(arguments, results):
-    """Writes, reads, latency, memory, recovery of a follower."""
+    """Writes, reads, latency, watches, keep-alives, memory, recovery of a follower."""
     seconds, writes = (1, 5000) if arguments.quick else (arguments.seconds or 2, 20000)
     pairs = nodes.contenders(arguments.only)
     for turn in range(arguments.repeat):
         for case, make in pairs:
             say(f"{case}, run {turn + 1} of {arguments.repeat}")
-            with make(folder=arguments.data) as cluster:
-                fill_and_weigh(cluster, case, results, writes)
-                measure_load(cluster, case, results, seconds)
-                if turn == 0:
-                    measure_official(cluster, case, results, writes)
-                measure_recovery(cluster, case, results, seconds)
+            fresh = functools.partial(on_fresh_cluster, make, case, results, arguments)
+            fresh(measure_calls, seconds, writes)
+            fresh(measure_streams, seconds, 5 * writes)
+            if turn == 0 and not arguments.quick:
+                fresh(fill_and_weigh, 1_000_000, "memory_million")
         if any(case == "tarn" for case, _ in pairs):
             measure_commits(arguments, results)
     for case, _ in pairs:
         if case != "tarn":
-            results.ratio("writes_ratio_1000", "writes_per_second_1000", "tarn", case)
-            results.ratio("p50_ratio_1", "writes_p50_1", "tarn", case)
-            results.ratio("reads_ratio_1000", "reads_per_second_1000", "tarn", case)
+            for name, metric in RATIOS.items():
+                results.ratio(name, metric, "tarn", case)
             results.ratio("reads_cpu_ratio_1000", "reads_cpu_1000", case, "tarn")
-            results.ratio("memory_ratio", "memory_mean", "tarn", case)
 
 
 def bench_failover(arguments, results):
