@@ -49,7 +49,7 @@ class Kubernetes:
         wait_for(lambda: self.kubectl("get", "--raw", "/readyz") == "ok", "the API server", 300)
         self.start("kube-controller-manager", self.config, "--secure-port=0", "--leader-elect=false",
                    "--kube-api-qps=500", "--kube-api-burst=500",
-                   "--controllers=replicaset,serviceaccount,garbagecollector")
+                   "--controllers=replicaset,serviceaccount,garbagecollector,podgc")
 
     def start(self, program: str, *flags: str, name: str = "") -> pathlib.Path:
         """Runs a program until the test ends; the file with its output."""
@@ -171,7 +171,8 @@ def test_objects_while_leaders_die(group: Group) -> None:
             settle_pods(kube, pods)
             settle_maps(kube, "delete", set())
             settle_pods(kube, 0)
-        group.whole()
+        # A deletion has two steps. If a kill came between them, a collector does the second.
+        wait_for(lambda: time.sleep(2) or not kube.names("pods"), "no pods", PATIENCE_S)
         for path, count in watches.items():
             wait_for(lambda path=path: all(each == ["ADDED", "DELETED"]
                                            for each in histories(path).values()), "all events")
