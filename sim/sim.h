@@ -40,7 +40,8 @@ struct sim_result {
 
 struct sim_options {
     uint64_t seed;
-    bool trace; /* one line an event to standard error */
+    bool trace;     /* one line an event to standard error */
+    bool only_keys; /* a world without clients of etcd's keys is not run */
     /* Not NULL (core only): a run small enough for the model, and what happened in it goes here. */
     FILE *events;
 };

@@ -38,6 +38,7 @@ enum {
 struct world;
 struct world_access;
 struct world_catalog;
+struct world_coord;
 struct world_jobs;
 
 /* A record of the log, without its bytes. */
@@ -90,6 +91,7 @@ struct world_node {
     status fetch_result;
     bool was_damaged; /* by the nemesis, as far as the replica has not said otherwise */
     bool saw_damage;
+    uint32_t restores;    /* of fetched snapshots */
     struct world_wal wal; /* what its log must give back */
 };
 
@@ -156,6 +158,7 @@ enum world_event_type {
     WORLD_STOP,
     WORLD_HELLO,
     WORLD_CLIENT,
+    WORLD_COORD,
     WORLD_NEMESIS,
     WORLD_HEAL
 };
@@ -220,6 +223,7 @@ struct world {
     struct world_catalog *catalog; /* NULL: nobody uses it */
     struct world_jobs *jobs;       /* NULL: there are no workers */
     struct world_access *access;   /* NULL: there are no users */
+    struct world_coord *coord;     /* NULL: nobody uses etcd's keys */
     uint64_t next_index;           /* of the log, to be judged */
     hlc_stamp stamp;               /* of the entry before */
     bool is_over;                  /* what is answered now is not judged */
@@ -238,6 +242,7 @@ void world_run_for(struct world *world, uint64_t duration_ns);
 /* world_node.c */
 extern const struct replica_host_ops world_host_ops;
 struct world_node *world_by_id(struct world *world, uint64_t id);
+void world_set_clock(struct world *world, struct world_node *node);
 void world_start(struct world *world, struct world_node *node, bool forms);
 void world_crash(struct world *world, struct world_node *node, bool power);
 void world_lose_disk(struct world *world, struct world_node *node);

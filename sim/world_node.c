@@ -27,7 +27,7 @@ struct world_node *world_by_id(struct world *world, uint64_t id)
 }
 
 /* A node's clock never goes back: its own work may have moved it ahead of true time. */
-static void set_clock(struct world *world, struct world_node *node)
+void world_set_clock(struct world *world, struct world_node *node)
 {
     struct env *env = env_sim_env(node->sim);
     uint64_t clock = env->ops->monotonic_ns(env);
@@ -103,7 +103,7 @@ static void host_fetch_snapshot(struct replica_host *self, uint64_t from, uint64
                                 uint64_t term)
 {
     struct world_node *node = node_of(self);
-    set_clock(node->world, node);
+    world_set_clock(node->world, node);
     fetch_begin(node->fetch, from, index, term, node->world->now_ns);
     world_schedule(node->world, MS,
                    (struct sim_event){.type = WORLD_FETCH_TICK,
@@ -231,7 +231,7 @@ void world_round(struct world *world, struct world_node *node)
     uint64_t deadline_ns = UINT64_MAX;
     if (!node->up || replica_raft(node->replica) == NULL)
         return;
-    set_clock(world, node);
+    world_set_clock(world, node);
     replica_round(node->replica, &deadline_ns);
     look(world, node);
     node->wake_serial++;
@@ -307,7 +307,7 @@ void world_start(struct world *world, struct world_node *node, bool forms)
     struct diag diag = {0};
     ASSERT(!node->up);
     options_of(world, node, &options);
-    set_clock(world, node);
+    world_set_clock(world, node);
     env_sim_set_wall_offset_ns(node->sim, node->wall_offset_ns);
     status result = replica_open(env_sim_env(node->sim), &options, &node->host, &world->log,
                                  world->metrics, &diag, &node->replica);
@@ -487,6 +487,7 @@ static void restore_snapshot(struct world *world, struct world_node *node)
     world->result->rare[SIM_RARE_WORLD_RESTORE_VAIN] += !is_wanted;
     if (!is_ok(result) && result.code != STATUS_NOSPACE && is_wanted && !node->disk_fails)
         world_fail(world, "restore", "node %u: %s", node->slot, diag_message(&diag, result.code));
+    node->restores += is_ok(result) && is_wanted;
     replica_snapshot_restored(node->replica, is_ok(result));
 }
 
@@ -603,7 +604,7 @@ void world_event(struct world *world, struct sim_event *event)
 {
     struct world_node *node = &world->node[event->slot];
     const struct world_message *message = event->data;
-    set_clock(world, node);
+    world_set_clock(world, node);
     bool in_cluster = replica_has_cluster(node->replica);
     switch ((enum world_event_type)event->type) {
     case WORLD_WAKE:
@@ -634,6 +635,7 @@ void world_event(struct world *world, struct sim_event *event)
     case WORLD_STOP:
     case WORLD_HELLO:
     case WORLD_CLIENT:
+    case WORLD_COORD:
     case WORLD_NEMESIS:
     case WORLD_HEAL: break;
     }

@@ -6,6 +6,7 @@
 #include "sim/world.h"
 #include "sim/world_access.h"
 #include "sim/world_catalog.h"
+#include "sim/world_coord.h"
 #include "sim/world_jobs.h"
 
 #include <inttypes.h>
@@ -102,6 +103,7 @@ static void of_world(struct world *world, const struct sim_event *event)
     case WORLD_STOP: world_restart(world, node); break;
     case WORLD_HELLO: hello(world); break;
     case WORLD_CLIENT: world_client_turn(world); break;
+    case WORLD_COORD: world_coord_tick(world); break;
     case WORLD_NEMESIS: world_nemesis(world); break;
     case WORLD_HEAL: world_heal(world); break;
     case WORLD_WAKE:
@@ -228,6 +230,16 @@ static void judge(struct world *world)
                operation->end_ns);
 }
 
+static void play(struct world *world)
+{
+    begin(world);
+    world_run_for(world, between(world, 1000, 8000) * MS);
+    world_live(world);
+    world_jobs_finish(world);
+    world_coord_finish(world);
+    judge(world);
+}
+
 static void end(struct world *world)
 {
     world->is_over = true;
@@ -249,6 +261,7 @@ static void end(struct world *world)
     world_catalog_destroy(world);
     world_jobs_destroy(world);
     world_access_destroy(world);
+    world_coord_destroy(world);
     sim_queue_deinit(&world->queue);
     metrics_destroy(world->metrics);
     mem_free(world);
@@ -270,11 +283,9 @@ void world_sim_run(const struct sim_options *options, struct sim_result *out)
         draw(world);
         world_jobs_create(world);
         world_access_create(world);
-        begin(world);
-        world_run_for(world, between(world, 1000, 8000) * MS);
-        world_live(world);
-        world_jobs_finish(world);
-        judge(world);
+        world_coord_create(world);
+        if (world->coord != NULL || !options->only_keys)
+            play(world);
     }
     end(world);
 }

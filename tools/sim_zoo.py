@@ -29,6 +29,7 @@ FLAGS = ["-std=gnu2x", "-O2", "-g0", "-D_GNU_SOURCE", "-DSIM_CORE_ONLY", "-w", "
          "-I" + str(ROOT / "src"), "-I" + str(ROOT)]
 LIBRARIES = ["-lxxhash", "-lisal", "-lyyjson", "-lpthread"]
 OF_WORLD = 201  # bugs from here on are in src/jobs
+OF_KEYS = 301  # and from here on in src/coord
 
 
 def bugs():
@@ -61,7 +62,8 @@ def link_world(build, here, bug, binary):
     """The simulator of whole replicas as the build links it, with the bug's files in front."""
     command = subprocess.run(["ninja", "-C", str(build), "-t", "commands", "sim/tarn-sim"],
                              check=True, capture_output=True, text=True).stdout.splitlines()[-1]
-    changed = [f for f in sorted((ROOT / "src/jobs").glob("*.c")) if "JOBS_BUG" in f.read_text()]
+    files = sorted([*(ROOT / "src/jobs").glob("*.c"), *(ROOT / "src/coord").glob("*.c")])
+    changed = [f for f in files if re.search(rf"_BUG [!=]= {bug}\b", f.read_text())]
     objects = compile_all(changed, here, bug)
     words = shlex.split(command)
     at = words.index("-o")
@@ -85,7 +87,7 @@ def hunt(bug, common, changed, folder, build, seconds, model):
     here = folder / str(number)
     here.mkdir()
     binary = here / "tarn-sim"
-    kind = "--world" if number >= OF_WORLD else "--core"
+    kind = ["--world" if number >= OF_WORLD else "--core"] + ["--keys"] * (number >= OF_KEYS)
     if number >= OF_WORLD:
         link_world(build, here, number, binary)
     else:
@@ -98,7 +100,7 @@ def hunt(bug, common, changed, folder, build, seconds, model):
         seed = re.match(r"seed (\d+)", why)
         return {"number": number, "name": name, "what": what, "runs": 0, "caught": bool(seed),
                 "invariant": why, "seeds": int(seed[1]) if seed else 0, "masked": masked}
-    done = subprocess.run([str(binary), kind, "--seed", "1", "--runs", "10000000", "--jobs", "1",
+    done = subprocess.run([str(binary), *kind, "--seed", "1", "--runs", "10000000", "--jobs", "1",
                            "--seconds", str(budget), "--quiet"], capture_output=True, text=True,
                           check=False)
     found = re.search(r"^FAILED \w+ seed (\d+) (\S+): (.*)$", done.stdout, re.M)

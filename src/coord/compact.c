@@ -63,7 +63,7 @@ static status clean_change(struct step *step, const struct coord_change *change,
         TRY(kv_delete(context->batch, key_str(&value), context->diag));
         TRY(kv_delete(context->batch, key_str(&past), context->diag));
     }
-    if (change->kind != COORD_CHANGE_DELETE || revision == step->last)
+    if (change->kind != COORD_CHANGE_DELETE || (revision == step->last && COORD_BUG != 301))
         return OK;
     struct key own = key_etcd_change((uint64_t)revision, change->kv.sub);
     return kv_delete(context->batch, key_str(&own), context->diag);

@@ -4,6 +4,8 @@
  */
 #include "coord/contest.h"
 
+#include "coord/coord_bugs.h"
+
 #include <inttypes.h>
 
 /* Go writes a negative number with a sign. */
@@ -69,6 +71,7 @@ void contest_look(const struct contender *contender, struct contest_txn *out)
 {
     begin(contender, contender->revision, out);
     out->success[0] = newest(contender, contender->revision - 1);
+    out->txn.compare.count = COORD_BUG == 308 ? 0 : 1;
     out->txn.success.count = 1;
 }
 

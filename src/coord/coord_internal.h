@@ -29,6 +29,7 @@
  *     the version. A slot has one live key at a time: a put of another one is refused.
  */
 #include "coord/coord.h"
+#include "coord/coord_bugs.h"
 #include "kv/keys.h"
 
 /* The counters, and the progress of this request. */

@@ -48,7 +48,7 @@ static status clock_read(struct coord_context *context, struct clock *out)
         return OK;
     struct cursor at = cursor_of(row);
     out->now_ms = cursor_varint(&at);
-    out->is_claimed = cursor_varint(&at) == context->time.epoch;
+    out->is_claimed = cursor_varint(&at) == context->time.epoch || COORD_BUG == 306;
     uint64_t saved_at_ms = cursor_varint(&at);
     if (out->is_claimed && context->time.ms > saved_at_ms)
         out->unsaved_ms = context->time.ms - saved_at_ms;
@@ -245,6 +245,8 @@ static status renew(struct coord_context *context, const struct coord_leases *re
         struct lease lease;
         TRY(lease_get(context, request->items[i].id, &lease));
         out->items[i] = (struct coord_lease){.id = lease.id, .ttl = lease.ttl};
+        if (COORD_BUG == 307 && !lease.exists)
+            out->items[i].ttl = COORD_TTL_MIN;
         uint64_t until_ms = promised_ms(&clock, lease.ttl);
         if (lease.ttl == 0 || (clock.is_claimed && lease.expiry_ms >= until_ms + SPARE_MS))
             continue;

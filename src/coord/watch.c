@@ -121,7 +121,8 @@ static int64_t next_id(struct watch_stream *stream)
 static bool add(struct watch_stream *stream, int64_t id, struct str key,
                 const struct watch_create *request, const struct coord_revisions *state)
 {
-    bool has_own_start = request->start_revision != 0;
+    bool has_own_start = request->start_revision != 0 &&
+                         (COORD_BUG != 303 || request->start_revision <= state->newest);
     const struct watcher model = {.stream = stream,
                                   .id = id,
                                   .start =
@@ -202,7 +203,7 @@ static void send_progress(struct watch_stream *stream, int64_t id)
 
 void watch__answer_progress(struct watch_stream *stream)
 {
-    if (!stream->wants_progress || watch_is_behind(stream))
+    if (!stream->wants_progress || (watch_is_behind(stream) && COORD_BUG != 302))
         return;
     stream->wants_progress = false;
     for (size_t i = 0; i < stream->bucket_count; i++)

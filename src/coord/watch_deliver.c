@@ -156,6 +156,7 @@ static void send_events(struct watcher *watcher, struct watch_events all)
             if (bytes >= WATCH_FRAGMENT_BYTES)
                 break;
         }
+        count = COORD_BUG == 304 ? 1 : count;
         response.events = (struct watch_events){all.items, count};
         response.fragment = count < all.count;
         watcher->stream->ops->send(watcher->stream, &response);

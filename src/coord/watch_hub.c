@@ -253,7 +253,8 @@ static status advance(struct watch_hub *hub, struct coord_context *context,
 {
     struct kv_cursor *cursor = NULL;
     if (hub->position + 1 < state->kept) { /* any watcher may have missed a change */
-        hit_all(hits, hub->root, (struct watch_interval){hub->position + 1, state->kept - 1});
+        if (COORD_BUG != 305)
+            hit_all(hits, hub->root, (struct watch_interval){hub->position + 1, state->kept - 1});
         hub->position = state->kept - 1;
     }
     if (hub->root == NULL || hub->position >= state->newest)
