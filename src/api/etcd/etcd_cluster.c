@@ -5,24 +5,13 @@
 #include "api/etcd/etcd_operations.h"
 #include "raft/raft_config.h"
 
-struct etcd_member {
-    uint64_t id;
-    struct str name;
-    struct etcd_texts peer_urls;
-    struct etcd_texts client_urls;
-    bool is_learner;
-};
-struct etcd_members {
-    struct etcd_member *items;
-    size_t count;
-};
 struct etcd_member_list {
     struct coord_header header;
     struct etcd_members members;
 };
 
 #define WIRE_TYPE struct etcd_member
-static const struct wire_message member_message = WIRE_TABLE(
+const struct wire_message etcd_member_message = WIRE_TABLE(
     "etcdserverpb.Member", WIRE_FIELD(1, UINT64, id, "ID"), WIRE_FIELD(2, STRING, name, "name"),
     WIRE_FIELD(3, TEXTS, peer_urls, "peerURLs"), WIRE_FIELD(4, TEXTS, client_urls, "clientURLs"),
     WIRE_FIELD(5, BOOL, is_learner, "isLearner"));
@@ -31,7 +20,7 @@ static const struct wire_message member_message = WIRE_TABLE(
 #define WIRE_TYPE struct etcd_member_list
 static const struct wire_message etcd_member_list_response = WIRE_TABLE(
     "etcdserverpb.MemberListResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header),
-    WIRE_SUB(2, REPEATED, members, "members", member_message));
+    WIRE_SUB(2, REPEATED, members, "members", etcd_member_message));
 #undef WIRE_TYPE
 
 struct list_request {
@@ -123,7 +112,7 @@ static void fill_member(struct http_exchange *exchange, const struct node_member
     };
 }
 
-static status fill_members(struct etcd_call *call, struct etcd_members *out)
+status etcd__members(struct etcd_call *call, struct etcd_members *out)
 {
     struct http_exchange *exchange = call->exchange;
     struct node_status *node = NULL;
@@ -142,7 +131,7 @@ static status list_members(struct etcd_call *call, struct access_context *access
 {
     struct etcd_member_list *response = call->change.response;
     TRY(access_check_rule(access, NULL, NULL));
-    return fill_members(call, &response->members);
+    return etcd__members(call, &response->members);
 }
 
 static void member_list(struct etcd_call *call, struct str body)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * etcd_maintenance.c - the Maintenance service.
+ * etcd_maintenance.c - the methods Status, Defragment and Downgrade of the Maintenance service.
  */
 #include "api/etcd/etcd_operations.h"
 
@@ -97,6 +97,73 @@ static void read_here(struct etcd_call *call, struct str body)
     etcd__read(call);
 }
 
+/* --- what tarn has no need for --- */
+
+enum { DOWNGRADE_VALIDATE, DOWNGRADE_ENABLE, DOWNGRADE_CANCEL };
+struct downgrade_request {
+    int32_t action;
+    struct str version;
+};
+struct downgrade_response {
+    struct coord_header header;
+    struct str version;
+};
+
+static const struct wire_enum downgrade_action =
+    WIRE_VALUES("etcdserverpb.DowngradeRequest.DowngradeAction", "VALIDATE", "ENABLE", "CANCEL");
+#define WIRE_TYPE struct downgrade_request
+static const struct wire_message downgrade_request = WIRE_TABLE(
+    "etcdserverpb.DowngradeRequest", WIRE_CHOICE(1, ENUM, action, "action", downgrade_action),
+    WIRE_FIELD(2, STRING, version, "version"));
+#undef WIRE_TYPE
+
+#define WIRE_TYPE struct downgrade_response
+static const struct wire_message downgrade_response = WIRE_TABLE(
+    "etcdserverpb.DowngradeResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header),
+    WIRE_FIELD(2, STRING, version, "version"));
+#undef WIRE_TYPE
+
+static const struct wire_message defragment_request = WIRE_EMPTY("etcdserverpb.DefragmentRequest");
+#define WIRE_TYPE struct etcd_bare_response
+static const struct wire_message defragment_response = WIRE_TABLE(
+    "etcdserverpb.DefragmentResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header));
+#undef WIRE_TYPE
+
+/* The state uses its free pages again, and its file does not shrink while it is open. Scripts that
+ * defragment after each compaction must go on working. */
+static void defragment(struct etcd_call *call, struct str body)
+{
+    (void)body;
+    etcd__answer(call->exchange);
+}
+
+/* MAJOR.MINOR or MAJOR.MINOR.PATCH */
+static bool is_version(struct str text)
+{
+    struct str part;
+    uint64_t number;
+    size_t count = 0;
+    for (struct str rest = text; str_split(&rest, '.', &part); count++)
+        if (!str_to_u64(part, &number))
+            return false;
+    return (count == 2 || count == 3) && !str_ends(text, STR("."));
+}
+
+/* The state is in no version of etcd's format, so no target is valid. */
+static void downgrade(struct etcd_call *call, struct str body)
+{
+    const struct downgrade_request *request = call->change.request;
+    (void)body;
+    if (request->action == DOWNGRADE_CANCEL)
+        grpc_respond_error(call->exchange, GRPC_FAILED_PRECONDITION,
+                           STR("etcdserver: no inflight downgrade job"));
+    else
+        grpc_respond_error(call->exchange, GRPC_INVALID_ARGUMENT,
+                           is_version(request->version)
+                               ? STR("etcdserver: invalid downgrade target version")
+                               : STR("etcdserver: wrong downgrade target version format"));
+}
+
 static const struct etcd_method methods[] = {
     {ETCD_PATH("/etcdserverpb.Maintenance/Status"),
      {"maintenance/status"},
@@ -105,5 +172,17 @@ static const struct etcd_method methods[] = {
      &etcd_status_response,
      .read = read_status,
      .run = read_here},
+    {ETCD_PATH("/etcdserverpb.Maintenance/Defragment"),
+     {"maintenance/defragment"},
+     RULE_CLUSTER_CHANGE,
+     &defragment_request,
+     &defragment_response,
+     .run = defragment},
+    {ETCD_PATH("/etcdserverpb.Maintenance/Downgrade"),
+     {"maintenance/downgrade"},
+     RULE_CLUSTER_CHANGE,
+     &downgrade_request,
+     &downgrade_response,
+     .run = downgrade},
 };
 const struct etcd_service etcd_maintenance_service = {methods, COUNTOF(methods)};

@@ -53,6 +53,9 @@ extern const struct etcd_service etcd_election_service;
 extern const struct etcd_service etcd_cluster_service;
 extern const struct etcd_service etcd_alarm_service;
 extern const struct etcd_service etcd_health_service;
+extern const struct etcd_service etcd_hash_service;
+extern const struct etcd_service etcd_members_service;
+extern const struct etcd_service etcd_reflection_service;
 extern const struct etcd_service etcd_maintenance_service;
 extern const struct etcd_service etcd_auth_service;
 

@@ -10,7 +10,22 @@
  * number. */
 #define ETCD_VERSION "3.6.0"
 
-/* etcd_cluster.c. NULL: there is no such member. */
+struct etcd_member {
+    uint64_t id;
+    struct str name;
+    struct etcd_texts peer_urls;
+    struct etcd_texts client_urls;
+    bool is_learner;
+};
+struct etcd_members {
+    struct etcd_member *items;
+    size_t count;
+};
+
+/* etcd_cluster.c */
+extern const struct wire_message etcd_member_message;
+status etcd__members(struct etcd_call *call, struct etcd_members *out);
+/* NULL: there is no such member. */
 const struct node_member_status *etcd__member(const struct node_status *node, uint64_t id);
 bool etcd__is_learner(const struct node_status *node, uint64_t id);
 /* The node's status, in the call's arena. */

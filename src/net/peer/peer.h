@@ -136,7 +136,7 @@ uint16_t peer_transport_port(const struct peer_transport *transport);
 
 struct peer_member {
     uint64_t id;         /* 0: not known yet; any node with that name is accepted */
-    const char *name;    /* may be "" when the id is known: then it is not compared */
+    const char *name;    /* "": it is not compared; without an id too, any fresh node is accepted */
     const char *address; /* "host:port", "[v6]:port"; the host may be a name */
 };
 /*

@@ -144,6 +144,8 @@ bool peer__is_meant(uint64_t wanted_id, const char *wanted_name, uint64_t id, co
 {
     if (wanted_name[0] != 0 && strcmp(wanted_name, name) != 0)
         return false;
+    if (wanted_id == 0 && wanted_name[0] == 0) /* whichever node waits at the address */
+        return is_fresh;
     return wanted_id == 0 || wanted_id == id || (wanted_name[0] != 0 && is_fresh);
 }
 
@@ -254,7 +256,7 @@ static status check_member(const struct peer_member *member, struct diag *diag)
     char host[PEER_ADDRESS_MAX + 1];
     uint16_t port;
     const char *name = member->name == NULL ? "" : member->name;
-    if (name[0] == 0 ? member->id == 0 : !peer_name_is_valid(name))
+    if (name[0] != 0 && !peer_name_is_valid(name))
         return FAIL(diag, INVALID,
                     "cannot use \"%s\" as a member's name: 1 to %d letters, digits, '.', '-', '_'",
                     name, PEER_NAME_MAX);
@@ -284,7 +286,7 @@ static bool is_self(const struct peer_transport *transport, const struct peer_me
 {
     if (member->id != 0)
         return member->id == transport->config.node_id;
-    return strcmp(member->name, transport->name) == 0;
+    return member->name != NULL && strcmp(member->name, transport->name) == 0;
 }
 
 static status make_dials(struct peer_transport *transport, const struct peer_member *members,

@@ -375,6 +375,12 @@ void replica_change(struct replica *replica, struct node_change *change)
         tell_members(replica);
 }
 
+/* Whether it adds whichever node waits at an address. */
+static bool is_by_address(const struct node_change *change)
+{
+    return change->kind == NODE_ADD_LEARNER && change->id == 0 && change->name.size == 0;
+}
+
 static const struct replica_peer *find_fresh(const struct replica *replica,
                                              const struct node_change *change)
 {
@@ -383,7 +389,9 @@ static const struct replica_peer *find_fresh(const struct replica *replica,
         bool by_id = change->id != 0 && peer->id == change->id;
         bool by_name =
             change->id == 0 && change->name.size > 0 && str_is(change->name, peer->member.name);
-        if (peer->is_fresh && (by_id || by_name))
+        bool by_address =
+            is_by_address(change) && str_is(change->peer_address, peer->member.peer_address);
+        if (peer->is_fresh && (by_id || by_name || by_address))
             return peer;
     }
     return NULL;
@@ -404,7 +412,8 @@ static status begin_add(struct replica *replica, struct node_change *change)
     const struct replica_peer *peer = find_fresh(replica, change);
     if (change->id != 0 && raft_config_find(raft_config_now(replica->raft), change->id) != NULL)
         return FAIL(change->diag, ALREADY_EXISTS, "the node is a member already");
-    if (change->id == 0 && is_member_by_name(replica, change->name))
+    struct str name = peer != NULL ? str_from(peer->member.name) : change->name;
+    if (change->id == 0 && is_member_by_name(replica, name))
         return FAIL(change->diag, ALREADY_EXISTS, "a node of that name is a member already");
     if (peer == NULL)
         return FAIL(change->diag, EXHAUSTED,
@@ -681,10 +690,13 @@ void replica__changes_round(struct replica *replica, uint64_t *deadline_ns)
 {
     struct node_change *change = replica->changes;
     bool alone = replica->options.node.peer_listen.size == 0;
+    bool dials_anybody = change != NULL && is_by_address(change);
     if (change != NULL)
         advance(replica, change);
     else if (!alone && raft_is_ready(replica->raft))
         run_autopilot(replica, deadline_ns);
+    if (dials_anybody && replica->changes != change)
+        tell_members(replica);
     if (replica->changes != NULL)
         *deadline_ns = u64_min(*deadline_ns, replica->now_ns + replica->options.node.heartbeat_ns);
 }

@@ -760,7 +760,7 @@ static void test_members_that_cannot_be(void **state)
     struct diag diag = {.count = 0};
     (void)state;
     static const struct peer_member bad[] = {
-        {0, "", "h:1"},  {0, "n 2", "h:1"},  {2, "n2", "h"},  {2, "n2", "h:0"},
+        {0, "", "h"},    {0, "n 2", "h:1"},  {2, "n2", "h"},  {2, "n2", "h:0"},
         {2, "n2", ":1"}, {2, "n2", "::1:8"}, {2, "n2", NULL}, {2, "n2", "h:99999"}};
     peer_test_init(&a, 1);
     peer_test_open(&a);
