@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """The Watch service, message by message."""
 
+import socket
+import struct
+
 from client import MINUS_ONE, Client, bare, lone_node, same, server
 from harness import Group, expect
 
@@ -127,3 +130,30 @@ def test_limit_of_memory(group: Group) -> None:
     stream = etcd.stream("Watch")
     while stream.send(create={"key": bytes(60_000)}).take().get("canceled"):
         continue
+
+
+def frame(kind: int, flags: int, stream: int, payload: bytes) -> bytes:
+    """One frame of HTTP/2."""
+    return len(payload).to_bytes(3, "big") + struct.pack(">BBI", kind, flags, stream) + payload
+
+
+def test_many_streams_end_by_resets(group: Group) -> None:
+    """That is how clients end a stream. It is no flood, so their connection stays."""
+    data, headers, reset, settings, goaway, window = 0, 1, 3, 4, 7, 8
+    head = (b"\x83\x86\x01\x01a\x04\x19/etcdserverpb.Watch/Watch"
+            b"\x0f\x10\x10application/grpc")
+    with socket.create_connection(("127.0.0.1", lone_node(group).api), 60) as connection:
+        file = connection.makefile("rb")
+        connection.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(settings, 0, 0, b"")
+                           + frame(window, 0, 0, struct.pack(">I", 1 << 30)))
+        for first in range(1, 10_000, 1000):
+            ids = range(first, first + 1000, 2)
+            connection.sendall(b"".join(frame(headers, 4, each, head) + frame(
+                data, 0, each, b"\0\0\0\0\5\x0a\x03\x0a\x01k") for each in ids))
+            kinds: list[int] = []
+            while kinds.count(data) < len(ids):
+                start = file.read(9)
+                file.read(int.from_bytes(start[:3], "big"))
+                kinds.append(start[3])
+                expect(start[3] != goaway, f"the connection ends after stream {first}")
+            connection.sendall(b"".join(frame(reset, 0, each, b"\0\0\0\x08") for each in ids))

@@ -85,10 +85,27 @@ static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const ui
     return 0;
 }
 
+static void end_session(struct http_conn *conn);
+
+/* A client of gRPC ends every stream of messages by a reset. So only the resets of streams count
+ * that have no answer yet. Each one uses up some time, and the client must not run ahead. */
+static void count_reset(struct http_conn *conn, const struct http2_stream *stream)
+{
+    const uint64_t cost_ms = 1000 / RESETS_PER_SECOND;
+    struct http2 *h2 = conn->h2;
+    if (stream == NULL || stream->sent_bytes > 0)
+        return;
+    h2->resets_ms = u64_max(h2->resets_ms, h2->active_ms) + cost_ms;
+    if (h2->resets_ms - h2->active_ms > RESETS_BURST * cost_ms)
+        end_session(conn);
+}
+
 static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *user_data)
 {
     struct http_conn *conn = user_data;
     conn->h2->active_ms = http__now_ms(conn);
+    if (frame->hd.type == NGHTTP2_RST_STREAM)
+        count_reset(conn, stream_of(session, frame->hd.stream_id));
     if (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA)
         return 0;
     struct http2_stream *stream = stream_of(session, frame->hd.stream_id);
@@ -145,7 +162,7 @@ static void set_options(nghttp2_option *option)
     nghttp2_option_set_max_settings(option, SETTINGS_MAX);
     nghttp2_option_set_max_outbound_ack(option, ACKS_MAX);
     nghttp2_option_set_max_continuations(option, CONTINUATIONS_MAX);
-    nghttp2_option_set_stream_reset_rate_limit(option, RESETS_BURST, RESETS_PER_SECOND);
+    nghttp2_option_set_stream_reset_rate_limit(option, UINT32_MAX, UINT32_MAX); /* count_reset */
 }
 
 static bool open_session(struct http_conn *conn)

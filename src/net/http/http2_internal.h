@@ -65,6 +65,7 @@ struct http2 {
     bool is_ending;      /* the last GOAWAY has been submitted */
     uint64_t notice_ms;  /* when the first GOAWAY was submitted; 0: not yet */
     uint64_t active_ms;  /* when the last complete frame arrived */
+    uint64_t resets_ms;  /* the time up to which resets are used up */
     uint64_t sent_bytes; /* of bodies */
     struct http_conn *dirty_prev;
     struct http_conn *dirty_next;
