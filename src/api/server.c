@@ -115,7 +115,7 @@ void server_config_default(struct server_config *config)
         .warehouse_count = 1};
 }
 
-static bool is_loopback(const char *host)
+bool server_is_loopback(const char *host)
 {
     return strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0 ||
            strcmp(host, "localhost") == 0;
@@ -156,6 +156,8 @@ static void fill_peers(const struct server_config *config, char api_address[ADDR
     options->peer_listen = str_from(server_peer_listen(config));
     options->peer_address = str_from(config->peer_address);
     options->api_address = config->listen_port == 0 ? STR("") : str_from(api_address);
+    if (config->api_address != NULL)
+        options->api_address = str_from(config->api_address);
     options->tls_cert = str_from(config->peer_cert);
     options->tls_key = str_from(config->peer_key);
     options->tls_ca = str_from(config->peer_ca);
@@ -187,7 +189,7 @@ static status check_config(const struct server_config *config, struct diag *diag
         return FAIL(diag, INVALID, "no data folder is given; set it with --data DIR");
     TRY(check_tls(&config->tls, diag));
     for (size_t i = 0; i < COUNTOF(hosts); i++)
-        if (!is_loopback(hosts[i]) && !is_secured(config) && !config->insecure)
+        if (!server_is_loopback(hosts[i]) && !is_secured(config) && !config->insecure)
             return FAIL(
                 diag, INVALID,
                 "refusing to listen on %s: with no %s; set --tls.cert and --tls.key, and --auth or "
@@ -467,7 +469,8 @@ static status open_metrics(struct server *server, struct diag *diag)
  * checks the name by the certificate. */
 static const char *hosts_of(const struct server_config *config, const char *listen_host)
 {
-    bool is_local = is_loopback(listen_host) && !config->insecure && config->tls.cert == NULL;
+    bool is_local =
+        server_is_loopback(listen_host) && !config->insecure && config->tls.cert == NULL;
     if (config->allowed_hosts != NULL)
         return config->allowed_hosts;
     return is_local ? "" : NULL;
@@ -859,6 +862,13 @@ bool server_has_failed(const struct server *server)
     struct node_status node;
     node_status(server->node, &node);
     return node.has_failed;
+}
+
+bool server_has_leader(const struct server *server)
+{
+    struct node_status node;
+    node_status(server->node, &node);
+    return atomic_load(&server->started) && node.leader_id != 0;
 }
 
 void server_tend(struct server *server)

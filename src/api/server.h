@@ -34,6 +34,7 @@ struct server_config {
     const char *peers;        /* "n1=host:port,n2=..." */
     const char *peer_listen;  /* host:port; NULL with a name or peers: 127.0.0.1:8183 */
     const char *peer_address; /* the address for other nodes; NULL: peer_listen */
+    const char *api_address;  /* for clients, in lists of members; NULL: where it listens */
     const char *peer_cert;    /* PEM files */
     const char *peer_key;
     const char *peer_ca;
@@ -77,6 +78,7 @@ void server_config_default(struct server_config *config);
  * reason and a remedy. */
 status server_config_check(const struct server_config *config, struct diag *diag);
 
+bool server_is_loopback(const char *host);
 /* Of both ports: "http" or "https". */
 const char *server_scheme(const struct server_config *config);
 /* Where it listens for other nodes, host:port; NULL: it is in no cluster. */
@@ -91,6 +93,8 @@ uint16_t server_port(const struct server *server);
 uint16_t server_admin_port(const struct server *server);
 /* The bearer token for this process's own worker: a secret, and new with each start. */
 const char *server_worker_token(const struct server *server);
+/* Whether it has started and knows a leader, so that clients can write. */
+bool server_has_leader(const struct server *server);
 /* True once the node has failed: the process should exit with an error. */
 bool server_has_failed(const struct server *server);
 /* To be called regularly: logs what a node without a leader waits for, once for each cause. */

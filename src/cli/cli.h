@@ -49,6 +49,10 @@ struct cli {
  * command gives its function as `run`; NULL: the arguments name the command. */
 int cli_main(int argc, char **argv, int (*run)(struct cli *cli));
 
+/* The words for `tarn etcd`, which has a syntax of its own; NULL: this is another command. A
+ * program named etcd has only that command. */
+char **cli_etcd_words(char **argv);
+
 /* The function of each command; it is in its verb's file. */
 #define COMMAND(verb, sub, group, run, ...) int run(struct cli *cli);
 #include "cli/commands.def"

@@ -64,6 +64,8 @@ static int dispatch(struct cli *cli, struct args *args, int argc, char **argv,
                     int (*run)(struct cli *cli))
 {
     struct diag diag = {.count = 0};
+    if (run == NULL && cli_etcd_words(argv) != NULL)
+        return cli_etcd(cli);
     if (argc <= 1) {
         help_overview(cli, cli->err);
         return CLI_USAGE;

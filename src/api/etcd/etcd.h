@@ -19,6 +19,9 @@ struct etcd_keeper;
 struct etcd_options {
     uint64_t progress_interval_ms; /* for watchers that ask for progress_notify */
     size_t watch_bytes_max;        /* of all watchers of the node */
+    /* History beyond one of these is compacted by the leader; 0: only clients compact. */
+    uint64_t keep_ms;
+    uint64_t keep_revisions;
 };
 
 struct etcd {

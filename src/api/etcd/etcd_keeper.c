@@ -13,6 +13,7 @@
 #include "node/proposal.h"
 
 enum { LOOK_MS = 100, CLEAN_AFTER_MS = 1000, CLEAN_ROWS = 1000, MEMORY_BYTES = 256 << 20 };
+enum { SAMPLES = 10, KEEP_REVISIONS_LOOK_MS = 5 * 60 * 1000 }; /* of automatic compaction */
 
 struct etcd_keeper {
     struct etcd *etcd;
@@ -34,6 +35,9 @@ struct etcd_keeper {
     int64_t clean_to;
     int64_t compacted; /* becomes clean_to when it is old enough */
     uint64_t compacted_ns;
+    int64_t samples[SAMPLES]; /* the newest revision at each tenth of keep_ms, oldest first */
+    uint64_t sampled_ns;
+    int64_t compact_to;
     atomic_bool is_writing; /* the node has the next three */
     struct proposal proposal;
     struct arena arena;
@@ -117,6 +121,15 @@ static status apply_clean(struct command *command, struct command_context *conte
     return coord_clean(&context->coord, keeper->clean_to, CLEAN_ROWS, &more);
 }
 
+static status apply_compaction(struct command *command, struct command_context *context)
+{
+    const struct etcd_keeper *keeper = command->user;
+    const struct coord_request request = {COORD_COMPACT, .compact = {keeper->compact_to}};
+    struct coord_response response;
+    return coord_mutate(&context->coord, &request, &response);
+}
+
+static const struct command_operation compaction = {"KEY_COMPACT", apply_compaction};
 static const struct command_operation expiry = {"LEASE_EXPIRE", apply_expiry};
 static const struct command_operation clean = {"KEY_CLEAN", apply_clean};
 
@@ -148,6 +161,23 @@ static void write_entry(struct etcd_keeper *keeper, const struct command_operati
         atomic_store(&keeper->is_writing, false);
 }
 
+/* Only a leader takes samples. So they may be older than they seem, but never younger. */
+static void plan_compaction(struct etcd_keeper *keeper, int64_t newest)
+{
+    const struct etcd_options *options = &keeper->etcd->options;
+    uint64_t every_ms =
+        options->keep_ms > 0 ? options->keep_ms / SAMPLES + 1 : KEEP_REVISIONS_LOOK_MS;
+    if (keeper->sampled_ns != 0 && (now_ns(keeper) - keeper->sampled_ns) / 1000000 < every_ms)
+        return;
+    keeper->sampled_ns = now_ns(keeper);
+    if (options->keep_ms > 0)
+        keeper->compact_to = keeper->samples[0];
+    else if (options->keep_revisions > 0 && options->keep_revisions < (uint64_t)newest)
+        keeper->compact_to = newest - (int64_t)options->keep_revisions;
+    memmove(keeper->samples, keeper->samples + 1, sizeof(keeper->samples) - sizeof(int64_t));
+    keeper->samples[SAMPLES - 1] = newest;
+}
+
 static status look_for_work(struct etcd_keeper *keeper, struct coord_context *context)
 {
     struct coord_revisions state;
@@ -159,7 +189,10 @@ static status look_for_work(struct etcd_keeper *keeper, struct coord_context *co
         keeper->compacted = state.compacted;
         keeper->compacted_ns = now_ns(keeper);
     }
-    if (is_due || state.cleaned < keeper->clean_to)
+    plan_compaction(keeper, state.newest);
+    if (!is_due && keeper->compact_to > 1 && keeper->compact_to > state.compacted)
+        write_entry(keeper, &compaction);
+    else if (is_due || state.cleaned < keeper->clean_to)
         write_entry(keeper, is_due ? &expiry : &clean);
     return OK;
 }

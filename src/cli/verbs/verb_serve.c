@@ -8,6 +8,7 @@
 #include "cli/print.h"
 #include "cli/settings.h"
 #include "cli/signals.h"
+#include "cli/verbs/serve.h"
 #include "net/log_sink.h"
 
 #include <stdlib.h>
@@ -37,11 +38,16 @@ static void notify_manager(const char *message)
     (void)close(fd);
 }
 
-/* Waits until a signal asks for the end (true), or the node has failed (false). */
-static bool wait_for_end(struct server *server, struct child_worker *worker)
+/* Waits until a signal asks for the end (true), or the node has failed (false). `ready_log`, if not
+ * NULL, is told when the node can answer. */
+static bool wait_for_end(struct server *server, struct child_worker *worker, struct log *ready_log)
 {
     struct heap_watch heap = {.calls = 0};
     while (!server_has_failed(server)) {
+        if (ready_log != NULL && server_has_leader(server)) {
+            LOG(ready_log, INFO, "etcd.ready", "ready to serve client requests");
+            ready_log = NULL;
+        }
         if (signals_wait(FAILURE_CHECK_MS))
             return true;
         server_tend(server);
@@ -65,7 +71,7 @@ static void say_hello(struct cli *cli, const struct settings *settings, const st
             scheme, settings->admin.host, (unsigned)server_admin_port(server));
 }
 
-static int run_server(struct cli *cli, struct settings *settings, struct log *log)
+static int run_server(struct cli *cli, struct settings *settings, struct log *log, bool is_etcd)
 {
     struct server *server = NULL;
     struct diag diag = {.count = 0};
@@ -77,7 +83,7 @@ static int run_server(struct cli *cli, struct settings *settings, struct log *lo
     say_hello(cli, settings, server);
     notify_manager("READY=1");
     struct child_worker worker = child_worker(cli, settings, server, log);
-    bool asked = wait_for_end(server, &worker);
+    bool asked = wait_for_end(server, &worker, is_etcd ? log : NULL);
     notify_manager("STOPPING=1");
     signals_watch_second();
     if (asked && isatty(fileno(cli->err)) == 1)
@@ -105,10 +111,24 @@ static int open_sink(struct cli *cli, const struct settings *settings, struct lo
     return is_ok(opened) ? CLI_OK : print_status(cli, opened, &diag, NULL);
 }
 
+int serve_run(struct cli *cli, struct settings *settings, const struct serve_as_etcd *as_etcd)
+{
+    struct log_sink *sink = NULL;
+    signals_block();
+    int exit_code = open_sink(cli, settings, &sink);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    if (as_etcd != NULL && as_etcd->ignored.size > 0)
+        LOG(log_sink_log(sink), WARN, "etcd.flags.ignored", "these flags of etcd have no effect",
+            TEXT("flags", as_etcd->ignored));
+    exit_code = run_server(cli, settings, log_sink_log(sink), as_etcd != NULL);
+    log_sink_close(sink);
+    return exit_code;
+}
+
 int cli_serve(struct cli *cli)
 {
     struct diag diag = {.count = 0};
-    struct log_sink *sink = NULL;
     struct settings *settings = ARENA_NEW(cli->arena, struct settings);
     if (settings == NULL)
         return CLI_FAILURE;
@@ -119,11 +139,5 @@ int cli_serve(struct cli *cli)
     }
     if (!is_ok(loaded))
         return print_status(cli, loaded, &diag, NULL);
-    signals_block();
-    int exit_code = open_sink(cli, settings, &sink);
-    if (exit_code != CLI_OK)
-        return exit_code;
-    exit_code = run_server(cli, settings, log_sink_log(sink));
-    log_sink_close(sink);
-    return exit_code;
+    return serve_run(cli, settings, NULL);
 }

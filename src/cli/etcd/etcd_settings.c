@@ -1,0 +1,377 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * etcd_settings.c - turns etcd's flags into settings of a node. A flag wins over TARN_ variables
+ * and tarn's own file, and those win over etcd's defaults.
+ */
+#include "cli/command.h"
+#include "cli/etcd/etcd_flags.h"
+
+struct mapping {
+    struct etcd_flags *flags;
+    struct settings *settings;
+    struct arena *arena;
+    struct diag *diag;
+};
+
+/* Adds what to do to a failure. */
+static status advise(const struct mapping *map, status failed, const char *fix)
+{
+    (void)FAIL(map->diag, USAGE, "%s", fix);
+    return failed;
+}
+
+static status wrong_value(const struct mapping *map, const char *flag, const char *wanted)
+{
+    return FAIL(map->diag, USAGE, "--%s: '%s' is not %s", flag, etcd_flag(map->flags, flag),
+                wanted);
+}
+
+static bool is_unset(const struct mapping *map, const char *setting)
+{
+    return strcmp(map->settings->origins[settings_find(str_from(setting))], "default") == 0;
+}
+
+/* `text` is made from the flag or from its default. NULL leaves the setting as it is. */
+static status set(const struct mapping *map, const char *setting, const char *flag,
+                  const char *text)
+{
+    int row = settings_find(str_from(setting));
+    ASSERT(row >= 0);
+    if (text == NULL || (etcd_flag(map->flags, flag) == NULL && !is_unset(map, setting)))
+        return OK;
+    return settings_apply(map->settings, map->arena, (size_t)row, text, flag, map->diag);
+}
+
+static status copy(const struct mapping *map, const char *setting, const char *flag)
+{
+    return set(map, setting, flag, etcd_flag(map->flags, flag));
+}
+
+/* --- URLs --- */
+
+struct url {
+    const char *address; /* host:port; NULL: no URL is given */
+    bool has_tls;
+};
+
+static status url_parse(const struct mapping *map, const char *flag, struct str text,
+                        struct url *out)
+{
+    struct settings_address parsed;
+    text = str_trim(text);
+    bool has_tls = str_starts(text, STR("https://"));
+    struct str rest = str_from_pos(text, strlen(has_tls ? "https://" : "http://"));
+    bool is_localhost = str_starts(rest, STR("localhost:")) && strncmp(flag, "listen-", 7) == 0;
+    if (str_ends(rest, STR("/")))
+        rest.size--;
+    if (is_localhost)
+        rest = str_from_pos(rest, strlen("localhost"));
+    rest = arena_printf(map->arena, "%s%.*s", is_localhost ? "127.0.0.1" : "", STR_ARG(rest));
+    if ((!has_tls && !str_starts(text, STR("http://"))) || rest.data == NULL ||
+        !settings_address(rest.data, &parsed))
+        return FAIL(map->diag, USAGE, "--%s: '%.*s' is not http://HOST:PORT or https://HOST:PORT",
+                    flag, STR_ARG(text));
+    *out = (struct url){rest.data, has_tls};
+    return OK;
+}
+
+/* Leaves *out as it is if the flag is not given. */
+static status url_first(const struct mapping *map, const char *flag, struct url *out)
+{
+    struct str rest = str_from(etcd_flag(map->flags, flag));
+    struct str first;
+    return rest.size > 0 && str_split(&rest, ',', &first) ? url_parse(map, flag, first, out) : OK;
+}
+
+/* To listen on all addresses instead of two would open the port to more networks than asked for. */
+static status url_only(const struct mapping *map, const char *flag, struct url *out)
+{
+    struct str rest = str_from(etcd_flag(map->flags, flag));
+    struct str item;
+    TRY(url_first(map, flag, out));
+    while (rest.size > 0 && str_split(&rest, ',', &item)) {
+        struct url other = {NULL, false};
+        TRY(url_parse(map, flag, item, &other));
+        if (other.has_tls != out->has_tls || strcmp(other.address, out->address) != 0)
+            return advise(map, FAIL(map->diag, USAGE, "--%s: tarn listens on one URL", flag),
+                          "give one; the host 0.0.0.0 stands for all addresses of this machine");
+    }
+    return OK;
+}
+
+static bool is_local(const char *address)
+{
+    struct settings_address parsed;
+    return settings_address(address, &parsed) && server_is_loopback(parsed.host);
+}
+
+/* --- clients --- */
+
+static status map_client_tls(const struct mapping *map, struct url url)
+{
+    static const char *const all[] = {"cert-file", "key-file", "trusted-ca-file",
+                                      "client-cert-auth", "auto-tls"};
+    const struct tls_files *tls = &map->settings->server.tls;
+    const char *version = etcd_flag(map->flags, "tls-min-version");
+    if (version != NULL && strcmp(version, "TLS1.2") != 0)
+        return advise(map, FAIL(map->diag, USAGE, "tarn cannot follow --tls-min-version"),
+                      "leave the flag out if TLS 1.2 will do");
+    for (size_t i = 0; !url.has_tls && i < COUNTOF(all); i++)
+        etcd_flag_ignore(map->flags, all[i]);
+    if (!url.has_tls)
+        return OK;
+    TRY(copy(map, "tls.cert", "cert-file"));
+    TRY(copy(map, "tls.key", "key-file"));
+    TRY(copy(map, "tls.client-ca", "trusted-ca-file"));
+    if (tls->cert == NULL ? !etcd_flag_is_on(map->flags, "auto-tls") : tls->key == NULL)
+        return FAIL(map->diag, USAGE, "an https client URL needs --cert-file and --key-file");
+    if (tls->ca == NULL && etcd_flag_is_on(map->flags, "client-cert-auth"))
+        return FAIL(map->diag, USAGE, "--client-cert-auth needs --trusted-ca-file");
+    return OK;
+}
+
+static status check_exposure(const struct mapping *map, const char *host, bool has_tls)
+{
+    const struct server_config *server = &map->settings->server;
+    if (server_is_loopback(host) || server->insecure ||
+        (has_tls && (server->auth || server->tls.ca != NULL)))
+        return OK;
+    return advise(map,
+                  FAIL(map->diag, USAGE,
+                       "refusing to listen on %s: everybody who reaches it could change all keys",
+                       host),
+                  "use an https URL with --cert-file, --key-file and --trusted-ca-file; or set "
+                  "TARN_INSECURE=true if the network is trusted");
+}
+
+static status map_clients(const struct mapping *map, bool *out_has_tls)
+{
+    struct settings *settings = map->settings;
+    struct url listen = {"127.0.0.1:2379", false};
+    struct url advertised = {NULL, false};
+    TRY(url_only(map, "listen-client-urls", &listen));
+    TRY(url_first(map, "advertise-client-urls", &advertised));
+    TRY(set(map, "listen", "listen-client-urls", listen.address));
+    TRY(map_client_tls(map, listen));
+    TRY(copy(map, "allowed-hosts", "host-whitelist"));
+    settings->server.api_address = advertised.address;
+    *out_has_tls = listen.has_tls || settings->server.tls.cert != NULL;
+    struct url metrics = {"127.0.0.1:0", *out_has_tls};
+    TRY(url_only(map, "listen-metrics-urls", &metrics));
+    if (metrics.has_tls != *out_has_tls)
+        return advise(map,
+                      FAIL(map->diag, USAGE, "the metrics URL must be %s, as the client URL is",
+                           *out_has_tls ? "https" : "http"),
+                      "change --listen-metrics-urls, and the probes that use it");
+    TRY(set(map, "admin", "listen-metrics-urls", metrics.address));
+    TRY(check_exposure(map, settings->listen.host, *out_has_tls));
+    return check_exposure(map, settings->admin.host, *out_has_tls);
+}
+
+/* --- peers --- */
+
+/* A member with several URLs is listed once for each. Its first one counts. */
+static status list_peers(const struct mapping *map, struct buf *list, bool *out_are_local)
+{
+    struct str rest = str_from(etcd_flag(map->flags, "initial-cluster"));
+    struct str item;
+    while (rest.size > 0 && str_split(&rest, ',', &item)) {
+        struct url url = {NULL, false};
+        ptrdiff_t equals = str_find(item, '=');
+        if (equals <= 0)
+            return wrong_value(map, "initial-cluster", "NAME=URL,...");
+        TRY(url_parse(map, "initial-cluster", str_from_pos(item, (size_t)equals + 1), &url));
+        struct str name = str_trim(str_slice(item, 0, (size_t)equals));
+        struct str head = arena_printf(map->arena, ",%.*s=", STR_ARG(name));
+        struct str so_far = buf_view(list);
+        *out_are_local = *out_are_local && is_local(url.address);
+        if (head.data != NULL && memmem(so_far.data, so_far.size, head.data, head.size) == NULL)
+            buf_printf(list, "%s%s", head.data, url.address);
+    }
+    return OK;
+}
+
+/* etcd's automatic certificates prove nothing, they only encrypt. The loopback needs no
+ * encryption, and elsewhere tarn's nodes must know each other. */
+static status map_peer_tls(const struct mapping *map, struct url listen, bool are_local)
+{
+    static const char *const all[] = {"peer-cert-file", "peer-key-file", "peer-trusted-ca-file",
+                                      "peer-client-cert-auth", "peer-auto-tls"};
+    const struct server_config *server = &map->settings->server;
+    bool is_plain = !listen.has_tls || (are_local && etcd_flag_is_on(map->flags, "peer-auto-tls") &&
+                                        etcd_flag(map->flags, "peer-cert-file") == NULL &&
+                                        etcd_flag(map->flags, "peer-trusted-ca-file") == NULL);
+    for (size_t i = 0; is_plain && i < COUNTOF(all); i++)
+        etcd_flag_ignore(map->flags, all[i]);
+    if (!is_plain) {
+        TRY(copy(map, "peer-cert", "peer-cert-file"));
+        TRY(copy(map, "peer-key", "peer-key-file"));
+        TRY(copy(map, "peer-ca", "peer-trusted-ca-file"));
+    }
+    if ((server->peer_cert != NULL && server->peer_key != NULL && server->peer_ca != NULL) ||
+        (is_plain && (is_local(server->peer_listen) || server->insecure)))
+        return OK;
+    return advise(map,
+                  FAIL(map->diag, USAGE,
+                       "refusing to listen for peers on %s without certificates of one authority",
+                       server->peer_listen),
+                  "use an https URL with --peer-cert-file, --peer-key-file and "
+                  "--peer-trusted-ca-file; or an http URL and TARN_INSECURE=true if the network is "
+                  "trusted");
+}
+
+static status map_peers(const struct mapping *map)
+{
+    const struct server_config *server = &map->settings->server;
+    const char *state = etcd_flag(map->flags, "initial-cluster-state");
+    struct url listen = {"127.0.0.1:2380", false};
+    struct url advertised = {NULL, false};
+    struct buf list;
+    bool joins = state != NULL && strcmp(state, "existing") == 0;
+    if (state != NULL && !joins && strcmp(state, "new") != 0)
+        return wrong_value(map, "initial-cluster-state", "new or existing");
+    TRY(url_only(map, "listen-peer-urls", &listen));
+    TRY(url_first(map, "initial-advertise-peer-urls", &advertised));
+    TRY(set(map, "peer-listen", "listen-peer-urls", listen.address));
+    TRY(set(map, "peer-address", "initial-advertise-peer-urls", advertised.address));
+    bool are_local = is_local(server->peer_listen);
+    buf_init(&list, map->arena, SETTINGS_VALUE_MAX);
+    TRY(list_peers(map, &list, &are_local));
+    if (list.size == 0)
+        buf_printf(&list, ",%s=%s", server->node_name,
+                   server->peer_address != NULL ? server->peer_address : server->peer_listen);
+    buf_byte(&list, 0);
+    TRY(buf_finish(&list, "--initial-cluster", map->diag));
+    TRY(set(map, "peers", "initial-cluster", joins ? NULL : list.data + 1));
+    return map_peer_tls(map, listen, are_local);
+}
+
+/* --- times and sizes --- */
+
+static struct str take_while(struct str *rest, const char *characters)
+{
+    struct str part = {rest->data, 0};
+    while (part.size < rest->size && part.data[part.size] != 0 &&
+           strchr(characters, part.data[part.size]) != NULL)
+        part.size++;
+    *rest = str_from_pos(*rest, part.size);
+    return part;
+}
+
+/* Adds a part such as "1.5h". */
+static bool take_part(struct str *rest, uint64_t *sum_ns)
+{
+    static const char *const units[] = {"ns", "us", "ms", "s", "m", "h"};
+    static const uint64_t units_ns[] = {1, 1000, 1000000, 1000000000, 60000000000, 3600000000000};
+    struct str whole = take_while(rest, "0123456789");
+    size_t points = take_while(rest, ".").size;
+    struct str fraction = take_while(rest, "0123456789");
+    struct str unit = take_while(rest, "nusmh");
+    uint64_t count = 0;
+    size_t i = 0;
+    while (i < COUNTOF(units) && !str_is(unit, units[i]))
+        i++;
+    if (i == COUNTOF(units) || points > 1 || !str_to_u64(whole, &count) ||
+        count > (uint64_t)INT64_MAX / units_ns[i])
+        return false;
+    *sum_ns += count * units_ns[i];
+    for (uint64_t at = 0, scale = units_ns[i] / 10; at < fraction.size; at++, scale /= 10)
+        *sum_ns += (uint64_t)(fraction.data[at] - '0') * scale;
+    return *sum_ns <= INT64_MAX / 2;
+}
+
+/* A time as Go writes it, such as "1h30m" or "0.5s". */
+static bool duration_ns(struct str text, uint64_t *out)
+{
+    *out = 0;
+    while (text.size > 0)
+        if (!take_part(&text, out))
+            return false;
+    return true;
+}
+
+/* A bare number counts in `unit`. 0: the flag is not given. */
+static status read_ms(const struct mapping *map, const char *flag, const char *unit, uint64_t *out)
+{
+    struct str text = str_from(etcd_flag(map->flags, flag));
+    uint64_t ns = 0;
+    if (str_to_u64(text, &ns))
+        text = arena_printf(map->arena, "%.*s%s", STR_ARG(text), unit);
+    if (!duration_ns(text, &ns))
+        return wrong_value(map, flag, "a time");
+    *out = (ns + 999999) / 1000000;
+    return OK;
+}
+
+static status map_time(const struct mapping *map, const char *flag, const char *unit,
+                       uint64_t *setting_ms)
+{
+    uint64_t ms = 0;
+    TRY(read_ms(map, flag, unit, &ms));
+    *setting_ms = ms > 0 ? ms : *setting_ms;
+    return OK;
+}
+
+static status map_times(const struct mapping *map)
+{
+    struct server_config *server = &map->settings->server;
+    TRY(map_time(map, "heartbeat-interval", "ms", &server->heartbeat_ms));
+    /* etcd allows a heartbeat of up to a fifth of its own default, which is longer than tarn's. */
+    if (is_unset(map, "election-timeout"))
+        server->election_timeout_ms =
+            u64_max(server->election_timeout_ms, 5 * server->heartbeat_ms);
+    TRY(map_time(map, "election-timeout", "ms", &server->election_timeout_ms));
+    return map_time(map, "watch-progress-notify-interval", "ns",
+                    &server->etcd.progress_interval_ms);
+}
+
+static status map_history(const struct mapping *map)
+{
+    struct server_config *server = &map->settings->server;
+    const char *mode = etcd_flag(map->flags, "auto-compaction-mode");
+    const char *keep = etcd_flag(map->flags, "auto-compaction-retention");
+    const char *quota = etcd_flag(map->flags, "quota-backend-bytes");
+    int64_t bytes = 0;
+    if (quota != NULL && !str_to_i64(str_from(quota), &bytes))
+        return wrong_value(map, "quota-backend-bytes", "a number");
+    if (bytes > 0)
+        server->node.map_size_bytes = (uint64_t)bytes;
+    if (mode == NULL || strcmp(mode, "periodic") == 0)
+        return read_ms(map, "auto-compaction-retention", "h", &server->etcd.keep_ms);
+    if (strcmp(mode, "revision") != 0)
+        return wrong_value(map, "auto-compaction-mode", "periodic or revision");
+    if (keep != NULL && !str_to_u64(str_from(keep), &server->etcd.keep_revisions))
+        return wrong_value(map, "auto-compaction-retention", "a number of revisions");
+    return OK;
+}
+
+static status map_log(const struct mapping *map)
+{
+    const char *level = etcd_flag(map->flags, "log-level");
+    const char *format = etcd_flag(map->flags, "log-format");
+    bool is_above = str_is(str_from(level), "panic") || str_is(str_from(level), "fatal");
+    TRY(set(map, "log-level", "log-level", is_above ? "error" : level));
+    return set(map, "log-format", "log-format",
+               str_is(str_from(format), "console") ? "text" : format);
+}
+
+status etcd_settings_apply(struct etcd_flags *flags, struct settings *settings)
+{
+    const struct mapping map = {flags, settings, flags->arena, flags->diag};
+    const char *name = etcd_flag(flags, "name");
+    const char *folder = etcd_flag(flags, "data-dir");
+    bool has_tls = false;
+    TRY(set(&map, "node-name", "name", name == NULL ? "default" : name));
+    if (folder == NULL)
+        folder = arena_printf(flags->arena, "%s.etcd", settings->server.node_name).data;
+    TRY(set(&map, "data", "data-dir", folder));
+    TRY(map_clients(&map, &has_tls));
+    TRY(map_peers(&map));
+    TRY(map_times(&map));
+    TRY(map_history(&map));
+    TRY(map_log(&map));
+    flags->makes_certificate = has_tls && settings->server.tls.cert == NULL;
+    settings->server.listen_port = settings->listen.port;
+    settings->server.admin_port = settings->admin.port;
+    return OK;
+}
