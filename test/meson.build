@@ -15,9 +15,9 @@ if cmocka_dep.found()
       subdir(folder)
     endif
   endforeach
-  foreach folder : ['base', 'env', 'raft', 'kv', 'schema', 'catalog', 'coord', 'jobs', 'access',
-                    'command', 'storage', 'net', 'node', 'object', 'lake', 'parquet', 'engine',
-                    'plan', 'worker', 'services', 'auth', 'api', 'cli', 'bench', 'sim']
+  foreach folder : ['base', 'bolt', 'env', 'raft', 'kv', 'schema', 'catalog', 'coord', 'jobs',
+                    'access', 'command', 'storage', 'net', 'node', 'object', 'lake', 'parquet',
+                    'engine', 'plan', 'worker', 'services', 'auth', 'api', 'cli', 'bench', 'sim']
     if fs.exists('unit' / folder / 'meson.build')
       subdir('unit' / folder)
     endif
