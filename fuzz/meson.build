@@ -6,6 +6,7 @@
 
 fuzz_targets = {
   'avro': [lake_dep],
+  'etcd_file': [api_dep],
   'etcd_proto': [api_dep],
   'fence': [coord_dep],
   'grpc': [net_dep],

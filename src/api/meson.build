@@ -11,6 +11,7 @@ api_lib = static_library('api',
   'etcd/etcd_cluster.c', 'etcd/etcd_maintenance.c',
   'etcd/etcd_alarm.c', 'etcd/etcd_health.c', 'etcd/etcd_probe.c', 'etcd/etcd_hash.c',
   'etcd/etcd_members.c', 'etcd/etcd_reflection.c', 'etcd/etcd_schema.c',
+  'etcd/etcd_file.c', 'etcd/etcd_import.c', 'etcd/etcd_snapshot.c',
   'manage/manage.c', 'manage/manage_advice.c', 'manage/manage_jobs.c', 'manage/manage_logs.c',
   'manage/manage_id.c', 'manage/manage_polaris.c', 'manage/manage_policy.c',
   'manage/manage_access.c', 'manage/manage_check.c', 'manage/manage_route.c',
@@ -22,7 +23,7 @@ api_lib = static_library('api',
   'rest/own_file.c', 'rest/vend.c', 'rest/verify.c',
   include_directories: src_inc,
   dependencies: [access_dep, auth_dep, base_dep, kv_dep, catalog_dep, coord_dep, jobs_dep, net_dep,
-                 proposal_dep, object_dep, plan_dep, services_dep, threads_dep])
+                 bolt_dep, proposal_dep, object_dep, plan_dep, services_dep, threads_dep])
 api_dep = declare_dependency(link_with: api_lib, include_directories: src_inc,
   dependencies: [access_dep, auth_dep, base_dep, kv_dep, catalog_dep, coord_dep, jobs_dep, net_dep,
-                 proposal_dep, object_dep, plan_dep, services_dep])
+                 bolt_dep, proposal_dep, object_dep, plan_dep, services_dep])

@@ -3,6 +3,7 @@
  * dispatch.c - calls the operation of a request, and saves the counters.
  */
 #include "coord/coord_internal.h"
+#include "coord/restore.h"
 
 static bool any_write(const struct coord_requests *ops)
 {
@@ -30,6 +31,8 @@ bool coord_is_write(const struct coord_request *request)
 static status run(struct coord_space *space, const struct coord_request *request,
                   struct coord_response *out)
 {
+    if (space->revision == 1) /* see I1 in restore.c */
+        TRY(coord_check_complete(space->context));
     out->kind = request->kind;
     switch (request->kind) {
     case COORD_RANGE: return range__run(space, &request->range, &out->range);

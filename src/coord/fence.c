@@ -8,6 +8,7 @@
 #include "coord/fence.h"
 
 #include "coord/coord_internal.h"
+#include "coord/restore.h"
 
 #include <inttypes.h>
 
@@ -140,6 +141,7 @@ status coord_fence_check(struct coord_context *context, const struct coord_fence
 {
     int64_t holder = 0;
     ASSERT(fence->lock.size > 0 && fence->lock.size <= COORD_LOCK_NAME_MAX && fence->revision > 0);
+    TRY(coord_check_complete(context));
     TRY(find_holder(context, fence, &holder));
     if (fence->key.size > 0)
         return check_key(context, fence, holder);

@@ -24,6 +24,37 @@ status digest_sha256(struct str data, struct diag *diag, unsigned char out[DIGES
     return digest_with(EVP_sha256(), data, diag, out);
 }
 
+status digest_stream_open(struct diag *diag, struct digest_stream **out)
+{
+    EVP_MD_CTX *context = EVP_MD_CTX_new();
+    if (context == NULL || EVP_DigestInit_ex(context, EVP_sha256(), NULL) != 1) {
+        EVP_MD_CTX_free(context);
+        return FAIL(diag, NOMEM, "could not begin a hash");
+    }
+    *out = (struct digest_stream *)context;
+    return OK;
+}
+
+status digest_stream_add(struct digest_stream *stream, struct str data, struct diag *diag)
+{
+    if (EVP_DigestUpdate((EVP_MD_CTX *)stream, data.data, data.size) != 1)
+        return FAIL(diag, NOMEM, "could not hash %zu bytes", data.size);
+    return OK;
+}
+
+status digest_stream_end(struct digest_stream *stream, struct diag *diag,
+                         unsigned char out[DIGEST_SHA256_SIZE])
+{
+    if (EVP_DigestFinal_ex((EVP_MD_CTX *)stream, out, NULL) != 1)
+        return FAIL(diag, NOMEM, "could not end a hash");
+    return OK;
+}
+
+void digest_stream_close(struct digest_stream *stream)
+{
+    EVP_MD_CTX_free((EVP_MD_CTX *)stream);
+}
+
 status digest_md5(struct str data, struct diag *diag, unsigned char out[DIGEST_MD5_SIZE])
 {
     return digest_with(EVP_md5(), data, diag, out);

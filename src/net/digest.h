@@ -2,7 +2,7 @@
 #pragma once
 /*
  * digest.h - hashes, message authentication codes and signatures, and their text forms. A thin
- * wrapper, so that only this folder uses OpenSSL. Pure: nothing is kept between calls.
+ * wrapper, so that only this folder uses OpenSSL.
  */
 #include "base/arena.h"
 
@@ -16,6 +16,13 @@ status digest_hmac_sha256(struct str key, struct str data, struct diag *diag,
 /* RSASSA-PKCS1-v1_5 with SHA-256 by a PEM private key. INVALID (the key), NOMEM. In the arena. */
 status digest_rsa_sha256(struct str pem, struct str data, struct arena *arena, struct diag *diag,
                          struct str *out);
+/* SHA-256 of bytes that come in parts. NOMEM. To close NULL is fine. */
+struct digest_stream;
+status digest_stream_open(struct diag *diag, struct digest_stream **out);
+status digest_stream_add(struct digest_stream *stream, struct str data, struct diag *diag);
+status digest_stream_end(struct digest_stream *stream, struct diag *diag,
+                         unsigned char out[DIGEST_SHA256_SIZE]);
+void digest_stream_close(struct digest_stream *stream);
 /* Its time does not depend on where the two differ. */
 bool digest_secrets_equal(struct str a, struct str b);
 

@@ -26,6 +26,7 @@ ELSEWHERE = {
     "identity.the_admin_port": "CLUSTER_SHOW CLUSTER_CHANGE SNAPSHOT_TAKE PROBE",
     "engines.etcdctl": "ETCD_AUTHENTICATE",
     "etcd_streams.a_revocation_ends_a_watch": "KEY_WATCH",
+    "etcd_whole.snapshots_and_imports_need_all_keys": "KEY_SNAPSHOT KEY_IMPORT",
     "etcd_streams.locks_and_elections": "KEY_LOCK",
     "etcd_streams.the_lease_of_another_user": "LEASE_GRANT LEASE_RENEW LEASE_REVOKE LEASE_SHOW",
     "engines.every_call_of_etcd": "KEY_RANGE KEY_PUT KEY_DELETE KEY_TRANSACTION KEY_COMPACT "

@@ -32,6 +32,7 @@ struct etcd {
     struct etcd_options options;
     struct etcd_deadlines *deadlines;
     struct etcd_keeper *keeper;
+    atomic_uint snapshots; /* that are being sent */
     uint32_t route_labels[ETCD_METHODS_MAX];
     uint32_t probe_label;
     /* For the headers of answers, which name the node that answered. They never change once they

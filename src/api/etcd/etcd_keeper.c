@@ -9,6 +9,7 @@
 #include "api/etcd/etcd_keeper.h"
 
 #include "coord/lease.h"
+#include "coord/restore.h"
 #include "env/wake.h"
 #include "node/proposal.h"
 
@@ -111,6 +112,8 @@ struct coord_time etcd_keeper_time(struct etcd_keeper *keeper)
 static status apply_expiry(struct command *command, struct command_context *context)
 {
     context->coord.time = etcd_keeper_time(command->user);
+    context->coord.view = kv_batch_reader(context->coord.batch);
+    TRY(coord_check_complete(&context->coord));
     return coord_expire(&context->coord);
 }
 

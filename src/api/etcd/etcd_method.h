@@ -48,6 +48,8 @@ struct etcd_service {
 extern const struct etcd_service etcd_kv_service;
 extern const struct etcd_service etcd_lease_service;
 extern const struct etcd_service etcd_watch_service;
+extern const struct etcd_service etcd_snapshot_service;
+extern const struct etcd_service etcd_import_service;
 extern const struct etcd_service etcd_lock_service;
 extern const struct etcd_service etcd_election_service;
 extern const struct etcd_service etcd_cluster_service;

@@ -6,6 +6,7 @@
 #include "cli/access/bearer.h"
 #include "cli/args.h"
 #include "cli/client.h"
+#include "cli/etcd/import_etcd.h"
 #include "cli/import/import.h"
 
 static status open_source(struct cli *cli, struct diag *diag, struct remote *out)
@@ -27,7 +28,8 @@ static status make_plan(struct cli *cli, struct import_plan *plan, struct remote
     const char *list = args_get(cli->args, "from-list");
     int given = (folder != NULL) + (list != NULL) + args_has(cli->args, "from-rest");
     if (given != 1)
-        return FAIL(diag, USAGE, "say where from: one of --from-rest, --from-folder, --from-list");
+        return FAIL(diag, USAGE,
+                    "say where from: one of --from-rest, --from-folder, --from-list, --from-etcd");
     if (folder != NULL)
         return import_from_folder(plan, folder, diag);
     if (list != NULL)
@@ -43,6 +45,8 @@ int cli_import(struct cli *cli)
     struct remote source = {.http = NULL};
     struct remote target = {.http = NULL};
     struct diag diag = {.count = 0};
+    if (args_has(cli->args, "from-etcd"))
+        return import_etcd(cli);
     status result = import_read_flags(cli, &plan, &run, &diag);
     if (is_ok(result))
         result = make_plan(cli, &plan, &source, &diag);

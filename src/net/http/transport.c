@@ -47,6 +47,7 @@ struct exchange {
     struct transport_answer *answer;
     struct buf body;
     size_t body_max;
+    struct transport_sink *sink;
     size_t error_max;
     size_t header_bytes;
     bool refused;
@@ -160,6 +161,8 @@ static void size_body(struct exchange *exchange)
     (void)curl_easy_getinfo(exchange->curl, CURLINFO_RESPONSE_CODE, &code);
     (void)curl_easy_getinfo(exchange->curl, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
     exchange->body.max = code >= 300 ? exchange->error_max : exchange->body_max;
+    if (code >= 300)
+        exchange->sink = NULL;
     if (length > 0 && (uint64_t)length <= exchange->body.max)
         (void)buf_reserve(&exchange->body, (size_t)length);
 }
@@ -168,6 +171,9 @@ static size_t on_body(char *data, size_t one, size_t size, void *context)
 {
     struct exchange *exchange = context;
     size_body(exchange);
+    if (exchange->sink != NULL)
+        return exchange->sink->take(exchange->sink, (struct str){data, one * size}) ? one * size
+                                                                                    : 0;
     buf_append(&exchange->body, data, one * size);
     return exchange->body.failed == STATUS_OK ? one * size : 0;
 }
@@ -370,6 +376,7 @@ status transport_call(struct transport *transport, const struct transport_reques
     exchange->curl = curl;
     exchange->arena = arena;
     exchange->answer = answer;
+    exchange->sink = request->sink;
     exchange->body_max = request->answer_bytes_max;
     exchange->error_max =
         request->error_bytes_max == 0 ? ERROR_BYTES_MAX : request->error_bytes_max;

@@ -27,16 +27,22 @@ struct transport_config {
     struct transport_tls tls;
 };
 
+/* Gets the body of a success in parts. False ends the request, which then fails. */
+struct transport_sink {
+    bool (*take)(struct transport_sink *self, struct str bytes);
+};
+
 struct transport_request {
     const char *method;
     const char *url; /* exactly as it is to be sent */
     const struct http_header *headers;
     size_t header_count;
     struct str body;
-    size_t answer_bytes_max; /* of a success */
-    size_t error_bytes_max;  /* of an answer that is an error; 0: 64 KiB */
-    bool is_long;            /* the answer may take minutes, with almost no bytes meanwhile */
-    bool is_once;            /* a lost request is not sent again */
+    size_t answer_bytes_max;     /* of a success */
+    size_t error_bytes_max;      /* of an answer that is an error; 0: 64 KiB */
+    bool is_long;                /* the answer may take minutes, with almost no bytes meanwhile */
+    bool is_once;                /* a lost request is not sent again */
+    struct transport_sink *sink; /* NULL: the body is in the answer */
 };
 enum { TRANSPORT_HEADERS_MAX = 48 };
 struct transport_answer {

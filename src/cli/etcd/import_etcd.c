@@ -1,0 +1,228 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * import_etcd.c - checks the whole source, then sends it in steps (coord/restore.h). A step whose
+ * answer is lost is sent again, so an import outlasts a change of the leader.
+ */
+#include "cli/etcd/import_etcd.h"
+
+#include "api/etcd/etcd_file.h"
+#include "api/etcd/etcd_import.h"
+#include "cli/args.h"
+#include "cli/client.h"
+#include "cli/etcd/etcd_source.h"
+#include "net/http/grpc.h"
+#include "net/http/http_client.h"
+
+#include <inttypes.h>
+
+enum { STEP_BYTES = 512 << 10, MEMORY_BYTES = 64 << 20, TRIES_MAX = 7, PROGRESS_MS = 1000 };
+
+struct import {
+    struct etcd_file_visitor visitor;
+    struct cli *cli;
+    struct diag *diag;
+    struct etcd_file file;
+    struct remote remote;
+    struct arena scratch; /* of one request */
+    struct coord_import step;
+    size_t step_bytes;
+    uint64_t records_sent;
+    uint64_t told_ns;
+};
+
+static status refusal(struct import *import, const struct http_client_answer *answer,
+                      const struct json *json)
+{
+    struct str text = reply_text(json, "message");
+    uint64_t code = reply_number(json, "code");
+    int32_t status_code = code == GRPC_FAILED_PRECONDITION ? STATUS_ALREADY_EXISTS
+                          : answer->status_code == 401     ? STATUS_UNAUTHENTICATED
+                          : answer->status_code == 403     ? STATUS_DENIED
+                          : answer->status_code >= 500 || code == GRPC_RESOURCE_EXHAUSTED
+                              ? STATUS_UNAVAILABLE
+                              : STATUS_INVALID;
+    if (answer->status_code == 404)
+        text = STR("the server is no tarn, or an older one");
+    return diag_fail(import->diag, status_code, __FILE__, __LINE__, "%.*s (HTTP %d from %.*s)",
+                     STR_ARG(text), answer->status_code, STR_ARG(import->remote.uri));
+}
+
+static status try_step(struct import *import, bool *out_again)
+{
+    struct arena *arena = &import->scratch;
+    const struct json_limits limits = json_limits_document();
+    const struct json *json = NULL;
+    struct http_client_answer answer;
+    struct buf body;
+    arena_reset(arena);
+    buf_init(&body, arena, MEMORY_BYTES);
+    wire_json_encode(&etcd_import_request, &import->step, &body);
+    TRY(buf_finish(&body, "a step of the import", import->diag));
+    struct str token = remote_token(&import->remote, arena);
+    const struct http_header headers[] = {
+        {STR("content-type"), STR("application/json")},
+        {STR("authorization"), arena_printf(arena, "Bearer %.*s", STR_ARG(token))}};
+    const struct http_client_request request = {
+        "POST", remote_api(arena, import->remote.uri, "v3/" ETCD_IMPORT_GATEWAY).data, headers,
+        token.size > 0 ? 2 : 1, buf_view(&body)};
+    if (request.url == NULL || headers[1].value.data == NULL)
+        return FAIL(import->diag, NOMEM, "memory is exhausted");
+    TRY(http_client_call(import->remote.http, &request, arena, import->diag, &answer));
+    if (!is_ok(json_parse(arena, answer.body, &limits, NULL, &json)) || answer.status_code != 200)
+        return refusal(import, &answer, json);
+    *out_again = reply_flag(json, "again");
+    return OK;
+}
+
+static status send_repeatedly(struct import *import, bool *out_again)
+{
+    for (uint32_t tries = 1;; tries++) {
+        diag_reset(import->diag);
+        status result = try_step(import, out_again);
+        if (tries == TRIES_MAX ||
+            (result.code != STATUS_UNAVAILABLE && result.code != STATUS_COMMIT_UNKNOWN))
+            return result;
+        http_client_pause(UINT32_C(50) << tries);
+    }
+}
+
+static void tell_progress(struct import *import)
+{
+    struct cli *cli = import->cli;
+    uint64_t now_ns = cli->env->ops->monotonic_ns(cli->env);
+    if (now_ns - import->told_ns < PROGRESS_MS * UINT64_C(1000000))
+        return;
+    if (import->told_ns != 0 && cli->format == CLI_TABLE)
+        fprintf(cli->err, "%" PRIu64 " of %" PRIu64 " changes\n", import->records_sent,
+                import->file.records);
+    import->told_ns = now_ns;
+}
+
+static status send_step(struct import *import)
+{
+    struct coord_import *step = &import->step;
+    for (bool again = true; again;)
+        TRY(send_repeatedly(import, &again));
+    import->records_sent += step->records.count;
+    import->step_bytes = step->records.count = step->leases.count = 0;
+    step->step++;
+    tell_progress(import);
+    return OK;
+}
+
+static status make_room(struct import *import, size_t bytes)
+{
+    size_t items = import->step.records.count + import->step.leases.count;
+    if (items == COORD_IMPORT_ITEMS_MAX || (items > 0 && import->step_bytes + bytes > STEP_BYTES))
+        TRY(send_step(import));
+    import->step_bytes += bytes;
+    return OK;
+}
+
+static status add_record(struct etcd_file_visitor *self, const struct coord_record *record)
+{
+    struct import *import = CONTAINER_OF(self, struct import, visitor);
+    TRY(make_room(import, record->kv.key.size + record->kv.value.size));
+    import->step.records.items[import->step.records.count++] = *record;
+    return OK;
+}
+
+static status add_lease(struct etcd_file_visitor *self, struct coord_lease lease)
+{
+    struct import *import = CONTAINER_OF(self, struct import, visitor);
+    TRY(make_room(import, 0));
+    import->step.leases.items[import->step.leases.count++] = lease;
+    return OK;
+}
+
+static status send_all(struct import *import)
+{
+    struct cli *cli = import->cli;
+    struct coord_import *step = &import->step;
+    struct remote_options options;
+    step->revision = import->file.revision;
+    step->compacted = import->file.compacted;
+    step->records.items = ARENA_ARRAY(cli->arena, struct coord_record, COORD_IMPORT_ITEMS_MAX);
+    step->leases.items = ARENA_ARRAY(cli->arena, struct coord_lease, COORD_IMPORT_ITEMS_MAX);
+    if (step->records.items == NULL || step->leases.items == NULL)
+        return FAIL(import->diag, NOMEM, "memory is exhausted");
+    cli->env->ops->random(cli->env, &step->id, sizeof(step->id));
+    step->id |= 1;
+    TRY(client_options(cli, import->diag, &options));
+    TRY(remote_connect(options.uri, options.tls, import->diag, &import->remote));
+    TRY(remote_authorize(&import->remote, cli->arena, &options, import->diag));
+    TRY(send_step(import));
+    TRY(etcd_file_each(&import->file, &import->visitor, import->diag));
+    step->is_last = true;
+    return send_step(import);
+}
+
+/* --- the report --- */
+
+static int report_json(struct cli *cli, const struct etcd_file *file)
+{
+    struct str text = arena_printf(
+        cli->arena,
+        "{\"revision\":%" PRId64 ",\"compacted\":%" PRId64 ",\"changes\":%" PRIu64
+        ",\"leases\":%" PRIu64 ",\"checksum\":%s,\"dry-run\":%s,\"left-out\":{\"users\":%" PRIu64
+        ",\"roles\":%" PRIu64 ",\"auth-enabled\":%s}}",
+        file->revision, file->compacted, file->records, file->leases,
+        file->has_checksum ? "true" : "false", cli->dry_run ? "true" : "false", file->users,
+        file->roles, file->has_auth ? "true" : "false");
+    if (text.data == NULL)
+        return CLI_FAILURE;
+    print_json(cli, text);
+    return CLI_OK;
+}
+
+static int report(struct cli *cli, const struct etcd_file *file)
+{
+    if (cli->format == CLI_JSON)
+        return report_json(cli, file);
+    fprintf(cli->out,
+            "%s %" PRIu64 " changes and %" PRIu64 " leases: revision %" PRId64
+            ", history from revision %" PRId64 "\n",
+            cli->dry_run ? "would import" : "imported", file->records, file->leases, file->revision,
+            file->compacted > 0 ? file->compacted : 1);
+    fprintf(cli->out, "left out: %" PRIu64 " users, %" PRIu64 " roles, members and alarms\n",
+            file->users, file->roles);
+    if (file->has_auth)
+        fputs("etcd has demanded a login; tarn does so only after `tarn auth on`\n", cli->out);
+    if (!file->has_checksum)
+        fputs("a member's database lacks the last writes unless its etcd was stopped cleanly\n",
+              cli->out);
+    return CLI_OK;
+}
+
+static status check_flags(const struct args *args, struct diag *diag)
+{
+    static const char *const of_tables[] = {
+        "from-rest", "from-folder", "from-list", "from-warehouse", "warehouse", "prefix",
+        "only",      "exclude",     "parallel",  "overwrite",      "resume"};
+    for (size_t i = 0; i < COUNTOF(of_tables); i++)
+        if (args_has(args, of_tables[i]))
+            return FAIL(diag, USAGE, "--%s is for tables; --from-etcd takes all keys",
+                        of_tables[i]);
+    return OK;
+}
+
+int import_etcd(struct cli *cli)
+{
+    struct diag diag = {.count = 0};
+    struct import import = {{add_record, add_lease}, cli, &diag};
+    struct str bytes = {NULL, 0};
+    status result = check_flags(cli->args, &diag);
+    if (is_ok(result))
+        result = etcd_source_read(cli, args_get(cli->args, "from-etcd"), &diag, &bytes);
+    if (is_ok(result))
+        result = etcd_file_open(bytes, &diag, &import.file);
+    arena_init(&import.scratch, allocator_heap(), MEMORY_BYTES);
+    if (is_ok(result) && !cli->dry_run)
+        result = send_all(&import);
+    arena_deinit(&import.scratch);
+    remote_close(&import.remote);
+    if (is_ok(result))
+        return report(cli, &import.file);
+    return print_status(cli, result, &diag,
+                        import.step.step > 0 ? "run the command again: it begins anew" : NULL);
+}
