@@ -586,7 +586,8 @@ static int join_raw(struct peer_test_node *node, uint64_t start)
                                         .cluster = peer_test_cluster(1),
                                         .version_min = 1,
                                         .version_max = 1,
-                                        .name = "n9"}};
+                                        .name = "n9"},
+                               .target_id = 1};
     char bytes[PEER_HELLO_MAX];
     char answer[PEER_FRAME_HEADER];
     int fd = connect_raw(node);
@@ -683,7 +684,8 @@ static void test_an_older_start_is_refused_quietly(void **state)
                                         .cluster = peer_test_cluster(1),
                                         .version_min = 1,
                                         .version_max = 1,
-                                        .name = "n9"}};
+                                        .name = "n9"},
+                               .target_id = 1};
     char bytes[PEER_HELLO_MAX];
     send_frame(older, 0, PEER_FRAME_HELLO, (struct str){bytes, peer_hello_write(&hello, bytes)});
     assert_true(is_closed(older));
