@@ -63,13 +63,41 @@ static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame
     return nghttp2_session_set_stream_user_data(session, frame->hd.stream_id, stream);
 }
 
+/* The stream that a frame of the client is for; NULL: it is dropped. */
+static struct http2_stream *receiver_of(nghttp2_session *session, int32_t id)
+{
+    struct http2_stream *stream = stream_of(session, id);
+    return stream == NULL || stream->is_malformed ? NULL : stream;
+}
+
+/* RFC 9113 §8.1.1 */
+static int reset_malformed(struct http2_stream *stream)
+{
+    stream->is_malformed = true;
+    return nghttp2_submit_rst_stream(stream->conn->h2->session, NGHTTP2_FLAG_NONE, stream->id,
+                                     NGHTTP2_PROTOCOL_ERROR) == 0
+               ? 0
+               : NGHTTP2_ERR_CALLBACK_FAILURE;
+}
+
+static struct str text_of(nghttp2_rcbuf *buf)
+{
+    nghttp2_vec bytes = nghttp2_rcbuf_get_buf(buf);
+    return (struct str){(const char *)bytes.base, bytes.len};
+}
+
 static int on_header(nghttp2_session *session, const nghttp2_frame *frame, nghttp2_rcbuf *name,
                      nghttp2_rcbuf *value, uint8_t flags, void *user_data)
 {
-    struct http2_stream *stream = stream_of(session, frame->hd.stream_id);
+    struct http2_stream *stream = receiver_of(session, frame->hd.stream_id);
     (void)flags;
     (void)user_data;
-    if (stream != NULL && is_request(frame)) /* trailers carry nothing tarn needs */
+    if (stream == NULL)
+        return 0;
+    enum http2_verdict verdict = http2__check_field(&stream->check, text_of(name), text_of(value));
+    if (verdict == HTTP2_MALFORMED)
+        return reset_malformed(stream);
+    if (verdict == HTTP2_KEEP && is_request(frame)) /* trailers carry nothing tarn needs */
         http2__stream_header(stream, name, value);
     return 0;
 }
@@ -77,11 +105,14 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, nghtt
 static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const uint8_t *data,
                    size_t size, void *user_data)
 {
-    struct http2_stream *stream = stream_of(session, id);
+    struct http2_stream *stream = receiver_of(session, id);
     (void)flags;
     (void)user_data;
-    if (stream != NULL)
-        http2__stream_data(stream, (const char *)data, size);
+    if (stream == NULL)
+        return 0;
+    if (!http2__check_data(&stream->check, size))
+        return reset_malformed(stream);
+    http2__stream_data(stream, (const char *)data, size);
     return 0;
 }
 
@@ -108,10 +139,15 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
         count_reset(conn, stream_of(session, frame->hd.stream_id));
     if (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA)
         return 0;
-    struct http2_stream *stream = stream_of(session, frame->hd.stream_id);
+    struct http2_stream *stream = receiver_of(session, frame->hd.stream_id);
     if (stream == NULL)
         return 0;
-    stream->is_complete = (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
+    bool ends = (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
+    bool is_trailer = frame->hd.type == NGHTTP2_HEADERS && !is_request(frame);
+    if ((is_request(frame) && !http2__check_head(&stream->check)) || (is_trailer && !ends) ||
+        (ends && !http2__check_end(&stream->check)))
+        return reset_malformed(stream);
+    stream->is_complete = ends;
     if (is_request(frame))
         http2__stream_head(stream);
     if (stream->is_complete)
@@ -159,6 +195,7 @@ static void set_callbacks(nghttp2_session_callbacks *callbacks)
 static void set_options(nghttp2_option *option)
 {
     nghttp2_option_set_no_closed_streams(option, 1);
+    nghttp2_option_set_no_http_messaging(option, 1); /* http2_check.h */
     nghttp2_option_set_max_settings(option, SETTINGS_MAX);
     nghttp2_option_set_max_outbound_ack(option, ACKS_MAX);
     nghttp2_option_set_max_continuations(option, CONTINUATIONS_MAX);

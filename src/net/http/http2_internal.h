@@ -4,6 +4,7 @@
  * http2_internal.h - what the files of HTTP/2 share with each other and with the connection. Not
  * for other folders. Only the loop's thread uses all of this, except `post`.
  */
+#include "net/http/http2_check.h"
 #include "net/http/http_internal.h"
 
 #include <nghttp2/nghttp2.h>
@@ -23,11 +24,13 @@ struct http2_stream {
     bool is_complete; /* the whole request has arrived */
     bool is_answered;
     bool is_refused;    /* by the server itself; further input is dropped */
+    bool is_malformed;  /* and so reset; further frames are dropped */
     bool is_early;      /* the handler got the request before its body (http_live.h) */
     bool body_in_arena; /* and so not charged to the server's budget */
     bool has_content_length;
     bool body_ended; /* `piece` is the last of the answer */
     /* request */
+    struct http2_check check;
     struct http_header *headers;
     size_t header_count;
     size_t header_capacity;

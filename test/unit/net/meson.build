@@ -14,7 +14,7 @@ foreach name : ['peer', 'peer_silence', 'peer_tls']
   test(name, executable('net_' + name + '_test', name + '_test.c', 'peer_test_support.c',
     include_directories: inc, dependencies: [net_dep, cmocka_dep]), suite: 'unit/net', timeout: 60)
 endforeach
-foreach name : ['http2_server', 'http2_limits']
+foreach name : ['http2_server', 'http2_limits', 'http2_check']
   test(name, executable('net_' + name + '_test', name + '_test.c', 'http_test_support.c',
     'http2_test_client.c', include_directories: inc,
     dependencies: [net_dep, nghttp2_dep, cmocka_dep]), suite: 'unit/net', timeout: 60)
