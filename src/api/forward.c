@@ -39,10 +39,12 @@ static void answer(struct http_exchange *exchange)
     if (is_ok(call->result))
         call->result =
             forward_wire_read_answer(call->answer, exchange->arena, &call->diag, &response);
-    if (is_ok(call->result))
-        http_respond(exchange, &response);
-    else
+    if (!is_ok(call->result)) {
         call->failed(exchange, call->result.code, &call->diag);
+        return;
+    }
+    grpc_count_answer(exchange, &response);
+    http_respond(exchange, &response);
 }
 
 static void forwarded(struct node_forward *self, status result, struct str bytes)

@@ -369,21 +369,37 @@ static void write_escaped(struct buf *buf, struct str value)
     }
 }
 
+/* One combination of a metric's labels. */
+struct series {
+    const struct metrics *metrics;
+    enum metric_id id;
+    size_t combination;
+    const struct metric_alias *alias; /* NULL: its own name and labels */
+};
+
 /* Name, suffix and {labels}; `le` is the bucket's bound or NULL. */
-static void write_series(const struct metrics *metrics, enum metric_id id, size_t combination,
-                         const char *suffix, const char *le, struct buf *buf)
+static void write_series(const struct series *series, const char *suffix, const char *le,
+                         struct buf *buf)
 {
+    const struct metric_alias *alias = series->alias;
+    enum metric_id id = series->id;
+    size_t combination = series->combination;
     size_t index[LABELS_PER_METRIC];
     char separator = '{';
     for (size_t i = LABELS_PER_METRIC; i-- > 0; combination /= capacity_of(id, i))
         index[i] = combination % capacity_of(id, i);
-    buf_str(buf, str_from(rows[id].name));
+    buf_str(buf, str_from(alias == NULL ? rows[id].name : alias->name));
     buf_str(buf, str_from(suffix));
-    for (size_t i = 0; i < LABELS_PER_METRIC && rows[id].labels[i] != LABEL_NONE; i++) {
+    if (alias != NULL && alias->labels[0] != '\0') {
+        buf_printf(buf, "{%s", alias->labels);
+        separator = ',';
+    }
+    for (size_t i = 0; alias == NULL && i < LABELS_PER_METRIC && rows[id].labels[i] != LABEL_NONE;
+         i++) {
         buf_byte(buf, separator);
         buf_str(buf, str_from(label_rows[rows[id].labels[i]].name));
         buf_str(buf, STR("=\""));
-        write_escaped(buf, metrics->labels[rows[id].labels[i]].values[index[i]]);
+        write_escaped(buf, series->metrics->labels[rows[id].labels[i]].values[index[i]]);
         buf_byte(buf, '"');
         separator = ',';
     }
@@ -397,32 +413,30 @@ static void write_series(const struct metrics *metrics, enum metric_id id, size_
     buf_str(buf, separator == ',' ? STR("} ") : STR(" "));
 }
 
-static void write_histogram(const struct metrics *metrics, enum metric_id id, size_t combination,
-                            struct buf *buf)
+static void write_histogram(const struct series *series, struct buf *buf)
 {
-    const _Atomic uint64_t *cell = cell_of(metrics, id, combination);
+    const _Atomic uint64_t *cell = cell_of(series->metrics, series->id, series->combination);
     uint64_t running = 0;
     for (size_t i = 0; i < BUCKETS; i++) {
         running += atomic_load_explicit(cell + i, memory_order_relaxed);
-        write_series(metrics, id, combination, "_bucket",
-                     i < COUNTOF(bounds) ? bounds[i].text : "+Inf", buf);
+        write_series(series, "_bucket", i < COUNTOF(bounds) ? bounds[i].text : "+Inf", buf);
         buf_u64(buf, running);
         buf_byte(buf, '\n');
     }
-    write_series(metrics, id, combination, "_sum", NULL, buf);
+    write_series(series, "_sum", NULL, buf);
     write_seconds(buf, atomic_load_explicit(cell + BUCKETS, memory_order_relaxed));
     buf_byte(buf, '\n');
-    write_series(metrics, id, combination, "_count", NULL, buf);
+    write_series(series, "_count", NULL, buf);
     buf_u64(buf, running);
     buf_byte(buf, '\n');
 }
 
-static void write_value(const struct metrics *metrics, enum metric_id id, size_t combination,
-                        struct buf *buf)
+static void write_value(const struct series *series, struct buf *buf)
 {
-    enum kind kind = rows[id].kind;
-    uint64_t value = atomic_load_explicit(cell_of(metrics, id, combination), memory_order_relaxed);
-    write_series(metrics, id, combination, is_counter(kind) ? "_total" : "", NULL, buf);
+    enum kind kind = rows[series->id].kind;
+    uint64_t value = atomic_load_explicit(cell_of(series->metrics, series->id, series->combination),
+                                          memory_order_relaxed);
+    write_series(series, is_counter(kind) && series->alias == NULL ? "_total" : "", NULL, buf);
     if (kind == KIND_COUNTER_NS || kind == KIND_GAUGE_NS)
         write_seconds(buf, value);
     else if (kind == KIND_COUNTER)
@@ -430,6 +444,20 @@ static void write_value(const struct metrics *metrics, enum metric_id id, size_t
     else
         buf_i64(buf, (int64_t)value);
     buf_byte(buf, '\n');
+}
+
+static void write_samples(const struct series *series, struct buf *buf)
+{
+    if (rows[series->id].kind == KIND_HISTOGRAM)
+        write_histogram(series, buf);
+    else
+        write_value(series, buf);
+}
+
+void metric_write_as(const struct metrics *metrics, enum metric_id id, struct metric_labels labels,
+                     const struct metric_alias *alias, struct buf *buf)
+{
+    write_samples(&(const struct series){metrics, id, combination_of(id, labels), alias}, buf);
 }
 
 /* OpenMetrics names a counter without _total, and has a line for the unit. The older text format
@@ -479,10 +507,7 @@ static void write_metric(const struct metrics *metrics, enum metric_id id,
         if (!has_head)
             write_head(id, format, buf);
         has_head = true;
-        if (rows[id].kind == KIND_HISTOGRAM)
-            write_histogram(metrics, id, at, buf);
-        else
-            write_value(metrics, id, at, buf);
+        write_samples(&(const struct series){metrics, id, at, NULL}, buf);
     }
 }
 

@@ -71,6 +71,15 @@ const char *metrics_content_type(enum metrics_format format);
 /* All samples that have ever been recorded. buf_finish() tells whether they fit. */
 void metrics_write(struct metrics *metrics, enum metrics_format format, struct buf *buf);
 
+/* Writes the samples of one combination of labels in the older text format, under another name
+ * (for a counter, with _total) and with other labels (`a="1",b="2"`, or ""). */
+struct metric_alias {
+    const char *name;
+    const char *labels;
+};
+void metric_write_as(const struct metrics *metrics, enum metric_id id, struct metric_labels labels,
+                     const struct metric_alias *alias, struct buf *buf);
+
 /* One row of the table, for `tarn inspect metrics`. False beyond the last. */
 struct metric_description {
     const char *name; /* as exposed, counters with _total */

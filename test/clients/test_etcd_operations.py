@@ -7,6 +7,7 @@ import contextlib
 import json
 import random
 import re
+import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -147,7 +148,7 @@ def _hashes(at: str) -> list[Any]:
 
     note(0)
     for step in range(1, 91):
-        one, other = ({"key": _bytes(key)} for key in chance.sample("abcdef", 2))
+        one, other = ({"key": _bytes(key)} for key in chance.sample([*"abcde", "f" * 600], 2))
         put = {**one, "value": _bytes("v" * chance.randrange(300)), "lease": chance.choice([0, 5])}
         ops = chance.choice([[{"request_put": put}], [{"request_delete_range": one}],
                              [{"request_put": other}, {"request_put": put}]])
@@ -204,6 +205,51 @@ def test_what_a_single_node_refuses(target: harness.Target) -> None:
               for urls in bad_urls)]:
         answer = _post(target.address, name, **request)
         assert answer.get("code") == code and text in answer["message"], (name, request, answer)
+
+
+def _samples(at: str) -> dict[str, float]:
+    lines = [line.rsplit(" ", 1) for line in _get(at, "/metrics")[1].splitlines() if line[0] != "#"]
+    assert len({name for name, _ in lines}) == len(lines), "a series is there twice"
+    return {name: float(value) for name, value in lines}
+
+
+def test_metrics(target: harness.Target) -> None:
+    put = 'grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"'
+    watch = 'grpc_method="Watch",grpc_service="etcdserverpb.Watch",grpc_type="bidi_stream"'
+    with _own_node(target) as node, grpc.insecure_channel(node.address) as channel:
+        etcd_wire.call_all(node.address, [("Put", {"key": key}) for key in (b"a", b"b", b"a", b"")])
+        stream = channel.stream_stream("/etcdserverpb.Watch/Watch")(iter([b"\n\3\n\1a"]), 60)
+        next(stream)
+        seen = _samples(node.address)
+        for name, value in {
+                "etcd_server_has_leader": 1, "etcd_server_proposals_failed_total": 0,
+                "etcd_debugging_mvcc_keys_total": 2, "etcd_debugging_mvcc_current_revision": 4,
+                "etcd_debugging_mvcc_watcher_total": 1,
+                "etcd_network_client_grpc_received_bytes_total": 3 * 3 + 5,
+                f"grpc_server_started_total{{{put}}}": 4,
+                f'grpc_server_handled_total{{grpc_code="OK",{put}}}': 3,
+                f'grpc_server_handled_total{{grpc_code="InvalidArgument",{put}}}': 1,
+                f"grpc_server_started_total{{{watch}}}": 1,
+                f'grpc_server_handled_total{{grpc_code="Canceled",{watch}}}': 0}.items():
+            assert seen[name] == value, (name, seen[name])
+        for name in ('etcd_disk_wal_fsync_duration_seconds_bucket{le="+Inf"}',
+                     "etcd_disk_backend_commit_duration_seconds_count",
+                     f'grpc_server_handling_seconds_bucket{{{put},le="+Inf"}}',
+                     "etcd_mvcc_db_total_size_in_bytes", "process_resident_memory_bytes",
+                     "etcd_network_client_grpc_sent_bytes_total", "process_cpu_seconds_total"):
+            assert seen[name] >= 0 and (seen[name] > 0 or "cpu" in name), name
+        assert not [name for name in seen if not name.startswith(("etcd_", "grpc_", "process_"))]
+        stream.cancel()
+        ended = f'grpc_server_handled_total{{grpc_code="Canceled",{watch}}}'
+        while _samples(node.address)[ended] == 0:
+            time.sleep(0.02)
+
+
+def test_the_authority_of_client_3_5_0(target: harness.Target) -> None:
+    _need(target, "etcdctl")
+    options = [("grpc.default_authority", f"#initially=[http://{target.address}]")]
+    with grpc.insecure_channel(target.address, options) as channel:
+        assert channel.unary_unary("/etcdserverpb.KV/Range")(b"\n\1a", 20)
 
 
 def _fields(data: bytes) -> dict[int, list[Any]]:

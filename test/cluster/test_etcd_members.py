@@ -84,6 +84,10 @@ def test_leader_alarms_and_hashes(group: Group) -> None:
     wait_for(lambda: group.leader() is heir, "the leadership has moved")
 
     etcdctl(other, "put", "k", "v")
+    counted = [fetch(each, "/metrics")[1].count(
+        'grpc_code="OK",grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"} 1\n')
+        for each in (other, heir)]
+    expect(counted == [1, 0], f"a forwarded call counts where its client is: {counted}")
     call(other, "maintenance/alarm", action="ACTIVATE", memberID=number, alarm="NOSPACE")
     for each in nodes:
         expect("alarm:NOSPACE" in etcdctl(each, "alarm", "list"), f"the alarm at {each.name}")

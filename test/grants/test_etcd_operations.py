@@ -30,7 +30,7 @@ def test_changes_need_operate(lab: Lab) -> None:
 
 def test_probes_need_nothing(lab: Lab) -> None:
     admin = lab.serve()
-    for path in ("/version", "/health", "/livez", "/readyz"):
+    for path in ("/version", "/health", "/livez", "/readyz", "/metrics"):
         with urllib.request.urlopen(f"http://127.0.0.1:{admin.port}{path}", timeout=60) as answer:
             assert answer.status == 200
     channel = lab.stack.enter_context(grpc.insecure_channel(f"127.0.0.1:{admin.port}"))

@@ -7,6 +7,7 @@
 #include "api/etcd/etcd_call.h"
 #include "api/etcd/etcd_keeper.h"
 #include "api/etcd/etcd_stream.h"
+#include "api/forward.h"
 
 /* A new leader usually comes much sooner. A client that were told "no leader" meanwhile would read
  * all its keys again. */
@@ -71,6 +72,8 @@ void etcd_handle(void *context, struct http_exchange *exchange)
         return;
     }
     exchange->route = etcd->route_labels[number];
+    if (!is_json && forward_may(exchange)) /* else the node that has the client counts it */
+        grpc_count_start(exchange, &etcd->tallies[number]);
     bool needs_leader = str_is(
         http_header_get(exchange, is_json ? "grpc-metadata-hasleader" : "hasleader"), "true");
     struct grpc_error error = check_head(etcd, exchange, needs_leader);

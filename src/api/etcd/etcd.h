@@ -6,7 +6,7 @@
  */
 #include "api/checking.h"
 #include "base/log.h"
-#include "net/http/http.h"
+#include "net/http/grpc.h"
 #include "node/node.h"
 
 #include <stdatomic.h>
@@ -35,6 +35,9 @@ struct etcd {
     atomic_uint snapshots; /* that are being sent */
     uint32_t route_labels[ETCD_METHODS_MAX];
     uint32_t probe_label;
+    struct grpc_tally tallies[ETCD_METHODS_MAX];
+    atomic_uint_least64_t key_count;        /* for the metrics */
+    atomic_uint_least64_t key_count_due_ns; /* it is not counted again before */
     /* For the headers of answers, which name the node that answered. They never change once they
      * are set. cluster_id is set last, and is 0 until then. */
     atomic_uint_least64_t cluster_id;

@@ -35,3 +35,6 @@ status etcd__node_status(struct etcd_call *call, struct node_status **out);
 status etcd__alarms(struct coord_context *context, const struct node_status *node,
                     struct coord_alarms *out);
 const char *etcd__alarm_name(int32_t type);
+
+/* etcd_metrics.c: answers GET /metrics. */
+void etcd__metrics(struct etcd *etcd, struct http_exchange *exchange);

@@ -194,7 +194,7 @@ static void check(struct etcd *etcd, struct http_exchange *exchange)
 bool etcd_is_probe(const struct http_exchange *exchange)
 {
     return str_is(exchange->path, "/version") || str_is(exchange->path, "/health") ||
-           checks_at(exchange->path) != 0;
+           str_is(exchange->path, "/metrics") || checks_at(exchange->path) != 0;
 }
 
 void etcd_probe(struct etcd *etcd, struct http_exchange *exchange)
@@ -207,6 +207,8 @@ void etcd_probe(struct etcd *etcd, struct http_exchange *exchange)
         respond(exchange, 200, STR("application/json"),
                 STR("{\"etcdserver\":\"" ETCD_VERSION "\",\"etcdcluster\":\"" ETCD_VERSION
                     "\",\"storage\":\"" ETCD_VERSION "\"}"));
+    else if (str_is(exchange->path, "/metrics"))
+        etcd__metrics(etcd, exchange);
     else
         check(etcd, exchange);
 }

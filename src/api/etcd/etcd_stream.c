@@ -99,6 +99,7 @@ static bool send_grpc(struct etcd_stream *stream, const void *response)
     if (out == NULL)
         return false;
     grpc_write_prefix(out, size);
+    grpc_count_sent(stream->exchange, size);
     wire_encode(stream->method->response, response, out + GRPC_PREFIX_SIZE + size);
     return true;
 }

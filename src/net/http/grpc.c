@@ -47,6 +47,31 @@ enum grpc_code grpc_code_of(int32_t status_code)
     return GRPC_INTERNAL;
 }
 
+/* --- counting --- */
+
+#define COUNT(exchange, member, n)                                                                 \
+    ((exchange)->tally == NULL                                                                     \
+         ? (void)0                                                                                 \
+         : (void)atomic_fetch_add_explicit(&(exchange)->tally->member, (n), memory_order_relaxed))
+
+void grpc_count_start(struct http_exchange *exchange, struct grpc_tally *tally)
+{
+    exchange->tally = tally;
+    COUNT(exchange, started, 1);
+}
+
+void grpc_count_sent(const struct http_exchange *exchange, size_t size)
+{
+    COUNT(exchange, sent_bytes, size);
+}
+
+void grpc_count_answer(const struct http_exchange *exchange, const struct http_response *response)
+{
+    struct str text;
+    COUNT(exchange, handled[grpc_outcome(response, exchange->arena, &text)], 1);
+    grpc_count_sent(exchange, str_from_pos(response->body, GRPC_PREFIX_SIZE).size);
+}
+
 /* --- the request --- */
 
 bool grpc_is_request(const struct http_exchange *exchange)
@@ -93,6 +118,7 @@ bool grpc_take_message(const struct http_exchange *exchange, struct str *input, 
         return refuse(out_error, GRPC_RESOURCE_EXHAUSTED, "grpc: received message larger than max");
     if (size > cursor_left(&cursor))
         return false;
+    COUNT(exchange, received_bytes, size);
     *out_message = cursor_bytes(&cursor, size);
     *input = str_from_pos(*input, GRPC_PREFIX_SIZE + size);
     return true;
@@ -186,6 +212,8 @@ void grpc_respond(struct http_exchange *exchange, struct buf *message)
     }
     ASSERT(message->size >= GRPC_PREFIX_SIZE);
     grpc_write_prefix(message->data, message->size - GRPC_PREFIX_SIZE);
+    COUNT(exchange, sent_bytes, message->size - GRPC_PREFIX_SIZE);
+    COUNT(exchange, handled[GRPC_OK], 1);
     const struct http_response response = {.status_code = 200,
                                            .content_type = STR("application/grpc"),
                                            .body = buf_view(message),
@@ -217,6 +245,7 @@ static struct str percent_encode(struct arena *arena, struct str text)
 void grpc_respond_error(struct http_exchange *exchange, enum grpc_code code, struct str message)
 {
     ASSERT(code > GRPC_OK && code <= GRPC_UNAUTHENTICATED);
+    COUNT(exchange, handled[code], 1);
     const struct http_header headers[] = {
         {STR("grpc-status"), str_from(code_texts[code])},
         {STR("grpc-message"), percent_encode(exchange->arena, message)},
@@ -243,6 +272,7 @@ void grpc_end(struct http_exchange *exchange, enum grpc_code code, struct str me
         response.headers = fields;
         response.header_count = count;
     }
+    COUNT(exchange, handled[code], 1);
     http_live_end(exchange->live, &response);
 }
 

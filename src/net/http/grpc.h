@@ -8,6 +8,8 @@
 #include "base/buf.h"
 #include "net/http/http.h"
 
+#include <stdatomic.h>
+
 /* https://github.com/grpc/grpc/blob/master/doc/statuscodes.md */
 enum grpc_code {
     GRPC_OK = 0,
@@ -35,6 +37,21 @@ struct grpc_error {
     enum grpc_code code;
     const char *message; /* static */
 };
+
+/* The calls of one method, and the bytes of their messages. */
+enum { GRPC_CODES = GRPC_UNAUTHENTICATED + 1 };
+struct grpc_tally {
+    atomic_uint_least64_t started;
+    atomic_uint_least64_t received_bytes;
+    atomic_uint_least64_t sent_bytes;
+    atomic_uint_least64_t handled[GRPC_CODES];
+};
+/* From now on the functions of this header count what they take and send, and the call's end. The
+ * tally is kept. */
+void grpc_count_start(struct http_exchange *exchange, struct grpc_tally *tally);
+/* For a message or a whole answer that is sent in another way. */
+void grpc_count_sent(const struct http_exchange *exchange, size_t size);
+void grpc_count_answer(const struct http_exchange *exchange, const struct http_response *response);
 
 /* POST with content-type application/grpc*, and trailers can be sent (not HTTP/1.1). */
 bool grpc_is_request(const struct http_exchange *exchange);

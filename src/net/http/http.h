@@ -82,6 +82,7 @@ struct http_channel {
 };
 
 struct access_caller;
+struct grpc_tally;
 struct http_exchange;
 struct http_live;
 /* What carries an exchange: a connection of HTTP/1.1, a stream of HTTP/2, or a local caller. */
@@ -116,6 +117,7 @@ struct http_exchange {
     void *helper;                   /* for code that has the exchange on behalf of the handler */
     struct http_exchange *gathered; /* the next one in a list of gathered exchanges */
     struct http_live *live;         /* see http_live.h; NULL: one request, one answer */
+    struct grpc_tally *tally;       /* see grpc.h; NULL: the call is not counted */
 };
 
 typedef void (*http_handler)(void *context, struct http_exchange *exchange);
