@@ -122,7 +122,7 @@ static void test_label_values_are_bounded(void **state)
                      metrics_label(f.metrics, LABEL_HTTP_ROUTE, STR("/route/5")));
     assert_non_null(strstr(text_of(&f, METRICS_TEXT), "http_route=\"_other\""));
     assert_true(metric_describe(METRIC_HTTP_SERVER_REQUEST_DURATION, &row));
-    assert_int_equal(row.cardinality_max, 8 * 160 * 26);
+    assert_int_equal(row.cardinality_max, 8 * 224 * 26);
     assert_false(metric_describe(METRIC_COUNT, &row));
     close_all(&f);
 }

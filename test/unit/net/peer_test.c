@@ -265,6 +265,28 @@ static void test_members_that_stay_keep_their_connections(void **state)
     close_pair(&a, &b);
 }
 
+/* A second connection to a member would replace the first one. */
+static void test_an_address_alone_means_a_fresh_node(void **state)
+{
+    struct peer_test_node a;
+    struct peer_test_node b;
+    (void)state;
+    for (uint8_t cluster = 0; cluster < 2; cluster++) {
+        peer_test_init(&a, 1);
+        peer_test_init(&b, 2);
+        b.config.cluster = peer_test_cluster(cluster);
+        peer_test_open(&a);
+        peer_test_open(&b);
+        struct peer_member anybody = {0, "", b.address};
+        assert_true(is_ok(peer_transport_set_members(a.transport, &anybody, 1, NULL)));
+        if (cluster == 0)
+            peer_test_wait_connected(&a, 2, PEER_CONTROL, true);
+        else
+            peer_test_wait_counter(&b, COUNTER(refused), 1);
+        close_pair(&a, &b);
+    }
+}
+
 static void test_a_name_is_resolved(void **state)
 {
     struct peer_test_node a;
@@ -813,6 +835,7 @@ int main(void)
         cmocka_unit_test(test_a_restart_on_the_same_port),
         cmocka_unit_test(test_a_goodbye_is_no_loss),
         cmocka_unit_test(test_members_that_stay_keep_their_connections),
+        cmocka_unit_test(test_an_address_alone_means_a_fresh_node),
         cmocka_unit_test(test_a_name_is_resolved),
         cmocka_unit_test(test_another_cluster_is_refused),
         cmocka_unit_test(test_versions_that_do_not_meet),
