@@ -185,6 +185,20 @@ def test_automatic_certificate_and_compaction(target: harness.Target) -> None:
         assert member.ctl(*unverified, "get", "k", "--rev=3") == "k\n2\n"
 
 
+@harness.needs_node
+def test_a_quota_raises_an_alarm(target: harness.Target) -> None:
+    """As in etcd, it ends by a compaction and `alarm disarm`."""
+    with _lab(target) as lab:
+        member = lab.tarn("a", "--quota-backend-bytes=1000000")
+        member.put(b"k", bytes(1200000))
+        _until(lambda: "NOSPACE" in member.ctl("alarm", "list"))
+        assert b"space exceeded" in member.send("kv/put", key="AA==").body
+        revision = member.call("kv/deleterange", **ALL)["header"]["revision"]
+        member.call("kv/compaction", revision=revision, physical=True)
+        _until(lambda: member.ctl("alarm", "disarm") == "")
+        member.put(b"k")
+
+
 def _fill(member: Member) -> None:
     """History on both sides of a compaction at a deletion, large values, and leases."""
     for lease in (7, 8, 2**62):

@@ -22,6 +22,7 @@ struct etcd_options {
     /* History beyond one of these is compacted by the leader; 0: only clients compact. */
     uint64_t keep_ms;
     uint64_t keep_revisions;
+    uint64_t quota_bytes; /* a leader whose rows take more raises NOSPACE; 0: never */
 };
 
 struct etcd {

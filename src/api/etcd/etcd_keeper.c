@@ -8,6 +8,7 @@
  */
 #include "api/etcd/etcd_keeper.h"
 
+#include "coord/alarm.h"
 #include "coord/lease.h"
 #include "coord/restore.h"
 #include "env/wake.h"
@@ -39,6 +40,7 @@ struct etcd_keeper {
     int64_t samples[SAMPLES]; /* the newest revision at each tenth of keep_ms, oldest first */
     uint64_t sampled_ns;
     int64_t compact_to;
+    struct coord_alarm alarm;
     atomic_bool is_writing; /* the node has the next three */
     struct proposal proposal;
     struct arena arena;
@@ -132,6 +134,15 @@ static status apply_compaction(struct command *command, struct command_context *
     return coord_mutate(&context->coord, &request, &response);
 }
 
+static status apply_alarm(struct command *command, struct command_context *context)
+{
+    const struct etcd_keeper *keeper = command->user;
+    bool was_raised = false;
+    context->coord.view = kv_batch_reader(context->coord.batch);
+    return coord_alarm_set(&context->coord, keeper->alarm, true, &was_raised);
+}
+
+static const struct command_operation alarm_raise = {"ETCD_ALARM", apply_alarm};
 static const struct command_operation compaction = {"KEY_COMPACT", apply_compaction};
 static const struct command_operation expiry = {"LEASE_EXPIRE", apply_expiry};
 static const struct command_operation clean = {"KEY_CLEAN", apply_clean};
@@ -181,10 +192,26 @@ static void plan_compaction(struct etcd_keeper *keeper, int64_t newest)
     keeper->samples[SAMPLES - 1] = newest;
 }
 
+static status look_at_quota(struct etcd_keeper *keeper, struct coord_context *context,
+                            bool *out_raises)
+{
+    struct node_status node;
+    struct coord_alarms alarms;
+    node_status(keeper->etcd->node, &node);
+    if (node.state_used_bytes <= keeper->etcd->options.quota_bytes)
+        return OK;
+    TRY(coord_alarms_read(context, 0, &alarms));
+    keeper->alarm = (struct coord_alarm){node.node_id, COORD_ALARM_NOSPACE};
+    *out_raises =
+        alarms.count < COORD_ALARMS_MAX && coord_alarm_find(&alarms, keeper->alarm) == alarms.count;
+    return OK;
+}
+
 static status look_for_work(struct etcd_keeper *keeper, struct coord_context *context)
 {
     struct coord_revisions state;
     bool is_due = false;
+    bool raises = false;
     TRY(coord_revisions(context->view, NULL, &state));
     TRY(coord_expiry_is_due(context, &is_due));
     if (now_ns(keeper) - keeper->compacted_ns >= CLEAN_AFTER_MS * UINT64_C(1000000)) {
@@ -193,7 +220,11 @@ static status look_for_work(struct etcd_keeper *keeper, struct coord_context *co
         keeper->compacted_ns = now_ns(keeper);
     }
     plan_compaction(keeper, state.newest);
-    if (!is_due && keeper->compact_to > 1 && keeper->compact_to > state.compacted)
+    if (keeper->etcd->options.quota_bytes > 0)
+        TRY(look_at_quota(keeper, context, &raises));
+    if (raises)
+        write_entry(keeper, &alarm_raise);
+    else if (!is_due && keeper->compact_to > 1 && keeper->compact_to > state.compacted)
         write_entry(keeper, &compaction);
     else if (is_due || state.cleaned < keeper->clean_to)
         write_entry(keeper, is_due ? &expiry : &clean);

@@ -335,7 +335,7 @@ static status map_history(const struct mapping *map)
     if (quota != NULL && !str_to_i64(str_from(quota), &bytes))
         return wrong_value(map, "quota-backend-bytes", "a number");
     if (bytes > 0)
-        server->node.map_size_bytes = (uint64_t)bytes;
+        server->etcd.quota_bytes = (uint64_t)bytes;
     if (mode == NULL || strcmp(mode, "periodic") == 0)
         return read_ms(map, "auto-compaction-retention", "h", &server->etcd.keep_ms);
     if (strcmp(mode, "revision") != 0)
