@@ -212,8 +212,8 @@ void coord_judge_answer(struct world *world, const struct ask_run *run, status r
     if (run->place.state == CONTEST_HOLDS && !holds(model, run->revision, ask->lease, run->fence))
         world_fail(world, "keys-K7",
                    "lease %" PRId64 " gets the lock with the fence %" PRId64
-                   ", while lease %" PRId64 " has it",
-                   ask->lease, run->fence, model->holders[run->revision].lease);
+                   ", which is at %" PRId64,
+                   ask->lease, run->fence, model->holders[run->revision].created);
     if (run->place.state == CONTEST_LOST && is_there)
         world_fail(world, "keys-K7", "lease %" PRId64 " is told that its key is gone", ask->lease);
 }

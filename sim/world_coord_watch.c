@@ -13,6 +13,11 @@
     world_fail((viewer)->world, "keys-" rule, "a watcher at node %u " format, (viewer)->last_slot, \
                __VA_ARGS__)
 
+static bool is_of_session(const struct viewer *viewer)
+{
+    return viewer < &viewer->world->coord->viewers[SESSIONS];
+}
+
 /* --- responses --- */
 
 static bool is_for(const struct sight *sight, const struct model_change *change)
@@ -167,7 +172,7 @@ void viewer_serve(struct viewer *viewer, struct coord_context *context)
     viewer->room = 1 + coord_below(world, 4);
     for (int64_t id = 1; id <= SIGHTS; id++)
         create(viewer, context, id);
-    if (coord_below(world, 8) == 0)
+    if (coord_below(world, 8) == 0 && !is_of_session(viewer)) /* those rely on being woken */
         watch_ask_progress(stream);
     if (viewer->room > 0 &&
         (viewer->is_woken || watch_is_behind(stream) || stream->wants_progress)) {
@@ -241,13 +246,12 @@ static void move(struct world *world, struct viewer *viewer)
 
 void viewer_act(struct world *world, struct viewer *viewer)
 {
-    bool is_of_session = viewer < &world->coord->viewers[SESSIONS];
     uint64_t dice = world->coord->is_finishing ? UINT64_MAX : coord_below(world, 200);
     if (viewer->node == NULL || dice < 4)
         move(world, viewer);
     else if (dice < 6)
         viewer->slow_until_ns = world->now_ns + coord_below(world, 1000 * MS);
-    for (int64_t id = 1; id <= SIGHTS && !is_of_session; id++)
+    for (int64_t id = 1; id <= SIGHTS && !is_of_session(viewer); id++)
         if (!viewer->sights[id - 1].is_wanted || dice == 10 + (uint64_t)id)
             draw_sight(world, viewer, id);
 }
