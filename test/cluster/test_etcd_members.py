@@ -111,7 +111,8 @@ def test_without_a_quorum(group: Group) -> None:
         each.process.kill()
     wait_for(lambda: call(alone, "maintenance/status").get("errors") == ["etcdserver: no leader"],
              "it has no leader")
-    expect(fetch(alone, "/health") == (503, '{"health":"false","reason":"RAFT NO LEADER"}\n'), "ill")
+    health = fetch(alone, "/health")
+    expect(health == (503, '{"health":"false","reason":"RAFT NO LEADER"}\n'), health)
     expect("[-]linearizable_read failed" in fetch(alone, "/readyz")[1], "not ready")
     for path in ("/health?serializable=true", "/livez", "/readyz?exclude=linearizable_read"):
         expect(fetch(alone, path)[0] == 200, path)

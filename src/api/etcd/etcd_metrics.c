@@ -202,7 +202,7 @@ static void write_handling(struct scrape *self, size_t number, const struct metr
 }
 
 static void write_methods(struct scrape *self, const char *name, const char *kind, const char *help,
-                          void (*write)(struct scrape *, size_t, const struct metric_alias *))
+                          void (*emit)(struct scrape *, size_t, const struct metric_alias *))
 {
     const struct etcd_method *method;
     char labels[LABELS_SIZE];
@@ -213,7 +213,7 @@ static void write_methods(struct scrape *self, const char *name, const char *kin
         (void)snprintf(labels, sizeof(labels),
                        "grpc_method=\"%.*s\",grpc_service=\"%.*s\",grpc_type=\"%s\"",
                        STR_ARG(short_name), STR_ARG(service), type_of(method));
-        write(self, i, &(const struct metric_alias){name, labels});
+        emit(self, i, &(const struct metric_alias){name, labels});
     }
 }
 
