@@ -37,6 +37,6 @@ def test_probes_need_nothing(lab: Lab) -> None:
     assert channel.unary_unary("/grpc.health.v1.Health/Check")(b"", 60) == b"\x08\x01"
     reflect = channel.stream_stream("/grpc.reflection.v1.ServerReflection/ServerReflectionInfo")
     assert next(reflect(iter([b"\x3a\x00"]), 60, [("token", admin.token)]))
-    for metadata in ([], [("token", admin.token[:-4] + "AAAA")]):
+    for metadata in ([], [("token", str(admin.token)[:-4] + "AAAA")]):
         call = reflect(iter([b"\x3a\x00"]), 60, metadata)
         assert call.code() in (grpc.StatusCode.UNAUTHENTICATED, grpc.StatusCode.INVALID_ARGUMENT)
