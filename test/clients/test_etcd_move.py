@@ -172,7 +172,7 @@ def test_flags_that_are_refused(target: harness.Target) -> None:
 def test_automatic_certificate_and_compaction(target: harness.Target) -> None:
     """--auto-tls serves HTTPS, and old history goes by itself."""
     with _lab(target) as lab:
-        member = Member(lab, "a")
+        member = Member(lab, "a-name-that-is-shortened" * 4)
         member.url = member.flags["listen-client-urls"] = "https://" + member.address
         member.spawn(lab.link, *member.words(), "--auto-tls", "--auto-compaction-retention=50ms")
         member.ready()

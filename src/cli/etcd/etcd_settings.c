@@ -3,6 +3,7 @@
  * etcd_settings.c - turns etcd's flags into settings of a node. A flag wins over TARN_ variables
  * and tarn's own file, and those win over etcd's defaults.
  */
+#include "base/crc32c.h"
 #include "cli/command.h"
 #include "cli/etcd/etcd_flags.h"
 
@@ -45,6 +46,16 @@ static status set(const struct mapping *map, const char *setting, const char *fl
 static status copy(const struct mapping *map, const char *setting, const char *flag)
 {
     return set(map, setting, flag, etcd_flag(map->flags, flag));
+}
+
+/* etcd's names have any length. Every node shortens a long one in the same way. */
+static struct str short_name(struct arena *arena, struct str name)
+{
+    enum { NAME_BYTES_MAX = 63, SUFFIX_BYTES = 9 };
+    if (name.size <= NAME_BYTES_MAX)
+        return name;
+    return arena_printf(arena, "%.*s-%08x", NAME_BYTES_MAX - SUFFIX_BYTES, name.data,
+                        crc32c(0, name));
 }
 
 /* --- URLs --- */
@@ -181,7 +192,7 @@ static status list_peers(const struct mapping *map, struct buf *list, bool *out_
         if (equals <= 0)
             return wrong_value(map, "initial-cluster", "NAME=URL,...");
         TRY(url_parse(map, "initial-cluster", str_from_pos(item, (size_t)equals + 1), &url));
-        struct str name = str_trim(str_slice(item, 0, (size_t)equals));
+        struct str name = short_name(map->arena, str_trim(str_slice(item, 0, (size_t)equals)));
         struct str head = arena_printf(map->arena, ",%.*s=", STR_ARG(name));
         struct str so_far = buf_view(list);
         *out_are_local = *out_are_local && is_local(url.address);
@@ -361,7 +372,8 @@ status etcd_settings_apply(struct etcd_flags *flags, struct settings *settings)
     const char *name = etcd_flag(flags, "name");
     const char *folder = etcd_flag(flags, "data-dir");
     bool has_tls = false;
-    TRY(set(&map, "node-name", "name", name == NULL ? "default" : name));
+    TRY(set(&map, "node-name", "name",
+            short_name(flags->arena, str_from(name == NULL ? "default" : name)).data));
     if (folder == NULL)
         folder = arena_printf(flags->arena, "%s.etcd", settings->server.node_name).data;
     TRY(set(&map, "data", "data-dir", folder));
