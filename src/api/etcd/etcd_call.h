@@ -83,9 +83,6 @@ void etcd__respond_error(struct http_exchange *exchange, enum grpc_code code, st
 struct http_response etcd__json_error(struct arena *arena, enum grpc_code code, struct str text,
                                       bool is_in_stream);
 
-/* etcd_cluster.c: fills the header, and gets the node's status. False: the call is answered. */
-bool etcd__looked(struct etcd_call *call, struct coord_header *header, struct node_status **out);
-
 /* etcd_deadline.c */
 status etcd__deadlines_open(struct env *env, struct diag *diag, struct etcd_deadlines **out);
 void etcd__deadlines_close(struct etcd_deadlines *all);

@@ -54,29 +54,6 @@ status etcd__node_status(struct etcd_call *call, struct node_status **out)
     return OK;
 }
 
-/* The newest revision, and the node's status in the arena. */
-static status look(struct etcd_call *call, int64_t *out_revision, struct node_status **out_node)
-{
-    struct kv_snapshot *snapshot = NULL;
-    struct coord_revisions state = {.newest = 0};
-    TRY(etcd__node_status(call, out_node));
-    TRY(node_read(call->etcd->node, &call->diag, &snapshot));
-    status result = coord_revisions(&snapshot->reader, &call->diag, &state);
-    *out_revision = state.newest;
-    kv_snapshot_close(snapshot);
-    return result;
-}
-
-bool etcd__looked(struct etcd_call *call, struct coord_header *header, struct node_status **out)
-{
-    call->result = look(call, &header->revision, out);
-    if (!is_ok(call->result))
-        etcd__answer(call->exchange);
-    else
-        etcd__fill_header(call, header);
-    return is_ok(call->result);
-}
-
 /* The URL for clients of a member: its advertised address, or for this node the address that this
  * client has used. */
 static struct str client_url(struct http_exchange *exchange,
