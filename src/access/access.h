@@ -24,6 +24,7 @@ struct access_context {
     bool is_initialized; /* an administrator was made: there may be grants */
     bool is_on;          /* the switch in the state */
     bool is_enforced;    /* checks can fail, and the members below are set */
+    bool is_unclaimed;   /* there is no administrator yet, and the rule lets everybody act as one */
     struct str user;     /* "user:etl" */
     uint64_t token_id;   /* with PROOF_TOKEN */
     uint64_t expires_ms;
@@ -75,6 +76,11 @@ struct access_object access_warehouse_of(const struct catalog_warehouse *warehou
 status access_find(struct access_context *access, const struct access_object *in,
                    enum access_kind kind, const struct catalog_ident *ident,
                    struct access_object *out);
+/* key_range.c: keys as etcd's API names them, and the way back. Both borrow. */
+status access_keys_of(struct access_context *access, struct str key, struct str range_end,
+                      struct access_object *out);
+void access_keys_as_etcd(const struct access_object *keys, struct str *out_key,
+                         struct str *out_range_end);
 /* Names the object in the audit record of a change. */
 void access_note(struct access_context *access, const struct access_object *object);
 

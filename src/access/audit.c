@@ -62,9 +62,10 @@ static void member(struct json_writer *w, const char *key, struct str text)
 
 static void write_caller(struct json_writer *w, const struct access_context *access)
 {
+    enum access_proof proof = access->is_unclaimed ? PROOF_NONE : access->caller->proof;
     member(w, "user", access->user);
-    member(w, "proof", str_from(access_proof_name(access->caller->proof)));
-    if (access->caller->proof == PROOF_TOKEN)
+    member(w, "proof", str_from(access_proof_name(proof)));
+    if (proof == PROOF_TOKEN)
         member(w, "token", arena_printf(access->catalog.arena, "%016" PRIx64, access->token_id));
     member(w, "address", access->caller->address);
     member(w, "request", access->caller->request_id);

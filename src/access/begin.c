@@ -80,7 +80,11 @@ status access_begin(struct access_context *access, enum access_rule_id id)
     /* The stamp of a snapshot is that of the last change, which may be old. */
     access->now_ms = u64_max(hlc_ms(access->catalog.stamp), access->caller->now_ms);
     buf_init(&access->objects, access->catalog.arena, SIZE_MAX);
-    if (rule->is_open)
+    access->is_unclaimed =
+        rule->may_claim && !access->is_initialized && !access->caller->is_demanded;
+    if (access->is_unclaimed)
+        access->user = STR("");
+    if (rule->is_open || access->is_unclaimed)
         return OK;
     TRY(find_user(access));
     TRY(access__manager_of(access, access->user, &manager));

@@ -70,26 +70,35 @@ static status read_statement(const struct change *change, enum access_kind kind,
         return FAIL(diag, INVALID, "\"privileges\" names no privilege");
     if (out->has_option && (out->forbids || !condition_is_empty(&out->condition)))
         return FAIL(diag, INVALID, "only a grant without a condition can have the grant option");
+    if ((out->privileges & PRIVILEGE_MODIFY) != 0 && kind != ACCESS_KEYS)
+        return FAIL(diag, INVALID, "the privilege modify applies only to keys");
     if (out->condition.property.size > 0 && kind == ACCESS_KEYS)
         return FAIL(diag, INVALID, "keys have no properties");
+    return OK;
+}
+
+status access__need_to_change(struct access_context *access, const struct access_object *object,
+                              const struct statement *statement)
+{
+    struct access_held held;
+    TRY(access_held(access, object, &held));
+    /* The holder of `own` or `grant` could give the option to others. */
+    uint32_t passes = held.passes & ~(uint32_t)(PRIVILEGE_OWN | PRIVILEGE_GRANT);
+    if (statement->forbids || statement->has_option || (statement->privileges & ~passes) != 0)
+        return access_need(access, object, PRIVILEGE_GRANT);
     return OK;
 }
 
 static status change_statement(struct access_context *access, const struct change *change)
 {
     struct access_object object;
-    struct access_held held;
     struct statement statement;
     struct str subject = {"", 0};
     TRY(read_subject(access, change, &subject));
     TRY(read_object(access, change, &object));
     TRY(access_need(access, &object, 0));
     TRY(read_statement(change, object.kind, access->catalog.diag, &statement));
-    TRY(access_held(access, &object, &held));
-    /* The holder of `own` or `grant` could give the option to others. */
-    uint32_t passes = held.passes & ~(uint32_t)(PRIVILEGE_OWN | PRIVILEGE_GRANT);
-    if (statement.forbids || statement.has_option || (statement.privileges & ~passes) != 0)
-        TRY(access_need(access, &object, PRIVILEGE_GRANT));
+    TRY(access__need_to_change(access, &object, &statement));
     if (!change->adds)
         return access__grants_remove(access, &object, subject, &statement);
     TRY(access_role_must_exist(access, subject));
@@ -184,6 +193,12 @@ static status revoke_row(struct access_context *access, void *user, struct str s
     return access__grants_remove(access, on, *(const struct str *)user, &all);
 }
 
+status access__revoke_all(struct access_context *access, const struct access_object *object,
+                          struct str subject)
+{
+    return access__grants_each(access, object, subject, revoke_row, &subject);
+}
+
 static status revoke_all(struct access_context *access, const struct change *change)
 {
     struct access_object object = *ACCESS_THE_SERVER;
@@ -192,7 +207,7 @@ static status revoke_all(struct access_context *access, const struct change *cha
     if (!json_is_null(json_get(change->json, "on")))
         TRY(read_object(access, change, &object));
     TRY(access_need(access, &object, PRIVILEGE_GRANT));
-    return access__grants_each(access, &object, subject, revoke_row, &subject);
+    return access__revoke_all(access, &object, subject);
 }
 
 #define STATEMENT "subject privileges on"

@@ -8,6 +8,8 @@
  * D2  A forbid wins, wherever on the path it stands.
  * D3  A hidden object and an absent one fail with the same status and text.
  * D4  For the user of a tenant everything is forbidden in the warehouses of others.
+ * D5  Grants on keys must cover the whole range, alone or together. A forbid counts if it has one
+ *     key of it. The grant option needs one grant that covers the range.
  */
 #include "access/rows.h"
 
@@ -57,17 +59,15 @@ static status visit_row(struct access_context *access, struct walk *walk,
     return OK;
 }
 
-/* A grant must cover the whole range. A forbid counts if it has one key of it. */
-static status visit_prefix(struct access_context *access, void *user, struct str prefix,
-                           struct str value)
+static status visit_keys(struct access_context *access, void *user, struct str name,
+                         struct str value)
 {
     struct walk *walk = user;
     struct access_object on;
-    TRY(access__of_prefix(access, prefix, &on));
-    bool covers = access__keys_contain(&on, walk->object);
-    if (!covers && !access__keys_meet(&on, walk->object))
+    TRY(access__keys_of_name(access, name, &on));
+    if (!access__keys_contain(&on, walk->object) && !access__keys_meet(&on, walk->object))
         return OK;
-    return visit_row(access, walk, &on, value, covers ? PRIVILEGES_ALL : 0);
+    return visit_row(access, walk, &on, value, PRIVILEGES_ALL);
 }
 
 static status visit_level(struct access_context *access, struct walk *walk,
@@ -84,7 +84,7 @@ static status visit_level(struct access_context *access, struct walk *walk,
         walk->subject = access->subjects[i].name;
         if (on->kind == ACCESS_KEYS) {
             key = access__grant_key(on, walk->subject);
-            TRY(access__each(access, &key, visit_prefix, walk));
+            TRY(access__each(access, &key, visit_keys, walk));
             continue;
         }
         key.size = object_size;
@@ -157,7 +157,30 @@ struct sum {
     uint32_t passes;
     uint32_t forbidden;
     size_t own_depth; /* of the highest object that the caller owns */
+    const struct access_object *object;
+    struct buf pieces; /* of struct key_piece: grants on a part of the keys */
 };
+
+static void keep_piece(struct buf *pieces, const struct access_object *on, uint32_t privileges)
+{
+    const struct key_piece piece = {arena_copy(pieces->arena, on->ident.name),
+                                    arena_copy(pieces->arena, on->end),
+                                    privileges_included(privileges)};
+    if (piece.first.data == NULL || piece.end.data == NULL)
+        pieces->failed = STATUS_NOMEM;
+    buf_append(pieces, &piece, sizeof(piece));
+}
+
+/* D5 */
+static status join_pieces(struct sum *sum, struct diag *diag)
+{
+    struct key_piece *pieces = (void *)sum->pieces.data;
+    size_t count = sum->pieces.size / sizeof(*pieces);
+    TRY(buf_finish(&sum->pieces, "the grants on a range of keys", diag));
+    access__pieces_sort(pieces, count);
+    sum->granted |= access__pieces_cover(pieces, count, sum->object);
+    return OK;
+}
 
 static void add_up(void *user, struct str subject, const struct access_object *on,
                    const struct statement *statement)
@@ -166,6 +189,10 @@ static void add_up(void *user, struct str subject, const struct access_object *o
     (void)subject;
     if (statement->forbids) {
         sum->forbidden |= statement->privileges;
+        return;
+    }
+    if (on->kind == ACCESS_KEYS && !access__keys_contain(on, sum->object)) {
+        keep_piece(&sum->pieces, on, statement->privileges);
         return;
     }
     if ((statement->privileges & ~sum->granted & PRIVILEGE_OWN) != 0)
@@ -177,19 +204,24 @@ static void add_up(void *user, struct str subject, const struct access_object *o
 status access_held(struct access_context *access, const struct access_object *object,
                    struct access_held *out)
 {
-    struct sum sum = {.granted = 0};
+    struct sum sum = {.object = object};
     bool is_managed = false;
     bool is_foreign = false;
-    if (!access->is_enforced) {
+    if (!access->is_enforced || access->is_unclaimed) {
         *out = (struct access_held){.privileges = PRIVILEGES_ALL};
         return OK;
     }
     if (access->caller->proof == PROOF_WORKER && object->kind != ACCESS_KEYS)
         sum.granted = PRIVILEGE_MAINTAIN;
+    buf_init(&sum.pieces, access->catalog.arena, SIZE_MAX);
     TRY(access__decide_each(access, object, add_up, &sum));
+    if (object->kind == ACCESS_KEYS)
+        TRY(join_pieces(&sum, access->catalog.diag));
     TRY(is_walled_off(access, object, &is_foreign));
     sum.forbidden |= is_foreign ? (uint32_t)PRIVILEGES_ALL : 0;
     uint32_t forbidden = privileges_including(sum.forbidden); /* D2 */
+    /* A forbid that stops `write` leaves no way to change keys. */
+    forbidden |= (forbidden & PRIVILEGE_WRITE) != 0 ? (uint32_t)PRIVILEGE_MODIFY : 0;
     uint32_t privileges = privileges_included(sum.granted) & ~forbidden;
     if ((sum.granted & PRIVILEGE_GRANT) == 0) {
         struct access_object owned = access__above(object, sum.own_depth);
@@ -227,7 +259,7 @@ static status sees_with(struct access_context *access, const struct access_objec
                         const struct access_held *held, bool *out)
 {
     bool is_leaf = object->kind == ACCESS_TABLE || object->kind == ACCESS_VIEW;
-    uint32_t blind = PRIVILEGE_WORK | PRIVILEGE_OPERATE | PRIVILEGE_DELEGATE |
+    uint32_t blind = PRIVILEGE_WORK | PRIVILEGE_OPERATE | PRIVILEGE_DELEGATE | PRIVILEGE_MODIFY |
                      (is_leaf ? PRIVILEGE_CREATE | PRIVILEGE_LOCATE | PRIVILEGE_AUDIT : 0);
     bool is_public = object->kind == ACCESS_SERVER || object->kind == ACCESS_KEYS;
     struct sum sum = {.granted = 0};

@@ -82,7 +82,7 @@ static status count_row(struct access_context *access, void *user, struct str re
     if (++*count < PREFIXES_MAX)
         return OK;
     return FAIL(access->catalog.diag, ILLEGAL_ARGUMENT,
-                "a subject can have grants on at most %d prefixes of keys", PREFIXES_MAX);
+                "a subject can have grants on at most %d prefixes, keys and ranges", PREFIXES_MAX);
 }
 
 status access__grants_add(struct access_context *access, const struct access_object *object,

@@ -40,7 +40,7 @@ static status keys_row(struct access_context *access, void *user, struct str res
     struct str subject = str_slice(rest, 0, (size_t)end);
     if (!is_wanted(scan, subject))
         return OK;
-    TRY(access__of_prefix(access, str_from_pos(rest, (size_t)end + 1), &on));
+    TRY(access__keys_of_name(access, str_from_pos(rest, (size_t)end + 1), &on));
     if (scan->below->kind == ACCESS_KEYS && !access__keys_contain(scan->below, &on))
         return OK;
     return visit_row(access, scan, subject, &on, value);

@@ -9,20 +9,19 @@
 static status need(struct access_context *access, struct str key, struct str range_end,
                    uint32_t privilege)
 {
-    struct access_object keys = {
-        .kind = ACCESS_KEYS, .ident.name = key, .end = range_end, .exists = true};
-    if (range_end.size == 1 && range_end.data[0] == 0) {
-        keys.end = STR("");
-    } else if (range_end.size == 0) {
-        keys.end = arena_copy(access->catalog.arena, key);
-        keys.end.size++; /* the key and a zero byte */
-        if (keys.end.data == NULL)
-            return FAIL(access->catalog.diag, NOMEM, "could not check a request: no memory");
-    }
+    struct access_object keys;
+    TRY(access_keys_of(access, key, range_end, &keys));
     status result = access_need(access, &keys, privilege);
     if (!is_ok(result))
         access_note(access, &keys);
     return result;
+}
+
+static status need_to_modify(struct access_context *access, struct str key, struct str range_end,
+                             bool shows_values)
+{
+    TRY(need(access, key, range_end, PRIVILEGE_MODIFY));
+    return shows_values ? need(access, key, range_end, PRIVILEGE_READ) : OK;
 }
 
 /* Who uses a lease decides about the life of all its keys. */
@@ -47,7 +46,7 @@ static status need_lease(struct access_context *access, int64_t id, uint32_t pri
 static status check_renewals(struct access_context *access, const struct coord_leases *leases)
 {
     for (size_t i = 0; i < leases->count; i++)
-        TRY(need_lease(access, leases->items[i].id, PRIVILEGE_WRITE));
+        TRY(need_lease(access, leases->items[i].id, PRIVILEGE_MODIFY));
     return OK;
 }
 
@@ -75,13 +74,14 @@ status access_check_keys(struct access_context *access, const struct coord_reque
     case COORD_RANGE:
         return need(access, request->range.key, request->range.range_end, PRIVILEGE_READ);
     case COORD_PUT:
-        TRY(need(access, request->put.key, STR(""), PRIVILEGE_WRITE));
-        return need_lease(access, request->put.lease, PRIVILEGE_WRITE);
+        TRY(need_to_modify(access, request->put.key, STR(""), request->put.prev_kv));
+        return need_lease(access, request->put.lease, PRIVILEGE_MODIFY);
     case COORD_DELETE:
-        return need(access, request->remove.key, request->remove.range_end, PRIVILEGE_WRITE);
+        return need_to_modify(access, request->remove.key, request->remove.range_end,
+                              request->remove.prev_kv);
     case COORD_TXN: return check_txn(access, &request->txn);
     case COORD_COMPACT: return need(access, STR(""), STR("\0"), PRIVILEGE_WRITE);
-    case COORD_LEASE_REVOKE: return need_lease(access, request->lease.id, PRIVILEGE_WRITE);
+    case COORD_LEASE_REVOKE: return need_lease(access, request->lease.id, PRIVILEGE_MODIFY);
     case COORD_LEASE_RENEW: return check_renewals(access, &request->renew);
     case COORD_LEASE_TIME:
         return request->lease.keys ? need_lease(access, request->lease.id, PRIVILEGE_READ) : OK;

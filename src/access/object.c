@@ -88,52 +88,7 @@ status access__missing(struct access_context *access, const struct access_object
     return catalog_missing(&access->catalog, catalog_kind(object->kind), &object->ident);
 }
 
-/* --- keys --- */
-
-status access__of_prefix(struct access_context *access, struct str prefix,
-                         struct access_object *out)
-{
-    struct access_object object = {.kind = ACCESS_KEYS, .ident.name = prefix, .exists = true};
-    TRY(kv_prefix_end(access->catalog.arena, prefix, access->catalog.diag, &object.end));
-    *out = object;
-    return OK;
-}
-
-bool access__keys_contain(const struct access_object *outer, const struct access_object *inner)
-{
-    return str_cmp(inner->ident.name, outer->ident.name) >= 0 &&
-           (outer->end.size == 0 || (inner->end.size > 0 && str_cmp(inner->end, outer->end) <= 0));
-}
-
-bool access__keys_meet(const struct access_object *a, const struct access_object *b)
-{
-    return (b->end.size == 0 || str_cmp(a->ident.name, b->end) < 0) &&
-           (a->end.size == 0 || str_cmp(b->ident.name, a->end) < 0);
-}
-
-/* A key may be long, and need not be a text. */
-static struct str shown_key(struct str key)
-{
-    if (str_is_utf8(key))
-        return str_cut(key, PREFIX_SIZE_MAX);
-    size_t size = 0;
-    while (size < key.size && size < PREFIX_SIZE_MAX && (unsigned char)key.data[size] < 0x80)
-        size++;
-    return str_slice(key, 0, size);
-}
-
 /* --- JSON and text --- */
-
-static status read_keys(struct access_context *access, const struct json *json,
-                        struct access_object *out)
-{
-    struct str prefix = {"", 0};
-    TRY(json_need_str(json, "prefix", "an object", access->catalog.diag, &prefix));
-    if (prefix.size > PREFIX_SIZE_MAX)
-        return FAIL(access->catalog.diag, INVALID, "a prefix of keys has at most %d bytes",
-                    PREFIX_SIZE_MAX);
-    return access__of_prefix(access, prefix, out);
-}
 
 status access__object_read(struct access_context *access, const struct json *json,
                            struct access_object *out)
@@ -146,14 +101,14 @@ status access__object_read(struct access_context *access, const struct json *jso
     bool found = false;
     enum access_kind kind = ACCESS_SERVER;
     TRY(json_need_str(json, "type", "the object \"on\"", diag, &type));
+    if (access__keys_is_type(type))
+        return access__keys_read(access, type, json, out);
     while (kind < ACCESS_KINDS && !str_is(type, access_kind_name(kind)))
         kind++;
     if (kind == ACCESS_KINDS)
-        return FAIL(
-            diag, INVALID,
-            "the type of an object is server, tenant, warehouse, namespace, table, view or keys");
-    if (kind == ACCESS_KEYS)
-        return read_keys(access, json, out);
+        return FAIL(diag, INVALID,
+                    "the type of an object is server, tenant, warehouse, namespace, table, view, "
+                    "keys, key or range");
     if (kind == ACCESS_TENANT) {
         TRY(json_need_str(json, "name", "an object", diag, &name));
         return access__tenant_find(access, name, out);
@@ -174,6 +129,10 @@ status access__object_read(struct access_context *access, const struct json *jso
 
 void access__object_write(struct json_writer *w, const struct access_object *object)
 {
+    if (object->kind == ACCESS_KEYS) {
+        access__keys_write(w, object);
+        return;
+    }
     jw_object(w);
     jw_key(w, "type");
     jw_cstr(w, access_kind_name(object->kind));
@@ -184,9 +143,6 @@ void access__object_write(struct json_writer *w, const struct access_object *obj
     if (object->kind == ACCESS_NAMESPACE) {
         jw_key(w, "namespace");
         catalog_levels_write(w, object->ident.levels, object->ident.level_count);
-    } else if (object->kind == ACCESS_KEYS) {
-        jw_key(w, "prefix");
-        jw_str(w, shown_key(object->ident.name));
     } else if (object->kind == ACCESS_TENANT) {
         jw_key(w, "name");
         jw_str(w, object->ident.name);
@@ -206,7 +162,7 @@ void access__object_text(struct buf *buf, const struct access_object *object)
         else if (object->kind == ACCESS_TENANT)
             buf_printf(buf, "tenant %.*s", STR_ARG(ident->name));
         else
-            buf_printf(buf, "the keys \"%.*s\"", STR_ARG(shown_key(ident->name)));
+            access__keys_text(buf, object);
         return;
     }
     if (object->kind != ACCESS_WAREHOUSE) {

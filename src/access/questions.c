@@ -158,8 +158,10 @@ static void write_if_relevant(void *user, struct str subject, const struct acces
                               const struct statement *statement)
 {
     struct question *question = user;
+    uint32_t stopped =
+        question->privilege == PRIVILEGE_MODIFY ? PRIVILEGE_WRITE : question->privilege;
     uint32_t relevant =
-        statement->privileges & (statement->forbids ? privileges_included(question->privilege)
+        statement->privileges & (statement->forbids ? privileges_included(stopped)
                                                     : privileges_including(question->privilege));
     if (relevant == 0)
         return;

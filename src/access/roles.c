@@ -140,7 +140,8 @@ static status remove_grants(struct access_context *access, void *role, struct st
     struct access_object object = *on;
     (void)subject, (void)row;
     object.ident.name = arena_copy(access->catalog.arena, on->ident.name);
-    if (object.ident.name.data == NULL)
+    object.end = arena_copy(access->catalog.arena, on->end);
+    if (object.ident.name.data == NULL || object.end.data == NULL)
         return FAIL(access->catalog.diag, NOMEM, "could not drop a role: no memory");
     TRY(access__grants_remove(access, &object, *(const struct str *)role, &grants));
     return access__grants_remove(access, &object, *(const struct str *)role, &forbids);

@@ -82,7 +82,7 @@ struct key access__grant_key(const struct access_object *object, struct str subj
     key_bytes(&key, subject);
     if (object->kind == ACCESS_KEYS) {
         key_byte(&key, 0);
-        key_bytes(&key, object->ident.name);
+        access__keys_name(&key, object);
     }
     return key;
 }

@@ -67,11 +67,6 @@ status access__exists(struct access_context *access, const struct key *key, bool
 
 /* The warehouse, namespace or object that has `depth` ids in its path; 0: the server. */
 struct access_object access__above(const struct access_object *object, size_t depth);
-status access__of_prefix(struct access_context *access, struct str prefix,
-                         struct access_object *out);
-/* Whether the range of keys `inner` lies in `outer`, and whether two ranges share a key. */
-bool access__keys_contain(const struct access_object *outer, const struct access_object *inner);
-bool access__keys_meet(const struct access_object *a, const struct access_object *b);
 /* The forms of docs/access-api.md. */
 status access__object_read(struct access_context *access, const struct json *json,
                            struct access_object *out);
@@ -81,6 +76,60 @@ void access__object_text(struct buf *buf, const struct access_object *object);
 status access__missing(struct access_context *access, const struct access_object *object);
 void access__statement_write(struct json_writer *w, struct str subject,
                              const struct access_object *object, const struct statement *statement);
+
+/* --- key_range.c --- */
+
+/* The end of the key of a row of grants, and the way back. The object borrows from `name`.
+ * CORRUPT. */
+void access__keys_name(struct key *key, const struct access_object *keys);
+status access__keys_of_name(struct access_context *access, struct str name,
+                            struct access_object *out);
+/* INVALID: the keys are too long for a grant. */
+status access__keys_check_size(const struct access_object *keys, struct diag *diag);
+/* Whether the range of keys `inner` lies in `outer`, and whether two ranges share a key. */
+bool access__keys_contain(const struct access_object *outer, const struct access_object *inner);
+bool access__keys_meet(const struct access_object *a, const struct access_object *b);
+bool access__keys_is_type(struct str type);
+status access__keys_read(struct access_context *access, struct str type, const struct json *json,
+                         struct access_object *out);
+void access__keys_write(struct json_writer *w, const struct access_object *keys);
+void access__keys_text(struct buf *buf, const struct access_object *keys);
+
+/* Privileges on a range of keys. */
+struct key_piece {
+    struct str first;
+    struct str end; /* empty: none */
+    uint32_t privileges;
+};
+void access__pieces_sort(struct key_piece *pieces, size_t count);
+/* The privileges that the sorted pieces give together on each of the keys. */
+uint32_t access__pieces_cover(const struct key_piece *pieces, size_t count,
+                              const struct access_object *keys);
+
+/* --- changes.c --- */
+
+/* OK if the caller may make or revoke the statement. */
+status access__need_to_change(struct access_context *access, const struct access_object *object,
+                              const struct statement *statement);
+/* Removes the subject's grants on the object and below it. */
+status access__revoke_all(struct access_context *access, const struct access_object *object,
+                          struct str subject);
+
+/* --- tokens.c --- */
+
+/* Stores the token that a password stands for. It never expires. */
+status access__token_of_password(struct access_context *access, struct str user, struct str hash);
+/* Revokes the token with this hash, or all tokens of a user. */
+status access__token_remove(struct access_context *access, struct str hash);
+status access__tokens_remove(struct access_context *access, struct str user);
+
+/* --- users.c --- */
+
+/* The user that a certificate's subject also is; empty: none. */
+status access__user_of_certificate(struct access_context *access, struct str subject,
+                                   struct str *out);
+/* Removes all that clients have made before there was an administrator. */
+status access__users_discard(struct access_context *access);
 
 /* --- subjects.c --- */
 

@@ -4,7 +4,7 @@
  */
 #include "access/rules.h"
 
-enum { ALWAYS = 1, ROUTINE = 2 };
+enum { ALWAYS = 1, ROUTINE = 2, CLAIMS = 4 };
 enum {
 #define PRIVILEGE(NAME, name, bit, includes, lowest, for_keys) needs_##name = PRIVILEGE_##NAME,
 #include "access/privileges.def"
@@ -29,7 +29,8 @@ static const struct access_rule rules[RULE_COUNT] = {
      .object = on_##kind,                                                                          \
      .needs = needs_##wanted & PRIVILEGES_ALL,                                                     \
      .is_open = (needs_##wanted & needs_nothing) != 0,                                             \
-     .always_holds = ((flags)&ALWAYS) != 0,                                                        \
+     .always_holds = ((flags) & (ALWAYS | CLAIMS)) != 0,                                           \
+     .may_claim = ((flags)&CLAIMS) != 0,                                                           \
      .is_routine = ((flags)&ROUTINE) != 0},
 #include "access/rules.def"
 #undef RULE

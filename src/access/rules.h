@@ -20,6 +20,7 @@ struct access_rule {
     uint32_t needs;          /* 0: the client must see the object */
     bool is_open;            /* it needs no identity */
     bool always_holds;       /* also while access control is off */
+    bool may_claim;          /* but it is open before there is an administrator */
     bool is_routine;         /* a success has no audit record */
 };
 

@@ -103,8 +103,12 @@ status access__subjects_collect(struct access_context *access, const struct str 
             TRY(add(access, names[i], &capacity));
     for (size_t i = 0; i < access->subject_count; i++) {
         struct subject_row row;
+        struct str user = {"", 0};
         TRY(access__subject_get(access, access->subjects[i].name, &row));
         access->subjects[i].places = row.places;
+        TRY(access__user_of_certificate(access, access->subjects[i].name, &user));
+        if (user.size > 0)
+            TRY(add(access, user, &capacity));
         for (struct cursor roles = cursor_of(row.roles); cursor_left(&roles) > 0;) {
             struct str role = cursor_text(&roles);
             if (!access__subjects_have(access, role))

@@ -16,6 +16,7 @@ enum { FORMAT = 1, DESCRIPTION_MAX = 256, DAY_S = 86400, SWEPT_MAX = 16 };
 enum { LIFETIME_S = 90 * DAY_S, LIFETIME_S_MAX = 3660 * DAY_S };
 /* For so long after its end, a client hears that its token has expired. */
 static const uint64_t remembered_ms = UINT64_C(1000) * 30 * DAY_S;
+static const uint64_t never_ms = UINT64_C(253402214400000); /* 9999-12-31 */
 
 struct token {
     struct str hash;
@@ -53,6 +54,20 @@ static status token_get(struct access_context *access, uint64_t id, struct token
     struct str value = {"", 0};
     TRY(kv_get(access->catalog.view, key_str(&key), access->catalog.diag, &value, out_found));
     return *out_found ? token_read(value, access->catalog.diag, out) : OK;
+}
+
+static status token_put(struct access_context *access, const struct token *token)
+{
+    struct key key = key_of(key_read_u64(token->hash, 0));
+    struct buf row;
+    buf_init(&row, access->catalog.arena, SIZE_MAX);
+    buf_byte(&row, FORMAT);
+    buf_text(&row, token->hash);
+    buf_varint(&row, token->created_ms);
+    buf_varint(&row, token->expires_ms);
+    buf_text(&row, token->user);
+    buf_text(&row, token->description);
+    return access__put(access, &key, &row);
 }
 
 status access_token_user(struct access_context *access)
@@ -139,9 +154,7 @@ static status create(struct access_context *access, struct str name, const struc
 {
     struct token token = {.hash = made->hash, .description = {"", 0}};
     uint64_t id = key_read_u64(made->hash, 0);
-    struct key key = key_of(id);
     struct json_writer w;
-    struct buf row;
     if (str_starts(name, STR("user:")))
         name = str_from_pos(name, strlen("user:"));
     TRY(access__subject_check_name(name, "a user", access->catalog.diag));
@@ -150,14 +163,7 @@ static status create(struct access_context *access, struct str name, const struc
     TRY(access__subject_read(access, name, &token.user));
     TRY(read_wish(access, body, &token));
     TRY(sweep(access, id));
-    buf_init(&row, access->catalog.arena, SIZE_MAX);
-    buf_byte(&row, FORMAT);
-    buf_text(&row, token.hash);
-    buf_varint(&row, token.created_ms);
-    buf_varint(&row, token.expires_ms);
-    buf_text(&row, token.user);
-    buf_text(&row, token.description);
-    TRY(access__put(access, &key, &row));
+    TRY(token_put(access, &token));
     json_writer_init(&w, answer);
     token_write(&w, &token);
     jw_key(&w, "token");
@@ -234,6 +240,34 @@ status access_token_revoke(struct access_context *access, struct str id_text)
     return access__delete(access, &key);
 }
 
+status access__token_of_password(struct access_context *access, struct str user, struct str hash)
+{
+    return token_put(access,
+                     &(const struct token){hash, access->now_ms, never_ms, user, STR("password")});
+}
+
+status access__token_remove(struct access_context *access, struct str hash)
+{
+    struct key key = key_of(key_read_u64(hash, 0));
+    return access__delete(access, &key);
+}
+
+static status remove_if_of(struct access_context *access, void *user, struct str id,
+                           struct str value)
+{
+    struct token token;
+    (void)id;
+    TRY(token_read(value, access->catalog.diag, &token));
+    return str_eq(token.user, *(const struct str *)user) ? access__token_remove(access, token.hash)
+                                                         : OK;
+}
+
+status access__tokens_remove(struct access_context *access, struct str user)
+{
+    struct key prefix = key_access(KEY_ACCESS_TOKEN);
+    return access__each(access, &prefix, remove_if_of, &user);
+}
+
 status access_switch(struct access_context *access, bool is_on)
 {
     struct key key = key_access(KEY_ACCESS_SWITCH);
@@ -280,6 +314,8 @@ status access_init(struct access_context *access, const struct json *body,
         TRY(json_opt_bool(body, "enabled", "the request", diag, &is_on, &found));
     if (str_find(name, '/') >= 0)
         return FAIL(diag, INVALID, "an administrator cannot be the user of a tenant");
+    if (!access->is_initialized)
+        TRY(access__users_discard(access));
     TRY(create(access, name, body, token, answer, &access->user));
     TRY(make_administrator(access, access->user));
     return access_switch(access, is_on);

@@ -107,15 +107,29 @@ status credentials_show_token(const struct credentials *credentials, struct aren
     return OK;
 }
 
+static status token_of(enum credentials_form form, const unsigned char secret[SECRET_BYTES],
+                       struct arena *arena, struct diag *diag, struct access_new_token *out)
+{
+    struct str digits = digest_hex(arena, secret, SECRET_BYTES);
+    out->text = digits.data == NULL
+                    ? digits
+                    : arena_printf(arena, "%s%.*s", prefixes[form], STR_ARG(digits));
+    return hash_of(out->text, arena, diag, &out->hash);
+}
+
+status credentials_derive(struct str password, struct str salt, unsigned cost, struct arena *arena,
+                          struct diag *diag, struct access_new_token *out)
+{
+    unsigned char secret[SECRET_BYTES];
+    TRY(digest_scrypt(password, salt, cost, diag, secret));
+    return token_of(FORM_TOKEN, secret, arena, diag, out);
+}
+
 status credentials_make(enum credentials_form form, struct env *env, struct arena *arena,
                         struct diag *diag, struct access_new_token *out)
 {
     unsigned char secret[SECRET_BYTES];
     ASSERT(form == FORM_TOKEN || form == FORM_BOOTSTRAP);
     env->ops->random(env, secret, sizeof(secret));
-    struct str digits = digest_hex(arena, secret, sizeof(secret));
-    out->text = digits.data == NULL
-                    ? digits
-                    : arena_printf(arena, "%s%.*s", prefixes[form], STR_ARG(digits));
-    return hash_of(out->text, arena, diag, &out->hash);
+    return token_of(form, secret, arena, diag, out);
 }

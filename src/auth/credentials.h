@@ -25,3 +25,6 @@ status credentials_show_token(const struct credentials *credentials, struct aren
 /* A new secret of FORM_TOKEN or FORM_BOOTSTRAP, in the arena. NOMEM. */
 status credentials_make(enum credentials_form form, struct env *env, struct arena *arena,
                         struct diag *diag, struct access_new_token *out);
+/* The token that a password stands for. It is slow on purpose: pool threads only. */
+status credentials_derive(struct str password, struct str salt, unsigned cost, struct arena *arena,
+                          struct diag *diag, struct access_new_token *out);

@@ -24,22 +24,36 @@ struct slot {
 struct rate_limit {
     pthread_mutex_t lock;
     uint64_t cost_ns;
+    uint64_t ahead_ns;
     uint64_t seed;
     struct slot groups[GROUPS][GROUP_SIZE];
 };
 
-status rate_limit_open(uint32_t per_second, uint64_t seed, struct diag *diag,
-                       struct rate_limit **out)
+static status open_with(uint64_t cost_ns, uint64_t ahead_ns, uint64_t seed, struct diag *diag,
+                        struct rate_limit **out)
 {
     struct rate_limit *limit = mem_zalloc(sizeof(*limit));
-    ASSERT(per_second > 0);
     if (limit == NULL)
         return FAIL(diag, NOMEM, "could not allocate the table of request rates");
     pthread_mutex_init(&limit->lock, NULL);
-    limit->cost_ns = second_ns / per_second;
+    limit->cost_ns = cost_ns;
+    limit->ahead_ns = ahead_ns;
     limit->seed = seed;
     *out = limit;
     return OK;
+}
+
+status rate_limit_open(uint32_t per_second, uint64_t seed, struct diag *diag,
+                       struct rate_limit **out)
+{
+    ASSERT(per_second > 0);
+    return open_with(second_ns / per_second, 2 * second_ns, seed, diag, out);
+}
+
+status rate_limit_open_slow(uint64_t interval_ns, uint32_t burst, uint64_t seed, struct diag *diag,
+                            struct rate_limit **out)
+{
+    return open_with(interval_ns, interval_ns * burst, seed, diag, out);
 }
 
 void rate_limit_close(struct rate_limit *limit)
@@ -68,9 +82,18 @@ bool rate_limit_admits(struct rate_limit *limit, struct str client, uint64_t now
     pthread_mutex_lock(&limit->lock);
     struct slot *slot = slot_of(limit->groups[hash.low % GROUPS], hash.high);
     uint64_t paid_ns = u64_max(slot->paid_ns, now_ns) + limit->cost_ns;
-    bool admits = paid_ns - now_ns <= 2 * second_ns;
+    bool admits = paid_ns - now_ns <= limit->ahead_ns;
     if (admits)
         slot->paid_ns = paid_ns;
     pthread_mutex_unlock(&limit->lock);
     return admits;
+}
+
+void rate_limit_refund(struct rate_limit *limit, struct str client)
+{
+    struct hash128 hash = hash128(client, limit->seed);
+    pthread_mutex_lock(&limit->lock);
+    struct slot *slot = slot_of(limit->groups[hash.low % GROUPS], hash.high);
+    slot->paid_ns -= u64_min(slot->paid_ns, limit->cost_ns);
+    pthread_mutex_unlock(&limit->lock);
 }

@@ -103,6 +103,8 @@ static const char *access_text(enum key_access_kind kind)
     case KEY_ACCESS_ON_TENANT: return "grants on tenants";
     case KEY_ACCESS_ROLE: return "roles";
     case KEY_ACCESS_TOKEN: return "hashes of tokens";
+    case KEY_ACCESS_USER: return "users of etcd's API";
+    case KEY_ACCESS_REVISION: return "counter of changes of these users";
     case KEY_ACCESS_AUDIT: return "audit records";
     case KEY_ACCESS_AUDIT_HEAD: return "end of the audit log";
     }

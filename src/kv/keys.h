@@ -46,7 +46,9 @@
  *   A T <tenant text> <subject>           grants on a tenant
  *   A c                                   access control (access/rows.c): whether it is on
  *   A g <subject>                         grants on the server
- *   A k <subject text> <prefix>           grants on etcd's keys
+ *   A k <subject text> <keys>             grants on etcd's keys (access/key_range.c)
+ *   A p <name>                            user of etcd's API
+ *   A v                                   the number of changes by etcd's Auth service
  *   A u <subject>                         the roles of a subject, and where it has grants
  *   A r <name>                            role
  *   A t <id:u64>                          token
@@ -231,6 +233,8 @@ enum key_access_kind {
     KEY_ACCESS_TENANT = 'n',
     KEY_ACCESS_ON_TENANT = 'T',
     KEY_ACCESS_TOKEN = 't',
+    KEY_ACCESS_USER = 'p',
+    KEY_ACCESS_REVISION = 'v',
     KEY_ACCESS_AUDIT = 'l',
     KEY_ACCESS_AUDIT_HEAD = 'L'
 };

@@ -70,6 +70,20 @@ status digest_hmac_sha256(struct str key, struct str data, struct diag *diag,
     return OK;
 }
 
+status digest_scrypt(struct str password, struct str salt, unsigned cost, struct diag *diag,
+                     unsigned char out[DIGEST_SHA256_SIZE])
+{
+    enum { COST_MAX = 18, BLOCKS = 8 };
+    if (cost < 1 || cost > COST_MAX)
+        return FAIL(diag, INVALID, "the cost of a password's hash must be 1 to %d", COST_MAX);
+    if (EVP_PBE_scrypt(password.data, password.size, (const unsigned char *)salt.data, salt.size,
+                       UINT64_C(1) << cost, BLOCKS, 1, UINT64_C(2048) << COST_MAX, out,
+                       DIGEST_SHA256_SIZE) == 1)
+        return OK;
+    ERR_clear_error();
+    return FAIL(diag, NOMEM, "could not hash a password");
+}
+
 /* For an encrypted key, OpenSSL would ask for a password on the terminal. */
 static int no_password(char *out, int size, int writing, void *context)
 {

@@ -23,6 +23,10 @@ status digest_stream_add(struct digest_stream *stream, struct str data, struct d
 status digest_stream_end(struct digest_stream *stream, struct diag *diag,
                          unsigned char out[DIGEST_SHA256_SIZE]);
 void digest_stream_close(struct digest_stream *stream);
+/* scrypt (RFC 7914) with N = 2^cost, r = 8 and p = 1: slow on purpose, and it takes 2^cost KiB.
+ * INVALID (the cost), NOMEM. */
+status digest_scrypt(struct str password, struct str salt, unsigned cost, struct diag *diag,
+                     unsigned char out[DIGEST_SHA256_SIZE]);
 /* Its time does not depend on where the two differ. */
 bool digest_secrets_equal(struct str a, struct str b);
 

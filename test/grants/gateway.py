@@ -11,6 +11,7 @@ from secured import until
 
 DENIED = "etcdserver: permission denied"
 BAD_TOKEN = "etcdserver: invalid auth token"
+NO_TOKEN = "etcdserver: user name is empty"
 BYTES = ("key", "range_end", "value")
 
 

@@ -6,7 +6,7 @@ import queue
 from typing import Any
 
 import grpc
-from gateway import BAD_TOKEN, DENIED, Gateway, b64, keys
+from gateway import BAD_TOKEN, DENIED, NO_TOKEN, Gateway, b64, keys
 from lab import MANAGE, Client, Json, Lab, change
 from secured import until
 from trio import Trio
@@ -144,9 +144,9 @@ def check_gateway(admin: Client, port: int) -> None:
         *((path, {"name": b64("/app/l")}) for path in ("lock/lock", "election/observe")),
         *((f"lease/{name}", {"ID": 1}) for name in ("grant", "revoke", "keepalive", "timetolive")),
         ("lease/leases", {}), ("watch", {"create_request": WATCH})]
-    for token in (None, "tarn_" + "0" * 64):
+    for token, text in ((None, NO_TOKEN), ("tarn_" + "0" * 64, BAD_TOKEN), ("a.1", BAD_TOKEN)):
         for path, message in calls:
-            assert Gateway(port, token).error(path, **message) == BAD_TOKEN, (path, token)
+            assert Gateway(port, token).error(path, **message) == text, (path, token)
 
 
 def test_the_lease_of_another_user(lab: Lab) -> None:
@@ -158,7 +158,8 @@ def test_locks_and_elections(lab: Lab) -> None:
 
 
 def test_the_gateway(lab: Lab) -> None:
-    check_gateway(lab.serve(), lab.node.port)
+    for flags in ((), ("--auth",)):  # the second node refuses strangers before it routes them
+        check_gateway(lab.serve(*flags), lab.node.port)
 
 
 def test_through_a_follower(lab: Lab) -> None:

@@ -29,6 +29,8 @@ ELSEWHERE = {
     "etcd_whole.snapshots_and_imports_need_all_keys": "KEY_SNAPSHOT KEY_IMPORT",
     "etcd_streams.locks_and_elections": "KEY_LOCK",
     "etcd_streams.the_lease_of_another_user": "LEASE_GRANT LEASE_RENEW LEASE_REVOKE LEASE_SHOW",
+    "etcd_users.who_may_call": "ETCD_AUTH_STATUS ETCD_AUTH_SWITCH ETCD_USER_CHANGE "
+                               "ETCD_ROLE_CHANGE ETCD_ROLE_PERMIT ETCD_AUTH_SHOW",
     "engines.every_call_of_etcd": "KEY_RANGE KEY_PUT KEY_DELETE KEY_TRANSACTION KEY_COMPACT "
                                   "ETCD_MEMBER_LIST ETCD_STATUS ETCD_ALARM"}
 

@@ -6,6 +6,7 @@
 
 #include "api/etcd/etcd_call.h"
 #include "api/etcd/etcd_keeper.h"
+#include "api/etcd/etcd_password.h"
 #include "api/etcd/etcd_stream.h"
 #include "api/forward.h"
 
@@ -27,6 +28,7 @@ status etcd_open(struct etcd *etcd, const struct checking *checking,
         etcd->route_labels[i] = metrics_label(checking->metrics, LABEL_HTTP_ROUTE, method->path);
     }
     etcd->probe_label = metrics_label(checking->metrics, LABEL_HTTP_ROUTE, STR("/{probe}"));
+    TRY(etcd_passwords_open(etcd, diag));
     TRY(etcd__deadlines_open(etcd->env, diag, &etcd->deadlines));
     return etcd_keeper_open(etcd, diag, &etcd->keeper);
 }
@@ -40,6 +42,7 @@ void etcd_close(struct etcd *etcd)
 {
     etcd_keeper_close(etcd->keeper);
     etcd__deadlines_close(etcd->deadlines);
+    etcd_passwords_close(etcd);
     etcd->keeper = NULL;
     etcd->deadlines = NULL;
 }

@@ -15,6 +15,7 @@ enum { ETCD_METHODS_MAX = 64 };
 
 struct etcd_deadlines;
 struct etcd_keeper;
+struct rate_limit;
 
 struct etcd_options {
     uint64_t progress_interval_ms; /* for watchers that ask for progress_notify */
@@ -34,6 +35,7 @@ struct etcd {
     struct etcd_deadlines *deadlines;
     struct etcd_keeper *keeper;
     atomic_uint snapshots; /* that are being sent */
+    struct rate_limit *wrong_passwords;
     uint32_t route_labels[ETCD_METHODS_MAX];
     uint32_t probe_label;
     struct grpc_tally tallies[ETCD_METHODS_MAX];

@@ -92,6 +92,16 @@ struct grpc_error etcd__error_of(int32_t code, const struct diag *diag)
                                diag == NULL ? status_text(code) : diag_message(diag, code)};
 }
 
+/* A client that has a password logs in when it hears that the name is empty. */
+struct grpc_error etcd__error_for(const struct access_caller *caller, int32_t code,
+                                  const struct diag *diag)
+{
+    if (code == STATUS_UNAUTHENTICATED && caller != NULL && caller->proof == PROOF_NONE &&
+        caller->refusal.size == 0)
+        return (struct grpc_error){GRPC_INVALID_ARGUMENT, "etcdserver: user name is empty"};
+    return etcd__error_of(code, diag);
+}
+
 /* https://github.com/googleapis/googleapis/blob/master/google/rpc/code.proto */
 struct http_response etcd__json_error(struct arena *arena, enum grpc_code code, struct str text,
                                       bool is_in_stream)
@@ -127,7 +137,7 @@ void etcd__refuse_late(struct http_exchange *exchange)
  * deadline. */
 void etcd_refuse(struct http_exchange *exchange, int32_t code, const struct diag *diag)
 {
-    struct grpc_error error = etcd__error_of(code, diag);
+    struct grpc_error error = etcd__error_for(exchange->caller, code, diag);
     if (code == STATUS_COMMIT_UNKNOWN && grpc_is_late(exchange)) {
         etcd__refuse_late(exchange);
         return;

@@ -21,6 +21,7 @@ struct etcd_change {
     struct grpc_error refusal; /* if it has a code, a failure is answered with it */
 };
 
+struct etcd_hashing;
 struct etcd_write;
 struct etcd_call {
     struct etcd *etcd;
@@ -32,11 +33,11 @@ struct etcd_call {
     status result;
     struct api_read read; /* its values lie in the snapshot */
     struct proposal proposal;
-    struct etcd_write *write; /* instead of the proposal, where the client set a deadline */
-    struct arena step_arena;  /* of one step of an unfinished request */
-    bool has_step;            /* a step is running */
-    struct str password;      /* of a login */
-    struct diag diag;         /* large, and last: not zeroed */
+    struct etcd_write *write;     /* instead of the proposal, where the client set a deadline */
+    struct arena step_arena;      /* of one step of an unfinished request */
+    bool has_step;                /* a step is running */
+    struct etcd_hashing *hashing; /* of a password */
+    struct diag diag;             /* large, and last: not zeroed */
 };
 
 /* etcd_call.c: takes over a unary gRPC call. */
@@ -77,6 +78,9 @@ void etcd__fill_header(struct etcd_call *call, struct coord_header *header);
 void etcd__sign(struct etcd *etcd, const struct wire_message *message, void *response);
 /* etcd's code and text for a failure of status.def. The text may lie in `diag`. */
 struct grpc_error etcd__error_of(int32_t code, const struct diag *diag);
+/* The same, but it tells a missing token from one that is not valid. */
+struct grpc_error etcd__error_for(const struct access_caller *caller, int32_t code,
+                                  const struct diag *diag);
 /* Answers a request of gRPC or of the gateway with an error. */
 void etcd__respond_error(struct http_exchange *exchange, enum grpc_code code, struct str text);
 /* The gateway's form of an error; in a stream it is wrapped. */

@@ -36,7 +36,8 @@ static const struct wire_message response =
 
 static status authorize(struct command *command, struct access_context *access)
 {
-    const struct coord_request all = {COORD_DELETE, .remove = {STR(""), STR("\0")}};
+    const struct coord_request all = {COORD_DELETE,
+                                      .remove = {STR(""), STR("\0"), .prev_kv = true}};
     (void)command;
     return access_check_keys(access, &all);
 }

@@ -86,5 +86,6 @@ bool etcd_streams_body(const struct http_exchange *exchange)
 bool etcd_is_login(const struct http_exchange *exchange)
 {
     const struct etcd_method *method = etcd_method_of(exchange, NULL);
-    return method != NULL && (method->rule == RULE_ETCD_AUTHENTICATE || method->rule == RULE_PROBE);
+    return method != NULL &&
+           (method->rule == RULE_ETCD_AUTHENTICATE || access_rule(method->rule)->is_open);
 }

@@ -260,7 +260,7 @@ void etcd_stream_finish(struct etcd_stream *stream, enum grpc_code code, struct 
 
 void etcd_stream_fail(struct etcd_stream *stream, status result)
 {
-    struct grpc_error error = etcd__error_of(result.code, &stream->diag);
+    struct grpc_error error = etcd__error_for(stream->exchange->caller, result.code, &stream->diag);
     etcd_stream_finish(stream, error.code, str_from(error.message));
 }
 

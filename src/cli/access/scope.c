@@ -6,8 +6,8 @@
 
 #include "cli/suggest.h"
 
-static const char *const kinds[SCOPE_KINDS] = {"server",    "keys",  "tenant", "warehouse",
-                                               "namespace", "table", "view"};
+static const char *const kinds[SCOPE_KINDS] = {"server",    "keys",      "key",   "range", "tenant",
+                                               "warehouse", "namespace", "table", "view"};
 
 static status find_kind(struct str word, struct diag *diag, enum scope_kind *out)
 {
@@ -22,8 +22,15 @@ static status find_kind(struct str word, struct diag *diag, enum scope_kind *out
     if (near.best.data != NULL)
         (void)FAIL(diag, USAGE, "did you mean '%.*s'?", STR_ARG(near.best));
     else
-        (void)FAIL(diag, USAGE, "one of server, tenant, warehouse, namespace, table, view, keys");
+        (void)FAIL(diag, USAGE,
+                   "one of server, tenant, warehouse, namespace, table, view, keys, key, range");
     return failed;
+}
+
+/* Objects that have a name, and no warehouse. */
+static bool is_outside(enum scope_kind kind)
+{
+    return kind > SCOPE_SERVER && kind < SCOPE_WAREHOUSE;
 }
 
 bool scope_is_in_warehouse(const struct scope *scope)
@@ -52,7 +59,7 @@ status scope_parse(struct arena *arena, struct str kind, struct str name, struct
     if ((scope.kind == SCOPE_SERVER) != (name.data == NULL) ||
         (scope.kind == SCOPE_WAREHOUSE && name.size == 0))
         return wrong_name(&scope, diag);
-    if (scope.kind == SCOPE_KEYS || scope.kind == SCOPE_TENANT)
+    if (is_outside(scope.kind))
         scope.prefix = name;
     else if (scope.kind == SCOPE_WAREHOUSE)
         scope.warehouse = name;
@@ -75,8 +82,9 @@ status scope_read(const struct json *object, struct diag *diag, struct scope *ou
         return FAIL(diag, INVALID, "this program does not know the server's kind of object '%.*s'",
                     STR_ARG(kind));
     (void)json_as_str(json_get(object, "warehouse"), &scope.warehouse);
-    (void)json_as_str(json_get(object, scope.kind == SCOPE_TENANT ? "name" : "prefix"),
-                      &scope.prefix);
+    if (is_outside(scope.kind))
+        (void)json_as_str(json_get(object, scope.kind == SCOPE_KEYS ? "prefix" : "name"),
+                          &scope.prefix);
     TRY(name_read(json_get(object, "namespace"), diag, &scope.name));
     if (scope.kind >= SCOPE_TABLE)
         TRY(json_need_str(object, "name", "object", diag, &scope.name.levels[scope.name.count++]));
@@ -90,7 +98,7 @@ void scope_write(struct json_writer *w, const struct scope *scope)
     jw_object(w);
     jw_key(w, "type");
     jw_cstr(w, kinds[scope->kind]);
-    if (scope->kind == SCOPE_KEYS || scope->kind == SCOPE_TENANT) {
+    if (is_outside(scope->kind)) {
         jw_key(w, scope->kind == SCOPE_KEYS ? "prefix" : "name");
         jw_str(w, scope->prefix);
     }

@@ -8,6 +8,8 @@
 enum scope_kind {
     SCOPE_SERVER,
     SCOPE_KEYS,
+    SCOPE_KEY,
+    SCOPE_RANGE,
     SCOPE_TENANT,
     SCOPE_WAREHOUSE,
     SCOPE_NAMESPACE,
@@ -20,7 +22,7 @@ enum scope_kind {
 struct scope {
     enum scope_kind kind;
     struct str warehouse; /* empty: the server's default */
-    struct str prefix;    /* of keys; the name of a tenant */
+    struct str prefix;    /* of keys; the name of a key, a range or a tenant */
     struct name name;     /* of a namespace, a table or a view */
 };
 
