@@ -478,6 +478,33 @@ def repeated(m: Maker) -> list[dict[str, Any]]:
     return expected
 
 
+def rights(m: Maker, data: str) -> list[dict[str, Any]]:
+    """Roles, grants, tokens and audit records, with the switch off; what their holders see."""
+    def expect(token: str, method: str, path: str, body: Any = None) -> dict[str, Any]:
+        ask = [method, f"/management/v1/{path}", body, {"Authorization": f"Bearer {token}"}]
+        answer = exchange(m.node.address, *ask)
+        assert answer.status < 300, (path, answer.body)
+        return {"ask": ask, "status": answer.status, "answer": answer.json}
+
+    with open(f"{data}/bootstrap.token", encoding="ascii") as file:
+        admin = expect(file.read().strip(), "POST", "access/init",
+                       {"enabled": False})["answer"]["token"]
+    etl = expect(admin, "POST", "access/tokens", {"user": "etl"})["answer"]["token"]
+    for words in ("role create analysts", "role add analysts etl", "tenant create acme",
+                  "grant own on tenant acme to acme/root",
+                  "grant read on namespace shop to role:analysts --grant-option",
+                  "forbid read on table shop.v1 to etl --network 10.0.0.0/8",
+                  "grant write on keys /app/ to role:analysts", "forbid read on keys /app/x to etl",
+                  "grant read on keys /ünï/ to everyone"):
+        m.cli(*words.split(), TARN_TOKEN=admin)
+    return [*(expect(admin, "GET", path) for path in ("access/roles", "access/tokens",
+                                                      "access/tenants", "audit?after=0")),
+            expect(admin, "POST", "access/grants", {}),
+            *(expect(etl, "POST", "access/explain",
+                     {"privilege": "write", "on": {"type": "keys", "prefix": prefix}})
+              for prefix in ("/app/a", "/app/", "/app/x/", "/b"))]
+
+
 def fill(m: Maker, snapshots: int) -> list[dict[str, Any]]:
     """Everything; what repeated requests must be answered."""
     catalog = RestCatalog("tarn", uri=m.uri, warehouse="lake")

@@ -30,7 +30,9 @@ GIVEN = {"data": "/tmp/x", "listen": "127.0.0.1:22100", "admin": "127.0.0.1:2210
          "log-level": "warn", "log-format": "json", "node-name": "n1",
          "peers": "n1=127.0.0.1:22102", "peer-listen": "127.0.0.1:22102",
          "peer-address": "127.0.0.1:22102", "peer-cert": "/tmp/x", "peer-key": "/tmp/x",
-         "peer-ca": "/tmp/x", "heartbeat": "60ms", "read-lease": "100ms"}
+         "peer-ca": "/tmp/x", "heartbeat": "60ms", "read-lease": "100ms", "tls.cert": "/tmp/x",
+         "tls.key": "/tmp/x", "tls.client-ca": "/tmp/x",
+         "oidc": "corp=https://127.0.0.1:22103,audience=tarn"}
 
 # Read first, then change, then remove; all on a copy that is thrown away. {D} is an empty folder.
 RUNS = """

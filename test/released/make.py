@@ -21,7 +21,7 @@ import time
 import uuid
 from typing import Any
 
-from content import AWAY, SECRET, SIGNING, Maker, fill, repeated, rows, say
+from content import AWAY, SECRET, SIGNING, Maker, fill, repeated, rights, rows, say
 from expected import AMONG, ANY, paths
 from folders import ARCHIVE, HERE, ROOT, Clock, Node, held
 from interfaces import Inventory, collect
@@ -175,9 +175,10 @@ class Release:
         try:
             m = Maker(self.binary, node, f"{data}/warehouse")
             again = fill(m, snapshots)
+            granted = rights(m, data)
             time.sleep(1)  # purges and clean-ups end
             say("what a reader sees")
-            expected = record(m, again)
+            expected = [*granted, *record(m, again)]
             m.cli("backup", "--out", f"{self.place}/backup",
                   TARN_ADMIN_URI=f"http://{node.admin}")
         finally:
@@ -299,7 +300,7 @@ def of_sources() -> Inventory:
             "environment": sorted(variables),
             "metric-names": sorted(re.findall(r'^METRIC\(\w+, \w+, "(\w+)"', named["metrics.def"],
                                               re.M)),
-            "etcd": sorted(set(re.findall(r'METHOD\("(/etcdserverpb[^"]+)"\)', named["etcd.c"]))),
+            "etcd": sorted(set(re.findall(r'ETCD_PATH\("(/etcdserverpb[^"]+)"\)', texts))),
             "commands": [" ".join(filter(None, pair)) for pair in commands], "settings": []}
 
 
