@@ -315,3 +315,5 @@ struct node_listener {
 };
 enum node_listener_place { NODE_LISTENER_PUBLISHER, NODE_LISTENER_WATCHES, NODE_LISTENERS };
 void node_listen(struct node *node, enum node_listener_place place, struct node_listener *listener);
+/* While clients wait for changes, committed entries are applied within 1 ms. Any thread. */
+void node_set_watched(struct node *node, bool is_watched);

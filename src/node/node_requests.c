@@ -203,6 +203,11 @@ void node_listen(struct node *node, enum node_listener_place place, struct node_
     atomic_store(&node->listeners[place], listener);
 }
 
+void node_set_watched(struct node *node, bool is_watched)
+{
+    replica_set_watched(node->replica, is_watched);
+}
+
 /* --- status --- */
 
 /* False when the core stays busy for 20 ms. */

@@ -71,7 +71,9 @@ static void lock_hub(struct watch_hub *hub, bool is_locked)
         (void)pthread_mutex_lock(&keeper->hub_lock);
         return;
     }
-    atomic_store(&keeper->watchers, hub->watcher_count);
+    bool is_watched = hub->watcher_count > 0;
+    if (is_watched != (atomic_exchange(&keeper->watchers, hub->watcher_count) > 0))
+        node_set_watched(keeper->etcd->node, is_watched);
     (void)pthread_mutex_unlock(&keeper->hub_lock);
 }
 

@@ -116,6 +116,8 @@ uint32_t replica_task_count(const struct replica *replica);
 /* A write may be answered when it is committed, before it is applied. So a reader that does not ask
  * the core must see at least this index. Any thread. */
 uint64_t replica_answered_index(const struct replica *replica);
+/* See node_set_watched. Any thread. */
+void replica_set_watched(struct replica *replica, bool is_watched);
 /* Any thread: whether there is room for one more waiting request, which counts until it is
  * answered. False: `done` was called with EXHAUSTED. */
 bool replica_admit_read(struct replica *replica, struct node_read *read);

@@ -287,6 +287,11 @@ void replica_set_log_cannot_grow(struct replica *replica, bool value)
     atomic_store(&replica->log_cannot_grow, value || (before && lacks_reserve));
 }
 
+void replica_set_watched(struct replica *replica, bool is_watched)
+{
+    atomic_store(&replica->is_watched, is_watched);
+}
+
 uint64_t replica_answered_index(const struct replica *replica)
 {
     return atomic_load(&replica->answered_index);

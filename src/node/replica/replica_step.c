@@ -33,6 +33,15 @@ static void tell_role(struct replica *replica)
         U64("term", raft_term(replica->raft)), NODE_ID("leader", leader));
 }
 
+/* For watchers the first entry after a quiet moment is applied at once. */
+static uint64_t next_apply_ns(const struct replica *replica)
+{
+    const uint64_t gap_ns = 1000000;
+    if (!atomic_load_explicit(&replica->is_watched, memory_order_relaxed))
+        return replica->now_ns + REPLICA_APPLY_DELAY_NS;
+    return u64_max(replica->now_ns, u64_min(replica->apply_due_ns, replica->now_ns) + gap_ns);
+}
+
 static void absorb(struct replica *replica, const struct raft_update *update)
 {
     replica->raft_deadline_ns = update->next_deadline_ns;
@@ -46,7 +55,7 @@ static void absorb(struct replica *replica, const struct raft_update *update)
         replica__hold(replica, &update->messages_after[i], replica->enqueued_sequence);
     if (update->apply.first <= update->apply.last) {
         if (replica->apply_last == raft_applied_index(replica->raft))
-            replica->apply_due_ns = replica->now_ns + REPLICA_APPLY_DELAY_NS;
+            replica->apply_due_ns = next_apply_ns(replica);
         replica->apply_last = update->apply.last;
     }
     replica__reads_confirmed(replica, update->reads, update->read_count);
