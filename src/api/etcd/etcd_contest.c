@@ -41,8 +41,7 @@ static void ask(struct etcd_stream *stream, enum step step)
     struct contest_txn txn;
     contest->step = step;
     if (step == GRANT) {
-        etcd_stream_call(stream, STR("/etcdserverpb.Lease/LeaseGrant"),
-                         &(const struct coord_lease){.ttl = DEFAULT_TTL});
+        etcd_stream_call(stream, etcd_lease_grant, &(const struct coord_lease){.ttl = DEFAULT_TTL});
         return;
     }
     if (step == ENTER)
@@ -51,7 +50,7 @@ static void ask(struct etcd_stream *stream, enum step step)
         contest_look(contender, &txn);
     else
         contest_change(contender, step == PROCLAIM ? &contest->request.value : NULL, &txn);
-    etcd_stream_call(stream, ETCD_TXN, &txn.txn);
+    etcd_stream_call(stream, etcd_txn, &txn.txn);
 }
 
 static void leave(struct etcd_stream *stream, enum grpc_code code, struct str text)

@@ -6,8 +6,6 @@
 #include "api/etcd/etcd_watcher.h"
 #include "coord/contest.h"
 
-#define ETCD_TXN STR("/etcdserverpb.KV/Txn")
-
 /* The request of a method with this type, and its response. */
 struct etcd_contest_request {
     struct str name;

@@ -98,7 +98,7 @@ static void change_turn(struct etcd_stream *stream)
                                          .lease = request.leader->lease,
                                          .revision = request.leader->revision};
         contest_change(&leader, proclaims(stream) ? &request.value : NULL, &txn);
-        etcd_stream_call(stream, ETCD_TXN, &txn.txn);
+        etcd_stream_call(stream, etcd_txn, &txn.txn);
     }
 }
 
@@ -191,7 +191,7 @@ static void observe_turn(struct etcd_stream *stream)
     holder.revision = observer->read_at;
     observer->must_read = false;
     watch_cancel(&observer->watchers.all, WATCH_ID);
-    etcd_stream_call(stream, STR("/etcdserverpb.KV/Range"), &holder);
+    etcd_stream_call(stream, etcd_range, &holder);
 }
 
 static void close_observer(struct etcd_stream *stream)

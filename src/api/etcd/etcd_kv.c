@@ -53,6 +53,7 @@ status etcd__coord_apply(struct command *command, struct command_context *contex
     return result;
 }
 
+enum { RANGE = 1, TXN };
 static const struct etcd_method methods[] = {
     {ETCD_PATH("/etcdserverpb.KV/Put"),
      {"kv/put"},
@@ -61,19 +62,19 @@ static const struct etcd_method methods[] = {
      &etcd_put_response,
      COORD_PUT,
      ETCD_COORD_WRITE("KEY_PUT")},
-    {ETCD_PATH("/etcdserverpb.KV/Range"),
-     {"kv/range"},
-     RULE_KEY_RANGE,
-     &etcd_range_request,
-     &etcd_range_response,
-     COORD_RANGE},
-    {ETCD_PATH("/etcdserverpb.KV/Txn"),
-     {"kv/txn"},
-     RULE_KEY_TRANSACTION,
-     &etcd_txn_request,
-     &etcd_txn_response,
-     COORD_TXN,
-     ETCD_COORD_WRITE("KEY_TRANSACTION")},
+    [RANGE] = {ETCD_PATH("/etcdserverpb.KV/Range"),
+               {"kv/range"},
+               RULE_KEY_RANGE,
+               &etcd_range_request,
+               &etcd_range_response,
+               COORD_RANGE},
+    [TXN] = {ETCD_PATH("/etcdserverpb.KV/Txn"),
+             {"kv/txn"},
+             RULE_KEY_TRANSACTION,
+             &etcd_txn_request,
+             &etcd_txn_response,
+             COORD_TXN,
+             ETCD_COORD_WRITE("KEY_TRANSACTION")},
     {ETCD_PATH("/etcdserverpb.KV/DeleteRange"),
      {"kv/deleterange"},
      RULE_KEY_DELETE,
@@ -90,3 +91,5 @@ static const struct etcd_method methods[] = {
      ETCD_COORD_WRITE("KEY_COMPACT")},
 };
 const struct etcd_service etcd_kv_service = {methods, COUNTOF(methods)};
+const struct etcd_method *const etcd_range = &methods[RANGE];
+const struct etcd_method *const etcd_txn = &methods[TXN];

@@ -8,7 +8,7 @@
 #include "api/etcd/etcd_call.h"
 #include "api/etcd/etcd_stream.h"
 
-#define RENEW "/tarn.Lease/Renew"
+enum { RENEW, GRANT = 2 }; /* places in the table of methods */
 
 #define WIRE_TYPE struct coord_lease
 static const struct wire_message grant_request =
@@ -117,7 +117,8 @@ static void keep_turn(struct etcd_stream *stream)
     if (all.failed != STATUS_OK)
         etcd_stream_fail(stream, (status){all.failed});
     else if (count > 0)
-        etcd_stream_call(stream, STR(RENEW), &(struct coord_leases){(void *)all.data, count});
+        etcd_stream_call(stream, &etcd_lease_service.methods[RENEW],
+                         &(struct coord_leases){(void *)all.data, count});
     else if (stream->input_ended)
         etcd_stream_finish(stream, GRPC_OK, STR(""));
 }
@@ -125,14 +126,14 @@ static void keep_turn(struct etcd_stream *stream)
 static const struct etcd_stream_type keep_alive = {.turn = keep_turn};
 
 static const struct etcd_method methods[] = {
-    {ETCD_PATH(RENEW),
-     {NULL},
-     RULE_LEASE_RENEW,
-     &renew_request,
-     &renew_response,
-     COORD_LEASE_RENEW,
-     ETCD_COORD_WRITE("LEASE_RENEW"),
-     .may_repeat = true},
+    [RENEW] = {ETCD_PATH("/tarn.Lease/Renew"),
+               {NULL},
+               RULE_LEASE_RENEW,
+               &renew_request,
+               &renew_response,
+               COORD_LEASE_RENEW,
+               ETCD_COORD_WRITE("LEASE_RENEW"),
+               .may_repeat = true},
     {ETCD_PATH("/etcdserverpb.Lease/LeaseKeepAlive"),
      {"lease/keepalive"},
      RULE_LEASE_RENEW,
@@ -141,13 +142,13 @@ static const struct etcd_method methods[] = {
      .stream = &keep_alive,
      .streams_requests = true,
      .streams_responses = true},
-    {ETCD_PATH("/etcdserverpb.Lease/LeaseGrant"),
-     {"lease/grant"},
-     RULE_LEASE_GRANT,
-     &grant_request,
-     &grant_response,
-     COORD_LEASE_GRANT,
-     ETCD_COORD_WRITE("LEASE_GRANT")},
+    [GRANT] = {ETCD_PATH("/etcdserverpb.Lease/LeaseGrant"),
+               {"lease/grant"},
+               RULE_LEASE_GRANT,
+               &grant_request,
+               &grant_response,
+               COORD_LEASE_GRANT,
+               ETCD_COORD_WRITE("LEASE_GRANT")},
     {ETCD_PATH("/etcdserverpb.Lease/LeaseRevoke"),
      {"lease/revoke", "kv/lease/revoke"},
      RULE_LEASE_REVOKE,
@@ -171,3 +172,4 @@ static const struct etcd_method methods[] = {
      COORD_LEASE_LIST},
 };
 const struct etcd_service etcd_lease_service = {methods, COUNTOF(methods)};
+const struct etcd_method *const etcd_lease_grant = &methods[GRANT];

@@ -60,6 +60,10 @@ extern const struct etcd_service etcd_members_service;
 extern const struct etcd_service etcd_reflection_service;
 extern const struct etcd_service etcd_maintenance_service;
 extern const struct etcd_service etcd_auth_service;
+/* Methods that streams call. */
+extern const struct etcd_method *const etcd_range;
+extern const struct etcd_method *const etcd_txn;
+extern const struct etcd_method *const etcd_lease_grant;
 
 /* etcd_method.c. All methods, numbered from 0; NULL behind the last one. */
 const struct etcd_method *etcd_method_at(size_t number);

@@ -198,9 +198,9 @@ static const struct http_exchange_ops inner_ops = {.respond = inner_respond,
                                                    .has_trailers = true,
                                                    .is_alone = inner_is_never};
 
-void etcd_stream_call(struct etcd_stream *stream, struct str path, const void *request)
+void etcd_stream_call(struct etcd_stream *stream, const struct etcd_method *method,
+                      const void *request)
 {
-    const struct etcd_method *method = etcd_method_find(path, NULL);
     const struct http_exchange *outer = stream->exchange;
     struct str host = http_header_get(outer, "host");
     size_t size = wire_size(method->request, request);
@@ -227,6 +227,7 @@ void etcd_stream_call(struct etcd_stream *stream, struct str path, const void *r
         .trace = outer->trace,
         .start_ns = stream->etcd->env->ops->monotonic_ns(stream->etcd->env),
         .caller = outer->caller};
+    stream->called = method;
     stream->answer.is_new = false;
     etcd_stream_suspend(stream);
     etcd__call(stream->etcd, method, &stream->inner);
@@ -234,7 +235,7 @@ void etcd_stream_call(struct etcd_stream *stream, struct str path, const void *r
 
 bool etcd_stream_answer(struct etcd_stream *stream, void *out_response)
 {
-    const struct etcd_method *method = etcd_method_find(stream->inner.path, NULL);
+    const struct etcd_method *method = stream->called;
     stream->answer.is_new = false;
     if (stream->answer.code != GRPC_OK)
         return false;
@@ -346,7 +347,7 @@ static void relay_turn(struct etcd_stream *stream)
             etcd_stream_send(stream, message);
         etcd_stream_finish(stream, stream->answer.code, stream->answer.text);
     } else if (etcd_stream_receive(stream, message)) {
-        etcd_stream_call(stream, method->path, message);
+        etcd_stream_call(stream, method, message);
     }
 }
 

@@ -50,6 +50,7 @@ struct etcd_stream {
     pthread_mutex_t lock;   /* for the next two */
     bool is_waiting;
     void (*posted)(struct http_exchange *exchange);
+    const struct etcd_method *called;
     struct http_exchange inner;
     struct http_header inner_headers[2];
     struct arena inner_arena;
@@ -82,6 +83,7 @@ static inline bool etcd_stream_is_busy(const struct etcd_stream *stream)
     return stream->is_finished || stream->was_suspended;
 }
 /* Makes a unary call as the stream's client, with its privileges. The next turn has the answer. */
-void etcd_stream_call(struct etcd_stream *stream, struct str path, const void *request);
+void etcd_stream_call(struct etcd_stream *stream, const struct etcd_method *method,
+                      const void *request);
 /* Decodes that answer, for this turn. False: it is an error, or `stop` is set. */
 bool etcd_stream_answer(struct etcd_stream *stream, void *out_response);
