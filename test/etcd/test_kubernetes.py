@@ -28,6 +28,8 @@ class Kubernetes:
 
     def __init__(self, programs: str, group: Group, stack: contextlib.ExitStack) -> None:
         self.programs, self.folder, self.stack = programs, pathlib.Path(group.folder), stack
+        self.has_ended = threading.Event()
+        stack.callback(self.has_ended.set)
         (port,) = demo.free_ports(1)
         self.config = f"--kubeconfig={self.folder}/config"
         (self.folder / "tokens.csv").write_text("secret,admin,admin,system:masters\n")
@@ -47,19 +49,17 @@ class Kubernetes:
             "--authorization-mode=RBAC", "--service-cluster-ip-range=10.0.0.0/24",
             "--endpoint-reconciler-type=none", f"--etcd-compaction-interval={COMPACT_EVERY_S}s")
         wait_for(lambda: self.kubectl("get", "--raw", "/readyz") == "ok", "the API server", 300)
-        self.start("kube-controller-manager", self.config, "--secure-port=0", "--leader-elect=false",
-                   "--kube-api-qps=500", "--kube-api-burst=500",
+        self.start("kube-controller-manager", self.config, "--secure-port=0",
+                   "--leader-elect=false", "--kube-api-qps=500", "--kube-api-burst=500",
                    "--controllers=replicaset,serviceaccount,garbagecollector,podgc")
 
-    def start(self, program: str, *flags: str, name: str = "") -> pathlib.Path:
-        """Runs a program until the test ends; the file with its output."""
-        path = self.folder / f"{name or program}.log"
-        with open(path, "wb") as log:
+    def start(self, program: str, *flags: str) -> None:
+        """Runs a program until the test ends."""
+        with open(self.folder / f"{program}.log", "wb") as log:
             process = subprocess.Popen([f"{self.programs}/{program}", *flags], cwd=self.folder,
                                        stdout=log, stderr=log)
         self.stack.enter_context(process)
         self.stack.callback(process.kill)
-        return path
 
     def kubectl(self, *words: str, given: Any = None) -> str:
         """Its output. A failure is not an error: requests are lost with a leader."""
@@ -77,12 +77,27 @@ class Kubernetes:
         """Their names."""
         return {each["metadata"]["name"] for each in self.listing(kind)["items"]}
 
-    def watch(self, kind: str) -> pathlib.Path:
-        """One watch from now on, which is never opened again."""
-        version = self.listing(kind)["metadata"]["resourceVersion"]
-        return self.start("kubectl", self.config, "get", "--raw", f"{PATH}/{kind}?watch=1&"
-                          f"labelSelector=test&timeoutSeconds=7200&resourceVersion={version}",
-                          name=kind)
+    def watch(self, kind: str) -> dict[str, list[str]]:
+        """Collects the creations and deletions of each object from now on. The API server closes
+        the watch of a reader that lags; it is resumed at its last version, as an informer does."""
+        seen: dict[str, list[str]] = collections.defaultdict(list)
+
+        def follow(version: str) -> None:
+            while "ERROR" not in seen and not self.has_ended.is_set():
+                with subprocess.Popen(
+                        [f"{self.programs}/kubectl", self.config, "get", "--raw", f"{PATH}/{kind}"
+                         f"?watch=1&labelSelector=test&resourceVersion={version}"],
+                        stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as process:
+                    for line in process.stdout or ():
+                        event = json.loads(line)
+                        about = event["object"]["metadata"]
+                        version = about.get("resourceVersion", version)
+                        if event["type"] != "MODIFIED":
+                            seen[about.get("uid", "ERROR")].append(event["type"])
+
+        threading.Thread(target=follow, args=[self.listing(kind)["metadata"]["resourceVersion"]],
+                         daemon=True).start()
+        return seen
 
     def lists_of_caches(self) -> int:
         """How often the API server has filled its caches from the store."""
@@ -143,17 +158,6 @@ def settle_pods(kube: Kubernetes, count: int) -> None:
     wait_for(has_count, f"{count} pods", PATIENCE_S)
 
 
-def histories(path: pathlib.Path) -> dict[str, list[str]]:
-    """The creations and deletions that a watch has seen of each object."""
-    found = collections.defaultdict(list)
-    for line in path.read_text().split("\n")[:-1]:
-        event = json.loads(line)
-        expect(event["type"] != "ERROR", event)
-        if event["type"] != "MODIFIED":
-            found[event["object"]["metadata"]["uid"]].append(event["type"])
-    return found
-
-
 def test_objects_while_leaders_die(group: Group) -> None:
     """No event is lost, and no cache is filled again."""
     programs = os.environ.get("TARN_KUBERNETES")
@@ -164,7 +168,7 @@ def test_objects_while_leaders_die(group: Group) -> None:
     with contextlib.ExitStack() as stack:
         kube = Kubernetes(programs, group, stack)
         wait_for(lambda: kube.kubectl("get", "serviceaccount", "default"), "the controllers", 300)
-        watches = {kube.watch("configmaps"): OBJECTS - pods, kube.watch("pods"): pods}
+        watches = [(kube.watch("configmaps"), OBJECTS - pods), (kube.watch("pods"), pods)]
         lists, first = kube.lists_of_caches(), Client(nodes[0].api).put(b"begin")
         with killed_leaders(group) as killed:
             settle_maps(kube, "create", {f"m{i}" for i in range(OBJECTS - pods)})
@@ -173,10 +177,10 @@ def test_objects_while_leaders_die(group: Group) -> None:
             settle_pods(kube, 0)
         # A deletion has two steps. If a kill came between them, a collector does the second.
         wait_for(lambda: time.sleep(2) or not kube.names("pods"), "no pods", PATIENCE_S)
-        for path, count in watches.items():
-            wait_for(lambda path=path: all(each == ["ADDED", "DELETED"]
-                                           for each in histories(path).values()), "all events")
-            expect(len(histories(path)) >= count, f"{path.name}: {len(histories(path))} objects")
+        for seen, count in watches:
+            wait_for(lambda seen=seen: all(each == ["ADDED", "DELETED"]
+                                           for each in list(seen.values())), "all events")
+            expect(len(seen) >= count, f"{len(seen)} of {count} objects")
         same(kube.lists_of_caches(), lists)
         wait_for(lambda: Client(nodes[0].api).begin("Range", key=b"begin", revision=first)
                  .exception(60), "a compaction by the API server")

@@ -44,8 +44,8 @@ def test_lock_of_etcdctl(group: Group) -> None:
         raise Skip("etcdctl is not installed")
     with server(group) as etcd:
         held = etcd.call("Lock", name=b"l", lease=etcd.lease())["key"]
-        with subprocess.Popen(["etcdctl", f"--endpoints=127.0.0.1:{etcd.port}", "--dial-timeout=60s",
-                               "lock", "l"], stdout=subprocess.PIPE) as other:
+        with subprocess.Popen(["etcdctl", f"--endpoints=127.0.0.1:{etcd.port}", "lock", "l",
+                               "--dial-timeout=60s"], stdout=subprocess.PIPE) as other:
             try:
                 until_count(etcd, b"l", 2)
                 waiting = etcd.begin("Lock", name=b"l", lease=etcd.lease())

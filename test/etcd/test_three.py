@@ -94,7 +94,8 @@ def test_without_a_quorum(group: Group) -> None:
 def syncs_of(node: Node) -> int:
     """How often its log was made durable."""
     with urllib.request.urlopen(f"http://127.0.0.1:{node.admin}/metrics", timeout=60) as answer:
-        found = re.search(r"^tarn_wal_fsync_duration_seconds_count (\d+)", answer.read().decode(), re.M)
+        text = answer.read().decode()
+    found = re.search(r"^tarn_wal_fsync_duration_seconds_count (\d+)", text, re.M)
     expect(found, "no such metric")
     return int(found[1]) if found else 0
 

@@ -36,7 +36,7 @@ def test_ids_and_refusals(group: Group) -> None:
                 ({"key": b"b"}, {"created": 1}),
                 ({"key": b"c"}, {"watch_id": 2, "created": 1}),
                 ({"key": b"a", "watch_id": 2}, {**refused, "cancel_reason":
-                                                b"mvcc: duplicate watch ID provided on the WatchStream"}),
+                 b"mvcc: duplicate watch ID provided on the WatchStream"}),
                 ({"key": b"b", "range_end": b"a"},
                  {**refused, "cancel_reason": b"mvcc: watcher range is empty"}),
                 ({"key": b"a", "start_revision": -1}, {**refused, "cancel_reason":

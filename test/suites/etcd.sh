@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# Watches, leases, locks and the JSON gateway of etcd's API, on one node and on three. Kubernetes and
-# Patroni run on tarn where they are installed. Arguments: parts of the names of tests.
+# Watches, leases, locks and the JSON gateway of etcd's API, on one node and on three. Kubernetes
+# and Patroni run on tarn where they are installed. Arguments: parts of the names of tests.
 set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
 exec "${PYTHON:-$root/.venv/bin/python}" "$root/test/cluster/main.py" --tests "$root/test/etcd" \

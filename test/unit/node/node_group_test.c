@@ -137,7 +137,7 @@ static void a_second_voter_ends_reads_without_a_question(void **state)
     struct group *group = *state;
     open_node(group, 0);
     group->listener.applied = look;
-    node_listen(group->nodes[0], &group->listener);
+    node_listen(group->nodes[0], NODE_LISTENER_PUBLISHER, &group->listener);
     atomic_store(&group->slow.is_slow, true);
     open_node(group, 1);
     for (int i = 0; i < 6000 && !atomic_load(&group->has_grown); i++)
