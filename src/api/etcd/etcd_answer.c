@@ -102,6 +102,20 @@ struct grpc_error etcd__error_for(const struct access_caller *caller, int32_t co
     return etcd__error_of(code, diag);
 }
 
+struct str etcd_gateway_name(struct str path)
+{
+    const struct str prefixes[] = {STR("/v3/"), STR("/v3beta/")};
+    for (size_t i = 0; i < COUNTOF(prefixes); i++)
+        if (str_starts(path, prefixes[i]))
+            return str_from_pos(path, prefixes[i].size);
+    return (struct str){NULL, 0};
+}
+
+bool etcd_is_request(const struct http_exchange *exchange)
+{
+    return etcd_gateway_name(exchange->path).data != NULL || grpc_is_request(exchange);
+}
+
 /* https://github.com/googleapis/googleapis/blob/master/google/rpc/code.proto */
 struct http_response etcd__json_error(struct arena *arena, enum grpc_code code, struct str text,
                                       bool is_in_stream)

@@ -52,26 +52,12 @@ const struct etcd_method *etcd_method_find(struct str path, size_t *out_number)
     return find(has_path, path, out_number);
 }
 
-struct str etcd_gateway_name(struct str path)
-{
-    const struct str prefixes[] = {STR("/v3/"), STR("/v3beta/")};
-    for (size_t i = 0; i < COUNTOF(prefixes); i++)
-        if (str_starts(path, prefixes[i]))
-            return str_from_pos(path, prefixes[i].size);
-    return (struct str){NULL, 0};
-}
-
 const struct etcd_method *etcd_method_of(const struct http_exchange *exchange, size_t *out_number)
 {
     if (grpc_is_request(exchange))
         return etcd_method_find(exchange->path, out_number);
     struct str name = etcd_gateway_name(exchange->path);
     return name.data == NULL ? NULL : find(has_gateway_name, name, out_number);
-}
-
-bool etcd_is_request(const struct http_exchange *exchange)
-{
-    return etcd_gateway_name(exchange->path).data != NULL || grpc_is_request(exchange);
 }
 
 /* The client of an unknown method may wait for an answer before it ends its request. */

@@ -69,7 +69,7 @@ extern const struct etcd_method *const etcd_lease_grant;
 const struct etcd_method *etcd_method_at(size_t number);
 /* By its path in gRPC; NULL: there is none. `out_number` may be NULL. */
 const struct etcd_method *etcd_method_find(struct str path, size_t *out_number);
-/* What follows "/v3/" in a path of the gateway; data == NULL for any other path. */
+/* etcd_answer.c: what follows "/v3/" in a path of the gateway; data == NULL for any other path. */
 struct str etcd_gateway_name(struct str path);
 /* The method that a request of gRPC or of the gateway names. */
 const struct etcd_method *etcd_method_of(const struct http_exchange *exchange, size_t *out_number);
