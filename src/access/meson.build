@@ -3,7 +3,7 @@ access_lib = static_library('access',
   'decide.c', 'grants.c', 'grants_scan.c', 'key_range.c', 'keys_check.c',
   'object.c', 'policy.c', 'privileges.c',
   'questions.c', 'roles.c', 'rows.c', 'rules.c', 'subjects.c', 'tenants.c', 'tokens.c',
-  'users.c', 'users_keys.c', 'views.c',
+  'user_rows.c', 'users.c', 'users_keys.c', 'views.c',
   include_directories: src_inc, dependencies: [base_dep, kv_dep, catalog_dep])
 access_dep = declare_dependency(link_with: access_lib, include_directories: src_inc,
   dependencies: [base_dep, kv_dep, catalog_dep])

@@ -2,9 +2,6 @@
 /*
  * users.c - see users.h.
  *
- * Row A p <name>: {format u8 = 1, no_password u8, cost u8, salt, hash of the token}; every text is
- * {size varint, bytes}. Row A v: the number of changes, a varint.
- *
  * U1  A user with a password has exactly one token for it, unless somebody has revoked that.
  * U2  What was made before there was an administrator counts only if users_enable makes the first
  *     one. So nobody can prepare a way in for the time after `tarn auth init`.
@@ -15,18 +12,13 @@
 #include "access/manage.h"
 #include "access/rows.h"
 #include "access/tokens.h"
+#include "access/user_rows.h"
 
 #include <stdlib.h>
 
 /* U2: one log entry must be able to remove them all. */
-enum { FORMAT = 1, UNCLAIMED_CHANGES_MAX = 4096 };
+enum { UNCLAIMED_CHANGES_MAX = 4096 };
 enum { MAY_LIST = PRIVILEGE_GRANT | PRIVILEGE_AUDIT };
-
-struct user {
-    struct str subject; /* "user:etl" */
-    bool no_password;
-    struct users_password password;
-};
 
 status users__refuse(struct access_context *access, struct users_answer *answer,
                      enum users_error error)
@@ -45,52 +37,12 @@ void users__describe(struct access_context *access, const char *what, struct str
 
 /* --- rows --- */
 
-static status subject_of(struct access_context *access, const char *kind, struct str name,
-                         struct str *out)
-{
-    *out = arena_printf(access->catalog.arena, "%s:%.*s", kind, STR_ARG(name));
-    return out->data != NULL ? OK : FAIL(access->catalog.diag, NOMEM, "no memory for a name");
-}
-
-static struct key key_of(struct str name)
-{
-    struct key key = key_access(KEY_ACCESS_USER);
-    key_bytes(&key, name);
-    return key;
-}
-
-static status user_get(struct access_context *access, struct str name, struct user *out,
-                       bool *out_found)
-{
-    struct str value = {"", 0};
-    *out_found = false;
-    if (!is_ok(access__subject_check_name(name, "", NULL)))
-        return OK;
-    struct key key = key_of(name);
-    TRY(kv_get(access->catalog.view, key_str(&key), access->catalog.diag, &value, out_found));
-    if (!*out_found)
-        return OK;
-    value = arena_copy(access->catalog.arena, value);
-    if (value.data == NULL)
-        return FAIL(access->catalog.diag, NOMEM, "no memory for a user");
-    struct cursor in = cursor_of(value);
-    uint8_t format = cursor_u8(&in);
-    out->no_password = cursor_u8(&in) != 0;
-    out->password.cost = cursor_u8(&in);
-    out->password.salt = cursor_text(&in);
-    out->password.token_hash = cursor_text(&in);
-    size_t size = out->password.token_hash.size;
-    if (in.failed || format != FORMAT || (size != 0 && size != ACCESS_HASH_SIZE))
-        return FAIL(access->catalog.diag, CORRUPT, "the row of a user cannot be read");
-    return subject_of(access, "user", name, &out->subject);
-}
-
 static status user_put(struct access_context *access, struct str name, const struct user *user)
 {
-    struct key key = key_of(name);
+    struct key key = users__key(name);
     struct buf row;
     buf_init(&row, access->catalog.arena, SIZE_MAX);
-    buf_byte(&row, FORMAT);
+    buf_byte(&row, USER_FORMAT);
     buf_byte(&row, (char)user->no_password);
     buf_byte(&row, (char)user->password.cost);
     buf_text(&row, user->password.salt);
@@ -104,7 +56,7 @@ static status find_user(struct access_context *access, struct str name, struct u
                         struct user *out)
 {
     bool found = false;
-    TRY(user_get(access, name, out, &found));
+    TRY(users__get(access, name, out, &found));
     return found ? OK : users__refuse(access, answer, USERS_NO_USER);
 }
 
@@ -114,7 +66,7 @@ static status role_get(struct access_context *access, struct str name, struct st
     *out_found = false;
     if (!is_ok(access__subject_check_name(name, "", NULL)))
         return OK;
-    TRY(subject_of(access, "role", name, out));
+    TRY(users__subject(access, "role", name, out));
     status result = access_role_must_exist(access, *out);
     *out_found = is_ok(result);
     if (result.code != STATUS_NOT_FOUND)
@@ -132,41 +84,7 @@ status users__find_role(struct access_context *access, struct str name, struct u
     return found ? OK : users__refuse(access, answer, USERS_NO_ROLE);
 }
 
-status users_password_of(struct access_context *access, struct str name, struct users_password *out)
-{
-    struct user user;
-    bool found = false;
-    TRY(user_get(access, name, &user, &found));
-    *out = found ? user.password : (struct users_password){.cost = 0};
-    return OK;
-}
-
-/* Not for the user of a tenant, since the tenant's walls go by the name that a client has
- * proved. */
-status access__user_of_certificate(struct access_context *access, struct str subject,
-                                   struct str *out)
-{
-    const struct str start = STR("user:cert~");
-    struct user user;
-    bool found = false;
-    if (access->is_initialized /* U2 */ && str_starts(subject, start) && str_find(subject, '/') < 0)
-        TRY(user_get(access, str_from_pos(subject, start.size), &user, &found));
-    *out = found && user.no_password ? user.subject : STR("");
-    return OK;
-}
-
 /* --- changes, and the switch --- */
-
-static status count_changes(struct access_context *access, uint64_t *out)
-{
-    struct key key = key_access(KEY_ACCESS_REVISION);
-    struct str value = {"", 0};
-    bool found = false;
-    TRY(kv_get(access->catalog.view, key_str(&key), access->catalog.diag, &value, &found));
-    struct cursor in = cursor_of(value);
-    *out = found ? cursor_varint(&in) : 0;
-    return OK;
-}
 
 status users_change(struct access_context *access, users_operation *operation,
                     const struct users_request *request, struct users_answer *answer)
@@ -178,7 +96,7 @@ status users_change(struct access_context *access, users_operation *operation,
     TRY(operation(access, request, answer));
     if (kv_batch_mark(access->catalog.batch) == mark)
         return OK;
-    TRY(count_changes(access, &count));
+    TRY(users__count_changes(access, &count));
     if (!access->is_initialized && count >= UNCLAIMED_CHANGES_MAX)
         return FAIL(access->catalog.diag, ILLEGAL_ARGUMENT,
                     "at most %d changes of users and roles can be made before authentication is "
@@ -189,40 +107,12 @@ status users_change(struct access_context *access, users_operation *operation,
     return access__put(access, &key, &row);
 }
 
-static status discard(struct access_context *access, void *prefix, struct str rest,
-                      struct str value)
-{
-    struct key key = *(const struct key *)prefix;
-    (void)value;
-    key_bytes(&key, rest);
-    return access__delete(access, &key);
-}
-
-/* U2 */
-status access__users_discard(struct access_context *access)
-{
-    static const enum key_access_kind kinds[] = {KEY_ACCESS_USER,   KEY_ACCESS_TOKEN,
-                                                 KEY_ACCESS_ROLE,   KEY_ACCESS_SUBJECT,
-                                                 KEY_ACCESS_SERVER, KEY_ACCESS_KEYS};
-    uint64_t count = 0;
-    TRY(count_changes(access, &count));
-    if (count == 0)
-        return OK;
-    for (size_t i = 0; i < COUNTOF(kinds); i++) {
-        struct key prefix = key_access(kinds[i]);
-        TRY(access__each(access, &prefix, discard, &prefix));
-    }
-    access->detail = arena_printf(access->catalog.arena, "%.*s: earlier users and roles removed",
-                                  STR_ARG(access->detail));
-    return OK;
-}
-
 status users_status(struct access_context *access, const struct users_request *request,
                     struct users_answer *answer)
 {
     (void)request;
     answer->is_on = access->is_on || access->caller->is_demanded;
-    TRY(count_changes(access, &answer->revision));
+    TRY(users__count_changes(access, &answer->revision));
     answer->revision++;
     return OK;
 }
@@ -254,7 +144,7 @@ status users_enable(struct access_context *access, const struct users_request *r
     TRY(need_on_server(access, PRIVILEGE_OWN));
     if (access->is_on)
         return OK;
-    TRY(user_get(access, STR("root"), &root, &found));
+    TRY(users__get(access, STR("root"), &root, &found));
     if (!found)
         return users__refuse(access, answer, USERS_NO_ROOT);
     TRY(has_role(access, root.subject, STR("role:root"), &found));
@@ -308,13 +198,13 @@ status users_add(struct access_context *access, const struct users_request *requ
     TRY(check_new_name(access, request->user, "a user"));
     if (str_is(request->user, "everyone"))
         return FAIL(access->catalog.diag, INVALID, "\"everyone\" cannot be the name of a user");
-    TRY(user_get(access, request->user, &user, &found));
+    TRY(users__get(access, request->user, &user, &found));
     if (found)
         return users__refuse(access, answer, USERS_USER_EXISTS);
     user = (struct user){.no_password = request->options.no_password};
     if (!user.no_password)
         user.password = request->password;
-    TRY(subject_of(access, "user", request->user, &user.subject));
+    TRY(users__subject(access, "user", request->user, &user.subject));
     return user_put(access, request->user, &user);
 }
 
@@ -347,7 +237,7 @@ status users_delete(struct access_context *access, const struct users_request *r
     TRY(access__subject_get(access, user.subject, &row));
     row.roles = STR("");
     TRY(access__subject_put(access, user.subject, &row));
-    struct key key = key_of(request->user);
+    struct key key = users__key(request->user);
     return access__delete(access, &key);
 }
 
@@ -489,7 +379,7 @@ status users_show(struct access_context *access, const struct users_request *req
     struct subject_row row;
     struct buf names;
     bool found = false;
-    TRY(user_get(access, request->user, &user, &found));
+    TRY(users__get(access, request->user, &user, &found));
     if (!found || !access__subjects_have(access, user.subject))
         TRY(need_on_server(access, MAY_LIST));
     if (!found)
