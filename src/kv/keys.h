@@ -55,6 +55,7 @@
  *   A l <sequence:u64>                    audit record: JSON
  *   A L                                   the numbers of the audit records, and the last hash
  *   E c                                   etcd's key space (coord/): its counters
+ *   E c i                                 the state of an import
  *   E k <key>                             the live version of a key
  *   E h <key*> 00 01 <~revision:u64>      a version that was replaced or deleted, newest first
  *   E K <slot>                            as E k, for a long key (key_etcd_fits)

@@ -481,7 +481,8 @@ def repeated(m: Maker) -> list[dict[str, Any]]:
 def rights(m: Maker, data: str) -> list[dict[str, Any]]:
     """Roles, grants, tokens and audit records, with the switch off; what their holders see."""
     def expect(token: str, method: str, path: str, body: Any = None) -> dict[str, Any]:
-        ask = [method, f"/management/v1/{path}", body, {"Authorization": f"Bearer {token}"}]
+        ask: list[Any] = [method, f"/management/v1/{path}", body,
+                          {"Authorization": f"Bearer {token}"}]
         answer = exchange(m.node.address, *ask)
         assert answer.status < 300, (path, answer.body)
         return {"ask": ask, "status": answer.status, "answer": answer.json}

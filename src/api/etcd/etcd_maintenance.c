@@ -67,6 +67,7 @@ static status list_errors(struct coord_context *context, const struct node_statu
 
 static status read_status(struct etcd_call *call, struct access_context *access)
 {
+    uint64_t quota_bytes = call->etcd->options.quota_bytes;
     struct etcd_status *answer = call->change.response;
     struct coord_context context = {
         .view = access->catalog.view, .arena = call->exchange->arena, .diag = &call->diag};
@@ -75,17 +76,18 @@ static status read_status(struct etcd_call *call, struct access_context *access)
     TRY(access_check_rule(access, NULL, NULL));
     TRY(etcd__node_status(call, &node));
     TRY(coord_revisions(context.view, context.diag, &revisions));
-    *answer = (struct etcd_status){.header = {.revision = revisions.newest},
-                                   .version = STR(ETCD_VERSION "+tarn-" TARN_VERSION),
-                                   .db_size = (int64_t)node->state_bytes,
-                                   .leader = node->leader_id,
-                                   .raft_index = node->commit_index,
-                                   .raft_term = node->term,
-                                   .raft_applied_index = node->applied_index,
-                                   .db_size_in_use = (int64_t)node->state_used_bytes,
-                                   .is_learner = etcd__is_learner(node, node->node_id),
-                                   .storage_version = STR(ETCD_VERSION),
-                                   .db_size_quota = (int64_t)node->state_quota_bytes};
+    *answer = (struct etcd_status){
+        .header = {.revision = revisions.newest},
+        .version = STR(ETCD_VERSION "+tarn-" TARN_VERSION),
+        .db_size = (int64_t)node->state_bytes,
+        .leader = node->leader_id,
+        .raft_index = node->commit_index,
+        .raft_term = node->term,
+        .raft_applied_index = node->applied_index,
+        .db_size_in_use = (int64_t)node->state_used_bytes,
+        .is_learner = etcd__is_learner(node, node->node_id),
+        .storage_version = STR(ETCD_VERSION),
+        .db_size_quota = (int64_t)(quota_bytes > 0 ? quota_bytes : node->state_quota_bytes)};
     return list_errors(&context, node, &answer->errors);
 }
 

@@ -201,9 +201,9 @@ struct replica {
     struct raft_entry *proposals;
     struct node_task **collected;
     struct kv_entry *applies;
-    uint64_t apply_last;              /* handed out by the core */
-    uint64_t apply_due_ns;            /* until then applying may wait */
-    uint64_t apply_after_ns;          /* retry then, after a lack of disk space; 0: none */
+    uint64_t apply_last;     /* handed out by the core */
+    uint64_t apply_due_ns;   /* until then applying may wait */
+    uint64_t apply_after_ns; /* retry then, after a lack of disk space; 0: none */
     atomic_bool is_watched;
     _Atomic(uint64_t) answered_index; /* the last entry that was answered before it was applied */
     bool state_diverged;
