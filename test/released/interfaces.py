@@ -306,6 +306,8 @@ def served(program: Program, folder: Folder, wanted: Inventory) -> Inventory:
             found["health"] = {path: exchange(node.admin, "GET", path).status
                                for path in ("/livez", "/readyz", "/startupz", "/metrics")}
             found["metrics"] = metrics(node.admin)
+            # It appears once something has fallen due, which depends on the speed of the run.
+            found["metrics"].pop("tarn_scheduler_pass_duration_seconds", None)
             folder.stop()
             found["commands-run"].update(outputs(
                 program, STOPPED, None, scratch, os.path.join(folder.place, folder.facts["data"])))
