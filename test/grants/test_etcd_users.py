@@ -240,6 +240,7 @@ def test_who_may_call(lab: Lab) -> None:
     calls: list[Any] = [
         *(("grant own", path, {"name": "no"}) for path in ("user/delete", "user/changepw")),
         ("grant own", "user/add", {"name": "app"}), ("grant own", "role/add", {"name": "app"}),
+        *(("grant own", path, {"name": "acme/new"}) for path in ("user/add", "role/add")),
         ("grant own", "user/grant", {"user": "app", "role": "app"}),
         ("grant own", "user/revoke", {"name": "app", "role": "no"}),
         ("grant own", "role/delete", {"role": "no"}),
