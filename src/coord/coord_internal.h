@@ -84,9 +84,6 @@ struct coord_change {
     uint32_t before_sub;
 };
 status rows__change_put(struct coord_context *context, const struct coord_change *change);
-/* Key and value are borrowed from the row. `key` is the row's key. */
-status rows__change_decode(struct coord_context *context, struct str key, struct str row,
-                           struct coord_change *out);
 /* Scans the changes of the revisions from `first` to `last`, in order. */
 status rows__changes_open(struct coord_context *context, int64_t first, int64_t last,
                           struct kv_cursor **out);

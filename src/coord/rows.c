@@ -211,8 +211,9 @@ status rows__change_put(struct coord_context *context, const struct coord_change
     return put_joined(context, &key, &head, kv->key, kv->value);
 }
 
-status rows__change_decode(struct coord_context *context, struct str key, struct str row,
-                           struct coord_change *out)
+/* Key and value are borrowed from the row. `key` is the row's key. */
+static status change_decode(struct coord_context *context, struct str key, struct str row,
+                            struct coord_change *out)
 {
     struct cursor at = cursor_of(row);
     *out = (struct coord_change){.kind = cursor_u8(&at)};
@@ -246,7 +247,7 @@ status rows__changes_next(struct coord_context *context, struct kv_cursor *curso
     struct str key;
     struct str row;
     TRY(kv_next(cursor, context->diag, &key, &row, out_found));
-    return *out_found ? rows__change_decode(context, key, row, out) : OK;
+    return *out_found ? change_decode(context, key, row, out) : OK;
 }
 
 status rows__before_get(struct coord_context *context, const struct coord_change *change,
@@ -258,7 +259,7 @@ status rows__before_get(struct coord_context *context, const struct coord_change
     TRY(kv_get(context->view, key_str(&key), context->diag, &row, out_found));
     if (!*out_found)
         return OK;
-    TRY(rows__change_decode(context, key_str(&key), row, &before));
+    TRY(change_decode(context, key_str(&key), row, &before));
     *out = before.kv;
     return OK;
 }
@@ -273,7 +274,7 @@ static status put_of(struct coord_context *context, const struct coord_kv *kv,
     TRY(kv_get(context->view, key_str(&key), context->diag, &row, &found));
     if (!found)
         return rows__corrupt(context, "a value is missing");
-    TRY(rows__change_decode(context, key_str(&key), row, out));
+    TRY(change_decode(context, key_str(&key), row, out));
     return out->kind == COORD_CHANGE_PUT ? OK : rows__corrupt(context, "a value is a deletion");
 }
 

@@ -35,18 +35,14 @@ static void fill_header(struct etcd *etcd, struct coord_header *header)
     header->raft_term = node_term(etcd->node);
 }
 
-void etcd__fill_header(struct etcd_call *call, struct coord_header *header)
-{
-    fill_header(call->etcd, header);
-}
-
 void etcd__sign(struct etcd *etcd, const struct wire_message *message, void *response)
 {
     if (message->field_count > 0 && message->fields[0].message == &etcd_header)
         fill_header(etcd, (void *)((char *)response + message->fields[0].offset));
 }
 
-void etcd__respond(struct etcd_call *call, const struct wire_message *message, const void *response)
+static void respond(struct etcd_call *call, const struct wire_message *message,
+                    const void *response)
 {
     size_t size = wire_size(message, response);
     struct buf frame;
@@ -194,5 +190,5 @@ void etcd__answer(struct http_exchange *exchange)
     if (call->method->kind != COORD_NOTHING)
         response = &((struct coord_response *)response)->range;
     etcd__sign(call->etcd, call->method->response, response);
-    etcd__respond(call, call->method->response, response);
+    respond(call, call->method->response, response);
 }

@@ -69,12 +69,7 @@ status etcd__coord_authorize(struct command *command, struct access_context *acc
 void etcd__answer(struct http_exchange *exchange);
 /* Answers "context deadline exceeded": the client does not wait any more. */
 void etcd__refuse_late(struct http_exchange *exchange);
-/* Sends an answer other than call->change.response. */
-void etcd__respond(struct etcd_call *call, const struct wire_message *message,
-                   const void *response);
-/* Fills everything but the revision. */
-void etcd__fill_header(struct etcd_call *call, struct coord_header *header);
-/* The same for any response; does nothing if its message has no header. */
+/* Fills the header of a response but for its revision; does nothing if its message has none. */
 void etcd__sign(struct etcd *etcd, const struct wire_message *message, void *response);
 /* etcd's code and text for a failure of status.def. The text may lie in `diag`. */
 struct grpc_error etcd__error_of(int32_t code, const struct diag *diag);
