@@ -201,17 +201,24 @@ def test_a_stopped_worker_does_no_harm(target):
         assert len(folders()) == 2, "the dead worker's folder is still there"
 
 
+def read_proc(path: str) -> str:
+    """A file of a process or thread. It is empty if that ends before the open or the read."""
+    try:
+        return pathlib.Path("/proc", path).read_text()
+    except (FileNotFoundError, ProcessLookupError):
+        return ""
+
+
 def children(node):
     """Processes that the node, or a worker, has started."""
-    threads = pathlib.Path(f"/proc/{node.process.pid}/task").glob("*/children")
-    return [int(pid) for listed in threads for pid in listed.read_text().split()]
+    tasks = f"{node.process.pid}/task"
+    threads = os.listdir(f"/proc/{tasks}")
+    return [int(pid) for each in threads for pid in read_proc(f"{tasks}/{each}/children").split()]
 
 
 def is_alive(pid):
-    try:
-        return "Z" not in pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1][:3]
-    except FileNotFoundError:
-        return False
+    stat = read_proc(f"{pid}/stat")
+    return bool(stat) and stat.rsplit(")", 1)[1].split()[0] not in "ZX"
 
 
 @needs_node
