@@ -6,8 +6,8 @@
 
 #include "api/etcd/etcd_call.h"
 #include "api/etcd/etcd_keeper.h"
-#include "api/etcd/etcd_password.h"
 #include "api/etcd/etcd_stream.h"
+#include "api/etcd/users/etcd_password.h"
 #include "api/forward.h"
 
 /* A new leader usually comes much sooner. A client that were told "no leader" meanwhile would read

@@ -5,7 +5,7 @@
  * router, the JSON gateway, the metrics and the fuzzer all read these tables.
  */
 #include "api/etcd/etcd.h"
-#include "api/etcd/etcd_proto.h"
+#include "api/etcd/wire/etcd_proto.h"
 #include "net/http/grpc.h"
 
 /* As in etcd: the largest write and room for gRPC. */

@@ -5,8 +5,8 @@
  */
 #include "cli/etcd/import_etcd.h"
 
-#include "api/etcd/etcd_file.h"
-#include "api/etcd/etcd_import.h"
+#include "api/etcd/transfer/etcd_file.h"
+#include "api/etcd/transfer/etcd_import.h"
 #include "cli/args.h"
 #include "cli/client.h"
 #include "cli/etcd/etcd_source.h"

@@ -3,7 +3,7 @@
  * verb_etcd.c - tarn etcd: `tarn serve` for scripts, units and manifests that were written for
  * etcd.
  */
-#include "api/etcd/etcd_operations.h"
+#include "api/etcd/operations/etcd_operations.h"
 #include "cli/etcd/etcd_flags.h"
 #include "cli/print.h"
 #include "cli/verbs/serve.h"

@@ -2,7 +2,7 @@
 /*
  * etcd_election.c - the Election service (etcd's v3election.proto). Campaign is in etcd_contest.c.
  */
-#include "api/etcd/etcd_contest.h"
+#include "api/etcd/lock/etcd_contest.h"
 
 struct leader_response {
     struct coord_header header;

@@ -5,7 +5,7 @@
  * The hash is etcd's: CRC-32C of "key", then for each change its revision (8 bytes, big endian),
  * '_', its number in the revision (8 bytes), 't' for a deletion, and its KeyValue message.
  */
-#include "api/etcd/etcd_operations.h"
+#include "api/etcd/operations/etcd_operations.h"
 #include "api/pool_job.h"
 #include "base/crc32c.h"
 #include "coord/history.h"

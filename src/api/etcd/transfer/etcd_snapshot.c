@@ -7,8 +7,8 @@
  * the state cannot reuse its pages, so the client must keep up a least rate.
  */
 #include "api/etcd/etcd_call.h"
-#include "api/etcd/etcd_file.h"
 #include "api/etcd/etcd_stream.h"
+#include "api/etcd/transfer/etcd_file.h"
 #include "api/pool_job.h"
 
 enum { SNAPSHOTS_MAX = 4, CATCH_UP_MS = 1000, MESSAGE_BYTES = 64 << 10 };

@@ -3,7 +3,7 @@
  * etcd_proto.c - the tables of the KV service. Names, numbers and kinds are those of etcd's
  * api/etcdserverpb/rpc.proto and api/mvccpb/kv.proto.
  */
-#include "api/etcd/etcd_proto.h"
+#include "api/etcd/wire/etcd_proto.h"
 
 /* --- parts --- */
 

@@ -2,7 +2,7 @@
 /*
  * etcd_cluster.c - the members and their state, in the form of etcd's API.
  */
-#include "api/etcd/etcd_operations.h"
+#include "api/etcd/operations/etcd_operations.h"
 #include "raft/raft_config.h"
 
 struct etcd_member_list {

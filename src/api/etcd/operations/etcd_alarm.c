@@ -5,7 +5,7 @@
  * A full disk is not stored as an alarm: the node refuses writes by itself, and accepts them when
  * it has space again. It is only shown as one.
  */
-#include "api/etcd/etcd_operations.h"
+#include "api/etcd/operations/etcd_operations.h"
 
 enum { ACTION_GET, ACTION_ACTIVATE, ACTION_DEACTIVATE };
 

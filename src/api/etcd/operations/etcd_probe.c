@@ -2,7 +2,7 @@
 /*
  * etcd_probe.c - /version, /health, /livez and /readyz on the clients' port, with etcd's texts.
  */
-#include "api/etcd/etcd_operations.h"
+#include "api/etcd/operations/etcd_operations.h"
 
 enum check { DATA_CORRUPTION, SERIALIZABLE_READ, LINEARIZABLE_READ, NON_LEARNER, CHECK_COUNT };
 static const char *const check_names[CHECK_COUNT] = {"data_corruption", "serializable_read",

@@ -2,7 +2,7 @@
 /*
  * etcd_maintenance.c - the methods Status, Defragment and Downgrade of the Maintenance service.
  */
-#include "api/etcd/etcd_operations.h"
+#include "api/etcd/operations/etcd_operations.h"
 
 #include <inttypes.h>
 

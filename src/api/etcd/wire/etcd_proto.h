@@ -4,7 +4,7 @@
  * etcd_proto.h - the messages of etcd's KV service, as tables over the structs of coord/. Every
  * other service has its tables in its own file.
  */
-#include "api/etcd/etcd_wire.h"
+#include "api/etcd/wire/etcd_wire.h"
 #include "coord/coord.h"
 
 struct etcd_texts {

@@ -3,7 +3,7 @@
  * etcd_schema.c - see etcd_schema.h. The numbers of fields are those of
  * https://github.com/protocolbuffers/protobuf/blob/main/src/google/protobuf/descriptor.proto
  */
-#include "api/etcd/etcd_schema.h"
+#include "api/etcd/operations/etcd_schema.h"
 
 enum { TYPES_MAX = 256, PACKAGES_MAX = 16, FILE_BYTES_MAX = 256 << 10 };
 enum { LABEL_SINGLE = 1, LABEL_REPEATED = 3 };

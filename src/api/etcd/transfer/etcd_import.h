@@ -3,7 +3,7 @@
 /*
  * etcd_import.h - tarn's own method beside etcd's, by which `tarn import --from-etcd` sends steps.
  */
-#include "api/etcd/etcd_wire.h"
+#include "api/etcd/wire/etcd_wire.h"
 #include "coord/restore.h"
 
 #define ETCD_IMPORT_GATEWAY "tarn/import"

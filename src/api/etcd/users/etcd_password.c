@@ -9,7 +9,7 @@
  * P1  While access control is on, a login takes one hash, whether the user exists or not.
  * P2  A new password is hashed only for a client that may set it, on the leader.
  */
-#include "api/etcd/etcd_password.h"
+#include "api/etcd/users/etcd_password.h"
 
 #include "api/authenticate.h"
 #include "api/forward.h"

@@ -2,7 +2,7 @@
 /*
  * etcd_import.c - see etcd_import.h.
  */
-#include "api/etcd/etcd_import.h"
+#include "api/etcd/transfer/etcd_import.h"
 
 #include "api/etcd/etcd_call.h"
 #include "api/etcd/etcd_keeper.h"

@@ -2,7 +2,7 @@
 /*
  * etcd_json.c - decodes and encodes a message as JSON, by its table (see etcd_wire.h).
  */
-#include "api/etcd/etcd_wire.h"
+#include "api/etcd/wire/etcd_wire.h"
 #include "base/json.h"
 #include "net/digest.h"
 

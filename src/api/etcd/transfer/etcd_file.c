@@ -8,9 +8,9 @@
  *
  * The newest revision is not stored. It is that of the last change, or the compacted one.
  */
-#include "api/etcd/etcd_file.h"
+#include "api/etcd/transfer/etcd_file.h"
 
-#include "api/etcd/etcd_proto.h"
+#include "api/etcd/wire/etcd_proto.h"
 #include "kv/keys.h"
 #include "net/digest.h"
 

@@ -3,7 +3,7 @@
  * etcd_auth.c - the Auth service: its messages and error texts. access/users.h does the work, and
  * etcd_password.h hashes passwords.
  */
-#include "api/etcd/etcd_password.h"
+#include "api/etcd/users/etcd_password.h"
 
 #define WIRE_TYPE struct users_options
 static const struct wire_message options =

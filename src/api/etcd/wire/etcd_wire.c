@@ -6,7 +6,7 @@
  * W2  Encoding writes backwards, the last field first. So the length of a sub-message is known when
  *     its prefix is written in front of it.
  */
-#include "api/etcd/etcd_wire.h"
+#include "api/etcd/wire/etcd_wire.h"
 
 enum wire_type { TYPE_VARINT, TYPE_FIXED64, TYPE_BYTES, TYPE_GROUP, TYPE_GROUP_END, TYPE_FIXED32 };
 enum { FIELD_NUMBER_MAX = (1 << 29) - 1 };

@@ -6,8 +6,8 @@
  * The text is made on a pool thread, because the keys are counted for it.
  */
 #include "api/etcd/etcd_keeper.h"
-#include "api/etcd/etcd_operations.h"
-#include "api/etcd/etcd_schema.h"
+#include "api/etcd/operations/etcd_operations.h"
+#include "api/etcd/operations/etcd_schema.h"
 #include "api/pool_job.h"
 #include "coord/history.h"
 #include "net/process_metrics.h"

@@ -4,8 +4,8 @@
  * (https://github.com/grpc/grpc/blob/master/doc/server-reflection.md). The two have the same
  * messages.
  */
-#include "api/etcd/etcd_schema.h"
 #include "api/etcd/etcd_stream.h"
+#include "api/etcd/operations/etcd_schema.h"
 
 enum { BY_FILE = 1, BY_SYMBOL, BY_EXTENSION, LIST_EXTENSIONS, LIST_SERVICES }; /* requests */
 enum { FILES = 1, EXTENSIONS, SERVICES, FAILURE };                             /* responses */

@@ -5,7 +5,7 @@
  * Each step is a unary call with the client's privileges. A call that ends without the lock deletes
  * its key. The call also watches its own key, so it ends as soon as its lease does.
  */
-#include "api/etcd/etcd_contest.h"
+#include "api/etcd/lock/etcd_contest.h"
 
 enum { DEFAULT_TTL = 60, TRIES_MAX = 3, WATCH_OWN = 1, WATCH_BEFORE };
 enum step { BEGIN, GRANT, ENTER, PROCLAIM, LOOK, WAIT, LEAVE };

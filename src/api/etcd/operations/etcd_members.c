@@ -6,7 +6,7 @@
  * already wait at its address when it is added. Members report their own addresses, so an update
  * can only confirm one.
  */
-#include "api/etcd/etcd_operations.h"
+#include "api/etcd/operations/etcd_operations.h"
 #include "api/forward.h"
 #include "net/peer/peer.h"
 

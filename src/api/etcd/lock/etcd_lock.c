@@ -3,7 +3,7 @@
  * etcd_lock.c - the Lock service (etcd's v3lock.proto). Unlock is a plain deletion.
  */
 #include "api/etcd/etcd_call.h"
-#include "api/etcd/etcd_contest.h"
+#include "api/etcd/lock/etcd_contest.h"
 
 #define WIRE_TYPE struct etcd_contest_request
 static const struct wire_message lock_request =
