@@ -116,7 +116,7 @@ static void dispatch(struct http_conn *conn)
     conn->exchange_count = 1;
     http__conn_enter(conn, CONN_HANDLING);
     http__count_begin(server, &conn->exchange);
-    server->handler(server->context, &conn->exchange);
+    server->handler(http__context_of(conn), &conn->exchange);
 }
 
 /* Sends the server's own error answer. The connection ends after it. */

@@ -300,7 +300,7 @@ static void hand_over(struct http2_stream *stream)
     struct http_server *server = stream->conn->loop->server;
     stream->is_held = true;
     http__count_begin(server, &stream->exchange);
-    server->handler(server->context, &stream->exchange);
+    server->handler(http__context_of(stream->conn), &stream->exchange);
 }
 
 /* --- the head --- */
@@ -351,7 +351,7 @@ static void offer_head(struct http2_stream *stream)
 {
     const struct http_server *server = stream->conn->loop->server;
     fill_exchange(stream);
-    if (!server->streams_body(server->context, &stream->exchange))
+    if (!server->streams_body(http__context_of(stream->conn), &stream->exchange))
         return;
     stream->is_early = true;
     hand_over(stream);

@@ -66,7 +66,7 @@ static void turn_away(struct http_conn *conn, const char *limit, uint32_t allowe
     uv_buf_t buf = uv_buf_init(text, (unsigned)whole);
     http__count_rejected(conn->loop->server, "overloaded");
     tell_full(conn, limit, allowed);
-    if (conn->loop->server->tls == NULL)
+    if (conn->port->tls == NULL)
         (void)uv_try_write((uv_stream_t *)&conn->tcp, &buf, 1);
     uv_close((uv_handle_t *)&conn->tcp, on_refused_closed);
 }
@@ -101,27 +101,29 @@ static void link_conn(struct http_conn *conn)
     conn->loop->conns = conn;
 }
 
-static bool take_socket(struct http_conn *conn, int fd)
+static bool take_socket(struct http_conn *conn, struct http_socket *listener, int fd)
 {
     if (fd < 0)
-        return uv_accept((uv_stream_t *)&conn->loop->listener, (uv_stream_t *)&conn->tcp) == 0;
+        return uv_accept((uv_stream_t *)&listener->tcp, (uv_stream_t *)&conn->tcp) == 0;
     if (uv_tcp_open(&conn->tcp, fd) == 0)
         return true;
     (void)close(fd);
     return false;
 }
 
-void http__accept(struct http_loop *loop, int fd)
+void http__accept(struct http_socket *listener, int fd)
 {
+    struct http_loop *loop = listener->loop;
     struct http_conn *conn = take_memory(loop);
-    loop->accept_waits = conn == NULL && fd < 0; /* then the sweep tries again */
+    listener->accept_waits = conn == NULL && fd < 0; /* then the sweep tries again */
     if (conn == NULL && fd >= 0)
         (void)close(fd);
     if (conn == NULL)
         return;
     conn->loop = loop;
+    conn->port = listener->port;
     (void)uv_tcp_init(&loop->uv, &conn->tcp);
-    if (!take_socket(conn, fd)) {
+    if (!take_socket(conn, listener, fd)) {
         uv_close((uv_handle_t *)&conn->tcp, on_refused_closed);
         return;
     }
@@ -130,6 +132,11 @@ void http__accept(struct http_loop *loop, int fd)
     link_conn(conn);
     metric_gauge_add(loop->server->metrics, METRIC_HTTP_CONNECTIONS, metric_labels(0, 0, 0), 1);
     http1__begin(conn);
-    if (loop->server->tls != NULL && !http__tls_open(conn))
+    if (conn->port->tls != NULL && !http__tls_open(conn))
         http__conn_abort(conn);
+}
+
+void *http__context_of(const struct http_conn *conn)
+{
+    return conn->tls == NULL ? conn->port->plain_context : conn->port->tls_context;
 }

@@ -134,6 +134,7 @@ struct http_conn {
     uint8_t address[16];
     char address_text[ADDRESS_TEXT_SIZE];
     struct http_channel channel;
+    const struct http_port *port;
     struct http_tls *tls; /* NULL: plain HTTP */
     struct http2 *h2;     /* NULL: HTTP/1.1 */
 
@@ -160,9 +161,27 @@ struct http_conn {
     size_t pending_size;
 };
 
+/* An address of the server. At least one of the two contexts is in use. */
+struct http_port {
+    const char *host; /* borrowed while the server opens */
+    uint16_t number;
+    struct tls_context *tls; /* NULL: only plain HTTP */
+    void *tls_context;
+    bool takes_plain;
+    void *plain_context;
+};
+
+/* A loop's socket for a port. */
+struct http_socket {
+    uv_tcp_t tcp;
+    struct http_loop *loop;
+    const struct http_port *port;
+    bool accept_waits;
+};
+
 struct http_loop {
     uv_loop_t uv;
-    uv_tcp_t listener;
+    struct http_socket sockets[HTTP_LISTENERS_MAX]; /* as the server's ports */
     uv_timer_t sweep;
     uv_async_t wakeup;
     pthread_t thread; /* for the owner, to join the thread */
@@ -182,7 +201,6 @@ struct http_loop {
     struct prng prng;
     bool is_running;   /* has a thread */
     bool has_own_post; /* the inbox has a post of this thread, without a wake-up */
-    bool accept_waits;
     enum loop_phase phase;
     bool is_draining; /* phase >= LOOP_RETIRES */
     bool handles_closed;
@@ -201,15 +219,14 @@ struct http_loop {
 struct http_addresses;
 struct http_server {
     struct http_limits limits;
-    struct tls_context *tls;
+    struct http_port ports[HTTP_LISTENERS_MAX];
+    size_t port_count;
     http_handler handler;
     bool (*streams_body)(void *context, const struct http_exchange *exchange);
-    void *context;
     struct log *log;
     struct metrics *metrics;
     struct http_loop *loops;
     uint32_t loop_count;
-    uint16_t port;
     struct http_addresses *addresses;
     _Atomic size_t budget_used;
     _Atomic size_t connections;
@@ -220,7 +237,9 @@ struct http_server {
 
 /* http_accept.c */
 /* `fd`: a socket that was accepted; -1: the one that libuv has for the listener. */
-void http__accept(struct http_loop *loop, int fd);
+void http__accept(struct http_socket *listener, int fd);
+/* The handler's context for the requests of this connection. */
+void *http__context_of(const struct http_conn *conn);
 
 /* http_conn.c */
 void http__conn_enter(struct http_conn *conn, enum conn_state state);
@@ -281,8 +300,7 @@ bool http__addresses_add(struct http_addresses *addresses, const uint8_t address
 void http__addresses_remove(struct http_addresses *addresses, const uint8_t address[16]);
 
 /* http_loop.c */
-status http__loop_open(struct http_loop *loop, struct http_server *server, const char *host,
-                       uint16_t port, struct diag *diag, uint16_t *out_port);
+status http__loop_open(struct http_loop *loop, struct http_server *server, struct diag *diag);
 status http__loop_start(struct http_loop *loop, struct diag *diag);
 void http__loop_ask(struct http_loop *loop, enum loop_phase wanted);
 void http__loop_join(struct http_loop *loop); /* and frees what it holds */

@@ -75,14 +75,14 @@ static void give_notice(struct http_conn *conn)
 }
 
 /* Accepts every client that has connected by now; otherwise its request would be lost. */
-static void stop_listening(struct http_loop *loop)
+static void stop_listening(struct http_socket *listener)
 {
-    uv_os_fd_t listener;
+    uv_os_fd_t listening;
     int fd;
-    if (uv_fileno((uv_handle_t *)&loop->listener, &listener) == 0)
-        while ((fd = accept4(listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC)) >= 0)
-            http__accept(loop, fd);
-    close_handle(&loop->listener);
+    if (uv_fileno((uv_handle_t *)&listener->tcp, &listening) == 0)
+        while ((fd = accept4(listening, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC)) >= 0)
+            http__accept(listener, fd);
+    close_handle(&listener->tcp);
 }
 
 static void on_sweep(uv_timer_t *timer);
@@ -96,7 +96,8 @@ static void enter_phase(struct http_loop *loop, enum loop_phase phase)
         each_conn(loop, give_notice);
     if (before < LOOP_DRAINS && phase >= LOOP_DRAINS) {
         (void)uv_timer_start(&loop->sweep, on_sweep, 0, SWEEP_MS_MIN);
-        stop_listening(loop);
+        for (size_t i = 0; i < loop->server->port_count; i++)
+            stop_listening(&loop->sockets[i]);
     }
     if (phase == LOOP_STOPS)
         each_conn(loop, http__conn_abort);
@@ -118,8 +119,9 @@ static void on_sweep(uv_timer_t *timer)
 {
     struct http_loop *loop = CONTAINER_OF(timer, struct http_loop, sweep);
     uint64_t now_ms = uv_now(&loop->uv);
-    if (loop->accept_waits)
-        http__accept(loop, -1);
+    for (size_t i = 0; i < loop->server->port_count; i++)
+        if (loop->sockets[i].accept_waits)
+            http__accept(&loop->sockets[i], -1);
     for (struct http_conn *conn = loop->conns; conn != NULL;) {
         struct http_conn *next = conn->next;
         http__conn_sweep(conn, now_ms);
@@ -140,7 +142,7 @@ static uint64_t sweep_interval_ms(const struct http_limits *limits)
 static void on_connection(uv_stream_t *listener, int result)
 {
     if (result == 0)
-        http__accept(CONTAINER_OF(listener, struct http_loop, listener), -1);
+        http__accept(CONTAINER_OF(listener, struct http_socket, tcp), -1);
 }
 
 static status parse_address(const char *host, uint16_t port, struct diag *diag,
@@ -199,21 +201,22 @@ static uint16_t port_of(int fd)
     return port_in(&address);
 }
 
-static status listen_on(struct http_loop *loop, const char *host, uint16_t port, struct diag *diag,
-                        uint16_t *out_port)
+/* The first loop finds the number of a port that the system chooses; the others share it. */
+static status listen_on(struct http_socket *listener, struct http_port *port, struct diag *diag)
 {
+    struct http_loop *loop = listener->loop;
     struct sockaddr_storage address;
     int fd;
-    TRY(parse_address(host, port, diag, &address));
-    TRY(make_socket(&address, host, loop == loop->server->loops, diag, &fd));
-    *out_port = port_of(fd);
-    int error = uv_tcp_open(&loop->listener, fd);
+    TRY(parse_address(port->host, port->number, diag, &address));
+    TRY(make_socket(&address, port->host, loop == loop->server->loops, diag, &fd));
+    port->number = port_of(fd);
+    int error = uv_tcp_open(&listener->tcp, fd);
     if (error == 0)
-        error = uv_listen((uv_stream_t *)&loop->listener, BACKLOG, on_connection);
+        error = uv_listen((uv_stream_t *)&listener->tcp, BACKLOG, on_connection);
     else
         (void)close(fd);
     if (error != 0)
-        return FAIL(diag, IO, "could not listen on %s port %u: %s", host, *out_port,
+        return FAIL(diag, IO, "could not listen on %s port %u: %s", port->host, port->number,
                     uv_strerror(error));
     return OK;
 }
@@ -223,14 +226,18 @@ static status init_handles(struct http_loop *loop, struct diag *diag)
     if (uv_loop_init(&loop->uv) != 0)
         return FAIL(diag, IO, "could not make an event loop");
     uint64_t interval_ms = sweep_interval_ms(&loop->server->limits);
-    (void)uv_tcp_init(&loop->uv, &loop->listener);
+    for (size_t i = 0; i < loop->server->port_count; i++) {
+        loop->sockets[i] = (struct http_socket){.loop = loop, .port = &loop->server->ports[i]};
+        (void)uv_tcp_init(&loop->uv, &loop->sockets[i].tcp);
+    }
     (void)uv_timer_init(&loop->uv, &loop->sweep);
     (void)uv_timer_start(&loop->sweep, on_sweep, interval_ms, interval_ms);
     (void)uv_prepare_init(&loop->uv, &loop->before_poll);
     (void)uv_prepare_start(&loop->before_poll, on_before_poll);
     if (uv_async_init(&loop->uv, &loop->wakeup, on_wakeup) == 0)
         return OK;
-    close_handle(&loop->listener);
+    for (size_t i = 0; i < loop->server->port_count; i++)
+        close_handle(&loop->sockets[i].tcp);
     close_handle(&loop->sweep);
     close_handle(&loop->before_poll);
     (void)uv_run(&loop->uv, UV_RUN_DEFAULT);
@@ -238,8 +245,7 @@ static status init_handles(struct http_loop *loop, struct diag *diag)
     return FAIL(diag, IO, "could not make an event loop's wake-up");
 }
 
-status http__loop_open(struct http_loop *loop, struct http_server *server, const char *host,
-                       uint16_t port, struct diag *diag, uint16_t *out_port)
+status http__loop_open(struct http_loop *loop, struct http_server *server, struct diag *diag)
 {
     uint64_t seed;
     loop->server = server;
@@ -259,7 +265,8 @@ status http__loop_open(struct http_loop *loop, struct http_server *server, const
         return result;
     }
     (void)pthread_mutex_init(&loop->lock, NULL);
-    result = listen_on(loop, host, port, diag, out_port);
+    for (size_t i = 0; is_ok(result) && i < server->port_count; i++)
+        result = listen_on(&loop->sockets[i], &server->ports[i], diag);
     if (!is_ok(result)) {
         loop->wanted = LOOP_STOPS;
         (void)uv_async_send(&loop->wakeup);

@@ -59,6 +59,8 @@ static status check_config(const struct http_server_config *config, struct diag 
     if (config->threads < 1 || config->threads > THREADS_MAX)
         return FAIL(diag, INVALID, "cannot run %u HTTP threads; 1 to %d are possible",
                     config->threads, THREADS_MAX);
+    if (config->other_count >= HTTP_LISTENERS_MAX)
+        return FAIL(diag, INVALID, "cannot listen on more than %d addresses", HTTP_LISTENERS_MAX);
     if (config->limits.output_buffer_bytes < 4096 || config->limits.body_bytes_max > INT32_MAX ||
         config->limits.output_buffer_bytes > (256 << 10))
         return FAIL(diag, INVALID,
@@ -79,7 +81,7 @@ static status check_config(const struct http_server_config *config, struct diag 
  * Limits the connections to the process's descriptors, minus those for other uses. Without a free
  * descriptor, libuv would try to accept again and again, and no client would be served.
  */
-static status fit_descriptors(struct http_limits *limits, struct diag *diag)
+static status fit_descriptors(struct http_limits *limits, size_t sockets, struct diag *diag)
 {
     struct rlimit limit = {.rlim_cur = 0};
     if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
@@ -90,24 +92,47 @@ static status fit_descriptors(struct http_limits *limits, struct diag *diag)
         (void)setrlimit(RLIMIT_NOFILE, &limit);
         (void)getrlimit(RLIMIT_NOFILE, &limit);
     }
-    if (limit.rlim_cur < DESCRIPTORS_MIN)
+    if (limit.rlim_cur < DESCRIPTORS_MIN + sockets)
         return FAIL(diag, INVALID,
-                    "cannot serve with a limit of %llu open files; raise it to %d or more "
+                    "cannot serve with a limit of %llu open files; raise it to %zu or more "
                     "(ulimit -n)",
-                    (unsigned long long)limit.rlim_cur, DESCRIPTORS_MIN);
+                    (unsigned long long)limit.rlim_cur, DESCRIPTORS_MIN + sockets);
     limits->connections_max =
-        (uint32_t)u64_min(limits->connections_max, limit.rlim_cur - DESCRIPTORS_KEPT);
+        (uint32_t)u64_min(limits->connections_max, limit.rlim_cur - DESCRIPTORS_KEPT - sockets);
     return OK;
 }
 
-/* The first loop finds the port; the others share it. */
+/* Whether the listener adds the missing scheme to the port. */
+static bool completes(const struct http_port *port, const struct http_listener *listener)
+{
+    return listener->port != 0 && port->number == listener->port &&
+           strcmp(port->host, listener->host) == 0 &&
+           (listener->tls == NULL ? !port->takes_plain : port->tls == NULL);
+}
+
+static void add_port(struct http_server *server, const struct http_listener *listener)
+{
+    struct http_port *port = server->ports;
+    while (port < server->ports + server->port_count && !completes(port, listener))
+        port++;
+    if (port == server->ports + server->port_count)
+        server->port_count++;
+    port->host = listener->host;
+    port->number = listener->port;
+    if (listener->tls == NULL) {
+        port->takes_plain = true;
+        port->plain_context = listener->context;
+    } else {
+        port->tls = listener->tls;
+        port->tls_context = listener->context;
+    }
+}
+
 static status open_loops(struct http_server *server, const struct http_server_config *config,
                          struct diag *diag)
 {
-    server->port = config->port;
     for (uint32_t i = 0; i < config->threads; i++) {
-        TRY(http__loop_open(&server->loops[i], server, config->host, server->port, diag,
-                            &server->port));
+        TRY(http__loop_open(&server->loops[i], server, diag));
         server->loop_count = i + 1;
     }
     for (uint32_t i = 0; i < config->threads; i++)
@@ -121,7 +146,7 @@ status http_server_open(const struct http_server_config *config, http_handler ha
 {
     struct http_limits limits = config->limits;
     TRY(check_config(config, diag));
-    TRY(fit_descriptors(&limits, diag));
+    TRY(fit_descriptors(&limits, config->other_count * config->threads, diag));
     struct http_server *server = mem_zalloc(sizeof(*server));
     struct http_loop *loops = mem_zalloc(config->threads * sizeof(*loops));
     if (server == NULL || loops == NULL) {
@@ -131,10 +156,11 @@ status http_server_open(const struct http_server_config *config, http_handler ha
     }
     server->limits = limits;
     server->lacks_descriptors = limits.connections_max < config->limits.connections_max;
-    server->tls = config->tls;
+    add_port(server, &(struct http_listener){config->host, config->port, config->tls, context});
+    for (size_t i = 0; i < config->other_count; i++)
+        add_port(server, &config->others[i]);
     server->handler = handler;
     server->streams_body = config->streams_body;
-    server->context = context;
     server->log = log;
     server->metrics = metrics;
     server->loops = loops;
@@ -153,7 +179,7 @@ status http_server_open(const struct http_server_config *config, http_handler ha
 
 uint16_t http_server_port(const struct http_server *server)
 {
-    return server->port;
+    return server->ports[0].number;
 }
 
 void http_server_retire(struct http_server *server)

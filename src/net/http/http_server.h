@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * http_server.h - a server of HTTP/1.1 and HTTP/2: N event loops in N threads, one listener each
- * (SO_REUSEPORT). A connection that begins with HTTP/2's preface (RFC 9113 §3.4) uses HTTP/2, with
- * or without TLS.
+ * http_server.h - a server of HTTP/1.1 and HTTP/2: N event loops in N threads, each with a socket
+ * for each address (SO_REUSEPORT). A connection that begins with HTTP/2's preface (RFC 9113 §3.4)
+ * uses HTTP/2, with or without TLS.
  */
 #include "base/log.h"
 #include "base/metric.h"
@@ -38,12 +38,24 @@ struct http_limits {
 };
 struct http_limits http_limits_default(void);
 
+/* A further address of a server. It shares the threads and the limits. Two listeners may have the
+ * same address if one of them has TLS; then the first byte of a connection decides. */
+struct http_listener {
+    const char *host;
+    uint16_t port;
+    struct tls_context *tls; /* kept; NULL: plain HTTP */
+    void *context;           /* for the handler, in place of the server's; kept */
+};
+enum { HTTP_LISTENERS_MAX = 16 }; /* with the server's first address */
+
 struct http_server_config {
     const char *host; /* an address, not a name */
     uint16_t port;    /* 0: the system chooses; see http_server_port */
     uint32_t threads; /* 1..64 */
     struct http_limits limits;
     struct tls_context *tls; /* of role TLS_API, kept; NULL: plain HTTP */
+    const struct http_listener *others;
+    size_t other_count;
     /* HTTP/2 only. Called on a loop thread when the head of a request has arrived, but not its
      * body. True: the handler gets the request now, without the body. It reads the body as it
      * arrives (http_live.h), or refuses the request. NULL: never. */

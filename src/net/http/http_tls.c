@@ -31,7 +31,7 @@ struct http_tls {
 bool http__tls_open(struct http_conn *conn)
 {
     struct http_tls *tls = mem_zalloc(sizeof(*tls));
-    if (tls == NULL || !is_ok(tls_open(conn->loop->server->tls, true, NULL, &tls->session))) {
+    if (tls == NULL || !is_ok(tls_open(conn->port->tls, true, NULL, &tls->session))) {
         mem_free(tls);
         return false;
     }
@@ -175,6 +175,16 @@ static void refuse_plain(struct http_conn *conn)
     refuse(conn, "the client does not use TLS");
 }
 
+static void take_plain(struct http_conn *conn, struct str bytes)
+{
+    if (!conn->port->takes_plain) {
+        refuse_plain(conn);
+        return;
+    }
+    http__tls_free(conn);
+    conn->protocol->input(conn, conn->loop->read_buffer, bytes.size);
+}
+
 static enum tls_result shake_hands(struct http_conn *conn)
 {
     enum tls_result result = tls_handshake(conn->tls->session);
@@ -208,7 +218,7 @@ bool http__tls_input(struct http_conn *conn, struct str bytes)
     struct http_tls *tls = conn->tls;
     size_t size = 0;
     if (!tls->has_input && bytes.data[0] != RECORD_OF_HANDSHAKE) {
-        refuse_plain(conn);
+        take_plain(conn, bytes);
         return false;
     }
     tls->has_input = true;
