@@ -61,9 +61,14 @@ struct server {
     struct api api;
     struct admin admin;
     struct origin_guard api_guard;
+    struct origin_guard plain_guard; /* for clients without TLS, beside a port with TLS */
     struct origin_guard admin_guard;
+    struct origin_guard probes_guard;
+    struct origin_guard plain_probes_guard;
     struct authenticator api_authenticator;
+    struct authenticator plain_authenticator;
     struct authenticator admin_authenticator;
+    struct authenticator probes_authenticator;
     struct rate_limit *rate;
     struct rate_limit *tenant_rate;
     struct tls_context *tls;
@@ -126,9 +131,14 @@ static bool is_clustered(const struct server_config *config)
     return config->node_name != NULL || config->peers != NULL || config->peer_listen != NULL;
 }
 
+static bool has_tls(const struct server_config *config)
+{
+    return config->tls.cert != NULL && !config->is_tls_for_probes;
+}
+
 const char *server_scheme(const struct server_config *config)
 {
-    return config->tls.cert == NULL ? "http" : "https";
+    return has_tls(config) ? "https" : "http";
 }
 
 const char *server_peer_listen(const struct server_config *config)
@@ -177,27 +187,36 @@ static status check_tls(const struct tls_files *files, struct diag *diag)
     return OK;
 }
 
-static bool is_secured(const struct server_config *config)
+bool server_may_listen(const struct server_config *config, const char *host, bool with_tls)
 {
-    return config->tls.cert != NULL && (config->auth || config->tls.ca != NULL);
+    return server_is_loopback(host) || config->insecure ||
+           (with_tls && (config->auth || config->tls.ca != NULL));
+}
+
+static status check_host(const struct server_config *config, const char *host, bool with_tls,
+                         struct diag *diag)
+{
+    if (server_may_listen(config, host, with_tls))
+        return OK;
+    return FAIL(diag, INVALID,
+                "refusing to listen on %s: with no %s; set --tls.cert and --tls.key, and --auth or "
+                "--tls.client-ca; or add --insecure if the network is trusted",
+                host,
+                config->auth
+                    ? "TLS, the network could read the tokens of clients"
+                    : "authentication, everybody who reaches the port could change tables");
 }
 
 static status check_config(const struct server_config *config, struct diag *diag)
 {
-    const char *hosts[] = {config->listen_host, config->admin_host};
+    const struct server_addresses *also = &config->also_listen;
     if (config->data_dir == NULL || config->data_dir[0] == '\0')
         return FAIL(diag, INVALID, "no data folder is given; set it with --data DIR");
     TRY(check_tls(&config->tls, diag));
-    for (size_t i = 0; i < COUNTOF(hosts); i++)
-        if (!server_is_loopback(hosts[i]) && !is_secured(config) && !config->insecure)
-            return FAIL(
-                diag, INVALID,
-                "refusing to listen on %s: with no %s; set --tls.cert and --tls.key, and --auth or "
-                "--tls.client-ca; or add --insecure if the network is trusted",
-                hosts[i],
-                config->auth
-                    ? "TLS, the network could read the tokens of clients"
-                    : "authentication, everybody who reaches the port could change tables");
+    TRY(check_host(config, config->listen_host, has_tls(config), diag));
+    TRY(check_host(config, config->admin_host, has_tls(config), diag));
+    for (size_t i = 0; i < also->count; i++)
+        TRY(check_host(config, also->items[i].host, also->items[i].has_tls, diag));
     TRY(oidc_setting_check(config->oidc, diag));
     if (config->allowed_hosts != NULL)
         TRY(origin_hosts_check(config->allowed_hosts, diag));
@@ -467,10 +486,10 @@ static status open_metrics(struct server *server, struct diag *diag)
 
 /* The host names that a port accepts besides this machine's own; NULL: any. With TLS a browser
  * checks the name by the certificate. */
-static const char *hosts_of(const struct server_config *config, const char *listen_host)
+static const char *hosts_of(const struct server_config *config, const char *listen_host,
+                            bool with_tls)
 {
-    bool is_local =
-        server_is_loopback(listen_host) && !config->insecure && config->tls.cert == NULL;
+    bool is_local = server_is_loopback(listen_host) && !config->insecure && !with_tls;
     if (config->allowed_hosts != NULL)
         return config->allowed_hosts;
     return is_local ? "" : NULL;
@@ -516,6 +535,44 @@ static status open_tls(struct server *server, struct diag *diag)
     return OK;
 }
 
+/* With --auth a certificate is one way among others to prove an identity. */
+static bool demands_certificate(const struct server_config *config)
+{
+    return config->tls.ca != NULL && !config->auth;
+}
+
+static void on_probe(void *context, struct http_exchange *exchange)
+{
+    struct diag diag = {.count = 0};
+    if (etcd_is_probe(exchange)) {
+        etcd_probe(context, exchange);
+        return;
+    }
+    status none = FAIL(&diag, NOT_FOUND, "this port has only /health /livez /readyz /metrics");
+    http_respond_status(exchange, none.code, &diag);
+}
+
+/* Without TLS clients are on the loopback, unless the network is trusted. */
+static void init_other_guards(struct server *server)
+{
+    const struct server_config *config = server->config;
+    server->plain_authenticator = server->api_authenticator;
+    server->plain_authenticator.needs_certificate = false;
+    server->plain_guard = (struct origin_guard){.handler = authenticate_handle,
+                                                .context = &server->plain_authenticator,
+                                                .hosts = hosts_of(config, "localhost", false)};
+    server->probes_authenticator =
+        (struct authenticator){.checking = &server->api.checking,
+                               .needs_certificate = demands_certificate(config),
+                               .handler = on_probe,
+                               .context = &server->api.etcd,
+                               .is_login = etcd_is_probe};
+    server->probes_guard = (struct origin_guard){.handler = authenticate_handle,
+                                                 .context = &server->probes_authenticator};
+    server->plain_probes_guard =
+        (struct origin_guard){.handler = on_probe, .context = &server->api.etcd};
+}
+
 /* A request passes the guard against web pages, then the authenticator. */
 static status init_guards(struct server *server, struct diag *diag)
 {
@@ -531,9 +588,9 @@ static status init_guards(struct server *server, struct diag *diag)
         TRY(rate_limit_open(config->rate_max, seed, diag, &server->rate));
     if (config->tenant_rate_max > 0)
         TRY(rate_limit_open(config->tenant_rate_max, seed, diag, &server->tenant_rate));
-    /* With --auth a certificate is one way among others to prove an identity. */
     const struct authenticator both = {.checking = &server->api.checking,
-                                       .needs_certificate = config->tls.ca != NULL && !config->auth,
+                                       .needs_certificate =
+                                           has_tls(config) && demands_certificate(config),
                                        .is_demanded = config->auth};
     server->api_authenticator = server->admin_authenticator = both;
     server->api_authenticator.handler = api_handle;
@@ -545,37 +602,63 @@ static status init_guards(struct server *server, struct diag *diag)
     server->admin_authenticator.handler = on_admin;
     server->admin_authenticator.context = server;
     server->admin_authenticator.is_probe = admin_is_probe;
-    server->api_guard = (struct origin_guard){.handler = authenticate_handle,
-                                              .context = &server->api_authenticator,
-                                              .hosts = hosts_of(config, config->listen_host)};
-    server->admin_guard = (struct origin_guard){.handler = authenticate_handle,
-                                                .context = &server->admin_authenticator,
-                                                .is_open = admin_is_probe,
-                                                .hosts = hosts_of(config, config->admin_host)};
+    server->api_guard =
+        (struct origin_guard){.handler = authenticate_handle,
+                              .context = &server->api_authenticator,
+                              .hosts = hosts_of(config, config->listen_host, has_tls(config))};
+    server->admin_guard =
+        (struct origin_guard){.handler = authenticate_handle,
+                              .context = &server->admin_authenticator,
+                              .is_open = admin_is_probe,
+                              .hosts = hosts_of(config, config->admin_host, has_tls(config))};
+    init_other_guards(server);
     return OK;
+}
+
+static size_t list_listeners(struct server *server, const struct server_addresses *addresses,
+                             struct origin_guard *with_tls, struct origin_guard *plain,
+                             struct http_listener *out)
+{
+    for (size_t i = 0; i < addresses->count; i++) {
+        const struct server_address *address = &addresses->items[i];
+        ASSERT(!address->has_tls || server->tls != NULL);
+        out[i] = address->has_tls
+                     ? (struct http_listener){address->host, address->port, server->tls, with_tls}
+                     : (struct http_listener){address->host, address->port, NULL, plain};
+    }
+    return addresses->count;
 }
 
 static status open_http(struct server *server, struct diag *diag)
 {
     const struct server_config *config = server->config;
-    const struct http_server_config api = {.host = config->listen_host,
-                                           .port = config->listen_port,
-                                           .threads = config->http_threads,
-                                           .limits = config->limits,
-                                           .tls = server->tls,
-                                           .streams_body = api_streams_body};
+    struct tls_context *tls = has_tls(config) ? server->tls : NULL;
+    struct http_listener also[HTTP_LISTENERS_MAX];
+    struct http_listener probes[HTTP_LISTENERS_MAX];
+    struct http_server_config api = {.host = config->listen_host,
+                                     .port = config->listen_port,
+                                     .threads = config->http_threads,
+                                     .limits = config->limits,
+                                     .tls = tls,
+                                     .others = also,
+                                     .streams_body = api_streams_body};
     struct http_server_config admin = {.host = config->admin_host,
                                        .port = config->admin_port,
                                        .threads = 1,
                                        .limits = config->limits,
-                                       .tls = server->tls};
+                                       .tls = tls,
+                                       .others = probes};
+    api.other_count = list_listeners(server, &config->also_listen, &server->api_guard,
+                                     &server->plain_guard, also);
+    admin.other_count = list_listeners(server, &config->probes, &server->probes_guard,
+                                       &server->plain_probes_guard, probes);
     /* Probes and scrapes need few connections, and file descriptors are reserved for all of them
      * (net/http/http_server.c). */
     admin.limits.connections_max =
         (uint32_t)u64_min(admin.limits.connections_max, ADMIN_CONNECTIONS_MAX);
     status result = http_server_open(&admin, origin_handle, &server->admin_guard, server->log, NULL,
                                      diag, &server->admin_http);
-    const char *flag = "--admin";
+    const char *flag = config->probes.count == 0 ? "--admin" : "--listen-metrics-urls";
     if (is_ok(result)) {
         flag = "--listen";
         result = http_server_open(&api, origin_handle, &server->api_guard, server->log,

@@ -17,6 +17,16 @@ struct server_warehouse {
     enum catalog_publish publish;
 };
 
+struct server_address {
+    const char *host;
+    uint16_t port;
+    bool has_tls; /* with the server's certificates */
+};
+struct server_addresses {
+    struct server_address items[HTTP_LISTENERS_MAX - 1];
+    size_t count;
+};
+
 enum { SERVER_WAREHOUSES_MAX = 64 };
 struct server_config {
     const char *data_dir;
@@ -24,6 +34,10 @@ struct server_config {
     uint16_t listen_port; /* 0: the system chooses */
     const char *admin_host;
     uint16_t admin_port;
+    /* Further addresses for clients. One without TLS demands no certificate. */
+    struct server_addresses also_listen;
+    struct server_addresses probes; /* these serve etcd's probes and metrics, and nothing else */
+    bool is_tls_for_probes;         /* `tls` is not for the two ports above */
     uint32_t http_threads;
     struct http_limits limits;
     struct tls_files
@@ -79,6 +93,9 @@ void server_config_default(struct server_config *config);
 status server_config_check(const struct server_config *config, struct diag *diag);
 
 bool server_is_loopback(const char *host);
+/* Whether the host is the loopback, or clients there must prove who they are, or the network is
+ * trusted. */
+bool server_may_listen(const struct server_config *config, const char *host, bool with_tls);
 /* Of both ports: "http" or "https". */
 const char *server_scheme(const struct server_config *config);
 /* Where it listens for other nodes, host:port; NULL: it is in no cluster. */

@@ -154,7 +154,10 @@ def test_flags_that_are_refused(target: harness.Target) -> None:
         for words, text in (
                 (["--listen-client-urls=http://192.0.2.1:1"], "TARN_INSECURE=true"),
                 (["--listen-peer-urls=https://192.0.2.1:1", "--peer-auto-tls"], "--peer-cert-file"),
-                ([f"--listen-client-urls={member.url},{member.peer}"], "one URL"),
+                ([f"--listen-client-urls={member.url},http://192.0.2.1:1"], "TARN_INSECURE=true"),
+                (["--listen-client-urls=" + ",".join(f"http://[::1]:{n}" for n in range(1, 17))],
+                 "at most 15"),
+                ([f"--listen-peer-urls={member.url},{member.peer}"], "one URL"),
                 ([secure], "--cert-file"),
                 ([secure, "--auto-tls", "--client-cert-auth"], "--trusted-ca-file"),
                 (["--client-crl-file", "x"], "revocation"), (["--force-new-cluster"], "restore"),

@@ -118,7 +118,7 @@ static bool is_local(const char *address)
 
 /* --- clients --- */
 
-static status map_client_tls(const struct mapping *map, struct url url)
+static status map_client_tls(const struct mapping *map, bool has_tls)
 {
     static const char *const all[] = {"cert-file", "key-file", "trusted-ca-file",
                                       "client-cert-auth", "auto-tls"};
@@ -127,25 +127,74 @@ static status map_client_tls(const struct mapping *map, struct url url)
     if (version != NULL && strcmp(version, "TLS1.2") != 0)
         return advise(map, FAIL(map->diag, USAGE, "tarn cannot follow --tls-min-version"),
                       "leave the flag out if TLS 1.2 will do");
-    for (size_t i = 0; !url.has_tls && i < COUNTOF(all); i++)
+    for (size_t i = 0; !has_tls && i < COUNTOF(all); i++)
         etcd_flag_ignore(map->flags, all[i]);
-    if (!url.has_tls)
+    if (!has_tls)
         return OK;
     TRY(copy(map, "tls.cert", "cert-file"));
     TRY(copy(map, "tls.key", "key-file"));
     TRY(copy(map, "tls.client-ca", "trusted-ca-file"));
     if (tls->cert == NULL ? !etcd_flag_is_on(map->flags, "auto-tls") : tls->key == NULL)
-        return FAIL(map->diag, USAGE, "an https client URL needs --cert-file and --key-file");
+        return FAIL(map->diag, USAGE, "an https URL needs --cert-file and --key-file");
     if (tls->ca == NULL && etcd_flag_is_on(map->flags, "client-cert-auth"))
         return FAIL(map->diag, USAGE, "--client-cert-auth needs --trusted-ca-file");
     return OK;
 }
 
+static status add_address(const struct mapping *map, const char *flag, struct url url,
+                          struct server_addresses *list)
+{
+    struct settings_address *parsed = ARENA_NEW(map->arena, struct settings_address);
+    if (parsed == NULL || !settings_address(url.address, parsed))
+        return FAIL(map->diag, NOMEM, "no memory for the settings");
+    for (const struct server_address *at = list->items; at < list->items + list->count; at++)
+        if (strcmp(at->host, parsed->host) == 0 && at->port == parsed->port &&
+            at->has_tls == url.has_tls)
+            return OK;
+    if (list->count == COUNTOF(list->items))
+        return FAIL(map->diag, USAGE, "--%s: at most %zu URLs", flag, COUNTOF(list->items));
+    list->items[list->count++] = (struct server_address){parsed->host, parsed->port, url.has_tls};
+    return OK;
+}
+
+static status add_addresses(const struct mapping *map, const char *flag,
+                            struct server_addresses *list)
+{
+    struct str rest = str_from(etcd_flag(map->flags, flag));
+    struct str item;
+    while (rest.size > 0 && str_split(&rest, ',', &item)) {
+        struct url url = {NULL, false};
+        TRY(url_parse(map, flag, item, &url));
+        TRY(add_address(map, flag, url, list));
+    }
+    return OK;
+}
+
+/* The first one with TLS; NULL: none. */
+static struct server_address *find_tls(struct server_addresses *list)
+{
+    for (size_t i = 0; i < list->count; i++)
+        if (list->items[i].has_tls)
+            return &list->items[i];
+    return NULL;
+}
+
+/* One of the addresses becomes tarn's `listen`, and leaves the list. That is one with TLS if there
+ * is any, because the admin port gets its scheme. */
+static status choose_listen(const struct mapping *map, struct server_addresses *list)
+{
+    struct server_address *chosen = find_tls(list) != NULL ? find_tls(list) : list->items;
+    bool is_v6 = strchr(chosen->host, ':') != NULL;
+    TRY(set(
+        map, "listen", "listen-client-urls",
+        arena_printf(map->arena, is_v6 ? "[%s]:%u" : "%s:%u", chosen->host, chosen->port).data));
+    *chosen = list->items[--list->count];
+    return OK;
+}
+
 static status check_exposure(const struct mapping *map, const char *host, bool has_tls)
 {
-    const struct server_config *server = &map->settings->server;
-    if (server_is_loopback(host) || server->insecure ||
-        (has_tls && (server->auth || server->tls.ca != NULL)))
+    if (server_may_listen(&map->settings->server, host, has_tls))
         return OK;
     return advise(map,
                   FAIL(map->diag, USAGE,
@@ -155,28 +204,31 @@ static status check_exposure(const struct mapping *map, const char *host, bool h
                   "TARN_INSECURE=true if the network is trusted");
 }
 
-static status map_clients(const struct mapping *map, bool *out_has_tls)
+static status map_clients(const struct mapping *map, bool *out_needs_tls)
 {
     struct settings *settings = map->settings;
-    struct url listen = {"127.0.0.1:2379", false};
+    struct server_config *server = &settings->server;
+    struct server_addresses *clients = &server->also_listen;
     struct url advertised = {NULL, false};
-    TRY(url_only(map, "listen-client-urls", &listen));
+    TRY(add_addresses(map, "listen-client-urls", clients));
+    if (clients->count == 0)
+        clients->items[clients->count++] = (struct server_address){"127.0.0.1", 2379, false};
+    TRY(add_addresses(map, "listen-client-http-urls", clients));
+    TRY(add_addresses(map, "listen-metrics-urls", &server->probes));
     TRY(url_first(map, "advertise-client-urls", &advertised));
-    TRY(set(map, "listen", "listen-client-urls", listen.address));
-    TRY(map_client_tls(map, listen));
+    bool has_tls = find_tls(clients) != NULL || server->tls.cert != NULL;
+    *out_needs_tls = find_tls(clients) != NULL || find_tls(&server->probes) != NULL;
+    server->is_tls_for_probes = !has_tls;
+    server->api_address = advertised.address;
+    TRY(choose_listen(map, clients));
+    TRY(map_client_tls(map, *out_needs_tls));
     TRY(copy(map, "allowed-hosts", "host-whitelist"));
-    settings->server.api_address = advertised.address;
-    *out_has_tls = listen.has_tls || settings->server.tls.cert != NULL;
-    struct url metrics = {"127.0.0.1:0", *out_has_tls};
-    TRY(url_only(map, "listen-metrics-urls", &metrics));
-    if (metrics.has_tls != *out_has_tls)
-        return advise(map,
-                      FAIL(map->diag, USAGE, "the metrics URL must be %s, as the client URL is",
-                           *out_has_tls ? "https" : "http"),
-                      "change --listen-metrics-urls, and the probes that use it");
-    TRY(set(map, "admin", "listen-metrics-urls", metrics.address));
-    TRY(check_exposure(map, settings->listen.host, *out_has_tls));
-    return check_exposure(map, settings->admin.host, *out_has_tls);
+    if (is_unset(map, "admin"))
+        TRY(set(map, "admin", "listen-metrics-urls", "127.0.0.1:0"));
+    for (size_t i = 0; i < clients->count; i++)
+        TRY(check_exposure(map, clients->items[i].host, clients->items[i].has_tls));
+    TRY(check_exposure(map, settings->listen.host, has_tls));
+    return check_exposure(map, settings->admin.host, has_tls);
 }
 
 /* --- peers --- */
@@ -371,18 +423,18 @@ status etcd_settings_apply(struct etcd_flags *flags, struct settings *settings)
     const struct mapping map = {flags, settings, flags->arena, flags->diag};
     const char *name = etcd_flag(flags, "name");
     const char *folder = etcd_flag(flags, "data-dir");
-    bool has_tls = false;
+    bool needs_tls = false;
     TRY(set(&map, "node-name", "name",
             short_name(flags->arena, str_from(name == NULL ? "default" : name)).data));
     if (folder == NULL)
         folder = arena_printf(flags->arena, "%s.etcd", settings->server.node_name).data;
     TRY(set(&map, "data", "data-dir", folder));
-    TRY(map_clients(&map, &has_tls));
+    TRY(map_clients(&map, &needs_tls));
     TRY(map_peers(&map));
     TRY(map_times(&map));
     TRY(map_history(&map));
     TRY(map_log(&map));
-    flags->makes_certificate = has_tls && settings->server.tls.cert == NULL;
+    flags->makes_certificate = needs_tls && settings->server.tls.cert == NULL;
     settings->server.listen_port = settings->listen.port;
     settings->server.admin_port = settings->admin.port;
     return OK;
