@@ -15,11 +15,15 @@ const char *access_proof_name(enum access_proof proof)
     return names[proof];
 }
 
+/* An older node takes any flag for DEMANDED, which allows no more. */
+enum { DEMANDED = 1, NAMED_USER = 2 };
+
 void access_caller_encode(const struct access_caller *caller, struct buf *out)
 {
     buf_byte(out, FORMAT);
     buf_byte(out, (char)caller->proof);
-    buf_byte(out, (char)caller->is_demanded);
+    buf_byte(out, (char)((caller->is_demanded ? DEMANDED : 0) |
+                         (caller->is_named_user ? NAMED_USER : 0)));
     buf_varint(out, caller->expires_ms);
     buf_text(out, caller->user);
     buf_text(out, caller->token_hash);
@@ -35,7 +39,9 @@ status access_caller_decode(struct str bytes, struct arena *arena, struct diag *
     struct cursor in = cursor_of(bytes);
     uint8_t format = cursor_u8(&in);
     uint8_t proof = cursor_u8(&in);
-    struct access_caller caller = {.is_demanded = cursor_u8(&in) != 0};
+    uint8_t flags = cursor_u8(&in);
+    struct access_caller caller = {.is_demanded = (flags & ~NAMED_USER) != 0,
+                                   .is_named_user = (flags & NAMED_USER) != 0};
     caller.expires_ms = cursor_varint(&in);
     caller.user = cursor_text(&in);
     caller.token_hash = cursor_text(&in);

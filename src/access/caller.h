@@ -28,6 +28,8 @@ struct access_caller {
     uint64_t expires_ms;   /* unix time; 0: the proof does not say */
     struct str refusal; /* PROOF_NONE: why the credentials are not valid; empty: there were none */
     bool is_demanded;   /* the node enforces access control, also if its switch is off */
+    /* PROOF_CERTIFICATE: it stands for etcd's user of that name, also if that has a password. */
+    bool is_named_user;
     /* These are not sent between nodes. */
     struct str address;
     struct str request_id;

@@ -55,6 +55,12 @@ status users_password_of(struct access_context *access, struct str name, struct 
     return OK;
 }
 
+static bool is_named_caller(const struct access_caller *caller, struct str subject)
+{
+    return caller != NULL && caller->proof == PROOF_CERTIFICATE && caller->is_named_user &&
+           str_eq(str_from_pos(subject, strlen("user:")), caller->user);
+}
+
 /* Not for the user of a tenant, since the tenant's walls go by the name that a client has
  * proved. */
 status access__user_of_certificate(struct access_context *access, struct str subject,
@@ -65,7 +71,8 @@ status access__user_of_certificate(struct access_context *access, struct str sub
     bool found = false;
     if (access->is_initialized /* U2 */ && str_starts(subject, start) && str_find(subject, '/') < 0)
         TRY(users__get(access, str_from_pos(subject, start.size), &user, &found));
-    *out = found && user.no_password ? user.subject : STR("");
+    *out = found && (user.no_password || is_named_caller(access->caller, subject)) ? user.subject
+                                                                                   : STR("");
     return OK;
 }
 

@@ -58,10 +58,13 @@ static status check_certificate(const struct authenticator *self,
     return OK;
 }
 
-static status show_certificate(struct http_exchange *exchange, struct diag *diag)
+static status show_certificate(const struct authenticator *self, struct http_exchange *exchange,
+                               struct diag *diag)
 {
     struct access_caller *caller = exchange->caller;
     struct str name = exchange->channel.certificate_name;
+    if (name.size == 0 && etcd_is_request(exchange))
+        return OK; /* etcd's clients log in with such a certificate; it is no failed proof */
     if (name.size == 0) {
         caller->refusal = STR("the client certificate has no SPIFFE id and no single common name");
         return OK;
@@ -70,6 +73,7 @@ static status show_certificate(struct http_exchange *exchange, struct diag *diag
     if (caller->user.data == NULL)
         return FAIL(diag, NOMEM, "no memory for the name of a client");
     caller->proof = PROOF_CERTIFICATE;
+    caller->is_named_user = self->certificates_name_users;
     caller->expires_ms = (uint64_t)exchange->channel.certificate_expiry_s * 1000;
     return OK;
 }
@@ -125,7 +129,7 @@ static status identify(const struct authenticator *self, struct http_exchange *e
     bool is_meant = str_starts(shown->secret, STR("tarn_"));
     return exchange->channel.certificate_expiry_s == 0 || is_meant
                ? OK
-               : show_certificate(exchange, diag);
+               : show_certificate(self, exchange, diag);
 }
 
 /* --- what is refused at once --- */

@@ -19,7 +19,8 @@ struct authenticator {
     struct rate_limit *rate;        /* NULL: no limit */
     struct rate_limit *tenant_rate; /* likewise */
     bool needs_certificate;
-    bool is_demanded; /* access control holds on this node, also if its switch is off */
+    bool certificates_name_users; /* see access_caller.is_named_user */
+    bool is_demanded;             /* access control holds on this node, also if its switch is off */
     bool (*is_probe)(const struct http_exchange *exchange); /* needs nothing; may be NULL */
     bool (*is_login)(const struct http_exchange *exchange); /* needs no identity; may be NULL */
     struct str worker_token; /* of the node's own worker, which needs no certificate; empty: none */

@@ -591,6 +591,7 @@ static status init_guards(struct server *server, struct diag *diag)
     const struct authenticator both = {.checking = &server->api.checking,
                                        .needs_certificate =
                                            has_tls(config) && demands_certificate(config),
+                                       .certificates_name_users = config->certificates_name_users,
                                        .is_demanded = config->auth};
     server->api_authenticator = server->admin_authenticator = both;
     server->api_authenticator.handler = api_handle;
@@ -951,7 +952,7 @@ bool server_has_leader(const struct server *server)
 {
     struct node_status node;
     node_status(server->node, &node);
-    return atomic_load(&server->started) && node.leader_id != 0;
+    return atomic_load(&server->started) && node.leader_id != 0 && !node.is_joining;
 }
 
 void server_tend(struct server *server)

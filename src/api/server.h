@@ -74,12 +74,13 @@ struct server_config {
     size_t warehouse_count;
     /* Loads check that their metadata file exists (one more request to the store for each). */
     bool verify_metadata_files;
-    bool auth;          /* access control holds on this node, whatever the cluster's switch says */
-    const char *oidc;   /* identity providers (auth/oidc.h); NULL: none */
-    uint64_t audit_max; /* audit records that are kept; 0: none are made */
-    uint32_t rate_max;  /* requests of one principal in a second; 0: no limit */
-    uint32_t tenant_rate_max; /* the same for all users of a tenant */
-    bool insecure;            /* may listen off loopback without authentication */
+    bool auth; /* access control holds on this node, whatever the cluster's switch says */
+    bool certificates_name_users; /* see access_caller.is_named_user */
+    const char *oidc;             /* identity providers (auth/oidc.h); NULL: none */
+    uint64_t audit_max;           /* audit records that are kept; 0: none are made */
+    uint32_t rate_max;            /* requests of one principal in a second; 0: no limit */
+    uint32_t tenant_rate_max;     /* the same for all users of a tenant */
+    bool insecure;                /* may listen off loopback without authentication */
     /* "catalog.example,*.internal.example" (origin.h); NULL: on the loopback none, else any. */
     const char *allowed_hosts;
     /* NULL, or where to write {"api":"http://..","admin":"http://..","pid":N} when ready. */
@@ -110,7 +111,7 @@ uint16_t server_port(const struct server *server);
 uint16_t server_admin_port(const struct server *server);
 /* The bearer token for this process's own worker: a secret, and new with each start. */
 const char *server_worker_token(const struct server *server);
-/* Whether it has started and knows a leader, so that clients can write. */
+/* Whether it has started, knows a leader and has its role, so that clients can write. */
 bool server_has_leader(const struct server *server);
 /* True once the node has failed: the process should exit with an error. */
 bool server_has_failed(const struct server *server);

@@ -19,7 +19,7 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-enum { FILES = 3, ERROR_MAX = 200, KEEP_CAPACITY = 1 << 20 };
+enum { FILES = 4, ERROR_MAX = 200, KEEP_CAPACITY = 1 << 20 };
 
 struct stamp {
     struct timespec changed;
@@ -31,7 +31,9 @@ struct tls_context {
     enum tls_role role;
     BIO_METHOD *method;
     struct log *log;
-    char *paths[FILES];   /* CA (may be NULL), certificate, key */
+    char *paths[FILES]; /* CA (may be NULL), certificate, key, revocations (may be NULL) */
+    uint32_t ciphers;
+    bool needs_1_3;
     pthread_mutex_t lock; /* for the members below */
     SSL_CTX *ssl;
     struct stamp stamps[FILES];
@@ -179,15 +181,74 @@ static int choose_protocol(SSL *ssl, const unsigned char **out, unsigned char *o
     return SSL_TLSEXT_ERR_OK;
 }
 
+/* For TLS 1.2: forward secrecy and AEAD, as HTTP/2 demands (RFC 9113 §9.2.2). */
+static const struct {
+    const char *name;
+    const char *in_openssl;
+} ciphers[] = {
+    {"TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384", "ECDHE-ECDSA-AES256-GCM-SHA384"},
+    {"TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384", "ECDHE-RSA-AES256-GCM-SHA384"},
+    {"TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256", "ECDHE-ECDSA-AES128-GCM-SHA256"},
+    {"TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256", "ECDHE-RSA-AES128-GCM-SHA256"},
+    {"TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256", "ECDHE-ECDSA-CHACHA20-POLY1305"},
+    {"TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256", "ECDHE-RSA-CHACHA20-POLY1305"},
+    {"TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305", "ECDHE-ECDSA-CHACHA20-POLY1305"},
+    {"TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305", "ECDHE-RSA-CHACHA20-POLY1305"},
+};
+
+uint32_t tls_cipher(struct str name)
+{
+    for (size_t i = 0; i < COUNTOF(ciphers); i++)
+        if (str_is(name, ciphers[i].name))
+            return UINT32_C(1) << i;
+    return 0;
+}
+
+static void set_ciphers(SSL_CTX *ssl, uint32_t chosen)
+{
+    char list[COUNTOF(ciphers) * 32] = "";
+    for (size_t i = 0, size = 0; i < COUNTOF(ciphers); i++)
+        if (chosen == 0 || (chosen >> i & 1) != 0)
+            size +=
+                (size_t)snprintf(list + size, sizeof(list) - size, "%s:", ciphers[i].in_openssl);
+    (void)SSL_CTX_set_cipher_list(ssl, list);
+}
+
+/* For each certificate of a chain. OpenSSL's own check would refuse every client as soon as a list
+ * is out of date, and those of authorities without a list. */
+static int check_revocation(int is_valid, X509_STORE_CTX *chain)
+{
+    const STACK_OF(X509_OBJECT) *all = X509_STORE_get0_objects(X509_STORE_CTX_get0_store(chain));
+    for (int i = 0; is_valid == 1 && i < sk_X509_OBJECT_num(all); i++) {
+        X509_CRL *list = X509_OBJECT_get0_X509_CRL(sk_X509_OBJECT_value(all, i));
+        if (list != NULL &&
+            X509_CRL_get0_by_cert(list, NULL, X509_STORE_CTX_get_current_cert(chain)) == 1) {
+            X509_STORE_CTX_set_error(chain, X509_V_ERR_CERT_REVOKED);
+            return 0;
+        }
+    }
+    return is_valid;
+}
+
+static status load_revocations(SSL_CTX *ssl, const char *path, struct diag *diag)
+{
+    X509_LOOKUP *files = X509_STORE_add_lookup(SSL_CTX_get_cert_store(ssl), X509_LOOKUP_file());
+    if (files == NULL || (X509_load_crl_file(files, path, X509_FILETYPE_PEM) <= 0 &&
+                          X509_load_crl_file(files, path, X509_FILETYPE_ASN1) <= 0))
+        return FAIL(diag, INVALID, "could not use %s as a revocation list: %s", path, file_error());
+    SSL_CTX_set_verify(ssl, SSL_CTX_get_verify_mode(ssl), check_revocation);
+    return OK;
+}
+
 static void set_rules(const struct tls_context *context, SSL_CTX *ssl)
 {
     if (context->role == TLS_PEER) {
         (void)SSL_CTX_set_min_proto_version(ssl, TLS1_3_VERSION);
         SSL_CTX_set_verify(ssl, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
     } else {
-        (void)SSL_CTX_set_min_proto_version(ssl, TLS1_2_VERSION);
-        /* For TLS 1.2: forward secrecy and AEAD, as HTTP/2 demands (RFC 9113 §9.2.2). */
-        (void)SSL_CTX_set_cipher_list(ssl, "ECDHE+AESGCM:ECDHE+CHACHA20");
+        (void)SSL_CTX_set_min_proto_version(ssl,
+                                            context->needs_1_3 ? TLS1_3_VERSION : TLS1_2_VERSION);
+        set_ciphers(ssl, context->ciphers);
         SSL_CTX_set_verify(ssl, context->paths[0] == NULL ? SSL_VERIFY_NONE : SSL_VERIFY_PEER,
                            NULL);
         SSL_CTX_set_alpn_select_cb(ssl, choose_protocol, NULL);
@@ -215,7 +276,7 @@ static status load_files(SSL_CTX *ssl, char *const paths[FILES], struct diag *di
     if (SSL_CTX_check_private_key(ssl) != 1)
         return FAIL(diag, INVALID, "cannot use %s with %s: the key is another certificate's",
                     paths[2], paths[1]);
-    return OK;
+    return paths[3] == NULL ? OK : load_revocations(ssl, paths[3], diag);
 }
 
 static void take_stamps(const struct tls_context *context, struct stamp out[FILES])
@@ -298,7 +359,7 @@ int64_t tls_context_expiry_s(struct tls_context *context)
 
 static bool copy_paths(struct tls_context *context, const struct tls_files *files)
 {
-    const char *const paths[FILES] = {files->ca, files->cert, files->key};
+    const char *const paths[FILES] = {files->ca, files->cert, files->key, files->revoked};
     for (int i = 0; i < FILES; i++) {
         if (paths[i] == NULL)
             continue;
@@ -320,6 +381,8 @@ status tls_context_open(const struct tls_files *files, enum tls_role role, struc
         return FAIL(diag, NOMEM, "could not allocate a TLS context");
     (void)pthread_mutex_init(&context->lock, NULL);
     context->role = role;
+    context->ciphers = files->ciphers;
+    context->needs_1_3 = files->needs_1_3;
     context->log = log;
     context->method = make_method();
     status result = OK;

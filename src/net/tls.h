@@ -19,12 +19,20 @@ enum tls_role {
     TLS_API
 };
 
-/* PEM files. */
+/* PEM files, and what else is demanded of the other side. */
 struct tls_files {
     const char *ca;   /* the authorities of the other side; may be NULL for TLS_API */
     const char *cert; /* this node's, followed by intermediate ones if any */
     const char *key;
+    /* These are for TLS_API. */
+    const char *revoked; /* revocation lists in PEM, or one in DER; NULL: none. Their signatures
+                          * and dates are not checked */
+    uint32_t ciphers;    /* of TLS 1.2: a set of tls_cipher; 0: all */
+    bool needs_1_3;
 };
+
+/* The bit of a cipher suite with IANA's or Go's name; 0: it is none that tarn offers in TLS 1.2. */
+uint32_t tls_cipher(struct str name);
 
 struct tls_context; /* any thread */
 /* The paths are copied, `log` is kept (NULL: none). INVALID: files that cannot be used; NOMEM. */

@@ -160,8 +160,9 @@ def test_flags_that_are_refused(target: harness.Target) -> None:
                 ([f"--listen-peer-urls={member.url},{member.peer}"], "one URL"),
                 ([secure], "--cert-file"),
                 ([secure, "--auto-tls", "--client-cert-auth"], "--trusted-ca-file"),
-                (["--client-crl-file", "x"], "revocation"), (["--force-new-cluster"], "restore"),
-                (["--tls-min-version=TLS1.3"], "tls-min-version"),
+                (["--peer-crl-file", "x"], "revocation"), (["--force-new-cluster"], "restore"),
+                (["--tls-min-version=TLS1.1"], "tls-min-version"),
+                (["--cipher-suites=TLS_RSA_WITH_AES_128_CBC_SHA"], "none of"),
                 (["--config-file", file], "peer-cert-allowed-cn"),
                 (["--election-timeout=soon"], "not a time"), (["--pre-vote=yes"], "true or false"),
                 (["--nonsense"], "no flag"), (["--name"], "needs a value")):

@@ -13,7 +13,7 @@ from typing import Any
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
-from harness import PATIENCE_S, Group, Node, expect, wait_for
+from harness import PATIENCE_S, Node, expect, wait_for
 
 HOSTS = ("127.0.0.1", "127.0.0.2", "127.0.0.3")
 PEM = serialization.Encoding.PEM
@@ -22,7 +22,8 @@ DAY = datetime.timedelta(days=1)
 
 
 def _name(common: str) -> x509.Name:
-    return x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, common)])
+    kind = x509.NameOID.ORGANIZATION_NAME if common == "nameless" else x509.NameOID.COMMON_NAME
+    return x509.Name([x509.NameAttribute(kind, common)])
 
 
 class Authority:
@@ -52,6 +53,23 @@ class Authority:
             x509.ExtendedKeyUsage([SERVES, CONNECTS]),
             x509.SubjectAlternativeName([x509.IPAddress(ipaddress.ip_address(h)) for h in HOSTS]))
 
+    def revoke(self, encoding: serialization.Encoding, *names: str) -> str:
+        """Replaces the revocation list, with one that is out of date; its file."""
+        builder = x509.CertificateRevocationListBuilder(_name("ca"), self.now - DAY, self.now - DAY)
+        for name in names:
+            cert = x509.load_pem_x509_certificate((self.folder / f"{name}.crt").read_bytes())
+            builder = builder.add_revoked_certificate(
+                x509.RevokedCertificateBuilder(cert.serial_number, self.now - DAY).build())
+        (self.folder / "new").write_bytes(
+            builder.sign(self.key, hashes.SHA256()).public_bytes(encoding))
+        return str((self.folder / "new").replace(self.folder / "crl"))
+
+    def flags(self, node: Node) -> list[str]:
+        """Those of a node whose clients need a certificate."""
+        cert, key = self.node(node.name)
+        return [f"--listen-client-urls=https://127.0.0.1:{node.api}", f"--cert-file={cert}",
+                f"--key-file={key}", f"--trusted-ca-file={self.ca}"]
+
     def client(self, name: str | None = None) -> ssl.SSLContext:
         """Trusts the authority; with a name it also shows a certificate."""
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -78,9 +96,9 @@ def until_serving(node: Node) -> Node:
     return node
 
 
-def alone(group: Group, *flags: str) -> Node:
-    """A cluster of one that serves."""
-    return until_serving(start(group.node(f"n{len(group.nodes)}"), *flags))
+def cluster_flag(nodes: list[Node]) -> str:
+    """Lists the nodes of a new cluster."""
+    return "--initial-cluster=" + ",".join(f"{n.name}=http://127.0.0.1:{n.peer}" for n in nodes)
 
 
 def ask(url: str, tls: ssl.SSLContext | None = None, body: Any = None,

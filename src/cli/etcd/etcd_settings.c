@@ -118,15 +118,34 @@ static bool is_local(const char *address)
 
 /* --- clients --- */
 
+/* To offer fewer suites than the list allows is safe. Among nodes tarn uses TLS 1.3, where the list
+ * has no effect in etcd either. */
+static status map_tls_rules(const struct mapping *map)
+{
+    struct tls_files *tls = &map->settings->server.tls;
+    struct str version = str_from(etcd_flag(map->flags, "tls-min-version"));
+    struct str suites = str_from(etcd_flag(map->flags, "cipher-suites"));
+    struct str name;
+    bool is_limited = suites.size > 0;
+    tls->needs_1_3 = str_is(version, "TLS1.3");
+    if (version.size > 0 && !tls->needs_1_3 && !str_is(version, "TLS1.2"))
+        return wrong_value(map, "tls-min-version", "TLS1.2 or TLS1.3");
+    while (suites.size > 0 && str_split(&suites, ',', &name))
+        tls->ciphers |= tls_cipher(str_trim(name));
+    if (is_limited && tls->ciphers == 0 && !tls->needs_1_3)
+        return advise(
+            map, FAIL(map->diag, USAGE, "tarn offers none of the --cipher-suites"),
+            "add one with ECDHE, and AES-GCM or ChaCha20; or set --tls-min-version=TLS1.3");
+    tls->revoked = etcd_flag(map->flags, "client-crl-file");
+    return OK;
+}
+
 static status map_client_tls(const struct mapping *map, bool has_tls)
 {
     static const char *const all[] = {"cert-file", "key-file", "trusted-ca-file",
                                       "client-cert-auth", "auto-tls"};
     const struct tls_files *tls = &map->settings->server.tls;
-    const char *version = etcd_flag(map->flags, "tls-min-version");
-    if (version != NULL && strcmp(version, "TLS1.2") != 0)
-        return advise(map, FAIL(map->diag, USAGE, "tarn cannot follow --tls-min-version"),
-                      "leave the flag out if TLS 1.2 will do");
+    TRY(map_tls_rules(map));
     for (size_t i = 0; !has_tls && i < COUNTOF(all); i++)
         etcd_flag_ignore(map->flags, all[i]);
     if (!has_tls)
@@ -138,6 +157,7 @@ static status map_client_tls(const struct mapping *map, bool has_tls)
         return FAIL(map->diag, USAGE, "an https URL needs --cert-file and --key-file");
     if (tls->ca == NULL && etcd_flag_is_on(map->flags, "client-cert-auth"))
         return FAIL(map->diag, USAGE, "--client-cert-auth needs --trusted-ca-file");
+    map->settings->server.certificates_name_users = etcd_flag_is_on(map->flags, "client-cert-auth");
     return OK;
 }
 
@@ -415,7 +435,9 @@ static status map_log(const struct mapping *map)
     bool is_above = str_is(str_from(level), "panic") || str_is(str_from(level), "fatal");
     TRY(set(map, "log-level", "log-level", is_above ? "error" : level));
     return set(map, "log-format", "log-format",
-               str_is(str_from(format), "console") ? "text" : format);
+               format == NULL                   ? "json"
+               : strcmp(format, "console") == 0 ? "text"
+                                                : format);
 }
 
 status etcd_settings_apply(struct etcd_flags *flags, struct settings *settings)
