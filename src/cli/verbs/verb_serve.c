@@ -57,12 +57,18 @@ static bool wait_for_end(struct server *server, struct child_worker *worker, str
     return false;
 }
 
+/* A log in JSON has no other lines, also on a terminal. */
+static bool speaks_to_person(struct cli *cli, const struct settings *settings)
+{
+    return isatty(fileno(cli->err)) == 1 && settings->log_format != LOG_FORMAT_JSON;
+}
+
 static void say_hello(struct cli *cli, const struct settings *settings, const struct server *server)
 {
     const char *host = settings->listen.host;
     const char *scheme = server_scheme(&settings->server);
     bool brackets = strchr(host, ':') != NULL;
-    if (isatty(fileno(cli->err)) != 1)
+    if (!speaks_to_person(cli, settings))
         return;
     fprintf(cli->err,
             "tarn " TARN_VERSION " serves %s://%s%s%s:%u (health: %s://%s:%u/readyz)  "
@@ -86,7 +92,7 @@ static int run_server(struct cli *cli, struct settings *settings, struct log *lo
     bool asked = wait_for_end(server, &worker, is_etcd ? log : NULL);
     notify_manager("STOPPING=1");
     signals_watch_second();
-    if (asked && isatty(fileno(cli->err)) == 1)
+    if (asked && speaks_to_person(cli, settings))
         fputs("stopping; press Ctrl-C again to stop at once\n", cli->err);
     server_retire(server);
     child_worker_end(&worker);

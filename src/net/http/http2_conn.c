@@ -315,10 +315,21 @@ static bool may_end(const struct http_conn *conn, uint64_t now_ms)
             (is_idle && http__conn_is_quiet(conn, h2->active_ms, QUIET_MS)));
 }
 
+static bool is_left_behind(const struct http_conn *conn, uint64_t now_ms)
+{
+    for (const struct http2_stream *stream = conn->h2->streams; stream != NULL;
+         stream = stream->next)
+        if (stream->exchange.live == NULL || stream->is_held ||
+            !http__conn_is_left_behind(conn, stream->window_ms, now_ms))
+            return false;
+    return conn->h2->streams != NULL;
+}
+
 static void sweep(struct http_conn *conn, uint64_t now_ms)
 {
     struct http2 *h2 = conn->h2;
-    if (conn->write_pending && http__conn_is_too_slow(conn, now_ms)) {
+    if ((conn->write_pending && http__conn_is_too_slow(conn, now_ms)) ||
+        is_left_behind(conn, now_ms)) {
         http__count_rejected(conn->loop->server, "slow_reader");
         http__conn_abort(conn);
         return;

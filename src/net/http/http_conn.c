@@ -169,11 +169,21 @@ bool http__conn_is_quiet(const struct http_conn *conn, uint64_t since_ms, uint64
             recv(fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) <= 0);
 }
 
+bool http__conn_is_left_behind(const struct http_conn *conn, uint64_t ended_ms, uint64_t now_ms)
+{
+    enum { REST_MS = 1000 };
+    return conn->loop->phase >= LOOP_DRAINS &&
+           now_ms >= u64_max(ended_ms, conn->loop->drained_ms) + REST_MS;
+}
+
 void http__conn_sweep(struct http_conn *conn, uint64_t now_ms)
 {
     if (conn->state == CONN_LINGER) {
         if (now_ms - conn->since_ms >= conn->loop->server->limits.linger_timeout_ms)
             http__conn_abort(conn);
+    } else if (conn->state == CONN_WRITING && conn->exchange.live != NULL &&
+               http__conn_is_left_behind(conn, conn->since_ms, now_ms)) {
+        http__conn_abort(conn);
     } else if (conn->state != CONN_CLOSED) {
         conn->protocol->sweep(conn, now_ms);
         if (conn->tls != NULL && conn->state != CONN_CLOSED)

@@ -202,7 +202,8 @@ struct http_loop {
     bool is_running;   /* has a thread */
     bool has_own_post; /* the inbox has a post of this thread, without a wake-up */
     enum loop_phase phase;
-    bool is_draining; /* phase >= LOOP_RETIRES */
+    uint64_t drained_ms; /* when LOOP_DRAINS began, uv_now time */
+    bool is_draining;    /* phase >= LOOP_RETIRES */
     bool handles_closed;
     char date[64];
     uint64_t date_ms; /* when `date` was made, uv_now time; 0: never */
@@ -243,6 +244,9 @@ void *http__context_of(const struct http_conn *conn);
 
 /* http_conn.c */
 void http__conn_enter(struct http_conn *conn, enum conn_state state);
+/* Whether a drain has waited long enough for a client to read the rest of an exchange that stayed
+ * open and has ended at `ended_ms`. The client resumes it elsewhere in any case. */
+bool http__conn_is_left_behind(const struct http_conn *conn, uint64_t ended_ms, uint64_t now_ms);
 /* Begins or stops to read the socket. */
 void http__conn_want_input(struct http_conn *conn, bool wanted);
 void http__conn_sweep(struct http_conn *conn, uint64_t now_ms);

@@ -95,6 +95,7 @@ static void enter_phase(struct http_loop *loop, enum loop_phase phase)
     if (before < LOOP_RETIRES)
         each_conn(loop, give_notice);
     if (before < LOOP_DRAINS && phase >= LOOP_DRAINS) {
+        loop->drained_ms = uv_now(&loop->uv);
         (void)uv_timer_start(&loop->sweep, on_sweep, 0, SWEEP_MS_MIN);
         for (size_t i = 0; i < loop->server->port_count; i++)
             stop_listening(&loop->sockets[i]);

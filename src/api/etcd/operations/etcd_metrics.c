@@ -99,6 +99,11 @@ static void write_node(struct scrape *self)
     write_samples(&self->text, samples, COUNTOF(samples));
     write_head(&self->text, "etcd_server_version", "gauge", "The version of etcd's API; always 1.");
     buf_str(&self->text, STR("etcd_server_version{server_version=\"" ETCD_VERSION "\"} 1\n"));
+    write_head(&self->text, "etcd_cluster_version", "gauge", "The same without its last part.");
+    buf_printf(&self->text, "etcd_cluster_version{cluster_version=\"%.*s\"} 1\n",
+               (int)str_rfind(STR(ETCD_VERSION), '.'), ETCD_VERSION);
+    write_head(&self->text, "etcd_server_id", "gauge", "The id of this member; always 1.");
+    buf_printf(&self->text, "etcd_server_id{server_id=\"%" PRIx64 "\"} 1\n", node->node_id);
 }
 
 static void write_renamed(struct scrape *self)

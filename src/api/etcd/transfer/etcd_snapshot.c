@@ -8,6 +8,7 @@
  */
 #include "api/etcd/etcd_call.h"
 #include "api/etcd/etcd_stream.h"
+#include "api/etcd/operations/etcd_operations.h"
 #include "api/etcd/transfer/etcd_file.h"
 #include "api/pool_job.h"
 
@@ -18,12 +19,13 @@ static const uint64_t patience_ns = UINT64_C(30000000000);
 struct response {
     uint64_t remaining_bytes;
     struct str blob;
+    struct str version;
 };
 static const struct wire_message request = WIRE_EMPTY("etcdserverpb.SnapshotRequest");
 #define WIRE_TYPE struct response
 static const struct wire_message response = WIRE_TABLE(
     "etcdserverpb.SnapshotResponse", WIRE_FIELD(2, UINT64, remaining_bytes, "remaining_bytes"),
-    WIRE_FIELD(3, BYTES, blob, "blob"));
+    WIRE_FIELD(3, BYTES, blob, "blob"), WIRE_FIELD(4, STRING, version, "version"));
 #undef WIRE_TYPE
 
 struct sending {
@@ -113,7 +115,8 @@ static void send_piece(struct etcd_stream *stream, uint64_t now_ns)
     if (sending->deadline_ns == 0 && rest->size > 0)
         sending->deadline_ns = now_ns + patience_ns;
     while (rest->size > 0 && etcd_stream_has_room(stream)) {
-        struct response message = {.blob = {rest->data, u64_min(rest->size, MESSAGE_BYTES)}};
+        struct response message = {.blob = {rest->data, u64_min(rest->size, MESSAGE_BYTES)},
+                                   .version = STR(ETCD_VERSION)};
         *rest = str_from_pos(*rest, message.blob.size);
         message.remaining_bytes = sending->piece.remaining + rest->size;
         sending->deadline_ns += message.blob.size * 1000;
