@@ -91,8 +91,11 @@ struct world_node {
     status fetch_result;
     bool was_damaged; /* by the nemesis, as far as the replica has not said otherwise */
     bool saw_damage;
-    uint32_t restores;    /* of fetched snapshots */
-    struct world_wal wal; /* what its log must give back */
+    uint32_t restores;         /* of fetched snapshots */
+    struct world_wal wal;      /* what its log must give back */
+    struct node_change change; /* that the operator makes for it */
+    bool is_changing;
+    uint64_t place_id; /* that the operator was told for this disk; 0: none */
 };
 
 struct world_link {
@@ -251,6 +254,11 @@ void world_round(struct world *world, struct world_node *node);
 void world_event(struct world *world, struct sim_event *event);
 void world_connect(struct world *world, uint32_t a, uint32_t b);
 void world_disconnect(struct world *world, uint32_t a, uint32_t b);
+
+/* world_members.c */
+/* `node` can reach a node that waits for a cluster. */
+void world_greet(struct world *world, struct world_node *node, struct world_node *fresh);
+void world_check_place(struct world *world, const struct world_node *node);
 
 /* world_wal.c */
 /* The job is durable. */

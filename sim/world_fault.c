@@ -312,6 +312,7 @@ void world_live(struct world *world)
         world_fail(world, "liveness", "%s within 300 election timeouts after the faults", what);
     for (uint32_t i = 0; i < world->nodes; i++) {
         world_check_list(world, &world->node[i]);
+        world_check_place(world, &world->node[i]);
         if (world->catalog != NULL)
             world_catalog_check(world, &world->node[i]);
     }

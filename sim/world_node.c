@@ -393,6 +393,7 @@ void world_lose_disk(struct world *world, struct world_node *node)
     world_wal_forget(node);
     node->sim = env_sim_create(prng_u64(&world->prng));
     node->was_damaged = false;
+    node->place_id = 0;
     world_schedule(world, 100 * MS, (struct sim_event){.type = WORLD_RESTART, .slot = node->slot});
 }
 

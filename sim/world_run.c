@@ -75,17 +75,12 @@ static void hello(struct world *world)
         struct world_node *fresh = &world->node[i];
         if (!fresh->up || replica_has_cluster(fresh->replica))
             continue;
-        struct replica_member member = {.id = fresh->id};
-        (void)snprintf(member.name, sizeof(member.name), "%s", fresh->name);
-        (void)snprintf(member.peer_address, sizeof(member.peer_address), "%s", fresh->address);
-        (void)snprintf(member.api_address, sizeof(member.api_address), "%s", fresh->address);
         for (uint32_t k = 0; k < world->nodes; k++) {
             struct world_node *node = &world->node[k];
             if (k == i || !node->up || !replica_has_cluster(node->replica) ||
                 world->links[i][k].cut || world->links[k][i].cut)
                 continue;
-            replica_peer_connected(node->replica, fresh->id, fresh->wire_version);
-            replica_peer_fresh(node->replica, &member, true);
+            world_greet(world, node, fresh);
             world_round(world, node);
         }
     }

@@ -69,11 +69,13 @@ static bool is_member(const struct autopilot_view *view, uint64_t id)
 
 static struct autopilot_step add_fresh(const struct autopilot_view *view)
 {
-    for (size_t i = 0; i < view->fresh_count && view->member_count < AUTOPILOT_MEMBERS_MAX; i++) {
+    for (size_t i = 0; i < view->fresh_count; i++) {
         const struct autopilot_fresh *fresh = &view->fresh[i];
         bool replaces = namesake(view, fresh->name, fresh->id, true) != NULL;
         bool name_is_taken = namesake(view, fresh->name, fresh->id, false) != NULL;
-        if (!is_member(view, fresh->id) && !name_is_taken && (fresh->is_listed || replaces))
+        bool has_room = view->member_count < AUTOPILOT_MEMBERS_MAX;
+        bool belongs = fresh->has_place || (has_room && (fresh->is_listed || replaces));
+        if (!is_member(view, fresh->id) && !name_is_taken && belongs)
             return (struct autopilot_step){AUTOPILOT_ADD, fresh->id};
     }
     return (struct autopilot_step){AUTOPILOT_NOTHING, 0};

@@ -9,8 +9,9 @@
  *      one, its name is in the static list, or it replaces a silent member of the same name; but
  *      not if it was added to stay a learner
  *   2. a silent member is removed if a living voter has the same name
- *   3. a fresh node that waits for a cluster is added as a learner, if its name is in the static
- *      list or equals that of a silent member, and no living member has that name
+ *   3. a fresh node that waits for a cluster is added as a learner, if a place is reserved for its
+ *      address, or its name is in the static list or equals that of a silent member; but not if a
+ *      living member has that name
  *   4. a voter that was silent for dead_after is removed if the others are a majority that could
  *      lose one more
  * No change is made while the configuration is joint or not committed.
@@ -36,6 +37,7 @@ struct autopilot_fresh {
     uint64_t id;
     char name[AUTOPILOT_NAME_MAX];
     bool is_listed;
+    bool has_place; /* it replaces an unstarted member, so it needs no room */
 };
 
 struct autopilot_view {

@@ -133,7 +133,11 @@ enum node_change_kind {
     NODE_ADD_LEARNER, /* name and peer_address of a node that waits; its id if known, else 0 */
     NODE_PROMOTE,
     NODE_REMOVE,
-    NODE_TRANSFER /* moves the leadership to `id`; 0: to the most advanced voter */
+    NODE_TRANSFER, /* moves the leadership to `id`; 0: to the most advanced voter */
+    /* Adds an unstarted member and sets `id`. The fresh node that reports `peer_address`, now or
+     * later, takes its place, and has `id` as its public id. */
+    NODE_RESERVE,
+    NODE_MOVE /* gives a member another `peer_address` */
 };
 /* The role that a learner was added for. It is stored with the member, so that every leader has it.
  * The numbers are on disk. */
@@ -144,8 +148,8 @@ enum node_wish {
 };
 struct node_change {
     enum node_change_kind kind;
-    enum node_wish wish; /* ADD_LEARNER */
-    uint64_t id;
+    enum node_wish wish; /* ADD_LEARNER, RESERVE */
+    uint64_t id;         /* a member's id or its public id */
     /* of the new member; for other changes, the member's name or id if `id` is 0 */
     struct str name;
     struct str peer_address;
@@ -275,6 +279,7 @@ struct node_status {
     uint64_t snapshot_index;
     uint64_t node_id;
     uint64_t leader_id; /* 0: unknown */
+    bool has_peer_tls;
     bool is_leader;
     bool is_waiting;        /* it waits for a cluster to adopt it */
     int64_t clock_ahead_ms; /* this node's clock minus the log's time */
@@ -286,18 +291,22 @@ struct node_status {
     char waits_for[320]; /* why it has no leader, and what to do; "" when it has one */
     struct node_member_status {
         uint64_t id;
-        uint8_t roles; /* RAFT_VOTER ... */
+        uint64_t public_id; /* the id of the place that it took (NODE_RESERVE), else `id` */
+        uint8_t roles;      /* RAFT_VOTER ... */
+        uint8_t wish;       /* enum node_wish */
+        bool is_unstarted;  /* a place that no node has taken yet */
         char name[64];
         char peer_address[256];
         char api_address[256];
         bool is_self;
-        bool connected;  /* and its messages arrive */
-        bool disk_full;  /* it could not accept writes as leader */
-        bool log_stands; /* its log is stalled: it acknowledges nothing now */
-        bool is_behind;  /* so far that others would have to wait for it */
-        uint64_t match;  /* this and the next two: only on the leader */
+        bool connected;           /* and its messages arrive */
+        bool disk_full;           /* it could not accept writes as leader */
+        bool log_stands;          /* its log is stalled: it acknowledges nothing now */
+        bool is_behind;           /* so far that others would have to wait for it */
+        uint8_t progress;         /* enum raft_progress_state; only on the leader */
+        uint32_t connected_for_s; /* without a loss */
+        uint64_t match;           /* this and the next: only on the leader */
         uint64_t silent_ns;
-        uint8_t progress; /* enum raft_progress_state */
     } members[16];
     size_t member_count;
     bool is_joint;

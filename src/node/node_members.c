@@ -46,6 +46,22 @@ static bool is_own_place(const struct node *node, const char *name)
     return name[0] != '\0' && strcmp(name, node->form.self) == 0;
 }
 
+/* Fills at most two entries. A moved member is dialed at its former address too, so that a move
+ * cannot cut it off. An unstarted one is whichever fresh node waits at the address. */
+static size_t dials_of(struct node *node, const struct replica_member *member,
+                       struct peer_member *out)
+{
+    uint64_t id = replica_member_is_unstarted(member) ? 0 : member->id;
+    if (member->id == replica_id(node->replica) || member->peer_address[0] == '\0' ||
+        is_own_place(node, member->name))
+        return 0;
+    out[0] = (struct peer_member){id, member->name, address_of(node, member)};
+    if (member->former_address[0] == '\0' || strcmp(member->former_address, out[0].address) == 0)
+        return 1;
+    out[1] = (struct peer_member){id, member->name, member->former_address};
+    return 2;
+}
+
 /* Gives the transport the addresses of all members, and of the nodes of the static list that are no
  * members yet. These have no id, so the transport recognizes them by their names. */
 void node__tell_members(struct node *node, const struct replica_member *members, size_t count)
@@ -61,11 +77,8 @@ void node__tell_members(struct node *node, const struct replica_member *members,
         count = known == NULL ? 0 : replica_members(node->replica, known, RAFT_MEMBERS_MAX);
         members = known;
     }
-    for (size_t i = 0; i < count && told < COUNTOF(all); i++)
-        if (members[i].id != replica_id(node->replica) && members[i].peer_address[0] != '\0' &&
-            !is_own_place(node, members[i].name))
-            all[told++] =
-                (struct peer_member){members[i].id, members[i].name, address_of(node, &members[i])};
+    for (size_t i = 0; i < count && told + 2 <= COUNTOF(all); i++)
+        told += dials_of(node, &members[i], &all[told]);
     for (size_t i = 0; i < node->form.count && told < COUNTOF(all); i++) {
         const struct form_peer *peer = &node->form.peers[i];
         if (strcmp(peer->name, node->form.self) != 0 && !has_peer(all, told, peer))

@@ -241,17 +241,25 @@ static void describe_member(const struct replica *replica, const struct raft_mem
     struct replica_member known;
     struct raft_progress progress;
     struct replica_standing standing = replica__standing(replica, member->id);
+    const struct replica_peer *peer =
+        replica__peer((struct replica *)(uintptr_t)replica, member->id, false);
     (void)replica__member_of(member, &known);
-    *out = (struct node_member_status){.id = member->id,
-                                       .roles = member->roles,
-                                       .is_self = member->id == replica->identity.node_id,
-                                       .connected = standing.is_up,
-                                       .disk_full = standing.disk_full,
-                                       .log_stands = standing.log_stands,
-                                       .is_behind = standing.is_behind};
+    *out =
+        (struct node_member_status){.id = member->id,
+                                    .public_id = known.place_id != 0 ? known.place_id : member->id,
+                                    .roles = member->roles,
+                                    .wish = known.wish,
+                                    .is_unstarted = replica_member_is_unstarted(&known),
+                                    .is_self = member->id == replica->identity.node_id,
+                                    .connected = standing.is_up,
+                                    .disk_full = standing.disk_full,
+                                    .log_stands = standing.log_stands,
+                                    .is_behind = standing.is_behind};
     (void)snprintf(out->name, sizeof(out->name), "%s", known.name);
     (void)snprintf(out->peer_address, sizeof(out->peer_address), "%s", known.peer_address);
     (void)snprintf(out->api_address, sizeof(out->api_address), "%s", known.api_address);
+    if (standing.is_up && peer != NULL && replica->now_ns > peer->found_ns)
+        out->connected_for_s = (uint32_t)((replica->now_ns - peer->found_ns) / 1000000000);
     if (!raft_progress_of(replica->raft, member->id, &progress))
         return;
     uint64_t heard = u64_max(progress.last_heard_ns, replica->leading_since_ns);
@@ -288,6 +296,7 @@ void replica_status(const struct replica *replica, struct node_status *out)
     out->digest = meta.digest;
     out->snapshot_index = replica->snapshot_index;
     out->node_id = replica->identity.node_id;
+    out->has_peer_tls = node->tls_cert.size > 0;
     out->is_waiting = !replica->started;
     out->diverged = replica->state_diverged;
     if (replica->clock.is_set)

@@ -35,7 +35,15 @@ struct replica_member {
     char name[REPLICA_NAME_MAX];
     char peer_address[REPLICA_ADDRESS_MAX]; /* host:port of the peer transport */
     char api_address[REPLICA_ADDRESS_MAX];
+    uint64_t place_id; /* that NODE_RESERVE gave out; 0: it was added in another way */
+    /* The address that it reported before NODE_MOVE, until it reports another one; else "". */
+    char former_address[REPLICA_ADDRESS_MAX];
 };
+
+static inline bool replica_member_is_unstarted(const struct replica_member *member)
+{
+    return member->place_id != 0 && member->place_id == member->id;
+}
 
 /* Entries [index, last] for a follower, which only the log on disk has. */
 struct replica_log_wish {

@@ -52,18 +52,23 @@ static uint32_t own_condition(const struct replica *replica)
            (log_stands(replica) ? (uint32_t)WIRE_LOG_STANDS : 0U);
 }
 
-static void tell(struct replica *replica, uint32_t condition)
+bool replica__condition_tell(struct replica *replica, uint64_t to)
 {
     struct wire_message message = {.type = WIRE_CONDITION,
-                                   .condition = condition,
+                                   .to = to,
+                                   .condition = replica->condition_told,
                                    .wall_ms = replica->env->ops->wall_ns(replica->env) / 1000000,
                                    .raft = {.log_index = raft_applied_index(replica->raft),
                                             .commit = raft_commit_index(replica->raft)}};
+    return replica__send(replica, &message);
+}
+
+static void tell_all(struct replica *replica)
+{
     for (size_t i = 0; i < replica->peer_count; i++) {
         const struct replica_peer *peer = &replica->peers[i];
-        message.to = peer->id;
         if (peer->connected && peer->version >= VERSION_CONDITION)
-            (void)replica__send(replica, &message);
+            (void)replica__condition_tell(replica, peer->id);
     }
 }
 
@@ -164,7 +169,7 @@ void replica__condition_round(struct replica *replica, uint64_t *deadline_ns)
     if (condition != replica->condition_told || replica->now_ns >= replica->condition_due_ns) {
         replica->condition_told = condition;
         replica->condition_due_ns = replica->now_ns + tell_pace_ns;
-        tell(replica, condition);
+        tell_all(replica);
     }
     /* This includes a leader that never gets ready, since it cannot apply its first entry. */
     if (condition != 0 && raft_role(replica->raft) == RAFT_LEADER &&

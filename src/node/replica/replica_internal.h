@@ -142,6 +142,9 @@ struct replica_peer {
     bool is_listed;
     bool unreachable;      /* a message to it was dropped and the core does not know yet */
     uint64_t connected_ns; /* 0: not since the start */
+    uint64_t found_ns;     /* the first connection since the last loss */
+    bool is_away;          /* a place is reserved for its address, but it cannot be reached */
+    bool was_turned_away;  /* from a place, and that was logged */
     struct replica_member member;
     char *partial; /* a message that comes in pieces; NULL: none */
     uint64_t partial_id;
@@ -418,6 +421,8 @@ struct replica_standing {
     bool is_behind;  /* far, so that others would have to wait for it */
 };
 struct replica_standing replica__standing(const struct replica *replica, uint64_t id);
+/* Reports this node's condition to one peer. False: there is no connection. */
+bool replica__condition_tell(struct replica *replica, uint64_t to);
 void replica__condition_received(struct replica *replica, const struct wire_message *message);
 /* Reports this node's condition to the others. A leader that cannot write transfers the
  * leadership. */

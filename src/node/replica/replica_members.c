@@ -3,9 +3,14 @@
  * replica_members.c - the members of the group, and changes of the membership.
  *
  * The consensus core knows ids and roles. Names and addresses are in each member's `info`: {format
- * u8 = 1, name, peer address, api address}, each text as {size varint, bytes}, and a wish u8 if it
- * is not 0; later versions may add more. Applying a configuration writes its payload under
- * "members" of the cluster's keys, so digest, snapshots and recovery include it.
+ * u8 = 1, name, peer address, api address, wish u8, place id varint, former address}, each text as
+ * {size varint, bytes}. The last two, or the last three, are left out if they are 0 and empty;
+ * later versions may add more. Applying a configuration writes its payload under "members" of the
+ * cluster's keys, so digest, snapshots and recovery include it.
+ *
+ * An unstarted member is a learner with an address, and with an id that no node has. One
+ * configuration replaces it by the fresh node at that address, which keeps its own id and has the
+ * other one as its place id. So an id still means one disk, and a place is taken only once.
  *
  * Only one change is in progress at a time: it is proposed and committed, and when voters change,
  * the joint configuration is left again. Before a configuration with a second member is proposed,
@@ -40,8 +45,13 @@ struct str replica__info_encode(const struct replica_member *member, struct buf 
     put_text(out, member->name);
     put_text(out, member->peer_address);
     put_text(out, member->api_address);
-    if (member->wish != NODE_WISH_NONE)
+    bool has_more = member->place_id != 0 || member->former_address[0] != '\0';
+    if (member->wish != NODE_WISH_NONE || has_more)
         buf_byte(out, (char)member->wish);
+    if (has_more) {
+        buf_varint(out, member->place_id);
+        put_text(out, member->former_address);
+    }
     return buf_view(out);
 }
 
@@ -67,7 +77,10 @@ bool replica__member_of(const struct raft_member *member, struct replica_member 
         !take_text(&in, out->api_address, sizeof(out->api_address)))
         return false;
     out->wish = cursor_left(&in) == 0 ? (uint8_t)NODE_WISH_NONE : cursor_u8(&in);
-    return true;
+    if (cursor_left(&in) == 0)
+        return true;
+    out->place_id = cursor_varint(&in);
+    return take_text(&in, out->former_address, sizeof(out->former_address));
 }
 
 static void copy_text(char *out, size_t capacity, struct str text)
@@ -93,6 +106,33 @@ static void describe_self(const struct replica *replica, struct replica_member *
     copy_text(out->name, sizeof(out->name), options->name);
     copy_text(out->peer_address, sizeof(out->peer_address), address);
     copy_text(out->api_address, sizeof(out->api_address), options->api_address);
+}
+
+static bool find_at(const struct replica *replica, struct str address, struct replica_member *out)
+{
+    const struct raft_config *config = raft_config_now(replica->raft);
+    for (size_t i = 0; i < config->count && address.size > 0; i++)
+        if (replica__member_of(&config->members[i], out) && str_is(address, out->peer_address))
+            return true;
+    return false;
+}
+
+/* The unstarted member whose place a fresh node may take. */
+static bool find_place(const struct replica *replica, const struct replica_member *fresh,
+                       struct replica_member *out)
+{
+    return find_at(replica, str_from(fresh->peer_address), out) && replica_member_is_unstarted(out);
+}
+
+/* The id of the member that has taken the place `id`, else `id` itself. */
+static uint64_t holder_of(const struct replica *replica, uint64_t id)
+{
+    const struct raft_config *config = raft_config_now(replica->raft);
+    struct replica_member member;
+    for (size_t i = 0; i < config->count && id != 0; i++)
+        if (replica__member_of(&config->members[i], &member) && member.place_id == id)
+            return member.id;
+    return id;
 }
 
 /* --- the row of members --- */
@@ -232,7 +272,8 @@ static status propose(struct replica *replica, const struct raft_config *target,
     return propose_encoded(replica, &next, diag);
 }
 
-/* Proposes a configuration in which the member has these roles, addresses and this wish. */
+/* Proposes a configuration in which the member has these roles, addresses and this wish. The
+ * unstarted member whose place it has is not in it. */
 static status propose_member(struct replica *replica, const struct replica_member *member,
                              struct diag *diag)
 {
@@ -243,6 +284,7 @@ static status propose_member(struct replica *replica, const struct replica_membe
     buf_init(&info, &arena, RAFT_MEMBER_INFO_MAX);
     struct str text = replica__info_encode(member, &info);
     status result = buf_finish(&info, "a member's addresses", diag);
+    raft_config_remove(&target, member->place_id);
     if (is_ok(result))
         result = raft_config_set(&target, member->id, member->roles, text, diag);
     if (is_ok(result))
@@ -346,7 +388,8 @@ static status find_meant(const struct replica *replica, struct node_change *chan
 static status accept_change(const struct replica *replica, struct node_change *change,
                             size_t waiting)
 {
-    bool by_text = change->kind != NODE_ADD_LEARNER && change->id == 0 && change->name.data != NULL;
+    bool adds = change->kind == NODE_ADD_LEARNER || change->kind == NODE_RESERVE;
+    bool by_text = !adds && change->id == 0 && change->name.data != NULL;
     if (waiting >= REPLICA_CHANGES_MAX)
         return FAIL(change->diag, EXHAUSTED, "too many changes are waiting");
     return by_text && replica->raft != NULL ? find_meant(replica, change) : OK;
@@ -375,12 +418,6 @@ void replica_change(struct replica *replica, struct node_change *change)
         tell_members(replica);
 }
 
-/* Whether it adds whichever node waits at an address. */
-static bool is_by_address(const struct node_change *change)
-{
-    return change->kind == NODE_ADD_LEARNER && change->id == 0 && change->name.size == 0;
-}
-
 static const struct replica_peer *find_fresh(const struct replica *replica,
                                              const struct node_change *change)
 {
@@ -389,9 +426,7 @@ static const struct replica_peer *find_fresh(const struct replica *replica,
         bool by_id = change->id != 0 && peer->id == change->id;
         bool by_name =
             change->id == 0 && change->name.size > 0 && str_is(change->name, peer->member.name);
-        bool by_address =
-            is_by_address(change) && str_is(change->peer_address, peer->member.peer_address);
-        if (peer->is_fresh && (by_id || by_name || by_address))
+        if (peer->is_fresh && (by_id || by_name))
             return peer;
     }
     return NULL;
@@ -412,19 +447,56 @@ static status begin_add(struct replica *replica, struct node_change *change)
     const struct replica_peer *peer = find_fresh(replica, change);
     if (change->id != 0 && raft_config_find(raft_config_now(replica->raft), change->id) != NULL)
         return FAIL(change->diag, ALREADY_EXISTS, "the node is a member already");
-    struct str name = peer != NULL ? str_from(peer->member.name) : change->name;
-    if (change->id == 0 && is_member_by_name(replica, name))
+    if (change->id == 0 && is_member_by_name(replica, change->name))
         return FAIL(change->diag, ALREADY_EXISTS, "a node of that name is a member already");
     if (peer == NULL)
         return FAIL(change->diag, EXHAUSTED,
                     "no node of that name that waits for a cluster has been reached yet");
     struct replica_member member = peer->member;
+    struct replica_member place;
     if (change->peer_address.size > 0)
         copy_text(member.peer_address, sizeof(member.peer_address), change->peer_address);
     if (change->api_address.size > 0)
         copy_text(member.api_address, sizeof(member.api_address), change->api_address);
     member.wish = (uint8_t)change->wish;
+    if (find_place(replica, &member, &place))
+        member.place_id = place.id;
     return propose_learner(replica, &member, change->diag);
+}
+
+static status check_address(const struct replica *replica, const struct node_change *change)
+{
+    struct replica_member other;
+    if (change->peer_address.size == 0 || change->peer_address.size >= REPLICA_ADDRESS_MAX)
+        return FAIL(change->diag, INVALID, "a member needs an address of at most 255 bytes");
+    if (find_at(replica, change->peer_address, &other) && other.id != change->id)
+        return FAIL(change->diag, ALREADY_EXISTS, "another member has that address");
+    return OK;
+}
+
+static status begin_reserve(struct replica *replica, struct node_change *change)
+{
+    struct replica_member place = {.wish = (uint8_t)change->wish};
+    change->id = (prng_u64(&replica->prng) >> 1 | 2) & ~UINT64_C(1); /* those of nodes are odd */
+    TRY(check_address(replica, change));
+    place.id = place.place_id = change->id;
+    copy_text(place.peer_address, sizeof(place.peer_address), change->peer_address);
+    return propose_learner(replica, &place, change->diag);
+}
+
+static status begin_move(struct replica *replica, const struct node_change *change)
+{
+    const struct raft_member *found = raft_config_find(raft_config_now(replica->raft), change->id);
+    struct replica_member member;
+    if (found == NULL || !replica__member_of(found, &member))
+        return FAIL(change->diag, NOT_FOUND, "node %016" PRIx64 " is not a member", change->id);
+    TRY(check_address(replica, change));
+    if (member.former_address[0] == '\0' && !replica_member_is_unstarted(&member))
+        memcpy(member.former_address, member.peer_address, sizeof(member.former_address));
+    if (str_is(change->peer_address, member.former_address))
+        member.former_address[0] = '\0';
+    copy_text(member.peer_address, sizeof(member.peer_address), change->peer_address);
+    return propose_member(replica, &member, change->diag);
 }
 
 static status begin_transfer(struct replica *replica, struct node_change *change)
@@ -441,11 +513,14 @@ static status begin(struct replica *replica, struct node_change *change)
 {
     if (change->diag != NULL)
         diag_reset(change->diag);
+    change->id = holder_of(replica, change->id);
     switch (change->kind) {
     case NODE_ADD_LEARNER: return begin_add(replica, change);
     case NODE_PROMOTE: return propose_voter(replica, change->id, change->diag);
     case NODE_REMOVE: return propose_removal(replica, change->id, change->diag);
     case NODE_TRANSFER: return begin_transfer(replica, change);
+    case NODE_RESERVE: return begin_reserve(replica, change);
+    case NODE_MOVE: return begin_move(replica, change);
     }
     return FAIL(change->diag, INVALID, "unknown change of the membership");
 }
@@ -545,17 +620,21 @@ static void fill_view(struct replica *replica, struct autopilot_view *view)
         view_member(replica, &config->members[i], &view->members[view->member_count++]);
     for (size_t i = 0; i < replica->peer_count; i++) {
         const struct replica_peer *peer = &replica->peers[i];
-        if (!peer->is_fresh || view->fresh_count == AUTOPILOT_FRESH_MAX)
+        struct replica_member place;
+        bool has_place = peer->is_fresh && find_place(replica, &peer->member, &place);
+        if (!peer->is_fresh || (has_place && peer->is_away) ||
+            view->fresh_count == AUTOPILOT_FRESH_MAX)
             continue;
         struct autopilot_fresh *fresh = &view->fresh[view->fresh_count++];
         fresh->id = peer->id;
         fresh->is_listed = peer->is_listed;
+        fresh->has_place = has_place;
         copy_text(fresh->name, sizeof(fresh->name), str_from(peer->member.name));
     }
 }
 
 /* A node that replaces a permanent learner becomes a permanent learner, too. */
-static uint8_t wish_of_place(const struct replica *replica, const char *name)
+static uint8_t wish_of_namesake(const struct replica *replica, const char *name)
 {
     const struct raft_config *config = raft_config_now(replica->raft);
     struct replica_member member;
@@ -569,8 +648,30 @@ static status add_by_itself(struct replica *replica, const struct replica_peer *
                             struct diag *diag)
 {
     struct replica_member member = peer->member;
-    member.wish = wish_of_place(replica, member.name);
+    struct replica_member place;
+    bool has_place = find_place(replica, &member, &place);
+    member.wish = has_place ? place.wish : wish_of_namesake(replica, member.name);
+    member.place_id = has_place ? place.id : 0;
     return propose_learner(replica, &member, diag);
+}
+
+/* No loss is reported for a fresh node after this node has stopped dialing it. So it may be long
+ * gone, and must not get a place that was reserved for its successor. */
+static void check_candidates(struct replica *replica)
+{
+    for (size_t i = 0; i < replica->peer_count; i++) {
+        struct replica_peer *peer = &replica->peers[i];
+        struct replica_member place;
+        if (!peer->is_fresh || !find_place(replica, &peer->member, &place))
+            continue;
+        peer->is_away = !replica__condition_tell(replica, peer->id);
+        if (peer->was_turned_away || !is_member_by_name(replica, str_from(peer->member.name)))
+            continue;
+        peer->was_turned_away = true;
+        LOG(replica->log, WARN, "cluster.name.taken",
+            "a new node has the name of a member; it cannot join while that member runs",
+            CSTR("name", peer->member.name), CSTR("peer_address", place.peer_address));
+    }
 }
 
 static void carry_out(struct replica *replica, struct autopilot_step step)
@@ -615,6 +716,15 @@ bool replica__is_joining(const struct replica *replica)
 
 /* --- addresses --- */
 
+/* A moved member that still reports its former address does not undo the move. */
+static void take_reported(struct replica_member *member, struct str address)
+{
+    if (address.size == 0 || str_is(address, member->former_address))
+        return;
+    copy_text(member->peer_address, sizeof(member->peer_address), address);
+    member->former_address[0] = '\0';
+}
+
 /* The addresses that a member reports; for this node, those of its settings. False: there are
  * none. */
 static bool said_by(struct replica *replica, const struct replica_member *known,
@@ -625,8 +735,8 @@ static bool said_by(struct replica *replica, const struct replica_member *known,
     *out = *known;
     if (known->id == replica->identity.node_id) {
         struct str address = own_address(replica);
-        if (address.size > 0 && !str_ends(address, STR(":0"))) /* any port: others know it */
-            copy_text(out->peer_address, sizeof(out->peer_address), address);
+        if (!str_ends(address, STR(":0"))) /* any port: others know it */
+            take_reported(out, address);
         if (options->api_address.size > 0)
             copy_text(out->api_address, sizeof(out->api_address), options->api_address);
         return str_is(options->name, known->name);
@@ -634,9 +744,7 @@ static bool said_by(struct replica *replica, const struct replica_member *known,
     if (peer == NULL || peer->is_fresh || !peer->connected || peer->member.id != known->id ||
         strcmp(peer->member.name, known->name) != 0)
         return false;
-    if (peer->member.peer_address[0] != '\0')
-        copy_text(out->peer_address, sizeof(out->peer_address),
-                  str_from(peer->member.peer_address));
+    take_reported(out, str_from(peer->member.peer_address));
     if (peer->member.api_address[0] != '\0')
         copy_text(out->api_address, sizeof(out->api_address), str_from(peer->member.api_address));
     return true;
@@ -645,6 +753,7 @@ static bool said_by(struct replica *replica, const struct replica_member *known,
 static bool has_moved(const struct replica_member *known, const struct replica_member *said)
 {
     return strcmp(known->peer_address, said->peer_address) != 0 ||
+           strcmp(known->former_address, said->former_address) != 0 ||
            strcmp(known->api_address, said->api_address) != 0;
 }
 
@@ -671,6 +780,7 @@ static void follow_moved_member(struct replica *replica)
 static void run_autopilot(struct replica *replica, uint64_t *deadline_ns)
 {
     if (replica->now_ns >= replica->autopilot_ns) {
+        check_candidates(replica);
         struct autopilot_view *view = ARENA_NEW(&replica->scratch, struct autopilot_view);
         struct autopilot_step step = {AUTOPILOT_NOTHING, 0};
         if (view != NULL) {
@@ -690,13 +800,10 @@ void replica__changes_round(struct replica *replica, uint64_t *deadline_ns)
 {
     struct node_change *change = replica->changes;
     bool alone = replica->options.node.peer_listen.size == 0;
-    bool dials_anybody = change != NULL && is_by_address(change);
     if (change != NULL)
         advance(replica, change);
     else if (!alone && raft_is_ready(replica->raft))
         run_autopilot(replica, deadline_ns);
-    if (dials_anybody && replica->changes != change)
-        tell_members(replica);
     if (replica->changes != NULL)
         *deadline_ns = u64_min(*deadline_ns, replica->now_ns + replica->options.node.heartbeat_ns);
 }

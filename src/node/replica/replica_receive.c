@@ -194,6 +194,8 @@ void replica_peer_connected(struct replica *replica, uint64_t id, uint32_t wire_
     struct replica_peer *peer = replica__peer(replica, id, true);
     if (peer == NULL)
         return;
+    if (!peer->connected)
+        peer->found_ns = replica__now(replica);
     peer->connected = true;
     peer->version = (uint32_t)u64_min(wire_version, replica->options.wire_version_max);
     peer->connected_ns = replica__now(replica);

@@ -92,12 +92,25 @@ static void note_dropped(struct replica *replica, uint64_t to)
     peer->large_term = 0;
 }
 
+/* Whether the leader must not speak to this learner yet. A fresh node joins the cluster for good at
+ * the first message, so the configuration that adds it must be committed before. */
+static bool is_too_early_for(const struct replica *replica, uint64_t id)
+{
+    struct raft_progress progress;
+    if (raft_config_committed(replica->raft))
+        return false;
+    const struct raft_member *member = raft_config_find(raft_config_now(replica->raft), id);
+    return member != NULL && member->roles == RAFT_LEARNER &&
+           raft_progress_of(replica->raft, id, &progress) && progress.match == 0;
+}
+
 void replica__send_raft(struct replica *replica, const struct raft_message *message)
 {
     struct wire_message wire = wrap(replica, message);
     if (replica__is_underway(replica, message))
         return;
-    if (!send_bytes(replica, message->to, encode(replica, &wire)))
+    if (is_too_early_for(replica, message->to) ||
+        !send_bytes(replica, message->to, encode(replica, &wire)))
         note_dropped(replica, message->to);
     arena_reset(&replica->scratch);
 }

@@ -281,12 +281,19 @@ static void a_snapshot_that_is_there_replaces_a_damaged_log(void **state)
     a_damaged_log_is_replaced(alone);
 }
 
+/* Not inlined: a status and a task do not fit into one frame. */
+__attribute__((noinline)) static uint64_t snapshot_index_of(const struct machine *machine)
+{
+    struct node_status status_now;
+    replica_status(machine->replica, &status_now);
+    return status_now.snapshot_index;
+}
+
 static void a_member_far_behind_gets_what_the_log_has(void **state)
 {
     struct world *world = *state;
     struct machine *leader = leader_of(world);
     struct machine *member = follower_of(world);
-    struct node_status status_now;
     char key[32];
     member->is_cut = true;
     for (int i = 0; i < 4400; i++) { /* more than is kept in memory */
@@ -300,8 +307,7 @@ static void a_member_far_behind_gets_what_the_log_has(void **state)
     clear_inbox(member);
     member->is_cut = false;
     RUN_UNTIL(world, all_equal(world));
-    replica_status(member->replica, &status_now);
-    assert_int_equal(status_now.snapshot_index, 0);
+    assert_int_equal(snapshot_index_of(member), 0);
     assert_true(leader_of(world)->log_reads > 0);
     close_machine(member);
     open_machine(member);
@@ -688,6 +694,86 @@ static void a_transfer_waits_for_no_other_change(void **state)
     assert_int_equal(add.result.code, STATUS_NOT_LEADER);
 }
 
+/* --- reserved places --- */
+
+static uint64_t reserve(struct machine *leader)
+{
+    struct watched_change watched = {.change = {.kind = NODE_RESERVE,
+                                                .wish = NODE_WISH_VOTER,
+                                                .peer_address = STR("new:1"),
+                                                .done = change_done}};
+    replica_change(leader->replica, &watched.change);
+    RUN_UNTIL(leader->world, watched.done);
+    assert_int_equal(watched.result.code, STATUS_OK);
+    return watched.change.id;
+}
+
+/* A follower is removed, and waits with an empty folder. */
+static struct machine *start_afresh(struct world *world)
+{
+    struct machine *fresh = follower_of(world);
+    assert_int_equal(change(leader_of(world), NODE_REMOVE, replica_id(fresh->replica)), STATUS_OK);
+    close_machine(fresh);
+    memcpy(fresh->folder + strlen(fresh->folder), "b", 2);
+    open_machine(fresh);
+    return fresh;
+}
+
+static void greet(struct machine *machine, uint64_t id)
+{
+    const struct replica_member member = {.id = id, .name = "new", .peer_address = "new:1"};
+    replica_peer_connected(machine->replica, id, WIRE_VERSION_MAX);
+    replica_peer_fresh(machine->replica, &member, false);
+}
+
+static uint64_t holder(const struct machine *machine, uint64_t place)
+{
+    struct replica_member members[2 * NODES];
+    size_t count = replica_members(machine->replica, members, COUNTOF(members));
+    for (size_t i = 0; i < count; i++)
+        if (members[i].place_id == place)
+            return members[i].id;
+    return 0;
+}
+
+static void a_place_goes_to_a_node_that_is_there(void **state)
+{
+    struct world *world = *state;
+    struct machine *fresh = start_afresh(world);
+    struct machine *leader = leader_of(world);
+    greet(leader, 7); /* it has ended without notice */
+    uint64_t place = reserve(leader);
+    run_for(world, 500);
+    assert_int_equal(holder(leader, place), place);
+    greet(leader, replica_id(fresh->replica));
+    RUN_UNTIL(world, voters(fresh) == NODES);
+    assert_int_equal(holder(fresh, place), replica_id(fresh->replica));
+    assert_int_equal(change(leader, NODE_REMOVE, place), STATUS_OK);
+    assert_int_equal(holder(leader, place), 0);
+}
+
+/* Else a new leader could lack the entry, and would look for a fresh node in vain. */
+static void a_node_joins_only_when_its_place_is_committed(void **state)
+{
+    struct world *world = *state;
+    struct machine *fresh = start_afresh(world);
+    struct machine *leader = leader_of(world);
+    struct machine *other = &world->machines[NODES - leader->self - fresh->self];
+    uint64_t place = reserve(leader);
+    greet(leader, replica_id(fresh->replica));
+    while (holder(leader, place) == place) {
+        run_machine(other);
+        run_machine(leader);
+    }
+    other->is_cut = true;
+    clear_inbox(other);
+    run_for(world, 200);
+    assert_false(replica_has_cluster(fresh->replica));
+    other->is_cut = false;
+    greet(other, replica_id(fresh->replica));
+    RUN_UNTIL(world, voters(fresh) == NODES);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -717,6 +803,8 @@ int main(void)
         TEST(a_transfer_is_tried_again),
         TEST(a_transfer_waits_for_no_other_change),
         TEST(a_member_is_removed),
+        TEST(a_place_goes_to_a_node_that_is_there),
+        TEST(a_node_joins_only_when_its_place_is_committed),
         TEST(a_member_is_meant_by_name),
         TEST(a_removal_that_would_stop_the_group_is_refused),
         cmocka_unit_test_setup_teardown(an_entry_that_cannot_be_sent_is_refused, setup_older,

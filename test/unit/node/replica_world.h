@@ -404,8 +404,8 @@ static inline void connect_all(struct world *world)
 
 static inline size_t voters(const struct machine *machine)
 {
-    struct replica_member members[16];
-    size_t count = replica_members(machine->replica, members, 16);
+    struct replica_member members[2 * NODES];
+    size_t count = replica_members(machine->replica, members, COUNTOF(members));
     size_t found = 0;
     for (size_t i = 0; i < count; i++)
         found += members[i].roles == RAFT_VOTER ? 1 : 0;
