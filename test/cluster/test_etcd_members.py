@@ -46,7 +46,6 @@ def test_members_come_and_go(group: Group) -> None:
     nodes = group.three()
     follower = group.followers()[0]
     learner, voter = group.node("n4"), group.node("n5")
-    refused(follower, "cluster/member/add", "start the new node first", peerURLs=[peer_url(voter)])
     refused(follower, "cluster/member/add", "already exists", peerURLs=[peer_url(nodes[0])])
     for each in (learner, voter):
         each.start()
@@ -65,8 +64,6 @@ def test_members_come_and_go(group: Group) -> None:
     text = etcdctl(follower, "member", "add", "n5", "--peer-urls", peer_url(voter))
     expect("added to cluster" in text, text)
     group.whole()
-    refused(follower, "cluster/member/update", "--peer-address", ID=number,
-            peerURLs=["http://127.0.0.1:1"])
     expect("members" in call(follower, "cluster/member/update", ID=number,
                              peerURLs=[peer_url(learner)]), "its own address is confirmed")
     etcdctl(follower, "member", "remove", f"{int(number):x}")

@@ -24,6 +24,7 @@ struct etcd_options {
     uint64_t keep_ms;
     uint64_t keep_revisions;
     uint64_t quota_bytes; /* a leader whose rows take more raises NOSPACE; 0: never */
+    bool is_strict;       /* members change only while the voters have been connected for a while */
 };
 
 struct etcd {
@@ -42,7 +43,7 @@ struct etcd {
     atomic_uint_least64_t key_count;        /* for the metrics */
     atomic_uint_least64_t key_count_due_ns; /* it is not counted again before */
     /* For the headers of answers, which name the node that answered. They never change once they
-     * are set. cluster_id is set last, and is 0 until then. */
+     * are set. member_id is set last, and is 0 until then. */
     atomic_uint_least64_t cluster_id;
     atomic_uint_least64_t member_id;
 };

@@ -19,16 +19,17 @@ static void learn_names(struct etcd *etcd)
     if (node == NULL)
         return;
     node_status(etcd->node, node);
-    if (node->cluster_id[0] != '\0') { /* else the node still waits for its cluster */
-        atomic_store(&etcd->member_id, node->node_id);
+    if (node->cluster_id[0] != '\0') /* else the node still waits for its cluster */
         atomic_store(&etcd->cluster_id, hash128(str_from(node->cluster_id), 0).low);
-    }
+    for (size_t i = 0; i < node->member_count; i++)
+        if (node->members[i].is_self)
+            atomic_store(&etcd->member_id, node->members[i].public_id);
     mem_free(node);
 }
 
 static void fill_header(struct etcd *etcd, struct coord_header *header)
 {
-    if (atomic_load(&etcd->cluster_id) == 0)
+    if (atomic_load(&etcd->member_id) == 0)
         learn_names(etcd);
     header->cluster_id = atomic_load(&etcd->cluster_id);
     header->member_id = atomic_load(&etcd->member_id);

@@ -261,7 +261,9 @@ static status list_peers(const struct mapping *map, struct buf *list, bool *out_
     while (rest.size > 0 && str_split(&rest, ',', &item)) {
         struct url url = {NULL, false};
         ptrdiff_t equals = str_find(item, '=');
-        if (equals <= 0)
+        if (equals == 0) /* as `member add` prints another member that is not started yet */
+            continue;
+        if (equals < 0)
             return wrong_value(map, "initial-cluster", "NAME=URL,...");
         TRY(url_parse(map, "initial-cluster", str_from_pos(item, (size_t)equals + 1), &url));
         struct str name = short_name(map->arena, str_trim(str_slice(item, 0, (size_t)equals)));
@@ -457,6 +459,8 @@ status etcd_settings_apply(struct etcd_flags *flags, struct settings *settings)
     TRY(map_history(&map));
     TRY(map_log(&map));
     flags->makes_certificate = needs_tls && settings->server.tls.cert == NULL;
+    settings->server.etcd.is_strict = etcd_flag(flags, "strict-reconfig-check") == NULL ||
+                                      etcd_flag_is_on(flags, "strict-reconfig-check");
     settings->server.listen_port = settings->listen.port;
     settings->server.admin_port = settings->admin.port;
     return OK;

@@ -54,7 +54,7 @@ status etcd__alarms(struct coord_context *context, const struct node_status *nod
     TRY(coord_alarms_read(context, node->member_count, out));
     for (size_t i = 0; i < node->member_count; i++) {
         const struct node_member_status *member = &node->members[i];
-        const struct coord_alarm full = {member->id, COORD_ALARM_NOSPACE};
+        const struct coord_alarm full = {member->public_id, COORD_ALARM_NOSPACE};
         if ((member->is_self ? node->disk_full : member->disk_full) &&
             coord_alarm_find(out, full) == out->count)
             out->items[out->count++] = full;

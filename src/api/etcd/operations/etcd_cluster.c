@@ -34,9 +34,15 @@ static const struct wire_message list_request =
 const struct node_member_status *etcd__member(const struct node_status *node, uint64_t id)
 {
     for (size_t i = 0; i < node->member_count; i++)
-        if (node->members[i].id == id)
+        if (node->members[i].id == id || node->members[i].public_id == id)
             return &node->members[i];
     return NULL;
+}
+
+uint64_t etcd__public_id(const struct node_status *node, uint64_t id)
+{
+    const struct node_member_status *member = etcd__member(node, id);
+    return member == NULL ? id : member->public_id;
 }
 
 bool etcd__is_learner(const struct node_status *node, uint64_t id)
@@ -68,24 +74,27 @@ static struct str client_url(struct http_exchange *exchange,
                         STR_ARG(address));
 }
 
-static struct str peer_url(struct arena *arena, const struct node_member_status *member)
+static struct str peer_url(struct arena *arena, const struct node_member_status *member,
+                           bool has_tls)
 {
     if (member->peer_address[0] == '\0')
         return (struct str){NULL, 0};
-    return arena_printf(arena, "http://%s", member->peer_address);
+    return arena_printf(arena, "%s://%s", has_tls ? "https" : "http", member->peer_address);
 }
 
 static void fill_member(struct http_exchange *exchange, const struct node_member_status *from,
-                        struct str urls[2], struct etcd_member *out)
+                        bool has_peer_tls, struct str urls[2], struct etcd_member *out)
 {
+    /* Clients take a member without a name for unstarted. */
+    const char *name = from->name[0] == '\0' && !from->is_unstarted ? "default" : from->name;
     urls[0] = client_url(exchange, from);
-    urls[1] = peer_url(exchange->arena, from);
+    urls[1] = peer_url(exchange->arena, from, has_peer_tls);
     *out = (struct etcd_member){
-        .id = from->id,
-        .name = str_from(from->name[0] == '\0' ? "default" : from->name), /* none: "unstarted" */
+        .id = from->public_id,
+        .name = str_from(name),
         .client_urls = {.items = &urls[0], .count = urls[0].size > 0},
         .peer_urls = {.items = &urls[1], .count = urls[1].size > 0},
-        .is_learner = (from->roles & RAFT_LEARNER) != 0,
+        .is_learner = (from->roles & RAFT_LEARNER) != 0 && from->wish != NODE_WISH_VOTER,
     };
 }
 
@@ -99,7 +108,7 @@ status etcd__members(struct etcd_call *call, struct etcd_members *out)
     if (out->items == NULL || urls == NULL)
         return FAIL(&call->diag, NOMEM, "out of memory");
     for (size_t i = 0; i < node->member_count; i++)
-        fill_member(exchange, &node->members[i], urls + 2 * i, &out->items[i]);
+        fill_member(exchange, &node->members[i], node->has_peer_tls, urls + 2 * i, &out->items[i]);
     out->count = node->member_count;
     return OK;
 }

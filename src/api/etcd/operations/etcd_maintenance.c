@@ -80,7 +80,7 @@ static status read_status(struct etcd_call *call, struct access_context *access)
         .header = {.revision = revisions.newest},
         .version = STR(ETCD_VERSION "+tarn-" TARN_VERSION),
         .db_size = (int64_t)node->state_bytes,
-        .leader = node->leader_id,
+        .leader = etcd__public_id(node, node->leader_id),
         .raft_index = node->commit_index,
         .raft_term = node->term,
         .raft_applied_index = node->applied_index,

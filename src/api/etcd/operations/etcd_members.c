@@ -2,9 +2,9 @@
 /*
  * etcd_members.c - changes of the members and of the leader, with etcd's refusals.
  *
- * etcd gives a new member its id before it is started. A node of tarn makes its own id, so it must
- * already wait at its address when it is added. Members report their own addresses, so an update
- * can only confirm one.
+ * etcd gives a new member its id before it is started, while a node of tarn makes its own. So an
+ * add reserves a place, and clients know the node that takes it by the id of the place. A member
+ * that is added as a voter is listed as one, but votes only when it has caught up.
  */
 #include "api/etcd/operations/etcd_operations.h"
 #include "api/forward.h"
@@ -12,6 +12,8 @@
 
 /* A refusal must arrive within the 5 s that etcdctl waits. */
 static const uint64_t wait_max_ns = UINT64_C(4000000000);
+/* etcd's HealthInterval: a voter is healthy when it has been connected for so long. */
+enum { STEADY_AFTER_S = 5 };
 
 struct member_request {
     uint64_t id;
@@ -59,6 +61,7 @@ static const struct grpc_error accepted = {GRPC_OK, ""};
 static const struct grpc_error not_found = {GRPC_NOT_FOUND, "etcdserver: member not found"};
 static const struct grpc_error bad_urls = {GRPC_INVALID_ARGUMENT,
                                            "etcdserver: given member URLs are invalid"};
+static const struct grpc_error unhealthy = {GRPC_UNAVAILABLE, "etcdserver: unhealthy cluster"};
 #define CANNOT(text) ((struct grpc_error){GRPC_FAILED_PRECONDITION, (text)})
 #define NOT_LEADER_TEXT "etcdserver: not leader"
 #define URL_EXISTS_TEXT "etcdserver: Peer URLs already exists"
@@ -97,51 +100,71 @@ static bool read_address(struct changing *self, struct str *out)
     return true;
 }
 
-static const struct node_member_status *member_at(const struct node_status *node,
-                                                  struct str address)
+/* Whether it votes, or will as soon as it has caught up. */
+static bool counts(const struct node_member_status *member)
 {
-    for (size_t i = 0; i < node->member_count; i++)
-        if (str_is(address, node->members[i].peer_address))
-            return &node->members[i];
-    return NULL;
+    return !member->is_unstarted && member->wish != NODE_WISH_LEARNER;
 }
 
-static struct grpc_error check_add(struct changing *self)
+struct health {
+    size_t voters;
+    size_t steady; /* of them */
+};
+
+static struct health health_of(const struct node_status *node)
 {
-    const struct member_request *request = self->call->change.request;
+    struct health health = {0, 0};
+    for (size_t i = 0; i < node->member_count; i++) {
+        const struct node_member_status *member = &node->members[i];
+        health.voters += counts(member);
+        health.steady +=
+            counts(member) && (member->is_self || member->connected_for_s >= STEADY_AFTER_S);
+    }
+    return health;
+}
+
+static struct grpc_error check_address(struct changing *self)
+{
     const struct node_member_status *own = etcd__member(self->node, self->node->node_id);
-    self->change.kind = NODE_ADD_LEARNER;
-    self->change.wish = request->is_learner ? NODE_WISH_LEARNER : NODE_WISH_VOTER;
     if (!read_address(self, &self->change.peer_address))
         return bad_urls;
-    if (member_at(self->node, self->change.peer_address) != NULL)
-        return CANNOT(URL_EXISTS_TEXT);
     if (own != NULL && own->peer_address[0] == '\0')
         return CANNOT("this node has no port for other nodes; start it again with --node-name, "
                       "--peer-listen and --peers");
     return accepted;
 }
 
+static struct grpc_error check_add(struct changing *self)
+{
+    const struct member_request *request = self->call->change.request;
+    struct health health = health_of(self->node);
+    self->change.kind = NODE_RESERVE;
+    self->change.wish = request->is_learner ? NODE_WISH_LEARNER : NODE_WISH_VOTER;
+    struct grpc_error refusal = check_address(self);
+    if (refusal.code != GRPC_OK)
+        return refusal;
+    return self->call->etcd->options.is_strict && health.steady < health.voters ? unhealthy
+                                                                                : accepted;
+}
+
+/* Strict or not, the node refuses to leave voters behind that cannot reach a majority now. */
 static struct grpc_error check_remove(struct changing *self)
 {
+    const struct node_member_status *member = etcd__member(self->node, self->change.id);
+    struct health health = health_of(self->node);
     self->change.kind = NODE_REMOVE;
-    return etcd__member(self->node, self->change.id) == NULL ? not_found : accepted;
+    if (member == NULL)
+        return not_found;
+    if (!self->call->etcd->options.is_strict || !counts(member) || !member->connected ||
+        health.voters == 1)
+        return accepted;
+    return health.steady > (health.voters - 1) / 2 + 1 ? accepted : unhealthy;
 }
 
 static struct grpc_error check_update(struct changing *self)
 {
-    const struct node_member_status *member = etcd__member(self->node, self->change.id);
-    struct str address;
-    if (!read_address(self, &address))
-        return bad_urls;
-    if (member == NULL)
-        return not_found;
-    if (str_is(address, member->peer_address))
-        return accepted;
-    return member_at(self->node, address) != NULL
-               ? CANNOT(URL_EXISTS_TEXT)
-               : CANNOT("a member of tarn reports its own address; start it again with the new "
-                        "--peer-listen or --peer-address, and the others store it");
+    self->change.kind = NODE_MOVE;
+    return check_address(self);
 }
 
 static struct grpc_error check_promote(struct changing *self)
@@ -173,22 +196,32 @@ static struct grpc_error refusal_of(enum node_change_kind kind, int32_t code)
 {
     if (code == STATUS_NOT_FOUND)
         return not_found;
-    if (kind == NODE_ADD_LEARNER && code == STATUS_ALREADY_EXISTS)
-        return CANNOT("the node at that address has the name of a member; give it another "
-                      "--node-name");
-    if (kind == NODE_ADD_LEARNER && code == STATUS_UNAVAILABLE)
-        return CANNOT("no node waits at that address; start the new node first, with an empty "
-                      "folder, --node-name and --peer-listen and without --peers, then add it by "
-                      "the address that it advertises");
+    if ((kind == NODE_RESERVE || kind == NODE_MOVE) && code == STATUS_ALREADY_EXISTS)
+        return CANNOT(URL_EXISTS_TEXT);
     if (kind == NODE_PROMOTE && (code == STATUS_ALREADY_EXISTS || code == STATUS_UNAVAILABLE))
         return CANNOT(code == STATUS_UNAVAILABLE ? NOT_IN_SYNC_TEXT : NOT_LEARNER_TEXT);
     if (kind == NODE_REMOVE && code == STATUS_INVALID)
         return CANNOT("etcdserver: re-configuration failed due to not enough started members");
     if (code == STATUS_UNAVAILABLE)
-        return (struct grpc_error){GRPC_UNAVAILABLE, kind == NODE_REMOVE
-                                                         ? "etcdserver: unhealthy cluster"
-                                                         : "etcdserver: request timed out"};
+        return kind == NODE_REMOVE
+                   ? unhealthy
+                   : (struct grpc_error){GRPC_UNAVAILABLE, "etcdserver: request timed out"};
     return accepted;
+}
+
+/* Not taken from the list: that is up to half a second old while the node is busy. */
+static void describe_added(const struct changing *self, struct member_response *response)
+{
+    const struct member_request *request = self->call->change.request;
+    struct etcd_members *members = &response->members;
+    response->member = (struct etcd_member){.id = self->change.id,
+                                            .peer_urls = {request->peer_urls.items, 1},
+                                            .is_learner = request->is_learner};
+    for (size_t i = 0; i < members->count; i++)
+        if (members->items[i].id == self->change.id)
+            return;
+    if (members->count < COUNTOF(self->node->members))
+        members->items[members->count++] = response->member;
 }
 
 static void answer(struct http_exchange *exchange)
@@ -207,15 +240,8 @@ static void answer(struct http_exchange *exchange)
     call->change.refusal = refusal_of(self->change.kind, call->result.code);
     if (is_ok(call->result))
         call->result = etcd__members(call, &response->members);
-    for (size_t i = 0; i < response->members.count; i++) {
-        struct etcd_member *member = &response->members.items[i];
-        if (member->peer_urls.count > 0 && self->change.peer_address.size > 0 &&
-            str_eq(str_from_pos(member->peer_urls.items[0], strlen("http://")),
-                   self->change.peer_address)) {
-            member->is_learner = self->change.wish == NODE_WISH_LEARNER; /* else only for now */
-            response->member = *member;
-        }
-    }
+    if (is_ok(call->result) && self->change.kind == NODE_RESERVE)
+        describe_added(self, response);
     etcd__answer(exchange);
 }
 
@@ -262,7 +288,7 @@ static void begin(struct etcd_call *call, struct grpc_error (*check)(struct chan
     struct grpc_error refusal = check(self);
     if (refusal.code != GRPC_OK)
         grpc_respond_error(exchange, refusal.code, str_from(refusal.message));
-    else if (check == check_update || (check == check_move && request->id == self->node->node_id))
+    else if (check == check_move && etcd__member(self->node, request->id)->is_self)
         answer(exchange);
     else
         node_change_submit(call->etcd->node, &self->change);

@@ -25,8 +25,10 @@ struct etcd_members {
 /* etcd_cluster.c */
 extern const struct wire_message etcd_member_message;
 status etcd__members(struct etcd_call *call, struct etcd_members *out);
-/* NULL: there is no such member. */
+/* By its id or its public id. NULL: there is no such member. */
 const struct node_member_status *etcd__member(const struct node_status *node, uint64_t id);
+/* The id by which clients know a node. */
+uint64_t etcd__public_id(const struct node_status *node, uint64_t id);
 bool etcd__is_learner(const struct node_status *node, uint64_t id);
 /* The node's status, in the call's arena. */
 status etcd__node_status(struct etcd_call *call, struct node_status **out);
