@@ -40,9 +40,14 @@ static struct keeper *keeper_of(struct world *world, const struct world_node *no
     for (size_t i = 0; i < VIEWERS; i++)
         if (coord->viewers[i].node == node)
             viewer_close(&coord->viewers[i]);
+    coord_renewals_clear(&keeper->renewals, 0);
     *keeper = (struct keeper){.life = node->life,
                               .hub = {allocator_heap(), ARENA_SIZE},
                               .timer = {.epoch = prng_u64(&coord->prng) | 1}};
+    /* Half of the processes are always busy, and the others after one to three renewals. */
+    uint32_t drawn = (uint32_t)keeper->timer.epoch;
+    keeper->renewals =
+        (struct coord_renewals){allocator_heap(), 0, drawn % 4 == 1 ? 0 : 1 + drawn % 3};
     return keeper;
 }
 
@@ -132,6 +137,7 @@ static status apply(struct command *command, struct command_context *context)
     struct keeper *keeper = keeper_of(call->world, call->node);
     bool more = false;
     context->coord.time = coord_timer_read(&keeper->timer, clock_of(call->node), true);
+    context->coord.time.renewals = &keeper->renewals;
     call->run->epoch = keeper->timer.epoch;
     call->run->evaluated_ns = coord_judge_now(call->world);
     if (call->ask->kind == ASK_EXPIRE)
@@ -463,6 +469,8 @@ void world_coord_destroy(struct world *world)
         release(coord->open);
     for (size_t i = 0; i < VIEWERS; i++)
         viewer_close(&coord->viewers[i]);
+    for (size_t i = 0; i < COUNTOF(coord->keepers); i++)
+        coord_renewals_clear(&coord->keepers[i].renewals, 0);
     arena_deinit(&coord->scratch);
     mem_free(coord);
 }

@@ -4,6 +4,7 @@
  * world_coord_watch.c (who watches) and world_coord_judge.c (who judges) share. */
 #include "coord/contest.h"
 #include "coord/lease.h"
+#include "coord/renewals.h"
 #include "coord/watch.h"
 #include "sim/world_coord.h"
 
@@ -130,6 +131,7 @@ struct keeper {
     uint32_t life;
     struct watch_hub hub;
     struct coord_timer timer;
+    struct coord_renewals renewals;
     uint64_t look_ns;
     bool is_writing;
     int64_t clean_to;

@@ -91,11 +91,23 @@ static void check_not_early(struct world *world, int64_t id)
                    (lease->promised_ns - lease->expired_ns) / 1000);
 }
 
-/* The leases end in the order of their E d rows, each at a revision of its own. */
+static bool deletes(struct kv_payload payload, struct key key)
+{
+    struct kv_write write;
+    bool found = false;
+    while (is_ok(kv_payload_next(&payload, NULL, &write, &found)) && found)
+        if (write.is_delete && str_eq(write.key, key_str(&key)))
+            return true;
+    return false;
+}
+
+/* The leases end in the order of their E d rows, each at a revision of its own. A lease whose row
+ * stays has got a later time. */
 static void expire(struct world *world, const struct ask_run *run, struct kv_payload *payload)
 {
     struct coord_model *model = &world->coord->model;
     const struct key due = key_etcd_due(0, 0);
+    const struct kv_payload whole = *payload;
     struct kv_write write;
     bool found = false;
     while (is_ok(kv_payload_next(payload, NULL, &write, &found)) && found) {
@@ -104,6 +116,8 @@ static void expire(struct world *world, const struct ask_run *run, struct kv_pay
         int64_t id = (int64_t)key_read_u64(write.key, KEY_ETCD_HEAD + 8);
         if (id <= 0 || id >= LEASES_MAX || model->leases[id].state != LEASE_LIVES)
             world_fail(world, "keys-K1", "lease %" PRId64 " expires and does not live", id);
+        if (!deletes(whole, key_etcd_lease((uint64_t)id)))
+            continue;
         end_lease(model, id);
         end_revision(model);
         model->leases[id].state = LEASE_EXPIRED;

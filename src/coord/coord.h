@@ -228,6 +228,7 @@ struct coord_response {
 struct coord_time {
     uint64_t epoch;
     uint64_t ms;
+    struct coord_renewals *renewals; /* of this epoch (renewals.h); NULL: all are written */
 };
 
 /* What one call may use. For a read `batch` is NULL; for a change the entry point sets `view`. */

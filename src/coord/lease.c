@@ -6,10 +6,15 @@
  *     earlier leader has counted and not saved can never be added later.
  * L2  A revocation deletes all keys at one revision, unless they do not fit into one entry. Then
  *     the lease is marked and cannot be used any more, and later entries delete the rest.
+ * L3  A busy leader marks a lease as open, and then keeps its renewals in memory (renewals.h). When
+ *     the time in the row of an open lease has come, the row gets the time of the latest renewal.
+ *     A leader that knows of none assumes one at its claim, and closes the lease. So only one
+ *     change of leader can lengthen a lease that nobody renews.
  */
 #include "coord/lease.h"
 
 #include "coord/coord_internal.h"
+#include "coord/renewals.h"
 
 #include <stdlib.h>
 
@@ -28,7 +33,7 @@ struct coord_time coord_timer_read(struct coord_timer *timer, uint64_t now_ns, b
     timer->read_ns += step_ns;
     if (leads && step_ns <= COORD_TIMER_STEP_MAX_MS * ms)
         timer->led_ns += step_ns;
-    return (struct coord_time){timer->epoch, timer->led_ns / ms};
+    return (struct coord_time){.epoch = timer->epoch, .ms = timer->led_ns / ms};
 }
 
 struct clock {
@@ -53,6 +58,12 @@ static status clock_read(struct coord_context *context, struct clock *out)
     if (out->is_claimed && context->time.ms > saved_at_ms)
         out->unsaved_ms = context->time.ms - saved_at_ms;
     out->now_ms += out->unsaved_ms;
+    uint64_t serial = cursor_left(&at) > 0 ? cursor_varint(&at) : 0;
+    struct coord_renewals *renewals = context->time.renewals;
+    if (renewals != NULL && serial != renewals->serial)
+        out->is_claimed = false; /* R3 */
+    if (renewals != NULL && !out->is_claimed && COORD_BUG != 309)
+        coord_renewals_clear(renewals, out->now_ms);
     return at.failed ? rows__corrupt(context, "the clock of leases") : OK;
 }
 
@@ -63,6 +74,8 @@ static status clock_save(struct coord_context *context, const struct clock *cloc
     rows__head_number(&head, clock->now_ms);
     rows__head_number(&head, context->time.epoch);
     rows__head_number(&head, context->time.ms);
+    if (context->time.renewals != NULL)
+        rows__head_number(&head, ++context->time.renewals->serial);
     return kv_put(context->batch, key_str(&key), rows__head_str(&head), context->diag);
 }
 
@@ -73,6 +86,7 @@ struct lease {
     bool exists;
     int64_t ttl; /* 0: there is no such lease, or it is being revoked */
     uint64_t expiry_ms;
+    bool is_open; /* L3: it may have been renewed beyond expiry_ms */
 };
 
 static status lease_get(struct coord_context *context, int64_t id, struct lease *out)
@@ -86,6 +100,7 @@ static status lease_get(struct coord_context *context, int64_t id, struct lease 
     struct cursor at = cursor_of(row);
     out->ttl = (int64_t)cursor_varint(&at);
     out->expiry_ms = cursor_varint(&at);
+    out->is_open = cursor_left(&at) > 0 && cursor_varint(&at) != 0;
     return at.failed ? rows__corrupt(context, "a lease") : OK;
 }
 
@@ -95,17 +110,45 @@ static status lease_unfile(struct coord_context *context, const struct lease *le
     return lease->exists ? kv_delete(context->batch, key_str(&due), context->diag) : OK;
 }
 
-static status lease_put(struct coord_context *context, const struct lease *before, int64_t ttl,
-                        uint64_t expiry_ms)
+static status lease_put(struct coord_context *context, const struct lease *before,
+                        const struct lease *after)
 {
     struct key key = key_etcd_lease((uint64_t)before->id);
-    struct key due = key_etcd_due(expiry_ms, (uint64_t)before->id);
+    struct key due = key_etcd_due(after->expiry_ms, (uint64_t)before->id);
     struct row_head head = {.size = 0};
-    rows__head_number(&head, (uint64_t)ttl);
-    rows__head_number(&head, expiry_ms);
-    TRY(lease_unfile(context, before));
-    TRY(kv_put(context->batch, key_str(&due), STR(""), context->diag));
+    rows__head_number(&head, (uint64_t)after->ttl);
+    rows__head_number(&head, after->expiry_ms);
+    if (after->is_open)
+        rows__head_number(&head, 1);
+    else if (context->time.renewals != NULL)
+        renewals__close(context->time.renewals, before->id);
+    if (!before->exists || before->expiry_ms != after->expiry_ms) {
+        TRY(lease_unfile(context, before));
+        TRY(kv_put(context->batch, key_str(&due), STR(""), context->diag));
+    }
     return kv_put(context->batch, key_str(&key), rows__head_str(&head), context->diag);
+}
+
+/* A closed lease that was granted or renewed at that time. */
+static struct lease renewed_at(uint64_t renewed_ms, int64_t ttl)
+{
+    return (struct lease){.ttl = ttl,
+                          .expiry_ms = renewed_ms + (uint64_t)ttl * 1000 + COORD_LEASE_SLACK_MS};
+}
+
+/* The lease with the renewals that are not in its row (L3). */
+static struct lease with_renewals(const struct coord_context *context, const struct clock *clock,
+                                  const struct lease *lease)
+{
+    const struct coord_renewals *renewals = context->time.renewals;
+    uint64_t renewed_ms = clock->now_ms;
+    if (!lease->is_open)
+        return *lease;
+    bool is_known = renewals != NULL && renewals__latest(renewals, lease->id, &renewed_ms);
+    struct lease whole = renewed_at(renewed_ms, lease->ttl);
+    whole.expiry_ms = u64_max(whole.expiry_ms, lease->expiry_ms);
+    whole.is_open = is_known;
+    return whole;
 }
 
 status lease__check(struct coord_context *context, int64_t id)
@@ -205,11 +248,6 @@ static status list_due(struct coord_context *context, uint64_t from_ms, uint64_t
 
 /* --- requests --- */
 
-static uint64_t promised_ms(const struct clock *clock, int64_t ttl)
-{
-    return clock->now_ms + (uint64_t)ttl * 1000;
-}
-
 static status grant(struct coord_context *context, const struct coord_lease *request,
                     struct coord_lease_response *out)
 {
@@ -225,10 +263,39 @@ static status grant(struct coord_context *context, const struct coord_lease *req
     if (lease.exists)
         return coord__refuse(context, COORD_ERROR_LEASE_EXISTS);
     TRY(clock_read(context, &clock));
-    TRY(lease_put(context, &lease, ttl, promised_ms(&clock, ttl) + COORD_LEASE_SLACK_MS));
+    const struct lease granted = renewed_at(clock.now_ms, ttl);
+    TRY(lease_put(context, &lease, &granted));
     out->id = lease.id;
     out->ttl = ttl;
     return clock_save(context, &clock);
+}
+
+/* Fills in the seconds of `asked`. */
+static status renew_one(struct coord_context *context, const struct clock *clock,
+                        struct coord_lease *asked, bool *saves)
+{
+    struct coord_renewals *renewals = context->time.renewals;
+    struct lease lease;
+    bool keeps =
+        clock->is_claimed && renewals != NULL && renewals__is_busy(renewals, clock->now_ms);
+    asked->ttl = keeps ? renewals__keep_again(renewals, asked->id, clock->now_ms) : 0;
+    if (asked->ttl > 0)
+        return OK;
+    TRY(lease_get(context, asked->id, &lease));
+    asked->ttl = COORD_BUG == 307 && !lease.exists ? COORD_TTL_MIN : lease.ttl;
+    struct lease renewed = renewed_at(clock->now_ms, lease.ttl);
+    bool lasts = lease.expiry_ms + COORD_LEASE_SLACK_MS >= renewed.expiry_ms + SPARE_MS;
+    if (lease.ttl == 0 || (clock->is_claimed && lasts))
+        return OK;
+    if (keeps && renewals__keep(renewals, lease.id, clock->now_ms, lease.ttl)) {
+        if (lease.is_open)
+            return OK;
+        renewals->serial++; /* R3: also if the batch fails before the clock is saved */
+        renewed = lease;
+        renewed.is_open = true;
+    }
+    *saves = true;
+    return lease_put(context, &lease, &renewed);
 }
 
 static status renew(struct coord_context *context, const struct coord_leases *request,
@@ -242,16 +309,8 @@ static status renew(struct coord_context *context, const struct coord_leases *re
         return coord__no_memory(context);
     TRY(clock_read(context, &clock));
     for (size_t i = 0; i < request->count; i++) {
-        struct lease lease;
-        TRY(lease_get(context, request->items[i].id, &lease));
-        out->items[i] = (struct coord_lease){.id = lease.id, .ttl = lease.ttl};
-        if (COORD_BUG == 307 && !lease.exists)
-            out->items[i].ttl = COORD_TTL_MIN;
-        uint64_t until_ms = promised_ms(&clock, lease.ttl);
-        if (lease.ttl == 0 || (clock.is_claimed && lease.expiry_ms >= until_ms + SPARE_MS))
-            continue;
-        TRY(lease_put(context, &lease, lease.ttl, until_ms + COORD_LEASE_SLACK_MS));
-        saves = true;
+        out->items[i] = (struct coord_lease){.id = request->items[i].id};
+        TRY(renew_one(context, &clock, &out->items[i], &saves));
     }
     return saves ? clock_save(context, &clock) : OK;
 }
@@ -263,10 +322,11 @@ static status time_left(struct coord_context *context, const struct coord_lease 
     struct clock clock;
     TRY(lease_get(context, request->id, &lease));
     TRY(clock_read(context, &clock));
+    uint64_t expiry_ms = with_renewals(context, &clock, &lease).expiry_ms;
     uint64_t end_ms = clock.now_ms + COORD_LEASE_SLACK_MS + 1;
     out->id = request->id;
     out->granted_ttl = lease.ttl;
-    out->ttl = lease.ttl == 0 ? -1 : (int64_t)((u64_max(lease.expiry_ms, end_ms) - end_ms) / 1000);
+    out->ttl = lease.ttl == 0 ? -1 : (int64_t)((u64_max(expiry_ms, end_ms) - end_ms) / 1000);
     return request->keys && lease.ttl > 0 ? coord_lease_keys(context, lease.id, &out->keys) : OK;
 }
 
@@ -280,7 +340,9 @@ static status remove_lease(struct coord_space *space, const struct lease *lease,
     for (size_t i = 0; i < names.count; i++)
         TRY(write__delete_key(space, names.items[i]));
     if (*out_more)
-        return lease_put(context, lease, 0, 0);
+        return lease_put(context, lease, &(struct lease){.ttl = 0});
+    if (context->time.renewals != NULL)
+        renewals__close(context->time.renewals, lease->id);
     TRY(lease_unfile(context, lease));
     return kv_delete(context->batch, key_str(&key), context->diag);
 }
@@ -288,11 +350,15 @@ static status remove_lease(struct coord_space *space, const struct lease *lease,
 static status revoke(struct coord_space *space, int64_t id, bool *out_more)
 {
     struct lease lease;
+    struct clock clock;
     int64_t bytes_left = ENTRY_BYTES_MAX;
     TRY(lease_get(space->context, id, &lease));
     if (!lease.exists)
         return coord__refuse(space->context, COORD_ERROR_LEASE_NOT_FOUND);
-    return remove_lease(space, &lease, &bytes_left, out_more);
+    TRY(clock_read(space->context, &clock));
+    TRY(remove_lease(space, &lease, &bytes_left, out_more));
+    /* R3: an earlier leader that returns must not take the lease for open. */
+    return clock_save(space->context, &clock);
 }
 
 static status run(struct coord_space *space, const struct coord_request *request,
@@ -360,6 +426,11 @@ status coord_expire(struct coord_context *context)
         struct lease lease;
         int64_t own_left = ENTRY_BYTES_MAX;
         TRY(lease_get(context, due.items[i].id, &lease));
+        const struct lease whole = with_renewals(context, &clock, &lease);
+        if (whole.expiry_ms > clock.now_ms) {
+            TRY(lease_put(context, &lease, &whole));
+            continue;
+        }
         TRY(remove_lease(&space, &lease, &own_left, &more));
         bytes_left -= ENTRY_BYTES_MAX - own_left;
         space.revision = space__now(&space);

@@ -9,7 +9,8 @@
  * nodes are down, and while the leader is paused. The date of a machine does not matter.
  *
  * Grants, renewals and expiry are entries of the log. So a new leader knows how much time each
- * lease has left, up to COORD_CLOCK_SAVE_MS in the lease's favour.
+ * lease has left, up to COORD_CLOCK_SAVE_MS in the lease's favour. Only a busy leader keeps
+ * renewals in memory (renewals.h). Its successor gives those leases their whole time, once.
  */
 #include "coord/coord.h"
 

@@ -51,6 +51,25 @@ def test_keep_alive_and_expiry(group: Group) -> None:
         same(etcd.call("LeaseLeases")["leases"], [{"id": long}])
 
 
+def test_renewals_of_a_busy_leader_survive_a_kill(group: Group) -> None:
+    """The last renewal is in memory only. After a restart the lease has its whole time again."""
+    node = lone_node(group)
+    etcd = Client(node.api)
+    lease, stream = etcd.lease(60), etcd.stream("LeaseKeepAlive")
+    for _ in range(2):
+        time.sleep(2)
+        for _ in range(3000):
+            stream.send(id=lease)
+        same({stream.take()["ttl"] for _ in range(3000)}, {60})
+    sent = time.monotonic()
+    same(stream.send(id=lease).take()["ttl"], 60)
+    node.kill()
+    node.start()
+    node.until_ready()
+    left = Client(node.api).call("LeaseTimeToLive", id=lease)["ttl"]
+    expect(left + 1 + time.monotonic() - sent >= 60, left)
+
+
 def test_time_stands_without_a_leader(group: Group) -> None:
     """Neither a pause nor a restart uses up a lease, since its client could not renew it."""
     node = lone_node(group)

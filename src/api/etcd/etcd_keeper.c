@@ -10,6 +10,7 @@
 
 #include "coord/alarm.h"
 #include "coord/lease.h"
+#include "coord/renewals.h"
 #include "coord/restore.h"
 #include "env/wake.h"
 #include "node/proposal.h"
@@ -25,6 +26,7 @@ struct etcd_keeper {
     atomic_size_t watchers; /* the hub's count, without its lock */
     pthread_mutex_t timer_lock;
     struct coord_timer timer;
+    struct coord_renewals renewals; /* of the thread that evaluates */
 
     pthread_mutex_t lock; /* for the next four */
     pthread_cond_t wake;
@@ -110,7 +112,9 @@ static struct coord_time read_timer(struct etcd_keeper *keeper, bool leads)
 
 struct coord_time etcd_keeper_time(struct etcd_keeper *keeper)
 {
-    return read_timer(keeper, true);
+    struct coord_time time = read_timer(keeper, true);
+    time.renewals = &keeper->renewals;
+    return time;
 }
 
 static status apply_expiry(struct command *command, struct command_context *context)
@@ -292,6 +296,8 @@ status etcd_keeper_open(struct etcd *etcd, struct diag *diag, struct etcd_keeper
     keeper->hub = (struct watch_hub){allocator_heap(), etcd->options.watch_bytes_max, lock_hub};
     etcd->env->ops->random(etcd->env, &keeper->timer.epoch, sizeof(keeper->timer.epoch));
     keeper->timer.epoch |= 1;
+    keeper->renewals = (struct coord_renewals){allocator_heap(), keeper->timer.epoch,
+                                               COORD_RENEWALS_WRITTEN_PER_S};
     arena_init(&keeper->arena, allocator_heap(), MEMORY_BYTES);
     (void)pthread_mutex_init(&keeper->hub_lock, NULL);
     (void)pthread_mutex_init(&keeper->timer_lock, NULL);
@@ -322,6 +328,7 @@ void etcd_keeper_close(struct etcd_keeper *keeper)
     if (keeper == NULL)
         return;
     ASSERT(!keeper->has_thread && keeper->hub.watcher_count == 0);
+    coord_renewals_clear(&keeper->renewals, 0);
     arena_deinit(&keeper->arena);
     (void)pthread_cond_destroy(&keeper->wake);
     (void)pthread_mutex_destroy(&keeper->lock);

@@ -4,6 +4,7 @@
  */
 #include "coord/lease.h"
 
+#include "coord/renewals.h"
 #include "coord_fixture.h"
 
 #include <setjmp.h>
@@ -276,6 +277,158 @@ static void test_the_timer_leaves_out_pauses(void **state)
     assert_int_equal(coord_timer_read(&timer, 0, true).ms, 201);
 }
 
+/* --- a busy leader (L3) --- */
+
+static void lead(struct coord_fixture *fixture, struct coord_renewals *renewals, uint64_t epoch)
+{
+    coord_renewals_clear(renewals, 0);
+    *renewals = (struct coord_renewals){allocator_heap(), epoch};
+    fixture->time = (struct coord_time){epoch, 0, renewals};
+}
+
+static void pass(struct coord_fixture *fixture, uint64_t ms)
+{
+    for (uint64_t end_ms = fixture->time.ms + ms; fixture->time.ms < end_ms;
+         fixture->time.ms += 100)
+        expire(fixture);
+    expire(fixture);
+}
+
+static void test_a_busy_leader_writes_only_the_first_renewal(void **state)
+{
+    struct coord_fixture *fixture = *state;
+    struct coord_renewals renewals = {.count = 0};
+    lead(fixture, &renewals, 1);
+    run(fixture, grant_of(1, 9));
+    for (int i = 0; i < 10; i++) {
+        pass(fixture, 3000);
+        uint64_t index = fixture->index;
+        assert_int_equal(renew(fixture, 1), 9);
+        assert_int_equal(fixture->index, index + (i == 0));
+        assert_int_equal(time_of(fixture, 1).ttl, 8);
+    }
+    assert_int_equal(ms_left(fixture, 1), 9000 + SLACK);
+    run(fixture, grant_of(1, 2)); /* R2: the slot of the old lease does not count for it */
+    pass(fixture, 1000);
+    renew(fixture, 1);
+    assert_int_equal(ms_left(fixture, 1), 2000 + SLACK);
+    assert_int_equal(fixture_rows(fixture), 1);
+    coord_renewals_clear(&renewals, 0);
+}
+
+static void test_new_leaders_lengthen_an_open_lease_once(void **state)
+{
+    struct coord_fixture *fixture = *state;
+    struct coord_renewals renewals = {.count = 0};
+    uint64_t seconds = 0;
+    lead(fixture, &renewals, 1);
+    run(fixture, grant_of(1, 10));
+    pass(fixture, 9000);
+    renew(fixture, 1);
+    for (; time_of(fixture, 1).ttl >= 0; seconds++) {
+        assert_true(seconds < 30);
+        lead(fixture, &renewals, 2 + seconds);
+        pass(fixture, 1000);
+    }
+    assert_int_equal(seconds, 12); /* a second until its row is due, its time, and the slack */
+}
+
+static void test_a_leader_that_has_time_writes_renewals_again(void **state)
+{
+    struct coord_fixture *fixture = *state;
+    struct coord_renewals renewals = {.count = 0};
+    lead(fixture, &renewals, 1);
+    renewals.written_per_s = 1;
+    for (int64_t id = 1; id <= 3; id++)
+        run(fixture, grant_of(id, 10));
+    pass(fixture, 1000);
+    assert_true(renew(fixture, 1) == 10 && renew(fixture, 2) == 10 && renew(fixture, 3) == 10);
+    pass(fixture, 2000);
+    renew(fixture, 2);
+    pass(fixture, 3000);
+    lead(fixture, &renewals, 2);
+    assert_int_equal(ms_left(fixture, 1), 5000 + SLACK);
+    assert_int_equal(ms_left(fixture, 2), 2000);
+    assert_int_equal(ms_left(fixture, 3), 3000);
+}
+
+static void evaluate_and_lose(struct coord_fixture *fixture, struct coord_request request)
+{
+    struct coord_visit visit;
+    struct coord_response response;
+    fixture_begin(fixture, true, &visit);
+    assert_true(is_ok(coord_mutate(&visit.context, &request, &response)));
+    kv_snapshot_close(visit.snapshot);
+}
+
+/* R2 and R3 */
+static void test_a_busy_leader_loses_entries(void **state)
+{
+    struct coord_fixture *fixture = *state;
+    struct coord_renewals renewals = {.count = 0};
+    struct coord_lease first = {1};
+    lead(fixture, &renewals, 1);
+    run(fixture, grant_of(1, 10));
+    pass(fixture, 5000);
+    evaluate_and_lose(fixture, (struct coord_request){COORD_LEASE_RENEW, .renew = {&first, 1}});
+    renew(fixture, 1);
+    lead(fixture, &renewals, 2);
+    assert_int_equal(ms_left(fixture, 1), 10000 + SLACK);
+
+    run(fixture, grant_of(1, 10));
+    pass(fixture, 5000);
+    renew(fixture, 1);
+    evaluate_and_lose(fixture, revoke_of(1));
+    pass(fixture, 1000); /* the row still has the time of the grant */
+    assert_int_equal(time_of(fixture, 1).ttl, 8);
+    renew(fixture, 1);
+    run(fixture, revoke_of(1));
+    assert_int_equal(renew(fixture, 1), 0);
+    coord_renewals_clear(&renewals, 0);
+}
+
+static void test_a_busy_leader_returns_after_a_revocation(void **state)
+{
+    struct coord_fixture *fixture = *state;
+    struct coord_renewals renewals = {.count = 0};
+    lead(fixture, &renewals, 1);
+    run(fixture, grant_of(1, 10));
+    pass(fixture, 1000);
+    renew(fixture, 1);
+    fixture->time = (struct coord_time){2, 0};
+    run(fixture, revoke_of(1));
+    fixture->time = (struct coord_time){1, 1000, &renewals};
+    assert_int_equal(renew(fixture, 1), 0);
+}
+
+static void *no_memory(struct allocator *self, size_t size)
+{
+    (void)self;
+    (void)size;
+    return NULL;
+}
+
+/* R1 and R2 */
+static void test_the_table_of_renewals_stays_small(void **state)
+{
+    struct allocator full = {no_memory, allocator_heap()->release};
+    struct coord_renewals renewals = {allocator_heap(), 7};
+    uint64_t renewed_ms = 0;
+    int64_t id = 1;
+    (void)state;
+    for (; id < 100000; id++) {
+        assert_true(renewals__keep(&renewals, id, (uint64_t)id, 1));
+        assert_true(id < 1000 || renewals__latest(&renewals, id - 999, &renewed_ms));
+        assert_true(id < 1000 || renewed_ms == (uint64_t)id - 999);
+    }
+    assert_int_equal(renewals.slot_count, 4096);
+    renewals.allocator = &full;
+    while (renewals__keep(&renewals, id, (uint64_t)id, 1))
+        id++;
+    assert_false(renewals__latest(&renewals, id - 1, &renewed_ms));
+    assert_int_equal(renewed_ms, id);
+}
+
 /* --- more than fits into an entry --- */
 
 enum { MANY = 4500, LONG_KEY = 480 };
@@ -424,6 +577,12 @@ int main(void)
         TEST(test_a_new_leader_continues_the_clock),
         TEST(test_a_leader_that_returns_adds_no_old_time),
         TEST(test_the_timer_leaves_out_pauses),
+        TEST(test_a_busy_leader_writes_only_the_first_renewal),
+        TEST(test_new_leaders_lengthen_an_open_lease_once),
+        TEST(test_a_leader_that_has_time_writes_renewals_again),
+        TEST(test_a_busy_leader_loses_entries),
+        TEST(test_a_busy_leader_returns_after_a_revocation),
+        TEST(test_the_table_of_renewals_stays_small),
         TEST(test_a_revocation_in_several_entries),
         TEST(test_expiry_ends_a_revocation_that_was_left),
         TEST(test_very_many_leases_expire_in_steps),
