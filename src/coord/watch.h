@@ -32,6 +32,9 @@ struct watch_event {
     int32_t type;
     struct coord_kv kv;
     struct coord_kv *prev_kv;
+    /* Room for the sender's encoding. It is empty at first, and the same for all watchers that get
+     * this event in one delivery. */
+    struct str *encoded;
 };
 struct watch_events {
     struct watch_event *items;

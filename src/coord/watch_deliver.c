@@ -10,7 +10,9 @@
 
 enum {
     WINDOW_REVISIONS = 1000, /* as etcd */
-    WINDOW_ROWS = 4096,      /* this and the next: exceeded to complete a revision */
+    SHARED_REVISIONS = 128,  /* for so many watchers: more of them fit into a delivery */
+    SHARING_WATCHERS = 16,
+    WINDOW_ROWS = 4096, /* this and the next: exceeded to complete a revision */
     RESPONSE_BYTES = 256 << 10,
     EVENT_BYTES = 64,  /* besides keys and values */
     WORK_MAX = 200000, /* comparisons of one delivery */
@@ -21,6 +23,7 @@ struct item {
     struct coord_change change;
     enum { BEFORE_UNREAD, BEFORE_FOUND, BEFORE_GONE } before_state;
     struct coord_kv before;
+    struct str encoded[2]; /* without and with the version before */
 };
 
 struct delivery {
@@ -67,7 +70,8 @@ static status fill_window(struct delivery *delivery, struct watch_interval wante
         *window = (struct watch_interval){wanted.first, wanted.first - 1};
         buf_clear(&delivery->items);
     }
-    int64_t last = window->first + WINDOW_REVISIONS - 1;
+    bool is_shared = delivery->stream->count >= SHARING_WATCHERS;
+    int64_t last = window->first + (is_shared ? SHARED_REVISIONS : WINDOW_REVISIONS) - 1;
     last = wanted.last < last ? wanted.last : last;
     if (last <= window->last || delivery->items.size >= WINDOW_ROWS * sizeof(struct item))
         return OK;
@@ -116,6 +120,7 @@ static status add_event(struct delivery *delivery, const struct watcher *watcher
     }
     if (wants_before && item->before_state == BEFORE_FOUND)
         event.prev_kv = &item->before;
+    event.encoded = &item->encoded[event.prev_kv != NULL];
     *bytes += size_of(&event);
     buf_append(&delivery->events, &event, sizeof(event));
     return delivery->events.failed == STATUS_OK ? OK : coord__no_memory(delivery->context);

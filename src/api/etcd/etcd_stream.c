@@ -77,41 +77,50 @@ static bool send_text(struct etcd_stream *stream, struct str text)
     return out != NULL;
 }
 
-static bool send_json(struct etcd_stream *stream, const void *response)
+static bool send_json(struct etcd_stream *stream, const struct wire_message *message,
+                      const void *response)
 {
     bool is_many = stream->method->streams_responses;
     struct buf text;
     buf_init(&text, is_many ? stream->arena : stream->exchange->arena, MESSAGE_BYTES_MAX);
     buf_str(&text, is_many ? STR("{\"result\":") : STR(""));
-    wire_json_encode(stream->method->response, response, &text);
+    wire_json_encode(message, response, &text);
     buf_str(&text, is_many ? STR("}\n") : STR(""));
     if (!is_many)
         stream->json_answer = buf_view(&text);
     return text.failed == STATUS_OK && (!is_many || send_text(stream, buf_view(&text)));
 }
 
-static bool send_grpc(struct etcd_stream *stream, const void *response)
+static bool send_grpc(struct etcd_stream *stream, const struct wire_message *message,
+                      const void *response)
 {
     struct http_live *live = stream->exchange->live;
-    size_t size = wire_size(stream->method->response, response);
+    size_t size = wire_size(message, response);
     http_live_open(live, STR("application/grpc"));
     char *out = size > MESSAGE_BYTES_MAX ? NULL : http_live_reserve(live, GRPC_PREFIX_SIZE + size);
     if (out == NULL)
         return false;
     grpc_write_prefix(out, size);
     grpc_count_sent(stream->exchange, size);
-    wire_encode(stream->method->response, response, out + GRPC_PREFIX_SIZE + size);
+    wire_encode(message, response, out + GRPC_PREFIX_SIZE + size);
     return true;
 }
 
 /* After a message that was lost, no later one may arrive. */
-void etcd_stream_send(struct etcd_stream *stream, void *response)
+void etcd_stream_send_as(struct etcd_stream *stream, const struct wire_message *message,
+                         void *response)
 {
     if (stream->stop.code != GRPC_OK || stream->is_finished)
         return;
-    etcd__sign(stream->etcd, stream->method->response, response);
-    if (!(stream->is_json ? send_json(stream, response) : send_grpc(stream, response)))
+    etcd__sign(stream->etcd, message, response);
+    if (!(stream->is_json ? send_json(stream, message, response)
+                          : send_grpc(stream, message, response)))
         stop_for_memory(stream);
+}
+
+void etcd_stream_send(struct etcd_stream *stream, void *response)
+{
+    etcd_stream_send_as(stream, stream->method->response, response);
 }
 
 bool etcd_stream_has_room(struct etcd_stream *stream)

@@ -7,8 +7,11 @@
  * quorum the node's own state has to do.
  */
 #include "api/etcd/etcd_watcher.h"
+#include "net/http/http_live.h"
 
 enum { REQUESTS_PER_TURN = 1024, CATCH_UP_MS = 1000, LEADERLESS_TIMEOUTS = 3 };
+/* Watchers that are served in one turn share the work of reading and encoding their events. */
+enum { ROOM_OF_WATCHER = 2 << 10, SHARING_WATCHERS_MAX = 128 };
 
 struct cancel {
     int64_t watch_id;
@@ -68,6 +71,20 @@ static const struct wire_message watch_response = WIRE_TABLE(
     WIRE_FIELD(7, BOOL, fragment, "fragment"), WIRE_SUB(11, REPEATED, events, "events", event));
 #undef WIRE_TYPE
 
+/* A response with events, on the wire. */
+struct encoded_response {
+    struct coord_header header;
+    int64_t watch_id;
+    bool fragment;
+    struct coord_names events;
+};
+#define WIRE_TYPE struct encoded_response
+static const struct wire_message encoded_response =
+    WIRE_TABLE("etcdserverpb.WatchResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header),
+               WIRE_FIELD(2, INT64, watch_id, "watch_id"),
+               WIRE_FIELD(7, BOOL, fragment, "fragment"), WIRE_FIELD(11, BLOBS, events, "events"));
+#undef WIRE_TYPE
+
 struct watch {
     struct etcd_watchers watchers;
     struct node_read read;
@@ -123,9 +140,43 @@ static bool take_requests(struct etcd_stream *stream)
     return !has_more;
 }
 
+static bool encode_once(struct arena *arena, const struct watch_event *from)
+{
+    if (from->encoded->data != NULL)
+        return true;
+    size_t size = wire_size(&event, from);
+    char *bytes = arena_alloc(arena, size);
+    if (bytes == NULL)
+        return false;
+    wire_encode(&event, from, bytes + size);
+    *from->encoded = (struct str){bytes, size};
+    return true;
+}
+
+/* The watchers of a stream share the encodings of their events. */
+static bool send_shared(struct etcd_stream *stream, const struct watch_response *response)
+{
+    const struct watch_events *events = &response->events;
+    if (events->count == 0 || stream->is_json)
+        return false;
+    struct str *all = ARENA_ARRAY(stream->arena, struct str, events->count);
+    for (size_t i = 0; i < events->count; i++) {
+        if (all == NULL || !encode_once(stream->arena, &events->items[i]))
+            return false;
+        all[i] = *events->items[i].encoded;
+    }
+    etcd_stream_send_as(
+        stream, &encoded_response,
+        &(struct encoded_response){
+            response->header, response->watch_id, response->fragment, {all, events->count}});
+    return true;
+}
+
 static void pass_on(struct etcd_stream *stream, struct watch_response *response)
 {
-    etcd_stream_send(stream, response);
+    const struct watch *watch = stream->state;
+    if (watch->watchers.all.count < 2 || !send_shared(stream, response))
+        etcd_stream_send(stream, response);
 }
 
 static void turn(struct etcd_stream *stream)
@@ -134,6 +185,8 @@ static void turn(struct etcd_stream *stream)
     uint64_t now_ns = stream->etcd->env->ops->monotonic_ns(stream->etcd->env);
     etcd_watchers_open(&watch->watchers, stream, pass_on);
     bool has_taken_all = take_requests(stream);
+    http_live_add_room(stream->exchange->live,
+                       ROOM_OF_WATCHER * u64_min(watch->watchers.all.count, SHARING_WATCHERS_MAX));
     etcd_watchers_deliver(&watch->watchers);
     if (watch->notified_ns == 0)
         watch->notified_ns = now_ns;

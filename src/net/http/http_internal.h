@@ -79,6 +79,7 @@ struct http_live {
     bool is_open;
     bool is_ended;
     bool is_released; /* it is ended, and no turn is outstanding */
+    size_t more_room;
     bool was_full;
     struct http_response response;
     struct http_live_bytes waiting;

@@ -116,8 +116,13 @@ char *http_live_reserve(struct http_live *live, size_t size)
 
 bool http_live_has_room(struct http_live *live)
 {
-    live->was_full = live->waiting.size >= ROOM_BYTES;
+    live->was_full = live->waiting.size >= ROOM_BYTES + live->more_room;
     return !live->was_full;
+}
+
+void http_live_add_room(struct http_live *live, size_t bytes)
+{
+    live->more_room = bytes;
 }
 
 void http_live_end(struct http_live *live, const struct http_response *response)

@@ -33,6 +33,8 @@ bool http_live_is_open(const struct http_live *live);
 char *http_live_reserve(struct http_live *live, size_t size);
 /* False: enough is waiting for the client. It is not an error to send more. */
 bool http_live_has_room(struct http_live *live);
+/* From now on so many bytes more than usual may wait. */
+void http_live_add_room(struct http_live *live, size_t bytes);
 /* Whether the server stops, and waits for this exchange to end. */
 bool http_live_must_end(const struct http_live *live);
 /* Of an open answer only the trailers of `response` are sent; otherwise it is the whole answer. */
