@@ -52,6 +52,7 @@ static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame
     struct http_conn *conn = user_data;
     if (!is_request(frame))
         return 0;
+    conn->loop->h2_begun++;
     if (conn->exchange_count >= 2 * conn->loop->server->limits.streams_max) {
         http__count_rejected(conn->loop->server, "overloaded");
         return nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, frame->hd.stream_id,

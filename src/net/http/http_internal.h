@@ -17,6 +17,7 @@ enum {
     /* Leaves room for the plaintext of a record (16 KiB) that an earlier read has begun. */
     TLS_READ_SIZE = READ_BUFFER_SIZE - (17 << 10),
     OUT_SCRATCH_SIZE = 64 << 10,
+    WAVE_REQUESTS = 128, /* see I2 in http_loop.c */
     ADDRESS_TEXT_SIZE = 46,
     REQUEST_ID_MAX = 128,
     REQUEST_ID_TEXT_SIZE = 32
@@ -120,6 +121,7 @@ struct http_conn {
     const struct http_protocol *protocol;
     enum conn_state state;
     uint32_t exchange_count; /* begun and not over */
+    uint32_t wave_bytes;     /* about WAVE_REQUESTS requests have so many; 0: not known */
     bool is_reading;         /* uv_read_start is in force */
     bool must_linger;        /* when it ends: input is left unread */
     bool peer_ended;         /* the client has sent its FIN */
@@ -195,6 +197,7 @@ struct http_loop {
     uv_prepare_t before_poll;       /* sends what HTTP/2 connections have gathered in this pass */
     struct http_conn *h2_dirty;     /* connections that have something to send */
     struct http_exchange *gathered; /* exchanges of this pass */
+    uint32_t h2_begun;              /* requests of this pass */
     void (*gathered_fn)(struct http_exchange *first);
     struct http2_stream *h2_spare; /* kept for reuse, linked by next */
     size_t h2_spare_count;
@@ -318,6 +321,8 @@ void http__loop_run_posts(struct http_loop *loop);
 void http__loop_gather(struct http_loop *loop, struct http_exchange *exchange,
                        void (*fn)(struct http_exchange *first));
 void http__loop_run_gathered(struct http_loop *loop);
+/* Begins the gathered work, runs the posts and sends what is ready. */
+void http__loop_end_wave(struct http_loop *loop);
 
 /* http_exchange.c: what all exchanges have in common. */
 /*

@@ -6,7 +6,9 @@
  *     wake-up is sent inside it, so the loop cannot end in between.
  * I2  HTTP/2 connections send once per pass, before the loop waits again. So all answers that
  *     became ready in the pass are sent with one write. The work of gathered exchanges is also done
- *     once per pass.
+ *     once per pass. A pass with very many requests is cut into waves. So the client, the peers
+ *     and this loop work at the same time, and the requests of a wave stay in the processor's
+ *     cache.
  * I3  The loop ends when a stop was asked for and its last connection is released.
  */
 #include "env/env.h"
@@ -59,6 +61,7 @@ static void end_if_done(struct http_loop *loop)
 static void on_before_poll(uv_prepare_t *handle)
 {
     struct http_loop *loop = CONTAINER_OF(handle, struct http_loop, before_poll);
+    loop->h2_begun = 0;
     http__loop_run_gathered(loop);
     if (loop->has_own_post)
         http__loop_run_posts(loop);
