@@ -100,7 +100,7 @@ def measure_official(cluster, case, results, total):
 def measure_streams(cluster, case, results, seconds, count):
     """Watches and keep-alives."""
     results.add(case, "watcher_bytes", streams.watcher_bytes(cluster, count), "B")
-    results.add(case, "events_per_second", streams.events_per_second(cluster, count // 50), "1/s")
+    results.add(case, "events_per_second", streams.events_per_second(cluster, count // 10), "1/s")
     results.add(case, "keepalives_per_second",
                 streams.keepalives_per_second(cluster, count, seconds), "1/s")
 
