@@ -4,6 +4,7 @@
  * written as a snapshot, which must have the same revisions.
  */
 #include "api/etcd/transfer/etcd_file.h"
+#include "net/bcrypt.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -36,6 +37,22 @@ static status add_lease(struct etcd_file_visitor *self, struct coord_lease lease
     return send_step(import);
 }
 
+static status see_role(struct etcd_file_auth_visitor *self, const struct etcd_file_role *role)
+{
+    (void)self, (void)role;
+    return OK;
+}
+
+static status see_user(struct etcd_file_auth_visitor *self, const struct etcd_file_user *user)
+{
+    struct str setting;
+    struct str digest;
+    (void)self;
+    if (bcrypt_split(user->bcrypt, &setting, &digest))
+        ASSERT(setting.size == BCRYPT_SETTING_SIZE && digest.size == BCRYPT_DIGEST_SIZE);
+    return OK;
+}
+
 static status import_file(const struct etcd_file *file, struct arena *arena, struct kv_batch *batch)
 {
     struct coord_record record;
@@ -43,6 +60,8 @@ static status import_file(const struct etcd_file *file, struct arena *arena, str
     struct import import = {{add_record, add_lease},
                             {.batch = batch, .arena = arena},
                             {1, 0, file->revision, file->compacted, {&record, 0}, {&lease, 0}}};
+    (void)is_ok(
+        etcd_file_each_auth(file, &(struct etcd_file_auth_visitor){see_role, see_user}, NULL));
     TRY(send_step(&import));
     TRY(etcd_file_each(file, &import.visitor, NULL));
     import.step.is_last = true;

@@ -11,7 +11,7 @@ enum { USERS_SALT_SIZE = 16 };
 /* A password stands for one of tarn's own tokens (auth/credentials.h). */
 struct users_password {
     uint8_t cost;
-    struct str salt;
+    struct str salt; /* USERS_SALT_SIZE bytes; then, if it came as a hash of bcrypt, its setting */
     struct str token_hash; /* empty: the user cannot log in */
 };
 

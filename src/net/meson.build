@@ -1,5 +1,5 @@
 net_lib = static_library('net',
-  'address.c', 'digest.c', 'log_sink.c', 'pool.c', 'process_metrics.c', 'seal.c',
+  'address.c', 'bcrypt.c', 'digest.c', 'log_sink.c', 'pool.c', 'process_metrics.c', 'seal.c',
   'signature.c', 'tls.c', 'tls_cert.c', 'trace.c',
   'http/authorities.c', 'http/grpc.c', 'http/http1_answer.c', 'http/http1_conn.c',
   'http/http1_head.c', 'http/http1_stream.c', 'http/http2_answer.c', 'http/http2_conn.c',
@@ -15,7 +15,7 @@ net_lib = static_library('net',
   'peer/peer_pulse.c', 'peer/peer_silence.c', 'peer/peer_socket.c', 'peer/peer_timer.c',
   include_directories: src_inc,
   dependencies: [base_dep, env_dep, libuv_dep, llhttp_dep, nghttp2_dep, curl_dep, openssl_dep,
-                 isal_dep, zlib_dep, zstd_dep, threads_dep])
+                 isal_dep, zlib_dep, zstd_dep, dl_dep, threads_dep])
 net_dep = declare_dependency(link_with: net_lib, include_directories: src_inc,
   dependencies: [base_dep, env_dep, libuv_dep, llhttp_dep, nghttp2_dep, curl_dep, openssl_dep,
                  threads_dep])

@@ -323,6 +323,27 @@ def test_import_from_etcd(target: harness.Target) -> None:
 
 
 @harness.needs_node
+def test_import_of_users(target: harness.Target) -> None:
+    """They log in with their passwords and have their rights."""
+    with _lab(target) as lab:
+        real, file = Member(lab, "real"), lab.folder / "snapshot"
+        real.flags["bcrypt-cost"] = "4"
+        etcd, tarn = lab.etcd(real), lab.tarn("tarn")
+        for words in ("user add root:secret", "user add app:pä$$", "user add etl --no-password",
+                      "user add a+b:x", "role add reader", "role add a+b",
+                      "role grant-permission reader read /app/ --prefix", "put /app/a 1",
+                      "user grant-role app a+b", "user grant-role app reader", "auth enable"):
+            etcd.ctl(*words.split())
+        etcd.ctl("--user=root:secret", "snapshot", "save", file)
+        report = json.loads(_import(tarn, file, "--with-users", "--json"))
+        assert report["left-out"] == {"users": 1, "roles": 1, "auth-enabled": False}, report
+        assert tarn.ctl("--user=root:secret", "user", "list").split() == ["app", "etl", "root"]
+        assert tarn.ctl("--user=app:pä$$", "get", "/app/a") == "/app/a\n1\n"
+        assert "denied" in tarn.ctl("--user=app:pä$$", "put", "/app/a", "2", code=1)
+        assert "name is empty" in tarn.ctl("get", "/app/a", code=1)
+
+
+@harness.needs_node
 def test_an_interrupted_import(target: harness.Target) -> None:
     """Its part is never served, also after a restart, and the next import removes it."""
     with _lab(target) as lab:

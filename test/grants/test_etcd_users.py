@@ -330,6 +330,31 @@ def test_passwords(lab: Lab) -> None:
     assert not any(each.encode() in text for each in (SECRET, root.token or "") for text in texts)
 
 
+def test_a_hash_of_bcrypt(lab: Lab) -> None:
+    """It is set through a follower, holds on every node, and is not stored."""
+    hashed = "$2a$04$tarntarntarntarntarnt.0NPIuSHEUSuM/T.pSUH67AVjweiZmEG"  # of SECRET
+    of_nothing = "$2a$04$tarntarntarntarntarnt.PO.jOMaNLvHmILK.rLGTFZ6PY31InIS"
+    trio = Trio(lab)
+    port = trio.group.followers()[0].api
+    root = Gateway(port, trio.admin.token)
+    root.ok("auth/user/add", name="app", hashedPassword=b64(hashed))
+    root.ok("auth/user/add", name="empty", hashedPassword=b64(of_nothing))
+    for node in trio.nodes:
+        assert login(node.api, "app").error("kv/range", key="k") == DENIED
+        assert not any(hashed[29:].encode() in path.read_bytes()
+                       for path in pathlib.Path(node.data).rglob("*")
+                       if path.is_file() and path.stat().st_size < 100 << 20)
+    for name, password in (("app", "wrong"), ("app", hashed[29:]), ("app", SECRET + "\0more"),
+                           ("app", "x" * 1000), ("empty", "")):
+        assert Gateway(port).error("auth/authenticate", name=name, password=password) == FAILED
+    for wrong in (hashed.replace("$04$", "$15$"), hashed.replace("$2a$", "$6$$"), hashed[:57]):
+        assert "bcrypt" in root.error("auth/user/changepw", name="app", hashedPassword=b64(wrong))
+    root.ok("auth/user/changepw", name="empty", hashedPassword=b64(hashed))
+    login(port, "empty")
+    root.ok("auth/user/changepw", name="app", password="another")
+    login(port, "app", "another")
+
+
 def test_certificates(lab: Lab) -> None:
     target = types.SimpleNamespace(node=types.SimpleNamespace(binary=lab.binary))
     site = lab.stack.enter_context(site_of(target))

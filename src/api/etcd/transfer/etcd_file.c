@@ -5,11 +5,13 @@
  *   key     revision u64, '_', sub u64, ['t' for a deletion] -> mvccpb.KeyValue
  *   lease   id u64 -> leasepb.Lease
  *   meta    "finishedCompactRev", "scheduledCompactRev" -> a revision in the form above
+ *   authRoles, authUsers   name -> authpb.Role, authpb.User
  *
  * The newest revision is not stored. It is that of the last change, or the compacted one.
  */
 #include "api/etcd/transfer/etcd_file.h"
 
+#include "api/etcd/users/etcd_password.h"
 #include "api/etcd/wire/etcd_proto.h"
 #include "kv/keys.h"
 #include "net/digest.h"
@@ -19,6 +21,19 @@ enum { REVISION_SIZE = 17, STEP_BYTES = 1 << 20, MEMORY_BYTES = 128 << 20 };
 #define WIRE_TYPE struct coord_lease
 static const struct wire_message lease_message =
     WIRE_TABLE("leasepb.Lease", WIRE_FIELD(1, INT64, id, "ID"), WIRE_FIELD(2, INT64, ttl, "TTL"));
+#undef WIRE_TYPE
+
+#define WIRE_TYPE struct etcd_file_role
+static const struct wire_message role_message =
+    WIRE_TABLE("authpb.Role", WIRE_FIELD(1, BYTES, name, "name"),
+               WIRE_SUB(2, REPEATED, permissions, "keyPermission", etcd_permission));
+#undef WIRE_TYPE
+
+#define WIRE_TYPE struct etcd_file_user
+static const struct wire_message user_message =
+    WIRE_TABLE("authpb.User", WIRE_FIELD(1, BYTES, name, "name"),
+               WIRE_FIELD(2, BYTES, bcrypt, "password"), WIRE_FIELD(3, TEXTS, roles, "roles"),
+               WIRE_SUB(4, MESSAGE, options, "options", etcd_user_options));
 #undef WIRE_TYPE
 
 /* --- reading --- */
@@ -67,6 +82,46 @@ status etcd_file_each(const struct etcd_file *file, struct etcd_file_visitor *vi
     arena_init(&reading.arena, allocator_heap(), 0);
     TRY(bolt_each(&file->bolt, STR("key"), read_record, &reading, diag));
     return bolt_each(&file->bolt, STR("lease"), read_lease, &reading, diag);
+}
+
+struct auth_reading {
+    struct etcd_file_auth_visitor *visitor;
+    struct arena arena; /* of one message */
+    struct diag *diag;
+};
+
+static status read_role(void *context, struct str key, struct str value)
+{
+    struct auth_reading *reading = context;
+    struct etcd_file_role role;
+    arena_reset(&reading->arena);
+    if (!is_ok(wire_decode(&role_message, value, &reading->arena, NULL, &role)) ||
+        !str_eq(key, role.name))
+        return damaged(reading->diag, "a role");
+    return reading->visitor == NULL ? OK : reading->visitor->role(reading->visitor, &role);
+}
+
+static status read_user(void *context, struct str key, struct str value)
+{
+    struct auth_reading *reading = context;
+    struct etcd_file_user user;
+    arena_reset(&reading->arena);
+    if (!is_ok(wire_decode(&user_message, value, &reading->arena, NULL, &user)) ||
+        !str_eq(key, user.name))
+        return damaged(reading->diag, "a user");
+    return reading->visitor == NULL ? OK : reading->visitor->user(reading->visitor, &user);
+}
+
+status etcd_file_each_auth(const struct etcd_file *file, struct etcd_file_auth_visitor *visitor,
+                           struct diag *diag)
+{
+    struct auth_reading reading = {.visitor = visitor, .diag = diag};
+    arena_init(&reading.arena, allocator_heap(), MEMORY_BYTES);
+    status result = bolt_each(&file->bolt, STR("authRoles"), read_role, &reading, diag);
+    if (is_ok(result))
+        result = bolt_each(&file->bolt, STR("authUsers"), read_user, &reading, diag);
+    arena_deinit(&reading.arena);
+    return result;
 }
 
 struct survey {

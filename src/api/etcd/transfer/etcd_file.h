@@ -3,6 +3,7 @@
 /*
  * etcd_file.h - the key space as a snapshot of etcd: a bbolt file, followed by its SHA-256.
  */
+#include "access/users.h"
 #include "bolt/bolt.h"
 #include "coord/restore.h"
 
@@ -30,6 +31,31 @@ struct etcd_file_visitor {
 /* All records in order, then all leases. */
 status etcd_file_each(const struct etcd_file *file, struct etcd_file_visitor *visitor,
                       struct diag *diag);
+
+struct etcd_file_role {
+    struct str name;
+    struct {
+        struct users_permission *items;
+        size_t count;
+    } permissions;
+};
+struct etcd_file_user {
+    struct str name;
+    struct str bcrypt;
+    struct {
+        struct str *items;
+        size_t count;
+    } roles;
+    struct users_options options;
+};
+/* What the functions get is valid during their call. */
+struct etcd_file_auth_visitor {
+    status (*role)(struct etcd_file_auth_visitor *self, const struct etcd_file_role *role);
+    status (*user)(struct etcd_file_auth_visitor *self, const struct etcd_file_user *user);
+};
+/* All roles, then all users. Without a visitor they are only checked. INVALID, NOMEM. */
+status etcd_file_each_auth(const struct etcd_file *file, struct etcd_file_auth_visitor *visitor,
+                           struct diag *diag);
 
 /* --- writing, in steps --- */
 

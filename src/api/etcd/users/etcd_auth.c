@@ -6,14 +6,14 @@
 #include "api/etcd/users/etcd_password.h"
 
 #define WIRE_TYPE struct users_options
-static const struct wire_message options =
+const struct wire_message etcd_user_options =
     WIRE_TABLE("authpb.UserAddOptions", WIRE_FIELD(1, BOOL, no_password, "no_password"));
 #undef WIRE_TYPE
 
 static const struct wire_enum permit_types =
     WIRE_VALUES("authpb.Permission.Type", "READ", "WRITE", "READWRITE");
 #define WIRE_TYPE struct users_permission
-static const struct wire_message permission =
+const struct wire_message etcd_permission =
     WIRE_TABLE("authpb.Permission", WIRE_CHOICE(1, ENUM, type, "permType", permit_types),
                WIRE_FIELD(2, BYTES, key, "key"), WIRE_FIELD(3, BYTES, range_end, "range_end"));
 #undef WIRE_TYPE
@@ -32,7 +32,7 @@ static const struct wire_message login_request =
 static const struct wire_message add_request =
     WIRE_TABLE("etcdserverpb.AuthUserAddRequest", WIRE_FIELD(1, STRING, users.user, "name"),
                WIRE_FIELD(2, STRING, password, "password"),
-               WIRE_SUB(3, MESSAGE, users.options, "options", options),
+               WIRE_SUB(3, MESSAGE, users.options, "options", etcd_user_options),
                WIRE_FIELD(4, STRING, hashed, "hashedPassword"));
 static const struct wire_message show_request =
     WIRE_TABLE("etcdserverpb.AuthUserGetRequest", WIRE_FIELD(1, STRING, users.user, "name"));
@@ -57,7 +57,7 @@ static const struct wire_message role_delete_request =
     WIRE_TABLE("etcdserverpb.AuthRoleDeleteRequest", WIRE_FIELD(1, STRING, users.role, "role"));
 static const struct wire_message permit_request = WIRE_TABLE(
     "etcdserverpb.AuthRoleGrantPermissionRequest", WIRE_FIELD(1, STRING, users.role, "name"),
-    WIRE_SUB(2, POINTER, users.permission, "perm", permission));
+    WIRE_SUB(2, POINTER, users.permission, "perm", etcd_permission));
 static const struct wire_message unpermit_request = WIRE_TABLE(
     "etcdserverpb.AuthRoleRevokePermissionRequest", WIRE_FIELD(1, STRING, users.role, "role"),
     WIRE_FIELD(2, BYTES, users.key, "key"), WIRE_FIELD(3, BYTES, users.range_end, "range_end"));
@@ -92,7 +92,7 @@ static const struct wire_message role_add_response =
     WIRE_TABLE("etcdserverpb.AuthRoleAddResponse", HEADER);
 static const struct wire_message role_show_response =
     WIRE_TABLE("etcdserverpb.AuthRoleGetResponse", HEADER,
-               WIRE_SUB(2, REPEATED, users.permissions, "perm", permission));
+               WIRE_SUB(2, REPEATED, users.permissions, "perm", etcd_permission));
 static const struct wire_message role_list_response = WIRE_TABLE(
     "etcdserverpb.AuthRoleListResponse", HEADER, WIRE_FIELD(2, TEXTS, users.names, "roles"));
 static const struct wire_message role_delete_response =

@@ -6,7 +6,11 @@
  * So a login writes nothing. A client may also give a token as its password, and gets it back. A
  * provider's token names its user, so the name that comes with it is ignored.
  *
- * P1  While access control is on, a login takes one hash, whether the user exists or not.
+ * A password that came as a hash of bcrypt is first hashed with that setting, and the digest takes
+ * its place. The digest is not stored.
+ *
+ * P1  While access control is on, a login takes one hash, whether the user exists or not. Only
+ *     bcrypt adds to that.
  * P2  A new password is hashed only for a client that may set it, on the leader.
  */
 #include "api/etcd/users/etcd_password.h"
@@ -15,15 +19,19 @@
 #include "api/forward.h"
 #include "api/pool_job.h"
 #include "auth/credentials.h"
+#include "net/bcrypt.h"
 #include "net/digest.h"
 
 enum { COST = 15, PASSWORD_SIZE_MAX = 1024, JWT_SIZE_MIN = 64, WRONG_AT_ONCE = 10 };
-enum { HASHED_SIZE = USERS_SALT_SIZE + ACCESS_HASH_SIZE };
+enum { HASHED_SIZE = USERS_SALT_SIZE + ACCESS_HASH_SIZE, BCRYPT_IN_BASE64_SIZE = 80 };
+_Static_assert(BCRYPT_IN_BASE64_SIZE > HASHED_SIZE + BCRYPT_SETTING_SIZE,
+               "a client cannot send what only a node may make");
 static const uint64_t wrong_interval_ns = UINT64_C(5000000000);
 
 struct etcd_hashing {
     struct etcd_call *call;
     struct users_password stored;
+    struct str digest; /* of bcrypt, if the client has sent that in place of a new password */
     struct str client; /* of a login: whose wrong passwords are counted; else empty */
     bool is_enforced;
     struct access_new_token token;
@@ -60,6 +68,23 @@ static bool is_right(const struct etcd_hashing *hashing)
     return digest_secrets_equal(hashing->token.hash, hashing->stored.token_hash);
 }
 
+/* What goes into scrypt. For a password that bcrypt cannot take it is empty, which is no digest. */
+static status find_secret(struct etcd_hashing *hashing, struct str password,
+                          char digest[BCRYPT_DIGEST_SIZE], struct str *out)
+{
+    struct str salt = hashing->stored.salt;
+    struct str setting = str_from_pos(salt, u64_min(salt.size, USERS_SALT_SIZE));
+    *out = setting.size == 0 ? password : hashing->digest;
+    if (setting.size == 0 ||
+        (hashing->client.size > 0 && (password.size == 0 || str_find(password, '\0') >= 0)))
+        return OK;
+    /* For a new password this only proves that a login will find the library. */
+    TRY(bcrypt_digest(password, setting, &hashing->call->diag, digest));
+    if (hashing->client.size > 0)
+        *out = (struct str){digest, BCRYPT_DIGEST_SIZE};
+    return OK;
+}
+
 /* Attempts are counted here and not when they arrive, so that many clients with the right password
  * can come at once. */
 static status hash(struct pool_job *job)
@@ -74,8 +99,13 @@ static status hash(struct pool_job *job)
         checking_count(etcd->checking, REFUSAL_RATE);
         return FAIL(&call->diag, EXHAUSTED, "too many wrong passwords");
     }
-    TRY(credentials_derive(request->password, hashing->stored.salt, hashing->stored.cost,
-                           call->exchange->arena, &call->diag, &hashing->token));
+    char digest[BCRYPT_DIGEST_SIZE];
+    struct str secret = {"", 0};
+    struct str salt = hashing->stored.salt;
+    salt.size = u64_min(salt.size, USERS_SALT_SIZE);
+    TRY(find_secret(hashing, request->password, digest, &secret));
+    TRY(credentials_derive(secret, salt, hashing->stored.cost, call->exchange->arena, &call->diag,
+                           &hashing->token));
     if (is_login && is_right(hashing))
         rate_limit_refund(etcd->wrong_passwords, hashing->client);
     return OK;
@@ -249,12 +279,14 @@ static void write_hashed(struct http_exchange *exchange)
     struct etcd_call *call = exchange->user;
     struct etcd_auth_request *request = call->change.request;
     const struct etcd_hashing *hashing = call->hashing;
-    char *both = is_ok(call->result) ? arena_alloc(exchange->arena, HASHED_SIZE) : NULL;
+    const struct str salt = hashing->stored.salt;
+    char *both =
+        is_ok(call->result) ? arena_alloc(exchange->arena, salt.size + ACCESS_HASH_SIZE) : NULL;
     if (both != NULL) {
-        memcpy(both, hashing->stored.salt.data, USERS_SALT_SIZE);
-        memcpy(both + USERS_SALT_SIZE, hashing->token.hash.data, ACCESS_HASH_SIZE);
+        memcpy(both, salt.data, salt.size);
+        memcpy(both + salt.size, hashing->token.hash.data, ACCESS_HASH_SIZE);
         request->password = STR("");
-        request->hashed = (struct str){both, HASHED_SIZE};
+        request->hashed = (struct str){both, salt.size + ACCESS_HASH_SIZE};
     }
     size_t size = wire_size(call->method->request, request);
     char *body = both == NULL ? NULL : arena_alloc(exchange->arena, size);
@@ -271,19 +303,37 @@ static void write_hashed(struct http_exchange *exchange)
 status etcd_password_read(const struct etcd_auth_request *request, struct diag *diag,
                           struct users_password *out)
 {
+    size_t size = request->hashed.size;
+    bool is_made = size == HASHED_SIZE || size == HASHED_SIZE + BCRYPT_SETTING_SIZE;
     *out = (struct users_password){0, STR(""), STR("")};
-    if (request->hashed.size == HASHED_SIZE)
-        *out = (struct users_password){COST, str_slice(request->hashed, 0, USERS_SALT_SIZE),
-                                       str_from_pos(request->hashed, USERS_SALT_SIZE)};
-    if (request->password.size > 0 && !request->users.options.no_password)
+    if (is_made)
+        *out = (struct users_password){COST, str_slice(request->hashed, 0, size - ACCESS_HASH_SIZE),
+                                       str_from_pos(request->hashed, size - ACCESS_HASH_SIZE)};
+    if ((request->password.size > 0 || (size > 0 && !is_made)) &&
+        !request->users.options.no_password)
         return FAIL(diag, UNAVAILABLE, "the privileges of the client have just changed");
+    return OK;
+}
+
+static status take_bcrypt(struct etcd_call *call, char *salt, struct etcd_hashing *hashing)
+{
+    const struct etcd_auth_request *request = call->change.request;
+    struct str decoded = {"", 0};
+    struct str setting = {"", 0};
+    if (request->password.size > 0 || request->hashed.size != BCRYPT_IN_BASE64_SIZE ||
+        !is_ok(digest_base64_decode(call->exchange->arena, request->hashed, NULL, &decoded)) ||
+        !bcrypt_split(decoded, &setting, &hashing->digest))
+        return FAIL(&call->diag, INVALID,
+                    "a hashed password must come alone, and be bcrypt in base64 with a cost of at "
+                    "most %d",
+                    BCRYPT_COST_MAX);
+    memcpy(salt + USERS_SALT_SIZE, setting.data, setting.size);
+    hashing->stored.salt.size += setting.size;
     return OK;
 }
 
 static status check_new(const struct etcd_auth_request *request, struct diag *diag)
 {
-    if (request->hashed.size > 0)
-        return FAIL(diag, INVALID, "tarn takes no hashed password; send the password itself");
     if (request->password.size > PASSWORD_SIZE_MAX)
         return FAIL(diag, INVALID, "a password has at most %d bytes", PASSWORD_SIZE_MAX);
     if (form_of(request->password) != FORM_OTHER)
@@ -309,18 +359,21 @@ void etcd_password_set(struct etcd_call *call, struct str body)
 {
     const struct etcd_auth_request *request = call->change.request;
     struct env *env = call->etcd->env;
-    char *salt = arena_alloc(call->exchange->arena, USERS_SALT_SIZE);
+    char *salt = arena_alloc(call->exchange->arena, USERS_SALT_SIZE + BCRYPT_SETTING_SIZE);
+    struct etcd_hashing hashing = {.stored = {COST, {salt, USERS_SALT_SIZE}}, .then = write_hashed};
+    bool has_secret = request->password.size > 0 || request->hashed.size > 0;
     bool is_passed_on = !node_is_leader(call->etcd->node) && forward_may(call->exchange);
     call->result =
         salt == NULL ? FAIL(&call->diag, NOMEM, "out of memory") : check_new(request, &call->diag);
+    if (is_ok(call->result) && request->hashed.size > 0)
+        call->result = take_bcrypt(call, salt, &hashing);
     if (!is_ok(call->result)) {
         etcd__answer(call->exchange);
-    } else if (is_passed_on || request->password.size == 0 || request->users.options.no_password ||
+    } else if (is_passed_on || !has_secret || request->users.options.no_password ||
                !may_set(call)) {
         etcd__write(call, body);
     } else {
         env->ops->random(env, salt, USERS_SALT_SIZE);
-        start_hashing(call, &(const struct etcd_hashing){.stored = {COST, {salt, USERS_SALT_SIZE}},
-                                                         .then = write_hashed});
+        start_hashing(call, &hashing);
     }
 }

@@ -10,13 +10,18 @@
 struct etcd_auth_request {
     struct users_request users;
     struct str password;
-    struct str hashed; /* in a write: what etcd_password_set has made of the password */
+    /* From a client: a hash of bcrypt in base64. In a write: what etcd_password_set has made. */
+    struct str hashed;
 };
 struct etcd_auth_response {
     struct coord_header header;
     struct users_answer users;
     struct str token;
 };
+
+/* etcd_auth.c */
+extern const struct wire_message etcd_user_options;
+extern const struct wire_message etcd_permission;
 
 status etcd_passwords_open(struct etcd *etcd, struct diag *diag);
 void etcd_passwords_close(struct etcd *etcd);
