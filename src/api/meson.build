@@ -1,6 +1,7 @@
 api_lib = static_library('api',
   'api.c', 'authenticate.c', 'checking.c', 'events.c', 'forward.c', 'forward_server.c',
-  'forward_wire.c', 'origin.c', 'pool_job.c', 'reading.c', 'server.c', 'writing.c',
+  'forward_wire.c', 'origin.c', 'pool_job.c', 'reading.c', 'server.c', 'server_config.c',
+  'writing.c',
   'admin/admin.c', 'admin/cluster.c',
   'etcd/etcd.c', 'etcd/etcd_answer.c', 'etcd/etcd_call.c', 'etcd/etcd_deadline.c',
   'etcd/etcd_keeper.c', 'etcd/etcd_kv.c', 'etcd/etcd_lease.c', 'etcd/etcd_method.c',

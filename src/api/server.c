@@ -13,6 +13,7 @@
 #include "api/origin.h"
 #include "api/rest/rebase.h"
 #include "api/rest/vend.h"
+#include "api/server_internal.h"
 #include "env/wake.h"
 #include "jobs/jobs.h"
 #include "net/digest.h"
@@ -39,7 +40,7 @@ static const uint64_t ASKED_FOR_NS = UINT64_C(1000000000);
 enum { ASKED_TIMES = 4 };
 static const struct event_waits_limits news_limits = {.look_ms = 50, .waits_max = 256};
 static const struct event_waits_limits held_limits = {.look_ms = 10, .waits_max = SIZE_MAX};
-enum { WORKERS_ARENA_BYTES = 64 << 20, ADDRESS_SIZE = 256 };
+enum { WORKERS_ARENA_BYTES = 64 << 20 };
 
 struct server {
     const struct server_config *config;
@@ -76,7 +77,7 @@ struct server {
     struct http_server *admin_http;
     struct forward_server *forwarding;
     pthread_mutex_t forwarding_lock; /* for the pointer: requests may arrive during the close */
-    char api_address[ADDRESS_SIZE];
+    char api_address[SERVER_ADDRESS_SIZE];
     pthread_t warehouses_thread;
     pthread_mutex_t pause_lock; /* for that thread */
     pthread_cond_t pause_wake;
@@ -92,152 +93,6 @@ struct server {
     _Atomic uint32_t asked_count; /* since then */
     _Atomic uint64_t asked_last_ns;
 };
-
-void server_config_default(struct server_config *config)
-{
-    *config = (struct server_config){
-        .listen_host = "127.0.0.1",
-        .listen_port = 8181,
-        .admin_host = "127.0.0.1",
-        .admin_port = 8182,
-        .http_threads = 2,
-        .limits = http_limits_default(),
-        .node = node_options_default(),
-        .idempotency_lifetime_ms = UINT64_C(30) * 60 * 1000,
-        .page_size_max = 1000,
-        .events_max = 100000,
-        .audit_max = 200000,
-        .events_age_ms = UINT64_C(7) * 24 * 3600 * 1000,
-        .drain_wait_ms = 8000,
-        .drain_timeout_ms = 20000,
-        .election_timeout_ms = 300,
-        .heartbeat_ms = 50,
-        .body_cache_bytes = (size_t)256 << 20,
-        .purge_rate = 1000,
-        .etcd = {.progress_interval_ms = 600000, .watch_bytes_max = 256 << 20},
-        .default_warehouse = "lake",
-        .warehouses = {{"lake", NULL, PUBLISH_SYNC}},
-        .warehouse_count = 1};
-}
-
-bool server_is_loopback(const char *host)
-{
-    return strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0 ||
-           strcmp(host, "localhost") == 0;
-}
-
-static bool is_clustered(const struct server_config *config)
-{
-    return config->node_name != NULL || config->peers != NULL || config->peer_listen != NULL;
-}
-
-static bool has_tls(const struct server_config *config)
-{
-    return config->tls.cert != NULL && !config->is_tls_for_probes;
-}
-
-const char *server_scheme(const struct server_config *config)
-{
-    return has_tls(config) ? "https" : "http";
-}
-
-const char *server_peer_listen(const struct server_config *config)
-{
-    if (!is_clustered(config))
-        return NULL;
-    return config->peer_listen == NULL ? "127.0.0.1:8183" : config->peer_listen;
-}
-
-static void fill_peers(const struct server_config *config, char api_address[ADDRESS_SIZE],
-                       struct node_options *options)
-{
-    const uint64_t ms = 1000000;
-    options->election_timeout_ns = config->election_timeout_ms * ms;
-    options->heartbeat_ns = config->heartbeat_ms * ms;
-    options->lease_ns = config->read_lease_ms * ms;
-    options->dead_after_ns = config->dead_after_ms * ms;
-    if (!is_clustered(config))
-        return;
-    bool is_v6 = strchr(config->listen_host, ':') != NULL;
-    (void)snprintf(api_address, ADDRESS_SIZE, "%s%s%s:%u", is_v6 ? "[" : "", config->listen_host,
-                   is_v6 ? "]" : "", config->listen_port);
-    options->name = str_from(config->node_name);
-    options->peers = str_from(config->peers);
-    options->peer_listen = str_from(server_peer_listen(config));
-    options->peer_address = str_from(config->peer_address);
-    options->api_address = config->listen_port == 0 ? STR("") : str_from(api_address);
-    if (config->api_address != NULL)
-        options->api_address = str_from(config->api_address);
-    options->tls_cert = str_from(config->peer_cert);
-    options->tls_key = str_from(config->peer_key);
-    options->tls_ca = str_from(config->peer_ca);
-    options->insecure = config->insecure;
-}
-
-static status check_tls(const struct tls_files *files, struct diag *diag)
-{
-    struct tls_context *context;
-    if (files->cert == NULL && files->key == NULL && files->ca == NULL)
-        return OK;
-    if (files->cert == NULL || files->key == NULL)
-        return FAIL(diag, INVALID,
-                    "TLS needs both --tls.cert and --tls.key; `tarn cert node` makes these files");
-    TRY(tls_context_open(files, TLS_API, NULL, diag, &context));
-    tls_context_close(context);
-    return OK;
-}
-
-bool server_may_listen(const struct server_config *config, const char *host, bool with_tls)
-{
-    return server_is_loopback(host) || config->insecure ||
-           (with_tls && (config->auth || config->tls.ca != NULL));
-}
-
-static status check_host(const struct server_config *config, const char *host, bool with_tls,
-                         struct diag *diag)
-{
-    if (server_may_listen(config, host, with_tls))
-        return OK;
-    return FAIL(diag, INVALID,
-                "refusing to listen on %s: with no %s; set --tls.cert and --tls.key, and --auth or "
-                "--tls.client-ca; or add --insecure if the network is trusted",
-                host,
-                config->auth
-                    ? "TLS, the network could read the tokens of clients"
-                    : "authentication, everybody who reaches the port could change tables");
-}
-
-static status check_config(const struct server_config *config, struct diag *diag)
-{
-    const struct server_addresses *also = &config->also_listen;
-    if (config->data_dir == NULL || config->data_dir[0] == '\0')
-        return FAIL(diag, INVALID, "no data folder is given; set it with --data DIR");
-    TRY(check_tls(&config->tls, diag));
-    TRY(check_host(config, config->listen_host, has_tls(config), diag));
-    TRY(check_host(config, config->admin_host, has_tls(config), diag));
-    for (size_t i = 0; i < also->count; i++)
-        TRY(check_host(config, also->items[i].host, also->items[i].has_tls, diag));
-    TRY(oidc_setting_check(config->oidc, diag));
-    if (config->allowed_hosts != NULL)
-        TRY(origin_hosts_check(config->allowed_hosts, diag));
-    if (config->warehouse_count == 0)
-        return FAIL(diag, INVALID,
-                    "no warehouse is configured; add one with --warehouse NAME=LOCATION");
-    for (size_t i = 0; i < config->warehouse_count; i++)
-        if (strcmp(config->warehouses[i].name, config->default_warehouse) == 0)
-            return OK;
-    return FAIL(diag, INVALID, "the default warehouse \"%s\" is not among the warehouses",
-                config->default_warehouse);
-}
-
-status server_config_check(const struct server_config *config, struct diag *diag)
-{
-    char api_address[ADDRESS_SIZE];
-    struct node_options options = config->node;
-    TRY(check_config(config, diag));
-    fill_peers(config, api_address, &options);
-    return node_options_check(&options, diag);
-}
 
 /* --- warehouses --- */
 
@@ -590,7 +445,7 @@ static status init_guards(struct server *server, struct diag *diag)
         TRY(rate_limit_open(config->tenant_rate_max, seed, diag, &server->tenant_rate));
     const struct authenticator both = {.checking = &server->api.checking,
                                        .needs_certificate =
-                                           has_tls(config) && demands_certificate(config),
+                                           server__has_tls(config) && demands_certificate(config),
                                        .certificates_name_users = config->certificates_name_users,
                                        .is_demanded = config->auth};
     server->api_authenticator = server->admin_authenticator = both;
@@ -603,15 +458,15 @@ static status init_guards(struct server *server, struct diag *diag)
     server->admin_authenticator.handler = on_admin;
     server->admin_authenticator.context = server;
     server->admin_authenticator.is_probe = admin_is_probe;
-    server->api_guard =
-        (struct origin_guard){.handler = authenticate_handle,
-                              .context = &server->api_authenticator,
-                              .hosts = hosts_of(config, config->listen_host, has_tls(config))};
-    server->admin_guard =
-        (struct origin_guard){.handler = authenticate_handle,
-                              .context = &server->admin_authenticator,
-                              .is_open = admin_is_probe,
-                              .hosts = hosts_of(config, config->admin_host, has_tls(config))};
+    server->api_guard = (struct origin_guard){
+        .handler = authenticate_handle,
+        .context = &server->api_authenticator,
+        .hosts = hosts_of(config, config->listen_host, server__has_tls(config))};
+    server->admin_guard = (struct origin_guard){
+        .handler = authenticate_handle,
+        .context = &server->admin_authenticator,
+        .is_open = admin_is_probe,
+        .hosts = hosts_of(config, config->admin_host, server__has_tls(config))};
     init_other_guards(server);
     return OK;
 }
@@ -633,7 +488,7 @@ static size_t list_listeners(struct server *server, const struct server_addresse
 static status open_http(struct server *server, struct diag *diag)
 {
     const struct server_config *config = server->config;
-    struct tls_context *tls = has_tls(config) ? server->tls : NULL;
+    struct tls_context *tls = server__has_tls(config) ? server->tls : NULL;
     struct http_listener also[HTTP_LISTENERS_MAX];
     struct http_listener probes[HTTP_LISTENERS_MAX];
     struct http_server_config api = {.host = config->listen_host,
@@ -736,7 +591,7 @@ static status open_keys(struct server *server, struct diag *diag)
     struct str path = arena_printf(&server->texts, "%s/secrets.key", config->data_dir);
     if (path.data == NULL)
         return FAIL(diag, NOMEM, "could not open the key of secrets");
-    return is_clustered(config)
+    return server__is_clustered(config)
                ? OK
                : seal_keys_read_or_make(server->env, path.data, diag, &server->keys);
 }
@@ -791,7 +646,7 @@ static status open_parts(struct server *server, struct diag *diag)
     /* A message must have room for the largest request of a client, and for its answer. */
     options.message_bytes_max =
         u64_max(config->limits.body_bytes_max, FORWARDED_BYTES_MAX) + NODE_ENVELOPE_BYTES;
-    fill_peers(config, server->api_address, &options);
+    server__fill_peers(config, server->api_address, &options);
     options.forwarded = on_forwarded;
     options.forwarded_context = server;
     /* With one loop thread all clients would wait, and tasks could not gather to share a write. */
@@ -808,7 +663,7 @@ static status open_parts(struct server *server, struct diag *diag)
     TRY(find_warehouse_root(server, diag));
     TRY(stores_create(diag, &server->stores));
     stores_use_keys(server->stores, &server->keys);
-    if (!is_clustered(config))
+    if (!server__is_clustered(config))
         TRY(open_warehouses(server, diag));
     TRY(body_cache_create(config->body_cache_bytes, diag, &server->bodies));
     TRY(pool_open(POOL_THREADS, POOL_QUEUE_MAX, diag, &server->pool));
@@ -914,7 +769,7 @@ status server_open(const struct server_config *config, struct env *env, struct l
         server_close(server);
         return result;
     }
-    if (!is_clustered(config)) {
+    if (!server__is_clustered(config)) {
         atomic_store(&server->started, true);
     } else if (pthread_create(&server->warehouses_thread, NULL, warehouses_main, server) != 0) {
         server_close(server);
