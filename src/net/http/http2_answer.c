@@ -275,6 +275,15 @@ static bool has_no_body(const struct http2_stream *stream)
             !is_live(stream) && stream->response.trailer_count == 0);
 }
 
+/* By default an answer is sent only after all earlier ones (RFC 9218 §4.2). A client of gRPC has
+ * one connection for everything, and a write or an event must not wait for its large reads. */
+static void take_turns(struct http2_stream *stream)
+{
+    const nghttp2_extpri in_turns = {.urgency = NGHTTP2_EXTPRI_DEFAULT_URGENCY, .inc = 1};
+    (void)nghttp2_session_change_extpri_stream_priority(stream->conn->h2->session, stream->id,
+                                                        &in_turns, 1);
+}
+
 void http2__answer(struct http2_stream *stream)
 {
     nghttp2_data_provider provider = {.source.ptr = stream, .read_callback = on_data_wanted};
@@ -289,6 +298,8 @@ void http2__answer(struct http2_stream *stream)
         stream->piece = stream->response.body;
         stream->body_ended = true;
     }
+    if (is_grpc(&stream->response))
+        take_turns(stream);
     if (!make_fields(stream, &fields) ||
         nghttp2_submit_response(stream->conn->h2->session, stream->id, fields.at, fields.count,
                                 has_no_body(stream) ? NULL : &provider) != 0)
