@@ -63,6 +63,7 @@ struct coord_range {
     bool serializable;
     bool keys_only;
     bool count_only;
+    bool uncounted; /* tarn's own: the read may end at the limit, and its count means nothing */
     int64_t min_mod_revision; /* 0: no limit, as for the other three */
     int64_t max_mod_revision;
     int64_t min_create_revision;

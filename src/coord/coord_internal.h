@@ -109,6 +109,7 @@ struct range_ask {
     int64_t revision;
     size_t keep;
     const struct range_filter *filter;
+    bool uncounted;
 };
 status range__collect(struct coord_context *context, const struct range_ask *ask,
                       struct coord_kvs *out, int64_t *out_count);

@@ -284,7 +284,7 @@ static status collect_all(struct version_scan *scan, const struct range_ask *ask
         struct coord_kv kv;
         bool found = false;
         TRY(scan_next(scan, &kv, &found));
-        if (!found)
+        if (!found || (ask->uncounted && all->count >= ask->keep))
             return OK;
         ++*count;
         if (all->count >= ask->keep || !passes(ask->filter, &kv))
@@ -437,7 +437,8 @@ status range__run(struct coord_space *space, const struct coord_range *request,
                                   .range_end = request->range_end,
                                   .revision = is_past ? request->revision : 0,
                                   .keep = keys_wanted(request, filtered),
-                                  .filter = filtered ? &filter : NULL};
+                                  .filter = filtered ? &filter : NULL,
+                                  .uncounted = request->uncounted};
     struct coord_range_response made = {.header = {.revision = space__now(space)}};
     TRY(range__collect(space->context, &ask, &made.kvs, &made.count));
     TRY(sort_and_cut(space->context, request, &made.kvs, &made.more));

@@ -240,6 +240,9 @@ status node_read(struct node *node, struct diag *diag, struct kv_snapshot **out)
 /* The same for the node's own work, which commits may wait for. It works even while clients hold so
  * many snapshots that node_read is refused. Only a few at a time. */
 status node_read_own(struct node *node, struct diag *diag, struct kv_snapshot **out);
+/* One step of freeing the disk space that the state does not use; `position` begins at 0. It
+ * blocks, and holds up applies for about 2 ms. */
+status node_trim(struct node *node, uint64_t *position, struct diag *diag, bool *out_more);
 /* Opens a snapshot at once, without waiting or calling `done`. False: this node's state may be
  * older than `read` requires. */
 bool node_read_now(struct node *node, struct node_read *read, struct kv_snapshot **out);
@@ -313,7 +316,7 @@ struct node_status {
     struct kv_digest digest;
     uint64_t log_bytes;         /* of log segments on disk */
     uint64_t state_used_bytes;  /* by live rows */
-    uint64_t state_bytes;       /* of the state's file, which never shrinks */
+    uint64_t state_bytes;       /* of the state's file on the disk */
     uint64_t state_quota_bytes; /* the limit for state_bytes */
 };
 void node_status(struct node *node, struct node_status *out);

@@ -74,6 +74,12 @@ status node_read_own(struct node *node, struct diag *diag, struct kv_snapshot **
     return replica_snapshot_own(node->replica, diag, out);
 }
 
+status node_trim(struct node *node, uint64_t *position, struct diag *diag, bool *out_more)
+{
+    TRY(check_readable(node, diag));
+    return replica_trim(node->replica, position, diag, out_more);
+}
+
 static uint64_t age_ns(const struct node *node)
 {
     uint64_t now_ns = node->env->ops->monotonic_ns(node->env);

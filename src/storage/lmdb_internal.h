@@ -45,6 +45,8 @@ int lmdb__meta_write(MDB_txn *txn, MDB_dbi main, const struct kv_meta *meta);
 status lmdb__snapshot_open(struct lmdb_store *store, struct diag *diag, struct kv_snapshot **out);
 /* The lowest index of the open snapshots; the store's own when none is open. Needs the mutex. */
 uint64_t lmdb__oldest_index(const struct lmdb_store *store);
+/* The lowest of their transactions' ids, or UINT64_MAX. Needs the mutex. */
+uint64_t lmdb__oldest_transaction(const struct lmdb_store *store);
 /* Ends the idle transactions; no snapshot may be open. */
 void lmdb__snapshots_deinit(struct lmdb_store *store);
 

@@ -24,6 +24,7 @@ struct lmdb_snapshot {
     struct kv_snapshot snapshot;
     struct lmdb_store *owner;
     MDB_txn *txn;
+    uint64_t txn_id;
     MDB_cursor *finder;          /* N4 */
     struct lmdb_snapshot *older; /* also links the idle ones */
     struct lmdb_snapshot *newer;
@@ -255,6 +256,7 @@ static status snapshot_take(struct lmdb_store *store, struct diag *diag, struct 
         snapshot_destroy(snapshot);
         return result;
     }
+    snapshot->txn_id = mdb_txn_id(snapshot->txn);
     snapshot->newer = NULL;
     snapshot->older = store->open;
     if (store->open != NULL)
@@ -282,6 +284,14 @@ uint64_t lmdb__oldest_index(const struct lmdb_store *store)
     uint64_t oldest = store->meta.applied_index;
     for (const struct lmdb_snapshot *s = store->open; s != NULL; s = s->older)
         oldest = u64_min(oldest, s->snapshot.meta.applied_index);
+    return oldest;
+}
+
+uint64_t lmdb__oldest_transaction(const struct lmdb_store *store)
+{
+    uint64_t oldest = UINT64_MAX;
+    for (const struct lmdb_snapshot *s = store->open; s != NULL; s = s->older)
+        oldest = u64_min(oldest, s->txn_id);
     return oldest;
 }
 

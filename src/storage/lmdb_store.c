@@ -19,6 +19,7 @@
 #include "storage/lmdb_internal.h"
 
 #include <errno.h>
+#include <sys/stat.h>
 
 enum { READERS_MAX_DEFAULT = 4096 };
 static const uint64_t map_size_default = UINT64_C(64) << 30;
@@ -393,4 +394,9 @@ void lmdb_store_stats(struct kv_store *self, struct lmdb_store_stats *out)
         .snapshots_open = store->open_count,
         .oldest_snapshot_lag = store->meta.applied_index - lmdb__oldest_index(store)};
     (void)pthread_mutex_unlock(&store->mutex);
+    struct stat file;
+    int fd = -1;
+    out->disk_bytes = out->file_size_bytes;
+    if (mdb_env_get_fd(store->mdb, &fd) == 0 && fstat(fd, &file) == 0)
+        out->disk_bytes = u64_min(out->disk_bytes, (uint64_t)file.st_blocks * 512);
 }

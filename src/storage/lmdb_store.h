@@ -76,8 +76,14 @@ status lmdb_store_restore(struct env *env, const char *file_path, const char *pa
  * no page checksums; this is how bit rot is found. Any thread, one snapshot. */
 status lmdb_store_verify(struct kv_store *store, struct diag *diag);
 
+/* One short step of freeing the disk space of unused pages; `position` begins at 0. Any thread,
+ * while applies continue. UNSUPPORTED: the file system has no holes. */
+status lmdb_store_trim(struct kv_store *store, uint64_t *position, struct diag *diag,
+                       bool *out_more);
+
 struct lmdb_store_stats {
     uint64_t file_size_bytes; /* pages in use or free for use; the file never shrinks */
+    uint64_t disk_bytes;      /* the same without the holes */
     uint64_t map_size_bytes;
     uint64_t snapshots_open;
     uint64_t

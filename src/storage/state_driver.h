@@ -20,7 +20,7 @@ struct state_options {
 
 struct state_sizes { /* bytes; all 0 where there is no file */
     uint64_t used;
-    uint64_t file; /* it never shrinks */
+    uint64_t file; /* on the disk; only `trim` makes it less */
     uint64_t quota;
 };
 
@@ -36,6 +36,8 @@ struct state_driver {
     /* Roughly how much disk space `copy` needs; 0: almost none, or not known. Any thread. */
     uint64_t (*copy_size)(struct kv_store *store);
     void (*sizes)(struct kv_store *store, struct state_sizes *out); /* any thread */
+    /* As lmdb_store_trim; NULL where there is no file. */
+    status (*trim)(struct kv_store *store, uint64_t *position, struct diag *diag, bool *out_more);
     /* Copies one applied state into the new file, durable on return (the folder is not synced). Any
      * thread, while applies continue. ALREADY_EXISTS, NOSPACE, NOMEM, IO. */
     status (*copy)(struct env *env, struct kv_store *store, const char *file_path,

@@ -44,8 +44,8 @@ static void sizes_of(struct kv_store *store, struct state_sizes *out)
 {
     struct lmdb_store_stats stats;
     lmdb_store_stats(store, &stats);
-    *out = (struct state_sizes){lmdb_store_copy_size(store), stats.file_size_bytes,
-                                stats.map_size_bytes};
+    uint64_t used = lmdb_store_copy_size(store); /* a file system that compresses needs less */
+    *out = (struct state_sizes){used, u64_max(used, stats.disk_bytes), stats.map_size_bytes};
 }
 
 const struct state_driver state_driver_lmdb = {
@@ -55,6 +55,7 @@ const struct state_driver state_driver_lmdb = {
     .remove = lmdb_store_remove,
     .copy_size = lmdb_store_copy_size,
     .sizes = sizes_of,
+    .trim = lmdb_store_trim,
     .copy = copy_store,
     .restore = restore_store,
 };

@@ -26,8 +26,13 @@ EVENT = {1: ("type", "int"), 2: ("kv", wire.KV), 3: ("prev_kv", wire.KV)}
 LEASE = {**HEAD, 2: ("id", "int"), 3: ("ttl", "int"), 4: ("granted", "int"), 5: ("key", "bytes")}
 LEADER = {1: ("name", "bytes"), 2: ("key", "bytes"), 3: ("rev", "int"), 4: ("lease", "int")}
 NAMED = {1: ("name", "bytes"), 2: ("lease", "int"), 3: ("value", "bytes")}
+STATUS = {**HEAD, 2: ("version", "bytes"), 3: ("size", "int"), 4: ("leader", "int"),
+          5: ("index", "int"), 6: ("term", "int"), 7: ("applied", "int"), 9: ("used", "int"),
+          11: ("storage_version", "bytes"), 12: ("quota", "int"), 13: ("downgrade", "bytes")}
 SERVICES = {
-    "etcdserverpb.KV": wire.METHODS,
+    "etcdserverpb.KV": {**wire.METHODS, "RangeStream": (
+        wire.METHODS["Range"][0], {1: ("range", wire.METHODS["Range"][1])})},
+    "etcdserverpb.Maintenance": {"Defragment": ({}, HEAD), "Status": ({}, STATUS)},
     "etcdserverpb.Watch": {"Watch": (
         {1: ("create", CREATE), 2: ("cancel", {1: ("watch_id", "int")}), 3: ("progress", {})},
         {**HEAD, 2: ("watch_id", "int"), 3: ("created", "int"), 4: ("canceled", "int"),

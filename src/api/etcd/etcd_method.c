@@ -5,11 +5,12 @@
 #include "api/etcd/etcd_method.h"
 
 static const struct etcd_service *const services[] = {
-    &etcd_kv_service,      &etcd_lease_service,      &etcd_watch_service,
-    &etcd_lock_service,    &etcd_election_service,   &etcd_cluster_service,
-    &etcd_alarm_service,   &etcd_health_service,     &etcd_hash_service,
-    &etcd_members_service, &etcd_reflection_service, &etcd_maintenance_service,
-    &etcd_auth_service,    &etcd_snapshot_service,   &etcd_import_service,
+    &etcd_kv_service,         &etcd_lease_service,        &etcd_watch_service,
+    &etcd_lock_service,       &etcd_election_service,     &etcd_cluster_service,
+    &etcd_alarm_service,      &etcd_health_service,       &etcd_hash_service,
+    &etcd_members_service,    &etcd_reflection_service,   &etcd_maintenance_service,
+    &etcd_auth_service,       &etcd_snapshot_service,     &etcd_import_service,
+    &etcd_defragment_service, &etcd_range_stream_service,
 };
 
 const struct etcd_method *etcd_method_at(size_t number)

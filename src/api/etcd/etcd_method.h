@@ -46,6 +46,8 @@ struct etcd_service {
     size_t count;
 };
 extern const struct etcd_service etcd_kv_service;
+extern const struct etcd_service etcd_range_stream_service;
+extern const struct etcd_service etcd_defragment_service;
 extern const struct etcd_service etcd_lease_service;
 extern const struct etcd_service etcd_watch_service;
 extern const struct etcd_service etcd_snapshot_service;

@@ -218,6 +218,8 @@ size_t replica_members(const struct replica *replica, struct replica_member *out
 const struct raft *replica_raft(const struct replica *replica); /* NULL before adoption */
 struct kv_store *replica_store(const struct replica *replica);
 void replica_sizes(const struct replica *replica, struct state_sizes *out);
+/* As node_trim; any thread. */
+status replica_trim(struct replica *replica, uint64_t *position, struct diag *diag, bool *out_more);
 struct wal *replica_wal(const struct replica *replica);
 const char *replica_snapshots_path(const struct replica *replica);
 uint64_t replica_id(const struct replica *replica);

@@ -57,6 +57,18 @@ void replica__state_leave(struct replica_state *state)
     atomic_fetch_sub(&state->open, 1);
 }
 
+status replica_trim(struct replica *replica, uint64_t *position, struct diag *diag, bool *out_more)
+{
+    const struct state_driver *driver = replica->options.driver;
+    struct replica_state *state = driver->trim == NULL ? NULL : replica__state_enter(replica);
+    *out_more = false;
+    if (state == NULL)
+        return OK;
+    status result = driver->trim(state->store, position, diag, out_more);
+    replica__state_leave(state);
+    return result;
+}
+
 static void reader_gone(void *context)
 {
     replica__state_leave(context);

@@ -693,6 +693,65 @@ static void test_readers_on_other_threads(void **state)
     mem_free(model);
 }
 
+static void trim(struct kv_store *store)
+{
+    uint64_t position = 0;
+    for (bool more = true; more;)
+        assert_true(is_ok(lmdb_store_trim(store, &position, NULL, &more)));
+}
+
+/* One entry that puts 2,000 rows of 3,000 times this letter; 0 deletes them. */
+static void write_rows(struct kv_store *store, char letter)
+{
+    struct arena arena;
+    struct kv_batch *batch = NULL;
+    char value[3000];
+    arena_init(&arena, allocator_heap(), 64 << 20);
+    assert_true(is_ok(kv_batch_create(&arena, NULL, NULL, &batch)));
+    memset(value, letter, sizeof(value));
+    for (int i = 0; i < 2000; i++) {
+        struct str key = arena_printf(&arena, "%d", i);
+        assert_true(is_ok(letter == 0 ? kv_delete(batch, key, NULL)
+                                      : kv_put(batch, key, (struct str){value, 3000}, NULL)));
+    }
+    uint64_t index = kv_store_meta(store).applied_index + 1;
+    const struct kv_entry entry = {index, 1, payload_of(batch, index, &arena)};
+    assert_true(is_ok(kv_store_apply(store, &entry, 1, NULL)));
+    arena_deinit(&arena);
+}
+
+static void test_trim_spares_what_a_snapshot_sees(void **state)
+{
+    struct place *place = *state;
+    struct kv_store *store = open_store(place, place->store, "boot");
+    struct kv_snapshot *snapshot = NULL;
+    struct lmdb_store_stats stats;
+    write_rows(store, 'a');
+    write_rows(store, 'b');
+    assert_true(is_ok(kv_store_snapshot(store, NULL, &snapshot)));
+    for (int i = 0; i < 3; i++)
+        write_rows(store, 0);
+    trim(store);
+    for (int i = 0; i < 2000; i++) {
+        char key[12];
+        struct str value;
+        bool found = false;
+        (void)snprintf(key, sizeof(key), "%d", i);
+        assert_true(is_ok(kv_get(&snapshot->reader, str_from(key), NULL, &value, &found)));
+        assert_true(found && value.size == 3000 && value.data[2999] == 'b');
+    }
+    kv_snapshot_close(snapshot);
+    trim(store);
+    lmdb_store_stats(store, &stats);
+    assert_true(stats.file_size_bytes > 12 << 20 && stats.disk_bytes < 1 << 20);
+    for (char letter = 'c'; letter < 'g'; letter++) {
+        write_rows(store, letter);
+        trim(store);
+        assert_true(is_ok(lmdb_store_verify(store, NULL)));
+    }
+    kv_store_close(store);
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -712,6 +771,7 @@ int main(void)
         CASE(test_copy_while_applying),
         CASE(test_full_map_grows_or_refuses),
         CASE(test_stats_show_the_oldest_snapshot),
+        CASE(test_trim_spares_what_a_snapshot_sees),
         CASE(test_too_many_snapshots_are_refused),
         CASE(test_out_of_memory),
         CASE(test_readers_on_other_threads),

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * etcd_maintenance.c - the methods Status, Defragment and Downgrade of the Maintenance service.
+ * etcd_maintenance.c - the methods Status and Downgrade of the Maintenance service.
  */
 #include "api/etcd/operations/etcd_operations.h"
 
@@ -125,20 +125,6 @@ static const struct wire_message downgrade_response = WIRE_TABLE(
     WIRE_FIELD(2, STRING, version, "version"));
 #undef WIRE_TYPE
 
-static const struct wire_message defragment_request = WIRE_EMPTY("etcdserverpb.DefragmentRequest");
-#define WIRE_TYPE struct etcd_bare_response
-static const struct wire_message defragment_response = WIRE_TABLE(
-    "etcdserverpb.DefragmentResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header));
-#undef WIRE_TYPE
-
-/* The state uses its free pages again, and its file does not shrink while it is open. Scripts that
- * defragment after each compaction must go on working. */
-static void defragment(struct etcd_call *call, struct str body)
-{
-    (void)body;
-    etcd__answer(call->exchange);
-}
-
 /* MAJOR.MINOR or MAJOR.MINOR.PATCH */
 static bool is_version(struct str text)
 {
@@ -174,12 +160,6 @@ static const struct etcd_method methods[] = {
      &etcd_status_response,
      .read = read_status,
      .run = read_here},
-    {ETCD_PATH("/etcdserverpb.Maintenance/Defragment"),
-     {"maintenance/defragment"},
-     RULE_CLUSTER_CHANGE,
-     &defragment_request,
-     &defragment_response,
-     .run = defragment},
     {ETCD_PATH("/etcdserverpb.Maintenance/Downgrade"),
      {"maintenance/downgrade"},
      RULE_CLUSTER_CHANGE,
