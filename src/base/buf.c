@@ -185,14 +185,18 @@ uint64_t cursor_u64le(struct cursor *cursor)
 uint64_t cursor_varint(struct cursor *cursor)
 {
     uint64_t value = 0;
-    for (unsigned shift = 0; shift < 64; shift += 7) {
-        uint8_t byte = cursor_u8(cursor);
+    const unsigned char *at = cursor->at;
+    for (unsigned shift = 0; shift < 64 && at < cursor->end && !cursor->failed; shift += 7) {
+        uint8_t byte = *at++;
         if (shift == 63 && byte > 1)
             break;
         value |= (uint64_t)(byte & 0x7f) << shift;
-        if ((byte & 0x80) == 0)
-            return cursor->failed ? 0 : value;
+        if ((byte & 0x80) == 0) {
+            cursor->at = at;
+            return value;
+        }
     }
+    cursor->at = at;
     cursor->failed = true;
     return 0;
 }

@@ -36,8 +36,10 @@ bool str_eq_nocase(struct str a, struct str b)
 {
     if (a.size != b.size)
         return false;
+    if (str_eq(a, b))
+        return true;
     for (size_t i = 0; i < a.size; i++)
-        if (a.data[i] != b.data[i] && lower(a.data[i]) != lower(b.data[i]))
+        if (lower(a.data[i]) != lower(b.data[i]))
             return false;
     return true;
 }

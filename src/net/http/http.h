@@ -152,7 +152,12 @@ bool http_exchange_may_pause(const struct http_exchange *exchange);
 void http_body_resume(struct http_exchange *exchange);
 
 /* Case-insensitive; the first match. An absent header yields data == NULL. */
-struct str http_header_get(const struct http_exchange *exchange, const char *name);
+struct str http_header_named(const struct http_exchange *exchange, struct str name);
+/* Inline, so that the compiler measures the name. */
+static inline struct str http_header_get(const struct http_exchange *exchange, const char *name)
+{
+    return http_header_named(exchange, str_from(name));
+}
 
 /* {"error":{"message","type","code"}} in the arena (Iceberg's ErrorModel). size 0: no memory. */
 struct str http_error_body(struct arena *arena, int http_code, const char *type,

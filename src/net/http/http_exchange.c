@@ -63,9 +63,9 @@ bool http_exchange_has_trailers(const struct http_exchange *exchange)
     return exchange->ops->has_trailers;
 }
 
-struct str http_header_get(const struct http_exchange *exchange, const char *name)
+struct str http_header_named(const struct http_exchange *exchange, struct str name)
 {
-    return http_headers_find(exchange->headers, exchange->header_count, str_from(name));
+    return http_headers_find(exchange->headers, exchange->header_count, name);
 }
 
 /* --- for connections, streams and local callers --- */

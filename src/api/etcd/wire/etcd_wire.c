@@ -99,7 +99,8 @@ static const struct wire_field *find_field(const struct wire_message *message,
                                            const struct piece *piece, size_t *hint)
 {
     for (size_t tried = 0; tried < message->field_count; tried++) {
-        size_t i = (*hint + tried) % message->field_count;
+        size_t i = *hint + tried;
+        i -= i < message->field_count ? 0 : message->field_count;
         const struct wire_field *field = &message->fields[i];
         if (field->number != piece->number)
             continue;
@@ -270,9 +271,10 @@ static size_t varint_size(uint64_t value)
 
 static char *varint_before(char *end, uint64_t value)
 {
-    char *start = end - varint_size(value);
-    for (char *at = start; at < end; at++, value >>= 7)
-        *at = (char)(unsigned char)((value & 0x7f) | (at + 1 < end ? 0x80 : 0));
+    char *start = value < 0x80 ? end - 1 : end - varint_size(value);
+    for (char *at = start; at + 1 < end; at++, value >>= 7)
+        *at = (char)(unsigned char)(value | 0x80);
+    end[-1] = (char)value;
     return start;
 }
 
@@ -316,7 +318,7 @@ static size_t list_size(const struct wire_field *field, const struct wire_list *
 }
 
 /* Default values are left out, except in a oneof, where the field shows which one is set. */
-bool wire_has(const struct wire_field *field, const void *from)
+static inline bool is_set(const struct wire_field *field, const void *from)
 {
     const void *at = member_const(from, field->offset);
     if (!is_chosen(field, from))
@@ -330,6 +332,11 @@ bool wire_has(const struct wire_field *field, const void *from)
     if (field->kind == WIRE_POINTER)
         return *(void *const *)at != NULL;
     return varint_of(field, at) != 0;
+}
+
+bool wire_has(const struct wire_field *field, const void *from)
+{
+    return is_set(field, from);
 }
 
 static size_t field_size(const struct wire_field *field, const void *from)
@@ -352,7 +359,7 @@ size_t wire_size(const struct wire_message *message, const void *from)
 {
     size_t total = 0;
     for (size_t i = 0; i < message->field_count; i++)
-        if (wire_has(&message->fields[i], from))
+        if (is_set(&message->fields[i], from))
             total += field_size(&message->fields[i], from);
     return total;
 }
@@ -415,7 +422,7 @@ static char *field_before(char *end, const struct wire_field *field, const void 
 static char *message_before(char *end, const struct wire_message *message, const void *from)
 {
     for (size_t i = message->field_count; i-- > 0;)
-        if (wire_has(&message->fields[i], from))
+        if (is_set(&message->fields[i], from))
             end = field_before(end, &message->fields[i], from);
     return end;
 }
