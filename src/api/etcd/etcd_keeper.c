@@ -208,6 +208,9 @@ static status look_at_quota(struct etcd_keeper *keeper, struct coord_context *co
         return OK;
     TRY(coord_alarms_read(context, 0, &alarms));
     keeper->alarm = (struct coord_alarm){node.node_id, COORD_ALARM_NOSPACE};
+    for (size_t i = 0; i < node.member_count; i++)
+        if (node.members[i].is_self)
+            keeper->alarm.member_id = node.members[i].public_id;
     *out_raises =
         alarms.count < COORD_ALARMS_MAX && coord_alarm_find(&alarms, keeper->alarm) == alarms.count;
     return OK;
