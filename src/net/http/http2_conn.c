@@ -22,6 +22,7 @@ enum {
     SETTINGS_MAX = 32,
     CONTINUATIONS_MAX = 8,
     ACKS_MAX = 256,
+    WAVE_REQUESTS = 128, /* I2 in http_loop.c */
     RESETS_BURST = 1000,
     RESETS_PER_SECOND = 100,
     NOTICE_MS = 1000 /* longer than a round trip */
@@ -52,7 +53,7 @@ static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame
     struct http_conn *conn = user_data;
     if (!is_request(frame))
         return 0;
-    conn->loop->h2_begun++;
+    conn->h2->begun++;
     if (conn->exchange_count >= 2 * conn->loop->server->limits.streams_max) {
         http__count_rejected(conn->loop->server, "overloaded");
         return nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, frame->hd.stream_id,
@@ -253,6 +254,23 @@ static void input(struct http_conn *conn, const char *data, size_t size)
     http2__mark_dirty(conn);
 }
 
+/* Keeps a read at about one wave, and does the work of the end of a pass after each wave. */
+static void was_read(struct http_conn *conn, size_t size)
+{
+    struct http_loop *loop = conn->loop;
+    uint32_t begun = conn->h2->begun;
+    conn->h2->begun = 0;
+    conn->read_bytes = begun < WAVE_REQUESTS / 2 ? 0 : (uint32_t)size * WAVE_REQUESTS / begun;
+    loop->h2_begun += begun;
+    if (loop->h2_begun < WAVE_REQUESTS * 3 / 4)
+        return;
+    loop->h2_begun = 0;
+    http__loop_run_gathered(loop);
+    http__loop_run_posts(loop);
+    http__loop_run_gathered(loop);
+    http2__flush_dirty(loop);
+}
+
 static void free_session(struct http_conn *conn)
 {
     ASSERT(!conn->h2->in_session && !conn->h2->is_dirty);
@@ -345,6 +363,7 @@ static void sweep(struct http_conn *conn, uint64_t now_ms)
 
 static const struct http_protocol protocol = {
     .input = input,
+    .was_read = was_read,
     .input_ended = http__conn_abort,
     .written = http2__flush,
     .sweep = sweep,

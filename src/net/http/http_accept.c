@@ -135,8 +135,3 @@ void http__accept(struct http_socket *listener, int fd)
     if (conn->port->tls != NULL && !http__tls_open(conn))
         http__conn_abort(conn);
 }
-
-void *http__context_of(const struct http_conn *conn)
-{
-    return conn->tls == NULL ? conn->port->plain_context : conn->port->tls_context;
-}

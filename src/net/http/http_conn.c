@@ -96,8 +96,8 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *out)
     struct http_conn *conn = CONTAINER_OF(handle, struct http_conn, tcp);
     (void)suggested;
     uint32_t size = conn->tls == NULL ? READ_BUFFER_SIZE : TLS_READ_SIZE;
-    if (conn->wave_bytes != 0 && conn->wave_bytes < size)
-        size = conn->wave_bytes;
+    if (conn->read_bytes != 0 && conn->read_bytes < size)
+        size = conn->read_bytes;
     *out = uv_buf_init(conn->loop->read_buffer, size);
 }
 
@@ -110,25 +110,16 @@ static void on_input_ended(struct http_conn *conn)
         conn->protocol->input_ended(conn);
 }
 
-static void take_input(struct http_conn *conn, struct str bytes)
-{
-    struct http_loop *loop = conn->loop;
-    uint32_t before = loop->h2_begun;
-    if (conn->tls == NULL)
-        conn->protocol->input(conn, bytes.data, bytes.size);
-    else if (http__tls_input(conn, bytes))
-        on_input_ended(conn);
-    uint32_t begun = loop->h2_begun - before;
-    conn->wave_bytes = begun < WAVE_REQUESTS / 2 ? 0 : (uint32_t)bytes.size * WAVE_REQUESTS / begun;
-    if (loop->h2_begun >= WAVE_REQUESTS * 3 / 4)
-        http__loop_end_wave(loop);
-}
-
 static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buf)
 {
     struct http_conn *conn = CONTAINER_OF(stream, struct http_conn, tcp);
     if (size > 0 && conn->state != CONN_LINGER) {
-        take_input(conn, (struct str){buf->base, (size_t)size});
+        if (conn->tls == NULL)
+            conn->protocol->input(conn, buf->base, (size_t)size);
+        else if (http__tls_input(conn, (struct str){buf->base, (size_t)size}))
+            on_input_ended(conn);
+        if (conn->protocol->was_read != NULL)
+            conn->protocol->was_read(conn, (size_t)size);
     } else if (size == UV_EOF) {
         on_input_ended(conn);
     } else if (size < 0) {

@@ -6,7 +6,7 @@
  * One wake-up serves all posts that arrive before the loop takes the inbox. Posts of the loop's own
  * thread need none: the loop checks the inbox before it waits.
  */
-#include "net/http/http2_internal.h"
+#include "net/http/http_internal.h"
 
 void http__loop_post(struct http_loop *loop, struct http_post *post, struct http_exchange *exchange,
                      void (*fn)(struct http_exchange *exchange))
@@ -59,13 +59,4 @@ void http__loop_run_gathered(struct http_loop *loop)
         loop->gathered = NULL;
         loop->gathered_fn(first);
     }
-}
-
-void http__loop_end_wave(struct http_loop *loop)
-{
-    loop->h2_begun = 0;
-    http__loop_run_gathered(loop);
-    http__loop_run_posts(loop);
-    http__loop_run_gathered(loop);
-    http2__flush_dirty(loop);
 }

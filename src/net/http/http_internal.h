@@ -17,7 +17,6 @@ enum {
     /* Leaves room for the plaintext of a record (16 KiB) that an earlier read has begun. */
     TLS_READ_SIZE = READ_BUFFER_SIZE - (17 << 10),
     OUT_SCRATCH_SIZE = 64 << 10,
-    WAVE_REQUESTS = 128, /* see I2 in http_loop.c */
     ADDRESS_TEXT_SIZE = 46,
     REQUEST_ID_MAX = 128,
     REQUEST_ID_TEXT_SIZE = 32
@@ -101,6 +100,8 @@ struct http2_memory {
 struct http_protocol {
     /* `data` has arrived; it is borrowed for the call. */
     void (*input)(struct http_conn *conn, const char *data, size_t size);
+    /* After all input of a read of `size` bytes; may be NULL. */
+    void (*was_read)(struct http_conn *conn, size_t size);
     /* The client has sent its FIN. */
     void (*input_ended)(struct http_conn *conn);
     /* What http__send left to libuv is written, or the connection was closed meanwhile. */
@@ -121,7 +122,7 @@ struct http_conn {
     const struct http_protocol *protocol;
     enum conn_state state;
     uint32_t exchange_count; /* begun and not over */
-    uint32_t wave_bytes;     /* about WAVE_REQUESTS requests have so many; 0: not known */
+    uint32_t read_bytes;     /* one read takes no more; 0: no such limit */
     bool is_reading;         /* uv_read_start is in force */
     bool must_linger;        /* when it ends: input is left unread */
     bool peer_ended;         /* the client has sent its FIN */
@@ -240,11 +241,15 @@ struct http_server {
     bool lacks_descriptors;        /* for the connections that the limits allow */
 };
 
+/* The handler's context for the requests of this connection. */
+static inline void *http__context_of(const struct http_conn *conn)
+{
+    return conn->tls == NULL ? conn->port->plain_context : conn->port->tls_context;
+}
+
 /* http_accept.c */
 /* `fd`: a socket that was accepted; -1: the one that libuv has for the listener. */
 void http__accept(struct http_socket *listener, int fd);
-/* The handler's context for the requests of this connection. */
-void *http__context_of(const struct http_conn *conn);
 
 /* http_conn.c */
 void http__conn_enter(struct http_conn *conn, enum conn_state state);
@@ -321,8 +326,6 @@ void http__loop_run_posts(struct http_loop *loop);
 void http__loop_gather(struct http_loop *loop, struct http_exchange *exchange,
                        void (*fn)(struct http_exchange *first));
 void http__loop_run_gathered(struct http_loop *loop);
-/* Begins the gathered work, runs the posts and sends what is ready. */
-void http__loop_end_wave(struct http_loop *loop);
 
 /* http_exchange.c: what all exchanges have in common. */
 /*
