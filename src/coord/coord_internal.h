@@ -11,7 +11,7 @@
  *   E r  kind (byte: 1 put, 2 delete), revision and sub of the version before (0, 0: none),
  *        [create revision, version, lease of a put], size of the key, key, value
  *   E l  granted seconds (0: it is being revoked), expiry by the clock of leases, [1: it is open]
- *   E t  that clock in milliseconds, the epoch and reading of the timer that last moved it, [serial]
+ *   E t  that clock in ms, the epoch and reading of the timer that last moved it, [serial]
  *   E m  member and type of each alarm
  *   E K, E H  as E k and E h
  *   E a  the key, if it is long
