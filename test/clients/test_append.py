@@ -162,6 +162,20 @@ def test_only_appends_that_fit_follow(target):
 
 
 @needs_node
+def test_a_second_run_of_a_stream_does_not_follow(target):
+    """Both runs have seen the table without the batch. Kafka Connect must look for itself."""
+    name = make(target)
+    epoch = {"spark.app.id": "a", "spark.sql.streaming.queryId": "q",
+             "spark.sql.streaming.epochId": "0"}
+    first, second = (target.catalog().load_table(name) for _ in range(2))
+    first.append(batch(1, 1), epoch)
+    refused(second.append, batch(1, 1), epoch)
+    stale(target, name).append(batch(1, 2), {**epoch, "spark.sql.streaming.epochId": "1"})
+    refused(stale(target, name).append, batch(2, 1), {"kafka.connect.offsets.c.g": '{"0":7}'})
+    assert counted(target, name) == {(0, 0): 2 * ROWS, (1, 1): ROWS, (1, 2): ROWS}
+
+
+@needs_node
 def test_a_commit_that_followed_may_be_sent_again(target):
     """Its answer was lost: the client must not take it for refused, and delete its files."""
     name = make(target)

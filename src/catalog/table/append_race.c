@@ -10,6 +10,8 @@
  *     schema, the specs, the format version, the retention of the branch.
  * A4  The snapshot keeps its id. Totals of the summary are those of the new parent plus what this
  *     snapshot adds.
+ * A5  An append of Kafka Connect does not qualify. After a conflict that sink checks whether
+ *     another coordinator has committed some of its files.
  */
 #include "catalog/table/append_race.h"
 
@@ -65,6 +67,18 @@ static bool creates_something(const struct json *change, struct str branch)
     return false;
 }
 
+/* A5. */
+static bool is_of_connect(const struct json *snapshot)
+{
+    struct json_iter iter = json_iter(json_get(snapshot, "summary"));
+    const struct json *value;
+    struct str key;
+    while (json_next(&iter, &key, &value))
+        if (str_starts(key, STR(TABLE_CONNECT_OFFSETS)))
+            return true;
+    return false;
+}
+
 /* A1. */
 static bool read_change(const struct catalog_request *request, struct catalog_append *out)
 {
@@ -81,7 +95,7 @@ static bool read_change(const struct catalog_request *request, struct catalog_ap
         !json_as_i64(json_get(set_ref, "snapshot-id"), &ref_id) || ref_id != out->snapshot_id ||
         !json_as_str(json_get(snapshot, "manifest-list"), &out->manifest_list) ||
         !json_as_str(json_get(set_ref, "ref-name"), &out->branch) ||
-        !json_is_null(json_get(snapshot, "key-id")))
+        !json_is_null(json_get(snapshot, "key-id")) || is_of_connect(snapshot))
         return false;
     out->change = change;
     out->snapshot = snapshot;

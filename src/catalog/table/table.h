@@ -131,6 +131,8 @@ struct table_edit {
     int64_t added_id;
     int64_t added_ms;
     uint64_t added_ordinal;
+    uint64_t ancestors; /* snapshots that were read for the positions of streams */
+    uint64_t ancestor_bytes;
     uint64_t removed_count; /* snapshots removed */
     uint64_t log_cut;       /* log entries below this ordinal go */
     uint64_t expired_id;    /* the object that gets the rows of removed snapshots; 0: none */
@@ -213,6 +215,15 @@ status table__lock_accept(struct catalog_context *context, struct str name);
 /* Before a commit; `demanded` is from the header. LOCK_NOT_HELD. */
 status table__lock_check(struct catalog_context *context, const struct catalog__place *place,
                          struct str demanded);
+
+/* --- table_sinks.c --- */
+
+#define TABLE_SINKS_PROPERTY "commit.stream-check"
+#define TABLE_CONNECT_OFFSETS "kafka.connect.offsets."
+/* Checks a new value of the property. ILLEGAL_ARGUMENT. */
+status table__sinks_accept(struct catalog_context *context, struct str mode);
+/* Before a snapshot is added. COMMIT_FAILED: it repeats or skips the position of a stream. */
+status table__sinks_check(struct table_edit *edit, const struct json *snapshot);
 
 /* --- table_requirement.c, table_update*.c --- */
 

@@ -102,6 +102,8 @@ static status check_value(struct table_edit *edit, struct str key, struct str va
         return check_codec(edit, value);
     if (str_is(key, "scan-planning-mode"))
         return check_scan_planning(edit, value);
+    if (str_is(key, TABLE_SINKS_PROPERTY))
+        return table__sinks_accept(edit->context, value);
     if (str_is(key, CATALOG_LOCK_PROPERTY))
         return table__lock_accept(edit->context, value);
     return OK;

@@ -288,6 +288,7 @@ status table__update_add_snapshot(struct table_edit *edit, const struct json *up
     TRY(check_time(edit, &snapshot));
     TRY(check_sequence(edit, &snapshot));
     TRY(check_row_ids(edit, &snapshot));
+    TRY(table__sinks_check(edit, json));
     return store_snapshot(edit, &snapshot, &text);
 }
 

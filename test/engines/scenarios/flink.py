@@ -107,6 +107,23 @@ INSERT INTO keyed VALUES (2, 21), (3, 30);
         name = f"{self.namespace}.keyed"
         assert self.lake.duckdb_rows(name) == [(1, 10), (2, 21), (3, 30)]
 
+    def step_jobs_with_one_id(self) -> None:
+        """Each counts its checkpoints from 1, and is no repetition of the one before."""
+        insert = "INSERT INTO fixed SELECT n FROM source;\n"
+        self.sql(f"""
+SET '$internal.pipeline.job-id' = '{"0" * 31}1';
+CREATE TABLE fixed (id BIGINT);
+INSERT INTO fixed VALUES (0);
+INSERT INTO fixed VALUES (0);
+SET 'execution.runtime-mode' = 'streaming';
+SET 'execution.checkpointing.interval' = '1s';
+CREATE TEMPORARY TABLE source (n BIGINT) WITH (
+  'connector' = 'datagen', 'rows-per-second' = '100', 'number-of-rows' = '400');
+{insert * 2}""")
+        table = self.lake.pyiceberg().load_table(f"{self.namespace}.fixed")
+        assert len({each.summary["flink.job-id"] for each in table.snapshots()}) == 1
+        assert len(self.lake.rows(f"{self.namespace}.fixed")) == 802
+
     def step_upsert_while_compacted(self):
         """Each of its deletes must reach the files that tarn makes meanwhile."""
         name, keys, last = f"{self.namespace}.busy", 50, 1999

@@ -12,6 +12,7 @@ import pyarrow as pa
 from pyiceberg.exceptions import CommitFailedException
 
 from handed import Worker
+from interposed import Proxy
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
 HOME = os.path.join(ROOT, ".cache", "engines", "spark")
@@ -259,6 +260,49 @@ class Engine:
                     "checkpointLocation", f"file://{self.lake.file('spark-checkpoint')}").toTable(
                         f"lake.{name}").awaitTermination(240)
         self.agree(name, [(0, "NO", 0), *((i, "SE", 2 * i) for i in range(200))])
+
+    def second_run(self, name: str, proxy: Proxy) -> str:
+        """A query writes its first epoch. Another run of it has looked before that, and commits
+        after it. Returns why that run has failed."""
+        source, first, second = (self.lake.file(f"{name}-{part}") for part in ("in", "1", "2"))
+        self.spark.range(1, 101).selectExpr("id", "'SE' AS country", "id AS amount").coalesce(
+            1).write.json(f"file://{source}")
+
+        def run(checkpoint: str) -> None:
+            self.spark.readStream.schema("id LONG, country STRING, amount LONG").json(
+                f"file://{source}").writeStream.format("iceberg").trigger(availableNow=True).option(
+                    "checkpointLocation", f"file://{checkpoint}").toTable(
+                        f"slow.{name}").awaitTermination(240)
+
+        def set_main(snapshot: int) -> None:
+            self.lake.pyiceberg().load_table(name).manage_snapshots().set_current_snapshot(
+                snapshot).commit()
+
+        run(first)
+        before, after = (s.snapshot_id for s in self.lake.pyiceberg().load_table(name).snapshots())
+        os.mkdir(second)
+        shutil.copy(f"{first}/metadata", second)  # the id of the query
+        set_main(before)
+        proxy.before_commit = lambda: set_main(after)
+        try:
+            run(second)
+        except Exception as error:  # pylint: disable=broad-except
+            run(second)  # started again, it sees the epoch and goes on
+            return str(error)
+        return ""
+
+    def step_two_runs_of_one_stream(self) -> None:
+        """Spark alone doubles the rows when it retries. The catalog refuses that."""
+        proxy = Proxy(self.lake.uri)
+        for key, value in self.catalog("slow", self.lake.vended, "vended-credentials",
+                                       uri=proxy.uri).items():
+            self.spark.conf.set(key, value)
+        unchecked = self.orders("unchecked", rows=[(0, "NO", 0)], **{"commit.stream-check": "off"})
+        assert not self.second_run(unchecked, proxy)
+        assert len(self.lake.rows(unchecked)) == 201
+        checked = self.orders("checked", rows=[(0, "NO", 0)])
+        assert "would repeat rows" in self.second_run(checked, proxy)
+        assert len(self.lake.rows(checked)) == len(self.lake.duckdb_rows(checked)) == 101
 
     def step_two_writers_of_one_table(self):
         """Spark and PyIceberg append at the same time; DuckDB finds each row once."""
