@@ -112,7 +112,9 @@ static uint64_t most_advanced(const struct raft *raft)
         const struct raft_peer *peer = &raft->peers[i];
         if (peer->id == raft->id || (peer->roles & RAFT_VOTER) == 0)
             continue;
-        if (best == NULL || peer->match > best->match)
+        /* In an idle cluster a member that has stopped has all entries too. */
+        if (best == NULL || peer->match > best->match ||
+            (peer->match == best->match && peer->last_heard_ns > best->last_heard_ns))
             best = peer;
     }
     return best == NULL ? 0 : best->id;

@@ -246,6 +246,22 @@ static void b8_transfer_bypasses_stickiness(void **state)
     cluster_close(&c);
 }
 
+static void a_transfer_passes_over_a_member_that_has_stopped(void **state)
+{
+    (void)state;
+    for (uint64_t stopped = 2; stopped <= 3; stopped++) {
+        struct cluster c;
+        cluster_open(&c, 3, 0, 1);
+        cluster_elect(&c, 1);
+        cluster_isolate(&c, stopped, true);
+        cluster_pass(&c, 2 * HEARTBEAT_NS);
+        assert_int_equal(cluster_step(&c, 1, transfer_to(0)), STATUS_OK);
+        cluster_run(&c);
+        assert_int_equal(cluster_leader(&c), 5 - stopped);
+        cluster_close(&c);
+    }
+}
+
 static void a_transfer_that_fails_is_given_up(void **state)
 {
     struct cluster c;
@@ -596,6 +612,7 @@ int main(void)
         cmocka_unit_test(b5_b6_a_node_that_ran_ahead_rejoins),
         cmocka_unit_test(b7_own_pre_vote_counts),
         cmocka_unit_test(b8_transfer_bypasses_stickiness),
+        cmocka_unit_test(a_transfer_passes_over_a_member_that_has_stopped),
         cmocka_unit_test(a_transfer_that_fails_is_given_up),
         cmocka_unit_test(b9_leaders_without_a_majority_step_down),
         cmocka_unit_test(a_leader_knows_since_when_it_hears_nobody),
