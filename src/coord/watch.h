@@ -49,6 +49,9 @@ struct watch_response {
     struct str cancel_reason;
     bool fragment;
     struct watch_events events;
+    /* The same room for all of the events, which the next watcher may get too. NULL: there are
+     * none, or they are a fragment. */
+    struct str *encoded;
 };
 
 struct watch_span;

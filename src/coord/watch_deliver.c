@@ -26,13 +26,25 @@ struct item {
     struct str encoded[2]; /* without and with the version before */
 };
 
+/* All that decides which events a watcher takes from the window. */
+struct wish {
+    const struct watch_span *span;
+    struct watch_interval revisions;
+    int64_t compacted;
+    uint32_t filters;
+    bool wants_previous;
+};
+
 struct delivery {
     struct watch_stream *stream;
     struct coord_context *context;
     struct coord_revisions state;
     struct watch_interval window; /* it has all changes of these revisions */
     struct buf items;
-    struct buf events;
+    struct buf events; /* of the last response */
+    struct wish wish;  /* that they were taken for */
+    int64_t taken_to;  /* the last revision that they cover */
+    struct str encoded;
     size_t work;
 };
 
@@ -126,6 +138,14 @@ static status add_event(struct delivery *delivery, const struct watcher *watcher
     return delivery->events.failed == STATUS_OK ? OK : coord__no_memory(delivery->context);
 }
 
+static bool is_same(const struct wish *a, const struct wish *b)
+{
+    return a->span == b->span && a->revisions.first == b->revisions.first &&
+           a->revisions.last == b->revisions.last && a->filters == b->filters &&
+           a->wants_previous == b->wants_previous &&
+           (!a->wants_previous || a->compacted == b->compacted);
+}
+
 /* Takes the events of one response out of the window, and moves the watcher behind them. */
 static status take_events(struct delivery *delivery, struct watcher *watcher)
 {
@@ -134,6 +154,17 @@ static status take_events(struct delivery *delivery, struct watcher *watcher)
     struct item *items = items_of(delivery, &count);
     int64_t last = watcher->unread.last;
     last = delivery->window.last < last ? delivery->window.last : last;
+    const struct wish wish = {watcher->span,
+                              {watcher->unread.first, last},
+                              watcher->compacted,
+                              watcher->filters,
+                              watcher->wants_previous};
+    if (is_same(&wish, &delivery->wish)) {
+        watcher->unread.first = delivery->taken_to + 1;
+        return OK;
+    }
+    delivery->wish = wish;
+    delivery->encoded = (struct str){NULL, 0};
     buf_clear(&delivery->events);
     for (size_t i = first_at(items, count, watcher->unread.first); i < count; i++) {
         const struct coord_kv *kv = &items[i].change.kv;
@@ -145,12 +176,15 @@ static status take_events(struct delivery *delivery, struct watcher *watcher)
         if (span__has(watcher->span, kv->key))
             TRY(add_event(delivery, watcher, &items[i], &bytes));
     }
+    delivery->taken_to = last;
     watcher->unread.first = last + 1;
     return OK;
 }
 
-static void send_events(struct watcher *watcher, struct watch_events all)
+static void send_events(struct delivery *delivery, struct watcher *watcher)
 {
+    struct watch_events all = {(void *)delivery->events.data,
+                               delivery->events.size / sizeof(struct watch_event)};
     struct watch_response response = {.header.revision = all.items[all.count - 1].kv.mod_revision,
                                       .watch_id = watcher->id};
     watcher->had_event = true;
@@ -164,6 +198,8 @@ static void send_events(struct watcher *watcher, struct watch_events all)
         count = COORD_BUG == 304 ? 1 : count;
         response.events = (struct watch_events){all.items, count};
         response.fragment = count < all.count;
+        response.encoded =
+            count * sizeof(*all.items) == delivery->events.size ? &delivery->encoded : NULL;
         watcher->stream->ops->send(watcher->stream, &response);
         all = (struct watch_events){all.items + count, all.count - count};
     }
@@ -194,9 +230,7 @@ static status serve(struct delivery *delivery, struct watcher *watcher)
     TRY(fill_window(delivery, watcher->unread));
     TRY(take_events(delivery, watcher));
     if (delivery->events.size > 0)
-        send_events(watcher,
-                    (struct watch_events){(void *)delivery->events.data,
-                                          delivery->events.size / sizeof(struct watch_event)});
+        send_events(delivery, watcher);
     ring_remove(&watcher->in_due);
     if (watcher->unread.first <= watcher->unread.last)
         ring_append(&delivery->stream->due, &watcher->in_due);

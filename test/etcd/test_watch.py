@@ -34,14 +34,14 @@ def test_watchers_of_one_stream(group: Group) -> None:
             etcd.put(b"a", b"%d" % value)
         for number in range(1, 21):
             stream.send(create={"key": b"a", "watch_id": number, "start_revision": 3,
-                                "prev_kv": number % 2})
+                                "prev_kv": number // 3 % 2})
         found: dict[int, list[tuple[bytes, bytes | None]]] = {n: [] for n in range(1, 21)}
         while sum(map(len, found.values())) < 20 * 299:
             answer = stream.take()
             found[answer["watch_id"]] += [(e["kv"]["value"], e.get("prev_kv", {}).get("value"))
                                           for e in answer.get("events", [])]
         for number, events in found.items():
-            same(events, [(b"%d" % value, b"%d" % (value - 1) if number % 2 else None)
+            same(events, [(b"%d" % value, b"%d" % (value - 1) if number // 3 % 2 else None)
                           for value in range(1, 300)])
 
 

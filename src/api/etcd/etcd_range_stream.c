@@ -114,7 +114,7 @@ static void send_page(struct etcd_stream *stream)
         etcd_stream_finish(stream, GRPC_OK, STR(""));
         return;
     }
-    etcd_stream_send_as(stream, &earlier_response, &page);
+    etcd_stream_send_as(stream, &earlier_response, &page, STR(""));
     if (!plan_page(paging, kvs->items[kvs->count - 1].key, stream->answer.text.size))
         etcd_stream_fail(stream, (status){STATUS_NOMEM});
 }

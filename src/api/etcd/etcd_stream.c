@@ -92,35 +92,37 @@ static bool send_json(struct etcd_stream *stream, const struct wire_message *mes
 }
 
 static bool send_grpc(struct etcd_stream *stream, const struct wire_message *message,
-                      const void *response)
+                      const void *response, struct str rest)
 {
     struct http_live *live = stream->exchange->live;
-    size_t size = wire_size(message, response);
+    size_t size = wire_size(message, response) + rest.size;
     http_live_open(live, STR("application/grpc"));
     char *out = size > MESSAGE_BYTES_MAX ? NULL : http_live_reserve(live, GRPC_PREFIX_SIZE + size);
     if (out == NULL)
         return false;
     grpc_write_prefix(out, size);
     grpc_count_sent(stream->exchange, size);
-    wire_encode(message, response, out + GRPC_PREFIX_SIZE + size);
+    char *end = out + GRPC_PREFIX_SIZE + size - rest.size;
+    wire_encode(message, response, end);
+    memcpy(end, rest.data, rest.size);
     return true;
 }
 
 /* After a message that was lost, no later one may arrive. */
 void etcd_stream_send_as(struct etcd_stream *stream, const struct wire_message *message,
-                         void *response)
+                         void *response, struct str rest)
 {
     if (stream->stop.code != GRPC_OK || stream->is_finished)
         return;
     etcd__sign(stream->etcd, message, response);
     if (!(stream->is_json ? send_json(stream, message, response)
-                          : send_grpc(stream, message, response)))
+                          : send_grpc(stream, message, response, rest)))
         stop_for_memory(stream);
 }
 
 void etcd_stream_send(struct etcd_stream *stream, void *response)
 {
-    etcd_stream_send_as(stream, stream->method->response, response);
+    etcd_stream_send_as(stream, stream->method->response, response, STR(""));
 }
 
 bool etcd_stream_has_room(struct etcd_stream *stream)

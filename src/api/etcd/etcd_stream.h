@@ -66,9 +66,10 @@ void etcd_stream_begin(struct etcd *etcd, const struct etcd_method *method,
 bool etcd_stream_receive(struct etcd_stream *stream, void *out);
 /* Fills in the header but for its revision, and sends the response. A failure sets `stop`. */
 void etcd_stream_send(struct etcd_stream *stream, void *response);
-/* The same for another struct, whose table gives the same bytes. */
+/* The same for another struct, whose table gives the same bytes. `rest`: further fields that are
+ * encoded already; only over gRPC. */
 void etcd_stream_send_as(struct etcd_stream *stream, const struct wire_message *message,
-                         void *response);
+                         void *response, struct str rest);
 bool etcd_stream_has_room(struct etcd_stream *stream);
 /* Asks for a turn. Any thread, but not after the type's `close`. */
 void etcd_stream_wake(struct etcd_stream *stream);

@@ -71,18 +71,10 @@ static const struct wire_message watch_response = WIRE_TABLE(
     WIRE_FIELD(7, BOOL, fragment, "fragment"), WIRE_SUB(11, REPEATED, events, "events", event));
 #undef WIRE_TYPE
 
-/* A response with events, on the wire. */
-struct encoded_response {
-    struct coord_header header;
-    int64_t watch_id;
-    bool fragment;
-    struct coord_names events;
-};
-#define WIRE_TYPE struct encoded_response
-static const struct wire_message encoded_response =
-    WIRE_TABLE("etcdserverpb.WatchResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header),
-               WIRE_FIELD(2, INT64, watch_id, "watch_id"),
-               WIRE_FIELD(7, BOOL, fragment, "fragment"), WIRE_FIELD(11, BLOBS, events, "events"));
+/* The part of a response that one event is. */
+#define WIRE_TYPE struct watch_response
+static const struct wire_message events_only =
+    WIRE_TABLE("etcdserverpb.WatchResponse", WIRE_SUB(11, REPEATED, events, "events", event));
 #undef WIRE_TYPE
 
 struct watch {
@@ -140,35 +132,44 @@ static bool take_requests(struct etcd_stream *stream)
     return !has_more;
 }
 
-static bool encode_once(struct arena *arena, const struct watch_event *from)
+static bool encode_event(struct arena *arena, struct watch_event *one)
 {
-    if (from->encoded->data != NULL)
-        return true;
-    size_t size = wire_size(&event, from);
+    const struct watch_response part = {.events = {one, 1}};
+    size_t size = wire_size(&events_only, &part);
     char *bytes = arena_alloc(arena, size);
     if (bytes == NULL)
         return false;
-    wire_encode(&event, from, bytes + size);
-    *from->encoded = (struct str){bytes, size};
+    wire_encode(&events_only, &part, bytes + size);
+    *one->encoded = (struct str){bytes, size};
+    return true;
+}
+
+static bool encode_events(struct arena *arena, const struct watch_response *response)
+{
+    const struct watch_events *events = &response->events;
+    size_t size = 0;
+    for (size_t i = 0; i < events->count; i++) {
+        if (events->items[i].encoded->data == NULL && !encode_event(arena, &events->items[i]))
+            return false;
+        size += events->items[i].encoded->size;
+    }
+    char *at = arena_alloc(arena, size);
+    if (at == NULL)
+        return false;
+    *response->encoded = (struct str){at, size};
+    for (size_t i = 0; i < events->count; i++)
+        at = mempcpy(at, events->items[i].encoded->data, events->items[i].encoded->size);
     return true;
 }
 
 /* The watchers of a stream share the encodings of their events. */
 static bool send_shared(struct etcd_stream *stream, const struct watch_response *response)
 {
-    const struct watch_events *events = &response->events;
-    if (events->count == 0 || stream->is_json)
+    struct watch_response head = {.header = response->header, .watch_id = response->watch_id};
+    if (response->encoded == NULL || stream->is_json ||
+        (response->encoded->data == NULL && !encode_events(stream->arena, response)))
         return false;
-    struct str *all = ARENA_ARRAY(stream->arena, struct str, events->count);
-    for (size_t i = 0; i < events->count; i++) {
-        if (all == NULL || !encode_once(stream->arena, &events->items[i]))
-            return false;
-        all[i] = *events->items[i].encoded;
-    }
-    etcd_stream_send_as(
-        stream, &encoded_response,
-        &(struct encoded_response){
-            response->header, response->watch_id, response->fragment, {all, events->count}});
+    etcd_stream_send_as(stream, &watch_response, &head, *response->encoded);
     return true;
 }
 
