@@ -2,10 +2,10 @@
 """Watches and keep-alives. The client writes prepared frames and counts bytes, so that it leaves
 the processors to the servers."""
 
+import concurrent.futures
 import select
 import socket
 import struct
-import subprocess
 import tempfile
 import time
 
@@ -15,6 +15,8 @@ import nodes
 WINDOW = (1 << 31) - 1
 DATA, HEADERS, RESET, SETTINGS, PING, GOAWAY, WINDOW_UPDATE = 0, 1, 3, 4, 6, 7, 8
 PATIENCE_S = 120
+LAST = bytes(range(192, 256))
+EVENT_BYTES_MIN = 54  # key, value, three numbers, and their tags
 
 
 def frame(kind: int, flags: int, stream: int, payload: bytes) -> bytes:
@@ -34,7 +36,7 @@ class Stream:
         host, port = endpoint.rsplit(":", 1)
         self.socket = socket.create_connection((host, int(port)), PATIENCE_S)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.frames, self.messages = b"", b""
+        self.frames, self.messages, self.size = b"", b"", 0
         head = b"".join(b"\0" + b"".join(bytes([len(text)]) + text.encode() for text in pair)
                         for pair in ((":method", "POST"), (":scheme", "http"), (":path", path),
                                      (":authority", endpoint), ("te", "trailers"),
@@ -55,8 +57,9 @@ class Stream:
 
     def receive(self) -> bytes:
         """What is left of the last read, and the data of the frames that one read completes."""
-        received = self.socket.recv(1 << 20)
+        received = self.socket.recv(48 << 10)  # larger pieces cost page faults
         data, at, parts = self.frames + received, 0, [self.messages]
+        self.size += len(received)
         while at + 9 <= len(data) >= (end := at + 9 + int.from_bytes(data[at:at + 3], "big")):
             kind, flags = data[at + 3], data[at + 4]
             if kind == DATA:
@@ -108,26 +111,40 @@ def watchers(endpoint: str, ranges: list[tuple[bytes, bytes]]) -> Stream:
     return stream
 
 
+def write_changes(endpoint: str, puts: int) -> None:
+    """`puts` values of 32 bytes, and then the value LAST."""
+    nodes.probe("load", "--depth", 64, "--limit", puts, "--value-size", 32, "--ms", 120000,
+                "--timeout-ms", 60000, endpoint, timeout=130)
+    stream = Stream(endpoint, "/etcdserverpb.KV/Put")
+    stream.socket.sendall(frame(DATA, 1, 1, framed(load.field(1, b"0") + load.field(2, LAST))))
+    while not stream.read():
+        continue
+    stream.socket.close()
+
+
 def events_per_second(cluster: nodes.Cluster, puts: int) -> float:
-    """1,000 watchers of one range, on 12 connections to all nodes, get `puts` changes each."""
+    """1,000 watchers of one range, on 12 connections to all nodes, get `puts` changes each.
+
+    To count each event would take a whole core. So the time ends when all have the last one."""
     counts = [1000 // 12 + (i < 1000 % 12) for i in range(12)]
     streams = [watchers(cluster.nodes[i % len(cluster.nodes)].endpoint, [(b"0", b"1")] * count)
                for i, count in enumerate(counts)]
     leader = cluster.leader().endpoint
     before = nodes.probe("status", leader)[0]["revision"]
-    begin, events = time.monotonic(), 0
-    with subprocess.Popen([nodes.program("probe"), "load", "--depth", "64", "--limit", str(puts),
-                           "--value-size", "32", "--ms", "120000", "--timeout-ms", "60000", leader],
-                          stdout=subprocess.DEVNULL):
-        while events < 1000 * puts:
-            for stream in readable(streams):
-                events += stream.count(b"\x0a\x080000")  # the key of an event
+    begin, ended = time.monotonic(), 0
+    with concurrent.futures.ThreadPoolExecutor(1) as thread:
+        writing = thread.submit(write_changes, leader, puts)
+        while ended < 1000:
+            ended += sum(stream.count(LAST) for stream in readable(streams))
         seconds = time.monotonic() - begin
-    if nodes.probe("status", leader)[0]["revision"] - before < puts:
-        raise nodes.Untrue(f"{events} events came for fewer than {puts} changes")
+        writing.result()
+    changes = nodes.probe("status", leader)[0]["revision"] - before
+    size = sum(stream.size for stream in streams)
+    if changes < puts or size < 1000 * puts * EVENT_BYTES_MIN:
+        raise nodes.Untrue(f"{size} bytes of events came for {changes} of {puts} changes")
     for stream in streams:
         stream.socket.close()
-    return events / seconds
+    return 1000 * puts / seconds
 
 
 def watcher_bytes(cluster: nodes.Cluster, count: int) -> float:
