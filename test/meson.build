@@ -16,8 +16,9 @@ if cmocka_dep.found()
     endif
   endforeach
   foreach folder : ['base', 'bolt', 'env', 'raft', 'kv', 'schema', 'catalog', 'coord', 'jobs',
-                    'access', 'command', 'storage', 'net', 'node', 'object', 'lake', 'parquet',
-                    'engine', 'plan', 'worker', 'services', 'auth', 'api', 'cli', 'bench', 'sim']
+                    'streams', 'access', 'command', 'storage', 'net', 'node', 'object', 'lake',
+                    'parquet', 'rows', 'formats', 'kafka', 'engine', 'plan', 'worker', 'services',
+                    'auth', 'api', 'cli', 'bench', 'sim']
     if fs.exists('unit' / folder / 'meson.build')
       subdir('unit' / folder)
     endif

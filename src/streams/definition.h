@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * definition.h - what a user says about a pipeline: its source, its format and its tables.
+ *
+ * The server checks a definition with the same function that a worker reads it with.
+ * docs/streams.md describes each member.
+ */
+#include "base/json.h"
+
+enum {
+    PIPELINE_NAME_MAX = 100,
+    PIPELINE_TOPICS_MAX = 256,      /* named in a definition */
+    PIPELINE_TOPIC_MAX = 249,       /* bytes of a topic's name: Kafka's limit */
+    PIPELINE_PARTITIONS_MAX = 4096, /* of all topics */
+    PIPELINE_TABLES_MAX = 64,       /* that one commit changes */
+    PIPELINE_TASKS_MAX = 64,
+    PIPELINE_KEY_MAX = 16, /* columns of a key */
+    PIPELINE_DEFINITION_MAX = 65536
+};
+/* In the name of a table, this stands for the topic of the message. */
+#define PIPELINE_TOPIC_MARK "{topic}"
+/* ... and this for the value of the field that "route-by" names. */
+#define PIPELINE_ROUTE_MARK "{route}"
+
+enum pipeline_format {
+    PIPELINE_JSON,
+    PIPELINE_AVRO,
+    PIPELINE_PROTOBUF,
+    PIPELINE_CSV,
+    PIPELINE_BYTES,
+    PIPELINE_DEBEZIUM
+};
+enum pipeline_security { PIPELINE_PLAINTEXT, PIPELINE_TLS, PIPELINE_SASL, PIPELINE_SASL_TLS };
+/* Where a partition is read from when the pipeline has no offset for it. */
+enum pipeline_start { PIPELINE_EARLIEST, PIPELINE_LATEST, PIPELINE_AT_TIME };
+/* The parts of a message that can become columns, in their order. */
+enum pipeline_part {
+    PIPELINE_PART_TOPIC,
+    PIPELINE_PART_PARTITION,
+    PIPELINE_PART_OFFSET,
+    PIPELINE_PART_TIMESTAMP,
+    PIPELINE_PART_KEY,
+    PIPELINE_PART_HEADERS
+};
+enum { PIPELINE_PARTS = 6 };
+
+/* Texts and JSON values are borrowed from the document. An absent text is empty, an absent JSON
+ * value NULL. */
+struct pipeline_definition {
+    struct str name;
+
+    struct str brokers;        /* host:port,host:port */
+    const struct json *topics; /* names; or else: */
+    struct str topic_pattern;  /* a POSIX extended regular expression for whole names */
+    enum pipeline_start start;
+    uint64_t start_ms;
+    enum pipeline_security security;
+    struct str sasl_mechanism, sasl_user;
+    struct str ca_certificate, client_certificate; /* PEM */
+
+    enum pipeline_format format;
+    struct str registry, registry_user; /* the URL of a schema registry */
+    const struct json *csv_columns;     /* names */
+    char csv_delimiter;
+
+    /* The member "secrets". The server stores it sealed, and gives it only to workers. */
+    struct str sasl_password, client_key, registry_password;
+
+    const struct json *namespace; /* its levels */
+    struct str table;             /* may have the marks above */
+    struct str route_by;          /* a top-level field of the rows */
+    struct str rejected_table;    /* for messages that cannot be understood; in the arena */
+    bool creates, evolves;        /* tables are made; their schemas are changed */
+    bool parts[PIPELINE_PARTS];
+    const struct json *key; /* names of columns: rows replace those with the same key */
+    /* For tables that the pipeline makes. */
+    const struct json *partition_by; /* "day(ts)", "bucket(16, id)", "region" */
+    const struct json *sort_by;      /* "ts", "id desc" */
+    const struct json *properties;
+
+    uint64_t freshness_ms; /* a row is visible so long after it was produced */
+    uint64_t file_bytes;   /* files of this size are committed at once */
+    uint64_t tasks;        /* the partitions are spread over so many tasks */
+};
+
+/* INVALID: the message names the member. An unknown member is refused. */
+status pipeline_definition_read(const struct json *object, struct arena *arena, struct diag *diag,
+                                struct pipeline_definition *out);
+/* Whether the text is a name that Kafka allows for a topic. */
+bool pipeline_is_topic(struct str name);
+/* Whether the pipeline may write to the table of this name in its namespace. */
+bool pipeline_has_table(const struct pipeline_definition *definition, struct str table);
+/*
+ * The name of the table for a message. Characters of the topic or the route other than letters,
+ * digits and `_` become `_`. In the arena; data == NULL: no memory.
+ */
+struct str pipeline_table_name(const struct pipeline_definition *definition, struct str topic,
+                               struct str route, struct arena *arena);
+/* "offset": its name in the member "columns". Its column is named "_kafka_offset". */
+const char *pipeline_part_name(enum pipeline_part part);
