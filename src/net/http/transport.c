@@ -219,6 +219,12 @@ static void set_tls(CURL *curl, const struct transport *transport)
         SET(curl, CURLOPT_CAINFO, transport->authorities_file);
     if (transport->authorities_folder != NULL || tls->ca != NULL) /* NULL: not libcurl's own */
         SET(curl, CURLOPT_CAPATH, transport->authorities_folder);
+    if (tls->ca_text.size > 0) {
+        struct curl_blob text = {(void *)(uintptr_t)tls->ca_text.data, tls->ca_text.size,
+                                 CURL_BLOB_COPY};
+        SET(curl, CURLOPT_CAINFO_BLOB, &text);
+        SET(curl, CURLOPT_CAPATH, (const char *)NULL);
+    }
     SET(curl, CURLOPT_SSLCERT, tls->cert);
     SET(curl, CURLOPT_SSLKEY, tls->key);
     if (tls->is_unverified) {

@@ -13,6 +13,7 @@ struct transport_tls {
     const char *key;  /* NULL: it is in `cert` */
     /* The server's certificate is not checked. Only for a local port whose owner is known. */
     bool is_unverified;
+    struct str ca_text; /* PEM, kept; if not empty, it is used in place of `ca` */
 };
 
 struct transport;
