@@ -9,11 +9,13 @@ worker_lib = static_library('worker',
   'compact/compact_places.c', 'compact/compact_plan.c', 'compact/compact_refuse.c',
   'compact/compact_result.c', 'compact/compact_rewrite.c', 'compact/compact_rules.c',
   'compact/compact_snapshot.c', 'compact/compact_splice.c',
+  'ingest/registry.c',
   'statistics/statistics.c', 'statistics/statistics_columns.c', 'statistics/statistics_earlier.c',
   'statistics/statistics_partitions.c',
   include_directories: src_inc,
   dependencies: [base_dep, kv_dep, catalog_dep, jobs_dep, env_dep, net_dep, object_dep, lake_dep,
-                 parquet_dep, engine_dep, plan_dep, threads_dep])
+                 parquet_dep, engine_dep, plan_dep, threads_dep,
+                 formats_dep])
 worker_dep = declare_dependency(link_with: worker_lib, include_directories: src_inc,
   dependencies: [base_dep, env_dep, net_dep, object_dep, lake_dep, parquet_dep, engine_dep,
-                 plan_dep])
+                 plan_dep, formats_dep])
