@@ -1,0 +1,450 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * table_rows.c - lists a snapshot's files, and matches data files with their deletes.
+ *
+ * Spec: https://iceberg.apache.org/spec/#scan-planning. A hash finds the deletes that may apply to
+ * a data file. One too many does no harm, since position deletes name their data file.
+ */
+#include "worker/ingest/table_rows_internal.h"
+#include "worker/parallel.h"
+
+#include <stdlib.h>
+
+enum { BATCH = 16 };
+
+struct kept_manifest {
+    struct hash128 id; /* of the path, and of the sequence number that entries inherit */
+    struct arena arena;
+    struct table_entry *entries;
+    size_t count;
+    bool is_listed;
+};
+
+static status exhausted(struct diag *diag)
+{
+    return FAIL(diag, NOMEM,
+                "the table has more files than the memory of this task can hold; compact it, or "
+                "give the worker more");
+}
+
+static void *take_memory(struct allocator *self, size_t size)
+{
+    struct table_rows *rows = CONTAINER_OF(self, struct table_rows, allocator);
+    void *memory = size > rows->memory_bytes - rows->used_bytes ? NULL : mem_alloc(size);
+    rows->used_bytes += memory == NULL ? 0 : size;
+    return memory;
+}
+
+static void give_memory(struct allocator *self, void *memory, size_t size)
+{
+    CONTAINER_OF(self, struct table_rows, allocator)->used_bytes -= memory == NULL ? 0 : size;
+    mem_free(memory);
+}
+
+status table_rows_open(struct worker_task *task, uint64_t memory_bytes, struct diag *diag,
+                       struct table_rows **out)
+{
+    struct table_rows *rows = mem_alloc(sizeof *rows);
+    if (rows == NULL)
+        return FAIL(diag, NOMEM, "no memory to read a table");
+    *rows = (struct table_rows){
+        .task = task, .allocator = {take_memory, give_memory}, .memory_bytes = memory_bytes};
+    arena_init(&rows->arena, &rows->allocator, memory_bytes);
+    *out = rows;
+    return OK;
+}
+
+struct allocator *table_rows_allocator(struct table_rows *rows)
+{
+    return &rows->allocator;
+}
+
+void table_rows_rest(struct table_rows *rows)
+{
+    engine_close(rows->engine);
+    rows->engine = NULL;
+}
+
+static void free_manifest(struct kept_manifest *manifest)
+{
+    arena_deinit(&manifest->arena);
+    mem_free(manifest);
+}
+
+void table_rows_close(struct table_rows *rows)
+{
+    if (rows == NULL)
+        return;
+    table_rows_rest(rows);
+    for (size_t i = 0; i < rows->kept_count; i++)
+        free_manifest(rows->kept[i]);
+    mem_free(rows->kept);
+    arena_deinit(&rows->arena);
+    ASSERT(rows->used_bytes == 0);
+    mem_free(rows);
+}
+
+/* --- hashes --- */
+
+static int compare_ids(struct hash128 a, struct hash128 b)
+{
+    if (a.high != b.high)
+        return a.high < b.high ? -1 : 1;
+    return (a.low > b.low) - (a.low < b.low);
+}
+
+struct hash128 table_entry_id(const struct data_file *file)
+{
+    return hash128(file->path, file->has_content_offset ? (uint64_t)file->content_offset : 0);
+}
+
+/* Leading bytes of a sign are left out: a decimal has more of them after its type was widened. */
+static uint64_t partition_scope(const struct data_file *file)
+{
+    uint64_t all = (uint64_t)(uint32_t)file->spec_id;
+    for (size_t i = 0; i < file->partition_count; i++) {
+        const struct avro_datum *value = &file->partition[i];
+        struct str bytes = value->kind == AVRO_DATUM_BYTES ? value->bytes : STR("");
+        while (bytes.size > 0 && (bytes.data[0] == '\0' || bytes.data[0] == '\xff'))
+            bytes = str_from_pos(bytes, 1);
+        if (value->kind == AVRO_DATUM_I64)
+            bytes = (struct str){(const char *)&value->i64, sizeof value->i64};
+        all = hash128(bytes, all).low;
+    }
+    return all;
+}
+
+static uint64_t scope_of(const struct data_file *file)
+{
+    bool is_data = file->content == MANIFEST_FILE_DATA;
+    struct str path = is_data ? (struct str){NULL, 0} : data_path_named(file);
+    return path.data != NULL ? hash128(path, 0).low : partition_scope(file);
+}
+
+/* --- manifests --- */
+
+static status read_entries(struct data_reader *reader, const struct manifest_file *line,
+                           struct kept_manifest *manifest, struct diag *diag)
+{
+    uint64_t listed = (uint64_t)line->added_files + (uint64_t)line->existing_files, live = 0;
+    if (listed < UINT32_MAX)
+        manifest->entries = ARENA_ARRAY(&manifest->arena, struct table_entry, listed);
+    if (manifest->entries == NULL)
+        return exhausted(diag);
+    for (;;) {
+        struct data_entry entry;
+        bool found;
+        TRY(data_reader_next(reader, &manifest->arena, diag, &entry, &found));
+        if (!found)
+            break;
+        if (entry.status_of == MANIFEST_DELETED || live++ >= listed)
+            continue;
+        manifest->entries[live - 1] = (struct table_entry){.entry = entry,
+                                                           .id = table_entry_id(&entry.file),
+                                                           .scope = scope_of(&entry.file),
+                                                           .index = live - 1};
+    }
+    manifest->count = listed;
+    return live == listed
+               ? OK
+               : FAIL(diag, INVALID, "a manifest has %llu files, its list counts %llu: %.*s",
+                      (unsigned long long)live, (unsigned long long)listed, STR_ARG(line->path));
+}
+
+/* Manifests that are fetched side by side. */
+struct batch {
+    const struct remote_table *table;
+    const struct manifest_file *lines[BATCH];
+    struct kept_manifest *manifests[BATCH];
+    struct arena arenas[BATCH];
+    struct str bytes[BATCH];
+    size_t count;
+};
+
+static status fetch_manifest(void *context, size_t index, struct diag *diag)
+{
+    struct batch *batch = context;
+    struct remote_reader reader = remote_reader(batch->table);
+    return snapshot_read_manifest(&reader.base, batch->lines[index], &batch->arenas[index], diag,
+                                  &batch->bytes[index]);
+}
+
+static status parse_manifest(struct batch *batch, size_t index, struct diag *diag)
+{
+    const struct manifest_file *line = batch->lines[index];
+    struct data_reader *reader = NULL;
+    TRY(data_reader_open(&batch->arenas[index], batch->bytes[index], line, diag, &reader));
+    if (line->content == MANIFEST_DATA)
+        data_reader_skip_metrics(reader);
+    status result = read_entries(reader, line, batch->manifests[index], diag);
+    data_reader_close(reader);
+    return result;
+}
+
+static status read_batch(struct table_rows *rows, struct batch *batch, struct diag *diag)
+{
+    enum { THREADS_FROM = 5 }; /* a stream's own commit has fewer manifests */
+    TRY(worker_task_check(rows->task, diag));
+    for (size_t i = 0; i < batch->count; i++)
+        arena_init(&batch->arenas[i], allocator_heap(), rows->task->memory_bytes);
+    status result = parallel_run(batch->count < THREADS_FROM ? 1 : rows->task->requests,
+                                 batch->count, fetch_manifest, batch, diag);
+    for (size_t i = 0; i < batch->count; i++) {
+        if (is_ok(result))
+            result = parse_manifest(batch, i, diag);
+        arena_deinit(&batch->arenas[i]);
+    }
+    batch->count = 0;
+    return result;
+}
+
+static int by_manifest_id(const void *left, const void *right)
+{
+    return compare_ids((*(struct kept_manifest *const *)left)->id,
+                       (*(struct kept_manifest *const *)right)->id);
+}
+
+/* Finds or reads the manifest of each line. New ones are appended to those that are kept. */
+static status read_manifests(struct table_rows *rows, const struct manifest_file *lines,
+                             size_t count, struct kept_manifest **out, struct diag *diag)
+{
+    struct batch batch = {.table = rows->table};
+    size_t sorted = rows->kept_count;
+    struct kept_manifest **kept = mem_realloc(rows->kept, (sorted + count + 1) * sizeof *kept);
+    if (kept == NULL)
+        return exhausted(diag);
+    rows->kept = kept;
+    for (size_t i = 0; i < count; i++) {
+        struct kept_manifest wanted = {
+            .id = hash128(lines[i].path, (uint64_t)lines[i].sequence_number)};
+        const struct kept_manifest *key = &wanted;
+        struct kept_manifest **found = bsearch(&key, kept, sorted, sizeof *kept, by_manifest_id);
+        out[i] = found != NULL && !(*found)->is_listed ? *found : NULL;
+        if (out[i] == NULL) {
+            if ((out[i] = mem_alloc(sizeof wanted)) == NULL)
+                return exhausted(diag);
+            *out[i] = wanted;
+            arena_init(&out[i]->arena, &rows->allocator, rows->memory_bytes);
+            kept[rows->kept_count++] = batch.manifests[batch.count] = out[i];
+            batch.lines[batch.count++] = &lines[i];
+        }
+        out[i]->is_listed = true;
+        if (batch.count == BATCH)
+            TRY(read_batch(rows, &batch, diag));
+    }
+    return read_batch(rows, &batch, diag);
+}
+
+/* Frees the manifests that the list did not name, or all of them. */
+static void forget_manifests(struct table_rows *rows, bool all)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < rows->kept_count; i++) {
+        struct kept_manifest *manifest = rows->kept[i];
+        bool stays = manifest->is_listed && !all;
+        manifest->is_listed = false;
+        if (stays)
+            rows->kept[count++] = manifest;
+        else
+            free_manifest(manifest);
+    }
+    rows->kept_count = count;
+    if (count > 0)
+        qsort(rows->kept, count, sizeof *rows->kept, by_manifest_id);
+}
+
+static status list_manifests(struct table_rows *rows, struct diag *diag, struct table_list *out)
+{
+    struct remote_reader reader = remote_reader(rows->table);
+    struct manifest_file *lines;
+    size_t all, count = 0;
+    TRY(snapshot_read_lines(&reader.base, remote_table_snapshot(rows->table), &rows->arena, diag,
+                            &lines, &all));
+    for (size_t i = 0; i < all; i++)
+        if (lines[i].added_files > 0 || lines[i].existing_files > 0)
+            lines[count++] = lines[i];
+    struct kept_manifest **kept = ARENA_ARRAY(&rows->arena, struct kept_manifest *, count + 1);
+    struct table_manifest *manifests = ARENA_ARRAY(&rows->arena, struct table_manifest, count + 1);
+    if (kept == NULL || manifests == NULL)
+        return exhausted(diag);
+    status result = read_manifests(rows, lines, count, kept, diag);
+    forget_manifests(rows, !is_ok(result));
+    TRY(result);
+    for (size_t i = 0; i < count; i++) {
+        manifests[i] = (struct table_manifest){&lines[i], kept[i]->entries, kept[i]->count};
+        for (size_t j = 0; j < kept[i]->count; j++)
+            kept[i]->entries[j].manifest = i;
+    }
+    out->manifests = manifests;
+    out->manifest_count = count;
+    return OK;
+}
+
+/* --- data files and their deletes --- */
+
+struct entries {
+    const struct table_entry **items;
+    size_t count;
+};
+
+static int by_scope(const void *left, const void *right)
+{
+    uint64_t a = (*(const struct table_entry *const *)left)->scope;
+    uint64_t b = (*(const struct table_entry *const *)right)->scope;
+    return (a > b) - (a < b);
+}
+
+/* Of entries with one path the newest comes first. */
+static int by_id(const void *left, const void *right)
+{
+    const struct table_entry *a = *(const struct table_entry *const *)left;
+    const struct table_entry *b = *(const struct table_entry *const *)right;
+    int64_t x = a->entry.sequence_number, y = b->entry.sequence_number;
+    int order = compare_ids(a->id, b->id);
+    return order != 0 ? order : (x < y) - (x > y);
+}
+
+static int by_age(const void *left, const void *right)
+{
+    const struct data_entry *a = &((const struct table_file *)left)->data->entry;
+    const struct data_entry *b = &((const struct table_file *)right)->data->entry;
+    if (a->sequence_number != b->sequence_number)
+        return a->sequence_number < b->sequence_number ? -1 : 1;
+    return str_cmp(a->file.path, b->file.path);
+}
+
+static status collect(struct table_rows *rows, const struct table_list *list, struct diag *diag,
+                      struct entries *data, struct entries *deletes)
+{
+    size_t count = 1;
+    for (size_t i = 0; i < list->manifest_count; i++)
+        count += list->manifests[i].entry_count;
+    data->items = ARENA_ARRAY(&rows->arena, const struct table_entry *, count);
+    deletes->items = ARENA_ARRAY(&rows->arena, const struct table_entry *, count);
+    if (data->items == NULL || deletes->items == NULL)
+        return exhausted(diag);
+    for (size_t i = 0; i < list->manifest_count; i++)
+        for (size_t j = 0; j < list->manifests[i].entry_count; j++) {
+            const struct table_entry *entry = &list->manifests[i].entries[j];
+            const struct data_file *file = &entry->entry.file;
+            struct entries *kind = file->content == MANIFEST_FILE_DATA ? data : deletes;
+            if (file->content == MANIFEST_FILE_EQUALITY_DELETES)
+                return FAIL(diag, UNSUPPORTED,
+                            "the table has equality deletes, which a pipeline does not apply; "
+                            "compact the table, which removes them (%.*s)",
+                            STR_ARG(file->path));
+            if (file->record_count < 0 || file->size_bytes < 0)
+                return FAIL(diag, INVALID, "a manifest has a file of a negative size: %.*s",
+                            STR_ARG(file->path));
+            kind->items[kind->count++] = entry;
+        }
+    qsort(data->items, data->count, sizeof *data->items, by_id);
+    qsort(deletes->items, deletes->count, sizeof *deletes->items, by_scope);
+    return OK;
+}
+
+static bool applies(const struct data_entry *deletes, const struct data_entry *data)
+{
+    struct str named = data_path_named(&deletes->file), path = data->file.path;
+    if (deletes->sequence_number < data->sequence_number)
+        return false;
+    if (named.data != NULL)
+        return str_eq(named, path);
+    const struct data_metric *bounds = data_paths_named(&deletes->file);
+    return bounds == NULL ||
+           (str_cmp(path, bounds->lower) >= 0 && str_cmp(path, bounds->upper) <= 0);
+}
+
+/* Appends the deletes of this scope that apply. Returns a deletion vector among them, or NULL. */
+static const struct table_entry *find_deletes(const struct entries *deletes, uint64_t scope,
+                                              const struct table_entry *data, struct buf *found)
+{
+    const struct table_entry *vector = NULL;
+    size_t at = 0;
+    for (size_t end = deletes->count; at < end;) {
+        size_t middle = at + (end - at) / 2;
+        if (deletes->items[middle]->scope < scope)
+            at = middle + 1;
+        else
+            end = middle;
+    }
+    for (; at < deletes->count && deletes->items[at]->scope == scope; at++) {
+        const struct table_entry *entry = deletes->items[at];
+        if (!applies(&entry->entry, &data->entry))
+            continue;
+        buf_append(found, (const void *)&entry, sizeof entry);
+        if (entry->entry.file.has_content_offset &&
+            (vector == NULL || vector->entry.sequence_number < entry->entry.sequence_number))
+            vector = entry;
+    }
+    return vector;
+}
+
+/* A deletion vector has all deleted rows of its data file, so it stands alone. */
+static status match(struct table_rows *rows, const struct entries *deletes, struct buf *found,
+                    struct table_file *file, struct diag *diag)
+{
+    buf_clear(found);
+    const struct table_entry *vector = find_deletes(deletes, file->data->id.low, file->data, found);
+    if (vector != NULL) {
+        buf_clear(found);
+        buf_append(found, (const void *)&vector, sizeof vector);
+    } else {
+        (void)find_deletes(deletes, file->data->scope, file->data, found);
+    }
+    file->delete_count = found->size / sizeof vector;
+    if (found->size > 0)
+        file->deletes = (const void *)arena_copy(&rows->arena, buf_view(found)).data;
+    bool is_lost = found->failed != STATUS_OK || (found->size > 0 && file->deletes == NULL);
+    return is_lost ? exhausted(diag) : OK;
+}
+
+static status list_files(struct table_rows *rows, struct diag *diag, struct table_list *out)
+{
+    struct entries data = {0}, deletes = {0};
+    struct buf found;
+    TRY(collect(rows, out, diag, &data, &deletes));
+    struct table_file *files = ARENA_ARRAY(&rows->arena, struct table_file, data.count + 1);
+    if (files == NULL)
+        return exhausted(diag);
+    buf_init(&found, &rows->arena, rows->memory_bytes);
+    for (size_t i = 0; i < data.count; i++) {
+        if (i > 0 && compare_ids(data.items[i - 1]->id, data.items[i]->id) == 0)
+            continue;
+        files[out->file_count].data = data.items[i];
+        TRY(match(rows, &deletes, &found, &files[out->file_count++], diag));
+    }
+    qsort(files, out->file_count, sizeof *files, by_age);
+    out->files = files;
+    return OK;
+}
+
+static status read_schema(struct table_rows *rows, struct diag *diag, struct table_list *out)
+{
+    const struct json *metadata = rows->table->metadata, *json;
+    struct json_iter iter = json_iter(json_get(metadata, "schemas"));
+    int32_t current, id;
+    TRY(json_need_i32(metadata, "current-schema-id", "table metadata", diag, &current));
+    while (json_next(&iter, NULL, &json)) {
+        struct schema *schema;
+        if (!json_as_i32(json_get(json, "schema-id"), &id) || id != current)
+            continue;
+        TRY(schema_parse(&rows->arena, json, diag, &schema));
+        out->schema = schema;
+        return OK;
+    }
+    return FAIL(diag, INVALID, "the table's metadata lacks its current schema");
+}
+
+status table_rows_list(struct table_rows *rows, const struct remote_table *table, struct diag *diag,
+                       struct table_list *out)
+{
+    struct table_list list = {0};
+    arena_reset(&rows->arena);
+    rows->table = table;
+    TRY(read_schema(rows, diag, &list));
+    TRY(list_manifests(rows, diag, &list));
+    TRY(list_files(rows, diag, &list));
+    *out = list;
+    return OK;
+}
