@@ -150,6 +150,8 @@ status node_open(struct env *env, const struct node_options *options, struct log
 
     status result;
     TRY_OUT(result, open_replica(node, diag));
+    node__note_status(node); /* the core's first round may take long */
+    replica_sizes(node->replica, &node->sizes);
     TRY_OUT(result, start_threads(node, diag));
     TRY_OUT(result, node__peers_open(node, diag));
     if (options->peer_listen.size == 0)

@@ -49,6 +49,21 @@ static void set_flag(atomic_bool *flag, bool value)
         atomic_store(flag, value);
 }
 
+/* A busy node answers with the status that was noted last. That may lag in its numbers, but not in
+ * its term, its leader or its members. */
+static void note_new_role(struct node *node, const struct raft *raft)
+{
+    const struct node_status *seen = &node->seen;
+    if (raft == NULL || (seen->term == raft_term(raft) && seen->leader_id == raft_leader(raft) &&
+                         seen->is_leader == raft_is_ready(raft) &&
+                         node->seen_config_index == raft_config_index(raft)))
+        return;
+    node->seen_config_index = raft_config_index(raft);
+    pthread_mutex_lock(&node->status_lock);
+    node__note_status(node);
+    pthread_mutex_unlock(&node->status_lock);
+}
+
 static void publish(struct node *node)
 {
     const struct raft *raft = replica_raft(node->replica);
@@ -61,6 +76,7 @@ static void publish(struct node *node)
         atomic_store(&node->term, raft_term(raft));
     if (node->transport != NULL)
         peer_transport_set_leader(node->transport, raft == NULL || stopped ? 0 : raft_leader(raft));
+    note_new_role(node, raft);
     set_flag(&node->stopped, stopped);
     if (replica_has_failed(node->replica))
         set_flag(&node->failed, true);

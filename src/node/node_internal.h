@@ -161,6 +161,7 @@ struct node {
     bool keeper_started;
     pthread_mutex_t status_lock;
     struct node_status seen; /* the latest status */
+    uint64_t seen_config_index;
     struct state_sizes sizes;
 
     /* Holder of core_lock only. */

@@ -267,7 +267,7 @@ def test_another_cluster_is_refused(group):
     expect("cluster" in str(lines[0]), lines[0])
     for each in (one, two):
         seen = wait_for(each.status, f"{each.name} answers")
-        expect(len(seen["members"]) == 1, f"{each.name} has joined")
+        expect(len(seen["members"]) == 1, f"{each.name} has other members: {seen}")
         expect(namespaces(each) == [each.name], "its data")
 
 

@@ -155,16 +155,37 @@ static void a_busy_node_says_what_it_waits_for(void **state)
     assert_non_null(seen);
     open_node(group, 0);
     struct node *node = group->nodes[0];
-    for (bool is_noted = false; !is_noted; (void)usleep(1000)) {
-        pthread_mutex_lock(&node->status_lock);
-        is_noted = node->seen.node_id != 0;
-        pthread_mutex_unlock(&node->status_lock);
-    }
     pthread_mutex_lock(&node->core_lock);
     node_status(node, seen);
     node__unlock_core(node);
     if (strstr(seen->waits_for, "n1 (") == NULL)
         fail_msg("\"%s\" does not name the other node", seen->waits_for);
+    free(seen);
+}
+
+/* A node that starts alone votes at once, and its core waits for the disk meanwhile. */
+static void a_node_knows_its_members_before_its_first_round(void **state)
+{
+    struct group *group = *state;
+    struct node_status *seen = calloc(1, sizeof(*seen));
+    assert_non_null(seen);
+    (void)snprintf(group->peers, sizeof(group->peers), "n0=%s", group->address[0]);
+    open_node(group, 0);
+    while (!atomic_load(&group->nodes[0]->is_leader))
+        (void)usleep(1000);
+    pthread_mutex_lock(&group->nodes[0]->core_lock);
+    node_status(group->nodes[0], seen);
+    node__unlock_core(group->nodes[0]);
+    assert_true(seen->is_leader);
+    node_close(group->nodes[0]);
+
+    atomic_store(&group->slow.is_slow, true);
+    open_node(group, 0);
+    pthread_mutex_lock(&group->nodes[0]->status_lock);
+    size_t member_count = group->nodes[0]->seen.member_count;
+    pthread_mutex_unlock(&group->nodes[0]->status_lock);
+    atomic_store(&group->slow.is_slow, false);
+    assert_int_equal(member_count, 1);
     free(seen);
 }
 
@@ -174,6 +195,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_second_voter_ends_reads_without_a_question, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(a_busy_node_says_what_it_waits_for, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_node_knows_its_members_before_its_first_round, setup,
+                                        teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
