@@ -172,14 +172,21 @@ static void put_u16(struct buf *out, uint32_t value)
     buf_byte(out, (char)(value >> 8));
 }
 
+/* Counts the positions whose lower neighbour is not in the container. */
 static uint32_t count_runs(const struct positions_container *container)
 {
     uint32_t runs = 0;
-    uint32_t at = 0;
-    uint32_t first = 0;
-    uint32_t last = 0;
-    while (positions__run(container, &at, &first, &last))
-        runs++;
+    uint64_t carried = 0;
+    if (!container->is_bitmap) {
+        for (uint32_t i = 1; i < container->count; i++)
+            runs += container->list[i] != container->list[i - 1] + 1;
+        return runs + (container->count > 0);
+    }
+    for (uint32_t i = 0; i < CONTAINER_WORDS; i++) {
+        uint64_t word = container->words[i];
+        runs += (uint32_t)__builtin_popcountll(word & ~(word << 1 | carried));
+        carried = word >> 63;
+    }
     return runs;
 }
 
@@ -198,6 +205,18 @@ static uint32_t container_bytes(const struct positions_container *container)
     return (uint32_t)u64_min(2 + count_runs(container) * 4, plain_bytes(container));
 }
 
+static void write_list(const struct positions_container *container, struct buf *out)
+{
+    char *to = buf_reserve(out, container->count * (size_t)2);
+    if (to == NULL)
+        return;
+    for (size_t i = 0; i < container->count; i++) {
+        to[i * 2] = (char)(container->list[i] & 0xFF);
+        to[i * 2 + 1] = (char)(container->list[i] >> 8);
+    }
+    out->size += container->count * (size_t)2;
+}
+
 static void write_container(const struct positions_container *container, struct buf *out)
 {
     uint32_t at = 0;
@@ -212,6 +231,8 @@ static void write_container(const struct positions_container *container, struct 
     } else if (container->count > CONTAINER_LIST_MAX) {
         for (uint32_t i = 0; i < CONTAINER_WORDS; i++)
             buf_u64le(out, container->words[i]);
+    } else if (!container->is_bitmap) {
+        write_list(container, out);
     } else {
         while (positions__run(container, &at, &first, &last)) {
             for (uint32_t position = first; position <= last; position++)
