@@ -134,13 +134,14 @@ status engine_carry(const char *moves, const struct positions *const *deleted, s
                     struct positions *out, struct diag *diag);
 
 /*
- * Reads a local file of position deletes (format version 2). Calls `take` for each row, in the
- * file's order, until `take` fails. INVALID: not such a file.
+ * Reads local files of position deletes (format version 2); of `files` only the paths are set.
+ * Calls `take` with a file's index for each of its rows, in the file's order, until `take` fails.
+ * Many files cost little more than one. INVALID: not such a file.
  */
-typedef status engine_take_delete(void *context, struct str data_file, uint64_t row,
+typedef status engine_take_delete(void *context, size_t file, struct str data_file, uint64_t row,
                                   struct diag *diag);
-status engine_read_deletes(struct engine *engine, struct str path, engine_take_delete *take,
-                           void *context, struct diag *diag);
+status engine_read_deletes(struct engine *engine, const struct engine_input *files, size_t count,
+                           engine_take_delete *take, void *context, struct diag *diag);
 /* Writes the deleted `rows` of one data file. `path` must not exist. */
 status engine_write_deletes(struct engine *engine, struct str data_file,
                             const struct positions *rows, const char *path, struct diag *diag);

@@ -161,9 +161,11 @@ static void write_result(struct json_writer *w, const struct engine_result *resu
 
 /* --- files of position deletes --- */
 
-static status take_delete(void *context, struct str data_file, uint64_t row, struct diag *diag)
+static status take_delete(void *context, size_t file, struct str data_file, uint64_t row,
+                          struct diag *diag)
 {
     struct json_writer *w = context;
+    (void)file;
     (void)diag;
     jw_array(w);
     jw_str(w, data_file);
@@ -205,8 +207,8 @@ static status run_deletes(struct engine *engine, struct drive *drive, struct jso
     jw_key(w, "deletes");
     jw_array(w);
     if (json_get(request, "read-deletes") != NULL) {
-        TRY(engine_read_deletes(engine, text_of(request, "read-deletes"), take_delete, w,
-                                drive->diag));
+        const struct engine_input file = {.path = text_of(request, "read-deletes")};
+        TRY(engine_read_deletes(engine, &file, 1, take_delete, w, drive->diag));
     } else {
         struct str path = arena_copy(drive->arena, text_of(request, "write-deletes"));
         TRY(read_positions(drive, json_get(request, "deleted"), &rows));

@@ -4,11 +4,16 @@
  * set of deleted rows for each input.
  *
  * A deletion vector belongs to one data file. A file of position deletes may name many, so each is
- * read once for the whole group.
+ * read once for the whole group. Several are read by one statement: a stream of upserts adds one
+ * for each data file with every commit, and a commit here must fit between two of those.
  */
 #include "worker/compact/compact_internal.h"
+#include "worker/parallel.h"
+#include "worker/scratch.h"
 
 #include <stdlib.h>
+
+enum { BATCH_FILES = 64, BATCH_BYTES = 64 << 20 };
 
 struct sink {
     const struct compact_made *made;
@@ -43,9 +48,11 @@ static status add_rows(const struct sink *sink, size_t input, uint64_t first, ui
                : positions_add_range(&sink->sets[input], first, u64_min(last, rows - 1), diag);
 }
 
-static status take_row(void *context, struct str data_file, uint64_t row, struct diag *diag)
+static status take_row(void *context, size_t file, struct str data_file, uint64_t row,
+                       struct diag *diag)
 {
     const struct sink *sink = context;
+    (void)file;
     size_t input = find_input(sink->made, data_file);
     return input == sink->made->input_count ? OK : add_rows(sink, input, row, row, diag);
 }
@@ -82,18 +89,41 @@ status compact_fetch_deletes(const struct compact_job *job, const struct data_en
                          diag);
 }
 
-static status read_file(struct compact_job *job, const struct data_entry *entry, struct sink *sink,
-                        struct arena *arena, struct diag *diag)
+/* Files of position deletes that are read together. */
+struct batch {
+    struct compact_job *job;
+    const struct data_entry *entries[BATCH_FILES];
+    struct engine_input files[BATCH_FILES];
+    size_t count;
+    uint64_t bytes;
+};
+
+static status fetch_file(void *context, size_t index, struct diag *diag)
 {
+    const struct batch *batch = context;
+    return compact_fetch_deletes(batch->job, batch->entries[index], batch->files[index].path, diag);
+}
+
+static status read_batch(struct batch *batch, struct sink *sink, struct arena *arena,
+                         struct diag *diag)
+{
+    struct compact_job *job = batch->job;
     struct env *env = job->task->env;
-    struct str path = compact_scratch(job, "deletes", arena);
-    TRY(compact_fetch_deletes(job, entry, path, diag));
-    status result = compact_take_engine(job, diag);
+    struct str folder = compact_scratch(job, "deletes", arena);
+    if (folder.data == NULL)
+        return FAIL(diag, NOMEM, "no memory to read delete files");
+    for (size_t i = 0; i < batch->count; i++)
+        batch->files[i].path = arena_printf(arena, "%s/%zu.parquet", folder.data, i);
+    TRY(env->ops->mkdir(env, folder.data, diag));
+    status result = parallel_run(job->fetchers, batch->count, fetch_file, batch, diag);
+    if (is_ok(result))
+        result = compact_take_engine(job, diag);
     if (is_ok(result)) {
-        result = engine_read_deletes(job->engine, path, take_row, sink, diag);
+        result = engine_read_deletes(job->engine, batch->files, batch->count, take_row, sink, diag);
         compact_give_engine(job);
     }
-    status removed = env->ops->unlink(env, path.data, is_ok(result) ? diag : NULL);
+    batch->count = batch->bytes = 0;
+    status removed = scratch_remove(env, folder.data, is_ok(result) ? diag : NULL);
     return is_ok(result) ? removed : result;
 }
 
@@ -102,16 +132,20 @@ status compact_add_deleted(struct compact_job *job, const struct compact_made *m
                            struct positions *sets, struct arena *arena, struct diag *diag)
 {
     struct sink sink = {.made = made, .sets = sets};
+    struct batch batch = {.job = job};
     for (size_t i = 0; i < count; i++) {
         if (!entries[i]->file.has_content_offset) {
-            TRY(read_file(job, entries[i], &sink, arena, diag));
+            batch.entries[batch.count++] = entries[i];
+            batch.bytes += (uint64_t)i64_max(entries[i]->file.size_bytes, 0);
+            if (batch.count == BATCH_FILES || batch.bytes >= BATCH_BYTES)
+                TRY(read_batch(&batch, &sink, arena, diag));
             continue;
         }
         size_t input = find_input(made, data_path_named(&entries[i]->file));
         if (input < made->input_count)
             TRY(read_vector(job, entries[i], &sink, input, arena, diag));
     }
-    return OK;
+    return batch.count > 0 ? read_batch(&batch, &sink, arena, diag) : OK;
 }
 
 static int by_address(const void *left, const void *right)

@@ -47,6 +47,11 @@ static status remove_folder(const struct worker_task *task, const char *folder, 
     return is_ok(result) ? removed : result;
 }
 
+static uint64_t group_bytes(const struct table_rows *rows)
+{
+    return u64_min(GROUP_BYTES, rows->task->scratch_bytes / 8);
+}
+
 /* Any thread. */
 static status fetch(const struct table_rows *rows, const struct data_file *file, const char *to,
                     struct diag *diag)
@@ -70,10 +75,14 @@ static status fetch(const struct table_rows *rows, const struct data_file *file,
 
 /* --- deletes --- */
 
-/* What is wanted of one delete file. */
+/* Files of position deletes that are read by one statement. */
 struct sink {
-    const struct table_deleted *wanted; /* sorted by the data files' paths */
+    struct table_rows *rows;
+    struct engine_input files[GROUP_FILES];
+    const struct table_deleted *wanted[GROUP_FILES]; /* of each, sorted by the data files' paths */
+    size_t wanted_counts[GROUP_FILES];
     size_t count;
+    uint64_t bytes;
 };
 
 /* Positions after the file's end are no rows, and readers ignore them. */
@@ -91,24 +100,35 @@ static int by_path(const void *path, const void *wanted)
                    ((const struct table_deleted *)wanted)->data->entry.file.path);
 }
 
-static status take_delete(void *context, struct str path, uint64_t row, struct diag *diag)
+static status take_delete(void *context, size_t file, struct str path, uint64_t row,
+                          struct diag *diag)
 {
     const struct sink *sink = context;
     const struct table_deleted *wanted =
-        bsearch(&path, sink->wanted, sink->count, sizeof *wanted, by_path);
+        bsearch(&path, sink->wanted[file], sink->wanted_counts[file], sizeof *wanted, by_path);
     return wanted == NULL ? OK : add_rows(wanted, row, row, diag);
 }
 
-static status read_positions(struct table_rows *rows, struct sink *sink, struct arena *arena,
-                             struct diag *diag)
+static status fetch_deletes(void *context, size_t index, struct diag *diag)
 {
+    const struct sink *sink = context;
+    return fetch(sink->rows, &sink->wanted[index]->deletes->entry.file,
+                 sink->files[index].path.data, diag);
+}
+
+static status read_positions(struct sink *sink, struct arena *arena, struct diag *diag)
+{
+    struct table_rows *rows = sink->rows;
     const char *folder;
     TRY(start_engine(rows, arena, diag));
     TRY(make_folder(rows->task, arena, diag, &folder));
-    struct str path = arena_printf(arena, "%s/deletes.parquet", folder);
-    status result = fetch(rows, &sink->wanted->deletes->entry.file, path.data, diag);
+    for (size_t i = 0; i < sink->count; i++)
+        sink->files[i].path = arena_printf(arena, "%s/%zu.parquet", folder, i);
+    status result = parallel_run(rows->task->requests, sink->count, fetch_deletes, sink, diag);
     if (is_ok(result))
-        result = engine_read_deletes(rows->engine, path, take_delete, sink, diag);
+        result =
+            engine_read_deletes(rows->engine, sink->files, sink->count, take_delete, sink, diag);
+    sink->count = sink->bytes = 0;
     return remove_folder(rows->task, folder, result, diag);
 }
 
@@ -145,21 +165,28 @@ static int by_deletes(const void *left, const void *right)
 status table_rows_read_deletes(struct table_rows *rows, struct table_deleted *wanted, size_t count,
                                struct diag *diag)
 {
+    struct sink sink = {.rows = rows};
     struct arena arena;
     status result = OK;
     if (count > 0)
         qsort(wanted, count, sizeof *wanted, by_deletes);
     arena_init(&arena, allocator_heap(), rows->task->memory_bytes);
     for (size_t at = 0; at < count && is_ok(result); arena_reset(&arena)) {
-        struct sink sink = {.wanted = &wanted[at], .count = 1};
-        bool is_vector = wanted[at].deletes->entry.file.has_content_offset;
-        while (!is_vector && at + sink.count < count &&
-               wanted[at + sink.count].deletes == wanted[at].deletes)
-            sink.count++;
-        result = is_vector ? read_vector(rows, &wanted[at], &arena, diag)
-                           : read_positions(rows, &sink, &arena, diag);
-        at += sink.count;
+        const struct table_deleted *first = &wanted[at++];
+        if (first->deletes->entry.file.has_content_offset) {
+            result = read_vector(rows, first, &arena, diag);
+            continue;
+        }
+        while (at < count && wanted[at].deletes == first->deletes)
+            at++;
+        sink.wanted[sink.count] = first;
+        sink.wanted_counts[sink.count++] = (size_t)(&wanted[at] - first);
+        sink.bytes += (uint64_t)first->deletes->entry.file.size_bytes;
+        if (sink.count == GROUP_FILES || sink.bytes >= group_bytes(rows))
+            result = read_positions(&sink, &arena, diag);
     }
+    if (is_ok(result) && sink.count > 0)
+        result = read_positions(&sink, &arena, diag);
     arena_deinit(&arena);
     return result;
 }
@@ -299,7 +326,7 @@ static status read_group(struct group *group, const char *folder, struct arena *
 static size_t count_group(const struct group *group)
 {
     const struct table_read *read = group->read;
-    uint64_t room = u64_min(GROUP_BYTES, group->rows->task->scratch_bytes / 8), bytes = 0;
+    uint64_t room = group_bytes(group->rows), bytes = 0;
     size_t count = 0;
     for (; count < GROUP_FILES && group->first + count < read->file_count; count++) {
         bytes += (uint64_t)read->files[group->first + count].data->entry.file.size_bytes;
