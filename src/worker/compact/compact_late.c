@@ -130,25 +130,28 @@ static bool is_by_key(const struct data_entry *delete)
     return delete->file.content == MANIFEST_FILE_EQUALITY_DELETES;
 }
 
-/* A newer deletion vector replaces the older one. */
+/* A newer deletion vector replaces the older one, and a writer may merge files of position deletes
+ * into a new one. */
 static bool is_replaced(const struct late *late, size_t input)
 {
-    for (size_t i = 0; i < late->count; i++)
-        if (late->entries[i].file.has_content_offset &&
-            str_eq(data_path_named(&late->entries[i].file), late->made->inputs[input]->path))
-            return is_subset(&late->made->deleted[input], &late->made->now[input]);
-    return false;
+    return is_subset(&late->made->deleted[input], &late->made->now[input]);
 }
 
 static void check_applied(struct late *late)
 {
     struct compact_made *made = late->made;
     const struct compact_head *head = late->head;
-    for (size_t i = 0; i < made->input_count && !made->is_lost; i++)
-        for (size_t j = 0; j < made->inputs[i]->delete_count; j++)
-            if (!has(head->deletes, head->delete_count, made->inputs[i]->deletes[j]) &&
-                (is_by_key(made->inputs[i]->deletes[j]) || !is_replaced(late, i)))
-                made->is_lost = true;
+    for (size_t i = 0; i < made->input_count && !made->is_lost; i++) {
+        bool lacks_positions = false;
+        for (size_t j = 0; j < made->inputs[i]->delete_count; j++) {
+            const struct data_entry *applied = made->inputs[i]->deletes[j];
+            if (has(head->deletes, head->delete_count, applied))
+                continue;
+            made->is_lost |= is_by_key(applied);
+            lacks_positions = true;
+        }
+        made->is_lost |= lacks_positions && !is_replaced(late, i);
+    }
 }
 
 /* --- L1 --- */
