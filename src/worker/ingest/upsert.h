@@ -15,12 +15,14 @@
 
 struct upsert;
 /* `key` has the names of top-level columns and must outlive the result. The index lies in a folder
- * of its own below the task's scratch folder. Reads nothing yet. */
+ * of its own below the task's scratch folder. Reads nothing yet. `memory_bytes` is for the index;
+ * manifests and deleted rows may take as much again, or a quarter of the task's memory. */
 status upsert_open(struct worker_task *task, const struct json *key, uint64_t memory_bytes,
                    struct diag *diag, struct upsert **out);
 void upsert_close(struct upsert *upsert); /* may be NULL */
 
-/* `key` is from rows_key; `number` is that of the row in its batch. */
+/* `key` is from rows_key; `number` is that of the row in its batch. Every row of the batch is
+ * put, in their order. */
 status upsert_put(struct upsert *upsert, struct str key, uint32_t number, struct diag *diag);
 status upsert_delete(struct upsert *upsert, struct str key, struct diag *diag);
 /* The memory that the changes since the last commit take. */
@@ -31,6 +33,10 @@ uint64_t upsert_pending_bytes(const struct upsert *upsert);
  * files in `made`, which may have none. This brings the index up to the table, stores the delete
  * files, adds their manifests, and keeps or rewrites all manifests of the parent.
  * `out_deleted`: the number of rows that the snapshot deletes.
+ *
+ * Another call says that the last attempt was refused, and removes its delete files. So it must not
+ * follow a commit whose outcome is unknown. UNSUPPORTED: format version 1, equality deletes.
+ * NOSPACE: the index does not fit into the scratch folder.
  */
 status upsert_prepare(struct upsert *upsert, const struct remote_table *table,
                       const struct rows_made *made, struct snapshot_writer *writer,

@@ -1,0 +1,310 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * upsert.c - finds the rows that a batch of changes deletes. upsert_internal.h has the invariants.
+ *
+ * The changes are sorted by key. Of each key the last change counts: the rows of its other changes,
+ * and all of its rows that the index has, are deleted.
+ */
+#include "worker/ingest/upsert_internal.h"
+
+enum { NO_ROW = -1, FIRST_CAPACITY = 1024 };
+
+struct upsert {
+    struct upsert_files files;
+    /* `file` is the number of the change, `position` that of its row in the batch, or NO_ROW. */
+    struct key_entry *pending;
+    size_t pending_count, pending_capacity, put_count;
+
+    /* Of the last attempt. A place is a file's number above a position in that file. */
+    struct arena arena;
+    uint64_t *places; /* of each row of the batch */
+    uint64_t *doomed; /* the places of the rows to delete */
+    size_t doomed_count, doomed_capacity;
+    struct known_file **made; /* the batch's files */
+    struct upsert_change *changes;
+    size_t change_count;
+    bool is_prepared;
+};
+
+static status exhausted(struct diag *diag)
+{
+    return FAIL(diag, NOMEM, "no memory for the keys of a commit");
+}
+
+static void end_attempt(struct upsert *upsert)
+{
+    arena_reset(&upsert->arena);
+    mem_free(upsert->doomed);
+    upsert->doomed = NULL;
+    upsert->doomed_count = upsert->doomed_capacity = upsert->change_count = 0;
+    upsert->is_prepared = false;
+}
+
+status upsert_open(struct worker_task *task, const struct json *key, uint64_t memory_bytes,
+                   struct diag *diag, struct upsert **out)
+{
+    struct upsert *upsert = mem_zalloc(sizeof *upsert);
+    if (upsert == NULL)
+        return exhausted(diag);
+    arena_init(&upsert->arena, allocator_heap(), task->memory_bytes);
+    status result = upsert__files_open(&upsert->files, task, key, memory_bytes, diag);
+    if (is_ok(result))
+        *out = upsert;
+    else
+        upsert_close(upsert);
+    return result;
+}
+
+void upsert_close(struct upsert *upsert)
+{
+    if (upsert == NULL)
+        return;
+    end_attempt(upsert);
+    upsert__files_close(&upsert->files);
+    mem_free(upsert->pending);
+    mem_free(upsert);
+}
+
+/* --- changes --- */
+
+static bool grow(void **items, size_t item_bytes, size_t *capacity)
+{
+    size_t wanted = u64_max(*capacity * 2, FIRST_CAPACITY);
+    void *grown = mem_realloc(*items, wanted * item_bytes);
+    if (grown == NULL)
+        return false;
+    *items = grown;
+    *capacity = wanted;
+    return true;
+}
+
+static status add_change(struct upsert *upsert, struct str key, uint32_t number, struct diag *diag)
+{
+    size_t count = upsert->pending_count;
+    if (count == UINT32_MAX)
+        return FAIL(diag, TOO_LARGE, "cannot commit 2^32 changes at once");
+    if (count == upsert->pending_capacity &&
+        !grow((void **)&upsert->pending, sizeof *upsert->pending, &upsert->pending_capacity))
+        return exhausted(diag);
+    upsert->pending[upsert->pending_count++] =
+        (struct key_entry){hash128(key, upsert->files.seed), (uint32_t)count, number};
+    return OK;
+}
+
+status upsert_put(struct upsert *upsert, struct str key, uint32_t number, struct diag *diag)
+{
+    if (number != upsert->put_count)
+        return FAIL(diag, INTERNAL, "row %zu of a batch has no key", upsert->put_count);
+    TRY(add_change(upsert, key, number, diag));
+    upsert->put_count++;
+    return OK;
+}
+
+status upsert_delete(struct upsert *upsert, struct str key, struct diag *diag)
+{
+    return add_change(upsert, key, (uint32_t)NO_ROW, diag);
+}
+
+/* Counts what the commit will take for them, too: two places, and room to sort one. */
+uint64_t upsert_pending_bytes(const struct upsert *upsert)
+{
+    return upsert->pending_count * (sizeof *upsert->pending + 3 * sizeof *upsert->places);
+}
+
+static bool is_last_of_key(const struct upsert *upsert, size_t i)
+{
+    const struct key_entry *change = &upsert->pending[i];
+    return i + 1 == upsert->pending_count || change[0].key.high != change[1].key.high ||
+           change[0].key.low != change[1].key.low;
+}
+
+/* --- the rows to delete --- */
+
+static status doom(struct upsert *upsert, uint64_t place, struct diag *diag)
+{
+    if (upsert->doomed_count == upsert->doomed_capacity &&
+        (upsert->doomed_count * 2 * sizeof place > upsert->files.task->memory_bytes / 2 ||
+         !grow((void **)&upsert->doomed, sizeof place, &upsert->doomed_capacity)))
+        return exhausted(diag);
+    upsert->doomed[upsert->doomed_count++] = place;
+    return OK;
+}
+
+static status take_found(void *context, const struct key_entry *entry, struct diag *diag)
+{
+    return doom(context, (uint64_t)entry->file << 32 | entry->position, diag);
+}
+
+/* Gives the batch's files their numbers. If the commit fails, no list has them, and they are
+ * forgotten like any file that is gone. */
+static status place_rows(struct upsert *upsert, const struct rows_made *made, struct diag *diag)
+{
+    uint64_t count = 0;
+    for (size_t i = 0; i < made->file_count; i++)
+        count += (uint64_t)made->files[i].entry.record_count;
+    if (count != upsert->put_count)
+        return FAIL(diag, INTERNAL, "the rows of a batch and their keys differ in number");
+    upsert->places = ARENA_ARRAY(&upsert->arena, uint64_t, upsert->put_count + 1);
+    upsert->made = ARENA_ARRAY(&upsert->arena, struct known_file *, made->file_count + 1);
+    if (upsert->places == NULL || upsert->made == NULL)
+        return exhausted(diag);
+    for (size_t i = 0; i < made->file_count; i++) {
+        const struct rows_file *file = &made->files[i];
+        TRY(upsert__know(&upsert->files, &file->entry, diag, &upsert->made[i]));
+        for (uint64_t at = 0; at < (uint64_t)file->entry.record_count; at++) {
+            ASSERT(file->numbers[at] < upsert->put_count);
+            upsert->places[file->numbers[at]] = (uint64_t)upsert->made[i]->number << 32 | at;
+        }
+    }
+    return OK;
+}
+
+/* A radix sort, the lowest byte first, that skips the bytes in which all places agree. */
+static status sort_doomed(struct upsert *upsert, struct diag *diag)
+{
+    size_t count = upsert->doomed_count;
+    uint64_t *other = mem_alloc((count + 1) * sizeof *other), differing = 0;
+    if (other == NULL)
+        return exhausted(diag);
+    for (size_t i = 0; i < count; i++)
+        differing |= upsert->doomed[i] ^ upsert->doomed[0];
+    for (unsigned shift = 0; shift < 64; shift += 8) {
+        uint64_t *from = upsert->doomed;
+        size_t starts[257] = {0};
+        if ((differing >> shift & 0xFF) == 0)
+            continue;
+        for (size_t i = 0; i < count; i++)
+            starts[(from[i] >> shift & 0xFF) + 1]++;
+        for (size_t i = 1; i < COUNTOF(starts); i++)
+            starts[i] += starts[i - 1];
+        for (size_t i = 0; i < count; i++)
+            other[starts[from[i] >> shift & 0xFF]++] = from[i];
+        upsert->doomed = other;
+        upsert->doomed_capacity = count;
+        other = from;
+    }
+    mem_free(other);
+    return OK;
+}
+
+static status find_doomed(struct upsert *upsert, struct diag *diag)
+{
+    key_entries_sort(upsert->pending, upsert->pending_count);
+    for (size_t i = 0; i < upsert->pending_count; i++) {
+        uint32_t number = upsert->pending[i].position;
+        if (number != (uint32_t)NO_ROW && !is_last_of_key(upsert, i))
+            TRY(doom(upsert, upsert->places[number], diag));
+    }
+    TRY(key_index_find(upsert->files.index, upsert->pending, upsert->pending_count, take_found,
+                       upsert, diag));
+    return sort_doomed(upsert, diag);
+}
+
+/* Makes a change for each file with doomed rows, and adds them to its set (U3). */
+static status make_changes(struct upsert *upsert, const struct rows_made *made, struct diag *diag)
+{
+    const uint64_t *doomed = upsert->doomed;
+    size_t count = 0;
+    for (size_t i = 0; i < upsert->doomed_count; i++)
+        count += i == 0 || doomed[i] >> 32 != doomed[i - 1] >> 32;
+    upsert->changes = ARENA_ARRAY(&upsert->arena, struct upsert_change, count + 1);
+    if (upsert->changes == NULL)
+        return exhausted(diag);
+    for (size_t at = 0; at < upsert->doomed_count;) {
+        struct known_file *known = upsert__find(&upsert->files, (uint32_t)(doomed[at] >> 32));
+        struct upsert_change *change = &upsert->changes[upsert->change_count++];
+        *change = (struct upsert_change){.known = known, .rows = &doomed[at]};
+        change->data = known->listed != NULL
+                           ? &known->listed->data->entry.file
+                           : &made->files[known->number - upsert->made[0]->number].entry;
+        for (; at < upsert->doomed_count && doomed[at] >> 32 == known->number; at++) {
+            TRY(positions_add(&known->deleted, (uint32_t)doomed[at], diag));
+            change->row_count++;
+        }
+    }
+    return OK;
+}
+
+/* --- attempts --- */
+
+/* Takes back an attempt that no snapshot has or will have. */
+static void take_back(struct upsert *upsert, const struct remote_table *table)
+{
+    struct arena arena;
+    arena_init(&arena, allocator_heap(), 1 << 20);
+    for (size_t i = 0; i < upsert->change_count; i++, arena_reset(&arena)) {
+        const struct upsert_change *change = &upsert->changes[i];
+        for (size_t j = 0; j < change->row_count; j++)
+            (void)positions_remove(&change->known->deleted, (uint32_t)change->rows[j]);
+        if (change->deletes.path.data != NULL)
+            remote_forget_file(table, change->deletes.path, &arena);
+    }
+    arena_deinit(&arena);
+    end_attempt(upsert);
+}
+
+static status attempt(struct upsert *upsert, const struct remote_table *table,
+                      const struct rows_made *made, struct snapshot_writer *writer,
+                      struct diag *diag)
+{
+    struct table_list list;
+    if (writer->format_version < 2)
+        return FAIL(diag, UNSUPPORTED,
+                    "cannot replace rows by key in a table of format version 1, which has no "
+                    "delete files; set its property format-version to 2 or 3");
+    TRY(upsert__follow(&upsert->files, table, diag, &list));
+    TRY(place_rows(upsert, made, diag));
+    TRY(find_doomed(upsert, diag));
+    TRY(make_changes(upsert, made, diag));
+    return upsert__write_deletes(upsert->files.task, table, &list, upsert->changes,
+                                 upsert->change_count, writer, &upsert->arena, diag);
+}
+
+status upsert_prepare(struct upsert *upsert, const struct remote_table *table,
+                      const struct rows_made *made, struct snapshot_writer *writer,
+                      struct diag *diag, uint64_t *out_deleted)
+{
+    take_back(upsert, table);
+    status result = attempt(upsert, table, made, writer, diag);
+    if (!is_ok(result)) {
+        take_back(upsert, table);
+        return result;
+    }
+    upsert->is_prepared = true;
+    *out_deleted = upsert->doomed_count;
+    return OK;
+}
+
+/* Notes the delete files that the next list will have for the file, so that none is read back. */
+static status note_change(const struct upsert_change *change, struct diag *diag)
+{
+    struct known_file *known = change->known;
+    known->delete_count = 0;
+    for (size_t i = 0; known->listed != NULL && i < known->listed->delete_count; i++) {
+        const struct table_entry *older = known->listed->deletes[i];
+        if (!change->deletes.has_content_offset && !upsert__replaces(change, older))
+            TRY(upsert__note_deletes(known, older->id, diag));
+    }
+    return upsert__note_deletes(known, table_entry_id(&change->deletes), diag);
+}
+
+status upsert_committed(struct upsert *upsert, const struct rows_made *made, struct diag *diag)
+{
+    (void)made;
+    ASSERT(upsert->is_prepared);
+    for (size_t i = 0; i < upsert->change_count; i++)
+        TRY(note_change(&upsert->changes[i], diag));
+    for (size_t i = 0; i < upsert->pending_count; i++) {
+        const struct key_entry *change = &upsert->pending[i];
+        if (change->position == (uint32_t)NO_ROW || !is_last_of_key(upsert, i))
+            continue;
+        uint64_t place = upsert->places[change->position];
+        const struct key_entry entry = {change->key, (uint32_t)(place >> 32), (uint32_t)place};
+        TRY(key_index_add(upsert->files.index, &entry, diag));
+    }
+    mem_free(upsert->pending);
+    upsert->pending = NULL;
+    upsert->pending_count = upsert->pending_capacity = upsert->put_count = 0;
+    end_attempt(upsert);
+    return OK;
+}
