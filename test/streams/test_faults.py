@@ -1,0 +1,231 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Messages flow into a table while workers, nodes, the broker and the store fail. After each fault
+the table must have exactly the messages below the pipeline's offsets, each once.
+
+TARN_STREAM_FAULTS is the number of faults (default: each kind once, ten times that with --long),
+and TARN_STREAM_SEED their order and moments.
+"""
+
+import json
+import os
+import random
+import signal
+import statistics
+import subprocess
+import threading
+import time
+from collections.abc import Callable
+from typing import Any
+
+from broker import Broker
+from harness import expect, wait_for
+from world import PATIENCE_S, Lake, Worker, ids, lake, numbered
+
+PARTITIONS = 4
+TOPIC = "flow"
+
+
+class Flow(threading.Thread):
+    """Produces messages without end. The one at offset o of partition p has the id 4 o + p."""
+
+    def __init__(self, broker: Broker) -> None:
+        super().__init__(daemon=True)
+        self.producer, self.count, self.ends = broker.producer(), 0, threading.Event()
+
+    def run(self) -> None:
+        while not self.ends.wait(0.02):
+            for _ in range(20 if len(self.producer) < 20000 else 0):
+                # Some messages belong into the rejected table.
+                value = json.dumps({"id": self.count})[:None if self.count % 1000 < 999 else 4]
+                self.producer.produce(TOPIC, value, partition=self.count % PARTITIONS)
+                self.count += 1
+            self.producer.poll(0)
+
+    def end(self) -> int:
+        self.ends.set()
+        self.join()
+        expect(self.producer.flush(PATIENCE_S) == 0, "messages were not delivered")
+        return self.count
+
+
+class Faults:
+    """Each fault returns when what it has broken works again."""
+
+    def __init__(self, here: Lake, has_own_disk: bool) -> None:
+        self.here, self.disk = here, os.path.join(here.node.folder, "warehouse")
+        self.gaps: list[float] = []
+        self.kinds: list[Callable[[], None]] = [
+            self.kill_worker, self.pause_worker, self.kill_leader, self.kill_broker,
+            self.kill_worker_in_commit]
+        if has_own_disk:
+            self.kinds += [self.fill_disk, self.break_store]
+
+    def state(self) -> Any:
+        return self.here.manage("GET", "/t")
+
+    def busy_worker(self) -> tuple[Worker, int]:
+        """A worker that has a task with partitions, and one of those partitions."""
+        def find() -> Any:
+            seen = self.state()
+            names = {task["slot"]: task.get("worker") for task in seen["tasks"]
+                     if task["state"] == "running"}
+            return next(((worker, each["partition"]) for each in seen["partitions"]
+                         for worker in self.here.workers
+                         if names.get(each["task"]) == worker.name), None)
+        worker, partition = wait_for(find, "a worker has a task", PATIENCE_S)
+        return worker, partition
+
+    def until_taken_over(self, worker: Worker, partition: int) -> None:
+        """The other worker commits the partition."""
+        def next_of(seen: Any) -> int:
+            return int(next(p["next"] for p in seen["partitions"] if p["partition"] == partition))
+        before = next_of(self.here.until(
+            "t", lambda seen: all(task.get("worker") != worker.name or task["state"] != "running"
+                                  for task in seen["tasks"]), "the worker loses its tasks"))
+        self.here.until("t", lambda seen: next_of(seen) > before, "another worker commits")
+
+    def kill_worker(self) -> None:
+        worker, partition = self.busy_worker()
+        worker.kill()
+        began = time.monotonic()
+        self.until_taken_over(worker, partition)
+        self.gaps.append(time.monotonic() - began)
+        worker.start()
+
+    def kill_worker_in_commit(self) -> None:
+        """As soon as a new data file is there."""
+        def files() -> set[str]:
+            return {name for _, _, names in os.walk(self.disk) for name in names
+                    if ".parquet" in name}
+        before, end = files(), time.monotonic() + PATIENCE_S
+        while files() <= before:
+            expect(time.monotonic() < end, lambda: f"no file is written: {self.state()}")
+            time.sleep(0.001)
+        for worker in self.here.workers:
+            worker.kill()
+        for worker in self.here.workers:
+            worker.start()
+
+    def pause_worker(self) -> None:
+        """It wakes with rows in its memory that the other one has committed by then."""
+        worker, partition = self.busy_worker()
+        worker.process.send_signal(signal.SIGSTOP)
+        self.until_taken_over(worker, partition)
+        worker.process.send_signal(signal.SIGCONT)
+
+    def kill_leader(self) -> None:
+        leader = self.here.group.leader()
+        leader.kill()
+        leader.start()
+        self.here.group.whole()
+
+    def kill_broker(self) -> None:
+        self.here.broker.kill()
+        self.here.broker.start()
+
+    def until_it_complains(self) -> None:
+        self.here.until("t", lambda seen: seen.get("problem"), "it says why it stands still")
+
+    def fill_disk(self) -> None:
+        self.here.until("t", lambda seen: not seen.get("problem"), "it has no problem")
+        path = os.path.join(self.disk, "filler")
+        subprocess.run(["dd", "if=/dev/zero", f"of={path}", "bs=1M"], capture_output=True,
+                       check=False)
+        self.until_it_complains()
+        os.remove(path)
+
+    def break_store(self) -> None:
+        def remount(mode: str) -> bool:
+            return subprocess.run(["mount", "-o", f"remount,{mode}", self.disk],
+                                  capture_output=True, check=False).returncode == 0
+        self.here.until("t", lambda seen: not seen.get("problem"), "it has no problem")
+        wait_for(lambda: remount("ro"), "the store refuses writes")
+        self.until_it_complains()
+        expect(remount("rw"), "the store takes writes again")
+
+
+def check(here: Lake) -> int:
+    """Each partition has all offsets from 0 on, once, with the right ids. Returns their number."""
+    # Both tables change in one entry, but they are loaded one after the other.
+    here.manage("POST", "/t/pause", {})
+    state = here.manage("GET", "/t")
+    both = "SELECT id, _kafka_partition AS p, _kafka_offset AS o FROM lake.db.t"
+    if state["rejected"]:
+        both += (" UNION ALL SELECT _kafka_offset * 4 + _kafka_partition, _kafka_partition,"
+                 " _kafka_offset FROM lake.db.t_rejected")
+    found = here.sql(f"SELECT p, count(*), count(DISTINCT o), min(o), max(o), sum(id) FROM ({both})"
+                     " GROUP BY p ORDER BY p")
+    wanted = [(p, n, n, 0, n - 1, 2 * n * (n - 1) + p * n) for p, n in sorted(
+        (each["partition"], each["next"]) for each in state["partitions"]) if n > 0]
+    expect(found == wanted, f"the tables have {found}, the offsets say {wanted}")
+    here.manage("POST", "/t/resume", {})
+    return sum(each[1] for each in wanted)
+
+
+def run(here: Lake, has_own_disk: bool) -> None:
+    seed = int(os.environ.get("TARN_STREAM_SEED", "1"))
+    chance, faults, flow = random.Random(seed), Faults(here, has_own_disk), Flow(here.broker)
+    rounds = 10 if os.environ.get("TARN_LONG") else 1
+    count = int(os.environ.get("TARN_STREAM_FAULTS", rounds * len(faults.kinds)))
+    flow.start()
+    here.pipeline("t", TOPIC, tasks=2, columns=["partition", "offset"])
+    faults.kill_worker_in_commit()  # the very first one
+    turns: list[Callable[[], None]] = []
+    for _ in range(count):
+        turns = turns or chance.sample(faults.kinds, len(faults.kinds))
+        before = faults.state()["commits"]
+        here.until("t", lambda seen, old=before: seen["commits"] > old, "it commits")
+        time.sleep(chance.uniform(0, 0.7))
+        turns.pop()()
+        before = faults.state()["commits"]
+        here.until("t", lambda seen, old=before: seen["commits"] > old + 1, "it commits again")
+        check(here)
+    produced = flow.end()
+    here.committed("t", produced)
+    expect(check(here) == produced, "all that was produced")
+    gaps = faults.gaps or [0.0]
+    print(f"      {count + 1} faults of {len(faults.kinds)} kinds, {produced} messages, each once;"
+          f" next commit after a worker's death: median {statistics.median(gaps):.1f} s,"
+          f" worst {max(gaps):.1f} s")
+
+
+def test_each_message_once_whatever_fails(group: Any) -> None:
+    disk = os.path.join(group.folder, "warehouse")
+    os.mkdir(disk)
+    has_own_disk = subprocess.run(["mount", "-t", "tmpfs", "-o", "size=512m", "tmpfs", disk],
+                                  capture_output=True, check=False).returncode == 0
+    broker = Broker(os.path.join(group.folder, "kafka"))
+    here = None
+    try:
+        broker.start()
+        broker.create_topic(TOPIC, PARTITIONS)
+        here = Lake(group, group.three(["--maintenance", "off"]), broker)
+        for node in here.nodes[:2]:
+            here.worker(node=node)
+        run(here, has_own_disk)
+    finally:
+        broker.kill()
+        if has_own_disk:
+            subprocess.run(["umount", "--lazy", disk], check=False)
+        if here is not None:
+            here.close()
+
+
+def test_another_cluster_of_kafka_stops_it(group: Any) -> None:
+    other = Broker(os.path.join(group.folder, "kafka"))
+    with lake(group) as here:
+        topic = here.topic()
+        here.broker.produce(topic, numbered(0, 5))
+        here.pipeline("t", topic)
+        definition = here.committed("t", 5)["definition"]
+        try:
+            other.start()
+            other.produce(other.create_topic(topic), numbered(0, 9))  # as a mirror would
+            here.manage("PUT", "/t", {**definition, "brokers": other.address})
+            state = here.until("t", lambda seen: seen["state"] == "blocked", "it asks")
+            expect(state["question"]["kind"] == "cluster-changed", state)
+            here.manage("POST", "/t/resume", {"from": "same"})
+            here.committed("t", 9)
+            expect(ids(here.rows("t")) == list(range(9)), "each once")
+        finally:
+            other.kill()

@@ -1,0 +1,202 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the tests of pipelines stand on: a broker that all share, and a node with its workers."""
+
+import atexit
+import contextlib
+import itertools
+import json
+import os
+import shutil
+import signal
+import subprocess
+import tempfile
+import threading
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import harness
+from broker import Broker
+from engines import duckdb_connection, pyiceberg_catalog
+from harness import expect, wait_for
+from node import free_ports
+
+PIPELINES = "/management/v1/warehouse/lake/pipelines"
+PATIENCE_S = 120
+USER, PASSWORD = "ada", "open sesame"
+
+_lock = threading.Lock()
+_shared: list[Broker] = []
+_numbers = itertools.count()
+
+
+def _secure(broker: Broker, binary: str) -> None:
+    """Adds the listeners SSL, which demands a client's certificate, and SASL_SSL."""
+    pki = os.path.join(broker.folder, "pki")
+    for words in (["ca"], ["node", "--name", "broker", "--host", "127.0.0.1"],
+                  ["client", "--name", USER]):
+        subprocess.run([binary, "cert", *words, "--out", pki], check=True, capture_output=True)
+    with open(f"{pki}/store.pem", "w", encoding="utf-8") as store:
+        store.write(pem(broker, "broker.key") + pem(broker, "broker.crt"))
+    for name, port in zip(("SSL", "SASL_SSL"), free_ports(2), strict=True):
+        broker.listeners[name] = f"127.0.0.1:{port}"
+    modules = "org.apache.kafka.common.security"
+    broker.settings += f"""
+ssl.keystore.type=PEM
+ssl.keystore.location={pki}/store.pem
+ssl.truststore.type=PEM
+ssl.truststore.location={pki}/ca.crt
+listener.name.ssl.ssl.client.auth=required
+listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL,SASL_SSL:SASL_SSL
+sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512
+listener.name.sasl_ssl.plain.sasl.jaas.config=\
+{modules}.plain.PlainLoginModule required user_{USER}="{PASSWORD}";
+listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config={modules}.scram.ScramLoginModule required;
+"""
+    broker.format_flags = ["--add-scram", f'SCRAM-SHA-512=[name={USER},password="{PASSWORD}"]']
+
+
+def pem(broker: Broker, name: str) -> str:
+    """A file of the shared broker's authority: ca.crt, ada.crt, ada.key."""
+    with open(os.path.join(broker.folder, "pki", name), encoding="utf-8") as file:
+        return file.read()
+
+
+def shared_broker(binary: str) -> Broker:
+    """Started by the first test that needs it."""
+    with _lock:
+        if not _shared:
+            broker = Broker(tempfile.mkdtemp(prefix="tarn-kafka-"))
+            atexit.register(shutil.rmtree, broker.folder, ignore_errors=True)
+            atexit.register(broker.kill)
+            _secure(broker, binary)
+            broker.start()
+            _shared.append(broker)
+        return _shared[0]
+
+
+class Worker:
+    """One `tarn worker`; it may be killed and started again."""
+
+    def __init__(self, node: Any, name: str, flags: tuple[str, ...]) -> None:
+        self.name, self.log_path = name, os.path.join(node.folder, f"{name}.log")
+        self.command = [node.command[0], "worker", "--uri", f"http://127.0.0.1:{node.api}",
+                        "--name", name, "--scratch", os.path.join(node.folder, "scratch"), *flags]
+        self.start()
+
+    def start(self) -> None:
+        with open(self.log_path, "ab") as log:
+            self.process = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=log,
+                                            stderr=log)
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+    def log(self) -> str:
+        with open(self.log_path, encoding="utf-8", errors="replace") as file:
+            return file.read()
+
+
+class Lake:
+    """Nodes, workers and a broker. Tables are in the namespace `db`."""
+
+    def __init__(self, group: Any, nodes: list[Any], broker: Broker) -> None:
+        self.group, self.nodes, self.node, self.broker = group, nodes, nodes[0], broker
+        self.uri = f"http://127.0.0.1:{self.node.api}"
+        self.workers: list[Worker] = []
+        harness.make_namespace(self.node, "db")
+
+    def worker(self, *flags: str, queue: str = "streams", node: Any = None) -> Worker:
+        made = Worker(node or self.node, f"w{len(self.workers) + 1}", ("--queue", queue, *flags))
+        self.workers.append(made)
+        return made
+
+    def topic(self, partitions: int = 1, name: str = "events") -> str:
+        """A new topic, whose name begins with `name`."""
+        return self.broker.create_topic(f"{name}-{next(_numbers)}", partitions)
+
+    def manage(self, method: str, path: str, body: Any = None) -> Any:
+        """A request below /pipelines that must succeed."""
+        code, answer = harness.request(self.node.api, method, PIPELINES + path, body)
+        expect(code // 100 == 2, f"{method} {path}: {code} {answer}")
+        return answer
+
+    def pipeline(self, name: str, topic: str | None, **members: Any) -> None:
+        """Makes a pipeline into the table db.`name`. `_` in the name of a member is `-`."""
+        definition = {"name": name, "brokers": self.broker.address, "namespace": ["db"],
+                      "table": name, "freshness-ms": 1000, **({"topics": [topic]} if topic else {})}
+        definition.update({key.replace("_", "-"): value for key, value in members.items()})
+        self.manage("POST", "", definition)
+
+    def until(self, name: str, condition: Callable[[Any], Any], what: str) -> Any:
+        """Waits until the pipeline's state meets the condition, and returns that state."""
+        seen: list[Any] = [None]
+
+        def look() -> Any:
+            seen[0] = self.manage("GET", f"/{name}")
+            return condition(seen[0])
+        try:
+            wait_for(look, what, PATIENCE_S)
+        except AssertionError as late:
+            logs = "".join(each.log()[-1500:] for each in self.workers)
+            raise AssertionError(f"{late}: {json.dumps(seen[0])}\n{logs}") from None
+        return seen[0]
+
+    def committed(self, name: str, offsets: int) -> Any:
+        """Waits until the next offsets of all partitions add up to this number."""
+        return self.until(
+            name, lambda seen: sum(max(each["next"], 0) for each in seen["partitions"]) == offsets,
+            f"{offsets} offsets are committed")
+
+    def catalog(self) -> Any:
+        return pyiceberg_catalog(self.uri, "lake")
+
+    def table(self, name: str) -> Any:
+        return self.catalog().load_table(("db", name))
+
+    def rows(self, name: str, order: str | None = None) -> list[dict[str, Any]]:
+        """The table as PyIceberg reads it."""
+        found = self.table(name).scan().to_arrow()
+        return list((found.sort_by(order) if order else found).to_pylist())
+
+    def sql(self, query: str) -> list[tuple[Any, ...]]:
+        """DuckDB's answer; the tables are lake.db.NAME."""
+        with contextlib.closing(duckdb_connection(self.uri, "lake")) as connection:
+            return list(connection.sql(query).fetchall())
+
+    def close(self) -> None:
+        """Ends the workers. None may have crashed."""
+        died = [(each.name, each.process.poll(), each.log()[-3000:]) for each in self.workers
+                if each.process.poll() not in (None, 0, -signal.SIGKILL)
+                or "Sanitizer" in each.log() or "runtime error" in each.log()]
+        for each in self.workers:
+            each.kill()
+        expect(not died, f"workers have died: {died}")
+
+
+@contextlib.contextmanager
+def lake(group: Any, broker: Broker | None = None, workers: int = 1,
+         flags: tuple[str, ...] = ("--maintenance", "off")) -> Iterator[Lake]:
+    """One node, and workers of the queue `streams`."""
+    node = group.node("n1")
+    node.drop("--peer-listen")
+    node.extra = ["--worker", "off", *flags]
+    node.start()
+    node.until_ready()
+    made = Lake(group, [node], broker or shared_broker(group.binary))
+    try:
+        for _ in range(workers):
+            made.worker()
+        yield made
+    finally:
+        made.close()
+
+
+def numbered(first: int, end: int, partitions: int = 1, **fields: Any) -> list[dict[str, Any]]:
+    """Messages {"id": n, ...} that go to the partitions in turn."""
+    return [{"value": json.dumps({"id": n, **fields}), "partition": n % partitions}
+            for n in range(first, end)]
+
+
+def ids(rows: list[dict[str, Any]]) -> list[int]:
+    return sorted(row["id"] for row in rows)
