@@ -132,6 +132,13 @@ status jobs_submit(struct jobs_context *context, const struct jobs_work *work, u
     return task__create(context, out);
 }
 
+status jobs_submit_endless(struct jobs_context *context, const struct jobs_work *work,
+                           struct jobs_task *out)
+{
+    *out = (struct jobs_task){.work = *work, .is_endless = true};
+    return task__create(context, out);
+}
+
 /* --- when a schedule is due --- */
 
 /* Whether the definition's last task forbids a new one. With JOBS_REPLACE the last task is

@@ -13,6 +13,7 @@
 static const uint64_t wait_ms_min = 1000;
 static const uint64_t wait_ms_max = 600000;
 enum { CONFLICT_WAIT_MS = 100, WHY_MAX = 1000, EVIDENCE_MAX = 5 };
+enum { ENDLESS_WAIT_MS_MIN = 500, ENDLESS_WAIT_MS_MAX = 10000 };
 enum { ESCAPED_MAX = 6 }; /* bytes of JSON for one byte of text, at most */
 
 static const char *const failures[] = {"transient", "conflict", "throttled", "permanent",
@@ -86,6 +87,8 @@ status jobs_complete(struct jobs_context *context, uint64_t id, uint64_t fence, 
     TRY(check_json(context, result, "result"));
     TRY(find_fenced(context, id, fence, &task));
     TRY(lease__take_back(context, &task));
+    if (task.is_endless)
+        return task__again(context, &task, JOBS_TRANSIENT, 0, STR("its worker has ended it"));
     task.result = result;
     task.error = task.error_class = (struct str){"", 0};
     TRY(task__move(context, &task, JOBS_DONE));
@@ -102,9 +105,9 @@ status jobs_again(struct jobs_context *context, uint64_t id, uint64_t fence)
 
 /* The wait doubles with each attempt. The task's number shortens it by up to a half, so that tasks
  * that failed together do not start together. */
-static uint64_t wait_after(const struct jobs_task *task)
+static uint64_t wait_after(const struct jobs_task *task, uint64_t attempts)
 {
-    uint64_t doublings = u64_min(task->attempt > 0 ? task->attempt - 1 : 0, 20);
+    uint64_t doublings = u64_min(jobs__less(attempts, 1), 20);
     uint64_t wait = u64_min(wait_ms_min << doublings, wait_ms_max);
     return wait / 2 + (task->id * UINT64_C(0x9E3779B97F4A7C15) >> 32) % (wait / 2 + 1);
 }
@@ -153,14 +156,45 @@ status task__yield(struct jobs_context *context, struct jobs_task *task)
     return task__queue(context, task);
 }
 
+static status note_failure(struct jobs_context *context, struct jobs_task *task,
+                           enum jobs_failure failure, struct str why)
+{
+    TRY(repair__text(context, str_cut(why, WHY_MAX), &task->error));
+    task->error_class = str_from(failures[failure]);
+    return add_evidence(context, task);
+}
+
+/* An attempt that has run for long was no part of a series of failures. */
+static uint64_t endless_wait(const struct jobs_task *task, enum jobs_failure failure,
+                             uint64_t now_ms)
+{
+    if (failure == JOBS_CONFLICT || now_ms >= task->started_ms + ENDLESS_WAIT_MS_MAX)
+        return ENDLESS_WAIT_MS_MIN;
+    return u64_min(wait_after(task, jobs__less(task->attempt, task->lost)), ENDLESS_WAIT_MS_MAX);
+}
+
+status task__lose_worker(struct jobs_context *context, struct jobs_task *task)
+{
+    const struct str why = STR("its worker was lost: its lease ended, or it registered again");
+    task->lost++;
+    if (!task->is_endless)
+        return task__again(context, task,
+                           task->lost < JOBS_LOST_MAX ? JOBS_CONFLICT : JOBS_PERMANENT, 0, why);
+    TRY(note_failure(context, task, JOBS_CONFLICT, why));
+    task->not_before_ms = 0;
+    return task__queue(context, task);
+}
+
 status task__again(struct jobs_context *context, struct jobs_task *task, enum jobs_failure failure,
                    uint64_t wait_ms, struct str why)
 {
     if (failure == JOBS_YIELDED)
         return task__yield(context, task);
-    TRY(repair__text(context, str_cut(why, WHY_MAX), &task->error));
-    task->error_class = str_from(failures[failure]);
-    TRY(add_evidence(context, task));
+    TRY(note_failure(context, task, failure, why));
+    if (task->is_endless) {
+        task->not_before_ms = jobs__now(context) + endless_wait(task, failure, jobs__now(context));
+        return task__queue(context, task);
+    }
     if (failure == JOBS_PERMANENT || task->attempt >= task->work.attempts_max) {
         TRY(task__move(context, task, JOBS_PARKED));
         return trigger__again(context, task);
@@ -168,7 +202,7 @@ status task__again(struct jobs_context *context, struct jobs_task *task, enum jo
     if (failure == JOBS_CONFLICT)
         wait_ms = CONFLICT_WAIT_MS;
     else
-        wait_ms = u64_max(wait_ms, wait_after(task));
+        wait_ms = u64_max(wait_ms, wait_after(task, task->attempt));
     task->not_before_ms = jobs__now(context) + u64_min(wait_ms, wait_ms_max * 6);
     return task__queue(context, task);
 }

@@ -192,6 +192,7 @@ static const struct field task_fields[] = {
     FIELD(struct jobs_task, "attempt", FIELD_U64, attempt, KEPT),
     FIELD(struct jobs_task, "lost", FIELD_U64, lost, KEPT),
     FIELD(struct jobs_task, "due-again", FIELD_BOOL, is_due_again, KEPT),
+    FIELD(struct jobs_task, "endless", FIELD_BOOL, is_endless, KEPT),
     FIELD(struct jobs_task, "fence", FIELD_U64, fence, KEPT),
     FIELD(struct jobs_task, "worker", FIELD_TEXT, worker, KEPT),
     FIELD(struct jobs_task, "blocked-by", FIELD_TEXT, blocked_by, KEPT),

@@ -19,6 +19,9 @@
 #include "base/zone.h"
 #include "kv/kv.h"
 
+/* The queue of pipelines. Its workers have a short lease: a stream stands still until it ends. */
+#define JOBS_STREAMS_QUEUE "streams"
+
 enum {
     JOBS_NAME_MAX = 120,           /* bytes of any name here */
     JOBS_SUBJECT_MAX = 33,         /* bytes of the subject of an event, and a colon */
@@ -33,6 +36,7 @@ enum {
     JOBS_CLAIM_MAX = 64,    /* tasks of one claim */
     JOBS_RUNNING_MAX = 256, /* tasks of one worker */
     JOBS_LEASE_MS_MIN = 10000,
+    JOBS_STREAMS_LEASE_MS_MIN = 3000,
     /* The lease grows with the number of the queue's workers, so that together they send at most
      * 150 heartbeats a second. */
     JOBS_LEASE_MS_EACH = 20,
@@ -107,6 +111,7 @@ struct jobs_task {
     uint64_t attempt;  /* how many times a worker got the task */
     uint64_t lost;     /* how many of these workers were lost */
     bool is_due_again; /* another task like this one follows when it ends */
+    bool is_endless;   /* see jobs_submit_endless */
     uint64_t fence;
     struct str worker;
     struct str blocked_by;
@@ -183,6 +188,7 @@ struct jobs_context {
     struct arena *arena;
     hlc_stamp stamp;
     uint64_t index;
+    uint64_t led_ms;         /* for jobs_tick: how long this node has led */
     struct jobs_zones zones; /* jobs_define, jobs_pause and jobs_tick use it */
     struct diag *diag;
     struct str unread; /* set by jobs_tick: why it skipped a row; empty: it did not */
@@ -206,6 +212,12 @@ status jobs_run(struct jobs_context *context, struct str name, struct jobs_task 
  */
 status jobs_submit(struct jobs_context *context, const struct jobs_work *work, uint64_t delay_ms,
                    struct jobs_task *out);
+/*
+ * Makes a task that only jobs_cancel ends. Whenever its worker is lost, or it fails or completes,
+ * it is queued again, after ten seconds at most. Clients cannot make such tasks.
+ */
+status jobs_submit_endless(struct jobs_context *context, const struct jobs_work *work,
+                           struct jobs_task *out);
 /* Cancels a task: from this entry on its fence is refused. If an event came while the task ran, a
  * new task follows (jobs_event). A task that has ended stays as it is. */
 status jobs_cancel(struct jobs_context *context, uint64_t task);
@@ -306,7 +318,8 @@ status jobs_is_served(struct kv_reader *view, struct arena *arena, struct str qu
  * Does what is due at the time of this log entry, at most a bounded part of it. It ends leases,
  * takes tasks back whose grace has ended, wakes delayed tasks, makes the tasks of schedules, and
  * removes old tasks. `keep_leases`: a new leader must not end leases until one lease time has
- * passed, since it does not know yet which workers live.
+ * passed, since it does not know yet which workers live. Short leases, as of the queue "streams",
+ * still end once `led_ms` of the context is as long as they are.
  */
 status jobs_tick(struct jobs_context *context, bool keep_leases, bool *out_more);
 

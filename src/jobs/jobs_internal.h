@@ -163,6 +163,8 @@ status preempt__forget(struct jobs_context *context, struct jobs_task *task);
 
 /* Queues a task again. The attempt does not count. */
 status task__yield(struct jobs_context *context, struct jobs_task *task);
+/* After the end of its worker's session: the task is tried again, or parked. */
+status task__lose_worker(struct jobs_context *context, struct jobs_task *task);
 /* Removes a task that has ended, and its log. */
 status task__forget(struct jobs_context *context, const struct jobs_task *task);
 /* After a failed attempt: the task is tried again later, or parked. */

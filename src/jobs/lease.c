@@ -79,6 +79,14 @@ static status count_capacity(struct jobs_context *context, const struct jobs_wor
     return OK;
 }
 
+static bool takes_streams(const struct jobs_worker *worker)
+{
+    for (size_t i = 0; i < worker->queue_count; i++)
+        if (str_is(worker->queues[i], JOBS_STREAMS_QUEUE))
+            return true;
+    return false;
+}
+
 status jobs_register(struct jobs_context *context, const struct jobs_worker *worker,
                      struct jobs_worker *out)
 {
@@ -93,8 +101,8 @@ status jobs_register(struct jobs_context *context, const struct jobs_worker *wor
     *out = *worker;
     TRY(next_token(context, &out->session));
     TRY(rows__load(context, out->queues[0], &load));
-    out->lease_ms =
-        u64_max(u64_max(worker->lease_ms, JOBS_LEASE_MS_MIN), load.workers * JOBS_LEASE_MS_EACH);
+    uint64_t least_ms = takes_streams(worker) ? JOBS_STREAMS_LEASE_MS_MIN : JOBS_LEASE_MS_MIN;
+    out->lease_ms = u64_max(u64_max(worker->lease_ms, least_ms), load.workers * JOBS_LEASE_MS_EACH);
     out->lease_until_ms = 0;
     out->used = (struct jobs_amounts){{0}};
     out->running = out->searched_to = 0;
@@ -249,14 +257,37 @@ static unsigned first_band(uint64_t turn)
     return mixed >> 61 == 0 ? 1 + (unsigned)(mixed >> 32) % (JOBS_BANDS - 1) : 0;
 }
 
+/* Endless tasks never make room. So a worker that also has other queues keeps one processor for
+ * those, unless it has only one. */
+static status has_room_for_streams(struct claim *claim, bool *out)
+{
+    enum { PROCESSOR_MILLI = 1000 };
+    const struct jobs_worker *worker = claim->worker;
+    uint64_t processors = worker->capacity.of[JOBS_CPU_MILLI] / PROCESSOR_MILLI;
+    struct jobs_task *tasks;
+    size_t count, endless = 0;
+    *out = true;
+    if (worker->queue_count < 2 || processors < 2 || !takes_streams(worker))
+        return OK;
+    TRY(tasks_of(claim->context, worker, &tasks, &count));
+    for (size_t i = 0; i < count; i++)
+        endless += tasks[i].is_endless ? 1 : 0;
+    *out = endless + 1 < processors;
+    return OK;
+}
+
 static status pick(struct claim *claim, uint64_t turn)
 {
+    bool has_room = true;
     const struct jobs_worker *worker = claim->worker;
     unsigned first = first_band(turn);
     claim->found = false;
+    TRY(has_room_for_streams(claim, &has_room));
     for (unsigned i = 0; i < JOBS_BANDS && !claim->found; i++)
         for (size_t k = 0; k < worker->queue_count && !claim->found; k++)
-            TRY(pick_of_band(claim, worker->queues[k], (unsigned char)((first + i) % JOBS_BANDS)));
+            if (has_room || !str_is(worker->queues[k], JOBS_STREAMS_QUEUE))
+                TRY(pick_of_band(claim, worker->queues[k],
+                                 (unsigned char)((first + i) % JOBS_BANDS)));
     return OK;
 }
 
@@ -334,10 +365,7 @@ status lease__end_worker(struct jobs_context *context, struct jobs_worker *worke
         TRY(tasks_of(context, worker, &tasks, &count));
         for (size_t i = 0; i < count; i++) {
             TRY(lease__take_back(context, &tasks[i]));
-            tasks[i].lost++;
-            TRY(task__again(context, &tasks[i],
-                            tasks[i].lost < JOBS_LOST_MAX ? JOBS_CONFLICT : JOBS_PERMANENT, 0,
-                            STR("its worker was lost: its lease ended, or it registered again")));
+            TRY(task__lose_worker(context, &tasks[i]));
         }
     } while (count > 0);
     TRY(count_capacity(context, worker, false));

@@ -72,6 +72,30 @@ static status end_leases(struct jobs_context *context, bool *out_more)
     return do_each(context, &due, WORKERS_MAX, end_lease, out_more);
 }
 
+static status end_short_lease(struct jobs_context *context, struct str name)
+{
+    struct jobs_worker worker;
+    TRY(rows__worker(context, name, &worker));
+    bool is_short = worker.lease_ms < JOBS_LEASE_MS_MIN && worker.lease_ms <= context->led_ms;
+    return is_short ? lease__end_worker(context, &worker) : OK;
+}
+
+/* The leases that are kept stay due, so this never reports more. */
+static status end_short_leases(struct jobs_context *context)
+{
+    size_t mark = kv_batch_mark(context->batch);
+    struct due due;
+    bool ignored = false;
+    TRY(find_due(context, KEY_JOBS_LEASE, jobs__now(context), TASKS_MAX, &due));
+    for (size_t i = 0, ended = 0; i < due.count && ended < WORKERS_MAX; i++) {
+        struct due one = {&due.keys[i], 1, due.name_at};
+        TRY(do_each(context, &one, 1, end_short_lease, &ignored));
+        ended += kv_batch_mark(context->batch) != mark ? 1 : 0;
+        mark = kv_batch_mark(context->batch);
+    }
+    return OK;
+}
+
 static status take_one(struct jobs_context *context, struct str id)
 {
     struct jobs_task task;
@@ -140,6 +164,8 @@ status jobs_tick(struct jobs_context *context, bool keep_leases, bool *out_more)
     *out_more = false;
     if (!keep_leases)
         TRY(end_leases(context, out_more));
+    else if (context->led_ms >= JOBS_STREAMS_LEASE_MS_MIN)
+        TRY(end_short_leases(context));
     TRY(take_back(context, out_more));
     TRY(wake_delayed(context, out_more));
     TRY(fire_schedules(context, out_more));
