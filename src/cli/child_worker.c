@@ -13,6 +13,7 @@
 #include "cli/child_worker.h"
 
 #include "env/process.h"
+#include "jobs/jobs.h"
 #include "net/http/http_client.h"
 
 #include <errno.h>
@@ -22,18 +23,25 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { TEXT_MAX = 4200, END_MS = 3000, LOOK_MS = 20, AGAIN_S = 10 };
+enum { TEXT_MAX = 4200, END_MS = 3000, LOOK_MS = 20 };
 static const uint64_t second_ns = UINT64_C(1000000000);
-#define NAME "serve"
-#define QUEUE "tables"
 #define TOKEN_VARIABLE "TARN_PARENT_TOKEN"
 
+/* A stream stands still during the pause before the next start. */
+static const struct {
+    const char *name, *queue, *parallel, *memory;
+    uint64_t pause_s;
+} kinds[CHILD_QUEUES] = {[CHILD_TABLES] = {"serve", "tables", "2", "2GiB", 10},
+                         [CHILD_STREAMS] = {"serve-streams", JOBS_STREAMS_QUEUE, "8", "4GiB", 2}};
+
 struct child_worker child_worker(const struct cli *cli, const struct settings *settings,
-                                 const struct server *server, struct log *log)
+                                 const struct server *server, struct log *log,
+                                 enum child_queue queue)
 {
     const struct server_config *config = &settings->server;
     bool is_single = config->node_name == NULL && config->peers == NULL;
-    return (struct child_worker){.settings = settings,
+    return (struct child_worker){.queue = queue,
+                                 .settings = settings,
                                  .server = server,
                                  .log = log,
                                  .env = cli->env,
@@ -95,16 +103,23 @@ static void start(struct child_worker *worker)
     write_uri(worker, uri);
     (void)snprintf(scratch, sizeof scratch, "%s/scratch", worker->settings->server.data_dir);
     (void)snprintf(parent, sizeof parent, "%d", (int)getpid());
-    const char *const arguments[] = {"tarn",     "worker",  "--uri",  uri,         "--name",
-                                     NAME,       "--queue", QUEUE,    "--scratch", scratch,
-                                     "--parent", parent,    "--idle", "60s",       NULL};
+    const char *const arguments[] = {"tarn",       "worker",
+                                     "--uri",      uri,
+                                     "--name",     kinds[worker->queue].name,
+                                     "--queue",    kinds[worker->queue].queue,
+                                     "--parallel", kinds[worker->queue].parallel,
+                                     "--memory",   kinds[worker->queue].memory,
+                                     "--scratch",  scratch,
+                                     "--parent",   parent,
+                                     "--idle",     "60s",
+                                     NULL};
     int error = spawn(arguments, server_worker_token(worker->server), &pid);
     worker->started_ns = worker->env->ops->monotonic_ns(worker->env);
-    worker->not_before_ns = worker->started_ns + AGAIN_S * second_ns;
+    worker->not_before_ns = worker->started_ns + kinds[worker->queue].pause_s * second_ns;
     worker->pid = error == 0 ? pid : 0;
     if (error == 0)
         LOG(worker->log, INFO, "worker.started", "a worker starts for the tasks that wait",
-            U64("pid", (uint64_t)pid));
+            U64("pid", (uint64_t)pid), CSTR("queue", kinds[worker->queue].queue));
     else
         LOG(worker->log, WARN, "worker.start.failed", "could not start a worker",
             CSTR("why", strerrordesc_np(error)));
@@ -131,7 +146,8 @@ void child_worker_tend(struct child_worker *worker)
     if (worker->is_off || (worker->pid != 0 && !reap(worker)))
         return;
     if (worker->env->ops->monotonic_ns(worker->env) >= worker->not_before_ns &&
-        server_lacks_worker(worker->server, STR(QUEUE), STR(NAME)))
+        server_lacks_worker(worker->server, str_from(kinds[worker->queue].queue),
+                            str_from(kinds[worker->queue].name)))
         start(worker);
 }
 

@@ -1,16 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * child_worker.h - the worker that a single node starts for itself.
+ * child_worker.h - the workers that a single node starts for itself, one for each of its queues.
  *
- * It is started when a task waits in the queue "tables" and no other worker takes it. It ends after
- * a minute without work, and when the server ends in any way.
+ * Each is started when a task waits in its queue and no other worker takes it. It ends after a
+ * minute without work, and when the server ends in any way.
  */
 #include "cli/cli.h"
 #include "cli/settings.h"
 #include "worker/catalog_client.h"
 
+enum child_queue { CHILD_TABLES, CHILD_STREAMS };
+enum { CHILD_QUEUES = 2 };
+
 struct child_worker {
+    enum child_queue queue;
     const struct settings *settings;
     const struct server *server;
     struct log *log;
@@ -23,7 +27,8 @@ struct child_worker {
 
 /* All arguments must outlive it. Starts no worker yet. */
 struct child_worker child_worker(const struct cli *cli, const struct settings *settings,
-                                 const struct server *server, struct log *log);
+                                 const struct server *server, struct log *log,
+                                 enum child_queue queue);
 /* Starts the worker when it is needed, and notices its end. Call it often: it costs little. */
 void child_worker_tend(struct child_worker *worker);
 /* Ends the worker. Call it while the server still answers, so that the worker can give its tasks

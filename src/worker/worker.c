@@ -8,6 +8,7 @@
  * W2  The server's list of our tasks counts only for tasks that a thread had before the request.
  * W3  The answer to a claim may get lost. Then the server names a task that no thread has. If that
  *     happens twice in a row, the task is given back.
+ * W4  A worker that drains gives endless tasks back, since it would wait for them for ever.
  */
 #include "worker/worker_internal.h"
 
@@ -52,7 +53,7 @@ static status call(struct worker *worker, struct arena *arena, const char *rest,
 
 static void prolong(struct worker *worker, uint64_t asked_ns)
 {
-    uint64_t safe_ms = worker->lease_ms - u64_min(worker->lease_ms, MARGIN_MS);
+    uint64_t safe_ms = worker->lease_ms - u64_min(worker->lease_ms / 10, MARGIN_MS);
     atomic_store(&worker->lease_until_ns, asked_ns + safe_ms * ms_ns); /* W1 */
 }
 
@@ -88,6 +89,7 @@ struct held {
     uint64_t task;
     uint64_t fence;
     uint64_t stop_by_ms; /* 0: it may go on */
+    bool is_endless;
 };
 
 static size_t read_held(const struct remote_reply *reply, struct held *out, size_t max)
@@ -98,6 +100,7 @@ static size_t read_held(const struct remote_reply *reply, struct held *out, size
     while (count < max && json_next(&iter, NULL, &task)) {
         struct held held = {.task = 0};
         (void)json_as_u64(json_get(task, "stop-by-ms"), &held.stop_by_ms);
+        (void)json_as_bool(json_get(task, "endless"), &held.is_endless);
         if (json_as_u64(json_get(task, "id"), &held.task) &&
             json_as_u64(json_get(task, "fence"), &held.fence))
             out[count++] = held;
@@ -123,7 +126,7 @@ static bool has_slot(const struct worker *worker, const struct held *held)
     return false;
 }
 
-/* W2, W3. Returns a task to give back, if any. */
+/* W2, W3, W4. Returns a task to give back, if any. */
 static struct held compare(struct worker *worker, const struct held *held, size_t count,
                            uint64_t asked_ns)
 {
@@ -135,7 +138,7 @@ static struct held compare(struct worker *worker, const struct held *held, size_
         const struct held *ours = find_held(held, count, slot);
         if (slot->task != 0 && slot->given_ns < asked_ns && ours == NULL)
             atomic_store(&slot->lost, true);
-        if (ours != NULL && ours->stop_by_ms != 0)
+        if (ours != NULL && (ours->stop_by_ms != 0 || (ours->is_endless && worker->draining)))
             atomic_store(&slot->yields, true);
     }
     for (size_t i = 0; i < count && unclaimed.task == 0; i++)
@@ -315,9 +318,10 @@ static void *heartbeat_main(void *argument)
     while (!worker->stop) {
         bool draining = worker->draining;
         uint64_t session = worker->session;
-        bool due = worker__now_ns(worker) >= next_ns || (draining && !drain_reported);
+        uint64_t now_ns = worker__now_ns(worker);
+        bool due = now_ns >= next_ns || (draining && !drain_reported);
         if (!due && (session != 0 || draining)) {
-            wait_ms(worker, TRY_AGAIN_MS);
+            wait_ms(worker, u64_min((next_ns - now_ns) / ms_ns + 1, TRY_AGAIN_MS));
             stop_if_idle(worker);
             pthread_mutex_unlock(&worker->lock);
             report_all_progress(worker);
@@ -328,9 +332,11 @@ static void *heartbeat_main(void *argument)
         bool answered = is_ok(keep_session(worker, session, draining));
         drain_reported = drain_reported || (draining && answered);
         pthread_mutex_lock(&worker->lock);
-        next_ns = worker__now_ns(worker) + (answered ? worker->lease_ms / 3 : TRY_AGAIN_MS) * ms_ns;
+        /* A short lease must leave room for several tries. */
+        uint64_t again_ms = u64_min(worker->lease_ms / 10 + 1, TRY_AGAIN_MS);
+        next_ns = answered ? now_ns + worker->lease_ms / 3 * ms_ns : 0;
         if (!answered && !worker->stop)
-            wait_ms(worker, TRY_AGAIN_MS);
+            wait_ms(worker, again_ms);
     }
     pthread_mutex_unlock(&worker->lock);
     return NULL;

@@ -40,7 +40,8 @@ static void notify_manager(const char *message)
 
 /* Waits until a signal asks for the end (true), or the node has failed (false). `ready_log`, if not
  * NULL, is told when the node can answer. */
-static bool wait_for_end(struct server *server, struct child_worker *worker, struct log *ready_log)
+static bool wait_for_end(struct server *server, struct child_worker workers[CHILD_QUEUES],
+                         struct log *ready_log)
 {
     struct heap_watch heap = {.calls = 0};
     while (!server_has_failed(server)) {
@@ -51,7 +52,8 @@ static bool wait_for_end(struct server *server, struct child_worker *worker, str
         if (signals_wait(FAILURE_CHECK_MS))
             return true;
         server_tend(server);
-        child_worker_tend(worker);
+        for (size_t i = 0; i < CHILD_QUEUES; i++)
+            child_worker_tend(&workers[i]);
         heap_tend(&heap);
     }
     return false;
@@ -88,14 +90,17 @@ static int run_server(struct cli *cli, struct settings *settings, struct log *lo
     }
     say_hello(cli, settings, server);
     notify_manager("READY=1");
-    struct child_worker worker = child_worker(cli, settings, server, log);
-    bool asked = wait_for_end(server, &worker, is_etcd ? log : NULL);
+    struct child_worker workers[CHILD_QUEUES] = {
+        child_worker(cli, settings, server, log, CHILD_TABLES),
+        child_worker(cli, settings, server, log, CHILD_STREAMS)};
+    bool asked = wait_for_end(server, workers, is_etcd ? log : NULL);
     notify_manager("STOPPING=1");
     signals_watch_second();
     if (asked && speaks_to_person(cli, settings))
         fputs("stopping; press Ctrl-C again to stop at once\n", cli->err);
     server_retire(server);
-    child_worker_end(&worker);
+    for (size_t i = 0; i < CHILD_QUEUES; i++)
+        child_worker_end(&workers[i]);
     server_close(server);
     if (!asked)
         return print_problem(cli, CLI_FAILURE, "the node has failed and cannot write any more",

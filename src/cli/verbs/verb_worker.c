@@ -8,6 +8,7 @@
 #include "cli/settings.h"
 #include "cli/signals.h"
 #include "cli/verb.h"
+#include "jobs/jobs.h"
 #include "net/http/http_server.h"
 #include "net/log_sink.h"
 #include "net/process_metrics.h"
@@ -18,7 +19,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-enum { DONE_CHECK_MS = 100, PARALLEL_DEFAULT = 2, HOST_MAX = 64 };
+enum { DONE_CHECK_MS = 100, PARALLEL_DEFAULT = 2, STREAMS_PARALLEL_DEFAULT = 4, HOST_MAX = 64 };
 static const uint64_t memory_default = UINT64_C(2) << 30;
 static const uint64_t scratch_default = UINT64_C(20) << 30;
 
@@ -79,6 +80,9 @@ static status read_limits(struct cli *cli, struct worker_options *options, struc
     const char *idle = args_get(cli->args, "idle");
     uint64_t parallel = PARALLEL_DEFAULT;
     uint64_t idle_ms = 0;
+    for (size_t i = 0; i < options->queue_count; i++)
+        if (strcmp(options->queues[i], JOBS_STREAMS_QUEUE) == 0)
+            parallel = STREAMS_PARALLEL_DEFAULT;
     TRY(args_u64(cli->args, "parallel", diag, &parallel));
     if (parallel == 0 || parallel > WORKER_PARALLEL_MAX)
         return FAIL(diag, USAGE, "--parallel must be between 1 and %d", WORKER_PARALLEL_MAX);
