@@ -10,6 +10,8 @@
 #include "access/rules.h"
 #include "catalog/lookup.h"
 
+struct streams_writer;
+
 struct access_subject {
     struct str name; /* "user:etl" */
     uint8_t places;  /* the kinds of objects on which it may have grants (rows.h) */
@@ -18,6 +20,8 @@ struct access_subject {
 struct access_context {
     struct catalog_context catalog; /* view, batch, memory and diag */
     const struct access_caller *caller;
+    /* The request has the fence of this pipeline's task; it fails later if the fence is old. */
+    const struct streams_writer *pipeline;
 
     /* Set by access_begin. */
     const struct access_rule *rule;

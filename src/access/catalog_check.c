@@ -45,14 +45,19 @@ static status check_path(struct check *check, struct access_object *out)
     return access_need(check->access, out, rule->needs);
 }
 
-/* Checks `create` on the namespace that has, or will have, the object. */
-static status check_parent(struct check *check, const struct access_object *object)
+/* Checks a privilege on the namespace that has, or will have, the object. */
+static status need_on_parent(struct check *check, const struct access_object *object, uint32_t set)
 {
     struct catalog_ident ident = object->ident;
     struct access_object parent;
     ident.level_count -= object->kind == ACCESS_NAMESPACE ? 1 : 0;
     TRY(access_find(check->access, &check->warehouse, ACCESS_NAMESPACE, &ident, &parent));
-    return access_need(check->access, &parent, PRIVILEGE_CREATE);
+    return access_need(check->access, &parent, set);
+}
+
+static status check_parent(struct check *check, const struct access_object *object)
+{
+    return need_on_parent(check, object, PRIVILEGE_CREATE);
 }
 
 static void arrives(struct check *check, const struct access_object *object)
@@ -155,7 +160,9 @@ static status check_create(struct check *check, enum access_kind kind, bool regi
     if (!json_as_str(json_get(body, "name"), &ident.name) || ident.name.size == 0)
         return check_path(check, &object); /* the catalog refuses the request */
     TRY(find(check, kind, &ident, &object));
-    TRY(check_parent(check, &object));
+    bool is_for_pipeline = !registers && access_is_of_pipeline(check->access, &object);
+    TRY(need_on_parent(check, &object,
+                       PRIVILEGE_CREATE | (is_for_pipeline ? PRIVILEGE_MAINTAIN : 0)));
     if (registers)
         TRY(access_need(check->access, &check->warehouse, PRIVILEGE_LOCATE));
     else
@@ -166,7 +173,8 @@ static status check_create(struct check *check, enum access_kind kind, bool regi
         TRY(access_need(check->access, &object, PRIVILEGE_DROP));
         check->outcome->leaves = object;
     }
-    arrives(check, &object);
+    if (!is_for_pipeline) /* a worker does not become an owner */
+        arrives(check, &object);
     return note_files(check, &object);
 }
 
@@ -209,7 +217,8 @@ static status check_transaction(struct check *check)
     TRY(json_need_array(check->request->body, "table-changes", "a transaction", context->diag,
                         &changes));
     if (json_size(changes) == 0)
-        return access_need(check->access, &check->warehouse, 0);
+        return access_need(check->access, &check->warehouse,
+                           check->access->pipeline != NULL ? PRIVILEGE_MAINTAIN : 0);
     for (struct json_iter iter = json_iter(changes); json_next(&iter, NULL, &change);) {
         struct catalog_ident ident;
         TRY(catalog_ident_parse(context, json_get(change, "identifier"), CATALOG_OBJECT_TABLE,

@@ -9,6 +9,7 @@
  */
 #include "access/condition.h"
 #include "access/requests.h"
+#include "streams/streams.h"
 
 /* A commit with more snapshots or requirements needs `write`. So the check has a bounded cost. */
 enum { ADDED_MAX = 256, NO_SNAPSHOT = -1 };
@@ -208,6 +209,12 @@ static status check_placement(struct commit *commit, const struct json *update)
 
 /* --- a commit --- */
 
+bool access_is_of_pipeline(const struct access_context *access, const struct access_object *table)
+{
+    return access->pipeline != NULL && table->kind == ACCESS_TABLE &&
+           streams_writer_has_table(access->pipeline, table->warehouse->name, &table->ident);
+}
+
 static status check_update(struct commit *commit, const struct json *update)
 {
     static const struct {
@@ -226,6 +233,11 @@ static status check_update(struct commit *commit, const struct json *update)
     for (size_t i = 0; i < COUNTOF(plain); i++)
         if (is_word(update, "action", plain[i].action))
             return need(commit, plain[i].set);
+    if ((is_word(update, "action", "add-schema") ||
+         is_word(update, "action", "set-current-schema")) &&
+        access_is_of_pipeline(commit->access, commit->object) &&
+        commit->access->pipeline->pipeline.definition.evolves)
+        return need(commit, PRIVILEGE_ALTER | PRIVILEGE_MAINTAIN);
     return need(commit, PRIVILEGE_ALTER); /* U1 */
 }
 

@@ -4,6 +4,6 @@ access_lib = static_library('access',
   'object.c', 'policy.c', 'privileges.c',
   'questions.c', 'roles.c', 'rows.c', 'rules.c', 'subjects.c', 'tenants.c', 'tokens.c',
   'user_rows.c', 'users.c', 'users_keys.c', 'views.c',
-  include_directories: src_inc, dependencies: [base_dep, kv_dep, catalog_dep])
+  include_directories: src_inc, dependencies: [base_dep, kv_dep, catalog_dep, streams_dep])
 access_dep = declare_dependency(link_with: access_lib, include_directories: src_inc,
-  dependencies: [base_dep, kv_dep, catalog_dep])
+  dependencies: [base_dep, kv_dep, catalog_dep, streams_dep])

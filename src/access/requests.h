@@ -35,6 +35,8 @@ status access_follow_request(struct access_context *access, const struct catalog
  * the commit creates it, and only its locations are checked. */
 status access_check_updates(struct access_context *access, const struct access_object *object,
                             const struct json *commit, bool is_task);
+/* Whether the request may make and evolve this table for its pipeline, with `maintain` alone. */
+bool access_is_of_pipeline(const struct access_context *access, const struct access_object *table);
 /* Checks "location" and "properties" of a request that creates a table or view. */
 status access_check_creation(struct access_context *access, const struct access_object *object,
                              const struct json *body);

@@ -52,6 +52,11 @@ static const char *catalog_text(enum key_kind kind)
     case KEY_POLICY_ON: return "where policies are attached";
     case KEY_WEBHOOK: return "webhooks";
     case KEY_WEBHOOK_PROGRESS: return "progress of webhooks";
+    case KEY_PIPELINE: return "pipelines";
+    case KEY_PIPELINE_PROGRESS: return "progress of pipelines";
+    case KEY_PIPELINE_OFFSET: return "offsets of pipelines";
+    case KEY_PIPELINE_TABLE: return "tables of pipelines";
+    case KEY_PIPELINE_HISTORY: return "last commits of pipelines";
     case KEY_GRANTS: return "grants";
     case KEY_GRANT_INSIDE: return "grants by subject";
     case KEY_TENANT: return "the tenant of the warehouse";

@@ -37,10 +37,31 @@ static struct command_context context_of(const struct command *command,
                                               .diag = diag}};
 }
 
+static status mutate(const struct command *command, struct command_context *context,
+                     const struct catalog_request *request, struct catalog_response *out)
+{
+    if (context->pipeline != NULL)
+        return streams_mutate(context->pipeline, request, out);
+    bool was_answered = false;
+    struct catalog_warehouse warehouse;
+    if (!streams_is_commit(request))
+        return catalog_mutate(&context->catalog, request, out);
+    /* Its pipeline may have been deleted since. */
+    TRY(catalog_warehouse_get(context->catalog.view, context->catalog.arena, request->warehouse,
+                              command->options, context->catalog.diag, &warehouse));
+    TRY(catalog_was_answered(&context->catalog, warehouse.id, request, &was_answered));
+    if (was_answered)
+        return catalog_mutate(&context->catalog, request, out);
+    return FAIL(context->catalog.diag, FENCED,
+                "a commit with the member \"pipeline\" needs the fence of one of its tasks in the "
+                "header Tarn-Task");
+}
+
 status command_request(struct command *command, struct command_context *context,
                        const struct catalog_request *request, struct catalog_response *out)
 {
-    status result = catalog_mutate(&context->catalog, request, out);
+    out->replayed = false;
+    status result = mutate(command, context, request, out);
     command->is_replay = out->replayed;
     if (!is_ok(result)) {
         context->kept = kv_batch_mark(context->catalog.batch); /* keeps the record of the refusal */
@@ -141,11 +162,13 @@ static void tell_jobs(const struct catalog_commit *commit, struct jobs_context *
     diag_reset(jobs->diag);
 }
 
-/* Commits by tasks start no tasks; otherwise a job that commits would start itself for ever. */
-static void tell_all_jobs(const struct command *command, struct jobs_context *jobs)
+/* Commits by tasks start no tasks; otherwise a job that commits would start itself for ever. No job
+ * starts a pipeline, so its commits count. */
+static void tell_all_jobs(const struct command *command, struct command_context *context)
 {
+    struct jobs_context *jobs = &context->jobs;
     bool awaited = false;
-    if (command->commit_count == 0 || command->fence.task != 0 ||
+    if (command->commit_count == 0 || (command->fence.task != 0 && context->pipeline == NULL) ||
         !is_ok(jobs_awaits(jobs, STR("update-table"), &awaited)))
         return;
     for (size_t i = 0; i < command->commit_count && awaited; i++)
@@ -159,6 +182,7 @@ static status authorize(struct command *command, struct command_context *context
     ASSERT(command->operation->authorize != NULL);
     context->access.catalog = context->catalog;
     context->access.caller = command->caller;
+    context->access.pipeline = context->pipeline;
     TRY(access_begin(&context->access, command->rule));
     return command->operation->authorize(command, &context->access);
 }
@@ -195,13 +219,18 @@ status command_evaluate(struct command *command, const struct command_entry *ent
     command->is_replay = false;
     command->wants_snapshot = false;
     command->object_key = 0;
-    status result = authorize(command, &context);
+    status result = command->fence.task == 0
+                        ? OK
+                        : streams_writer_of(&context.catalog, &context.jobs, command->fence.task,
+                                            command->fence.fence, &context.pipeline);
+    if (is_ok(result))
+        result = authorize(command, &context);
     if (is_ok(result))
         result = apply(command, &context);
     if (is_ok(result) && !command->is_replay)
         result = keep_fence(&command->fence, &context.jobs);
     if (is_ok(result)) {
-        tell_all_jobs(command, &context.jobs);
+        tell_all_jobs(command, &context);
         result = audit_change(command, &context.access);
     }
     if (!is_ok(result))

@@ -9,6 +9,7 @@
  *  1. If a client has sent it, its privileges are checked in the state that it will change.
  *  2. The operation is applied. If its idempotency key shows that the request was answered
  *     before, it gets the same answer, and the steps below are left out.
+ *     Under the fence of a pipeline's task, a commit also moves the pipeline's offsets.
  *  3. The fence of the command's lock is checked, also if the operation has failed.
  *  4. The fence of the command's task is checked. If this is the task's last command, the task
  *     is ended.
@@ -23,7 +24,7 @@
 #include "catalog/catalog.h"
 #include "coord/coord.h"
 #include "coord/fence.h"
-#include "jobs/jobs.h"
+#include "streams/streams.h"
 
 struct command;
 
@@ -32,9 +33,10 @@ struct command_context {
     struct catalog_context catalog;
     struct jobs_context jobs;
     struct coord_context coord;
-    struct access_context access; /* only for the command of a client */
-    bool had_happened;            /* a commit was sent again without an idempotency key */
-    size_t kept;                  /* a failure rewinds the batch to this mark */
+    struct access_context access;    /* only for the command of a client */
+    struct streams_writer *pipeline; /* of the command's task; NULL: none */
+    bool had_happened;               /* a commit was sent again without an idempotency key */
+    size_t kept;                     /* a failure rewinds the batch to this mark */
 };
 
 /* A kind of change. Operations are constants; logs name them. */

@@ -34,6 +34,11 @@
  *                                         (id 0: to the warehouse)
  *   C <wh:u32> h <name>                   webhook of the change feed (catalog/webhook.c)
  *   C <wh:u32> H <name>                   how far the webhook has come in the change feed
+ *   C <wh:u32> P <name>                   pipeline: its id, definition and sealed secrets (streams/)
+ *   C <wh:u32> S <pipeline:u64>           its state, tasks and counters
+ *   C <wh:u32> O <pipeline:u64> <topic text> <partition:u32>   the offset of a partition
+ *   C <wh:u32> I <pipeline:u64> <table>   its last snapshot in a table
+ *   C <wh:u32> U <pipeline:u64> <number:u64>   what undoes one of its last commits
  *   C <wh:u32> i <uuid:16>                idempotency record
  *   C <wh:u32> e <expiry_ms:u64> <uuid:16>  idempotency records by expiry
  *   C <wh:u32> a <id:u64> <subject>       grants on a namespace, table or view (id 0: on the
@@ -136,6 +141,11 @@ enum key_kind {
     KEY_POLICY_ON = 'Y',
     KEY_WEBHOOK = 'h',
     KEY_WEBHOOK_PROGRESS = 'H',
+    KEY_PIPELINE = 'P',
+    KEY_PIPELINE_PROGRESS = 'S',
+    KEY_PIPELINE_OFFSET = 'O',
+    KEY_PIPELINE_TABLE = 'I',
+    KEY_PIPELINE_HISTORY = 'U',
     KEY_GRANTS = 'a',
     KEY_GRANT_INSIDE = 'A',
     KEY_TENANT = 'b',

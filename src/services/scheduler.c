@@ -4,7 +4,7 @@
  * are due by time. The other one carries out the tasks of the queue "catalog" (scheduler_work.c).
  *
  * S1  A new leader does not know yet which workers are alive. So it ends no lease of a worker
- *     before it has led for as long as the longest lease.
+ *     before it has led for as long as the longest lease; for a short lease, as long as that one.
  * S2  The change that a task of the queue makes and the end of the task are one log entry: if the
  *     leader is killed, both are done or none. The next leader registers the worker again, which
  *     returns its tasks to the queue.
@@ -39,6 +39,7 @@ static status apply_tick(struct command *command, struct command_context *contex
     const struct scheduler *scheduler = entry->scheduler;
     uint64_t now = scheduler->env->ops->monotonic_ns(scheduler->env);
     uint64_t since = atomic_load(&scheduler->leads_since_ns);
+    context->jobs.led_ms = (now - since) / 1000000;
     status result = jobs_tick(&context->jobs, now - since < keep_leases_ns, &entry->more);
     entry->unread = context->jobs.unread;
     return result;
@@ -114,6 +115,8 @@ static status run_round(struct scheduler *scheduler, struct diag *diag)
     status result = jobs_due(&snapshot->reader, &arena, diag, &due_ms);
     if (is_ok(result))
         result = scheduler__set_metrics(scheduler, snapshot, &arena, diag);
+    if (is_ok(result))
+        result = scheduler__watch_streams(scheduler, snapshot, &arena, diag);
     kv_snapshot_close(snapshot);
     if (is_ok(result) && due_ms <= node_log_time_ms(scheduler->node))
         result = tick(scheduler, diag);
@@ -143,6 +146,7 @@ static void *time_main(void *argument)
             atomic_store(&scheduler->leads_since_ns, 0);
             atomic_store(&scheduler->session, 0);
             scheduler__forget_metrics(scheduler);
+            scheduler__forget_streams(scheduler);
             continue;
         }
         if (atomic_load(&scheduler->leads_since_ns) == 0)

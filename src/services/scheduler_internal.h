@@ -19,9 +19,11 @@ struct scheduler {
     const struct catalog_options *options;
     struct log *log;
     struct metrics *metrics;
-    uint64_t unread_logged_ns; /* when an unreadable row was last logged; 0: never */
-    uint64_t metrics_ns;       /* when the metrics of queues were set; 0: there are none */
-    struct purge_host host;    /* for tasks that work on files */
+    uint64_t unread_logged_ns;  /* when an unreadable row was last logged; 0: never */
+    uint64_t metrics_ns;        /* when the metrics of queues were set; 0: there are none */
+    uint64_t streams_ns;        /* the same for pipelines */
+    uint64_t streams_logged_ms; /* troubles of pipelines until this time are logged */
+    struct purge_host host;     /* for tasks that work on files */
     atomic_uint_least64_t leads_since_ns; /* 0: this node does not lead */
     atomic_uint_least64_t session;        /* of the worker of the queue "catalog"; 0: none */
     atomic_bool works;                    /* the worker has a task */
@@ -52,5 +54,9 @@ status scheduler__propose(struct scheduler *scheduler, const struct command_oper
 status scheduler__set_metrics(struct scheduler *scheduler, struct kv_snapshot *snapshot,
                               struct arena *arena, struct diag *diag);
 void scheduler__forget_metrics(struct scheduler *scheduler);
+/* scheduler_streams.c: the same for pipelines. Also logs why one has stopped. */
+status scheduler__watch_streams(struct scheduler *scheduler, struct kv_snapshot *snapshot,
+                                struct arena *arena, struct diag *diag);
+void scheduler__forget_streams(struct scheduler *scheduler);
 /* scheduler_work.c: carries out tasks of the queue "catalog" until there is none. */
 status scheduler__work(struct scheduler *scheduler, struct diag *diag);

@@ -92,6 +92,11 @@ class Objects:
         return f"{self.w}/webhooks/h"
 
     @cached_property
+    def pipeline(self) -> str:
+        self.admin.ok("POST", f"{MANAGE}/warehouse/{self.w}/pipelines", PIPELINE)
+        return f"{self.w}/pipelines/p"
+
+    @cached_property
     def policy(self) -> str:
         self.admin.ok("POST", f"/polaris/v1/{self.ns}/policies", policy_body("p"))
         return f"{self.ns}/policies/p"
@@ -186,6 +191,10 @@ SIGN = {"method": "GET", "region": "r", "headers": {}, "uri": "http://127.0.0.1/
 REPORT = {"report-type": "commit-report", "table-name": "t", "snapshot-id": 1,
           "sequence-number": 1, "operation": "append", "metrics": {}}
 
+# No worker runs beside these cases, so nothing connects to the brokers.
+PIPELINE = {"name": "p", "brokers": "kafka.invalid:9092", "topics": ["c"], "namespace": ["piped"],
+            "table": "c"}
+
 CATALOG = [
     Case("CONFIG", "GET /v1/config", "server", ""),
     Case("CONFIG", "GET /v1/config?warehouse={w}", "warehouse", "see"),
@@ -278,6 +287,21 @@ WAREHOUSES = [
     Case("WEBHOOK_DELETE", f"DELETE {W}/{{hook}}", "warehouse", "own"),
     Case("WEBHOOK_PAUSE", f"POST {W}/{{hook}}/pause", "warehouse", "own"),
     Case("WEBHOOK_RESUME", f"POST {W}/{{hook}}/resume", "warehouse", "own"),
+    Case("PIPELINE_LIST", f"GET {W}/{{w}}/pipelines", "warehouse", "own"),
+    Case("PIPELINE_CREATE", f"POST {W}/{{w}}/pipelines", "warehouse", "own", PIPELINE),
+    Case("PIPELINE_CREATE", f"POST {W}/{{w}}/pipelines", "server", "own",
+         PIPELINE | {"brokers": "kafka.invalid:9092,127.0.0.1:1"}),
+    Case("PIPELINE_REPLACE", f"PUT {W}/{{pipeline}}", "warehouse", "own", PIPELINE),
+    Case("PIPELINE_REPLACE", f"PUT {W}/{{pipeline}}", "server", "own",
+         PIPELINE | {"registry": "http://localhost:1"}),
+    Case("PIPELINE_SHOW", f"GET {W}/{{pipeline}}", "warehouse", "own"),
+    Case("PIPELINE_DELETE", f"DELETE {W}/{{pipeline}}", "warehouse", "own"),
+    *(Case(f"PIPELINE_{verb.upper()}", f"POST {W}/{{pipeline}}/{verb}", "warehouse", "own", {})
+      for verb in ("pause", "resume", "replay")),
+    Case("PIPELINE_REWIND", f"POST {W}/{{pipeline}}/rewind", "warehouse", "own",
+         {"to-start": True}),
+    Case("PIPELINE_REPORT", f"POST {W}/{{pipeline}}/report", "server", "maintain",
+         {"task": 1, "fence": 0}, "TaskFencedException"),
     *(case for part, kind in (("{ns}", "namespace"), ("{t}", "table"), ("{v}", "view"))
       for case in (
           Case(f"{kind.upper()}_PROTECTION", f"GET {W}/{part}/protection", kind, "describe"),

@@ -179,6 +179,11 @@ static status check_more(struct manage_call *call)
     case RULE_WEBHOOK_CREATE:
         (void)json_as_bool(json_get(call->body, "allow-private-endpoint"), &is_private);
         return is_private ? access_need(call->access, ACCESS_THE_SERVER, PRIVILEGE_OWN) : OK;
+    case RULE_PIPELINE_CREATE:
+    case RULE_PIPELINE_REPLACE:
+        is_private = manage__pipeline_is_private(call);
+        return is_private ? access_need(call->access, ACCESS_THE_SERVER, PRIVILEGE_OWN) : OK;
+    case RULE_PIPELINE_REPORT: return access_need(call->access, ACCESS_THE_SERVER, PRIVILEGE_WORK);
     default: return OK;
     }
 }

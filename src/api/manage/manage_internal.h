@@ -31,9 +31,10 @@ struct manage_route {
     /* Core thread: a change of the catalog, or of jobs. */
     status (*change)(struct manage_call *call, struct catalog_context *context);
     status (*change_jobs)(struct manage_call *call, struct jobs_context *context);
+    status (*change_streams)(struct manage_call *call, struct streams_context *context);
     /* Core thread, with call->access: a change of tokens, roles or grants. */
     status (*change_access)(struct manage_call *call);
-    struct command_operation operation; /* names the change in logs; calls one of the three above */
+    struct command_operation operation; /* names the change in logs; calls one of the four above */
 };
 
 struct manage_call {
@@ -60,6 +61,7 @@ struct manage_call {
     struct catalog_warehouse_change wanted;
     struct catalog_webhook webhook;
     struct str secret_told; /* a webhook's new secret, for the answer */
+    struct str sealed;      /* the secrets of a pipeline */
     struct event_wait news;
     uint64_t wait_ms; /* a change that found nothing to do is tried again for so long */
     uint32_t tries;
@@ -123,7 +125,7 @@ status manage__warehouse_show(struct manage_call *call);
 status manage__warehouse_prepare_create(struct manage_call *call);
 status manage__warehouse_prepare_update(struct manage_call *call);
 status manage__warehouse_change(struct manage_call *call, struct catalog_context *context);
-status manage__warehouse_drop(struct manage_call *call, struct catalog_context *context);
+status manage__warehouse_drop(struct manage_call *call, struct streams_context *context);
 /* manage_polaris.c */
 status manage__polaris_list(struct manage_call *call);
 status manage__polaris_show(struct manage_call *call);
@@ -183,6 +185,20 @@ status manage__webhook_create(struct manage_call *call, struct catalog_context *
 status manage__webhook_pause(struct manage_call *call, struct catalog_context *context);
 status manage__webhook_resume(struct manage_call *call, struct catalog_context *context);
 status manage__webhook_delete(struct manage_call *call, struct catalog_context *context);
+/* manage_pipeline.c; {n} is in call->ident.name */
+status manage__pipelines(struct manage_call *call);
+status manage__pipeline(struct manage_call *call);
+/* Whether the definition in the body names an address that is plainly not public. */
+bool manage__pipeline_is_private(const struct manage_call *call);
+status manage__pipeline_prepare(struct manage_call *call);
+status manage__pipeline_create(struct manage_call *call, struct streams_context *context);
+status manage__pipeline_replace(struct manage_call *call, struct streams_context *context);
+status manage__pipeline_delete(struct manage_call *call, struct streams_context *context);
+status manage__pipeline_pause(struct manage_call *call, struct streams_context *context);
+status manage__pipeline_resume(struct manage_call *call, struct streams_context *context);
+status manage__pipeline_rewind(struct manage_call *call, struct streams_context *context);
+status manage__pipeline_replay(struct manage_call *call, struct streams_context *context);
+status manage__pipeline_report(struct manage_call *call, struct streams_context *context);
 /* manage_policy.c; {n} is in call->ident.name */
 status manage__policies(struct manage_call *call);
 status manage__policy(struct manage_call *call);

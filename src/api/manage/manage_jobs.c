@@ -245,10 +245,22 @@ status manage__task_submit(struct manage_call *call, struct jobs_context *contex
     return answer_task(call, &task);
 }
 
+/* Only its pipeline ends such a task, and makes a new one. */
+static status refuse_endless(struct jobs_context *context, uint64_t id)
+{
+    struct jobs_task task;
+    TRY(jobs_get_task(context, id, &task));
+    if (!task.is_endless)
+        return OK;
+    return FAIL(context->diag, COMMIT_FAILED,
+                "the task %" PRIu64 " belongs to a pipeline: pause or resume that instead", id);
+}
+
 status manage__task_cancel(struct manage_call *call, struct jobs_context *context)
 {
     uint64_t id = 0;
     TRY(task_id(call, &id));
+    TRY(refuse_endless(context, id));
     TRY(jobs_cancel(context, id));
     return show_task(call, context, id);
 }
@@ -264,6 +276,7 @@ status manage__task_retry(struct manage_call *call, struct jobs_context *context
 {
     uint64_t id = 0;
     TRY(task_id(call, &id));
+    TRY(refuse_endless(context, id));
     TRY(jobs_retry(context, id));
     return show_task(call, context, id);
 }

@@ -26,6 +26,12 @@ static status apply(struct command *command, struct command_context *context)
         return route->change_access(call);
     if (route->change_jobs != NULL)
         return route->change_jobs(call, &context->jobs);
+    if (route->change_streams != NULL) {
+        struct streams_context streams = {.catalog = &context->catalog, .jobs = &context->jobs};
+        TRY(manage__warehouse(call, context->catalog.view, context->catalog.arena,
+                              &streams.warehouse));
+        return route->change_streams(call, &streams);
+    }
     TRY(route->change(call, &context->catalog));
     if (route->rule != RULE_WAREHOUSE_CREATE)
         return OK;
@@ -51,6 +57,7 @@ static status apply(struct command *command, struct command_context *context)
     WRITE(method, path, name, .prepare = prepare_, .change = function)
 #define CHANGE(method, path, name, function) WRITE(method, path, name, .change = function)
 #define JOBS(method, path, name, function) WRITE(method, path, name, .change_jobs = function)
+#define STREAMS(method, path, name, function) WRITE(method, path, name, .change_streams = function)
 #define ACCESS(method, path, name, function) WRITE(method, path, name, .change_access = function)
 #define UPDATE(path)                                                                               \
     PREPARED(POST, path, WAREHOUSE_UPDATE, manage__warehouse_prepare_update,                       \
@@ -66,7 +73,7 @@ static const struct manage_route own_routes[] = {
              manage__warehouse_change),
     READ("warehouse/{w}", WAREHOUSE_SHOW, manage__warehouse_show),
     UPDATE("warehouse/{w}"),
-    CHANGE(DELETE, "warehouse/{w}", WAREHOUSE_DROP, manage__warehouse_drop),
+    STREAMS(DELETE, "warehouse/{w}", WAREHOUSE_DROP, manage__warehouse_drop),
     UPDATE("warehouse/{w}/storage"),
     UPDATE("warehouse/{w}/storage-credential"),
     UPDATE("warehouse/{w}/delete-profile"),
@@ -86,6 +93,18 @@ static const struct manage_route own_routes[] = {
     CHANGE(DELETE, "warehouse/{w}/webhooks/{n}", WEBHOOK_DELETE, manage__webhook_delete),
     CHANGE(POST, "warehouse/{w}/webhooks/{n}/pause", WEBHOOK_PAUSE, manage__webhook_pause),
     CHANGE(POST, "warehouse/{w}/webhooks/{n}/resume", WEBHOOK_RESUME, manage__webhook_resume),
+    READ("warehouse/{w}/pipelines", PIPELINE_LIST, manage__pipelines),
+    WRITE(POST, "warehouse/{w}/pipelines", PIPELINE_CREATE, .prepare = manage__pipeline_prepare,
+          .change_streams = manage__pipeline_create),
+    READ("warehouse/{w}/pipelines/{n}", PIPELINE_SHOW, manage__pipeline),
+    WRITE(PUT, "warehouse/{w}/pipelines/{n}", PIPELINE_REPLACE, .prepare = manage__pipeline_prepare,
+          .change_streams = manage__pipeline_replace),
+    STREAMS(DELETE, "warehouse/{w}/pipelines/{n}", PIPELINE_DELETE, manage__pipeline_delete),
+    STREAMS(POST, "warehouse/{w}/pipelines/{n}/pause", PIPELINE_PAUSE, manage__pipeline_pause),
+    STREAMS(POST, "warehouse/{w}/pipelines/{n}/resume", PIPELINE_RESUME, manage__pipeline_resume),
+    STREAMS(POST, "warehouse/{w}/pipelines/{n}/rewind", PIPELINE_REWIND, manage__pipeline_rewind),
+    STREAMS(POST, "warehouse/{w}/pipelines/{n}/replay", PIPELINE_REPLAY, manage__pipeline_replay),
+    STREAMS(POST, "warehouse/{w}/pipelines/{n}/report", PIPELINE_REPORT, manage__pipeline_report),
     OBJECT("warehouse/{w}/namespaces/{ns}/protection", NAMESPACE),
     OBJECT("warehouse/{w}/namespaces/{ns}/tables/{t}/protection", TABLE),
     OBJECT("warehouse/{w}/namespaces/{ns}/views/{v}/protection", VIEW),
@@ -137,7 +156,7 @@ static const struct manage_route polaris_routes[] = {
     READ("catalogs", WAREHOUSE_LIST, manage__polaris_list),
     PREPARED(POST, "catalogs", WAREHOUSE_CREATE, manage__polaris_prepare, manage__polaris_create),
     READ("catalogs/{w}", WAREHOUSE_SHOW, manage__polaris_show),
-    CHANGE(DELETE, "catalogs/{w}", WAREHOUSE_DROP, manage__warehouse_drop),
+    STREAMS(DELETE, "catalogs/{w}", WAREHOUSE_DROP, manage__warehouse_drop),
 };
 
 /* The policy API of Apache Polaris. */

@@ -307,11 +307,11 @@ status manage__warehouse_change(struct manage_call *call, struct catalog_context
     return OK;
 }
 
-status manage__warehouse_drop(struct manage_call *call, struct catalog_context *context)
+/* The rows of its pipelines go with all others, but their tasks would stay. */
+status manage__warehouse_drop(struct manage_call *call, struct streams_context *context)
 {
-    struct catalog_warehouse warehouse;
-    TRY(manage__warehouse(call, context->view, context->arena, &warehouse));
-    return catalog_warehouse_drop(context, warehouse.name, call->force);
+    TRY(streams_stop_all(context));
+    return catalog_warehouse_drop(context->catalog, context->warehouse.name, call->force);
 }
 
 status manage__warehouse_protection(struct manage_call *call)

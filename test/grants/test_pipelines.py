@@ -1,0 +1,53 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a worker may do under the fence of a pipeline's task, and who gets the secrets."""
+
+import json
+
+from harness import SCHEMA, assert_error
+from lab import MANAGE, Lab, append, commit, on, properties, table_body
+
+P = MANAGE + "/warehouse/lake/pipelines"
+TABLES, COMMIT = "/v1/lake/namespaces/shop/tables", "/v1/lake/transactions/commit"
+WIDER = SCHEMA | {"fields": [*SCHEMA["fields"],
+                             {"id": 3, "name": "more", "type": "long", "required": False}]}
+EVOLVE = [{"action": "add-schema", "schema": WIDER},
+          {"action": "set-current-schema", "schema-id": -1}]
+
+
+def test_a_worker_writes_only_its_tables(lab: Lab) -> None:
+    admin = lab.shop("--worker", "off")
+    worker, clerk = admin.user("worker", "maintain"), admin.user("clerk", "work")
+    local = admin.user("local", "maintain", on("warehouse"))
+    admin.ok("POST", P, {"name": "p", "brokers": "127.0.0.1:1", "topics": ["c"], "table": "clicks",
+                         "namespace": ["shop"], "secrets": {"sasl-password": "sesame"}})
+    made = clerk.ok("POST", MANAGE + "/workers", {
+        "name": "w", "queues": ["streams"], "lease-ms": 600000, "capacity": {"cpu-milli": 1000}})
+    task = clerk.ok("POST", MANAGE + "/workers/w/claim", {"session": made["session"]})["tasks"][0]
+    fence = {"Tarn-Task": f"{task['id']}:{task['fence']}"}
+    report = {"task": task["id"], "fence": task["fence"], "wants-definition": True}
+    clerk.gets(404, "POST", P + "/p/report", report)
+    local.lacks("work", "POST", P + "/p/report", report)
+    assert "sesame" in json.dumps(worker.ok("POST", P + "/p/report", report))
+
+    worker.lacks("create", "POST", TABLES, table_body("clicks"))
+    worker.lacks("create", "POST", TABLES, table_body("other"), fence)
+    worker.lacks("locate", "POST", TABLES, table_body("clicks", location="file:///other"), fence)
+    clerk.gets(404, "POST", TABLES, table_body("clicks"), fence)
+    worker.ok("POST", TABLES, table_body("clicks"), fence)
+    worker.lacks("drop", "DELETE", TABLES + "/clicks")
+    worker.lacks("alter", "POST", TABLES + "/clicks", commit(*EVOLVE))
+    worker.lacks("alter", "POST", TABLES + "/clicks", properties({"a": "b"}), fence)
+
+    def body(table: str, *updates: dict[str, object]) -> dict[str, object]:
+        change = append() | {"identifier": {"namespace": ["shop"], "name": table}}
+        change["updates"][:0] = updates
+        return {"table-changes": [change], "pipeline": {"name": "p"}}
+
+    worker.gets(403, "POST", COMMIT, body("orders"), fence)
+    clerk.gets(404, "POST", COMMIT, {"table-changes": [], "pipeline": {"name": "p"}}, fence)
+    worker.ok("POST", COMMIT, body("clicks", *EVOLVE), fence)
+    admin.ok("POST", P + "/p/pause")
+    assert_error(worker.send("POST", TABLES, table_body("p_rejected"), fence), 409,
+                 "TaskFencedException")
+    assert_error(worker.send("POST", P + "/p/report", report), 409, "TaskFencedException")
+    assert "sesame" not in json.dumps(admin.audit()) + lab.log()
