@@ -9,6 +9,7 @@ fuzz_targets = {
   'etcd_file': [api_dep],
   'etcd_proto': [api_dep],
   'fence': [coord_dep],
+  'formats': [formats_dep],
   'grpc': [net_dep],
   'http2': [net_dep],
   'http_request': [net_dep],

@@ -34,6 +34,10 @@ struct format_decoder;
 /* Both arguments must outlive the decoder. `registry` is NULL if the definition names none. */
 status format_create(const struct pipeline_definition *definition, struct format_registry *registry,
                      struct diag *diag, struct format_decoder **out);
+/* The same, with the allocator that schemas and the work on a message take their memory from. */
+status format_create_with(struct allocator *allocator, const struct pipeline_definition *definition,
+                          struct format_registry *registry, struct diag *diag,
+                          struct format_decoder **out);
 void format_destroy(struct format_decoder *decoder); /* may be NULL */
 /*
  * Decodes one message. data == NULL: the key or the value is null. A null value is a DELETE if the

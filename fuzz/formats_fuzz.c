@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * formats_fuzz.c - any schema and any message in each format: a record or a refusal, and the same
+ * once the schema is remembered.
+ *
+ * An input is a letter for the format, and then the schema, the key and the value, with "\n--\n"
+ * between them. The registry has that schema under every id. A capital letter gives the pipeline a
+ * key.
+ */
+#include "formats/format.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static const struct {
+    char letter;
+    enum pipeline_format format;
+    const char *schema_type;
+} kinds[] = {{'a', PIPELINE_AVRO, "AVRO"},     {'p', PIPELINE_PROTOBUF, "PROTOBUF"},
+             {'c', PIPELINE_CSV, "AVRO"},      {'j', PIPELINE_JSON, "JSON"},
+             {'d', PIPELINE_DEBEZIUM, "AVRO"}, {'e', PIPELINE_DEBEZIUM, "PROTOBUF"}};
+
+struct one_schema {
+    struct format_registry base;
+    const char *type;
+    struct str text;
+};
+
+static status get(struct format_registry *self, struct str path, struct arena *arena,
+                  struct diag *diag, struct str *out_body)
+{
+    const struct one_schema *schema = CONTAINER_OF(self, struct one_schema, base);
+    struct buf body;
+    if (!str_is_utf8(schema->text))
+        return FAIL(diag, NOT_FOUND, "%.*s", STR_ARG(path));
+    buf_init(&body, arena, SIZE_MAX);
+    buf_printf(&body, "{\"schemaType\":\"%s\",\"schema\":", schema->type);
+    json_write_string(&body, schema->text);
+    buf_byte(&body, '}');
+    *out_body = buf_view(&body);
+    return buf_finish(&body, "an answer", diag);
+}
+
+/* data == NULL: there are no more parts. */
+static struct str next_part(struct str *rest)
+{
+    struct str part = *rest;
+    const char *end = part.data == NULL ? NULL : memmem(part.data, part.size, "\n--\n", 4);
+    *rest = (struct str){NULL, 0};
+    if (end != NULL) {
+        *rest = str_from_pos(part, (size_t)(end - part.data) + 4);
+        part.size = (size_t)(end - part.data);
+    }
+    return part;
+}
+
+static const struct json *parsed(struct arena *arena, struct str text)
+{
+    const struct json_limits limits = json_limits_request();
+    const struct json *json = NULL;
+    ASSERT(is_ok(json_parse(arena, text, &limits, NULL, &json)));
+    return json;
+}
+
+static void decode_twice(struct format_decoder *decoder, struct str key, struct str value,
+                         struct arena *arena)
+{
+    struct format_record once = {0}, again = {0};
+    struct diag diag = {.count = 0};
+    status result = format_decode(decoder, key, value, arena, &diag, &once);
+    ASSERT(is_ok(result) || (result.code == STATUS_INVALID && diag.count > 0));
+    ASSERT(str_is_utf8(str_from(diag_message(&diag, result.code))));
+    ASSERT(format_decode(decoder, key, value, arena, NULL, &again).code == result.code);
+    ASSERT(once.action == again.action && once.type == again.type);
+    ASSERT(json_equal(once.row, again.row) && json_equal(once.key, again.key));
+    ASSERT(!is_ok(result) || once.action == FORMAT_SKIP || json_is(once.row, JSON_OBJECT));
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    size_t kind = 0;
+    while (size > 0 && kind < COUNTOF(kinds) && kinds[kind].letter != (data[0] | 0x20))
+        kind++;
+    if (size == 0 || kind == COUNTOF(kinds))
+        return 0;
+    struct str rest = {(const char *)data + 1, size - 1};
+    struct one_schema registry = {{get}, kinds[kind].schema_type, next_part(&rest)};
+    struct pipeline_definition definition = {.format = kinds[kind].format, .csv_delimiter = ','};
+    struct format_decoder *decoder = NULL;
+    struct arena arena;
+    arena_init(&arena, allocator_heap(), 1 << 30);
+    if (definition.format == PIPELINE_CSV)
+        definition.csv_columns = parsed(&arena, STR("[\"id\",\"b\",\"c\"]"));
+    if (data[0] < 'a')
+        definition.key = parsed(&arena, STR("[\"id\"]"));
+    ASSERT(is_ok(format_create(&definition, &registry.base, NULL, &decoder)));
+    struct str key = next_part(&rest);
+    decode_twice(decoder, key, rest, &arena);
+    format_destroy(decoder);
+    arena_deinit(&arena);
+    return 0;
+}
