@@ -67,19 +67,28 @@ static void alc_free(void *ctx, void *memory)
  * would be slow for names that a client has chosen for that. */
 enum { PAIRWISE_KEYS_MAX = 16 };
 
+static bool is_among(yyjson_val *first, yyjson_val *key)
+{
+    size_t size = unsafe_yyjson_get_len(key);
+    for (yyjson_val *other = first; other != key; other = unsafe_yyjson_get_next(other + 1))
+        if (unsafe_yyjson_get_len(other) == size && memcmp(other->uni.str, key->uni.str, size) == 0)
+            return true;
+    return false;
+}
+
+/* Each name sets one of 64 bits, and is compared only if its bit was set before. */
 static bool has_duplicate_pairwise(yyjson_val *object)
 {
-    yyjson_obj_iter outer = yyjson_obj_iter_with(object);
-    size_t seen = 0;
-    for (yyjson_val *key = yyjson_obj_iter_next(&outer); key != NULL;
-         key = yyjson_obj_iter_next(&outer), seen++) {
-        yyjson_obj_iter inner = yyjson_obj_iter_with(object);
-        for (size_t i = 0; i < seen; i++) {
-            yyjson_val *other = yyjson_obj_iter_next(&inner);
-            if (yyjson_get_len(other) == yyjson_get_len(key) &&
-                memcmp(yyjson_get_str(other), yyjson_get_str(key), yyjson_get_len(key)) == 0)
-                return true;
-        }
+    yyjson_val *key = object + 1;
+    uint64_t seen = 0;
+    for (size_t left = unsafe_yyjson_get_len(object); left > 0; left--) {
+        const unsigned char *name = (const unsigned char *)key->uni.str; /* ends with NUL */
+        size_t size = unsafe_yyjson_get_len(key);
+        uint64_t bit = UINT64_C(1) << ((size * 7 + name[0] + (size_t)name[size / 2] * 3) % 64);
+        if ((seen & bit) != 0 && is_among(object + 1, key))
+            return true;
+        seen |= bit;
+        key = unsafe_yyjson_get_next(key + 1);
     }
     return false;
 }
@@ -130,30 +139,63 @@ static status check_object(struct arena *arena, yyjson_val *object,
     return OK;
 }
 
-static status check_scalar(yyjson_val *value, const struct json_limits *limits, struct diag *diag)
+/* Makes an integer of a number that was read as text, if it is one and fits. */
+static void read_integer(yyjson_val *value)
 {
-    if (yyjson_is_str(value) && yyjson_get_len(value) > limits->string_size_max)
-        return FAIL(diag, TOO_LARGE, "malformed JSON: a string of %zu bytes; the limit is %zu",
-                    yyjson_get_len(value), limits->string_size_max);
-    if (yyjson_is_raw(value) && yyjson_get_len(value) > limits->number_size_max)
-        return FAIL(diag, TOO_LARGE, "malformed JSON: a number of %zu characters; the limit is %zu",
-                    yyjson_get_len(value), limits->number_size_max);
-    return OK;
+    enum { SAFE_DIGITS = 19 };
+    struct str text = {value->uni.str, unsafe_yyjson_get_len(value)};
+    size_t sign = text.data[0] == '-';
+    uint64_t number = 0;
+    for (size_t i = sign; i < text.size; i++) {
+        uint64_t digit = (uint64_t)(text.data[i] - '0');
+        if (digit > 9)
+            return;
+        number = number * 10 + digit;
+    }
+    if (text.size - sign > SAFE_DIGITS && !str_to_u64(text, &number))
+        return;
+    if (sign == 0)
+        unsafe_yyjson_set_uint(value, number);
+    else if (number <= (uint64_t)INT64_MAX + 1)
+        unsafe_yyjson_set_sint(value, (int64_t)(0 - number));
 }
 
 /* yyjson stores a document as one array of values in depth-first order; keys are values too. */
 static status check_document(struct arena *arena, yyjson_doc *doc, const struct json_limits *limits,
                              struct diag *diag)
 {
-    size_t count = yyjson_doc_get_val_count(doc);
     yyjson_val *value = yyjson_doc_get_root(doc);
-    for (size_t i = 0; i < count; i++, value++) {
-        if (yyjson_is_obj(value))
+    for (size_t left = yyjson_doc_get_val_count(doc); left > 0; left--, value++) {
+        yyjson_type type = unsafe_yyjson_get_type(value);
+        size_t size = unsafe_yyjson_get_len(value);
+        if (type == YYJSON_TYPE_STR && size > limits->string_size_max)
+            return FAIL(diag, TOO_LARGE, "malformed JSON: a string of %zu bytes; the limit is %zu",
+                        size, limits->string_size_max);
+        if (type == YYJSON_TYPE_RAW && size > limits->number_size_max)
+            return FAIL(diag, TOO_LARGE,
+                        "malformed JSON: a number of %zu characters; the limit is %zu", size,
+                        limits->number_size_max);
+        if (type == YYJSON_TYPE_RAW && limits->keeps_reals)
+            read_integer(value);
+        else if (type == YYJSON_TYPE_OBJ)
             TRY(check_object(arena, value, limits, diag));
-        else if (!yyjson_is_arr(value))
-            TRY(check_scalar(value, limits, diag));
     }
     return OK;
+}
+
+/* Whether the text has more than `max` opening brackets. A short text seldom has, and the C library
+ * finds them much faster than nesting_depth does. */
+static bool has_more_brackets(struct str text, size_t max)
+{
+    const char *end = text.data + text.size;
+    size_t count = 0;
+    for (const char *bracket = "{["; *bracket != '\0'; bracket++) {
+        const char *at = memchr(text.data, *bracket, text.size);
+        for (; at != NULL; at = memchr(at + 1, *bracket, (size_t)(end - at - 1)))
+            if (++count > max)
+                return true;
+    }
+    return false;
 }
 
 /* Counts the nesting depth, before yyjson allocates anything. Skips strings. */
@@ -186,13 +228,15 @@ status json_parse(struct arena *arena, struct str text, const struct json_limits
 {
     if (text.size == 0)
         return FAIL(diag, INVALID, "malformed JSON: the body is empty");
-    if (nesting_depth(text) > limits->depth_max)
+    if (has_more_brackets(text, limits->depth_max) && nesting_depth(text) > limits->depth_max)
         return FAIL(diag, INVALID, "malformed JSON: nested deeper than %zu levels",
                     limits->depth_max);
     yyjson_alc alc = {alc_malloc, alc_realloc, alc_free, arena};
     yyjson_read_err error;
     char *input = (char *)(uintptr_t)text.data; /* not written without YYJSON_READ_INSITU */
-    yyjson_doc *doc = yyjson_read_opts(input, text.size, YYJSON_READ_BIGNUM_AS_RAW, &alc, &error);
+    yyjson_read_flag flags =
+        limits->keeps_reals ? YYJSON_READ_NUMBER_AS_RAW : YYJSON_READ_BIGNUM_AS_RAW;
+    yyjson_doc *doc = yyjson_read_opts(input, text.size, flags, &alc, &error);
     if (doc == NULL && error.code == YYJSON_READ_ERROR_MEMORY_ALLOCATION)
         return FAIL(diag, NOMEM,
                     "could not read a JSON document of %zu bytes: memory budget exhausted",
@@ -342,6 +386,61 @@ bool json_next(struct json_iter *iter, struct str *out_key, const struct json **
     iter->left--;
     iter->next = json_of(unsafe_yyjson_get_next(at));
     return true;
+}
+
+static inline void describe(yyjson_val *value, struct json_item *out)
+{
+    static const uint8_t kinds[] = {
+        [YYJSON_TYPE_RAW] = JSON_NUMBER_TEXT, [YYJSON_TYPE_NULL] = JSON_NULL,
+        [YYJSON_TYPE_BOOL] = JSON_BOOL,       [YYJSON_TYPE_NUM] = JSON_INT,
+        [YYJSON_TYPE_STR] = JSON_STRING,      [YYJSON_TYPE_ARR] = JSON_ARRAY,
+        [YYJSON_TYPE_OBJ] = JSON_OBJECT};
+    enum json_kind kind = kinds[unsafe_yyjson_get_type(value)];
+    out->value = json_of(value);
+    out->kind = kind;
+    out->is_large = false;
+    if (kind == JSON_STRING || kind == JSON_NUMBER_TEXT) {
+        out->text = (struct str){value->uni.str, unsafe_yyjson_get_len(value)};
+    } else if (kind == JSON_BOOL) {
+        out->i64 = unsafe_yyjson_get_bool(value);
+    } else if (unsafe_yyjson_is_real(value)) {
+        out->kind = JSON_REAL;
+        out->f64 = value->uni.f64;
+    } else if (kind == JSON_INT) {
+        out->i64 = value->uni.i64;
+        out->is_large = value->uni.i64 < 0 && unsafe_yyjson_is_uint(value);
+    }
+}
+
+struct json_item json_item_of(const struct json *value)
+{
+    struct json_item item = {.key = STR(""), .kind = JSON_NULL};
+    if (value != NULL)
+        describe(mut_val_of(value), &item);
+    return item;
+}
+
+bool json_next_item(struct json_iter *iter, struct json_item *out)
+{
+    if (iter->left == 0)
+        return false;
+    yyjson_val *at = mut_val_of(iter->next);
+    out->key = STR("");
+    if (iter->is_object) {
+        out->key = (struct str){at->uni.str, unsafe_yyjson_get_len(at)};
+        at++;
+    }
+    describe(at, out);
+    iter->left--;
+    iter->next = json_of(unsafe_yyjson_get_next(at));
+    return true;
+}
+
+bool json_number_read(const char *text, double *out)
+{
+    yyjson_val value;
+    const char *end = yyjson_read_number(text, &value, YYJSON_READ_NOFLAG, NULL, NULL);
+    return end != NULL && *end == '\0' && json_as_double(json_of(&value), out);
 }
 
 /* --- equality --- */

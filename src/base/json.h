@@ -18,6 +18,7 @@ struct json_limits {
     size_t string_size_max; /* bytes */
     size_t number_size_max; /* characters */
     bool may_repeat_keys;   /* only for callers that look at every member in its order */
+    bool keeps_reals;       /* each number that is no JSON_INT keeps its text: no digit is lost */
 };
 /* For requests from the network: clients choose their depth and sizes. */
 struct json_limits json_limits_request(void);
@@ -77,6 +78,23 @@ struct json_iter {
 struct json_iter json_iter(const struct json *value);
 /* For an object out_key is the key; for an array it is empty. out_key may be NULL. */
 bool json_next(struct json_iter *iter, struct str *out_key, const struct json **out_value);
+
+/* All about one value from one call, for loops where calls count. */
+struct json_item {
+    struct str key; /* of an object's member */
+    const struct json *value;
+    enum json_kind kind;
+    bool is_large; /* an integer above INT64_MAX: `i64` has its bits */
+    union {
+        int64_t i64; /* also a boolean */
+        double f64;
+        struct str text; /* of a string and a JSON_NUMBER_TEXT */
+    };
+};
+struct json_item json_item_of(const struct json *value); /* NULL is a JSON null */
+bool json_next_item(struct json_iter *iter, struct json_item *out);
+/* The double nearest to a JSON number, whose text ends with NUL. False: there is none. */
+bool json_number_read(const char *text, double *out);
 
 /* Required and optional members. `what` names the object in messages ("snapshot"). */
 status json_need_str(const struct json *object, const char *key, const char *what,
