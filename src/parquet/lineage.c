@@ -8,7 +8,6 @@
 
 #include "parquet/format.h"
 
-enum { ENCODING_PLAIN = 0, ENCODING_RLE = 3, ENCODING_DELTA = 5 };
 enum { BLOCK_VALUES = 128, BLOCK_PARTS = 4 }; /* as in all other writers */
 
 static uint64_t zigzag(int64_t value)
