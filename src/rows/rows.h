@@ -33,6 +33,7 @@ struct rows_options {
     const struct json *key;      /* names of top-level columns, for rows_key; may be NULL */
     uint64_t file_bytes;         /* a larger partition gets several files */
     bool tells_places;           /* rows_file.numbers is wanted */
+    struct allocator *allocator; /* NULL: the heap */
 };
 struct rows_batch;
 /* UNSUPPORTED: this table cannot be written, for example by an unknown transform. NOMEM. */
