@@ -11,8 +11,6 @@
 #include "formats/decoders.h"
 #include "net/digest.h"
 
-#include <math.h>
-
 static const struct {
     const char *name;
     enum shape_kind kind;
@@ -141,27 +139,20 @@ static status write_unscaled(struct row_text *row, const struct json *value, int
                          : row_refuse(row, "the decimal is not base64");
 }
 
-/* With decimal.format=NUMERIC a decimal is a number, which the parser has made a double. */
+static bool is_number(const struct json *value)
+{
+    return json_is(value, JSON_INT) || json_is(value, JSON_NUMBER_TEXT); /* see row_parse */
+}
+
+/* With decimal.format=NUMERIC a decimal is a number. */
 static status write_decimal(struct row_text *row, const struct shape *shape,
                             const struct json *value)
 {
-    const int64_t inexact = 1000000000000000;
-    double real = 0;
-    if (json_is(value, JSON_INT) || json_is(value, JSON_NUMBER_TEXT)) {
-        size_t start = row->out.size;
-        json_write(&row->out, value);
-        return row_quote(row, start);
-    }
-    if (!json_as_double(value, &real))
+    size_t start = row->out.size;
+    if (!is_number(value))
         return write_unscaled(row, value, shape->scale);
-    double unscaled = fabs(real);
-    for (int32_t i = 0; i < shape->scale && i < SHAPE_PRECISION_MAX; i++)
-        unscaled *= 10;
-    if (shape->scale < 0 || shape->scale > SHAPE_PRECISION_MAX || unscaled >= (double)inexact)
-        return row_refuse(row, "a decimal of more than 15 digits is not exact as a number; set "
-                               "decimal.format=BASE64 in the converter");
-    buf_printf(&row->out, "\"%.*f\"", shape->scale, real);
-    return OK;
+    json_write(&row->out, value);
+    return row_quote(row, start);
 }
 
 /* The converter writes the fields in the order of the schema, so `expected` is tried first. */
@@ -228,14 +219,13 @@ static status write_scalar(struct row_text *row, const struct shape *shape,
     bool is_real = shape->kind == SHAPE_FLOAT || shape->kind == SHAPE_DOUBLE;
     int64_t integer;
     struct str text;
-    double real;
     bool truth;
     if ((shape->kind == SHAPE_INT || shape->kind == SHAPE_LONG) && json_as_i64(value, &integer))
         return row_integer(row, shape, integer);
     if (shape->kind == SHAPE_BOOL && json_as_bool(value, &truth))
         buf_str(&row->out, truth ? STR("true") : STR("false"));
-    else if (is_real && json_as_double(value, &real))
-        row_real(row, real);
+    else if (is_real && is_number(value))
+        json_write(&row->out, value);
     else if ((is_real || shape->kind == SHAPE_STRING || shape->kind == SHAPE_BYTES) &&
              json_as_str(value, &text))
         json_write_string(&row->out, text); /* a real that is text: "NaN" */

@@ -53,7 +53,8 @@ status row_parse(struct str text, struct arena *arena, struct diag *diag, const 
     static const struct json_limits limits = {.depth_max = 64,
                                               .keys_max = ROW_VALUES_MAX,
                                               .string_size_max = ROW_BYTES_MAX,
-                                              .number_size_max = 1024};
+                                              .number_size_max = 1024,
+                                              .keeps_reals = true};
     size_t used_before = arena->used_bytes;
     status result = json_parse(arena, text, &limits, diag, out);
     if (LIKELY(is_ok(result)))

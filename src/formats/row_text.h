@@ -29,7 +29,8 @@ void row_init(struct row_text *row, struct arena *scratch, struct diag *diag);
 TN_COLD status row_refuse(struct row_text *row, const char *why);
 /* Counts values, or work that takes as long. */
 status row_spend(struct row_text *row, size_t values);
-/* Parses the text, and any other JSON of a message. The result is in `arena`. */
+/* Parses the text, and any other JSON of a message. The result is in `arena`. Fractions keep
+ * their text, so that a decimal column gets every digit. */
 status row_finish(struct row_text *row, struct arena *arena, const struct json **out);
 status row_parse(struct str text, struct arena *arena, struct diag *diag, const struct json **out);
 

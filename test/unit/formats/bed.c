@@ -55,8 +55,9 @@ struct str bed_text(struct bed *bed, const char *text)
 
 const struct json *bed_json(struct bed *bed, struct str text)
 {
-    const struct json_limits limits = json_limits_document();
+    struct json_limits limits = json_limits_document();
     const struct json *json = NULL;
+    limits.keeps_reals = true;
     if (!is_ok(json_parse(&bed->arena, text, &limits, NULL, &json)))
         fail_msg("not JSON: %.*s", STR_ARG(text));
     return json;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * fixtures_test.c - messages that real serializers and Debezium have made (test/fixtures/formats):
+ * fixtures_test.c - messages that real serializers have made (test/fixtures/formats):
  * as they are, cut short, and while memory runs out.
  */
 #include "base/hex.h"
@@ -21,16 +21,14 @@ static const struct json *read_fixture(struct bed *bed, const char *name)
     return bed_json(bed, (struct str){text, size});
 }
 
-/* Bytes are hexadecimal digits; a message that is JSON is there as it is. */
+/* Bytes are hexadecimal digits. */
 static struct str bytes_of(struct bed *bed, const struct json *value)
 {
     struct str hex = STR("");
     struct buf out;
-    if (json_is_null(value))
+    if (!json_as_str(value, &hex))
         return NO_BYTES;
     buf_init(&out, &bed->arena, SIZE_MAX);
-    if (!json_as_str(value, &hex))
-        json_write(&out, value);
     for (size_t i = 0; i + 1 < hex.size; i += 2)
         buf_byte(&out, (char)(hex_digit(hex.data[i]) * 16 + hex_digit(hex.data[i + 1])));
     return buf_view(&out);
@@ -45,12 +43,6 @@ static const char *text_or(const struct json *object, const char *name, const ch
 static void check_record(struct bed *bed, const struct json *expected, status result)
 {
     static const char *const actions[] = {"row", "delete", "skip"};
-    const char *refusal = text_or(expected, "refusal", NULL);
-    if (refusal != NULL) {
-        assert_int_equal(result.code, STATUS_INVALID);
-        assert_non_null(strstr(diag_message(&bed->diag, result.code), refusal));
-        return;
-    }
     assert_string_equal(diag_message(&bed->diag, result.code), "success");
     assert_string_equal(actions[bed->record.action], text_or(expected, "action", "row"));
     bed_expect_json(bed, bed->record.row, json_get(expected, "row"));

@@ -65,6 +65,7 @@ static void connect_types(void **state)
 {
     static const char *const cases[][4] = {
         {"'type':'int8'", "-1", "-1", "int"},
+        {"'type':'float'", "0.1", "0.1", "float"},
         {"'type':'double'", "'NaN'", "'NaN'", "double"},
         {"'type':'int32'," CONNECT "Date'", "1", "'1970-01-02'", "date"},
         {"'type':'int32'," CONNECT "Time'", "1", "'00:00:00.001000'", "time"},
@@ -73,7 +74,7 @@ static void connect_types(void **state)
         {"'type':'string'," CONNECT "Date'", "'x'", "'x'", "string"},
         {CENTS, "'gAA='", "'-327.68'", "decimal(38, 2)"},
         {CENTS, "'AA=='", "'0.00'", "decimal(38, 2)"},
-        {CENTS, "1234567890123.45", "'1234567890123.45'", "decimal(38, 2)"},
+        {CENTS, "12345678901234567890.45", "'12345678901234567890.45'", "decimal(38, 2)"},
         {CENTS, "7", "'7'", "decimal(38, 2)"},
         {"'type':'bytes'," CONNECT "Decimal','parameters':{'scale':'-2'}", "'Bw=='", "'700'",
          "string"},
@@ -91,7 +92,6 @@ static void connect_types(void **state)
                arena_printf(&bed->arena, "{'a':%s}", cases[i][2]).data);
         assert_string_equal(bed_type(bed), arena_printf(&bed->arena, "{a:%s}", cases[i][3]).data);
     }
-    refused(bed, envelope(bed, CENTS, "12345678901234.56"), "decimal.format=BASE64");
     refused(bed, envelope(bed, CENTS, "'?'"), "not base64");
     refused(bed, envelope(bed, "'type':'int32'", "'1'"), "field \"a\": the value is not of");
     refused(bed, envelope(bed, "'type':'int32'", "1,'b':2"), "no such field");
