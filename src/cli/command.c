@@ -93,6 +93,15 @@ const struct flag *flag_as_shown(const struct cli_command *command, const struct
 {
     static const struct flag named = {"warehouse", 0, "NAME",
                                       "the warehouse (TARN_WAREHOUSE; default: the server's)"};
+    static const struct flag of_pipelines[] = {
+        {"table", 0, "NAMESPACE.NAME", "the table; its name may have {topic} or {route}"},
+        {"file", 0, "FILE", "JSON file with the definition; flags win; - reads standard input"},
+        {"from", 0, "earliest|latest|same", "the answer to the question of a blocked pipeline"},
+        {"force", 0, "", "also roll back what other writers have committed since"},
+        {"follow", 'f', "", "show it again every two seconds until stopped"}};
+    for (size_t i = 0; i < COUNTOF(of_pipelines); i++)
+        if (strcmp(command->verb, "pipeline") == 0 && strcmp(flag->name, of_pipelines[i].name) == 0)
+            return &of_pipelines[i];
     bool is_named =
         strcmp(flag->name, "warehouse") == 0 && strstr(command->flags, "@settings") == NULL;
     return is_named ? &named : flag;

@@ -7,6 +7,7 @@ import itertools
 import json
 import os
 import pathlib
+import subprocess
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -258,3 +259,47 @@ def test_its_tasks_end_only_with_it(target: Target) -> None:
         assert target.send("DELETE", f"/v1/other/namespaces/{namespace}").status == 204
     ask(target, "DELETE", "/warehouse/other", status=204)
     assert ask(target, "GET", f"/tasks/{task}")["state"] == "cancelled"
+
+
+@alone
+def test_the_command_line(target: Target) -> None:
+    def tarn(*words: str, status: int = 0) -> str:
+        done = subprocess.run([target.node.binary, "pipeline", *words, "--uri", target.uri],
+                              capture_output=True, text=True, timeout=60, check=False,
+                              env=os.environ | {"TARN_SASL_PASSWORD": "sesame"})
+        assert done.returncode == status, done
+        return done.stdout + done.stderr
+
+    create = ("create", "clicks", "--brokers", "127.0.0.1:1", "--topic", "c", "--table",
+              "web.raw.clicks", "--columns", "partition,offset", "--freshness", "2s",
+              "--partition-by", "day(ts),bucket(4, id)", "--security", "sasl", "--sasl-user", "u")
+    assert "would" in tarn(*create, "--dry-run") and ask(target, "GET", P)["pipelines"] == []
+    assert "one of json" in tarn(*create, "--format", "xml", status=2)
+    tarn(*create)
+    assert "--replace" in tarn(*create, status=4)
+    tarn(*create, "--replace")
+    assert "tarn worker --queue streams" in tarn("ls")
+    worker = Worker(target)
+    assert worker.report((5, 100), wants_definition=True).json["definition"] == CLICKS | {
+        "columns": ["partition", "offset"], "freshness-ms": 2000, "security": "sasl",
+        "partition-by": ["day(ts)", "bucket(4, id)"], "sasl-user": "u",
+        "secrets": {"sasl-password": "sesame"}}
+    worker.create()
+    first = worker.commit(5, 20)
+    worker.commit(20, 30)
+    assert json.loads(tarn("lag", "clicks", "-o", "json"))[0]["lag"] == 70
+    tarn("replay", "clicks")
+    assert worker.report().json["replay"] == 1
+    assert "--yes" in tarn("rewind", "clicks", "--to-snapshot", str(first), status=2)
+    tarn("rewind", "clicks", "--to-snapshot", str(first), "--yes")
+    sql = tarn("handover", "clicks")
+    assert "'partition:0,offset:20'" in sql and "sesame" not in sql, sql
+    assert json.loads(tarn("get", "clicks", "-o", "json"))["state"] == "paused"
+    assert "TOPIC:PARTITION=" in tarn("resume", "clicks", "--offsets", "c=1", status=2)
+    tarn("resume", "clicks", "--offsets", "c:0=50")
+    Worker(target).report((60, 100))
+    assert "tarn pipeline resume clicks --from earliest" in tarn("get", "clicks")
+    tarn("resume", "clicks", "--from", "latest")
+    tarn("pause", "clicks")
+    tarn("rm", "clicks", "--yes")
+    tarn("get", "clicks", status=3)

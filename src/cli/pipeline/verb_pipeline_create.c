@@ -1,0 +1,267 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * verb_pipeline_create.c - tarn pipeline create: a definition from flags and a file; flags win.
+ *
+ * A password comes from a file or the environment, never from an argument, which all users of the
+ * machine can read.
+ */
+#include "cli/access/bearer.h"
+#include "cli/args.h"
+#include "cli/pipeline/pipeline.h"
+#include "cli/settings.h"
+#include "cli/verb.h"
+#include "streams/definition.h"
+
+#include <stdlib.h>
+
+enum form { TEXT, LIST, PEM, NEGATED, COUNT, DURATION, SIZE };
+static const struct member {
+    const char *flag, *name;
+    enum form form;
+} members[] = {{"brokers", "brokers", TEXT},
+               {"topic", "topics", LIST},
+               {"topic-pattern", "topic-pattern", TEXT},
+               {"start", "start", TEXT},
+               {"security", "security", TEXT},
+               {"sasl-mechanism", "sasl-mechanism", TEXT},
+               {"sasl-user", "sasl-user", TEXT},
+               {"kafka-ca-cert", "ca-certificate", PEM},
+               {"kafka-cert", "client-certificate", PEM},
+               {"format", "format", TEXT},
+               {"registry", "registry", TEXT},
+               {"registry-user", "registry-user", TEXT},
+               {"csv-columns", "csv-columns", LIST},
+               {"csv-delimiter", "csv-delimiter", TEXT},
+               {"route-by", "route-by", TEXT},
+               {"rejected-table", "rejected-table", TEXT},
+               {"no-create-tables", "create-tables", NEGATED},
+               {"no-evolve-schema", "evolve-schema", NEGATED},
+               {"columns", "columns", LIST},
+               {"key", "key", LIST},
+               {"partition-by", "partition-by", LIST},
+               {"sort-by", "sort-by", LIST},
+               {"freshness", "freshness-ms", DURATION},
+               {"file-size", "file-bytes", SIZE},
+               {"tasks", "tasks", COUNT}};
+enum { OTHER_MEMBERS = 5 }; /* name, namespace, table, properties, secrets */
+
+struct draft {
+    struct cli *cli;
+    struct json_writer w;
+    struct diag *diag;
+    const struct json *file;
+    const char *written[COUNTOF(members) + OTHER_MEMBERS + 1];
+    size_t count;
+};
+
+static void begin(struct draft *draft, const char *name)
+{
+    ASSERT(draft->count + 1 < COUNTOF(draft->written));
+    draft->written[draft->count++] = name;
+    jw_key(&draft->w, name);
+}
+
+/* "-" is standard input. */
+static status read_file(struct draft *draft, const char *path, struct str *out)
+{
+    char *text = arena_alloc(draft->cli->arena, PIPELINE_DEFINITION_MAX + 1);
+    FILE *file = strcmp(path, "-") == 0 ? draft->cli->in : fopen(path, "rb");
+    size_t size =
+        text == NULL || file == NULL ? 0 : fread(text, 1, PIPELINE_DEFINITION_MAX + 1, file);
+    if (file != NULL && file != draft->cli->in)
+        (void)fclose(file);
+    *out = (struct str){text, size};
+    if (size > 0 && size <= PIPELINE_DEFINITION_MAX && str_is_utf8(*out))
+        return OK;
+    return FAIL(draft->diag, USAGE, "could not read '%s': it must be a text of 1 to %d bytes", path,
+                PIPELINE_DEFINITION_MAX);
+}
+
+/* Commas inside brackets belong to an item: "bucket(16, id)". */
+static void write_list(struct draft *draft, const char *flag)
+{
+    const char *values[ARGS_MAX];
+    size_t count = args_all(draft->cli->args, flag, values);
+    jw_array(&draft->w);
+    for (size_t i = 0; i < count; i++) {
+        struct str text = str_from(values[i]);
+        size_t from = 0;
+        bool is_inside = false;
+        for (size_t at = 0; at <= text.size; at++) {
+            if (at < text.size && (text.data[at] == '(' || text.data[at] == ')'))
+                is_inside = text.data[at] == '(';
+            if (at < text.size && (text.data[at] != ',' || is_inside))
+                continue;
+            jw_str(&draft->w, str_trim(str_slice(text, from, at)));
+            from = at + 1;
+        }
+    }
+    jw_end(&draft->w);
+}
+
+static status write_member(struct draft *draft, const struct member *member, const char *value)
+{
+    struct str text = str_from(value);
+    uint64_t number = 0;
+    if (member->form == PEM)
+        TRY(read_file(draft, value, &text));
+    if (member->form == COUNT)
+        TRY(args_u64(draft->cli->args, member->flag, draft->diag, &number));
+    if (member->form == DURATION && !settings_duration_ms(value, &number))
+        return FAIL(draft->diag, USAGE, "--%s takes a time as 2s or 5m, not '%s'", member->flag,
+                    value);
+    if (member->form == SIZE && !settings_bytes(value, &number))
+        return FAIL(draft->diag, USAGE, "--%s takes a size as 128MiB, not '%s'", member->flag,
+                    value);
+    begin(draft, member->name);
+    if (member->form == LIST)
+        write_list(draft, member->flag);
+    else if (member->form == NEGATED)
+        jw_bool(&draft->w, false);
+    else if (member->form == TEXT || member->form == PEM)
+        jw_str(&draft->w, text);
+    else
+        jw_u64(&draft->w, number);
+    return OK;
+}
+
+static status write_table(struct draft *draft)
+{
+    const char *table = args_get(draft->cli->args, "table");
+    const char *properties[ARGS_MAX];
+    size_t count = args_all(draft->cli->args, "property", properties);
+    struct name name;
+    if (count > 0) {
+        begin(draft, "properties");
+        TRY(verb_write_assignments(&draft->w, properties, count, draft->diag));
+    }
+    if (table == NULL)
+        return draft->file != NULL ? OK
+                                   : FAIL(draft->diag, USAGE,
+                                          "a pipeline needs --brokers, --topic and --table, or "
+                                          "--file with its definition");
+    TRY(name_parse_object(draft->cli->arena, str_from(table), draft->diag, &name));
+    client_write_name(&draft->w, &name, "table");
+    draft->written[draft->count++] = "namespace";
+    draft->written[draft->count++] = "table";
+    return OK;
+}
+
+/* The variable counts only if the definition has the user that the password belongs to. */
+static status read_password(struct draft *draft, const char *flag, const char *variable,
+                            const char *user, const char **out)
+{
+    const char *given = args_get(draft->cli->args, flag);
+    bool has_user = args_has(draft->cli->args, user) || json_get(draft->file, user) != NULL;
+    *out = has_user ? getenv(variable) : NULL;
+    if (given == NULL)
+        return OK;
+    if (given[0] != '@')
+        return FAIL(draft->diag, USAGE,
+                    "--%s takes @FILE, since other users can read arguments; or set %s", flag,
+                    variable);
+    return bearer_secret(draft->cli->arena, given, draft->diag, out);
+}
+
+static status write_secrets(struct draft *draft)
+{
+    static const char *const names[] = {"sasl-password", "registry-password", "client-key"};
+    const char *key_file = args_get(draft->cli->args, "kafka-key");
+    const char *sasl, *registry, *given[COUNTOF(names) + 1] = {NULL};
+    struct str key = STR("");
+    size_t count = 0;
+    TRY(read_password(draft, names[0], "TARN_SASL_PASSWORD", "sasl-user", &sasl));
+    TRY(read_password(draft, names[1], "TARN_REGISTRY_PASSWORD", "registry-user", &registry));
+    if (key_file != NULL)
+        TRY(read_file(draft, key_file, &key));
+    const struct str values[] = {str_from(sasl == NULL ? "" : sasl),
+                                 str_from(registry == NULL ? "" : registry), key};
+    if (values[0].size + values[1].size + values[2].size == 0)
+        return OK;
+    begin(draft, "secrets");
+    jw_object(&draft->w);
+    for (size_t i = 0; i < COUNTOF(names); i++)
+        if (values[i].size > 0) {
+            given[count++] = names[i];
+            jw_key(&draft->w, names[i]);
+            jw_str(&draft->w, values[i]);
+        }
+    if (json_is(json_get(draft->file, "secrets"), JSON_OBJECT))
+        (void)jw_members(&draft->w, json_get(draft->file, "secrets"), given);
+    jw_end(&draft->w);
+    return OK;
+}
+
+/* Parsers get no diag: their messages could quote a secret. */
+static status write_definition(struct cli *cli, struct buf *body, struct diag *diag)
+{
+    struct draft draft = {.cli = cli, .diag = diag};
+    struct json_limits limits = json_limits_request();
+    const char *path = args_get(cli->args, "file");
+    struct pipeline_definition checked;
+    const struct json *json;
+    struct str text;
+    if (path != NULL) {
+        TRY(read_file(&draft, path, &text));
+        if (!is_ok(json_parse(cli->arena, text, &limits, NULL, &draft.file)) ||
+            !json_is(draft.file, JSON_OBJECT))
+            return FAIL(diag, USAGE, "'%s' is not a JSON object", path);
+    }
+    json_writer_init(&draft.w, body);
+    jw_object(&draft.w);
+    begin(&draft, "name");
+    jw_cstr(&draft.w, cli->args->words[0]);
+    for (size_t i = 0; i < COUNTOF(members); i++)
+        if (args_has(cli->args, members[i].flag))
+            TRY(write_member(&draft, &members[i], args_get(cli->args, members[i].flag)));
+    TRY(write_table(&draft));
+    TRY(write_secrets(&draft));
+    if (draft.file != NULL)
+        (void)jw_members(&draft.w, draft.file, draft.written);
+    jw_end(&draft.w);
+    TRY(buf_finish(body, "the definition", diag));
+    if (!is_ok(json_parse(cli->arena, buf_view(body), &limits, NULL, &json)))
+        return FAIL(diag, USAGE, "a flag is not UTF-8, or a property is given twice");
+    status read = pipeline_definition_read(json, cli->arena, diag, &checked);
+    return read.code == STATUS_INVALID ? (status){STATUS_USAGE} : read;
+}
+
+static int find(struct cli *cli, const char *name, bool *out_found)
+{
+    const struct json *item;
+    struct reply reply;
+    int exit_code = pipeline__call(cli, "GET", NULL, "", STR(""), NULL, &reply);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    for (struct json_iter iter = json_iter(json_get(reply.json, "pipelines"));
+         json_next(&iter, NULL, &item);)
+        *out_found |= str_is(reply_text(item, "name"), name);
+    return CLI_OK;
+}
+
+int cli_pipeline_create(struct cli *cli)
+{
+    static const char taken[] = "--replace gives it the new definition, and keeps its offsets";
+    const char *name = cli->args->words[0];
+    bool replaces = args_has(cli->args, "replace"), exists = false;
+    struct diag diag = {.count = 0};
+    struct reply reply = {.json = NULL};
+    struct buf body;
+    buf_init(&body, cli->arena, SIZE_MAX);
+    status written = write_definition(cli, &body, &diag);
+    if (!is_ok(written))
+        return print_status(cli, written, &diag, "`tarn help pipeline create` lists the flags");
+    int exit_code = replaces || cli->dry_run ? find(cli, name, &exists) : CLI_OK;
+    if (exit_code == CLI_OK && exists && !replaces)
+        return print_problem(cli, CLI_CONFLICT, "the pipeline already exists", NULL, taken);
+    if (exit_code == CLI_OK && !cli->dry_run)
+        exit_code = pipeline__call(cli, exists ? "PUT" : "POST", exists ? name : NULL, "",
+                                   buf_view(&body), taken, &reply);
+    if (exit_code == CLI_OK)
+        exit_code =
+            pipeline__done(cli, exists ? "replaced pipeline" : "created pipeline", name, &reply);
+    if (exit_code == CLI_OK && cli->format != CLI_JSON && !cli->dry_run && fflush(cli->out) == 0)
+        fprintf(cli->err, "`tarn pipeline lag %s --follow%s` shows its progress\n", name,
+                pipeline__warehouse_flag(cli));
+    return exit_code;
+}
