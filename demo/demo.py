@@ -32,6 +32,7 @@ import dataset  # noqa: E402
 import engines  # noqa: E402
 import healing  # noqa: E402
 import node as nodes  # noqa: E402
+import stream  # noqa: E402
 from report import Report  # noqa: E402
 
 NAMESPACE = "nyc"
@@ -394,6 +395,7 @@ def run(options, report):
         demo = Demo(report, node.uri, options.warehouse or "lake")
         demo.work()
         healing.heal(report, demo.catalog, node.uri, demo.warehouse, NAMESPACE)
+        stream.flow(report, node, demo.warehouse, NAMESPACE)
         kill_and_restart(demo, node, report)
     except BaseException:
         if options.stop_after and node.process.poll() is None:
