@@ -38,6 +38,10 @@ static inline struct str buf_view(const struct buf *buf)
     return (struct str){buf->data == NULL ? "" : buf->data, buf->size};
 }
 
+/* A buffer that holds an array. */
+#define BUF_ITEMS(buf, type) ((type *)(void *)(buf).data)
+#define BUF_COUNT(buf, type) ((buf).size / sizeof(type))
+
 /* OK, or why the first failing append failed. `what` names the buffer's content in the message. */
 status buf_finish(const struct buf *buf, const char *what, struct diag *diag);
 

@@ -16,9 +16,6 @@
 enum { FILE_BYTES_MAX = 1 << 30, JSON_BYTES_MAX = 16 << 20, NOT_COUNTED = -1 };
 static const size_t SCRATCH_BYTES_MAX = (size_t)4 << 30;
 
-#define BUF_ITEMS(buf, type) ((type *)(void *)(buf).data)
-#define BUF_COUNT(buf, type) ((buf).size / sizeof(type))
-
 static status find_folder(struct snapshot_writer *writer, struct diag *diag)
 {
     const struct json *metadata = writer->base.metadata;

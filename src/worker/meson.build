@@ -9,6 +9,8 @@ worker_lib = static_library('worker',
   'compact/compact_places.c', 'compact/compact_plan.c', 'compact/compact_refuse.c',
   'compact/compact_result.c', 'compact/compact_rewrite.c', 'compact/compact_rules.c',
   'compact/compact_snapshot.c', 'compact/compact_splice.c',
+  'ingest/ingest.c', 'ingest/ingest_columns.c', 'ingest/ingest_commit.c', 'ingest/ingest_replay.c',
+  'ingest/ingest_report.c', 'ingest/ingest_sinks.c', 'ingest/ingest_source.c',
   'ingest/registry.c',
   'ingest/table_rows.c', 'ingest/table_rows_read.c',
   'ingest/key_index.c', 'ingest/upsert.c', 'ingest/upsert_deletes.c', 'ingest/upsert_files.c',
@@ -18,7 +20,7 @@ worker_lib = static_library('worker',
   include_directories: src_inc,
   dependencies: [base_dep, kv_dep, catalog_dep, jobs_dep, env_dep, net_dep, object_dep, lake_dep,
                  parquet_dep, engine_dep, plan_dep, threads_dep,
-                 formats_dep])
+                 formats_dep, kafka_dep, rows_dep])
 worker_dep = declare_dependency(link_with: worker_lib, include_directories: src_inc,
   dependencies: [base_dep, env_dep, net_dep, object_dep, lake_dep, parquet_dep, engine_dep,
-                 plan_dep, formats_dep])
+                 plan_dep, formats_dep, kafka_dep, rows_dep])

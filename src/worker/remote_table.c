@@ -361,9 +361,9 @@ static struct str new_key(struct arena *arena)
     return arena_copy(arena, (struct str){key, sizeof key});
 }
 
-status remote_table_commit(struct remote *remote, const struct remote_table *table, struct str body,
-                           const struct remote_fence *fence, struct arena *arena, struct diag *diag,
-                           struct remote_reply *out)
+status remote_fenced_post(struct remote *remote, struct str path, struct str body,
+                          const struct remote_fence *fence, struct arena *arena, struct diag *diag,
+                          struct remote_reply *out)
 {
     const struct http_header headers[] = {
         {STR("tarn-task"),
@@ -373,12 +373,19 @@ status remote_table_commit(struct remote *remote, const struct remote_table *tab
     /* A header without a value would not be sent, and the commit would have no fence. */
     if (headers[0].value.data == NULL || headers[1].value.data == NULL)
         return FAIL(diag, NOMEM, "could not commit: no memory");
-    struct str path = remote_object_path(remote, arena, &table->name, "tables");
     const struct remote_request request = {.method = "POST",
                                            .path = path,
                                            .body = body,
                                            .headers = headers,
                                            .header_count = COUNTOF(headers)};
     TRY(remote_send(remote, &request, arena, diag, out));
-    return out->http == 200 ? OK : remote_refused(out, "POST", path, diag);
+    return out->http / 100 == 2 ? OK : remote_refused(out, "POST", path, diag);
+}
+
+status remote_table_commit(struct remote *remote, const struct remote_table *table, struct str body,
+                           const struct remote_fence *fence, struct arena *arena, struct diag *diag,
+                           struct remote_reply *out)
+{
+    struct str path = remote_object_path(remote, arena, &table->name, "tables");
+    return remote_fenced_post(remote, path, body, fence, arena, diag, out);
 }

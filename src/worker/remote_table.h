@@ -71,3 +71,7 @@ struct remote_fence {
 status remote_table_commit(struct remote *remote, const struct remote_table *table, struct str body,
                            const struct remote_fence *fence, struct arena *arena, struct diag *diag,
                            struct remote_reply *out);
+/* The same for any route of the Iceberg API that changes something, such as a transaction. */
+status remote_fenced_post(struct remote *remote, struct str path, struct str body,
+                          const struct remote_fence *fence, struct arena *arena, struct diag *diag,
+                          struct remote_reply *out);

@@ -48,8 +48,8 @@ static status write_file(void *context, size_t index, struct diag *diag)
     return store->ops->put_new(store, writing->locations[index], &text.base, diag);
 }
 
-static status write_files(const struct remote_table *table, const struct snapshot_made *made,
-                          uint32_t threads, struct arena *arena, struct diag *diag)
+status remote_snapshot_store(const struct remote_table *table, const struct snapshot_made *made,
+                             uint32_t threads, struct arena *arena, struct diag *diag)
 {
     struct object_store *store = table->store;
     struct str *locations = ARENA_ARRAY(arena, struct str, made->file_count);
@@ -107,7 +107,7 @@ status remote_snapshot_commit(struct worker_task *task, const struct remote_tabl
     struct remote_reply reply = {.http = 0};
     struct str body;
     TRY(snapshot_commit_body(base, made->json, STR("main"), arena, diag, &body));
-    TRY(write_files(table, made, task->requests, arena, diag));
+    TRY(remote_snapshot_store(table, made, task->requests, arena, diag));
     status result = send_commit(task, table, body, is_last, arena, diag, &reply);
     if (result.code == STATUS_COMMIT_FAILED && reply.is_repeated)
         result = look_for_snapshot(task, table, base->snapshot_id, arena, diag);

@@ -19,6 +19,9 @@ struct remote_reader remote_reader(const struct remote_table *table);
 struct snapshot_base remote_snapshot_base(struct env *env, const struct remote_table *table);
 /* Removes a file that no snapshot names. If that fails, the file is left as an orphan. */
 void remote_forget_file(const struct remote_table *table, struct str path, struct arena *arena);
+/* Writes the snapshot's files, and makes them durable. */
+status remote_snapshot_store(const struct remote_table *table, const struct snapshot_made *made,
+                             uint32_t threads, struct arena *arena, struct diag *diag);
 /*
  * Writes the snapshot's files, then commits the snapshot to the branch main. COMMIT_FAILED: another
  * writer committed first; the manifest list was removed, the manifests still exist. Other failures

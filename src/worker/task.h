@@ -93,3 +93,5 @@ status worker_expire_rows(struct worker_task *task, struct diag *diag);
 status worker_move_storage_class(struct worker_task *task, struct diag *diag);
 /* statistics.c: distinct values of columns, and statistics of each partition. */
 status worker_compute_statistics(struct worker_task *task, struct diag *diag);
+/* ingest/ingest.c: a part of a pipeline; it ends only when it is taken away. */
+status worker_ingest(struct worker_task *task, struct diag *diag);

@@ -146,6 +146,8 @@ static status work(struct worker_task *task, struct diag *diag)
 {
     const struct task_kind *kind = task_kind_find(task->kind);
     const char *program = program_for(&task->worker->options, task->kind);
+    if (str_is(task->kind, "ingest") && program == NULL)
+        return worker_ingest(task, diag);
     if (kind != NULL && json_get(task->input, "table") == NULL)
         return worker_make_task_per_table(task, diag);
     if (program != NULL)

@@ -1,0 +1,300 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * ingest.c - the kind `ingest`: reads some partitions of a pipeline, and commits their rows when
+ * they are due. It ends only when the task is taken away, or by a failure.
+ */
+#include "worker/ingest/ingest_internal.h"
+#include "worker/ingest/registry.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+enum {
+    READ_WAIT_MS = 50,
+    FIRST_COMMIT_MS = 500, /* a task that takes over from a lost worker does not add to the gap */
+    COMMIT_MS_LEAST = 400, /* of the freshness, kept for the commit itself */
+    SURVEY_MS_LEAST = 1000,
+    SURVEY_MS_MOST = 5000,
+    WEIGH_BYTES = 256 << 10,
+    QUEUE_BYTES = 8 << 20,
+    STEP_BYTES = 256 << 20,
+    SCRAP_KEEP_BYTES = 1 << 20
+};
+
+/* What the loop of one task keeps beside `struct ingest`. */
+struct loop {
+    struct ingest *ingest;
+    struct diag *diag;
+    status result;      /* of the messages that are being visited */
+    uint64_t unweighed; /* bytes */
+    uint64_t idle_ms;   /* no uncommitted message has arrived before this time */
+    uint64_t commit_ms; /* how long the last commit took */
+    uint64_t survey_ms; /* when the next survey is due */
+};
+
+static uint64_t now_ms(const struct ingest *ingest)
+{
+    return ingest->task->env->ops->monotonic_ns(ingest->task->env) / 1000000;
+}
+
+status ingest__start_over(struct ingest *ingest, const char *why, struct diag *diag)
+{
+    ingest->starts_over = true;
+    diag_reset(diag);
+    return FAIL(diag, COMMIT_FAILED, "%s", why);
+}
+
+/* --- messages --- */
+
+static status take_message(struct loop *loop, struct ingest_partition *partition,
+                           const struct kafka_message *from)
+{
+    struct ingest *ingest = loop->ingest;
+    struct ingest_mark mark = ingest__mark_of(from);
+    if (from->offset < partition->position) { /* the anchor, or one that was not there before */
+        if (mark.offset != partition->anchor.offset || mark.hash != partition->anchor.hash)
+            ingest->changed = partition;
+        return OK;
+    }
+    const struct ingest_message message = {.topic = partition->topic->name,
+                                           .partition = partition->number,
+                                           .offset = from->offset,
+                                           .time_ms = from->time_ms,
+                                           .key = from->key,
+                                           .value = from->value,
+                                           .source = partition->topic,
+                                           .live = from};
+    TRY(ingest__take(ingest, &message, loop->diag));
+    arena_rewind(&ingest->scrap, SCRAP_KEEP_BYTES);
+    if (partition->anchor.offset < 0)
+        partition->anchor = mark;
+    partition->last = mark;
+    partition->last_ms = from->time_ms;
+    partition->position = from->offset + 1;
+    partition->bytes += from->key.size + from->value.size;
+    ingest->counts.messages++;
+    if (from->time_ms > 0 &&
+        (ingest->counts.oldest_ms == 0 || from->time_ms < ingest->counts.oldest_ms))
+        ingest->counts.oldest_ms = from->time_ms;
+    loop->unweighed += from->key.size + from->value.size + 64;
+    if (loop->unweighed >= WEIGH_BYTES) {
+        loop->unweighed = 0;
+        ingest__weigh(ingest);
+    }
+    return OK;
+}
+
+static bool visit(void *context, const struct kafka_message *message)
+{
+    struct loop *loop = context;
+    struct ingest *ingest = loop->ingest;
+    struct ingest_partition *partition = message->tag;
+    switch (message->event) {
+    case KAFKA_MESSAGE: loop->result = take_message(loop, partition, message); break;
+    case KAFKA_AT_END: /* offsets without messages: those of transactions */
+        partition->position = i64_max(partition->position, message->offset);
+        break;
+    case KAFKA_OUT_OF_RANGE: ingest->is_out_of_range = true; break;
+    case KAFKA_BROKEN:
+        loop->result = FAIL(loop->diag, UNAVAILABLE, "could not read the topic %s: %.*s",
+                            partition == NULL ? "" : partition->topic->name.data,
+                            STR_ARG(str_cut(message->value, 300)));
+        break;
+    }
+    return is_ok(loop->result) && !ingest->is_full && !ingest->is_out_of_range &&
+           ingest->changed == NULL;
+}
+
+/* --- when to do what --- */
+
+static bool has_moved(const struct ingest *ingest)
+{
+    struct ingest_iter iter = {0};
+    const struct ingest_partition *partition;
+    if (ingest->counts.messages > 0)
+        return true;
+    while ((partition = ingest__next(ingest, &iter)) != NULL)
+        if (partition->is_started && partition->position > partition->committed)
+            return true;
+    return false;
+}
+
+static bool is_commit_due(const struct loop *loop)
+{
+    const struct ingest *ingest = loop->ingest;
+    uint64_t promised = ingest->definition.freshness_ms;
+    uint64_t margin = u64_max(promised / 10, COMMIT_MS_LEAST + 2 * loop->commit_ms);
+    uint64_t wait = promised - u64_min(margin, promised * 3 / 4);
+    if (ingest->commit_count == 0)
+        wait = u64_min(wait, FIRST_COMMIT_MS);
+    return ingest->is_full || ingest->is_out_of_range || now_ms(ingest) >= loop->idle_ms + wait;
+}
+
+/* A broker that does not answer is a problem to report. What was read stays in memory. */
+static status tolerate(struct loop *loop, status result)
+{
+    struct ingest *ingest = loop->ingest;
+    if (result.code != STATUS_UNAVAILABLE)
+        return result;
+    (void)snprintf(ingest->problem, sizeof(ingest->problem), "%s",
+                   diag_message(loop->diag, result.code));
+    diag_reset(loop->diag);
+    return OK;
+}
+
+static status survey(struct loop *loop)
+{
+    struct ingest *ingest = loop->ingest;
+    uint64_t pace =
+        u64_min(u64_max(ingest->definition.freshness_ms / 2, SURVEY_MS_LEAST), SURVEY_MS_MOST);
+    char before[INGEST_PROBLEM_MAX];
+    memcpy(before, ingest->problem, sizeof(before));
+    status surveyed = ingest__survey(ingest, loop->diag);
+    TRY(tolerate(loop, surveyed));
+    if (strcmp(before, ingest->problem) != 0 && ingest->problem[0] != '\0') {
+        worker_task_log(ingest->task, LOG_WARN, "%s", ingest->problem);
+        LOG(ingest->task->log, WARN, "pipeline.stalled", "a pipeline cannot read",
+            TEXT("pipeline", ingest->definition.name), CSTR("why", ingest->problem));
+    }
+    TRY(ingest__report(ingest, is_ok(surveyed), loop->diag));
+    if (is_ok(surveyed))
+        TRY(ingest__follow(ingest, loop->diag));
+    loop->survey_ms = now_ms(ingest) + (ingest->problem[0] == '\0' ? pace : SURVEY_MS_LEAST);
+    return OK;
+}
+
+static status commit(struct loop *loop)
+{
+    struct ingest *ingest = loop->ingest;
+    status checked = ingest__check_topics(ingest, loop->diag);
+    while (checked.code == STATUS_UNAVAILABLE) {
+        diag_reset(loop->diag);
+        TRY(worker_task_check(ingest->task, loop->diag));
+        TRY(survey(loop));
+        checked = ingest__check_topics(ingest, loop->diag);
+    }
+    TRY(checked);
+    if (ingest->changed != NULL)
+        return OK;
+    uint64_t began_ms = now_ms(ingest);
+    TRY(ingest__commit(ingest, loop->diag));
+    ingest__advance(ingest);
+    loop->idle_ms = began_ms;
+    loop->commit_ms = now_ms(ingest) - began_ms;
+    /* The commit may have given partitions to other tasks. */
+    TRY(ingest__report(ingest, false, loop->diag));
+    return ingest__follow(ingest, loop->diag);
+}
+
+static status turn(struct loop *loop)
+{
+    struct ingest *ingest = loop->ingest;
+    TRY(worker_task_check(ingest->task, loop->diag));
+    if (now_ms(ingest) >= loop->survey_ms)
+        TRY(survey(loop));
+    uint64_t began_ms = now_ms(ingest);
+    if (!has_moved(ingest) && (ingest->commit_count == 0 || began_ms > loop->idle_ms))
+        loop->idle_ms = began_ms - (ingest->commit_count == 0 ? 0 : loop->commit_ms);
+    (void)kafka_read(ingest->kafka, READ_WAIT_MS, visit, loop);
+    TRY(loop->result);
+    bool is_due = ingest->replay_wanted != 0 || is_commit_due(loop);
+    if (ingest->changed == NULL && is_due && has_moved(ingest))
+        TRY(commit(loop));
+    if (ingest->changed != NULL) {
+        TRY(ingest__report(ingest, false, loop->diag));
+        return FAIL(loop->diag, FENCED, "the topic %s is not the one that was read before",
+                    ingest->changed->topic->name.data);
+    }
+    /* The first report after it shows the catalog where the partition begins and ends. */
+    if (ingest->is_out_of_range)
+        return ingest__start_over(ingest, "a partition does not have the next offset", loop->diag);
+    if (ingest->replay_wanted != 0 && !has_moved(ingest))
+        TRY(ingest__replay(ingest, loop->diag));
+    return OK;
+}
+
+/* --- the task --- */
+
+static status connect_source(struct ingest *ingest, struct diag *diag)
+{
+    const struct pipeline_definition *d = &ingest->definition;
+    const struct kafka_options options = {
+        .brokers = d->brokers,
+        .group = arena_printf(ingest->arena, "tarn.%.*s.%.*s", STR_ARG(ingest->warehouse),
+                              STR_ARG(d->name)),
+        .has_tls = d->security == PIPELINE_TLS || d->security == PIPELINE_SASL_TLS,
+        .ca_certificate = d->ca_certificate,
+        .client_certificate = d->client_certificate,
+        .client_key = d->client_key,
+        .sasl_mechanism = d->sasl_mechanism,
+        .sasl_user = d->sasl_user,
+        .sasl_password = d->sasl_password,
+        .queue_bytes = QUEUE_BYTES};
+    if (d->registry.size > 0)
+        TRY(registry_open(d, diag, &ingest->registry));
+    TRY(format_create(d, ingest->registry, diag, &ingest->decoder));
+    return kafka_open(&options, diag, &ingest->kafka);
+}
+
+static status run(struct ingest *ingest, struct diag *diag)
+{
+    struct loop loop = {.ingest = ingest, .diag = diag};
+    TRY(ingest__introduce(ingest, diag));
+    TRY(connect_source(ingest, diag));
+    worker_task_progress(ingest->task, "reads", 0, 0, "commits");
+    for (;;)
+        TRY(turn(&loop));
+}
+
+/* Tells the catalog why the pipeline stands still. */
+static void complain(struct ingest *ingest, status failure, const struct diag *diag)
+{
+    struct diag ignored = {.count = 0};
+    if (ingest->starts_over || failure.code == STATUS_FENCED || failure.code == STATUS_CANCELLED ||
+        ingest->path.size == 0)
+        return;
+    (void)snprintf(ingest->problem, sizeof(ingest->problem), "%s",
+                   diag_message(diag, failure.code));
+    (void)is_ok(ingest__report(ingest, false, &ignored));
+}
+
+static status run_once(struct worker_task *task, struct diag *diag, bool *out_starts_over)
+{
+    struct arena arena;
+    struct ingest ingest = {.task = task, .arena = &arena};
+    struct remote remote = *task->remote;
+    arena_init(&arena, allocator_heap(), STEP_BYTES);
+    arena_init(&ingest.step, allocator_heap(), u64_max(task->memory_bytes, STEP_BYTES));
+    arena_init(&ingest.scrap, allocator_heap(), task->memory_bytes);
+    buf_init(&ingest.topics, &arena, SIZE_MAX);
+    status result = run(&ingest, diag);
+    complain(&ingest, result, diag);
+    ingest__clear_sinks(&ingest, true);
+    kafka_close(ingest.kafka);
+    format_destroy(ingest.decoder);
+    registry_close(ingest.registry);
+    arena_deinit(&ingest.scrap);
+    arena_deinit(&ingest.step);
+    arena_deinit(&arena);
+    *task->remote = remote; /* its texts were in the arena */
+    *out_starts_over = ingest.starts_over;
+    return result;
+}
+
+status worker_ingest(struct worker_task *task, struct diag *diag)
+{
+    enum { AGAIN_MAX = 20, CALM_MS = 60000 };
+    uint64_t calm_ns = 0;
+    for (int again = 0;; again++) {
+        bool starts_over = false;
+        status result = run_once(task, diag, &starts_over);
+        uint64_t now_ns = task->env->ops->monotonic_ns(task->env);
+        again = now_ns >= calm_ns ? 0 : again;
+        calm_ns = now_ns + (uint64_t)CALM_MS * 1000000;
+        if (!starts_over || again == AGAIN_MAX)
+            return result;
+        worker_task_log(task, LOG_INFO, "reads again from the committed offsets: %s",
+                        diag_message(diag, result.code));
+        diag_reset(diag);
+    }
+}

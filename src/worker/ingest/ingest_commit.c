@@ -1,0 +1,448 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * ingest_commit.c - commits the rows of all tables and the offsets in one transaction.
+ *
+ * C1  Data files are written once. When another writer was first, only the snapshots are made
+ *     again.
+ * C2  Files are durable before the commit names them, and are removed only when it is certain that
+ *     no commit does.
+ * C3  New columns have ids from the schema that the rows began with. If somebody has changed the
+ *     schema in another way meanwhile, the rows are read again.
+ */
+#include "lake/replace.h"
+#include "net/http/http_client.h"
+#include "worker/ingest/ingest_internal.h"
+#include "worker/parallel.h"
+
+#include <inttypes.h>
+
+enum { ATTEMPTS_MAX = 200, PAUSE_MS_MAX = 50, SUMMARY_PARTITIONS_MAX = 64 };
+
+/* One table in one attempt. */
+struct change {
+    struct ingest_sink *sink;
+    struct remote_table head;
+    struct str schema; /* to be added; empty: none */
+    struct snapshot_base base;
+    struct snapshot_made made;
+};
+struct attempt {
+    struct ingest *ingest;
+    struct arena *arena;
+    struct diag *diag;
+    struct change *changes;
+    size_t count;
+    struct snapshot_property properties[2];
+    size_t property_count;
+};
+
+static bool removes_files(const struct ingest *ingest, const struct ingest_sink *sink)
+{
+    return sink->is_rejected && ingest->replay.file_count > 0;
+}
+
+/* --- data files --- */
+
+struct pieces {
+    struct object_source base;
+    const struct rows_file *file;
+    size_t piece, at;
+};
+
+static status fill(struct object_source *self, char *out, size_t capacity, struct diag *diag,
+                   size_t *out_size, bool *out_end)
+{
+    struct pieces *pieces = CONTAINER_OF(self, struct pieces, base);
+    (void)diag;
+    for (*out_size = 0; *out_size < capacity && pieces->piece < pieces->file->piece_count;) {
+        struct str piece = pieces->file->pieces[pieces->piece];
+        size_t size = u64_min(capacity - *out_size, piece.size - pieces->at);
+        if (size > 0)
+            memcpy(out + *out_size, piece.data + pieces->at, size);
+        *out_size += size;
+        pieces->at = pieces->at + size == piece.size ? 0 : pieces->at + size;
+        pieces->piece += pieces->at == 0 ? 1 : 0;
+    }
+    *out_end = pieces->piece == pieces->file->piece_count;
+    return OK;
+}
+
+struct storing {
+    const struct ingest_sink *sink;
+    const struct str *locations;
+};
+
+static status store_file(void *context, size_t index, struct diag *diag)
+{
+    const struct storing *storing = context;
+    struct object_store *store = storing->sink->table.store;
+    struct pieces pieces = {.base.fill = fill, .file = &storing->sink->made.files[index]};
+    return store->ops->put_new(store, storing->locations[index], &pieces.base, diag);
+}
+
+static status store_rows(struct ingest *ingest, struct ingest_sink *sink, struct diag *diag)
+{
+    struct env *env = ingest->task->env;
+    struct object_store *store = sink->table.store;
+    struct uuid uuid;
+    env->ops->random(env, &uuid, sizeof(uuid));
+    TRY(rows_finish(sink->batch, uuid, diag, &sink->made));
+    size_t count = sink->made.file_count;
+    struct str *locations = ARENA_ARRAY(&sink->arena, struct str, count + 1);
+    struct storing storing = {sink, locations};
+    if (locations == NULL)
+        return ingest__no_memory(diag);
+    for (size_t i = 0; i < count; i++)
+        TRY(remote_table_file(&sink->table, &sink->arena, sink->made.files[i].entry.path, diag,
+                              &locations[i]));
+    TRY(parallel_run(ingest->task->requests, count, store_file, &storing, diag));
+    return count == 0 ? OK : store->ops->sync(store, locations, count, diag);
+}
+
+/* C2 */
+static void forget_rows(struct ingest *ingest)
+{
+    for (size_t s = 0; s < ingest->sink_count; s++) {
+        struct ingest_sink *sink = ingest->sinks[s];
+        for (size_t i = 0; i < sink->made.file_count; i++)
+            remote_forget_file(&sink->table, sink->made.files[i].entry.path, &sink->arena);
+    }
+}
+
+/* --- the schema --- */
+
+static const struct json *current_schema(const struct json *metadata)
+{
+    struct json_iter iter = json_iter(json_get(metadata, "schemas"));
+    const struct json *schema;
+    while (json_next(&iter, NULL, &schema))
+        if (json_equal(json_get(schema, "schema-id"), json_get(metadata, "current-schema-id")))
+            return schema;
+    return NULL;
+}
+
+static bool has_same(const struct json *a, const struct json *b, const char *member)
+{
+    return json_equal(json_get(a, member), json_get(b, member));
+}
+
+/* The table's metadata as it will be with the new schema: manifests and snapshot name that. */
+static status assume_schema(struct attempt *a, struct change *change, const struct json *schema)
+{
+    static const char *const replaced[] = {"schemas", "current-schema-id", NULL};
+    const struct json_limits limits = json_limits_document();
+    struct json_iter old = json_iter(json_get(change->head.metadata, "schemas"));
+    const struct json *item;
+    struct json_writer w;
+    struct buf text;
+    buf_init(&text, a->arena, SIZE_MAX);
+    json_writer_init(&w, &text);
+    jw_object(&w);
+    (void)jw_members(&w, change->head.metadata, replaced);
+    jw_key(&w, "current-schema-id");
+    jw_value(&w, json_get(schema, "schema-id"));
+    jw_key(&w, "schemas");
+    jw_array(&w);
+    while (json_next(&old, NULL, &item))
+        jw_value(&w, item);
+    jw_value(&w, schema);
+    jw_end(&w);
+    jw_end(&w);
+    TRY(buf_finish(&text, "a table's metadata", a->diag));
+    return json_parse(a->arena, buf_view(&text), &limits, a->diag, &change->head.metadata);
+}
+
+/* C3 */
+static status settle_schema(struct attempt *a, struct change *change)
+{
+    const struct json_limits limits = json_limits_document();
+    const struct json *before = change->sink->table.metadata, *now = change->head.metadata;
+    const struct json *schema;
+    if (change->sink->batch == NULL)
+        return OK;
+    if (!has_same(before, now, "table-uuid"))
+        return ingest__start_over(a->ingest, "a table was replaced by another one", a->diag);
+    if (change->sink->made.schema.size == 0)
+        return OK;
+    TRY(json_parse(a->arena, change->sink->made.schema, &limits, a->diag, &schema));
+    if (has_same(schema, current_schema(now), "fields"))
+        return OK;
+    if (!has_same(before, now, "current-schema-id") || !has_same(before, now, "last-column-id") ||
+        json_size(json_get(before, "schemas")) != json_size(json_get(now, "schemas")))
+        return ingest__start_over(a->ingest, "a table's schema was changed meanwhile", a->diag);
+    change->schema = change->sink->made.schema;
+    return assume_schema(a, change, schema);
+}
+
+/* --- snapshots --- */
+
+static struct data_entry entry_of(const struct change *change, size_t file)
+{
+    return (struct data_entry){.file = change->sink->made.files[file].entry,
+                               .status_of = MANIFEST_ADDED,
+                               .snapshot_id = change->base.snapshot_id,
+                               .sequence_number = DATA_INHERITS,
+                               .file_sequence_number = DATA_INHERITS};
+}
+
+static status add_files(const struct change *change, struct snapshot_writer *writer,
+                        struct diag *diag)
+{
+    const struct rows_made *made = &change->sink->made;
+    struct manifest_writer *manifest;
+    if (made->file_count == 0)
+        return OK;
+    TRY(snapshot_writer_begin(writer, made->files[0].entry.spec_id, MANIFEST_DATA, diag,
+                              &manifest));
+    for (size_t i = 0; i < made->file_count; i++) {
+        const struct data_entry entry = entry_of(change, i);
+        TRY(manifest_writer_add(manifest, &entry, diag));
+        snapshot_writer_count(writer, &entry.file, true);
+    }
+    return snapshot_writer_end(writer, manifest, diag);
+}
+
+static status keep_parent(struct attempt *a, const struct change *change,
+                          struct snapshot_writer *writer)
+{
+    struct remote_reader reader = remote_reader(&change->head);
+    struct manifest_file *lines;
+    size_t count;
+    TRY(snapshot_read_lines(&reader.base, change->base.parent, a->arena, a->diag, &lines, &count));
+    for (size_t i = 0; i < count; i++)
+        if (lines[i].added_files > 0 || lines[i].existing_files > 0)
+            TRY(snapshot_writer_keep(writer, &lines[i], a->diag));
+    return OK;
+}
+
+static status make_append(struct attempt *a, struct change *change)
+{
+    const struct ingest_sink *sink = change->sink;
+    struct snapshot_writer writer;
+    uint64_t deleted = 0;
+    TRY(snapshot_writer_init(&writer, &change->base, a->arena, a->diag));
+    TRY(add_files(change, &writer, a->diag));
+    if (sink->upsert != NULL)
+        TRY(upsert_prepare(sink->upsert, &change->head, &sink->made, &writer, a->diag, &deleted));
+    else
+        TRY(keep_parent(a, change, &writer));
+    const char *operation = deleted == 0            ? "append"
+                            : sink->made.file_count ? "overwrite"
+                                                    : "delete";
+    return snapshot_writer_finish(&writer, operation, a->properties, a->property_count, a->diag,
+                                  &change->made);
+}
+
+/* The rejected table in a replay. */
+static status make_replacement(struct attempt *a, struct change *change)
+{
+    size_t count = change->sink->made.file_count;
+    struct remote_reader reader = remote_reader(&change->head);
+    struct data_entry *added = ARENA_ARRAY(a->arena, struct data_entry, count + 1);
+    const struct replace request = {.base = change->base,
+                                    .operation = count > 0 ? "overwrite" : "delete",
+                                    .removed = a->ingest->replay.files,
+                                    .removed_count = a->ingest->replay.file_count,
+                                    .added = added,
+                                    .added_count = count,
+                                    .properties = a->properties,
+                                    .property_count = a->property_count};
+    struct replaced replaced;
+    if (added == NULL)
+        return ingest__no_memory(a->diag);
+    for (size_t i = 0; i < count; i++)
+        added[i] = entry_of(change, i);
+    TRY(replace_files(&request, &reader.base, a->arena, a->diag, &replaced));
+    if (replaced.gone_count > 0)
+        return ingest__start_over(a->ingest, "the rejected table was rewritten meanwhile", a->diag);
+    change->made = replaced.made;
+    return OK;
+}
+
+static status prepare(struct attempt *a, struct change *change)
+{
+    struct ingest *ingest = a->ingest;
+    status loaded = ingest__load(ingest, change->sink, a->arena, a->diag, &change->head);
+    if (loaded.code == STATUS_NO_SUCH_TABLE)
+        return ingest__start_over(ingest, "a table was dropped", a->diag);
+    TRY(loaded);
+    TRY(settle_schema(a, change));
+    change->base = remote_snapshot_base(ingest->task->env, &change->head);
+    TRY(removes_files(ingest, change->sink) ? make_replacement(a, change) : make_append(a, change));
+    return remote_snapshot_store(&change->head, &change->made, ingest->task->requests, a->arena,
+                                 a->diag);
+}
+
+/* For people and other programs; tarn reads its offsets from the pipeline's rows. */
+static void describe(struct attempt *a)
+{
+    struct ingest_iter iter = {0};
+    const struct ingest_partition *p;
+    size_t count = 0;
+    struct buf text;
+    buf_init(&text, a->arena, SIZE_MAX);
+    while ((p = ingest__next(a->ingest, &iter)) != NULL)
+        if (p->is_started && p->position > p->committed && count++ < SUMMARY_PARTITIONS_MAX)
+            buf_printf(&text, "%s%s:%d=%" PRId64 "-%" PRId64, count > 1 ? "," : "",
+                       p->topic->name.data, p->number, p->committed, p->position);
+    a->properties[a->property_count++] =
+        (struct snapshot_property){STR("tarn.pipeline"), a->ingest->definition.name};
+    if (count > 0 && count <= SUMMARY_PARTITIONS_MAX && text.failed == STATUS_OK)
+        a->properties[a->property_count++] =
+            (struct snapshot_property){STR("tarn.offsets"), buf_view(&text)};
+}
+
+/* --- the transaction --- */
+
+static void write_items(struct json_writer *w, const struct json *array)
+{
+    const struct json *item;
+    for (struct json_iter iter = json_iter(array); json_next(&iter, NULL, &item);)
+        jw_value(w, item);
+}
+
+static void require(struct json_writer *w, const char *type, const char *key,
+                    const struct json *value)
+{
+    jw_object(w);
+    jw_key(w, "type");
+    jw_cstr(w, type);
+    jw_key(w, key);
+    jw_value(w, value);
+    jw_end(w);
+}
+
+static status write_change(struct attempt *a, const struct change *change, struct json_writer *w)
+{
+    const struct json_limits limits = json_limits_document();
+    const struct json *before = change->sink->table.metadata, *plain;
+    struct str text;
+    TRY(snapshot_commit_body(&change->base, change->made.json, STR("main"), a->arena, a->diag,
+                             &text));
+    TRY(json_parse(a->arena, text, &limits, a->diag, &plain));
+    jw_object(w);
+    jw_key(w, "identifier");
+    jw_object(w);
+    jw_key(w, "namespace");
+    jw_value(w, a->ingest->definition.namespace);
+    jw_key(w, "name");
+    jw_str(w, change->sink->name);
+    jw_end(w);
+    jw_key(w, "requirements");
+    jw_array(w);
+    write_items(w, json_get(plain, "requirements"));
+    if (change->schema.size > 0) {
+        require(w, "assert-current-schema-id", "current-schema-id",
+                json_get(before, "current-schema-id"));
+        require(w, "assert-last-assigned-field-id", "last-assigned-field-id",
+                json_get(before, "last-column-id"));
+    }
+    jw_end(w);
+    jw_key(w, "updates");
+    jw_array(w);
+    if (change->schema.size > 0) {
+        jw_object(w);
+        jw_key(w, "action");
+        jw_cstr(w, "add-schema");
+        jw_key(w, "schema");
+        jw_raw(w, change->schema);
+        jw_end(w);
+        jw_raw(w, STR("{\"action\":\"set-current-schema\",\"schema-id\":-1}"));
+    }
+    write_items(w, json_get(plain, "updates"));
+    jw_end(w);
+    jw_end(w);
+    return OK;
+}
+
+/* `out_may_be_made`: the catalog may have made the commit although this fails. */
+static status try_once(struct attempt *a, bool *out_may_be_made)
+{
+    struct ingest *ingest = a->ingest;
+    struct remote_reply reply = {.http = 0};
+    struct json_writer w;
+    struct buf body;
+    describe(a);
+    buf_init(&body, a->arena, SIZE_MAX);
+    json_writer_init(&w, &body);
+    jw_object(&w);
+    jw_key(&w, "table-changes");
+    jw_array(&w);
+    for (size_t i = 0; i < ingest->sink_count; i++) {
+        if (ingest->sinks[i]->changes == 0 && !removes_files(ingest, ingest->sinks[i]))
+            continue;
+        struct change *change = &a->changes[a->count++];
+        change->sink = ingest->sinks[i];
+        TRY(prepare(a, change));
+        TRY(write_change(a, change, &w));
+    }
+    jw_end(&w);
+    jw_key(&w, "pipeline");
+    ingest__write_offsets(ingest, &w);
+    jw_end(&w);
+    TRY(buf_finish(&body, "a commit", a->diag));
+    status result =
+        remote_fenced_post(ingest->task->remote, STR("/transactions/commit"), buf_view(&body),
+                           &ingest->task->fence, a->arena, a->diag, &reply);
+    *out_may_be_made = reply.http / 100 != 4 || reply.is_repeated;
+    return result;
+}
+
+static status attempt(struct ingest *ingest, struct diag *diag, bool *out_may_be_made)
+{
+    arena_reset(&ingest->step);
+    struct attempt a = {ingest, &ingest->step, diag,
+                        ARENA_ARRAY(&ingest->step, struct change, ingest->sink_count + 1)};
+    status result = a.changes == NULL ? ingest__no_memory(diag) : try_once(&a, out_may_be_made);
+    for (size_t i = 0; i < a.count; i++) {
+        struct change *change = &a.changes[i];
+        for (size_t f = 0; !is_ok(result) && !*out_may_be_made && f < change->made.file_count; f++)
+            remote_forget_file(&change->head, change->made.files[f].location, a.arena);
+        remote_table_close(&change->head);
+    }
+    return result;
+}
+
+static status commit_files(struct ingest *ingest, struct diag *diag, bool *out_may_be_made)
+{
+    struct env *env = ingest->task->env;
+    for (size_t i = 0; i < ingest->sink_count; i++)
+        if (ingest->sinks[i]->changes > 0)
+            TRY(store_rows(ingest, ingest->sinks[i], diag));
+    for (int tries = 1;; tries++) {
+        uint32_t chance = 0;
+        TRY(worker_task_check(ingest->task, diag));
+        status result = attempt(ingest, diag, out_may_be_made);
+        bool has_lost_race = result.code == STATUS_COMMIT_FAILED && !ingest->starts_over;
+        /* The catalog's offsets tell whether an earlier sending was carried out. */
+        if (has_lost_race && *out_may_be_made)
+            return ingest__start_over(ingest, "a commit was sent twice and refused", diag);
+        if (!has_lost_race || tries == ATTEMPTS_MAX)
+            return result;
+        diag_reset(diag);
+        env->ops->random(env, &chance, sizeof(chance));
+        http_client_pause(chance % PAUSE_MS_MAX);
+    }
+}
+
+status ingest__commit(struct ingest *ingest, struct diag *diag)
+{
+    bool may_be_made = false;
+    TRY(ingest__make_tables(ingest, diag));
+    status result = commit_files(ingest, diag, &may_be_made);
+    if (!is_ok(result) && !may_be_made)
+        forget_rows(ingest);
+    TRY(result);
+    for (size_t i = 0; i < ingest->sink_count; i++)
+        if (ingest->sinks[i]->upsert != NULL && ingest->sinks[i]->changes > 0)
+            TRY(upsert_committed(ingest->sinks[i]->upsert, &ingest->sinks[i]->made, diag));
+    if (ingest->counts.rejected > 0)
+        worker_task_log(ingest->task, LOG_WARN, "rejected %" PRIu64 " messages: see the table %.*s",
+                        ingest->counts.rejected, STR_ARG(ingest->definition.rejected_table));
+    ingest__clear_sinks(ingest, false);
+    ingest->counts = (struct ingest_counts){.messages = 0};
+    ingest->replay = (struct ingest_replay){.files = NULL};
+    ingest->is_healthy = true;
+    worker_task_progress(ingest->task, "reads", ++ingest->commit_count, 0, "commits");
+    return OK;
+}
