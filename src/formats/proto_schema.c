@@ -19,7 +19,7 @@
 enum { NUMBER_MAX = (1 << 29) - 1 };
 
 /* Registries and serializers know these files, so schemas import them without a reference. */
-static const char *const known_files[] = {
+static const char known_protobuf[] =
     "syntax = 'proto3'; package google.protobuf;"
     "message Timestamp { int64 seconds = 1; int32 nanos = 2; }"
     "message Duration { int64 seconds = 1; int32 nanos = 2; }"
@@ -34,16 +34,17 @@ static const char *const known_files[] = {
     "  string string_value = 3; bool bool_value = 4; Struct struct_value = 5;"
     "  ListValue list_value = 6; } }"
     "message Any { string type_url = 1; bytes value = 2; } message Empty {}"
-    "message FieldMask { repeated string paths = 1; }",
-
+    "message FieldMask { repeated string paths = 1; }";
+static const char known_google[] =
     "syntax = 'proto3'; package google.type;"
     "message Date { int32 year = 1; int32 month = 2; int32 day = 3; }"
     "message TimeOfDay { int32 hours = 1; int32 minutes = 2; int32 seconds = 3; int32 nanos = 4; }"
     "message Money { string currency_code = 1; int64 units = 2; int32 nanos = 3; }"
-    "message LatLng { double latitude = 1; double longitude = 2; }",
-
+    "message LatLng { double latitude = 1; double longitude = 2; }";
+static const char known_confluent[] =
     "syntax = 'proto3'; package confluent.type;"
-    "message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }"};
+    "message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }";
+static const char *const known_files[] = {known_protobuf, known_google, known_confluent};
 
 static const struct {
     const char *name;
