@@ -179,6 +179,7 @@ def lake(group: Any, broker: Broker | None = None, workers: int = 1,
          flags: tuple[str, ...] = ("--maintenance", "off")) -> Iterator[Lake]:
     """One node, and workers of the queue `streams`."""
     node = group.node("n1")
+    node.drop("--node-name")
     node.drop("--peer-listen")
     node.extra = ["--worker", "off", *flags]
     node.start()
