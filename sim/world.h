@@ -40,6 +40,7 @@ struct world_access;
 struct world_catalog;
 struct world_coord;
 struct world_jobs;
+struct world_streams;
 
 /* A record of the log, without its bytes. */
 struct world_record {
@@ -117,7 +118,8 @@ enum world_kind {
     WORLD_JOBS_REGISTER, /* from here on: what workers ask */
     WORLD_JOBS_BEAT,
     WORLD_JOBS_CLAIM,
-    WORLD_JOBS_SPEAK
+    WORLD_JOBS_SPEAK,
+    WORLD_STREAMS /* world_streams.c */
 };
 enum { WORLD_ANSWER_MAX = 6 };
 /* A client's operation, or the leader's part of a forwarded one. */
@@ -225,6 +227,7 @@ struct world {
     uint64_t acked_writes;
     struct world_catalog *catalog; /* NULL: nobody uses it */
     struct world_jobs *jobs;       /* NULL: there are no workers */
+    struct world_streams *streams; /* NULL: there is no pipeline */
     struct world_access *access;   /* NULL: there are no users */
     struct world_coord *coord;     /* NULL: nobody uses etcd's keys */
     uint64_t next_index;           /* of the log, to be judged */
@@ -273,7 +276,7 @@ void world_check_bounds(struct world *world, struct world_node *node);
 
 /* world_client.c */
 void world_client_turn(struct world *world);
-/* A change that world_jobs.c carries out. */
+/* A change that world_jobs.c or world_streams.c carries out. */
 void world_ask(struct world *world, struct world_node *node, enum world_kind kind, uint64_t key,
                uint64_t value, uint64_t expected);
 void world_forwarded(struct world *world, struct world_node *node,

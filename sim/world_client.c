@@ -12,6 +12,7 @@
 #include "sim/world_catalog.h"
 #include "sim/world_coord.h"
 #include "sim/world_jobs.h"
+#include "sim/world_streams.h"
 
 #include <inttypes.h>
 
@@ -59,6 +60,8 @@ static status apply(struct command *command, struct command_context *context)
     struct str value = STR("");
     bool found;
     operation->mismatch = false;
+    if (operation->kind == WORLD_STREAMS)
+        return world_streams_apply(command, context);
     if (operation->kind > WORLD_APPEND)
         return world_jobs_apply(operation, &context->jobs);
     if (operation->kind == WORLD_APPEND)
@@ -122,7 +125,9 @@ static void settle(struct world_operation *operation, status result)
     if (outcome == LIN_MISMATCH)
         world->result->rare[SIM_RARE_WORLD_MISMATCH]++;
     if (operation->kind > WORLD_APPEND) {
-        if (!world->is_over)
+        if (!world->is_over && operation->kind == WORLD_STREAMS)
+            world_streams_settled(operation, result);
+        else if (!world->is_over)
             world_jobs_settled(operation, result);
     } else if (operation->kind == WORLD_APPEND) {
         settle_append(operation, result);
@@ -229,6 +234,8 @@ static void submit(struct world *world, struct world_node *node, struct world_op
     uint32_t others;
     (void)world;
     operation->proposal.command.fence = world_jobs_fence(operation);
+    if (operation->kind == WORLD_STREAMS)
+        world_streams_prepare(operation);
     if (replica_admit(node->replica, &others))
         replica_submit(node->replica, task);
     else
@@ -374,6 +381,8 @@ void world_client_turn(struct world *world)
         node->busy_until_ns <= world->now_ns) {
         if (world->jobs != NULL && (world_jobs_only(world) || world_chance(world, 1, 2)))
             world_jobs_turn(world, node);
+        else if (world_streams_wants_turn(world))
+            world_streams_turn(world, node);
         else if (world_access_wants_turn(world))
             world_access_turn(world, node);
         else if (world_coord_wants_turn(world))

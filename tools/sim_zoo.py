@@ -28,7 +28,7 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent
 FLAGS = ["-std=gnu2x", "-O2", "-g0", "-D_GNU_SOURCE", "-DSIM_CORE_ONLY", "-w", "-fPIE",
          "-I" + str(ROOT / "src"), "-I" + str(ROOT)]
 LIBRARIES = ["-lxxhash", "-lisal", "-lyyjson", "-lpthread"]
-OF_WORLD = 201  # bugs from here on are in src/jobs
+OF_WORLD = 201  # bugs from here on are in src/jobs and src/streams
 OF_KEYS = 301  # and from here on in src/coord
 
 
@@ -62,7 +62,8 @@ def link_world(build, here, bug, binary):
     """The simulator of whole replicas as the build links it, with the bug's files in front."""
     command = subprocess.run(["ninja", "-C", str(build), "-t", "commands", "sim/tarn-sim"],
                              check=True, capture_output=True, text=True).stdout.splitlines()[-1]
-    files = sorted([*(ROOT / "src/jobs").glob("*.c"), *(ROOT / "src/coord").glob("*.c")])
+    files = sorted(file for name in ("jobs", "streams", "coord")
+                   for file in (ROOT / "src" / name).glob("*.c"))
     changed = [f for f in files if re.search(rf"_BUG [!=]= {bug}\b", f.read_text())]
     objects = compile_all(changed, here, bug)
     words = shlex.split(command)

@@ -182,7 +182,7 @@ static status check_from(const struct commit *commit, const struct streams_parti
                          bool is_known, int64_t from)
 {
     struct diag *diag = commit->context->catalog->diag;
-    if ((!is_known || partition->slot != commit->slot) && JOBS_BUG != 211)
+    if (!is_known || partition->slot != commit->slot)
         return FAIL(diag, FENCED, "partition %" PRIu32 " of %.*s does not belong to this task",
                     partition->partition, STR_ARG(partition->topic));
     if (from != partition->next && JOBS_BUG != 211)

@@ -7,6 +7,7 @@
  * (`replace`), or by force. A commit that is not in the lineage was rolled back by somebody else:
  * only its offsets are left to undo.
  */
+#include "jobs/jobs_bugs.h"
 #include "streams/streams_internal.h"
 
 #include <inttypes.h>
@@ -235,7 +236,8 @@ static status undo_offset(struct rewind *rewind, const struct json *item)
     partition.timestamp_ms = 0;
     TRY(fields_read(item, &history__offset_fields, false, rewind->context->catalog->arena,
                     rewind->diag, &partition));
-    return streams__put_partition(rewind->context, &rewind->pipeline, &partition);
+    return JOBS_BUG == 212 ? OK
+                           : streams__put_partition(rewind->context, &rewind->pipeline, &partition);
 }
 
 static status undo(struct rewind *rewind, const struct streams_past *past)
