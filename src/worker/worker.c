@@ -333,7 +333,9 @@ static void *heartbeat_main(void *argument)
         drain_reported = drain_reported || (draining && answered);
         pthread_mutex_lock(&worker->lock);
         /* A short lease must leave room for several tries. */
-        uint64_t again_ms = u64_min(worker->lease_ms / 10 + 1, TRY_AGAIN_MS);
+        uint64_t again_ms = now_ns < atomic_load(&worker->lease_until_ns)
+                                ? u64_min(worker->lease_ms / 10 + 1, TRY_AGAIN_MS)
+                                : TRY_AGAIN_MS;
         next_ns = answered ? now_ns + worker->lease_ms / 3 * ms_ns : 0;
         if (!answered && !worker->stop)
             wait_ms(worker, again_ms);
