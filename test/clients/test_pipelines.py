@@ -262,6 +262,41 @@ def test_its_tasks_end_only_with_it(target: Target) -> None:
 
 
 @alone
+def test_a_worker_that_stops_gives_its_task_back(target: Target) -> None:
+    program = pathlib.Path(target.node.log).with_name("forever")
+    program.write_text("#!/bin/sh\nexec sleep 600\n")
+    program.chmod(0o755)
+    ask(target, "POST", P, CLICKS | {"tasks": 3}, status=201)
+    process = subprocess.Popen([target.node.binary, "worker", "--uri", target.uri, "--queue",
+                                "streams", "--run", f"ingest={program}", "--scratch",
+                                str(program.with_name("scratch"))], stderr=subprocess.DEVNULL)
+    try:
+        until(lambda: [task["state"] for task in shown(target)["tasks"]] == ["running"] * 3)
+        process.terminate()
+        assert process.wait(60) == 0
+    finally:
+        process.kill()
+    assert "running" not in [task["state"] for task in shown(target)["tasks"]]
+
+
+@alone
+def test_its_commits_start_maintenance(target: Target) -> None:
+    worker = running(target)
+    policy = "/polaris/v1/lake/namespaces/web/policies"
+    assert target.send("POST", policy, {"name": "p", "type": "system.data-compaction", "content":
+                                        json.dumps({"enable": True})}).status == 200
+    assert target.send("PUT", policy + "/p/mappings",
+                       {"target": {"type": "catalog", "path": []}}).status == 204
+    for number in range(5, 7):
+        body = worker.body(number, number + 1)
+        body["table-changes"][0]["updates"][0]["snapshot"]["summary"] |= {
+            "added-data-files": "500", "added-files-size": "5000", "total-data-files": "1000",
+            "total-files-size": "10000"}
+        assert worker.send(body).status == 204
+    until(lambda: "compact" in [task["kind"] for task in ask(target, "GET", "/tasks")["tasks"]])
+
+
+@alone
 def test_the_command_line(target: Target) -> None:
     def tarn(*words: str, status: int = 0) -> str:
         done = subprocess.run([target.node.binary, "pipeline", *words, "--uri", target.uri],
