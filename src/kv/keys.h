@@ -34,7 +34,7 @@
  *                                         (id 0: to the warehouse)
  *   C <wh:u32> h <name>                   webhook of the change feed (catalog/webhook.c)
  *   C <wh:u32> H <name>                   how far the webhook has come in the change feed
- *   C <wh:u32> P <name>                   pipeline: its id, definition and sealed secrets (streams/)
+ *   C <wh:u32> P <name>                   pipeline: id, definition and sealed secrets (streams/)
  *   C <wh:u32> S <pipeline:u64>           its state, tasks and counters
  *   C <wh:u32> O <pipeline:u64> <topic text> <partition:u32>   the offset of a partition
  *   C <wh:u32> I <pipeline:u64> <table>   its last snapshot in a table
