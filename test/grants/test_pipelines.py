@@ -4,14 +4,14 @@
 import json
 
 from harness import SCHEMA, assert_error
-from lab import MANAGE, Lab, append, commit, on, properties, table_body
+from lab import MANAGE, Json, Lab, append, commit, on, properties, table_body
 
 P = MANAGE + "/warehouse/lake/pipelines"
 TABLES, COMMIT = "/v1/lake/namespaces/shop/tables", "/v1/lake/transactions/commit"
 WIDER = SCHEMA | {"fields": [*SCHEMA["fields"],
                              {"id": 3, "name": "more", "type": "long", "required": False}]}
-EVOLVE = [{"action": "add-schema", "schema": WIDER},
-          {"action": "set-current-schema", "schema-id": -1}]
+EVOLVE: list[Json] = [{"action": "add-schema", "schema": WIDER},
+                      {"action": "set-current-schema", "schema-id": -1}]
 
 
 def test_a_worker_writes_only_its_tables(lab: Lab) -> None:
@@ -38,8 +38,8 @@ def test_a_worker_writes_only_its_tables(lab: Lab) -> None:
     worker.lacks("alter", "POST", TABLES + "/clicks", commit(*EVOLVE))
     worker.lacks("alter", "POST", TABLES + "/clicks", properties({"a": "b"}), fence)
 
-    def body(table: str, *updates: dict[str, object]) -> dict[str, object]:
-        change = append() | {"identifier": {"namespace": ["shop"], "name": table}}
+    def body(table: str, *updates: Json) -> Json:
+        change: Json = append() | {"identifier": {"namespace": ["shop"], "name": table}}
         change["updates"][:0] = updates
         return {"table-changes": [change], "pipeline": {"name": "p"}}
 
