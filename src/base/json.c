@@ -6,6 +6,7 @@
  *     it), nothing nests deeper than the limit, and no string or object is larger than its limit.
  *     All later code may rely on that.
  * I2  A `struct json` pointer is a yyjson_val pointer. Only this file uses this fact.
+ * I3  The quick way accepts only what yyjson and the checks accept, and makes equal values.
  */
 #include "base/json.h"
 
@@ -77,17 +78,23 @@ static bool is_among(yyjson_val *first, yyjson_val *key)
 }
 
 /* Each name sets one of 64 bits, and is compared only if its bit was set before. */
+static inline bool is_repeated(yyjson_val *object, yyjson_val *key, uint64_t *seen)
+{
+    const unsigned char *name = (const unsigned char *)key->uni.str; /* ends with NUL */
+    size_t size = unsafe_yyjson_get_len(key);
+    uint64_t bit = UINT64_C(1) << ((size * 7 + name[0] + (size_t)name[size / 2] * 3) % 64);
+    bool was_set = (*seen & bit) != 0;
+    *seen |= bit;
+    return was_set && is_among(object + 1, key);
+}
+
 static bool has_duplicate_pairwise(yyjson_val *object)
 {
     yyjson_val *key = object + 1;
     uint64_t seen = 0;
     for (size_t left = unsafe_yyjson_get_len(object); left > 0; left--) {
-        const unsigned char *name = (const unsigned char *)key->uni.str; /* ends with NUL */
-        size_t size = unsafe_yyjson_get_len(key);
-        uint64_t bit = UINT64_C(1) << ((size * 7 + name[0] + (size_t)name[size / 2] * 3) % 64);
-        if ((seen & bit) != 0 && is_among(object + 1, key))
+        if (is_repeated(object, key, &seen))
             return true;
-        seen |= bit;
         key = unsafe_yyjson_get_next(key + 1);
     }
     return false;
@@ -223,11 +230,177 @@ static size_t nesting_depth(struct str text)
     return deepest;
 }
 
+/*
+ * --- the quick way ---
+ *
+ * For the short messages of a stream, setting yyjson up and checking its result take longer than
+ * the parsing. These functions make the same values in one pass. They return NULL for all that is
+ * wrong or unusual, such as escapes, and then yyjson decides. They read a copy of the text that
+ * ends with NULs, so each scan stops there.
+ */
+
+enum { QUICK_BYTES_MAX = 8192, QUICK_KEYS_MAX = 64, QUICK_PADDING = 16 };
+
+struct quick {
+    const struct json_limits *limits;
+    yyjson_val *next, *end;
+};
+
+static TN_INLINE char *skip_blanks(char *at)
+{
+    while (UNLIKELY(*at <= ' ') && (*at == ' ' || *at == '\n' || *at == '\r' || *at == '\t'))
+        at++;
+    return at;
+}
+
+static char *skip_utf8(char *start)
+{
+    char *at = start;
+    while ((unsigned char)*at >= ' ' && *at != '"' && *at != '\\')
+        at++;
+    return *at == '"' && str_is_utf8((struct str){start, (size_t)(at - start)}) ? at : NULL;
+}
+
+/* `start` is after the quote. */
+static TN_INLINE char *quick_string(char *start, yyjson_val *out)
+{
+    _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the first byte is the lowest");
+    const uint64_t ones = UINT64_C(0x0101010101010101);
+    char *at = start;
+    for (;; at += sizeof(uint64_t)) {
+        uint64_t word;
+        memcpy(&word, at, sizeof(word));
+        /* The lowest bit marks the first quote, control character, backslash or byte above 127. */
+        word = (((word ^ 2 * ones) - 0x21 * ones) | ((word ^ '\\' * ones) - ones) | word) &
+               0x80 * ones;
+        if (word != 0) {
+            at += (unsigned)__builtin_ctzll(word) / 8;
+            break;
+        }
+    }
+    if (UNLIKELY(*at != '"') && (at = skip_utf8(at)) == NULL)
+        return NULL;
+    *at = '\0';
+    out->tag = (uint64_t)(at - start) << YYJSON_TAG_BIT | YYJSON_TYPE_STR;
+    out->uni.str = start;
+    return at + 1;
+}
+
+/* NULL: there is no digit. */
+static TN_INLINE char *skip_digits(char *start, uint64_t *value)
+{
+    char *at = start;
+    for (uint64_t digit; (digit = (uint64_t)(unsigned char)*at - '0') <= 9; at++)
+        *value = *value * 10 + digit;
+    return at == start ? NULL : at;
+}
+
+static TN_INLINE char *quick_number(const struct quick *q, char *start, yyjson_val *out)
+{
+    enum { SAFE_BYTES = 18 };
+    uint64_t value = 0, unused = 0;
+    char *digits = start + (*start == '-');
+    char *end = skip_digits(digits, &value), *at = end;
+    if (end == NULL || (*digits == '0' && end - digits > 1))
+        return NULL;
+    if (*at == '.' && (at = skip_digits(at + 1, &unused)) == NULL)
+        return NULL;
+    if ((*at | 32) == 'e' &&
+        (at = skip_digits(at + 1 + (at[1] == '-' || at[1] == '+'), &unused)) == NULL)
+        return NULL;
+    if ((size_t)(at - start) > q->limits->number_size_max)
+        return NULL;
+    if (at == end && at - start <= SAFE_BYTES) {
+        out->tag = YYJSON_TYPE_NUM | (digits == start ? YYJSON_SUBTYPE_UINT : YYJSON_SUBTYPE_SINT);
+        out->uni.u64 = digits == start ? value : 0 - value;
+        return at;
+    }
+    out->tag = (uint64_t)(at - start) << YYJSON_TAG_BIT | YYJSON_TYPE_RAW;
+    out->uni.str = start;
+    if (at == end)
+        read_integer(out);
+    return at;
+}
+
+static TN_INLINE char *quick_word(char *at, yyjson_val *out)
+{
+    bool is_true = memcmp(at, "true", 4) == 0, is_false = memcmp(at, "false", 5) == 0;
+    out->uni.u64 = 0;
+    out->tag = is_true    ? YYJSON_TYPE_BOOL | YYJSON_SUBTYPE_TRUE
+               : is_false ? YYJSON_TYPE_BOOL | YYJSON_SUBTYPE_FALSE
+                          : YYJSON_TYPE_NULL;
+    return is_true || is_false || memcmp(at, "null", 4) == 0 ? at + 4 + is_false : NULL;
+}
+
+/* `at` is at the bracket of an object or array, which is `depth` levels deep. */
+static char *quick_container(struct quick *q, char *at, size_t depth)
+{
+    bool is_object = *at == '{';
+    yyjson_val *container = q->next, *next = container + 1;
+    uint64_t seen = 0, count = 0;
+    if (depth > q->limits->depth_max)
+        return NULL;
+    at = skip_blanks(at + 1);
+    for (bool has_more = *at != (is_object ? '}' : ']'); has_more; count++) {
+        if (q->end - next < 2)
+            return NULL;
+        if (is_object) {
+            if (*at != '"' || (at = quick_string(at + 1, next)) == NULL ||
+                count == QUICK_KEYS_MAX || is_repeated(container, next++, &seen) ||
+                *(at = skip_blanks(at)) != ':')
+                return NULL;
+            at = skip_blanks(at + 1);
+        }
+        if (*at == '"') {
+            at = quick_string(at + 1, next++);
+        } else if (*at <= '9') {
+            at = quick_number(q, at, next++);
+        } else if (*at == '{' || *at == '[') {
+            q->next = next;
+            at = quick_container(q, at, depth + 1);
+            next = q->next;
+        } else {
+            at = quick_word(at, next++);
+        }
+        if (at == NULL)
+            return NULL;
+        at = skip_blanks(at);
+        has_more = *at == ',';
+        at = has_more ? skip_blanks(at + 1) : at;
+    }
+    container->tag = count << YYJSON_TAG_BIT | (is_object ? YYJSON_TYPE_OBJ : YYJSON_TYPE_ARR);
+    container->uni.ofs = (size_t)(next - container) * sizeof(*next);
+    q->next = next;
+    return *at == (is_object ? '}' : ']') ? at + 1 : NULL;
+}
+
+static const struct json *parse_quickly(struct arena *arena, struct str text,
+                                        const struct json_limits *limits)
+{
+    size_t count = text.size / 5 + 4; /* a guess */
+    if (text.data[0] != '{' || text.size > u64_min(QUICK_BYTES_MAX, limits->string_size_max) ||
+        limits->keys_max < QUICK_KEYS_MAX)
+        return NULL;
+    yyjson_val *values = arena_alloc(arena, count * sizeof(*values) + text.size + QUICK_PADDING);
+    if (values == NULL)
+        return NULL;
+    struct quick q = {limits, values, values + count};
+    char *copy = memcpy(q.end, text.data, text.size);
+    memset(copy + text.size, 0, QUICK_PADDING);
+    char *end = quick_container(&q, copy, 1);
+    return end != NULL && skip_blanks(end) == copy + text.size ? json_of(values) : NULL;
+}
+
 status json_parse(struct arena *arena, struct str text, const struct json_limits *limits,
                   struct diag *diag, const struct json **out)
 {
     if (text.size == 0)
         return FAIL(diag, INVALID, "malformed JSON: the body is empty");
+    const struct json *quick = limits->keeps_reals ? parse_quickly(arena, text, limits) : NULL;
+    if (quick != NULL) {
+        *out = quick;
+        return OK;
+    }
     if (has_more_brackets(text, limits->depth_max) && nesting_depth(text) > limits->depth_max)
         return FAIL(diag, INVALID, "malformed JSON: nested deeper than %zu levels",
                     limits->depth_max);
@@ -388,52 +561,52 @@ bool json_next(struct json_iter *iter, struct str *out_key, const struct json **
     return true;
 }
 
-static inline void describe(yyjson_val *value, struct json_item *out)
+/* Returns the value after it. */
+static TN_INLINE yyjson_val *describe(yyjson_val *value, struct json_item *out)
 {
-    static const uint8_t kinds[] = {
-        [YYJSON_TYPE_RAW] = JSON_NUMBER_TEXT, [YYJSON_TYPE_NULL] = JSON_NULL,
-        [YYJSON_TYPE_BOOL] = JSON_BOOL,       [YYJSON_TYPE_NUM] = JSON_INT,
-        [YYJSON_TYPE_STR] = JSON_STRING,      [YYJSON_TYPE_ARR] = JSON_ARRAY,
+    static const uint8_t kinds[YYJSON_TYPE_MASK + YYJSON_SUBTYPE_MASK + 1] = {
+        [YYJSON_TYPE_RAW] = JSON_NUMBER_TEXT,
+        [YYJSON_TYPE_BOOL | YYJSON_SUBTYPE_FALSE] = JSON_BOOL,
+        [YYJSON_TYPE_BOOL | YYJSON_SUBTYPE_TRUE] = JSON_BOOL,
+        [YYJSON_TYPE_NUM | YYJSON_SUBTYPE_UINT] = JSON_INT,
+        [YYJSON_TYPE_NUM | YYJSON_SUBTYPE_SINT] = JSON_INT,
+        [YYJSON_TYPE_NUM | YYJSON_SUBTYPE_REAL] = JSON_REAL,
+        [YYJSON_TYPE_STR] = JSON_STRING,
+        [YYJSON_TYPE_STR | YYJSON_SUBTYPE_NOESC] = JSON_STRING,
+        [YYJSON_TYPE_ARR] = JSON_ARRAY,
         [YYJSON_TYPE_OBJ] = JSON_OBJECT};
-    enum json_kind kind = kinds[unsafe_yyjson_get_type(value)];
+    yyjson_val copy = *value;
+    uint64_t type = copy.tag & (YYJSON_TYPE_MASK | YYJSON_SUBTYPE_MASK);
+    enum json_kind kind = kinds[type];
     out->value = json_of(value);
     out->kind = kind;
-    out->is_large = false;
-    if (kind == JSON_STRING || kind == JSON_NUMBER_TEXT) {
-        out->text = (struct str){value->uni.str, unsafe_yyjson_get_len(value)};
-    } else if (kind == JSON_BOOL) {
-        out->i64 = unsafe_yyjson_get_bool(value);
-    } else if (unsafe_yyjson_is_real(value)) {
-        out->kind = JSON_REAL;
-        out->f64 = value->uni.f64;
-    } else if (kind == JSON_INT) {
-        out->i64 = value->uni.i64;
-        out->is_large = value->uni.i64 < 0 && unsafe_yyjson_is_uint(value);
-    }
+    out->is_large = type == (YYJSON_TYPE_NUM | YYJSON_SUBTYPE_UINT) && copy.uni.i64 < 0;
+    /* The unions match: these bits are also those of a double, or the address of a text. */
+    out->i64 = kind == JSON_BOOL ? type == (YYJSON_TYPE_BOOL | YYJSON_SUBTYPE_TRUE) : copy.uni.i64;
+    out->text.size = copy.tag >> YYJSON_TAG_BIT;
+    return kind < JSON_ARRAY ? value + 1 : value + copy.uni.ofs / sizeof(*value);
 }
 
 struct json_item json_item_of(const struct json *value)
 {
     struct json_item item = {.key = STR(""), .kind = JSON_NULL};
     if (value != NULL)
-        describe(mut_val_of(value), &item);
+        (void)describe(mut_val_of(value), &item);
     return item;
 }
 
-bool json_next_item(struct json_iter *iter, struct json_item *out)
+size_t json_next_items(struct json_iter *iter, struct json_item *out, size_t max)
 {
-    if (iter->left == 0)
-        return false;
+    size_t count = u64_min(iter->left, max);
+    bool is_object = iter->is_object;
     yyjson_val *at = mut_val_of(iter->next);
-    out->key = STR("");
-    if (iter->is_object) {
-        out->key = (struct str){at->uni.str, unsafe_yyjson_get_len(at)};
-        at++;
+    for (struct json_item *item = out; item < out + count; item++) {
+        item->key = is_object ? (struct str){at->uni.str, unsafe_yyjson_get_len(at)} : STR("");
+        at = describe(at + is_object, item);
     }
-    describe(at, out);
-    iter->left--;
-    iter->next = json_of(unsafe_yyjson_get_next(at));
-    return true;
+    iter->left -= count;
+    iter->next = json_of(at);
+    return count;
 }
 
 bool json_number_read(const char *text, double *out)
