@@ -25,6 +25,7 @@ fuzz_targets = {
   'puffin': [lake_dep],
   'plan_filter': [plan_dep],
   'route': [api_dep],
+  'rows': [rows_dep],
   'schema': [catalog_dep],
   'spec': [catalog_dep],
   'view': [catalog_dep],

@@ -62,19 +62,38 @@ struct parquet_pages *parquet_pages_create(struct parquet_writer *writer,
 void parquet_pages_destroy(struct parquet_writer *writer,
                            struct parquet_pages *pages); /* or NULL */
 
-static inline void parquet_pages_add(struct parquet_writer *writer, struct parquet_pages *pages,
-                                     const struct parquet_cell *cell)
+/* Most texts are so short that a call of memcpy would take longer than the copy. */
+static TN_INLINE void parquet_copy_text(char *to, const char *from, size_t size)
+{
+    if (size > 16) {
+        memcpy(to, from, size);
+    } else if (size >= 8) {
+        memcpy(to, from, 8);
+        memcpy(to + size - 8, from + size - 8, 8);
+    } else if (size >= 4) {
+        memcpy(to, from, 4);
+        memcpy(to + size - 4, from + size - 4, 4);
+    } else if (size > 0) {
+        to[0] = from[0];
+        to[size / 2] = from[size / 2];
+        to[size - 1] = from[size - 1];
+    }
+}
+
+static TN_INLINE void parquet_pages_add(struct parquet_writer *writer, struct parquet_pages *pages,
+                                        const struct parquet_cell *cell)
 {
     enum { SPARE_BYTES = 12 }; /* a length, and what dictionary_encode reads beyond the values */
     size_t size = cell->size;
     if (!parquet_bytes_room(writer, &pages->levels, 2))
         return;
-    memcpy(pages->levels.data + pages->levels.size, cell, 2);
+    char *to = pages->levels.data + pages->levels.size;
     pages->levels.size += 2;
+    memcpy(to, cell, 2);
     if (cell->definition < pages->shape.definition_max ||
         !parquet_bytes_room(writer, &pages->values, size + SPARE_BYTES))
         return;
-    char *to = pages->values.data + pages->values.size;
+    to = pages->values.data + pages->values.size;
     if (pages->shape.physical < PARQUET_BYTE_ARRAY) {
         pages->values.size += size;
         memcpy(to, &cell->bits, sizeof(cell->bits));
@@ -83,7 +102,7 @@ static inline void parquet_pages_add(struct parquet_writer *writer, struct parqu
     size_t prefix = pages->shape.physical == PARQUET_BYTE_ARRAY ? sizeof(cell->size) : 0;
     pages->values.size += prefix + size;
     memcpy(to, &cell->size, sizeof(cell->size));
-    memcpy(to + prefix, cell->bytes, size);
+    parquet_copy_text(to + prefix, cell->bytes, size);
 }
 /* Makes a page of the waiting cells, if there are any. */
 void parquet_pages_end(struct parquet_writer *writer, struct parquet_pages *pages);

@@ -102,6 +102,7 @@ static bool bind_term(struct rows_batch *batch, const struct field_sources *sour
         return false;
     if (node->source == ROWS_NONE)
         node->source = (int32_t)batch->source_count++;
+    node->plain_kind = ROWS_NONE; /* its values are also needed as values */
     term->source = node->source;
     /* The type of these partition values is the column's, and manifests have it in their schema. */
     node->keeps_type |= is_partition && (term->transform.kind == LAKE_IDENTITY ||

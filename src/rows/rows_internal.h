@@ -13,7 +13,7 @@ enum {
     ROWS_DEPTH_MAX = 15, /* a commit with a deeper schema would nest deeper than a request may */
     ROWS_NAME_MAX = 255  /* bytes */
 };
-enum { ROWS_EXTRAS_MAX = 32, ROWS_NONE = -1 };
+enum { ROWS_EXTRAS_MAX = 32, ROWS_MEMBERS = 16, ROWS_NONE = -1 };
 
 /* --- rows_value.c: single values --- */
 
@@ -51,7 +51,8 @@ struct rows_node {
     uint32_t position;               /* among its parent's children */
     int32_t source;                  /* its place in rows_batch.sources, or ROWS_NONE */
     uint64_t visit;                  /* the last object that had this member */
-    struct rows_node *parent;
+    int plain_kind; /* the JSON kind whose values are cells without a conversion, or ROWS_NONE */
+    struct rows_node *parent, *follower; /* the next child of the parent, or else its first */
     struct rows_node **children, **by_name;
     uint32_t child_count, child_capacity;
 
@@ -184,6 +185,7 @@ struct rows_batch {
     struct parquet_bytes cells;
     struct buf key, sort_key;
     uint64_t visits;
+    struct json_item members[PARQUET_DEPTH_MAX][ROWS_MEMBERS]; /* of a struct at each depth */
 
     struct rows_partition *first, *last, *recent;
     struct rows_partition **slots;

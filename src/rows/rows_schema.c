@@ -218,11 +218,23 @@ static bool is_written(const struct rows_node *node)
     return needs_all;
 }
 
+static int plain_kind_of(struct lake_type type)
+{
+    switch ((int)type.kind) {
+    case SCHEMA_BOOLEAN: return JSON_BOOL;
+    case SCHEMA_LONG: return JSON_INT;
+    case SCHEMA_STRING: return JSON_STRING;
+    default: return ROWS_NONE;
+    }
+}
+
 static void lay_out(struct rows_schema *schema, struct rows_node *node, bool has_leaves)
 {
     uint32_t repeats = node->type.kind != SCHEMA_STRUCT;
     has_leaves = has_leaves && is_written(node);
     node->first_leaf = schema->leaf_count;
+    node->plain_kind =
+        has_leaves && node->source == ROWS_NONE ? plain_kind_of(node->type) : ROWS_NONE;
     if (has_leaves && parquet_shape_of(node->type, &node->shape)) {
         node->shape.definition_max = node->definition;
         node->shape.repetition_max = node->repetition;
@@ -233,6 +245,7 @@ static void lay_out(struct rows_schema *schema, struct rows_node *node, bool has
         struct rows_node *child = node->children[i];
         child->definition = (uint8_t)(node->definition + repeats + !child->is_required);
         child->repetition = (uint8_t)(node->repetition + repeats);
+        child->follower = node->children[(i + 1) % node->child_count];
         lay_out(schema, child, has_leaves);
     }
     node->leaf_count = schema->leaf_count - node->first_leaf;

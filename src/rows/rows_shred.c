@@ -66,7 +66,7 @@ static TN_COLD status grow_cells(struct shredder *s, size_t count)
     return OK;
 }
 
-static inline status make_room(struct shredder *s, size_t count)
+static TN_INLINE status make_room(struct shredder *s, size_t count)
 {
     return LIKELY((size_t)(s->end - s->next) >= count) ? OK : grow_cells(s, count);
 }
@@ -92,8 +92,8 @@ static void set_wide_decimal(lake_i128 value, struct arena *arena, struct parque
     cell->size = bytes == NULL ? 0 : cell->size;
 }
 
-static inline void set_cell(const struct rows_node *leaf, const struct lake_value *value,
-                            struct arena *arena, struct parquet_cell *out)
+static TN_INLINE void set_cell(const struct rows_node *leaf, const struct lake_value *value,
+                               struct arena *arena, struct parquet_cell *out)
 {
     out->definition = leaf->definition;
     out->column = (uint16_t)leaf->first_leaf;
@@ -118,8 +118,8 @@ void rows__cell_of(const struct rows_node *leaf, const struct lake_value *value,
     set_cell(leaf, value, arena, out);
 }
 
-static inline status put_value(struct shredder *s, const struct rows_node *leaf,
-                               const struct lake_value *value, uint8_t repetition)
+static status put_value(struct shredder *s, const struct rows_node *leaf,
+                        const struct lake_value *value, uint8_t repetition)
 {
     TRY(make_room(s, 1));
     struct parquet_cell *cell = s->next++;
@@ -136,21 +136,32 @@ static inline status put_value(struct shredder *s, const struct rows_node *leaf,
 static status shred_other(struct shredder *s, const struct rows_node *node,
                           const struct json_item *item, uint8_t repetition);
 
-/* The most frequent values need no conversion. */
-static inline status shred(struct shredder *s, const struct rows_node *node,
-                           const struct json_item *item, uint8_t repetition)
+static status shred_converted(struct shredder *s, const struct rows_node *node,
+                              const struct json_item *item, uint8_t repetition)
 {
-    enum schema_type kind = node->type.kind;
     struct lake_value value;
-    if (kind == SCHEMA_STRING && item->kind == JSON_STRING)
-        value.bytes = item->text;
-    else if ((kind == SCHEMA_LONG && item->kind == JSON_INT && !item->is_large) ||
-             (kind == SCHEMA_BOOLEAN && item->kind == JSON_BOOL))
-        value.i64 = item->i64;
-    else if (item->kind == JSON_NULL || rows__is_nested(node) || node->leaf_count == 0 ||
-             !rows__convert(&node->type, item, &s->batch->scratch, &value))
+    if (item->kind == JSON_NULL || rows__is_nested(node) || node->leaf_count == 0 ||
+        !rows__convert(&node->type, item, &s->batch->scratch, &value))
         return shred_other(s, node, item, repetition);
     return put_value(s, node, &value, repetition);
+}
+
+/* The most frequent values are stored as they are. */
+static TN_INLINE status shred(struct shredder *s, const struct rows_node *node,
+                              const struct json_item *item, uint8_t repetition)
+{
+    struct parquet_cell *cell = s->next;
+    if ((int)item->kind != node->plain_kind || item->is_large || cell == s->end)
+        return shred_converted(s, node, item, repetition);
+    size_t size = item->kind == JSON_STRING ? item->text.size : node->shape.width;
+    s->next++;
+    s->value_bytes += size;
+    *cell = (struct parquet_cell){.definition = node->definition,
+                                  .repetition = repetition,
+                                  .column = (uint16_t)node->first_leaf,
+                                  .size = (uint32_t)size};
+    memcpy(&cell->bits, &item->i64, sizeof(cell->bits)); /* or the address of the text */
+    return OK;
 }
 
 static status shred_missing(struct shredder *s, const struct rows_node *node, uint64_t visit,
@@ -170,22 +181,28 @@ static status shred_missing(struct shredder *s, const struct rows_node *node, ui
 }
 
 /* Names are short, so that a call of memcmp would take longer than comparing them. */
-static inline bool is_name(struct str a, struct str b)
+static TN_INLINE bool is_name(struct str a, struct str b)
 {
-    uint32_t words[2];
-    if (a.size != b.size)
-        return false;
-    if (a.size < sizeof(*words))
-        return a.size == 0 || (a.data[0] == b.data[0] && a.data[a.size / 2] == b.data[a.size / 2] &&
-                               a.data[a.size - 1] == b.data[a.size - 1]);
-    for (size_t at = 0; at < a.size; at += sizeof(*words)) {
-        size_t from = u64_min(at, a.size - sizeof(*words));
-        memcpy(&words[0], a.data + from, sizeof(*words));
-        memcpy(&words[1], b.data + from, sizeof(*words));
-        if (words[0] != words[1])
+    size_t size = a.size;
+    if (size != b.size || size == 0)
+        return size == b.size;
+    if (size < 4)
+        return a.data[0] == b.data[0] && a.data[size / 2] == b.data[size / 2] &&
+               a.data[size - 1] == b.data[size - 1];
+    if (size <= 8)
+        return memcmp(a.data, b.data, 4) == 0 &&
+               memcmp(a.data + size - 4, b.data + size - 4, 4) == 0;
+    for (size_t at = 0; at + 8 < size; at += 8)
+        if (memcmp(a.data + at, b.data + at, 8) != 0)
             return false;
-    }
-    return true;
+    return memcmp(a.data + size - 8, b.data + size - 8, 8) == 0;
+}
+
+static status pass_unknown(const struct shredder *s, const struct rows_node *parent,
+                           const struct json_item *member)
+{
+    bool counts = s->batch->options.evolves ? rows__has_type(member) : member->kind != JSON_NULL;
+    return counts ? refuse_unknown(s, parent, member->key, member) : OK;
 }
 
 /* `done` of its fields have their cells already. */
@@ -193,28 +210,29 @@ static status shred_struct(struct shredder *s, const struct rows_node *node,
                            const struct json *object, uint8_t repetition, uint32_t done)
 {
     struct json_iter iter = json_iter(object);
-    struct json_item member;
+    struct json_item *members = s->batch->members[node->depth];
     uint64_t visit = ++s->batch->visits;
-    uint32_t expected = 0; /* members mostly come in the order of the fields */
-    while (json_next_item(&iter, &member)) {
-        struct rows_node *child =
-            expected < node->child_count && is_name(node->children[expected]->name, member.key)
-                ? node->children[expected]
-                : rows__node_child(node, member.key);
-        if (child == NULL) {
-            if (s->batch->options.evolves ? rows__has_type(&member) : member.kind != JSON_NULL)
-                return refuse_unknown(s, node, member.key, &member);
-            continue;
+    struct rows_node *expected = node->children[0]; /* members mostly have the fields' order */
+    while (iter.left > 0) {
+        const struct json_item *end = members + json_next_items(&iter, members, ROWS_MEMBERS);
+        for (const struct json_item *member = members; member < end; member++) {
+            struct rows_node *child = LIKELY(is_name(expected->name, member->key))
+                                          ? expected
+                                          : rows__node_child(node, member->key);
+            if (UNLIKELY(child == NULL)) {
+                TRY(pass_unknown(s, node, member));
+                continue;
+            }
+            expected = child->follower;
+            if (UNLIKELY(child->is_extra))
+                continue;
+            if (UNLIKELY(child->visit == visit))
+                return FAIL(s->diag, INVALID, "the row has the field %.*s twice",
+                            STR_ARG(name_of(child)));
+            child->visit = visit;
+            done++;
+            TRY(shred(s, child, member, repetition));
         }
-        expected = child->position + 1;
-        if (child->is_extra)
-            continue;
-        if (child->visit == visit)
-            return FAIL(s->diag, INVALID, "the row has the field %.*s twice",
-                        STR_ARG(name_of(child)));
-        child->visit = visit;
-        done++;
-        TRY(shred(s, child, &member, repetition));
     }
     return done == node->child_count ? OK : shred_missing(s, node, visit, repetition);
 }
@@ -319,6 +337,8 @@ status rows__shred(struct rows_batch *batch, const struct rows_schema *schema,
                          .next = first,
                          .end = first + u64_min(batch->cells.capacity / sizeof(*first), CELLS_MAX)};
     uint32_t done = 0;
+    if (schema->leaf_count == 0)
+        return FAIL(diag, INVALID, "the table has no column that a row could be written to");
     for (size_t i = 0; i < batch->source_count; i++)
         batch->sources[i].node = NULL;
     for (size_t i = 0; i < input->extra_count; i++) {
@@ -326,8 +346,6 @@ status rows__shred(struct rows_batch *batch, const struct rows_schema *schema,
         done += batch->extras[i] != NULL;
     }
     TRY(shred_struct(&s, schema->root, input->row, 0, done));
-    if (schema->leaf_count == 0)
-        return FAIL(diag, INVALID, "the table has no column that a row could be written to");
     if (s.value_bytes > VALUE_BYTES_MAX)
         return FAIL(diag, INVALID, "the values of the row have more than %d bytes",
                     VALUE_BYTES_MAX);

@@ -10,7 +10,7 @@
 #include "rows/rows_internal.h"
 
 enum {
-    PAGE_ROWS = 16384,
+    PAGE_ROWS = 8192,
     GROUP_ROWS = 1 << 20,
     GROUP_PLAIN_BYTES = 256 << 20,
     WAITING_BYTES = 32 << 20, /* of all partitions; with more partitions their pages get smaller */

@@ -208,8 +208,32 @@ static bool text_to_double(struct str text, struct arena *arena, double *out)
            (scale_number(&number, 0, DIGITS_MAX, &whole) && (lake_i128)*out == whole);
 }
 
+/* Reads the usual fraction, "-12.5", from a text that is known to be a JSON number. */
+static bool read_short_double(struct str text, double *out)
+{
+    static const int64_t powers[] = {1, 10, 100, 1000, 10000, 100000, MICROS, 10000000, 100000000};
+    bool is_negative = text.data[0] == '-';
+    size_t places = 0;
+    int64_t digits = 0;
+    if (text.size > DOUBLE_DIGITS)
+        return false;
+    for (size_t i = is_negative; i < text.size; i++) {
+        if (is_digit(text.data[i]))
+            digits = digits * 10 + (text.data[i] - '0');
+        else if (text.data[i] == '.' && text.size - i <= COUNTOF(powers))
+            places = text.size - i - 1;
+        else
+            return false;
+    }
+    double value = (double)digits / (double)powers[places];
+    *out = is_negative ? -value : value;
+    return true;
+}
+
 static bool to_double(const struct json_item *item, struct arena *arena, double *out)
 {
+    if (item->kind == JSON_NUMBER_TEXT && read_short_double(item->text, out))
+        return true;
     if (item->kind == JSON_STRING || item->kind == JSON_NUMBER_TEXT)
         return text_to_double(item->text, arena, out);
     if (item->kind == JSON_INT && item->is_large)
