@@ -236,6 +236,7 @@ struct http_server {
     struct http_addresses *addresses;
     _Atomic size_t budget_used;
     _Atomic size_t connections;
+    _Atomic uint32_t closed_loops; /* that have accepted their last connection */
     _Atomic uint64_t full_told_ms; /* when a refusal was logged; 0: never */
     _Atomic uint64_t tls_told_ms;  /* the same for a failed handshake */
     bool lacks_descriptors;        /* for the connections that the limits allow */

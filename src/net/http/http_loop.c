@@ -15,6 +15,7 @@
 #include "net/http/http2_internal.h"
 
 #include <errno.h>
+#include <linux/filter.h>
 #include <netinet/tcp.h>
 #include <signal.h>
 #include <sys/socket.h>
@@ -77,14 +78,29 @@ static void give_notice(struct http_conn *conn)
         http2__give_notice(conn);
 }
 
-/* Accepts every client that has connected by now; otherwise its request would be lost. */
+/* A client whose SYN is dropped sends it again, and is refused once the socket is closed. */
+static void drop_new_clients(int listening)
+{
+    enum { TCP_FLAGS_AT = 13 };
+    struct sock_filter code[] = {BPF_STMT(BPF_LD | BPF_B | BPF_ABS, TCP_FLAGS_AT),
+                                 BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, TH_SYN, 0, 1),
+                                 BPF_STMT(BPF_RET | BPF_K, 0),
+                                 BPF_STMT(BPF_RET | BPF_K, UINT32_MAX)};
+    const struct sock_fprog filter = {.len = COUNTOF(code), .filter = code};
+    (void)setsockopt(listening, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter));
+}
+
+/* Accepts every client that has connected by now, and lets no other connect: closing the socket
+ * resets those that wait. */
 static void stop_listening(struct http_socket *listener)
 {
     uv_os_fd_t listening;
     int fd;
-    if (uv_fileno((uv_handle_t *)&listener->tcp, &listening) == 0)
+    if (uv_fileno((uv_handle_t *)&listener->tcp, &listening) == 0) {
+        drop_new_clients(listening);
         while ((fd = accept4(listening, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC)) >= 0)
             http__accept(listener, fd);
+    }
     close_handle(&listener->tcp);
 }
 
@@ -102,6 +118,7 @@ static void enter_phase(struct http_loop *loop, enum loop_phase phase)
         (void)uv_timer_start(&loop->sweep, on_sweep, 0, SWEEP_MS_MIN);
         for (size_t i = 0; i < loop->server->port_count; i++)
             stop_listening(&loop->sockets[i]);
+        atomic_fetch_add(&loop->server->closed_loops, 1);
     }
     if (phase == LOOP_STOPS)
         each_conn(loop, http__conn_abort);

@@ -193,7 +193,8 @@ status http_server_drain(struct http_server *server, uint32_t timeout_ms, struct
     uint64_t deadline_ns = uv_hrtime() + (uint64_t)timeout_ms * 1000000;
     for (uint32_t i = 0; i < server->loop_count; i++)
         http__loop_ask(&server->loops[i], LOOP_DRAINS);
-    uv_sleep(10 * DRAIN_POLL_MS); /* the loops accept clients that wait */
+    while (atomic_load(&server->closed_loops) < server->loop_count && uv_hrtime() < deadline_ns)
+        uv_sleep(DRAIN_POLL_MS);
     while (atomic_load(&server->connections) > 0) {
         if (uv_hrtime() >= deadline_ns)
             return FAIL(diag, CANCELLED, "%zu HTTP connections were still busy after %u ms",
