@@ -6,6 +6,7 @@ import importlib.util
 import json
 import os
 import signal
+import socket
 import subprocess
 import sys
 import time
@@ -90,8 +91,15 @@ class Node(demo.Node):
         del self.command[at:at + 2]
 
     def start(self):
+        """Returns when the node takes requests and signals, or has ended; it need not be ready."""
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(self.command + self.extra, stdout=log, stderr=log)
+        if any(f"127.0.0.1:{self.api}" in word for word in self.command + self.extra):
+            wait_for(lambda: not self.is_up() or self.listens(), f"{self.name} listens")
+
+    def listens(self):
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", self.api)) == 0
 
     def is_up(self):
         return self.process is not None and self.process.poll() is None

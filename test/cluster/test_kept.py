@@ -131,7 +131,7 @@ def test_who_is_let_in_is_answered(group):
         each.start()
     for _ in range(12):
         node.start()
-        time.sleep(0.6)
+        time.sleep(0.5)
         expect(node.stop() == 0, "it ends well")
     stop.set()
     for each in callers:
