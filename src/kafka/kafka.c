@@ -92,9 +92,15 @@ static status set_own(const struct kafka *kafka, rd_kafka_conf_t *conf,
 static void note_error(rd_kafka_t *client, int error, const char *text, void *context)
 {
     struct kafka *kafka = context;
+    const char *timing = strstr(text, " (after "); /* differs each time */
+    bool is_old = strstr(text, "SCRAM") != NULL && kafka->library.version() < LIBRARY_VERSION_SCRAM;
     (void)client;
     if (error != LIBRARY_ALL_BROKERS_DOWN || kafka->error[0] == '\0')
-        (void)snprintf(kafka->error, sizeof(kafka->error), "%s", text);
+        (void)snprintf(kafka->error, sizeof(kafka->error), "%.*s%s",
+                       (int)(timing != NULL ? (size_t)(timing - text) : strlen(text)), text,
+                       is_old ? ". Kafka 4 refuses SCRAM from librdkafka before 2.6.1: name a "
+                                "newer one in TARN_LIBRDKAFKA"
+                              : "");
 }
 
 static status open_side(struct kafka *kafka, struct kafka_side *side,

@@ -82,6 +82,7 @@ enum {
     LIBRARY_OFFSET_OUT_OF_RANGE = 1,
     LIBRARY_UNKNOWN_TOPIC_OR_PART = 3,
     LIBRARY_VERSION_MIN = 0x020000ff,
+    LIBRARY_VERSION_SCRAM = 0x020601ff,        /* older ones send their nonce twice */
     LIBRARY_VERSION_QUEUE_BACKOFF = 0x020200ff /* has the setting fetch.queue.backoff.ms */
 };
 

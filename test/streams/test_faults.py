@@ -19,7 +19,7 @@ from typing import Any
 
 from broker import Broker
 from harness import expect, wait_for
-from world import PATIENCE_S, Lake, Worker, ids, lake, numbered
+from world import PATIENCE_S, Lake, Worker, ids, lake, newest_library, numbered
 
 PARTITIONS = 4
 TOPIC = "flow"
@@ -200,8 +200,8 @@ def test_each_message_once_whatever_fails(group: Any) -> None:
         broker.start()
         broker.create_topic(TOPIC, PARTITIONS)
         here = Lake(group, group.three(["--maintenance", "off"]), broker)
-        for node in here.nodes[:2]:
-            here.worker(node=node)
+        here.worker(node=here.nodes[0])
+        here.worker(node=here.nodes[1], library=newest_library())
         run(here, has_own_disk)
     finally:
         broker.kill()

@@ -7,7 +7,7 @@ from typing import Any
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import NewPartitions
 from harness import expect, request, wait_for
-from world import PASSWORD, PIPELINES, USER, Lake, ids, lake, numbered, pem
+from world import PASSWORD, PIPELINES, USER, Lake, ids, lake, newest_library, numbered, pem
 
 
 def blocked(here: Lake, kind: str) -> Any:
@@ -179,8 +179,7 @@ def test_tls_and_sasl(group: Any) -> None:
                 "sasl_user": USER, "ca_certificate": authority,
                 "secrets": {"sasl-password": PASSWORD}}
         here.pipeline("plain", topic, **sasl)
-        here.pipeline("scram", topic, **sasl, sasl_mechanism="SCRAM-SHA-512")
-        for name in ("mutual", "plain", "scram"):
+        for name in ("mutual", "plain"):
             expect(PASSWORD not in str(here.committed(name, 3)), "a secret is shown")
             here.manage("DELETE", f"/{name}")
         here.pipeline("wrong", topic, **{**sasl, "secrets": {"sasl-password": "guess"}})
@@ -190,4 +189,8 @@ def test_tls_and_sasl(group: Any) -> None:
                              ("nothing", "does not exist")):
             here.until(name, lambda seen, text=reason: text in seen.get("problem", "").lower(),
                        f"it says why: {reason}")
+        here.workers[0].kill()
+        here.worker(library=newest_library())
+        here.pipeline("scram", topic, **sasl, sasl_mechanism="SCRAM-SHA-512")
+        here.committed("scram", 3)
         expect(PASSWORD not in here.workers[0].log() + here.node.log(), "a secret is logged")

@@ -3,6 +3,7 @@
 
 import atexit
 import contextlib
+import glob
 import itertools
 import json
 import os
@@ -14,6 +15,7 @@ import threading
 from collections.abc import Callable, Iterator
 from typing import Any
 
+import confluent_kafka
 import harness
 from broker import Broker
 from engines import duckdb_connection, pyiceberg_catalog
@@ -74,10 +76,16 @@ def shared_broker(binary: str) -> Broker:
         return _shared[0]
 
 
+def newest_library() -> str:
+    """The librdkafka inside confluent-kafka. Workers otherwise use the system's."""
+    return glob.glob(os.path.dirname(confluent_kafka.__file__) + ".libs/librdkafka*")[0]
+
+
 class Worker:
     """One `tarn worker`; it may be killed and started again."""
 
-    def __init__(self, node: Any, name: str, flags: tuple[str, ...]) -> None:
+    def __init__(self, node: Any, name: str, flags: tuple[str, ...], library: str) -> None:
+        self.environment = {**os.environ, **({"TARN_LIBRDKAFKA": library} if library else {})}
         self.name, self.log_path = name, os.path.join(node.folder, f"{name}.log")
         self.command = [node.command[0], "worker", "--uri", f"http://127.0.0.1:{node.api}",
                         "--name", name, "--scratch", os.path.join(node.folder, "scratch"), *flags]
@@ -86,7 +94,7 @@ class Worker:
     def start(self) -> None:
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=log,
-                                            stderr=log)
+                                            stderr=log, env=self.environment)
 
     def kill(self) -> None:
         self.process.kill()
@@ -106,8 +114,10 @@ class Lake:
         self.workers: list[Worker] = []
         harness.make_namespace(self.node, "db")
 
-    def worker(self, *flags: str, queue: str = "streams", node: Any = None) -> Worker:
-        made = Worker(node or self.node, f"w{len(self.workers) + 1}", ("--queue", queue, *flags))
+    def worker(self, *flags: str, queue: str = "streams", node: Any = None,
+               library: str = "") -> Worker:
+        made = Worker(node or self.node, f"w{len(self.workers) + 1}", ("--queue", queue, *flags),
+                      library)
         self.workers.append(made)
         return made
 
