@@ -18,7 +18,8 @@ struct line {
     struct command_fence *fence;
 };
 
-static status work(struct jobs_context *jobs, struct command_fence *out)
+/* 'W' registers the worker, and 'w' claims a task. */
+static status work(struct jobs_context *jobs, char choice, struct command_fence *out)
 {
     struct jobs_worker worker = {.name = STR("w"),
                                  .queues = {STR(JOBS_STREAMS_QUEUE)},
@@ -26,7 +27,9 @@ static status work(struct jobs_context *jobs, struct command_fence *out)
                                  .capacity = {{1000}}};
     struct jobs_task *tasks;
     size_t count = 0;
-    TRY(jobs_register(jobs, &worker, &worker));
+    if (choice == 'W')
+        return jobs_register(jobs, &worker, &worker);
+    TRY(jobs_get_worker(jobs, worker.name, &worker));
     TRY(jobs_claim(jobs, worker.name, worker.session, 1, &tasks, &count));
     if (count > 0)
         *out = (struct command_fence){.task = tasks[0].id, .fence = tasks[0].fence};
@@ -56,7 +59,8 @@ static status apply(struct command *command, struct command_context *all)
     case 'p': return streams_pause(&context, STR("p"));
     case 'g': return streams_resume(&context, STR("p"), line->body);
     case 'b': return streams_rewind(&context, STR("p"), line->body);
-    case 'w': return work(&all->jobs, line->fence);
+    case 'W':
+    case 'w': return work(&all->jobs, line->choice, line->fence);
     case 'r': jw_object(&w); return streams_report(&context, STR("p"), line->body, &w, &pipeline);
     case 't':
         request.op = CATALOG_TABLE_CREATE;
