@@ -171,6 +171,7 @@ void rows__adopt(struct rows_batch *batch, struct rows_schema *grown)
 /* --- the sort order --- */
 
 struct ranked {
+    lake_u128 start; /* the key's first bytes: most comparisons need not fetch the key */
     const char *key;
     uint32_t size, row;
 };
@@ -178,7 +179,9 @@ struct ranked {
 static int by_key(const void *left, const void *right)
 {
     const struct ranked *a = left, *b = right;
-    int order = str_cmp((struct str){a->key, a->size}, (struct str){b->key, b->size});
+    int order = (a->start > b->start) - (a->start < b->start);
+    if (order == 0 && u64_max(a->size, b->size) > sizeof(a->start))
+        order = str_cmp((struct str){a->key, a->size}, (struct str){b->key, b->size});
     return order != 0 ? order : (a->row > b->row) - (a->row < b->row);
 }
 
@@ -190,6 +193,8 @@ static bool rank(const struct rows_partition *partition, struct ranked *out)
     for (uint32_t i = 0; i < partition->rows; i++) {
         out[i] = (struct ranked){.key = at + sizeof(out->size), .row = i};
         memcpy(&out[i].size, at, sizeof(out->size));
+        for (size_t k = 0; k < sizeof(out->start); k++)
+            out[i].start = out[i].start << 8 | (k < out[i].size ? (uint8_t)out[i].key[k] : 0U);
         at = out[i].key + out[i].size;
         is_sorted = is_sorted && (i == 0 || by_key(&out[i - 1], &out[i]) < 0);
     }
@@ -221,6 +226,20 @@ static void read_spans(struct parquet_writer *writer, const struct rows_partitio
     ASSERT(rows == partition->rows || writer->failed);
 }
 
+static void copy_rows(struct parquet_writer *writer, const struct span *spans,
+                      const struct ranked *order, size_t count, struct parquet_pages *to)
+{
+    enum { AHEAD = 8 }; /* the rows are far apart in memory, so they are fetched early */
+    for (size_t i = 0; i < count; i++) {
+        if (i + 2 * AHEAD < count) {
+            __builtin_prefetch(&spans[order[i + 2 * AHEAD].row]);
+            __builtin_prefetch(spans[order[i + AHEAD].row].cells);
+        }
+        for (size_t k = 0; k < spans[order[i].row].count; k++)
+            parquet_pages_copy(writer, to, &spans[order[i].row].cells[k]);
+    }
+}
+
 /* Each row group keeps its number of rows. One column at a time is unpacked. */
 static void sort_column(struct parquet_writer *writer, struct rows_partition *partition,
                         uint32_t column, const struct ranked *order, size_t group_count)
@@ -239,9 +258,8 @@ static void sort_column(struct parquet_writer *writer, struct rows_partition *pa
             break;
         old[count++] = group->chunks[column];
         group->chunks[column] = to;
-        for (uint32_t i = 0; i < group->rows; i++, order++)
-            for (size_t k = 0; k < spans[order->row].count; k++)
-                parquet_pages_copy(writer, to, &spans[order->row].cells[k]);
+        copy_rows(writer, spans, order, group->rows, to);
+        order += group->rows;
         parquet_pages_close(writer, to);
     }
     for (size_t i = 0; i < count; i++)
