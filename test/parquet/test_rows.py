@@ -10,6 +10,7 @@ import base64
 import copy
 import datetime
 import decimal
+import functools
 import itertools
 import json
 import math
@@ -225,7 +226,8 @@ def check_metrics(type_: Json, values: list[Any], metrics: Json) -> None:
         if not present or nans > 0 or (kind == "uuid" and lower is None):
             assert lower is None and upper is None, field
         else:
-            assert (from_bound(kind, lower), from_bound(kind, upper)) == (min(present), max(present))
+            assert from_bound(kind, lower) == min(present), field
+            assert from_bound(kind, upper) == max(present), field
 
 
 def field_ids(type_: Json) -> list[tuple[int, bool]]:
@@ -356,7 +358,8 @@ def test_full_pages_follow_a_schema_that_grows_by_values(world: World) -> None:
              {"l": [{"b": "x"}, None], "at": None, "nothing": [{"a": None}]}]
     made = world.write(schema, [json.dumps(row) for row in rows])
     types = {field["name"]: kind_of(field["type"]) for field in made["schema"]["fields"]}
-    assert types == {"id": "long", "word": "string", "n": "double", "at": "timestamptz", "l": "list"}
+    assert types == {"id": "long", "word": "string", "n": "double", "at": "timestamptz",
+                     "l": "list"}
     for row in rows[5:-1]:
         row["n"] = float(row["n"])
     rows[-2]["at"] = 10**6
@@ -367,7 +370,7 @@ def test_full_pages_follow_a_schema_that_grows_by_values(world: World) -> None:
 
 
 def test_filters_find_nans_and_long_texts(world: World) -> None:
-    rows = [{"x": 1.5, "s": "é" * 3000 + "a"}, {"x": "NaN", "s": "é" * 3000 + "b"}]
+    rows: list[Json] = [{"x": 1.5, "s": "é" * 3000 + "a"}, {"x": "NaN", "s": "é" * 3000 + "b"}]
     made = world.write(struct_of(("x", "double"), ("s", "string")), [json.dumps(r) for r in rows])
     path = made["files"][0]["path"]
     assert made["files"][0]["size"] < 3000
@@ -392,7 +395,7 @@ def main() -> int:
     tests: dict[str, Callable[[World], None]] = {
         name: test for name, test in globals().items() if name.startswith("test_")}
     for seed in range(int(sys.argv[3]) if len(sys.argv) > 3 else 30):
-        tests[f"random table {seed}"] = lambda world, seed=seed: random_table(world, seed)
+        tests[f"random table {seed}"] = functools.partial(random_table, seed=seed)
     failed = 0
     for name, test in tests.items():
         with tempfile.TemporaryDirectory() as folder:
