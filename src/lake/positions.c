@@ -32,6 +32,8 @@ static size_t find(const struct positions *set, uint64_t key)
     size_t high = set->container_count;
     if (high > 0 && set->containers[high - 1].key < key)
         return high; /* sets are mostly filled in order */
+    if (key < high && set->containers[key].key == key)
+        return key; /* no container before it is missing */
     while (low < high) {
         size_t middle = low + (high - low) / 2;
         if (set->containers[middle].key < key)
@@ -136,13 +138,22 @@ bool positions__add_bitmap(struct positions *set, uint64_t key, struct cursor wo
 
 /* --- lists --- */
 
-/* Returns the index of the first position that is not below `low`. */
+/* Returns the index of the first position that is not below `low`. The search widens from the place
+ * that it would have among evenly spread positions, and so touches few lines of the cache. */
 static uint32_t list_find(const struct positions_container *container, uint32_t low)
 {
-    uint32_t from = 0;
-    uint32_t to = container->count;
-    if (to > 0 && container->list[to - 1] < low)
-        return to;
+    enum { FIRST_STEP = 16 };
+    uint32_t count = container->count;
+    uint32_t from = (uint32_t)u64_min((uint64_t)low * count / CONTAINER_POSITIONS, count);
+    uint32_t to = from;
+    for (uint32_t step = FIRST_STEP; from > 0 && container->list[from - 1] >= low; step *= 2) {
+        to = from - 1;
+        from -= (uint32_t)u64_min(step, from);
+    }
+    for (uint32_t step = FIRST_STEP; to < count && container->list[to] < low; step *= 2) {
+        from = to + 1;
+        to = (uint32_t)u64_min(to + step, count);
+    }
     while (from < to) {
         uint32_t middle = from + (to - from) / 2;
         if (container->list[middle] < low)
@@ -174,8 +185,10 @@ static bool add_run(struct positions *set, struct positions_container *container
                     uint32_t last)
 {
     if (!container->is_bitmap) {
-        uint32_t from = list_find(container, first);
-        uint32_t to = list_find(container, last + 1);
+        uint32_t end = container->count;
+        bool appends = end == 0 || container->list[end - 1] < first; /* the most common case */
+        uint32_t from = appends ? end : list_find(container, first);
+        uint32_t to = appends ? end : list_find(container, last + 1);
         uint32_t size = last - first + 1;
         uint32_t count = container->count - (to - from) + size;
         if (count <= CONTAINER_LIST_MAX) {
