@@ -6,9 +6,11 @@ TARN_STREAM_FAULTS is the number of faults (default: each kind once, ten times t
 and TARN_STREAM_SEED their order and moments.
 """
 
+import glob
 import json
 import os
 import random
+import shutil
 import signal
 import statistics
 import subprocess
@@ -23,6 +25,7 @@ from world import PATIENCE_S, Lake, Worker, ids, lake, newest_library, numbered
 
 PARTITIONS = 4
 TOPIC = "flow"
+DISK_SIZE = "size=4g"
 
 
 class Flow(threading.Thread):
@@ -95,8 +98,7 @@ class Faults:
     def kill_worker_in_commit(self) -> None:
         """As soon as a new data file is there."""
         def files() -> set[str]:
-            return {name for _, _, names in os.walk(self.disk) for name in names
-                    if ".parquet" in name}
+            return set(glob.glob(f"{self.disk}/db/*/data/*"))
         before, end = files(), time.monotonic() + PATIENCE_S
         while files() <= before:
             expect(time.monotonic() < end, lambda: f"no file is written: {self.state()}")
@@ -123,25 +125,21 @@ class Faults:
         self.here.broker.kill()
         self.here.broker.start()
 
-    def until_it_complains(self) -> None:
-        self.here.until("t", lambda seen: seen.get("problem"), "it says why it stands still")
-
-    def fill_disk(self) -> None:
-        self.here.until("t", lambda seen: not seen.get("problem"), "it has no problem")
-        path = os.path.join(self.disk, "filler")
-        subprocess.run(["dd", "if=/dev/zero", f"of={path}", "bs=1M"], capture_output=True,
-                       check=False)
-        self.until_it_complains()
-        os.remove(path)
-
-    def break_store(self) -> None:
-        def remount(mode: str) -> bool:
-            return subprocess.run(["mount", "-o", f"remount,{mode}", self.disk],
+    def with_disk(self, broken: Callable[[], str], whole: str) -> None:
+        """Mounts the store's disk with other options, until the pipeline says that it fails."""
+        def remount(options: str) -> bool:
+            return subprocess.run(["mount", "-o", f"remount,{options}", self.disk],
                                   capture_output=True, check=False).returncode == 0
         self.here.until("t", lambda seen: not seen.get("problem"), "it has no problem")
-        wait_for(lambda: remount("ro"), "the store refuses writes")
-        self.until_it_complains()
-        expect(remount("rw"), "the store takes writes again")
+        wait_for(lambda: remount(broken()), "the store fails")
+        self.here.until("t", lambda seen: seen.get("problem"), "it says why it stands still")
+        expect(remount(whole), "the store takes writes again")
+
+    def fill_disk(self) -> None:
+        self.with_disk(lambda: f"size={shutil.disk_usage(self.disk).used}", DISK_SIZE)
+
+    def break_store(self) -> None:
+        self.with_disk(lambda: "ro", "rw")
 
 
 def check(here: Lake) -> int:
@@ -168,7 +166,9 @@ def run(here: Lake, has_own_disk: bool) -> None:
     rounds = 10 if os.environ.get("TARN_LONG") else 1
     count = int(os.environ.get("TARN_STREAM_FAULTS", rounds * len(faults.kinds)))
     flow.start()
-    here.pipeline("t", TOPIC, tasks=2, columns=["partition", "offset"])
+    here.pipeline("t", TOPIC, tasks=2, columns=["partition", "offset"],
+                  properties={"write.metadata.delete-after-commit.enabled": "true",
+                              "write.metadata.previous-versions-max": "5"})
     faults.kill_worker_in_commit()  # the very first one
     turns: list[Callable[[], None]] = []
     for _ in range(count):
@@ -184,7 +184,9 @@ def run(here: Lake, has_own_disk: bool) -> None:
     here.committed("t", produced)
     expect(check(here) == produced, "all that was produced")
     gaps = faults.gaps or [0.0]
+    rewrites = sum(each.summary.operation.value == "replace" for each in here.table("t").snapshots())
     print(f"      {count + 1} faults of {len(faults.kinds)} kinds, {produced} messages, each once;"
+          f" {rewrites} rewrites by maintenance;"
           f" next commit after a worker's death: median {statistics.median(gaps):.1f} s,"
           f" worst {max(gaps):.1f} s")
 
@@ -192,16 +194,17 @@ def run(here: Lake, has_own_disk: bool) -> None:
 def test_each_message_once_whatever_fails(group: Any) -> None:
     disk = os.path.join(group.folder, "warehouse")
     os.mkdir(disk)
-    has_own_disk = subprocess.run(["mount", "-t", "tmpfs", "-o", "size=512m", "tmpfs", disk],
+    has_own_disk = subprocess.run(["mount", "-t", "tmpfs", "-o", DISK_SIZE, "tmpfs", disk],
                                   capture_output=True, check=False).returncode == 0
     broker = Broker(os.path.join(group.folder, "kafka"))
     here = None
     try:
         broker.start()
         broker.create_topic(TOPIC, PARTITIONS)
-        here = Lake(group, group.three(["--maintenance", "off"]), broker)
+        here = Lake(group, group.three(), broker)
         here.worker(node=here.nodes[0])
         here.worker(node=here.nodes[1], library=newest_library())
+        here.worker(node=here.nodes[2], queue="tables")  # compacts in long runs
         run(here, has_own_disk)
     finally:
         broker.kill()

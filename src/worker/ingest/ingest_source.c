@@ -9,7 +9,7 @@
 #include <regex.h>
 #include <stdio.h>
 
-enum { MARK_BYTES = 256 };
+enum { MARK_BYTES = 128 }; /* stored marks depend on it */
 
 /* --- the list --- */
 
