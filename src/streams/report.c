@@ -190,6 +190,8 @@ static status take_problem(struct report *report)
     bool found;
     TRY(json_opt_str(report->json, "problem", "a report", report->context->catalog->diag, &problem,
                      &found));
+    if (!found && json_as_bool(json_get(report->json, "keeps-problem"), &found) && found)
+        return OK;
     problem = str_cut(problem, STREAMS_TEXT_MAX);
     /* The same cause may come with other words each time. */
     if (problem.size > 0 && !str_eq(problem, *known) &&

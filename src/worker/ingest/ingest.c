@@ -37,13 +37,6 @@ static uint64_t now_ms(const struct ingest *ingest)
     return ingest->task->env->ops->monotonic_ns(ingest->task->env) / 1000000;
 }
 
-status ingest__start_over(struct ingest *ingest, const char *why, struct diag *diag)
-{
-    ingest->starts_over = true;
-    diag_reset(diag);
-    return FAIL(diag, COMMIT_FAILED, "%s", why);
-}
-
 /* --- messages --- */
 
 static status take_message(struct loop *loop, struct ingest_partition *partition,

@@ -125,7 +125,12 @@ static inline status ingest__no_memory(struct diag *diag)
     return FAIL(diag, NOMEM, "the task's memory is exhausted: give the worker more with --memory");
 }
 /* The failure that makes the task forget what it has not committed, and go on. */
-status ingest__start_over(struct ingest *ingest, const char *why, struct diag *diag);
+static inline status ingest__start_over(struct ingest *ingest, const char *why, struct diag *diag)
+{
+    ingest->starts_over = true;
+    diag_reset(diag);
+    return FAIL(diag, COMMIT_FAILED, "%s", why);
+}
 
 /* --- ingest_source.c: partitions --- */
 
