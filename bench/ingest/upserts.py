@@ -96,7 +96,8 @@ class Bench:
             state = self.call(f"{PIPELINES}/t")
             if sum(each["next"] for each in state["partitions"]) == offset:
                 return state
-            assert "problem" not in state and time.monotonic() < deadline, state
+            is_well = "problem" not in state or "waits for a worker" in state["problem"]
+            assert is_well and time.monotonic() < deadline, state
             time.sleep(0.05)
 
     def measure(self, worker: subprocess.Popen[bytes]) -> None:
