@@ -186,8 +186,8 @@ static void an_unavailable_value_overwrites_nothing(void **state)
     static const char *const forms[] = {
         "'__debezium_unavailable_value'", "'X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=='",
         "['__debezium_unavailable_value']",
-        "[95,95,100,101,98,101,122,105,117,109,95,117,110,97,118,97,105,108,97,98,108,101,95,118,"
-        "97,108,117,101]"};
+        ("[95,95,100,101,98,101,122,105,117,109,95,117,110,97,118,97,105,108,97,98,108,101,95,118,"
+         "97,108,117,101]")};
     struct bed *bed = *state;
     bed_open(bed, "{'format':'debezium','key':['id']}");
     for (size_t i = 0; i < COUNTOF(forms); i++) {
