@@ -23,6 +23,11 @@ from stage import PARTITIONS, ROOT, Stage, cpu_seconds, peak_mib, report, rows_o
 COMMIT_S = 10
 
 
+def until_more(table: Any, rows: int) -> int:
+    """Waits until the table has more rows, and returns their number."""
+    return int(until(lambda: (now := rows_of(table)) > rows and now, "a commit comes"))
+
+
 # --- throughput ---
 
 def tarn_throughput(here: Stage, name: str, count: int) -> tuple[float, float, float]:
@@ -48,7 +53,7 @@ def connect_throughput(here: Stage, count: int) -> float:
     connect = Connect(here, "connect", "clicks", COMMIT_S)
     commits = [(0, 0.0)]
     while commits[-1][0] < count:
-        rows = until(lambda: (n := rows_of(table)) > commits[-1][0] and n, "Connect commits")
+        rows = until_more(table, commits[-1][0])
         commits.append((rows, cpu_seconds(connect.process.pid)))
         say(f"Connect has {rows} rows")
     report("connect", "peak_memory", peak_mib(connect.process.pid), "MiB")
@@ -98,7 +103,7 @@ def freshness_of(here: Stage, promised_s: int, seconds: float) -> None:
         while not has_ended.wait(max(10, promised_s / 2)):
             here.tarn("table", "compact", f"db.{name}")
     with concurrent.futures.ThreadPoolExecutor(3) as pool:
-        tasks = [pool.submit(here.produce, name, 0, count, rate), pool.submit(compact)]
+        producer, compactor = pool.submit(here.produce, name, 0, count, rate), pool.submit(compact)
         watcher = pool.submit(watch, table.catalog.load_table(table.name()),
                               lambda: not has_ended.is_set())
         try:
@@ -107,8 +112,8 @@ def freshness_of(here: Stage, promised_s: int, seconds: float) -> None:
         finally:
             has_ended.set()
         seen = watcher.result()
-        for each in tasks:
-            each.result()
+        producer.result()
+        compactor.result()
     rows = table.refresh().scan().to_arrow()
     ends = {p: [end for end, _ in each] for p, each in seen.items()}
     ages = sorted(seen[p][bisect.bisect_right(ends[p], offset)][1] - produced.timestamp()
@@ -168,7 +173,7 @@ def kills_of(here: Stage, name: str, make: Callable[..., Any], kills: int) -> No
                 side.process.wait()
                 killed, before = time.monotonic(), rows_of(table)
                 side.start()
-                until(lambda old=before: rows_of(table) > old, f"{name} commits again")
+                until_more(table, before)
                 gaps.append(time.monotonic() - killed)
                 say(f"{name} has committed {gaps[-1]:.1f} s after a kill")
                 time.sleep(chance.uniform(0, 1.5 * COMMIT_S))

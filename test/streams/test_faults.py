@@ -66,6 +66,10 @@ class Faults:
     def state(self) -> Any:
         return self.here.manage("GET", "/t")
 
+    def until_commits(self, more: int) -> None:
+        wanted = self.state()["commits"] + more
+        self.here.until("t", lambda seen: seen["commits"] >= wanted, "it commits")
+
     def busy_worker(self) -> tuple[Worker, int]:
         """A worker that has a task with partitions, and one of those partitions."""
         def find() -> Any:
@@ -173,18 +177,17 @@ def run(here: Lake, has_own_disk: bool) -> None:
     turns: list[Callable[[], None]] = []
     for _ in range(count):
         turns = turns or chance.sample(faults.kinds, len(faults.kinds))
-        before = faults.state()["commits"]
-        here.until("t", lambda seen, old=before: seen["commits"] > old, "it commits")
+        faults.until_commits(1)
         time.sleep(chance.uniform(0, 0.7))
         turns.pop()()
-        before = faults.state()["commits"]
-        here.until("t", lambda seen, old=before: seen["commits"] > old + 1, "it commits again")
+        faults.until_commits(2)
         check(here)
     produced = flow.end()
     here.committed("t", produced)
     expect(check(here) == produced, "all that was produced")
     gaps = faults.gaps or [0.0]
-    rewrites = sum(each.summary.operation.value == "replace" for each in here.table("t").snapshots())
+    snapshots = here.table("t").snapshots()
+    rewrites = sum(each.summary.operation.value == "replace" for each in snapshots)
     print(f"      {count + 1} faults of {len(faults.kinds)} kinds, {produced} messages, each once;"
           f" {rewrites} rewrites by maintenance;"
           f" next commit after a worker's death: median {statistics.median(gaps):.1f} s,"

@@ -73,7 +73,8 @@ def test_flink_takes_the_stream_and_gives_it_back(group: Any) -> None:
         here.committed("t", 10)
         script, conf = (os.path.join(group.folder, name) for name in ("handover.sql", "conf"))
         with open(script, "w", encoding="utf-8") as file:
-            file.write("SET 'execution.runtime-mode' = 'streaming';\nSET 'table.dml-sync' = 'true';\n")
+            file.write("SET 'execution.runtime-mode' = 'streaming';\n"
+                       "SET 'table.dml-sync' = 'true';\n")
             file.flush()
             subprocess.run([group.binary, "pipeline", "handover", "t", "--uri", here.uri],
                            stdout=file, check=True)

@@ -185,10 +185,9 @@ def test_tls_and_sasl(group: Any) -> None:
         here.pipeline("wrong", topic, **{**sasl, "secrets": {"sasl-password": "guess"}})
         here.pipeline("stranger", topic, **{**sasl, "ca_certificate": ""})
         here.pipeline("nothing", "not-there")
-        for name, reason in (("wrong", "authentication"), ("stranger", "certificate"),
-                             ("nothing", "does not exist")):
-            here.until(name, lambda seen, text=reason: text in seen.get("problem", "").lower(),
-                       f"it says why: {reason}")
+        here.until_problem("wrong", "authentication")
+        here.until_problem("stranger", "certificate")
+        here.until_problem("nothing", "does not exist")
         here.workers[0].kill()
         here.worker(library=newest_library())
         here.pipeline("scram", topic, **sasl, sasl_mechanism="SCRAM-SHA-512")

@@ -155,7 +155,7 @@ def test_a_missing_table_is_waited_for(group: Any) -> None:
         topic = here.topic()
         here.broker.produce(topic, numbered(0, 3))
         here.pipeline("t", topic, create_tables=False)
-        here.until("t", lambda seen: "no table t" in seen.get("problem", ""), "it says why")
+        here.until_problem("t", "no table t")
         here.catalog().create_table("db.t", pyarrow.schema([("id", pyarrow.int64())]))
         here.committed("t", 3)
         here.until("t", lambda seen: not seen.get("problem"), "the problem is gone")

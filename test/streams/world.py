@@ -152,6 +152,10 @@ class Lake:
             raise AssertionError(f"{late}: {json.dumps(seen[0])}\n{logs}") from None
         return seen[0]
 
+    def until_problem(self, name: str, words: str) -> None:
+        """Waits until the pipeline says with these words why it stands still."""
+        self.until(name, lambda seen: words in seen.get("problem", "").lower(), f"it says {words}")
+
     def committed(self, name: str, offsets: int) -> Any:
         """Waits until the next offsets of all partitions add up to this number."""
         return self.until(
