@@ -88,7 +88,7 @@ class Stage:
 
     def tarn(self, *words: str) -> None:
         subprocess.run([self.binary, *words, "--uri", self.node.uri], check=True,
-                       stdout=subprocess.DEVNULL)
+                       capture_output=True)
 
     def worker(self, queue: str = "streams") -> subprocess.Popen[bytes]:
         name = f"w{len(self.children)}"

@@ -81,7 +81,8 @@ static status set_own(const struct kafka *kafka, rd_kafka_conf_t *conf,
     const struct setting asking[] = {{"group.id", o->group},
                                      {"fetch.wait.max.ms", STR("0")},
                                      {"max.partition.fetch.bytes", STR("1")},
-                                     {"queued.min.messages", STR("1")}};
+                                     {"queued.min.messages", STR("1")},
+                                     {"fetch.queue.backoff.ms", has_backoff ? STR("5") : STR("")}};
     return reads ? set_all(kafka, conf, reading, COUNTOF(reading), arena, diag)
                  : set_all(kafka, conf, asking, COUNTOF(asking), arena, diag);
 }

@@ -25,6 +25,7 @@ struct kafka {
     struct kafka_library library;
     struct kafka_side reading, asking;
     uint64_t queue_bytes;
+    uint32_t wakes_left;         /* of the library's threads, after the start of a partition */
     uint64_t message_bytes;      /* the mean of the last kafka_read */
     char error[KAFKA_ERROR_MAX]; /* the last one of a connection; empty: none since an answer */
 };

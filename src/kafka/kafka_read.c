@@ -4,7 +4,7 @@
  */
 #include "kafka/kafka_internal.h"
 
-enum { PARTITION_MAX = 1 << 20 };
+enum { PARTITION_MAX = 1 << 20, START_WAKES = 4 };
 
 struct visiting {
     struct kafka *kafka;
@@ -60,6 +60,7 @@ static void stop_at(struct kafka *kafka, struct kafka_side *side, struct str top
 status kafka_start(struct kafka *kafka, const struct kafka_position *from, void *tag,
                    struct diag *diag)
 {
+    kafka->wakes_left = START_WAKES;
     return start_at(kafka, &kafka->reading, from, tag, diag);
 }
 
@@ -71,7 +72,7 @@ void kafka_stop(struct kafka *kafka, struct str topic, int32_t partition)
 /* --- messages --- */
 
 /* Before version 2.2, the library's thread of a broker sleeps for up to a second once the queue is
- * full. Any request to that broker wakes it. */
+ * full, and when it has missed the start of a partition. Any request to that broker wakes it. */
 static void wake_fetchers(struct kafka *kafka)
 {
     const struct kafka_library *library = &kafka->library;
@@ -82,7 +83,8 @@ static void wake_fetchers(struct kafka *kafka)
             if (side->handles[i].tags[p] != NULL)
                 library->topic_partition_list_add(list, side->handles[i].name, (int32_t)p)->offset =
                     KAFKA_END;
-    (void)library->offsets_for_times(side->client, list, 1);
+    if (list->cnt > 0)
+        (void)library->offsets_for_times(side->client, list, 1);
     library->topic_partition_list_destroy(list);
 }
 
@@ -140,11 +142,15 @@ size_t kafka_read(struct kafka *kafka, uint32_t wait_ms, kafka_visit *visit, voi
     const struct kafka_library *library = &kafka->library;
     struct visiting v = {kafka, &kafka->reading, visit, context};
     uint64_t waiting = library->queue_length(kafka->reading.queue);
-    v.wakes = library->version() < LIBRARY_VERSION_QUEUE_BACKOFF &&
-              (waiting >= KAFKA_QUEUE_MESSAGES / 2 ||
-               waiting * kafka->message_bytes >= kafka->queue_bytes / 2);
+    bool is_old = library->version() < LIBRARY_VERSION_QUEUE_BACKOFF;
+    v.wakes = is_old && (waiting >= KAFKA_QUEUE_MESSAGES / 2 ||
+                         waiting * kafka->message_bytes >= kafka->queue_bytes / 2);
     (void)library->poll(kafka->reading.client, 0);
     (void)library->consume_callback_queue(kafka->reading.queue, (int)wait_ms, take, &v);
+    if (is_old && kafka->wakes_left > 0) {
+        kafka->wakes_left--;
+        wake_fetchers(kafka);
+    }
     if (v.count > 0)
         kafka->message_bytes = v.bytes / v.count;
     return v.count;
@@ -154,6 +160,13 @@ struct peeking {
     kafka_visit *visit;
     void *context;
 };
+
+static bool ignore(void *context, const struct kafka_message *message)
+{
+    (void)context;
+    (void)message;
+    return true;
+}
 
 static bool take_one(void *context, const struct kafka_message *message)
 {
@@ -168,10 +181,19 @@ status kafka_peek(struct kafka *kafka, const struct kafka_position *at, kafka_vi
     enum { STEP_MS = 20, TIMED_OUT = -185 };
     struct peeking peeking = {visit, context};
     struct visiting v = {kafka, &kafka->asking, take_one, &peeking};
+    struct visiting leftovers = {kafka, &kafka->asking, ignore};
+    /* The library would fetch nothing for a second if it found its queue full. */
+    (void)kafka->library.consume_callback_queue(kafka->asking.queue, 0, take, &leftovers);
     TRY(start_at(kafka, &kafka->asking, at, kafka, diag));
-    /* A step also ends early for what an earlier call has left in the queue. */
-    for (int step = 0; step < KAFKA_WAIT_MS / STEP_MS && v.count == 0; step++)
+    /* A step also ends early for what an earlier fetch has brought since. */
+    for (int step = 1; step <= KAFKA_WAIT_MS / STEP_MS && v.count == 0; step++) {
+        struct kafka_position end = *at;
         (void)kafka->library.consume_callback_queue(kafka->asking.queue, STEP_MS, take, &v);
+        /* The library's thread may have missed the start. A request wakes it. */
+        if (v.count == 0 && (step == 1 || step == 4) &&
+            !is_ok(kafka_find(kafka, KAFKA_END, &end, 1, NULL)))
+            break;
+    }
     stop_at(kafka, &kafka->asking, at->topic, at->partition);
     return v.count > 0 ? OK : kafka__no_answer(kafka, "read from Kafka", TIMED_OUT, diag);
 }

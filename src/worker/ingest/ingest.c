@@ -159,6 +159,7 @@ static status survey(struct loop *loop)
 static status commit(struct loop *loop)
 {
     struct ingest *ingest = loop->ingest;
+    uint64_t began_ms = now_ms(ingest);
     status checked = ingest__check_topics(ingest, loop->diag);
     while (checked.code == STATUS_UNAVAILABLE) {
         diag_reset(loop->diag);
@@ -169,7 +170,6 @@ static status commit(struct loop *loop)
     TRY(checked);
     if (ingest->changed != NULL)
         return OK;
-    uint64_t began_ms = now_ms(ingest);
     TRY(ingest__commit(ingest, loop->diag));
     ingest__advance(ingest);
     loop->idle_ms = began_ms;
