@@ -101,7 +101,7 @@ def freshness_of(here: Stage, promised_s: int, seconds: float) -> None:
 
     def compact() -> None:
         while not has_ended.wait(max(10, promised_s / 2)):
-            here.tarn("table", "compact", f"db.{name}")
+            here.tarn("table", "compact", f"db.{name}", "-p", "rewrite-all=true")
     with concurrent.futures.ThreadPoolExecutor(3) as pool:
         producer, compactor = pool.submit(here.produce, name, 0, count, rate), pool.submit(compact)
         watcher = pool.submit(watch, table.catalog.load_table(table.name()),
