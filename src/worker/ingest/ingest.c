@@ -82,6 +82,8 @@ static bool visit(void *context, const struct kafka_message *message)
     struct loop *loop = context;
     struct ingest *ingest = loop->ingest;
     struct ingest_partition *partition = message->tag;
+    if (!is_ok(loop->result)) /* nothing behind a failure may be taken (I2) */
+        return false;
     switch (message->event) {
     case KAFKA_MESSAGE: loop->result = take_message(loop, partition, message); break;
     case KAFKA_AT_END: /* offsets without messages: those of transactions */
