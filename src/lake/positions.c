@@ -330,3 +330,14 @@ bool positions_next(struct positions_cursor *cursor, uint64_t *out_first, uint64
     }
     return false;
 }
+
+bool positions_is_subset(const struct positions *inner, const struct positions *outer)
+{
+    struct positions_cursor cursor = positions_from(inner, 0);
+    uint64_t first, last;
+    while (positions_next(&cursor, &first, &last))
+        for (uint64_t row = first; row <= last; row++)
+            if (!positions_has(outer, row))
+                return false;
+    return true;
+}

@@ -35,6 +35,7 @@ status positions_add_all(struct positions *set, const struct positions *other, u
 /* Returns whether the position was in the set. */
 bool positions_remove(struct positions *set, uint64_t position);
 bool positions_has(const struct positions *set, uint64_t position);
+bool positions_is_subset(const struct positions *inner, const struct positions *outer);
 uint64_t positions_count(const struct positions *set);
 
 /* Iterates over runs of neighbouring positions, in ascending order. A long run may come in

@@ -2,8 +2,8 @@
 /*
  * commit.c - requests under the fence of a pipeline's task: tables and offsets in one batch (P1).
  *
- * C1  The fence and the offsets are checked before the tables. A worker that is told of a conflict
- *     in a table tries again; one that is fenced must not.
+ * C1  The fence and the offsets are checked before the tables. A worker tries again after a
+ *     conflict in a table, and must not do so when it is fenced.
  * C2  A request that was answered before gets that answer, although its `from` is old by now.
  * C3  A commit that has lost a race is never put after the winner by the server: the worker may
  *     have to look at the winner's rows.

@@ -113,17 +113,6 @@ status compact_look_head(struct compact_job *job, const struct remote_table *hea
     return OK;
 }
 
-static bool is_subset(const struct positions *inner, const struct positions *outer)
-{
-    struct positions_cursor cursor = positions_from(inner, 0);
-    uint64_t first, last;
-    while (positions_next(&cursor, &first, &last))
-        for (uint64_t row = first; row <= last; row++)
-            if (!positions_has(outer, row))
-                return false;
-    return true;
-}
-
 /* No other delete can replace an equality delete: when it is gone, its rows are live again. */
 static bool is_by_key(const struct data_entry *delete)
 {
@@ -134,7 +123,7 @@ static bool is_by_key(const struct data_entry *delete)
  * into a new one. */
 static bool is_replaced(const struct late *late, size_t input)
 {
-    return is_subset(&late->made->deleted[input], &late->made->now[input]);
+    return positions_is_subset(&late->made->deleted[input], &late->made->now[input]);
 }
 
 static void check_applied(struct late *late)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * ingest_report.c - what a task tells the catalog about its pipeline, and what it is told. The
+ * ingest_report.c - a task's reports to the catalog, and the catalog's answers. The
  * protocol is in docs/streams-api.md.
  */
 #include "worker/ingest/ingest_internal.h"

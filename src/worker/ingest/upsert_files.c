@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * upsert_files.c - keeps the index of keys in step with the table, whoever changes it.
+ * upsert_files.c - keeps the index of keys in step with the commits of all writers.
  *
  * The history of snapshots plays no part. The files of the current snapshot are compared with those
  * that the index knows: gone ones are forgotten, new delete files are read, and then the keys of
@@ -246,17 +246,6 @@ static bool has_lost_deletes(const struct known_file *known)
     return false;
 }
 
-static bool is_subset(const struct positions *inner, const struct positions *outer)
-{
-    struct positions_cursor cursor = positions_from(inner, 0);
-    uint64_t first, last;
-    while (positions_next(&cursor, &first, &last))
-        for (uint64_t row = first; row <= last; row++)
-            if (!positions_has(outer, row))
-                return false;
-    return true;
-}
-
 /* For a file that has lost a delete file. Mostly another writer has merged it into a new one. If
  * instead rows have come back, the file is no longer listed (U2). */
 static status read_deletes_again(struct follow *follow, struct known_file *known,
@@ -271,7 +260,7 @@ static status read_deletes_again(struct follow *follow, struct known_file *known
     for (size_t i = 0; i < file->delete_count; i++)
         wanted[i] = (struct table_deleted){file->data, file->deletes[i], &now};
     TRY(table_rows_read_deletes(follow->files->rows, wanted, file->delete_count, follow->diag));
-    if (!is_subset(&known->deleted, &now)) {
+    if (!positions_is_subset(&known->deleted, &now)) {
         known->listed = NULL;
         return OK;
     }
