@@ -18,7 +18,7 @@ if cmocka_dep.found()
   foreach folder : ['base', 'bolt', 'env', 'raft', 'kv', 'schema', 'catalog', 'coord', 'jobs',
                     'streams', 'access', 'command', 'storage', 'net', 'node', 'object', 'lake',
                     'parquet', 'rows', 'formats', 'kafka', 'engine', 'plan', 'worker', 'services',
-                    'auth', 'api', 'cli', 'bench', 'sim']
+                    'auth', 'recorder', 'api', 'cli', 'bench', 'sim']
     if fs.exists('unit' / folder / 'meson.build')
       subdir('unit' / folder)
     endif

@@ -1,4 +1,6 @@
-api_lib = static_library('api',
+subdir('console')
+subdir('debug')
+api_lib = static_library('api', console_sources, debug_sources,
   'api.c', 'authenticate.c', 'checking.c', 'events.c', 'forward.c', 'forward_server.c',
   'forward_wire.c', 'origin.c', 'pool_job.c', 'reading.c', 'server.c', 'server_config.c',
   'writing.c',
@@ -26,7 +28,8 @@ api_lib = static_library('api',
   'rest/own_file.c', 'rest/vend.c', 'rest/verify.c',
   include_directories: src_inc,
   dependencies: [access_dep, auth_dep, base_dep, kv_dep, catalog_dep, coord_dep, jobs_dep, net_dep,
-                 bolt_dep, proposal_dep, object_dep, plan_dep, services_dep, threads_dep])
+                 bolt_dep, proposal_dep, object_dep, plan_dep, services_dep, threads_dep,
+                 debug_deps])
 api_dep = declare_dependency(link_with: api_lib, include_directories: src_inc,
   dependencies: [access_dep, auth_dep, base_dep, kv_dep, catalog_dep, coord_dep, jobs_dep, net_dep,
-                 bolt_dep, proposal_dep, object_dep, plan_dep, services_dep])
+                 bolt_dep, proposal_dep, object_dep, plan_dep, services_dep, debug_deps])

@@ -9,6 +9,8 @@
 
 #include "api/admin/admin.h"
 #include "api/authenticate.h"
+#include "api/console/console.h"
+#include "api/debug/debug.h"
 #include "api/forward_server.h"
 #include "api/origin.h"
 #include "api/rest/rebase.h"
@@ -458,6 +460,7 @@ static status init_guards(struct server *server, struct diag *diag)
     server->admin_authenticator.handler = on_admin;
     server->admin_authenticator.context = server;
     server->admin_authenticator.is_probe = admin_is_probe;
+    server->admin_authenticator.is_login = console_is_login;
     server->api_guard = (struct origin_guard){
         .handler = authenticate_handle,
         .context = &server->api_authenticator,
@@ -556,11 +559,21 @@ static status on_forwarded(void *context, struct node *node, uint64_t from, uint
     return result;
 }
 
+static status open_admin(struct server *server, struct diag *diag)
+{
+    server->admin = (struct admin){.api = &server->api,
+                                   .metrics = server->metrics,
+                                   .started = &server->started,
+                                   .draining = &server->draining};
+    metrics_on_write(server->metrics, admin_refresh, &server->api);
+    name_node(server);
+    TRY(debug_open(&server->admin, server->config, diag, &server->admin.debug));
+    return console_open(&server->admin, diag, &server->admin.console);
+}
+
 static status open_forwarding(struct server *server, struct diag *diag)
 {
     struct forward_server *forwarding;
-    server->admin =
-        (struct admin){&server->api, server->metrics, &server->started, &server->draining};
     TRY(forward_server_open(
         (struct forward_handler){authenticate_forwarded, &server->api_authenticator},
         (struct forward_handler){authenticate_forwarded, &server->admin_authenticator}, diag,
@@ -700,11 +713,10 @@ static status open_parts(struct server *server, struct diag *diag)
     TRY(open_checking(server, diag));
     TRY(etcd_open(&server->api.etcd, &server->api.checking, &config->etcd, diag));
     server->api.verify_metadata_files = config->verify_metadata_files;
-    metrics_on_write(server->metrics, admin_refresh, &server->api);
-    name_node(server);
     TRY(init_guards(server, diag));
-    TRY(open_forwarding(server, diag));
     TRY(open_tls(server, diag));
+    TRY(open_admin(server, diag));
+    TRY(open_forwarding(server, diag));
     return open_http(server, diag);
 }
 
@@ -886,6 +898,8 @@ void server_close(struct server *server)
     http_server_close(server->http);
     http_server_close(server->admin_http);
     close_forwarding(server);
+    console_close(server->admin.console);
+    debug_close(server->admin.debug);
     event_waits_close(server->api.waits);
     event_waits_close(server->api.held);
     rebases_close(server->api.rebases);

@@ -27,6 +27,8 @@ struct server_addresses {
     size_t count;
 };
 
+struct recorder;
+
 enum { SERVER_WAREHOUSES_MAX = 64 };
 struct server_config {
     const char *data_dir;
@@ -85,6 +87,7 @@ struct server_config {
     const char *allowed_hosts;
     /* NULL, or where to write {"api":"http://..","admin":"http://..","pid":N} when ready. */
     const char *address_file;
+    struct recorder *recorder; /* kept; NULL: nothing is recorded */
 };
 /* Defaults: 127.0.0.1:8181, 127.0.0.1:8182, warehouse "lake" in the data folder, publish sync. */
 void server_config_default(struct server_config *config);

@@ -5,6 +5,8 @@
 #include "api/admin/admin.h"
 
 #include "api/admin/cluster.h"
+#include "api/console/console.h"
+#include "api/debug/debug.h"
 #include "node/outlook.h"
 #include "raft/raft_config.h"
 
@@ -116,14 +118,15 @@ static void expose_metrics(const struct admin *admin, struct http_exchange *exch
 bool admin_is_probe(const struct http_exchange *exchange)
 {
     return (exchange->method == HTTP_METHOD_GET || exchange->method == HTTP_METHOD_HEAD) &&
-           !str_starts(exchange->path, STR("/v1/"));
+           !str_starts(exchange->path, STR("/v1/")) && !console_owns(exchange);
 }
 
 void admin_handle(void *context, struct http_exchange *exchange)
 {
     const struct admin *admin = context;
     struct diag diag = {0};
-    if (cluster_handle(admin, exchange))
+    if (cluster_handle(admin, exchange) || debug_handle(admin->debug, exchange) ||
+        console_handle(admin->console, exchange))
         return;
     if (exchange->method != HTTP_METHOD_GET && exchange->method != HTTP_METHOD_HEAD) {
         http_respond_status(exchange, STATUS_METHOD_NOT_ALLOWED, NULL);

@@ -11,11 +11,16 @@
 
 #include <stdatomic.h>
 
+struct console;
+struct debug;
+
 struct admin {
     struct api *api;
     struct metrics *metrics;
     atomic_bool *started;
     atomic_bool *draining;
+    struct console *console;
+    struct debug *debug;
 };
 
 /* An http_handler; `context` is a struct admin that outlives the server. */

@@ -1,0 +1,2 @@
+debug_sources = files('debug.c')
+debug_deps = []
