@@ -676,6 +676,7 @@ static status open_parts(struct server *server, struct diag *diag)
     TRY(find_warehouse_root(server, diag));
     TRY(stores_create(diag, &server->stores));
     stores_use_keys(server->stores, &server->keys);
+    stores_measure(server->stores, server->metrics);
     if (!server__is_clustered(config))
         TRY(open_warehouses(server, diag));
     TRY(body_cache_create(config->body_cache_bytes, diag, &server->bodies));

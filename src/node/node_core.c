@@ -86,6 +86,16 @@ static void publish(struct node *node)
     set_flag(&node->ready, leads || (raft != NULL && !stopped && raft_leader(raft) != 0));
 }
 
+/* A pass begins with the replica's first look at the clock, which saves another look. */
+static void observe_pass(struct node *node, uint64_t now_ns)
+{
+    const uint32_t core = 0; /* of LABEL_LOOP */
+    uint64_t began_ns = replica_take_first_now_ns(node->replica);
+    if (began_ns != 0)
+        metric_observe_ns(node->metrics, METRIC_LOOP_STALL, metric_labels(core, 0, 0),
+                          now_ns - began_ns);
+}
+
 /*
  * The caller holds core_lock. `greedy`: also handles what arrives meanwhile.
  *
@@ -97,6 +107,7 @@ static void run(struct node *node, bool greedy)
 {
     for (int i = 0; i < PASSES_MAX; i++) {
         uint64_t deadline_ns;
+        (void)replica_take_first_now_ns(node->replica);
         node__deliver(node);
         node__begin_if_due(node);
         node__try_other_addresses(node);
@@ -107,7 +118,9 @@ static void run(struct node *node, bool greedy)
         atomic_store(&node->next_deadline_ns, deadline_ns);
         bool wrote = node->log_pending && node__log_flush(node);
         publish(node);
-        bool due = deadline_ns <= node->env->ops->monotonic_ns(node->env);
+        uint64_t now_ns = node->env->ops->monotonic_ns(node->env);
+        bool due = deadline_ns <= now_ns;
+        observe_pass(node, now_ns);
         if (!wrote && !due && !(greedy && has_news(node)))
             break;
     }

@@ -238,6 +238,7 @@ status object_adls_open(struct str root, const struct storage_profile *profile,
         return FAIL(diag, NOMEM, "could not open %.*s: no memory", STR_ARG(root));
     arena_init(&store->arena, allocator_heap(), STORE_ARENA_BYTES);
     store->base.ops = &adls_ops;
+    store->base.kind = STORAGE_ADLS;
     store->tuning = http_store_tuning(tuning);
     status result = open_into(store, root, profile, diag);
     if (!is_ok(result)) {

@@ -163,7 +163,7 @@ static status send_once(struct adls_store *store, const struct adls_call *wanted
                                         .header_count = call.header_count,
                                         .body = call.body,
                                         .answer_bytes_max = call.answer_bytes_max};
-    return transport_call(store->transport, &request, arena, diag, out, out_failure);
+    return http_store_send(&store->base, store->transport, &request, arena, diag, out, out_failure);
 }
 
 status adls__call(struct adls_store *store, const struct adls_call *call, struct arena *arena,
@@ -171,6 +171,7 @@ status adls__call(struct adls_store *store, const struct adls_call *call, struct
 {
     struct http_store_attempts attempts = http_store_attempts(&store->tuning);
     struct http_store_time time = http_store_time(&store->clock);
+    attempts.store = &store->base;
     for (;;) {
         struct transport_answer answer;
         struct diag story = {.count = 0};

@@ -161,6 +161,7 @@ static status send(struct resumable *self, struct str piece, bool is_last, struc
 {
     struct http_store_attempts attempts = http_store_attempts(&self->upload.store->tuning);
     uint64_t end = self->upload.sent.size;
+    attempts.store = &self->upload.store->base;
     while (!self->is_done && (self->has < end || is_last)) {
         struct diag story = {.count = 0};
         uint64_t before = self->has;

@@ -124,6 +124,9 @@ bool http_store_retry(struct http_store_attempts *attempts, const struct transpo
     if (now_ms() - attempts->began_ms + wait_ms > total_ms)
         return false;
     attempts->made++;
+    if (attempts->store != NULL)
+        metric_add(attempts->store->metrics, METRIC_OBJSTORE_RETRIES,
+                   metric_labels(attempts->store->kind, 0, 0), 1);
     pause_ms(wait_ms);
     return true;
 }
@@ -198,6 +201,27 @@ bool http_store_is_retryable(const struct transport_answer *answer, struct arena
     return http_store_is_busy(answer->status_code) ||
            (answer->status_code >= 400 && answer->status_code < 500 &&
             is_one_of(code_of(answer, arena), names, COUNTOF(names)));
+}
+
+/* Amazon says 503 SlowDown, Google 429, Azure 503 ServerBusy. Any other 503 is an outage. */
+static bool is_throttling(const struct transport_answer *answer, struct arena *arena)
+{
+    static const char *const names[] = {"SlowDown",   "SlowDownRead",        "SlowDownWrite",
+                                        "ServerBusy", "ThrottlingException", "RequestLimitExceeded",
+                                        "Throttling"};
+    return answer->status_code == 429 ||
+           (answer->status_code >= 400 && is_one_of(code_of(answer, arena), names, COUNTOF(names)));
+}
+
+status http_store_send(const struct object_store *store, struct transport *transport,
+                       const struct transport_request *request, struct arena *arena,
+                       struct diag *diag, struct transport_answer *out,
+                       enum transport_failure *out_failure)
+{
+    status result = transport_call(transport, request, arena, diag, out, out_failure);
+    if (is_ok(result) && is_throttling(out, arena))
+        metric_add(store->metrics, METRIC_OBJSTORE_THROTTLED, metric_labels(store->kind, 0, 0), 1);
+    return result;
 }
 
 /* "AccessDenied: you may not", without secrets and cut to a line. */

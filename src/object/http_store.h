@@ -56,6 +56,7 @@ struct http_store_attempts {
     const struct object_tuning *tuning;
     uint32_t made;
     uint64_t began_ms;
+    const struct object_store *store; /* whose retries are counted; may be NULL */
     bool is_long; /* an attempt may take minutes: no other begins later than long_timeout_ms */
 };
 struct http_store_attempts http_store_attempts(const struct object_tuning *tuning);
@@ -64,6 +65,11 @@ struct http_store_attempts http_store_attempts(const struct object_tuning *tunin
  * asks with Retry-After. False: no attempt is left.
  */
 bool http_store_retry(struct http_store_attempts *attempts, const struct transport_answer *answer);
+/* transport_call for one attempt of a store; counts the answers that ask it to slow down. */
+status http_store_send(const struct object_store *store, struct transport *transport,
+                       const struct transport_request *request, struct arena *arena,
+                       struct diag *diag, struct transport_answer *out,
+                       enum transport_failure *out_failure);
 /* Whether the same request may succeed later: judged by the HTTP status alone, or also by the
  * storage's error code. */
 bool http_store_is_busy(int status_code);

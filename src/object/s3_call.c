@@ -153,7 +153,7 @@ static status send_once(struct s3_store *store, const struct s3_call *wanted, ui
                                         .answer_bytes_max = call.answer_bytes_max,
                                         .is_long = call.is_long,
                                         .is_once = call.is_once};
-    return transport_call(store->transport, &request, arena, diag, out, out_failure);
+    return http_store_send(&store->base, store->transport, &request, arena, diag, out, out_failure);
 }
 
 static bool is_later(const struct s3_call *call, const struct transport_answer *answer,
@@ -188,6 +188,7 @@ status s3__call(struct s3_store *store, const struct s3_call *call, struct arena
     bool renewed = false;
     TRY(amazon_bucket_check(&store->profile, store->parts.bucket, diag));
     attempts.is_long = call->is_long;
+    attempts.store = &store->base;
     for (;;) {
         struct transport_answer answer;
         struct diag story = {.count = 0};

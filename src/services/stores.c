@@ -25,6 +25,7 @@ struct stores_entry {
 struct stores {
     pthread_mutex_t lock;
     const struct seal_keys *keys; /* NULL: none */
+    struct metrics *metrics;      /* NULL: none */
     struct stores_entry *entries; /* newest first */
 };
 
@@ -56,6 +57,11 @@ void stores_destroy(struct stores *stores)
 void stores_use_keys(struct stores *stores, const struct seal_keys *keys)
 {
     stores->keys = keys;
+}
+
+void stores_measure(struct stores *stores, struct metrics *metrics)
+{
+    stores->metrics = metrics;
 }
 
 /* --- profiles --- */
@@ -127,6 +133,8 @@ static status open_store(const struct stores *stores, const struct catalog_wareh
     status result = stores_profile(stores, warehouse, &arena, diag, &profile);
     if (is_ok(result))
         result = object_store_open(warehouse->location, &profile, diag, out);
+    if (is_ok(result))
+        object_store_measure(out, stores->metrics);
     arena_deinit(&arena);
     return result;
 }

@@ -145,9 +145,6 @@ void writers_expire(struct writers *writers, uint64_t now_ns)
 
 /* --- one file --- */
 
-/* Indices of LABEL_PROVIDER, LABEL_STORE_OPERATION and LABEL_STORE_RESULT. */
-enum { STORE_FILE = 0, STORE_PUT = 1, STORE_OK = 0, STORE_ERROR = 3 };
-
 struct document_source {
     struct object_source base;
     struct document *document;
@@ -171,12 +168,8 @@ static status write_file(struct writers *writers, struct kv_reader *view, struct
     TRY(catalog_publish_open(view, arena, &job->version, diag, &stream));
     status result =
         document_open(stream, atomic_load(&writers->bodies), coding, 0, diag, &source.document);
-    uint64_t begin = writers->env->ops->monotonic_ns(writers->env);
     if (is_ok(result))
         result = store->ops->put(store, job->metadata_location, &source.base, diag);
-    metric_observe_ns(writers->metrics, METRIC_OBJSTORE_REQUEST_DURATION,
-                      metric_labels(STORE_FILE, STORE_PUT, is_ok(result) ? STORE_OK : STORE_ERROR),
-                      writers->env->ops->monotonic_ns(writers->env) - begin);
     document_close(source.document);
     catalog_stream_close(stream);
     return result;

@@ -229,6 +229,8 @@ struct uuid replica_cluster(const struct replica *replica); /* all zero: none */
 status replica_snapshot(struct replica *replica, struct diag *diag, struct kv_snapshot **out);
 /* The same for the node's own work, which may use the snapshots that reads leave free. */
 status replica_snapshot_own(struct replica *replica, struct diag *diag, struct kv_snapshot **out);
+/* The first time that the replica read from the clock since the last call; 0: none. */
+uint64_t replica_take_first_now_ns(struct replica *replica);
 bool replica_has_failed(const struct replica *replica); /* any thread */
 bool replica_is_stopped(const struct replica *replica); /* failed, or its state diverged */
 uint64_t replica_log_writes(struct replica *replica);   /* any thread; grows with each write */

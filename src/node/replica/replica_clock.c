@@ -52,7 +52,16 @@ void replica__clock_round(struct replica *replica)
 uint64_t replica__now(struct replica *replica)
 {
     replica->now_ns = replica->env->ops->monotonic_ns(replica->env);
+    if (replica->first_now_ns == 0)
+        replica->first_now_ns = replica->now_ns;
     return replica->now_ns;
+}
+
+uint64_t replica_take_first_now_ns(struct replica *replica)
+{
+    uint64_t first_ns = replica->first_now_ns;
+    replica->first_now_ns = 0;
+    return first_ns;
 }
 
 void replica__clock_see(struct replica *replica, hlc_stamp stamp)

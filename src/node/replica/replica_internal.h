@@ -189,6 +189,7 @@ struct replica {
     uint64_t clock_looked_ns;
     struct prng prng;
     uint64_t now_ns;
+    uint64_t first_now_ns; /* the first reading since replica_take_first_now_ns; 0: none */
     uint64_t raft_deadline_ns;
     uint64_t next_id; /* of reads, forwards: never reused */
     bool started;
