@@ -3,6 +3,7 @@
 /*
  * api.h - the APIs over a node, Iceberg's REST and etcd's gRPC: one handler for the HTTP server.
  */
+#include "api/admin/hot_tables.h"
 #include "api/checking.h"
 #include "api/etcd/etcd.h"
 #include "api/events.h"
@@ -41,6 +42,7 @@ struct api {
     bool verify_metadata_files; /* a load is answered 404 if its metadata file does not exist */
     struct checking checking;
     struct etcd etcd;
+    struct hot_tables hot_tables;
     uint32_t route_labels[CATALOG_OP_COUNT];
     uint32_t operation_labels[CATALOG_OP_COUNT];
 };

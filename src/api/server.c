@@ -338,6 +338,8 @@ static status open_metrics(struct server *server, struct diag *diag)
         server->api.operation_labels[op] = metrics_label(server->metrics, LABEL_OPERATION, name);
     }
     metrics_on_write(server->metrics, process_metrics_refresh, NULL);
+    metric_set(server->metrics, METRIC_DISK_RESERVE, metric_labels(0, 0, 0),
+               (int64_t)server->config->node.disk_reserve_bytes);
     return OK;
 }
 

@@ -97,6 +97,14 @@ static void evict(struct body_cache *cache, struct entry *entry)
         entry_free(entry);
 }
 
+size_t body_cache_bytes(struct body_cache *cache)
+{
+    pthread_mutex_lock(&cache->lock);
+    size_t bytes = cache->used_bytes;
+    pthread_mutex_unlock(&cache->lock);
+    return bytes;
+}
+
 void body_cache_destroy(struct body_cache *cache)
 {
     if (cache == NULL)

@@ -15,6 +15,8 @@ struct body_cache;
 status body_cache_create(size_t budget_bytes, struct diag *diag, struct body_cache **out);
 void body_cache_destroy(struct body_cache *cache); /* NULL is fine; no body may be in use */
 
+size_t body_cache_bytes(struct body_cache *cache); /* of all that it keeps */
+
 /* A body in use: borrowed until released. */
 struct cached_body {
     const char *data;

@@ -12,6 +12,14 @@
 
 enum { SCHEDULER_ARENA_BYTES = 1 << 30 };
 
+/* What a running task showed when the leader last looked at it. */
+struct scheduler_seen {
+    uint64_t task;
+    uint64_t shown;    /* a hash of its fence, its progress and the time of its checkpoint */
+    uint64_t since_ns; /* since when that has not changed */
+};
+enum { SCHEDULER_SEEN_MAX = 1024 };
+
 struct scheduler {
     struct env *env;
     struct node *node;
@@ -29,7 +37,10 @@ struct scheduler {
     atomic_bool works;                    /* the worker has a task */
     uint64_t heartbeat_ns;                /* when the worker's last heartbeat was sent */
     struct background time;
-    struct background work; /* of the queue "catalog" */
+    struct background work;  /* of the queue "catalog" */
+    uint64_t objects_due_ns; /* when the objects are counted next; 0: they have no metrics */
+    size_t seen_count;
+    struct scheduler_seen seen[SCHEDULER_SEEN_MAX]; /* ascending by task */
 };
 
 /* The input and the results of one log entry. */
@@ -58,5 +69,9 @@ void scheduler__forget_metrics(struct scheduler *scheduler);
 status scheduler__watch_streams(struct scheduler *scheduler, struct kv_snapshot *snapshot,
                                 struct arena *arena, struct diag *diag);
 void scheduler__forget_streams(struct scheduler *scheduler);
+/* scheduler_objects.c: the same for the numbers of warehouses, namespaces, tables and views. */
+status scheduler__count_objects(struct scheduler *scheduler, struct kv_snapshot *snapshot,
+                                struct arena *arena, struct diag *diag);
+void scheduler__forget_objects(struct scheduler *scheduler);
 /* scheduler_work.c: carries out tasks of the queue "catalog" until there is none. */
 status scheduler__work(struct scheduler *scheduler, struct diag *diag);

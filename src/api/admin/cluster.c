@@ -342,7 +342,11 @@ static void snapshot_answer(struct http_exchange *exchange)
 static void snapshot_done(void *context, uint64_t index)
 {
     struct snapshot_call *call = context;
+    struct env *env = call->admin->api->env;
     call->index = index;
+    if (index != 0)
+        metric_set(call->admin->metrics, METRIC_BACKUP_LAST, metric_labels(0, 0, 0),
+                   (int64_t)env->ops->wall_ns(env));
     http_exchange_post(call->exchange, snapshot_answer);
 }
 

@@ -80,14 +80,25 @@ static uint32_t requirement_of(const char *message)
     return view == NULL && is_ref ? 2 : (uint32_t)COUNTOF(texts) - 1;
 }
 
+static void count_conflict(const struct api_call *call, const char *message)
+{
+    struct api *api = call->api;
+    struct str warehouse = call->request.warehouse;
+    const struct hot_conflict conflict = {
+        warehouse.size > 0 ? warehouse : api->options->default_warehouse, &call->request.ident,
+        api->env->ops->monotonic_ns(api->env)};
+    metric_add(api->metrics, METRIC_CATALOG_COMMIT_CONFLICTS,
+               metric_labels(requirement_of(message), 0, 0), 1);
+    hot_tables_note(&api->hot_tables, &conflict, api->metrics, api->log);
+}
+
 static void count_commit(const struct api_call *call)
 {
     enum { IDEMPOTENCY_RECORDED, IDEMPOTENCY_REPLAYED };
     struct metrics *metrics = call->api->metrics;
     const char *message = diag_message(&call->diag, call->result.code);
     if (call->result.code == STATUS_COMMIT_FAILED && strstr(message, "Requirement failed") != NULL)
-        metric_add(metrics, METRIC_CATALOG_COMMIT_CONFLICTS,
-                   metric_labels(requirement_of(message), 0, 0), 1);
+        count_conflict(call, message);
     if (call->request.has_idempotency_key && is_ok(call->result))
         metric_add(metrics, METRIC_CATALOG_IDEMPOTENCY,
                    metric_labels(

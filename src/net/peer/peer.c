@@ -104,11 +104,27 @@ static void expire(struct peer_conn *conn)
     }
 }
 
+/* A renewed certificate must show in the metric although no connection is made for months. */
+static void report_expiry(struct peer_transport *transport)
+{
+    enum { EVERY_MS = 5000 };
+    uint64_t now_ms = peer__now_ms(transport);
+    if (transport->tls == NULL)
+        return;
+    if (now_ms >= transport->expiry_due_ms) {
+        transport->expiry_due_ms = now_ms + EVERY_MS;
+        metric_set(transport->metrics, METRIC_TLS_CERT_EXPIRY, metric_labels(TLS_PEER, 0, 0),
+                   tls_context_expiry_s(transport->tls));
+    }
+    peer__timer_by(transport, transport->expiry_due_ms);
+}
+
 static void on_timer(uv_timer_t *timer)
 {
     struct peer_transport *transport = CONTAINER_OF(timer, struct peer_transport, timer);
     uint64_t now_ms = peer__now_ms(transport);
     transport->timer_ms = 0;
+    report_expiry(transport);
     for (struct peer_conn *conn = transport->conns; conn != NULL;) {
         struct peer_conn *next = conn->next;
         if (conn->deadline_ms != 0 && conn->deadline_ms <= now_ms)
@@ -433,6 +449,7 @@ static status open_parts(struct peer_transport *transport, struct diag *diag)
                              &transport->tls));
     TRY(listen_on(transport, diag));
     TRY(open_handles(transport, diag));
+    report_expiry(transport);
     status started = start_thread(transport, diag);
     if (is_ok(started))
         return OK;

@@ -160,7 +160,8 @@ struct peer_transport {
     uv_loop_t uv;
     uv_poll_t listener;
     int listener_fd;
-    uint64_t accept_ms; /* when to accept again; 0: it accepts now */
+    uint64_t accept_ms;     /* when to accept again; 0: it accepts now */
+    uint64_t expiry_due_ms; /* when the metric of the certificate is set again */
     uv_timer_t timer;
     uv_timer_cb on_timer;
     uint64_t timer_ms; /* when it fires; 0: not armed */
