@@ -15,8 +15,10 @@
 #include "services/body_cache.h"
 #include "services/publisher.h"
 
+#include <pthread.h>
 #include <stdatomic.h>
 
+struct debug;
 struct vend;
 struct rebases;
 
@@ -40,6 +42,8 @@ struct api {
     struct metrics *metrics;
     const atomic_bool *started; /* the configured warehouses exist, as far as this node knows */
     bool verify_metadata_files; /* a load is answered 404 if its metadata file does not exist */
+    struct debug *debug;          /* this and the next are set by debug_open */
+    pthread_mutex_t metrics_lock; /* see admin_write_metrics */
     struct checking checking;
     struct etcd etcd;
     struct hot_tables hot_tables;

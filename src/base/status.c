@@ -7,7 +7,10 @@
  */
 #include "base/status.h"
 
+#include "base/assertion.h"
+
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -26,8 +29,21 @@ static const struct status_row table[] = {
 #undef STATUS
 };
 
+static struct {
+    atomic_flag is_taken;
+    char text[ASSERTION_TEXT_MAX];
+} first_failure = {.is_taken = ATOMIC_FLAG_INIT};
+
+const char *assertion_failed(void)
+{
+    return first_failure.text;
+}
+
 _Noreturn void assert_fail(const char *expr, const char *file, int line)
 {
+    if (!atomic_flag_test_and_set(&first_failure.is_taken))
+        (void)snprintf(first_failure.text, sizeof(first_failure.text),
+                       "%s:%d: assertion failed: %s", file, line, expr);
     fprintf(stderr, "%s:%d: assertion failed: %s\n", file, line, expr);
     abort();
 }

@@ -94,6 +94,15 @@ static void set_health(const struct admin *admin)
     }
 }
 
+/* A refresh removes series and sets them again, so only one thread may do it at a time. */
+void admin_write_metrics(const struct admin *admin, enum metrics_format format, struct buf *buf)
+{
+    pthread_mutex_lock(&admin->api->metrics_lock);
+    set_health(admin);
+    metrics_write(admin->metrics, format, buf);
+    pthread_mutex_unlock(&admin->api->metrics_lock);
+}
+
 static void expose_metrics(const struct admin *admin, struct http_exchange *exchange)
 {
     struct buf text;
@@ -102,8 +111,7 @@ static void expose_metrics(const struct admin *admin, struct http_exchange *exch
     enum metrics_format format =
         metrics_format_of(accept.data == NULL ? (struct str){"", 0} : accept);
     buf_init(&text, exchange->arena, 8 << 20);
-    set_health(admin);
-    metrics_write(admin->metrics, format, &text);
+    admin_write_metrics(admin, format, &text);
     status result = buf_finish(&text, "the metrics", &diag);
     if (!is_ok(result)) {
         http_respond_status(exchange, result.code, &diag);

@@ -28,6 +28,8 @@ void admin_handle(void *context, struct http_exchange *exchange);
 /* Whether the request is for health or metrics, which every client of the port may read, under any
  * host name. */
 bool admin_is_probe(const struct http_exchange *exchange);
+/* Brings all gauges up to date and writes all metrics. Any thread. */
+void admin_write_metrics(const struct admin *admin, enum metrics_format format, struct buf *buf);
 /* Brings the gauges that come from the node up to date. A metrics refresh function; `context` is a
  * struct api. */
 void admin_refresh(struct metrics *metrics, void *context);
