@@ -117,6 +117,8 @@ static status run_round(struct scheduler *scheduler, struct diag *diag)
         result = scheduler__set_metrics(scheduler, snapshot, &arena, diag);
     if (is_ok(result))
         result = scheduler__watch_streams(scheduler, snapshot, &arena, diag);
+    if (is_ok(result))
+        result = scheduler__count_objects(scheduler, snapshot, &arena, diag);
     kv_snapshot_close(snapshot);
     if (is_ok(result) && due_ms <= node_log_time_ms(scheduler->node))
         result = tick(scheduler, diag);
@@ -147,6 +149,7 @@ static void *time_main(void *argument)
             atomic_store(&scheduler->session, 0);
             scheduler__forget_metrics(scheduler);
             scheduler__forget_streams(scheduler);
+            scheduler__forget_objects(scheduler);
             continue;
         }
         if (atomic_load(&scheduler->leads_since_ns) == 0)

@@ -7,6 +7,8 @@
 #include "api/admin/cluster.h"
 #include "api/console/console.h"
 #include "api/debug/debug.h"
+#include "api/etcd/etcd_keeper.h"
+#include "net/process_metrics.h"
 #include "node/outlook.h"
 #include "raft/raft_config.h"
 
@@ -186,6 +188,40 @@ static void refresh_lag(struct metrics *metrics, const struct node_status *node)
     }
 }
 
+/* A new node learns the id of its cluster after its start. */
+static void refresh_name(struct metrics *metrics, const struct node_status *node)
+{
+    char id[17];
+    (void)snprintf(id, sizeof(id), "%016" PRIx64, node->node_id);
+    struct metric_labels labels =
+        metric_labels(metrics_label(metrics, LABEL_CLUSTER, str_from(node->cluster_id)),
+                      metrics_label(metrics, LABEL_NODE, str_from(id)), 0);
+    if (metric_read(metrics, METRIC_NODE_INFO, labels) == 1)
+        return;
+    metric_forget(metrics, METRIC_NODE_INFO);
+    metric_set(metrics, METRIC_NODE_INFO, labels, 1);
+}
+
+static void refresh_disk(struct metrics *metrics, const struct api *api,
+                         const struct node_status *node)
+{
+    bool is_stalled = false;
+    for (size_t i = 0; i < node->member_count; i++)
+        is_stalled = is_stalled || (node->members[i].is_self && node->members[i].log_stands);
+    set(metrics, METRIC_WAL_STALLED, is_stalled);
+    set(metrics, METRIC_DISK_FULL, node->disk_full);
+    process_metrics_disk(metrics, api->data_dir);
+}
+
+/* Prometheus sees no increase in a counter that is absent until its first event. */
+static void show_rare_counters(struct metrics *metrics)
+{
+    metric_add(metrics, METRIC_RAFT_DIVERGED, metric_labels(0, 0, 0), 0);
+    metric_add(metrics, METRIC_RAFT_LEADER_CHANGES, metric_labels(0, 0, 0), 0);
+    metric_add(metrics, METRIC_PEER_REFUSED, metric_labels(0, 0, 0), 0);
+    metric_add(metrics, METRIC_PEER_LOST, metric_labels(0, 0, 0), 0);
+}
+
 void admin_refresh(struct metrics *metrics, void *context)
 {
     const struct api *api = context;
@@ -208,5 +244,14 @@ void admin_refresh(struct metrics *metrics, void *context)
                (int64_t)node.state_used_bytes);
     metric_set(metrics, METRIC_STATE_SIZE, metric_labels(STATE_AREA_FILE, 0, 0),
                (int64_t)node.state_bytes);
-    set(metrics, METRIC_STATE_QUOTA, node.state_quota_bytes);
+    uint64_t quota_bytes = api->etcd.options.quota_bytes;
+    set(metrics, METRIC_STATE_QUOTA, quota_bytes > 0 ? quota_bytes : node.state_quota_bytes);
+    refresh_name(metrics, &node);
+    metric_set(metrics, METRIC_CLOCK_OFFSET, metric_labels(0, 0, 0), node.clock_ahead_ms / 1000);
+    metric_set(metrics, METRIC_MEMORY,
+               metric_labels(metrics_label(metrics, LABEL_MEMORY_ARENA, STR("cache")), 0, 0),
+               (int64_t)body_cache_bytes(api->bodies));
+    refresh_disk(metrics, api, &node);
+    etcd_keeper_refresh(api->etcd.keeper, metrics);
+    show_rare_counters(metrics);
 }

@@ -16,6 +16,7 @@
 #include "node/proposal.h"
 
 enum { LOOK_MS = 100, CLEAN_AFTER_MS = 1000, CLEAN_ROWS = 1000, MEMORY_BYTES = 256 << 20 };
+enum { LAGGING_AFTER_MS = 1000 };
 enum { SAMPLES = 10, KEEP_REVISIONS_LOOK_MS = 5 * 60 * 1000 }; /* of automatic compaction */
 
 struct etcd_keeper {
@@ -24,6 +25,7 @@ struct etcd_keeper {
     struct watch_hub hub;
     pthread_mutex_t hub_lock;
     atomic_size_t watchers; /* the hub's count, without its lock */
+    struct ring laggards;   /* under the hub's lock; the one that is behind longest comes first */
     pthread_mutex_t timer_lock;
     struct coord_timer timer;
     struct coord_renewals renewals; /* of the thread that evaluates */
@@ -98,6 +100,49 @@ void etcd_keeper_wake(struct etcd_keeper *keeper)
 static void on_applied(struct node_listener *self)
 {
     etcd_keeper_wake(CONTAINER_OF(self, struct etcd_keeper, listener));
+}
+
+void etcd_keeper_set_behind(struct etcd_keeper *keeper, struct etcd_laggard *stream, bool is_behind)
+{
+    if (is_behind == stream->is_behind)
+        return;
+    stream->is_behind = is_behind;
+    (void)pthread_mutex_lock(&keeper->hub_lock);
+    stream->since_ns = now_ns(keeper);
+    if (is_behind)
+        ring_append(&keeper->laggards, &stream->link);
+    else
+        ring_remove(&stream->link);
+    (void)pthread_mutex_unlock(&keeper->hub_lock);
+}
+
+void etcd_keeper_refresh(struct etcd_keeper *keeper, struct metrics *metrics)
+{
+    const struct metric_labels none = metric_labels(0, 0, 0);
+    uint64_t longest_ns = 0;
+    int64_t revisions = 0;
+    size_t lagging = 0;
+    (void)pthread_mutex_lock(&keeper->hub_lock);
+    uint64_t now = now_ns(keeper);
+    size_t bytes = keeper->hub.bytes;
+    for (struct ring *at = keeper->laggards.next; at != &keeper->laggards; at = at->next) {
+        struct etcd_laggard *stream = CONTAINER_OF(at, struct etcd_laggard, link);
+        int64_t sent_to = atomic_load(&stream->sent_to);
+        if (now - stream->since_ns < LAGGING_AFTER_MS * UINT64_C(1000000))
+            break;
+        lagging += atomic_load(&stream->watchers);
+        longest_ns = u64_max(longest_ns, now - stream->since_ns);
+        if (sent_to > 0 && keeper->hub.position - sent_to > revisions)
+            revisions = keeper->hub.position - sent_to;
+    }
+    (void)pthread_mutex_unlock(&keeper->hub_lock);
+    metric_set(metrics, METRIC_WATCHERS, none, (int64_t)etcd_keeper_watchers(keeper));
+    metric_set(metrics, METRIC_WATCHERS_LAGGING, none, (int64_t)lagging);
+    metric_set(metrics, METRIC_WATCH_LAG, none, (int64_t)longest_ns);
+    metric_set(metrics, METRIC_WATCH_LAG_REVISIONS, none, revisions);
+    metric_set(metrics, METRIC_MEMORY,
+               metric_labels(metrics_label(metrics, LABEL_MEMORY_ARENA, STR("watchers")), 0, 0),
+               (int64_t)bytes);
 }
 
 /* --- entries --- */
@@ -296,6 +341,7 @@ status etcd_keeper_open(struct etcd *etcd, struct diag *diag, struct etcd_keeper
         return FAIL(diag, NOMEM, "could not allocate the keeper of watches and leases");
     keeper->etcd = etcd;
     keeper->listener.applied = on_applied;
+    ring_init(&keeper->laggards);
     keeper->hub = (struct watch_hub){allocator_heap(), etcd->options.watch_bytes_max, lock_hub};
     etcd->env->ops->random(etcd->env, &keeper->timer.epoch, sizeof(keeper->timer.epoch));
     keeper->timer.epoch |= 1;

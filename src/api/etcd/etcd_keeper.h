@@ -20,5 +20,20 @@ struct watch_hub *etcd_keeper_hub(struct etcd_keeper *keeper);
 /* A watcher was created. */
 void etcd_keeper_wake(struct etcd_keeper *keeper);
 size_t etcd_keeper_watchers(const struct etcd_keeper *keeper);
+
+/* A stream whose client has not got all its events yet. Begins as zeros. */
+struct etcd_laggard {
+    struct ring link; /* this and the next: under the hub's lock */
+    uint64_t since_ns;
+    bool is_behind;          /* only its stream uses it */
+    atomic_size_t watchers;  /* of the stream */
+    _Atomic int64_t sent_to; /* the revision of the last event that was sent; 0: none */
+};
+/* On the thread of the stream. Before the stream ends, it must not be behind. */
+void etcd_keeper_set_behind(struct etcd_keeper *keeper, struct etcd_laggard *stream,
+                            bool is_behind);
+/* Brings the gauges of watchers up to date. */
+void etcd_keeper_refresh(struct etcd_keeper *keeper, struct metrics *metrics);
+
 /* For an evaluation. */
 struct coord_time etcd_keeper_time(struct etcd_keeper *keeper);

@@ -7,8 +7,6 @@
  */
 #include "api/etcd/etcd_watcher.h"
 
-#include "api/etcd/etcd_keeper.h"
-
 static struct etcd_watchers *watchers_of(struct watch_stream *all)
 {
     return CONTAINER_OF(all, struct etcd_watchers, all);
@@ -21,6 +19,9 @@ static void wake(struct watch_stream *all)
 
 static void pass_on(struct watch_stream *all, struct watch_response *response)
 {
+    if (response->events.count > 0)
+        atomic_store_explicit(&watchers_of(all)->lag.sent_to, response->header.revision,
+                              memory_order_relaxed);
     watchers_of(all)->send(watchers_of(all)->stream, response);
 }
 
@@ -55,8 +56,10 @@ void etcd_watchers_open(struct etcd_watchers *watchers, struct etcd_stream *stre
 
 void etcd_watchers_close(struct etcd_watchers *watchers)
 {
-    if (watchers->stream != NULL)
-        watch_stream_close(&watchers->all);
+    if (watchers->stream == NULL)
+        return;
+    etcd_keeper_set_behind(watchers->stream->etcd->keeper, &watchers->lag, false);
+    watch_stream_close(&watchers->all);
 }
 
 /* --- visits of the state --- */
@@ -110,7 +113,7 @@ static void advance_hub(struct etcd_watchers *watchers)
     leave(watchers, result);
 }
 
-void etcd_watchers_deliver(struct etcd_watchers *watchers)
+static void deliver(struct etcd_watchers *watchers)
 {
     struct etcd_stream *stream = watchers->stream;
     if (!etcd_stream_has_room(stream))
@@ -125,4 +128,13 @@ void etcd_watchers_deliver(struct etcd_watchers *watchers)
     leave(watchers, result);
     if (watch_is_behind(&watchers->all) && etcd_stream_has_room(stream))
         etcd_stream_wake(stream);
+}
+
+void etcd_watchers_deliver(struct etcd_watchers *watchers)
+{
+    struct etcd_stream *stream = watchers->stream;
+    deliver(watchers);
+    atomic_store_explicit(&watchers->lag.watchers, watchers->all.count, memory_order_relaxed);
+    etcd_keeper_set_behind(stream->etcd->keeper, &watchers->lag,
+                           watch_is_behind(&watchers->all) || !etcd_stream_has_room(stream));
 }

@@ -4,6 +4,7 @@
  * etcd_watcher.h - the watchers of a stream: its client's, or those that a lock or an election
  * needs.
  */
+#include "api/etcd/etcd_keeper.h"
 #include "api/etcd/etcd_stream.h"
 #include "coord/watch.h"
 
@@ -13,6 +14,7 @@ struct etcd_watchers {
     struct etcd_stream *stream;
     void (*send)(struct etcd_stream *stream, struct watch_response *response);
     bool was_admitted; /* its client's credentials were valid once */
+    struct etcd_laggard lag;
     /* During a visit. */
     struct kv_snapshot *snapshot;
     struct coord_context context;
