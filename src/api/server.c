@@ -19,6 +19,7 @@
 #include "env/wake.h"
 #include "jobs/jobs.h"
 #include "net/digest.h"
+#include "net/log_sink.h"
 #include "net/process_metrics.h"
 #include "node/proposal.h"
 #include "services/maintenance.h"
@@ -338,6 +339,8 @@ static status open_metrics(struct server *server, struct diag *diag)
         server->api.operation_labels[op] = metrics_label(server->metrics, LABEL_OPERATION, name);
     }
     metrics_on_write(server->metrics, process_metrics_refresh, NULL);
+    if (server->config->log_sink != NULL)
+        metrics_on_write(server->metrics, log_sink_refresh, server->config->log_sink);
     metric_set(server->metrics, METRIC_DISK_RESERVE, metric_labels(0, 0, 0),
                (int64_t)server->config->node.disk_reserve_bytes);
     return OK;

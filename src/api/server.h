@@ -27,11 +27,13 @@ struct server_addresses {
     size_t count;
 };
 
+struct log_sink;
 struct recorder;
 
 enum { SERVER_WAREHOUSES_MAX = 64 };
 struct server_config {
     const char *data_dir;
+    struct log_sink *log_sink; /* kept; the metrics count its lines. May be NULL */
     const char *listen_host;
     uint16_t listen_port; /* 0: the system chooses */
     const char *admin_host;

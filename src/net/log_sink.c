@@ -56,6 +56,7 @@ struct log_sink {
     bool is_closing;
     uint64_t dropped;
     uint64_t dropped_told;
+    uint64_t lines[3]; /* by the index of LABEL_ITEM_RESULT */
     struct rate rates[RATE_SLOTS];
 };
 
@@ -148,10 +149,13 @@ static bool rate_allows(struct log_sink *sink, const char *name, uint64_t now_ns
     return true;
 }
 
-static void count_item(struct log_sink *sink, const char *result)
+enum { ITEM_OK, ITEM_DROPPED, ITEM_SUPPRESSED }; /* indices of LABEL_ITEM_RESULT */
+
+static void count_item(struct log_sink *sink, uint32_t result)
 {
-    uint32_t index = metrics_label(sink->metrics, LABEL_ITEM_RESULT, str_from(result));
-    metric_add(sink->metrics, METRIC_TELEMETRY_ITEMS, metric_labels(sink->signal_log, index, 0), 1);
+    sink->lines[result]++;
+    metric_add(sink->metrics, METRIC_TELEMETRY_ITEMS, metric_labels(sink->signal_log, result, 0),
+               1);
 }
 
 /* Under the lock. */
@@ -160,7 +164,7 @@ static void append(struct log_sink *sink, const struct log_event *event, uint64_
     char *out = sink->active + sink->active_size;
     if (sink->capacity - sink->active_size < LOG_LINE_MAX) {
         sink->dropped++;
-        count_item(sink, "dropped");
+        count_item(sink, ITEM_DROPPED);
         return;
     }
     bool was_empty = sink->active_size == 0;
@@ -169,7 +173,7 @@ static void append(struct log_sink *sink, const struct log_event *event, uint64_
     else
         sink->active_size += log_format_json(
             event, now_ns, (struct str){sink->node, sink->node_size}, out, LOG_LINE_MAX);
-    count_item(sink, "ok");
+    count_item(sink, ITEM_OK);
     if (was_empty)
         (void)pthread_cond_signal(&sink->filled);
 }
@@ -195,7 +199,7 @@ static void emit(struct log *log, const struct log_event *event)
     uint32_t suppressed = 0;
     (void)pthread_mutex_lock(&sink->lock);
     if (!rate_allows(sink, event->name, now_ns, &suppressed))
-        count_item(sink, "suppressed");
+        count_item(sink, ITEM_SUPPRESSED);
     else if (suppressed > 0)
         append_with_count(sink, event, now_ns, suppressed);
     else
@@ -326,6 +330,17 @@ uint64_t log_sink_dropped(struct log_sink *sink)
     uint64_t dropped = sink->dropped;
     (void)pthread_mutex_unlock(&sink->lock);
     return dropped;
+}
+
+void log_sink_refresh(struct metrics *metrics, void *context)
+{
+    struct log_sink *sink = context;
+    uint32_t signal = metrics_label(metrics, LABEL_SIGNAL, STR("log"));
+    (void)pthread_mutex_lock(&sink->lock);
+    for (uint32_t i = 0; i < COUNTOF(sink->lines); i++)
+        metric_set(metrics, METRIC_TELEMETRY_ITEMS, metric_labels(signal, i, 0),
+                   (int64_t)sink->lines[i]);
+    (void)pthread_mutex_unlock(&sink->lock);
 }
 
 void log_sink_flush(struct log_sink *sink)

@@ -27,6 +27,8 @@ status log_sink_open(const struct log_sink_config *config, struct diag *diag,
 /* The log to pass to other functions. Valid until close. */
 struct log *log_sink_log(struct log_sink *sink);
 uint64_t log_sink_dropped(struct log_sink *sink);
+/* For metrics_on_write, with the sink as context: for metrics that are made after the sink. */
+void log_sink_refresh(struct metrics *metrics, void *context);
 /* Waits until everything emitted before the call has been written. */
 void log_sink_flush(struct log_sink *sink);
 /* Writes what is queued, then ends. No thread may log any more. NULL is fine. */

@@ -109,7 +109,7 @@ static int run_server(struct cli *cli, struct settings *settings, struct log *lo
     return CLI_OK;
 }
 
-static int open_sink(struct cli *cli, const struct settings *settings, struct log_sink **out)
+static int open_sink(struct cli *cli, struct settings *settings, struct log_sink **out)
 {
     struct diag diag = {.count = 0};
     struct log_sink_config config = {
@@ -119,6 +119,7 @@ static int open_sink(struct cli *cli, const struct settings *settings, struct lo
         .force_json = settings->log_format == LOG_FORMAT_JSON,
     };
     status opened = log_sink_open(&config, &diag, out);
+    settings->server.log_sink = *out;
     return is_ok(opened) ? CLI_OK : print_status(cli, opened, &diag, NULL);
 }
 

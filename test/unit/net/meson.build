@@ -22,3 +22,5 @@ endforeach
 test('http_coding', executable('net_http_coding_test', 'http_coding_test.c',
   include_directories: inc, dependencies: [net_dep, zlib_dep, zstd_dep, cmocka_dep]),
   suite: 'unit/net')
+test('process_metrics', executable('net_process_metrics_test', 'process_metrics_test.c',
+  include_directories: inc, dependencies: [net_dep, cmocka_dep]), suite: 'unit/net')
