@@ -217,6 +217,11 @@ def test_the_admin_port(lab: Lab) -> None:
         for other in others:
             other.at(port).gets(403, method, path, body)
         assert operator.at(port).send(method, path, body).status not in (401, 403), path
+    piece = f"/v1/snapshot/{1:020}-{0:020}/manifest/0"
+    Client(port).gets(401, "GET", piece)
+    for other in (operator, *others):
+        other.at(port).gets(403, "GET", piece)
+    admin.at(port).gets(404, "GET", piece)
     operator.gets(404, "GET", ORDERS)
     admin.revoke("ops", "operate", SERVER)
     operator.at(port).gets(403, "GET", "/v1/cluster")
