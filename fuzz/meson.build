@@ -19,6 +19,7 @@ fuzz_targets = {
   'kv_payload': [kv_dep],
   'location': [catalog_dep],
   'node_wire': [node_dep],
+  'otlp': [net_dep],
   'parquet': [parquet_dep],
   'peer_frame': [net_dep],
   'positions': [lake_dep],
