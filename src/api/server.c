@@ -30,12 +30,13 @@
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdio.h>
+#include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
 
 /* Most of the threads are reserves for stores that hang (net/pool.h): a warehouse gets 4. */
 enum { POOL_THREADS = 32, POOL_QUEUE_MAX = 1024 };
-enum { ADMIN_CONNECTIONS_MAX = 24, RESIGN_NS = 1000000000 };
+enum { ADMIN_CONNECTIONS_MIN = 24, ADMIN_CONNECTIONS_MAX = 256, RESIGN_NS = 1000000000 };
 static const uint64_t ASKED_GAP_NS = UINT64_C(60000000000); /* load balancers ask more often */
 enum { TELL_TURN = 150 };                                   /* turns of at least 20 ms */
 static const uint64_t WAITS_TOLD_AFTER_NS = UINT64_C(3000000000);
@@ -493,6 +494,19 @@ static size_t list_listeners(struct server *server, const struct server_addresse
     return addresses->count;
 }
 
+/* File descriptors are reserved for the few connections of probes and scrapes
+ * (net/http/http_server.c). Browsers at the console need more, or they could lock probes out. The
+ * port takes more if the API's connections leave descriptors for them. */
+static uint32_t admin_connections(uint32_t api_connections)
+{
+    struct rlimit limit = {.rlim_max = 0};
+    (void)getrlimit(RLIMIT_NOFILE, &limit);
+    bool has_room =
+        u64_min(limit.rlim_max, 1 << 16) >= (uint64_t)api_connections + 4 * ADMIN_CONNECTIONS_MAX;
+    return (uint32_t)u64_min(api_connections,
+                             has_room ? ADMIN_CONNECTIONS_MAX : ADMIN_CONNECTIONS_MIN);
+}
+
 static status open_http(struct server *server, struct diag *diag)
 {
     const struct server_config *config = server->config;
@@ -516,10 +530,7 @@ static status open_http(struct server *server, struct diag *diag)
                                      &server->plain_guard, also);
     admin.other_count = list_listeners(server, &config->probes, &server->probes_guard,
                                        &server->plain_probes_guard, probes);
-    /* Probes and scrapes need few connections, and file descriptors are reserved for all of them
-     * (net/http/http_server.c). */
-    admin.limits.connections_max =
-        (uint32_t)u64_min(admin.limits.connections_max, ADMIN_CONNECTIONS_MAX);
+    admin.limits.connections_max = admin_connections(config->limits.connections_max);
     status result = http_server_open(&admin, origin_handle, &server->admin_guard, server->log, NULL,
                                      diag, &server->admin_http);
     const char *flag = config->probes.count == 0 ? "--admin" : "--listen-metrics-urls";

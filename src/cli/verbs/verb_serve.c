@@ -77,6 +77,9 @@ static void say_hello(struct cli *cli, const struct settings *settings, const st
             "Ctrl-C stops it\n",
             scheme, brackets ? "[" : "", host, brackets ? "]" : "", (unsigned)server_port(server),
             scheme, settings->admin.host, (unsigned)server_admin_port(server));
+    brackets = strchr(settings->admin.host, ':') != NULL;
+    fprintf(cli->err, "the console is at %s://%s%s%s:%u/\n", scheme, brackets ? "[" : "",
+            settings->admin.host, brackets ? "]" : "", (unsigned)server_admin_port(server));
 }
 
 static int run_server(struct cli *cli, struct settings *settings, struct log *log, bool is_etcd)
