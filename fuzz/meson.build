@@ -25,6 +25,7 @@ fuzz_targets = {
   'positions': [lake_dep],
   'puffin': [lake_dep],
   'plan_filter': [plan_dep],
+  'recorder': [recorder_dep],
   'route': [api_dep],
   'rows': [rows_dep],
   'schema': [catalog_dep],

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * redact.h - removes secrets from text: user and query of URLs, tokens, and the values of names
+ * such as "password". docs/diagnosis.md lists the forms.
+ */
+#include "base/str.h"
+
+enum { SECRETS_MAX = 64 };
+/* Texts that are secret wherever they appear. They are borrowed. */
+struct secrets {
+    struct str items[SECRETS_MAX];
+    size_t count;
+};
+/* Adds the values of those variables whose names announce a secret. `environment` is as environ. */
+void secrets_from_environment(char *const *environment, struct secrets *out);
+
+/* Copies the text with "[removed]" for each secret, and cuts it where `out` is full. JSON stays
+ * JSON. `secrets` may be NULL. The result lies in `out`. */
+struct str redact(const struct secrets *secrets, struct str text, char *out, size_t capacity);
+/* The same for a value that has its name beside it. */
+struct str redact_named(const struct secrets *secrets, struct str name, struct str value, char *out,
+                        size_t capacity);
+/* With this capacity nothing is cut. */
+static inline size_t redact_capacity(struct str text)
+{
+    return 4 * text.size + 16;
+}
