@@ -99,6 +99,12 @@ const struct flag *flag_as_shown(const struct cli_command *command, const struct
         {"from", 0, "earliest|latest|same", "the answer to the question of a blocked pipeline"},
         {"force", 0, "", "also roll back what other writers have committed since"},
         {"follow", 'f', "", "show it again every two seconds until stopped"}};
+    static const struct flag of_bundles[] = {
+        {"file", 0, "FILE", "the archive (default tarn-bundle-TIME.tar.gz); - is standard output"},
+        {"force", 0, "", "replace the file if it exists"}};
+    for (size_t i = 0; i < COUNTOF(of_bundles); i++)
+        if (strcmp(command->verb, "debug") == 0 && strcmp(flag->name, of_bundles[i].name) == 0)
+            return &of_bundles[i];
     for (size_t i = 0; i < COUNTOF(of_pipelines); i++)
         if (strcmp(command->verb, "pipeline") == 0 && strcmp(flag->name, of_pipelines[i].name) == 0)
             return &of_pipelines[i];

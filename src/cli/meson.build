@@ -14,6 +14,8 @@ cli_lib = static_library('cli', commit,
   'access/verb_explain.c', 'access/verb_grant.c', 'access/verb_login.c', 'access/verb_operations.c',
   'access/verb_profile.c', 'access/verb_role.c', 'access/verb_tenant.c', 'access/verb_token.c',
   'access/verb_verify.c', 'access/verb_audit_export.c',
+  'debug/collect.c', 'debug/recording.c', 'debug/verb_analyze.c', 'debug/verb_bundle.c',
+  'debug/verb_events.c',
   'etcd/etcd_flags.c', 'etcd/etcd_settings.c', 'etcd/verb_etcd.c',
   'etcd/etcd_source.c', 'etcd/import_etcd.c',
   'import/import_flags.c', 'import/import_folder.c', 'import/import_list.c',
@@ -30,7 +32,7 @@ cli_lib = static_library('cli', commit,
   include_directories: src_inc,
   c_args: '-DTARN_LIBEXEC="../@0@"'.format(get_option('libexecdir')),
   dependencies: [base_dep, env_dep, kv_dep, raft_dep, storage_dep, object_dep, net_dep, api_dep,
-                 worker_dep, yaml_dep, threads_dep])
+                 recorder_dep, worker_dep, yaml_dep, threads_dep])
 cli_dep = declare_dependency(link_with: cli_lib, include_directories: src_inc,
   dependencies: [base_dep, env_dep, kv_dep, raft_dep, storage_dep, object_dep, net_dep, api_dep,
                  worker_dep])

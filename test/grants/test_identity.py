@@ -212,6 +212,7 @@ def test_the_admin_port(lab: Lab) -> None:
     for method, path, body in (
             ("GET", "/v1/cluster", None), ("POST", "/v1/snapshot", None),
             ("POST", "/v1/cluster/members", {}), ("POST", "/v1/cluster/transfer", {}),
+            ("GET", "/v1/debug/recorder", None), ("GET", "/v1/debug/recorder?before=1", None),
             ("DELETE", "/v1/cluster/members/none", None)):
         Client(port).gets(401, method, path, body)
         for other in others:
@@ -222,6 +223,9 @@ def test_the_admin_port(lab: Lab) -> None:
     for other in (operator, *others):
         other.at(port).gets(403, "GET", piece)
     admin.at(port).gets(404, "GET", piece)
+    for other in others:
+        other.gets(403, "GET", "/management/v1/admin-address")
+    operator.gets(200, "GET", "/management/v1/admin-address")
     operator.gets(404, "GET", ORDERS)
     admin.revoke("ops", "operate", SERVER)
     operator.at(port).gets(403, "GET", "/v1/cluster")

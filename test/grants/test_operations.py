@@ -23,7 +23,8 @@ OWN_KINDS = ("compact rewrite-manifests compute-statistics expire-rows move-stor
 ELSEWHERE = {
     "identity.ways_to_send_a_token": "OAUTH_TOKEN",
     "identity.the_first_token_works_once": "ACCESS_STATUS ACCESS_LOGIN ACCESS_INIT",
-    "identity.the_admin_port": "CLUSTER_SHOW CLUSTER_CHANGE SNAPSHOT_TAKE SNAPSHOT_READ PROBE",
+    "identity.the_admin_port": "CLUSTER_SHOW CLUSTER_CHANGE SNAPSHOT_TAKE SNAPSHOT_READ PROBE "
+                               "DEBUG_READ",
     "engines.etcdctl": "ETCD_AUTHENTICATE",
     "etcd_streams.a_revocation_ends_a_watch": "KEY_WATCH",
     "etcd_whole.snapshots_and_imports_need_all_keys": "KEY_SNAPSHOT KEY_IMPORT",

@@ -1,2 +1,2 @@
-debug_sources = files('debug.c')
-debug_deps = []
+debug_sources = files('debug.c', 'sampler.c')
+debug_deps = [recorder_dep]

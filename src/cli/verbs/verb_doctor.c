@@ -14,6 +14,7 @@
 #include "net/seal.h"
 #include "net/tls.h"
 #include "object/object.h"
+#include "recorder/finding.h"
 #include "storage/wal_measure.h"
 
 #include <arpa/inet.h>
@@ -231,8 +232,7 @@ static void check_ports(struct doctor *doctor)
 static void check_expiry(struct doctor *doctor, const char *check, const char *path,
                          int64_t expiry_s)
 {
-    static const char fix[] =
-        "make a new one in its place: tarn cert node --force; no restart is needed";
+    static const char fix[] = CERTIFICATE_ADVICE;
     int64_t now_s = (int64_t)(doctor->cli->env->ops->wall_ns(doctor->cli->env) / 1000000000);
     int64_t days = (expiry_s - now_s) / 86400;
     if (expiry_s < now_s)

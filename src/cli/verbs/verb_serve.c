@@ -4,6 +4,7 @@
  */
 #include "cli/args.h"
 #include "cli/child_worker.h"
+#include "cli/debug/recording.h"
 #include "cli/heap.h"
 #include "cli/print.h"
 #include "cli/settings.h"
@@ -84,19 +85,23 @@ static void say_hello(struct cli *cli, const struct settings *settings, const st
 
 static int run_server(struct cli *cli, struct settings *settings, struct log *log, bool is_etcd)
 {
+    struct recorder *recorder = settings->server.recorder;
     struct server *server = NULL;
     struct diag diag = {.count = 0};
     status opened = server_open(&settings->server, cli->env, log, &diag, &server);
     if (!is_ok(opened)) {
+        recorder_end(recorder, "failed", str_from(diag_message(&diag, opened.code)));
         int exit_code = print_status(cli, opened, &diag, NULL);
         return exit_code == CLI_UNAVAILABLE ? exit_code : CLI_FAILURE;
     }
+    recorder_set_serving(recorder);
     say_hello(cli, settings, server);
     notify_manager("READY=1");
     struct child_worker workers[CHILD_QUEUES] = {
         child_worker(cli, settings, server, log, CHILD_TABLES),
         child_worker(cli, settings, server, log, CHILD_STREAMS)};
     bool asked = wait_for_end(server, workers, is_etcd ? log : NULL);
+    recorder_end(recorder, asked ? "stopping" : "failed", STR(""));
     notify_manager("STOPPING=1");
     signals_watch_second();
     if (asked && speaks_to_person(cli, settings))
@@ -109,6 +114,7 @@ static int run_server(struct cli *cli, struct settings *settings, struct log *lo
         return print_problem(cli, CLI_FAILURE, "the node has failed and cannot write any more",
                              "its log could not be written; the log lines above say why",
                              "repair the disk, then start the node again");
+    recorder_end(recorder, "stopped", STR(""));
     return CLI_OK;
 }
 
@@ -133,10 +139,12 @@ int serve_run(struct cli *cli, struct settings *settings, const struct serve_as_
     int exit_code = open_sink(cli, settings, &sink);
     if (exit_code != CLI_OK)
         return exit_code;
+    struct log *log = recording_begin(cli, settings, log_sink_log(sink));
     if (as_etcd != NULL && as_etcd->ignored.size > 0)
-        LOG(log_sink_log(sink), WARN, "etcd.flags.ignored", "these flags of etcd have no effect",
+        LOG(log, WARN, "etcd.flags.ignored", "these flags of etcd have no effect",
             TEXT("flags", as_etcd->ignored));
-    exit_code = run_server(cli, settings, log_sink_log(sink), as_etcd != NULL);
+    exit_code = run_server(cli, settings, log, as_etcd != NULL);
+    recorder_close(settings->server.recorder);
     log_sink_close(sink);
     return exit_code;
 }
