@@ -58,7 +58,7 @@ BANNED = [
      "env/", ["env", "storage", "net", "node", "object", "cli", "main.c"]),
     ("threads", re.compile(r"(?<![\w.>])(pthread_\w+|thrd_create|uv_thread_create)\s*\("),
      "env/", ["env", "storage", "net", "node", "object", "worker", "services", "auth", "api",
-              "cli"]),
+              "recorder", "cli"]),
 ]
 
 CODE_NOISE = re.compile(r'"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\'|/\*.*?\*/|//[^\n]*', re.DOTALL)

@@ -4,6 +4,7 @@
  */
 #include "api/api.h"
 
+#include "api/debug/debug.h"
 #include "api/manage/manage.h"
 #include "api/rest/rest.h"
 #include "api/rest/token.h"
@@ -27,6 +28,8 @@ void api_handle(void *context, struct http_exchange *exchange)
         etcd_handle(&api->etcd, exchange);
     else if (etcd_is_probe(exchange))
         etcd_probe(&api->etcd, exchange);
+    else if (debug_is_address_request(exchange))
+        debug_tell_address(api->debug, exchange);
     else if (!manage_handle(api, exchange) && !token_handle(&api->checking, exchange))
         rest_handle(api, exchange);
 }

@@ -17,6 +17,7 @@ struct scheduler_seen {
     uint64_t task;
     uint64_t shown;    /* a hash of its fence, its progress and the time of its checkpoint */
     uint64_t since_ns; /* since when that has not changed */
+    bool is_told;      /* the log has named the task */
 };
 enum { SCHEDULER_SEEN_MAX = 1024 };
 

@@ -41,6 +41,8 @@ static void set_queue_metrics(struct metrics *metrics, const struct jobs_queue *
 
 /* --- ages --- */
 
+static const uint64_t SILENCE_TOLD_AFTER_NS = UINT64_C(15000000000);
+
 /* The greatest ages of a queue's tasks. */
 struct ages {
     uint64_t ready_ns;
@@ -74,7 +76,13 @@ static status look_at_task(struct look *look, struct jobs_context *context,
     uint64_t shown = hash128(task.progress, task.fence).low + task.checkpoint_ms;
     /* A pipeline's task may have nothing to do for days. Pipelines have metrics of their own. */
     if (seen->since_ns == 0 || shown != seen->shown || task.is_endless)
-        *seen = (struct scheduler_seen){task.id, shown, look->now_ns};
+        *seen = (struct scheduler_seen){task.id, shown, look->now_ns, false};
+    if (!seen->is_told && look->now_ns - seen->since_ns >= SILENCE_TOLD_AFTER_NS) {
+        seen->is_told = true;
+        LOG(look->scheduler->log, INFO, "task.silent", "a running task shows no progress",
+            U64("task", task.id), TEXT("queue", task.work.queue), TEXT("kind", task.work.kind),
+            TEXT("worker", task.worker), NS("silent", look->now_ns - seen->since_ns));
+    }
     for (size_t i = 0; i < look->count; i++)
         if (str_eq(look->queues[i].name, task.work.queue))
             look->ages[i].silent_ns =

@@ -109,6 +109,7 @@ void etcd_keeper_set_behind(struct etcd_keeper *keeper, struct etcd_laggard *str
     stream->is_behind = is_behind;
     (void)pthread_mutex_lock(&keeper->hub_lock);
     stream->since_ns = now_ns(keeper);
+    stream->is_told = false;
     if (is_behind)
         ring_append(&keeper->laggards, &stream->link);
     else
@@ -130,6 +131,11 @@ void etcd_keeper_refresh(struct etcd_keeper *keeper, struct metrics *metrics)
         int64_t sent_to = atomic_load(&stream->sent_to);
         if (now - stream->since_ns < LAGGING_AFTER_MS * UINT64_C(1000000))
             break;
+        if (at == keeper->laggards.next && !stream->is_told) {
+            stream->is_told = true;
+            LOG(keeper->etcd->log, INFO, "watcher.lags", "a client does not keep up with its watch",
+                TEXT("client", stream->client), TEXT("key", stream->key));
+        }
         lagging += atomic_load(&stream->watchers);
         longest_ns = u64_max(longest_ns, now - stream->since_ns);
         if (sent_to > 0 && keeper->hub.position - sent_to > revisions)

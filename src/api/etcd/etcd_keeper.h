@@ -23,8 +23,11 @@ size_t etcd_keeper_watchers(const struct etcd_keeper *keeper);
 
 /* A stream whose client has not got all its events yet. Begins as zeros. */
 struct etcd_laggard {
-    struct ring link; /* this and the next: under the hub's lock */
+    struct ring link; /* this and the next two: under the hub's lock */
     uint64_t since_ns;
+    bool is_told;            /* the log has named it */
+    struct str client;       /* this and the next never change while it is behind */
+    struct str key;          /* the start of its first watcher's key */
     bool is_behind;          /* only its stream uses it */
     atomic_size_t watchers;  /* of the stream */
     _Atomic int64_t sent_to; /* the revision of the last event that was sent; 0: none */

@@ -96,6 +96,11 @@ static void leave(struct etcd_watchers *watchers, status result)
 
 void etcd_watchers_create(struct etcd_watchers *watchers, const struct watch_create *request)
 {
+    const struct http_exchange *exchange = watchers->stream->exchange;
+    if (watchers->lag.client.data == NULL && !watchers->lag.is_behind) {
+        watchers->lag.client = exchange->client_address;
+        watchers->lag.key = arena_copy(exchange->arena, str_cut(request->key, 64));
+    }
     status result = enter(watchers);
     if (is_ok(result))
         result = watch_create(&watchers->all, &watchers->context, request);
