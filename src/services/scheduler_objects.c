@@ -2,8 +2,8 @@
 /*
  * scheduler_objects.c - the leader counts the warehouses, namespaces, tables and views.
  *
- * No row has these numbers, so the names are counted. The pause after a count is a thousand times
- * as long as the count took: a large catalog is counted rarely.
+ * No row has these numbers, so the names are counted. The pause after a count grows with the
+ * names: a million are counted every 100 seconds.
  */
 #include "catalog/warehouse.h"
 #include "kv/keys.h"
@@ -11,7 +11,7 @@
 
 static const uint64_t pause_ns_min = UINT64_C(2000000000);
 static const uint64_t pause_ns_max = UINT64_C(600000000000);
-enum { PAUSE_FACTOR = 1000 };
+enum { PAUSE_NS_EACH = 100000 };
 
 static status count_names(struct kv_reader *view, const struct key *prefix, struct diag *diag,
                           int64_t *count)
@@ -55,9 +55,8 @@ status scheduler__count_objects(struct scheduler *scheduler, struct kv_snapshot 
     for (uint32_t kind = 0; kind < COUNTOF(counts); kind++)
         metric_set(scheduler->metrics, METRIC_CATALOG_OBJECTS, metric_labels(kind, 0, 0),
                    counts[kind]);
-    uint64_t took_ns = scheduler->env->ops->monotonic_ns(scheduler->env) - begun_ns;
-    scheduler->objects_due_ns =
-        begun_ns + u64_min(u64_max(took_ns * PAUSE_FACTOR, pause_ns_min), pause_ns_max);
+    uint64_t pause_ns = (uint64_t)(counts[1] + counts[2] + counts[3]) * PAUSE_NS_EACH;
+    scheduler->objects_due_ns = begun_ns + u64_min(u64_max(pause_ns, pause_ns_min), pause_ns_max);
     return OK;
 }
 
