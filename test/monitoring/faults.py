@@ -48,6 +48,7 @@ from harness import (
 
 MIB = 1 << 20
 TABLES = "/v1/lake/namespaces/demo/tables"
+S3_TABLE = "/v1/s3/namespaces/demo/tables/t"
 UNANSWERED = (OSError, http.client.HTTPException, ValueError)
 
 
@@ -106,11 +107,12 @@ def commit_steadily(scene: Scene) -> None:
 
 
 def listed(group: Group, size: int) -> list[Node]:
-    """Nodes that are not started yet."""
+    """Nodes that are not started yet. They are patient: a busy machine must not be a fault."""
     key = os.path.join(group.folder, "secrets.key")
     with open(key, "w", encoding="ascii") as file:
         file.write(os.urandom(32).hex() + "\n")
-    return list(group.listed(size, ["--secrets-key-file", key, "--worker", "off"]))
+    return list(group.listed(size, ["--secrets-key-file", key, "--worker", "off",
+                                    "--election-timeout", "1500ms"]))
 
 
 @contextlib.contextmanager
@@ -397,24 +399,29 @@ def s3_behind_proxy(group: Group) -> Iterator[Any]:
         proxy.stop()
 
 
+def make_s3_table(node: Node, proxy: Any) -> None:
+    """Makes the warehouse `s3` behind the proxy, and S3_TABLE in it."""
+    storage = {"endpoint": proxy.uri, "region": "us-east-1", "path-style": True,
+               "allow-private-endpoint": True, "credentials": "static",
+               "access-key-id": "tarn", "secret-access-key": "s3-secret"}
+    schema = {"type": "struct", "fields": [
+        {"id": 1, "name": "id", "type": "long", "required": True}]}
+    for path, body in (
+            ("/management/v1/warehouse",
+             {"name": "s3", "location": "s3://lake/wh", "storage": storage}),
+            ("/v1/s3/namespaces", {"namespace": ["demo"]}),
+            ("/v1/s3/namespaces/demo/tables", {"name": "t", "schema": schema})):
+        code, answer = request(node.api, "POST", path, body)
+        expect(code in (200, 201), f"{path}: {code} {answer}")
+
+
 @contextlib.contextmanager
 def store_throttles(group: Group, size: int = 3, before: Before = None) -> Iterator[Scene]:
     """The S3 server of the warehouse `s3` answers most requests with 503 SlowDown."""
     with s3_behind_proxy(group) as proxy, running(group, listed(group, size), None) as scene:
         node = scene.node = group.leader()
-        storage = {"endpoint": proxy.uri, "region": "us-east-1", "path-style": True,
-                   "allow-private-endpoint": True, "credentials": "static",
-                   "access-key-id": "tarn", "secret-access-key": "s3-secret"}
-        schema = {"type": "struct", "fields": [
-            {"id": 1, "name": "id", "type": "long", "required": True}]}
-        for path, body in (
-                ("/management/v1/warehouse",
-                 {"name": "s3", "location": "s3://lake/wh", "storage": storage}),
-                ("/v1/s3/namespaces", {"namespace": ["demo"]}),
-                ("/v1/s3/namespaces/demo/tables", {"name": "t", "schema": schema})):
-            code, answer = request(node.api, "POST", path, body)
-            expect(code in (200, 201), f"{path}: {code} {answer}")
-        with repeated(lambda: set_property(node, "/v1/s3/namespaces/demo/tables/t"), 0.1):
+        make_s3_table(node, proxy)
+        with repeated(lambda: set_property(node, S3_TABLE), 0.1):
             if before is not None:
                 before(scene)
             proxy.is_busy = True
