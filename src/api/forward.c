@@ -12,6 +12,7 @@ struct forwarding {
     struct http_exchange *exchange;
     void (*failed)(struct http_exchange *exchange, int32_t code, const struct diag *diag);
     struct node_forward forward;
+    struct span span;
     struct diag diag;
     status result;
     struct str answer; /* in the exchange's arena */
@@ -51,6 +52,9 @@ static void forwarded(struct node_forward *self, status result, struct str bytes
 {
     struct forwarding *call = CONTAINER_OF(self, struct forwarding, forward);
     call->result = result;
+    span_end(&call->span, &(struct span_facts){.name = STR("tarn.forward"),
+                                               .kind = SPAN_CLIENT,
+                                               .error = span_error(result)});
     if (is_ok(result)) {
         call->answer = arena_copy(call->exchange->arena, bytes);
         if (call->answer.data == NULL)
@@ -58,6 +62,17 @@ static void forwarded(struct node_forward *self, status result, struct str bytes
                                 "the leader's answer did not fit into this request's memory");
     }
     http_exchange_post(call->exchange, answer);
+}
+
+/* The leader's span is a child of the span of the forwarding. */
+static status write_request(struct forwarding *call, enum forward_port port, struct diag *diag)
+{
+    const struct trace_scope scope = http_exchange_scope(call->exchange);
+    struct http_exchange sent = *call->exchange;
+    call->span = span_begin(&scope, 0);
+    if (span_is_recorded(&call->span))
+        sent.trace = call->span.scope.context;
+    return forward_wire_write_request(&sent, port, diag, &call->forward.bytes);
 }
 
 void forward_exchange(struct node *node, struct env *env, struct http_exchange *exchange,
@@ -82,7 +97,7 @@ void forward_exchange(struct node *node, struct env *env, struct http_exchange *
     uint64_t timeout_ms = grpc_is_request(exchange) ? GRPC_TIMEOUT_MS : TIMEOUT_MS;
     call->forward.deadline_ns =
         u64_min(env->ops->monotonic_ns(env) + timeout_ms * 1000000, grpc_deadline_ns(exchange));
-    status result = forward_wire_write_request(exchange, port, &diag, &call->forward.bytes);
+    status result = write_request(call, port, &diag);
     if (is_ok(result))
         node_forward_submit(node, &call->forward);
     else

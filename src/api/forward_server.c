@@ -69,13 +69,16 @@ status forward_serve(void *context, struct node *node, uint64_t from, uint64_t i
 }
 
 status forward_server_open(struct forward_handler api, struct forward_handler admin,
-                           struct diag *diag, struct forward_server **out)
+                           struct tracer *tracer, const struct metrics *metrics, struct diag *diag,
+                           struct forward_server **out)
 {
     struct http_local_config config = http_local_config_default();
     struct http_local_config few = config;
     struct forward_server *server = mem_zalloc(sizeof(*server));
     if (server == NULL)
         return FAIL(diag, NOMEM, "could not allocate the server of forwarded requests");
+    config.tracer = tracer;
+    config.metrics = metrics;
     few.threads = 1;
     few.in_flight_max = 16;
     status result = http_local_open(&config, api.handle, api.context, diag, &server->api);

@@ -15,7 +15,8 @@ struct forward_handler {
 struct forward_server;
 /* `api` and `admin` get the requests of these ports. NOMEM, IO. */
 status forward_server_open(struct forward_handler api, struct forward_handler admin,
-                           struct diag *diag, struct forward_server **out);
+                           struct tracer *tracer, const struct metrics *metrics, struct diag *diag,
+                           struct forward_server **out);
 /* Waits for the requests in progress. The node must not deliver new ones any more. NULL is fine. */
 void forward_server_close(struct forward_server *server);
 /* node_options.forwarded; `context` is a struct forward_server *. */

@@ -11,6 +11,7 @@ static void run(struct pool_task *task)
 {
     struct pool_job *job = CONTAINER_OF(task, struct pool_job, task);
     uint64_t waited_ms = (job->env->ops->monotonic_ns(job->env) - job->queued_ns) / 1000000;
+    const struct trace_scope *outer = trace_enter(&job->scope);
     status result =
         waited_ms <= POOL_JOB_WAIT_MS_MAX
             ? job->work(job)
@@ -18,6 +19,7 @@ static void run(struct pool_task *task)
                    "the request has waited %" PRIu64 " s for its turn, since the storage is slow "
                    "or does not answer; try again later",
                    waited_ms / 1000);
+    trace_leave(&job->scope, outer);
     job->done(job, result);
 }
 

@@ -9,6 +9,7 @@
  */
 #include "env/env.h"
 #include "net/pool.h"
+#include "net/tracing/span.h"
 
 enum { POOL_JOB_WAIT_MS_MAX = 30 * 1000 };
 
@@ -18,8 +19,9 @@ struct pool_job {
     /* Pool thread, always called. UNAVAILABLE: the job waited too long, and `work` was not
      * called. */
     void (*done)(struct pool_job *self, status result);
-    struct diag *diag; /* may be NULL */
-    struct env *env;   /* set by pool_job_submit, like the members below */
+    struct diag *diag;        /* may be NULL */
+    struct trace_scope scope; /* of the thread during `work`; zeros: none */
+    struct env *env;          /* set by pool_job_submit, like the members below */
     uint64_t queued_ns;
     struct pool_task task;
 };

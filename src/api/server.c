@@ -21,6 +21,7 @@
 #include "net/digest.h"
 #include "net/log_sink.h"
 #include "net/process_metrics.h"
+#include "net/tracing/tracer.h"
 #include "node/proposal.h"
 #include "services/maintenance.h"
 #include "services/removal/drop_queue.h"
@@ -51,6 +52,7 @@ struct server {
     struct env *env;
     struct log *log;
     struct metrics *metrics;
+    struct tracer *tracer; /* NULL: no traces */
     struct node *node;
     struct stores *stores;
     struct publisher *publisher;
@@ -519,7 +521,8 @@ static status open_http(struct server *server, struct diag *diag)
                                      .limits = config->limits,
                                      .tls = tls,
                                      .others = also,
-                                     .streams_body = api_streams_body};
+                                     .streams_body = api_streams_body,
+                                     .tracer = server->tracer};
     struct http_server_config admin = {.host = config->admin_host,
                                        .port = config->admin_port,
                                        .threads = 1,
@@ -592,8 +595,8 @@ static status open_forwarding(struct server *server, struct diag *diag)
     struct forward_server *forwarding;
     TRY(forward_server_open(
         (struct forward_handler){authenticate_forwarded, &server->api_authenticator},
-        (struct forward_handler){authenticate_forwarded, &server->admin_authenticator}, diag,
-        &forwarding));
+        (struct forward_handler){authenticate_forwarded, &server->admin_authenticator},
+        server->tracer, server->metrics, diag, &forwarding));
     pthread_mutex_lock(&server->forwarding_lock);
     server->forwarding = forwarding;
     pthread_mutex_unlock(&server->forwarding_lock);
@@ -687,12 +690,15 @@ static status open_parts(struct server *server, struct diag *diag)
                                  .events_max = config->events_max,
                                  .events_age_ms = config->events_age_ms};
     TRY(open_metrics(server, diag));
+    TRY(tracer_open(&(struct tracer_identity){"tarn", config->node_name}, server->log,
+                    server->metrics, diag, &server->tracer));
+    options.tracer = server->tracer;
     TRY(node_open(server->env, &options, server->log, server->metrics, diag, &server->node));
     TRY(open_keys(server, diag));
     TRY(find_warehouse_root(server, diag));
     TRY(stores_create(diag, &server->stores));
     stores_use_keys(server->stores, &server->keys);
-    stores_measure(server->stores, server->metrics);
+    stores_measure(server->stores, &(struct object_measures){server->metrics, server->tracer});
     if (!server__is_clustered(config))
         TRY(open_warehouses(server, diag));
     TRY(body_cache_create(config->body_cache_bytes, diag, &server->bodies));
@@ -936,6 +942,7 @@ void server_close(struct server *server)
     etcd_close(&server->api.etcd);
     stores_destroy(server->stores);
     tls_context_close(server->tls);
+    tracer_close(server->tracer);
     metrics_destroy(server->metrics);
     seal_keys_forget(&server->keys);
     arena_deinit(&server->texts);

@@ -4,18 +4,16 @@
 
 #include "auth/credentials.h"
 
-struct node_task writing_task(const struct http_exchange *exchange,
+struct node_task writing_task(struct http_exchange *exchange,
                               void (*done)(struct node_task *self, status result,
                                            struct kv_snapshot *snapshot),
                               struct diag *diag)
 {
-    const struct trace_context *trace = &exchange->trace;
-    struct node_task task = {.done = done, .arena = exchange->arena, .diag = diag};
-    _Static_assert(sizeof(task.trace.bytes) == sizeof(*trace), "kv.h has the same parts");
-    memcpy(task.trace.bytes, trace->trace_id, sizeof(trace->trace_id));
-    memcpy(task.trace.bytes + 16, trace->span_id, sizeof(trace->span_id));
-    task.trace.bytes[24] = trace->flags;
-    return task;
+    return (struct node_task){.done = done,
+                              .arena = exchange->arena,
+                              .diag = diag,
+                              .trace = node_trace_pack(&exchange->trace),
+                              .scope = http_exchange_scope(exchange)};
 }
 
 status writing_fence(const struct http_exchange *exchange, struct diag *diag,

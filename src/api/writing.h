@@ -8,7 +8,7 @@
 #include "node/proposal.h"
 
 /* With the request's memory and trace: the log entry can be traced back to its client. */
-struct node_task writing_task(const struct http_exchange *exchange,
+struct node_task writing_task(struct http_exchange *exchange,
                               void (*done)(struct node_task *self, status result,
                                            struct kv_snapshot *snapshot),
                               struct diag *diag);

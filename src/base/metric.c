@@ -7,6 +7,7 @@
  *     A histogram's count is the sum of its buckets, so count and buckets can never disagree.
  * I3  A gauge or counter is shown from its first recording on: bit 0 of `shown` is set with it.
  * I4  Label values are only ever appended; `value_count` is published after the value.
+ * I5  The exemplars of a cell are allocated with its first one. They are used under exemplar_lock.
  */
 #include "base/metric.h"
 
@@ -69,6 +70,9 @@ struct metrics {
     struct label_set labels[LABEL_COUNT];
     _Atomic uint64_t *cells[METRIC_COUNT];
     _Atomic bool *shown[METRIC_COUNT]; /* one per combination; not for histograms */
+    atomic_flag exemplar_lock;
+    struct metric_exemplar **exemplars[METRIC_COUNT]; /* I5: by combination, then by bucket */
+    struct arena exemplar_arena;
     struct arena arena;
     struct refresh refreshes[METRICS_REFRESH_MAX];
     size_t refresh_count;
@@ -163,7 +167,9 @@ status metrics_create(struct diag *diag, struct metrics **out)
     if (metrics == NULL)
         return FAIL(diag, NOMEM, "could not allocate the metrics");
     arena_init(&metrics->arena, allocator_heap(), 16 << 20);
+    arena_init(&metrics->exemplar_arena, allocator_heap(), 4 << 20);
     atomic_flag_clear(&metrics->lock);
+    atomic_flag_clear(&metrics->exemplar_lock);
     if (!fill_labels(metrics) || !fill_cells(metrics)) {
         metrics_destroy(metrics);
         return FAIL(diag, NOMEM, "could not allocate the metrics");
@@ -178,6 +184,7 @@ void metrics_destroy(struct metrics *metrics)
         return;
     for (size_t id = 0; id < METRIC_COUNT; id++)
         mem_free(metrics->cells[id]);
+    arena_deinit(&metrics->exemplar_arena);
     arena_deinit(&metrics->arena);
     mem_free(metrics);
 }
@@ -226,6 +233,14 @@ uint32_t metrics_label(struct metrics *metrics, enum metric_label label, struct 
     index = register_value(metrics, &metrics->labels[label], label_rows[label].capacity, value);
     atomic_flag_clear_explicit(&metrics->lock, memory_order_release);
     return index;
+}
+
+struct str metrics_label_value(const struct metrics *metrics, enum metric_label label,
+                               uint32_t index)
+{
+    if (metrics == NULL || index >= atomic_load(&metrics->labels[label].value_count))
+        return STR("");
+    return metrics->labels[label].values[index];
 }
 
 uint32_t metric_http_code(int http_code)
@@ -287,17 +302,41 @@ void metric_gauge_add(struct metrics *metrics, enum metric_id id, struct metric_
     record(metrics, id, labels, (uint64_t)delta, true);
 }
 
+static size_t bucket_of(uint64_t ns)
+{
+    size_t bucket = 0;
+    while (bucket < COUNTOF(bounds) && ns > bounds[bucket].ns)
+        bucket++;
+    return bucket;
+}
+
+void metric_exemplify(struct metrics *metrics, enum metric_id id, struct metric_labels labels,
+                      const struct metric_exemplar *exemplar)
+{
+    if (metrics == NULL || atomic_flag_test_and_set(&metrics->exemplar_lock))
+        return;
+    ASSERT(rows[id].kind == KIND_HISTOGRAM);
+    struct arena *arena = &metrics->exemplar_arena;
+    if (metrics->exemplars[id] == NULL)
+        metrics->exemplars[id] = ARENA_ARRAY(arena, struct metric_exemplar *, combinations_of(id));
+    if (metrics->exemplars[id] != NULL) {
+        struct metric_exemplar **of_cell = &metrics->exemplars[id][combination_of(id, labels)];
+        if (*of_cell == NULL)
+            *of_cell = ARENA_ARRAY(arena, struct metric_exemplar, BUCKETS);
+        if (*of_cell != NULL)
+            (*of_cell)[bucket_of(exemplar->ns)] = *exemplar;
+    }
+    atomic_flag_clear(&metrics->exemplar_lock);
+}
+
 void metric_observe_ns(struct metrics *metrics, enum metric_id id, struct metric_labels labels,
                        uint64_t ns)
 {
-    size_t bucket = 0;
     if (metrics == NULL)
         return;
     ASSERT(rows[id].kind == KIND_HISTOGRAM);
-    while (bucket < COUNTOF(bounds) && ns > bounds[bucket].ns)
-        bucket++;
     _Atomic uint64_t *cell = cell_of(metrics, id, combination_of(id, labels));
-    atomic_fetch_add_explicit(cell + bucket, 1, memory_order_relaxed);
+    atomic_fetch_add_explicit(cell + bucket_of(ns), 1, memory_order_relaxed);
     atomic_fetch_add_explicit(cell + BUCKETS, ns, memory_order_relaxed);
 }
 
@@ -374,7 +413,8 @@ struct series {
     const struct metrics *metrics;
     enum metric_id id;
     size_t combination;
-    const struct metric_alias *alias; /* NULL: its own name and labels */
+    const struct metric_alias *alias;        /* NULL: its own name and labels */
+    const struct metric_exemplar *exemplars; /* by bucket; may be NULL */
 };
 
 /* Name, suffix and {labels}; `le` is the bucket's bound or NULL. */
@@ -413,6 +453,26 @@ static void write_series(const struct series *series, const char *suffix, const 
     buf_str(buf, separator == ',' ? STR("} ") : STR(" "));
 }
 
+static void write_hex(struct buf *buf, const uint8_t *bytes, size_t size)
+{
+    for (size_t i = 0; i < size; i++) {
+        buf_byte(buf, "0123456789abcdef"[bytes[i] >> 4]);
+        buf_byte(buf, "0123456789abcdef"[bytes[i] & 15]);
+    }
+}
+
+static void write_exemplar(const struct metric_exemplar *exemplar, struct buf *buf)
+{
+    buf_str(buf, STR(" # {trace_id=\""));
+    write_hex(buf, exemplar->trace_id, sizeof(exemplar->trace_id));
+    buf_str(buf, STR("\",span_id=\""));
+    write_hex(buf, exemplar->span_id, sizeof(exemplar->span_id));
+    buf_str(buf, STR("\"} "));
+    write_seconds(buf, exemplar->ns);
+    buf_byte(buf, ' ');
+    write_seconds(buf, exemplar->unix_ns);
+}
+
 static void write_histogram(const struct series *series, struct buf *buf)
 {
     const _Atomic uint64_t *cell = cell_of(series->metrics, series->id, series->combination);
@@ -421,6 +481,8 @@ static void write_histogram(const struct series *series, struct buf *buf)
         running += atomic_load_explicit(cell + i, memory_order_relaxed);
         write_series(series, "_bucket", i < COUNTOF(bounds) ? bounds[i].text : "+Inf", buf);
         buf_u64(buf, running);
+        if (series->exemplars != NULL && series->exemplars[i].unix_ns != 0)
+            write_exemplar(&series->exemplars[i], buf);
         buf_byte(buf, '\n');
     }
     write_series(series, "_sum", NULL, buf);
@@ -457,7 +519,8 @@ static void write_samples(const struct series *series, struct buf *buf)
 void metric_write_as(const struct metrics *metrics, enum metric_id id, struct metric_labels labels,
                      const struct metric_alias *alias, struct buf *buf)
 {
-    write_samples(&(const struct series){metrics, id, combination_of(id, labels), alias}, buf);
+    write_samples(&(const struct series){metrics, id, combination_of(id, labels), alias, NULL},
+                  buf);
 }
 
 /* OpenMetrics names a counter without _total, and has a line for the unit. The older text format
@@ -496,9 +559,23 @@ static bool is_shown(const struct metrics *metrics, enum metric_id id, size_t co
     return atomic_load_explicit(&metrics->shown[id][combination], memory_order_relaxed);
 }
 
-static void write_metric(const struct metrics *metrics, enum metric_id id,
-                         enum metrics_format format, struct buf *buf)
+/* False: the cell has none. */
+static bool copy_exemplars(struct metrics *metrics, enum metric_id id, size_t combination,
+                           struct metric_exemplar out[BUCKETS])
 {
+    while (atomic_flag_test_and_set(&metrics->exemplar_lock)) {
+    }
+    bool has = metrics->exemplars[id] != NULL && metrics->exemplars[id][combination] != NULL;
+    if (has)
+        memcpy(out, metrics->exemplars[id][combination], BUCKETS * sizeof(*out));
+    atomic_flag_clear(&metrics->exemplar_lock);
+    return has;
+}
+
+static void write_metric(struct metrics *metrics, enum metric_id id, enum metrics_format format,
+                         struct buf *buf)
+{
+    struct metric_exemplar exemplars[BUCKETS];
     bool has_head = false;
     size_t combinations = combinations_of(id);
     for (size_t at = 0; at < combinations; at++) {
@@ -507,7 +584,8 @@ static void write_metric(const struct metrics *metrics, enum metric_id id,
         if (!has_head)
             write_head(id, format, buf);
         has_head = true;
-        write_samples(&(const struct series){metrics, id, at, NULL}, buf);
+        bool has = format == METRICS_OPENMETRICS && copy_exemplars(metrics, id, at, exemplars);
+        write_samples(&(const struct series){metrics, id, at, NULL, has ? exemplars : NULL}, buf);
     }
 }
 

@@ -39,6 +39,9 @@ static inline struct metric_labels metric_labels(uint32_t a, uint32_t b, uint32_
  * it is "_other". Any thread; meant for start-up or rare events, not for each request.
  */
 uint32_t metrics_label(struct metrics *metrics, enum metric_label label, struct str value);
+/* The value with that index; empty if there is none. */
+struct str metrics_label_value(const struct metrics *metrics, enum metric_label label,
+                               uint32_t index);
 /* The index of an HTTP status code in LABEL_HTTP_CODE. */
 uint32_t metric_http_code(int http_code);
 
@@ -53,6 +56,16 @@ void metric_gauge_add(struct metrics *metrics, enum metric_id id, struct metric_
                       int64_t delta);
 void metric_observe_ns(struct metrics *metrics, enum metric_id id, struct metric_labels labels,
                        uint64_t ns);
+/* An observed value with its trace. OpenMetrics shows the newest one of each bucket. */
+struct metric_exemplar {
+    uint8_t trace_id[16];
+    uint8_t span_id[8];
+    uint64_t ns;
+    uint64_t unix_ns; /* not 0 */
+};
+/* Never waits: if another thread uses the exemplars, this one is left out. */
+void metric_exemplify(struct metrics *metrics, enum metric_id id, struct metric_labels labels,
+                      const struct metric_exemplar *exemplar);
 /* The value of one counter or gauge, or the count of a histogram; for tests and health checks. */
 uint64_t metric_read(const struct metrics *metrics, enum metric_id id, struct metric_labels labels);
 

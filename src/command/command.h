@@ -86,6 +86,7 @@ struct command_entry {
     struct prng *prng;
     hlc_stamp stamp;
     uint64_t index;
+    struct str traceparent; /* of the request, if it is sampled; else empty */
 };
 
 status command_evaluate(struct command *command, const struct command_entry *entry,

@@ -208,7 +208,8 @@ static const struct field task_fields[] = {
     FIELD(struct jobs_task, "result", FIELD_JSON, result, KEPT),
     FIELD(struct jobs_task, "error", FIELD_TEXT, error, KEPT),
     FIELD(struct jobs_task, "error-class", FIELD_TEXT, error_class, KEPT),
-    FIELD(struct jobs_task, "failures", FIELD_JSON, failures, KEPT)};
+    FIELD(struct jobs_task, "failures", FIELD_JSON, failures, KEPT),
+    FIELD(struct jobs_task, "traceparent", FIELD_TEXT, traceparent, KEPT)};
 const struct fields fields__task = {task_fields, COUNTOF(task_fields), "the task",
                                     .json_size_max = JOBS_INPUT_MAX};
 

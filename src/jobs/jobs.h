@@ -127,7 +127,8 @@ struct jobs_task {
     struct str result;   /* JSON */
     struct str error;
     struct str error_class;
-    struct str failures; /* JSON: the last failed attempts, with their workers */
+    struct str failures;    /* JSON: the last failed attempts, with their workers */
+    struct str traceparent; /* of the request that made it, if that was sampled */
 };
 
 enum jobs_overlap { JOBS_FORBID, JOBS_QUEUE, JOBS_REPLACE };
@@ -190,6 +191,7 @@ struct jobs_context {
     uint64_t index;
     uint64_t led_ms;         /* for jobs_tick: how long this node has led */
     struct jobs_zones zones; /* jobs_define, jobs_pause and jobs_tick use it */
+    struct str traceparent;  /* for the tasks that the request makes; empty: none */
     struct diag *diag;
     struct str unread; /* set by jobs_tick: why it skipped a row; empty: it did not */
 };

@@ -278,6 +278,7 @@ status task__create(struct jobs_context *context, struct jobs_task *task)
     TRY(rows__counters(context, &counters));
     task->id = counters.next_task++;
     task->created_ms = jobs__now(context);
+    task->traceparent = context->traceparent;
     TRY(rows__counters_put(context, &counters));
     if (task->definition.size > 0) {
         struct key key = key_jobs(KEY_JOBS_OF_DEFINITION);

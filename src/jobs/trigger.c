@@ -134,5 +134,8 @@ status jobs_event(struct jobs_context *context, struct str event, struct str sub
 status trigger__again(struct jobs_context *context, const struct jobs_task *ended)
 {
     struct jobs_task next = {.definition = ended->definition, .work = ended->work};
-    return ended->is_due_again ? task__create(context, &next) : OK;
+    /* Without the trace of the task before it: a chain of tasks may have no end. */
+    struct jobs_context untraced = *context;
+    untraced.traceparent = STR("");
+    return ended->is_due_again ? task__create(&untraced, &next) : OK;
 }

@@ -21,6 +21,7 @@
 #include "base/prng.h"
 #include "env/env.h"
 #include "kv/store.h"
+#include "net/tracing/span.h"
 
 struct node;
 struct node_task;
@@ -37,7 +38,23 @@ struct node_evaluation {
     /* Out: e.g. a table's id. The snapshot of a task never includes the entry of a later task with
      * the same non-zero key. */
     uint64_t object_key;
+    const char *operation; /* Out: a static name for its span; may be NULL */
 };
+
+/* A trace context as a log entry has it. */
+_Static_assert(sizeof(struct kv_trace) == sizeof(struct trace_context), "the same three parts");
+static inline struct kv_trace node_trace_pack(const struct trace_context *context)
+{
+    struct kv_trace trace;
+    memcpy(&trace, context, sizeof(trace));
+    return trace;
+}
+static inline struct trace_context node_trace_unpack(const struct kv_trace *trace)
+{
+    struct trace_context context;
+    memcpy(&context, trace, sizeof(context));
+    return context;
+}
 
 /*
  * One write, embedded in its owner's request. The owner keeps the task, its arena and its diag
@@ -53,10 +70,11 @@ struct node_task {
      * NOSPACE (the write did not happen), COMMIT_UNKNOWN. This function must close `snapshot`,
      * which is NULL on failure or when it was not requested. */
     void (*done)(struct node_task *self, status result, struct kv_snapshot *snapshot);
-    struct arena *arena;   /* batch and payload are built here */
-    struct diag *diag;     /* may be NULL */
-    struct kv_trace trace; /* zeros: none */
-    bool is_one_of_many;   /* its thread has more to do, so it is never carried out inline */
+    struct arena *arena;      /* batch and payload are built here */
+    struct diag *diag;        /* may be NULL */
+    struct kv_trace trace;    /* zeros: none */
+    struct trace_scope scope; /* for its spans; zeros: none */
+    bool is_one_of_many;      /* its thread has more to do, so it is never carried out inline */
 
     /* Owned by the node while submitted. */
     struct node_task *next;
@@ -66,6 +84,7 @@ struct node_task {
     uint64_t term;
     uint64_t object_key;
     uint64_t proposed_ns;
+    struct span commit;
     status result;
     bool wants_snapshot;
     /* of the question whether this node still leads; 0: not needed, or answered */
@@ -211,6 +230,7 @@ struct node_options {
     /* A task submitted while no other is in progress is carried out by the submitting thread, which
      * then waits for the disk. For callers whose other threads serve other clients meanwhile. */
     bool run_single_task_inline;
+    struct tracer *tracer; /* kept; for the spans of entries; NULL: none */
 };
 struct node_options node_options_default(void);
 /* Checks the options without opening anything but the certificates. INVALID. */

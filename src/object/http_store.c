@@ -14,6 +14,7 @@
 #include "object/xml.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <time.h>
 
 enum { FIRST_PIECE_BYTES = 256 << 10, NONCE_BYTES = 16, WORDS_MAX = 300 };
@@ -125,7 +126,7 @@ bool http_store_retry(struct http_store_attempts *attempts, const struct transpo
         return false;
     attempts->made++;
     if (attempts->store != NULL)
-        metric_add(attempts->store->metrics, METRIC_OBJSTORE_RETRIES,
+        metric_add(attempts->store->measures.metrics, METRIC_OBJSTORE_RETRIES,
                    metric_labels(attempts->store->kind, 0, 0), 1);
     pause_ms(wait_ms);
     return true;
@@ -213,14 +214,51 @@ static bool is_throttling(const struct transport_answer *answer, struct arena *a
            (answer->status_code >= 400 && is_one_of(code_of(answer, arena), names, COUNTOF(names)));
 }
 
+/* The host and port of a URL, without a user. */
+static struct str host_of(const char *url)
+{
+    const char *begin = strstr(url, "://");
+    begin = begin == NULL ? "" : begin + 3;
+    struct str authority = {begin, strcspn(begin, "/?#")};
+    return str_from_pos(authority, (size_t)(str_rfind(authority, '@') + 1));
+}
+
+/* Without the URL, whose query may hold a signature. `answer` NULL: none came. */
+static void end_span(const struct span *span, const struct transport_request *request,
+                     status result, const struct transport_answer *answer)
+{
+    char code[16] = "";
+    struct span_attribute attributes[4] = {
+        SPAN_TEXT("http.request.method", str_from(request->method)),
+        SPAN_TEXT("server.address", host_of(request->url))};
+    if (answer != NULL) {
+        struct str id = transport_header_get(answer, "x-amz-request-id");
+        id = id.size > 0 ? id : transport_header_get(answer, "x-ms-request-id");
+        attributes[2] = SPAN_NUMBER("http.response.status_code", (uint64_t)answer->status_code);
+        attributes[3] = SPAN_TEXT("tarn.store.request_id", id);
+        if (answer->status_code >= 400)
+            (void)snprintf(code, sizeof(code), "%d", answer->status_code);
+    }
+    span_end(span,
+             &(struct span_facts){.name = str_from(request->method),
+                                  .kind = SPAN_CLIENT,
+                                  .error = answer != NULL ? str_from(code) : span_error(result),
+                                  .attributes = attributes,
+                                  .attribute_count = COUNTOF(attributes)});
+}
+
 status http_store_send(const struct object_store *store, struct transport *transport,
                        const struct transport_request *request, struct arena *arena,
                        struct diag *diag, struct transport_answer *out,
                        enum transport_failure *out_failure)
 {
+    const struct span span = span_begin(trace_current(store->measures.tracer), 0);
     status result = transport_call(transport, request, arena, diag, out, out_failure);
+    if (span_is_recorded(&span))
+        end_span(&span, request, result, is_ok(result) ? out : NULL);
     if (is_ok(result) && is_throttling(out, arena))
-        metric_add(store->metrics, METRIC_OBJSTORE_THROTTLED, metric_labels(store->kind, 0, 0), 1);
+        metric_add(store->measures.metrics, METRIC_OBJSTORE_THROTTLED,
+                   metric_labels(store->kind, 0, 0), 1);
     return result;
 }
 

@@ -65,7 +65,8 @@ struct http_store_attempts http_store_attempts(const struct object_tuning *tunin
  * asks with Retry-After. False: no attempt is left.
  */
 bool http_store_retry(struct http_store_attempts *attempts, const struct transport_answer *answer);
-/* transport_call for one attempt of a store; counts the answers that ask it to slow down. */
+/* transport_call for one attempt of a store, with its span. Counts the answers that ask it to slow
+ * down. */
 status http_store_send(const struct object_store *store, struct transport *transport,
                        const struct transport_request *request, struct arena *arena,
                        struct diag *diag, struct transport_answer *out,

@@ -10,7 +10,7 @@
  * readers see the old object or the complete new one. It is visible when put returns, durable when
  * sync returns.
  */
-#include "base/metric.h"
+#include "object/measures.h"
 #include "object/profile.h"
 
 /* Yields the bytes of an object piece by piece, as catalog streams do. */
@@ -117,8 +117,8 @@ struct object_store_ops {
 };
 struct object_store {
     const struct object_store_ops *ops;
-    enum storage_kind kind;  /* also the index of LABEL_PROVIDER */
-    struct metrics *metrics; /* NULL: not measured */
+    enum storage_kind kind; /* also the index of LABEL_PROVIDER */
+    struct object_measures measures;
 };
 
 /*
@@ -129,9 +129,9 @@ struct object_store {
  */
 status object_store_open(struct str root, const struct storage_profile *profile, struct diag *diag,
                          struct object_store **out);
-/* Replaces a store that was just opened by one that records the metrics of its operations.
- * `metrics` is kept. If it is NULL, or without memory, the store stays as it is. */
-void object_store_measure(struct object_store **store, struct metrics *metrics);
+/* Replaces a store that was just opened by one that records the metrics and spans of its
+ * operations. Without metrics, or without memory, the store stays as it is. */
+void object_store_measure(struct object_store **store, const struct object_measures *measures);
 /* Removes OBJECT_VERSIONED from the end of a class. Returns whether it was there. */
 static inline bool object_class_cut(struct str *class_of)
 {

@@ -65,6 +65,13 @@ void publisher_await(struct publisher *publisher, struct publisher_wait *wait)
     writers_await(publisher->writers, wait);
 }
 
+void publisher_trace(struct publisher *publisher, const struct node_task *task)
+{
+    if (task->scope.tracer != NULL && trace_is_sampled(&task->scope.context) &&
+        task->payload.size > 0)
+        writers_trace(publisher->writers, task->payload, &task->scope);
+}
+
 static bool same_object(const struct catalog_version *a, const struct catalog_version *b)
 {
     return a->warehouse == b->warehouse && a->object_id == b->object_id;

@@ -34,7 +34,8 @@ struct publisher_wait {
      * it could not be written in time. The commit is durable either way and the publisher keeps
      * trying. */
     void (*ready)(struct publisher_wait *self, bool visible);
-    uint64_t deadline_ns; /* of the monotonic clock; 0: PUBLISHER_WAIT_SECONDS from now */
+    uint64_t deadline_ns;     /* of the monotonic clock; 0: PUBLISHER_WAIT_SECONDS from now */
+    struct trace_scope scope; /* for the span of the file; zeros: none */
 
     struct publisher_wait *next; /* for the publisher, like the next member */
     bool is_tried;
@@ -45,6 +46,9 @@ struct publisher_wait {
  * several versions uses the first deadline for all, since it limits the time of the whole answer.
  */
 void publisher_await(struct publisher *publisher, struct publisher_wait *wait);
+/* The files that a committed task asks for become part of its trace, if that is sampled. For
+ * commits that do not wait for their files. */
+void publisher_trace(struct publisher *publisher, const struct node_task *task);
 /* Versions known to be unpublished; 0 on a node that does not lead. */
 uint64_t publisher_backlog(const struct publisher *publisher);
 /* From now on files get old snapshots from `bodies` (document.h), which must outlive the

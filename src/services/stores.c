@@ -25,7 +25,7 @@ struct stores_entry {
 struct stores {
     pthread_mutex_t lock;
     const struct seal_keys *keys; /* NULL: none */
-    struct metrics *metrics;      /* NULL: none */
+    struct object_measures measures;
     struct stores_entry *entries; /* newest first */
 };
 
@@ -59,9 +59,9 @@ void stores_use_keys(struct stores *stores, const struct seal_keys *keys)
     stores->keys = keys;
 }
 
-void stores_measure(struct stores *stores, struct metrics *metrics)
+void stores_measure(struct stores *stores, const struct object_measures *measures)
 {
-    stores->metrics = metrics;
+    stores->measures = *measures;
 }
 
 /* --- profiles --- */
@@ -134,7 +134,7 @@ static status open_store(const struct stores *stores, const struct catalog_wareh
     if (is_ok(result))
         result = object_store_open(warehouse->location, &profile, diag, out);
     if (is_ok(result))
-        object_store_measure(out, stores->metrics);
+        object_store_measure(out, &stores->measures);
     arena_deinit(&arena);
     return result;
 }

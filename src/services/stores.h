@@ -13,8 +13,8 @@ status stores_create(struct diag *diag, struct stores **out);
 /* Sets the keys that open the secrets of warehouses; borrowed. To be called before the first
  * stores_get. */
 void stores_use_keys(struct stores *stores, const struct seal_keys *keys);
-/* The stores record their metrics there; borrowed. To be called before the first stores_get. */
-void stores_measure(struct stores *stores, struct metrics *metrics);
+/* The stores record their metrics and spans there. To be called before the first stores_get. */
+void stores_measure(struct stores *stores, const struct object_measures *measures);
 /* Closes every store. No thread may use one any more. NULL is fine. */
 void stores_destroy(struct stores *stores);
 /* The text that the sealed secret of a warehouse is bound to, in the arena. */

@@ -13,6 +13,7 @@
 
 #include "net/pool.h"
 #include "services/document.h"
+#include "services/publish_traces.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -40,12 +41,14 @@ struct writers {
     struct pool *pool;
     _Atomic(struct body_cache *) bodies; /* NULL: none was given yet */
     atomic_uint_fast64_t failures;
-    pthread_mutex_t lock; /* of all that follows */
+    atomic_bool is_traced; /* `traces` has ever had an entry */
+    pthread_mutex_t lock;  /* of all that follows */
     bool stop;
     unsigned turn;
     struct publisher_wait *waits;      /* oldest first */
     struct publisher_wait **waits_end; /* where the next one goes */
     struct writer all[WRITERS_MAX];
+    struct publish_traces traces;
     size_t wanted_next, wanted_count;
     struct writers_span wanted[PUBLISHER_BACKLOG_MAX];
     struct catalog_version written[WRITTEN_ROWS][WRITTEN_EACH]; /* by row_of, newest first */
@@ -175,6 +178,34 @@ static status write_file(struct writers *writers, struct kv_reader *view, struct
     return result;
 }
 
+void writers_trace(struct writers *writers, struct str payload, const struct trace_scope *scope)
+{
+    pthread_mutex_lock(&writers->lock);
+    atomic_store(&writers->is_traced, true);
+    publish_traces_put_entry(&writers->traces, payload, scope);
+    pthread_mutex_unlock(&writers->lock);
+}
+
+static status write_traced(struct writers *writers, struct kv_reader *view, struct arena *arena,
+                           const struct catalog_publish_job *job, struct diag *diag)
+{
+    if (!atomic_load(&writers->is_traced))
+        return write_file(writers, view, arena, job, diag);
+    pthread_mutex_lock(&writers->lock);
+    const struct trace_scope commit = publish_traces_get(&writers->traces, &job->version);
+    pthread_mutex_unlock(&writers->lock);
+    const struct span span = span_begin(&commit, 0);
+    const struct trace_scope *outer = trace_enter(&span.scope);
+    status result = write_file(writers, view, arena, job, diag);
+    trace_leave(&span.scope, outer);
+    span_end(&span,
+             &(struct span_facts){.name = STR("tarn.publish"),
+                                  .error = span_error(result),
+                                  .attributes = &SPAN_NUMBER("tarn.version", job->version.version),
+                                  .attribute_count = 1});
+    return result;
+}
+
 static status write_version(struct writers *writers, struct kv_reader *view, struct arena *arena,
                             const struct catalog_version *version)
 {
@@ -183,7 +214,7 @@ static status write_version(struct writers *writers, struct kv_reader *view, str
     bool found = false;
     status result = catalog_outbox_get(view, arena, version, &diag, &job, &found);
     if (is_ok(result) && found) /* otherwise an earlier round made it durable */
-        result = write_file(writers, view, arena, &job, &diag);
+        result = write_traced(writers, view, arena, &job, &diag);
     if (is_ok(result)) {
         if (found)
             note_written(writers, version);
@@ -376,6 +407,10 @@ void writers_await(struct writers *writers, struct publisher_wait *wait)
     wait->is_tried = false;
     pthread_mutex_lock(&writers->lock);
     bool stopped = writers->stop;
+    if (wait->scope.tracer != NULL) {
+        atomic_store(&writers->is_traced, true);
+        publish_traces_put(&writers->traces, &wait->version, &wait->scope);
+    }
     if (!stopped) {
         *writers->waits_end = wait;
         writers->waits_end = &wait->next;

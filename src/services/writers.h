@@ -25,6 +25,8 @@ void writers_close(struct writers *writers);
 /* Like publisher_await, but the deadline must be set. The file is tried at once. If that fails, it
  * is tried again after writers_want has asked for it. */
 void writers_await(struct writers *writers, struct publisher_wait *wait);
+/* The files that this log entry asks for get spans in that scope. */
+void writers_trace(struct writers *writers, struct str payload, const struct trace_scope *scope);
 /* Versions of one object, of which some have no file. */
 #define WRITERS_FIRST_UNKNOWN UINT64_MAX
 struct writers_span {

@@ -69,11 +69,20 @@ static status send_repeatedly(struct remote *remote, const struct http_client_re
     }
 }
 
+bool remote_traceparent(const struct remote *remote, char out[TRACE_PARENT_TEXT_SIZE])
+{
+    const struct trace_scope *scope = remote->measures.scope;
+    if (scope == NULL || (scope->tracer == NULL && !trace_is_sampled(&scope->context)))
+        return false;
+    trace_format_parent(&scope->context, out);
+    return true;
+}
+
 static status call_url(struct remote *remote, const char *url, struct str type, struct str token,
                        const struct remote_request *asked, struct arena *arena, struct diag *diag,
                        struct remote_reply *out)
 {
-    struct http_header headers[4 + REMOTE_HEADERS_MAX] = {
+    struct http_header headers[5 + REMOTE_HEADERS_MAX] = {
         {STR("content-type"), type},
         {STR("accept"), STR("application/json")},
         {STR("user-agent"), STR("tarn/" TARN_VERSION)}};
@@ -82,6 +91,9 @@ static status call_url(struct remote *remote, const char *url, struct str type, 
         token.size > 0 ? arena_printf(arena, "Bearer %.*s", STR_ARG(token)) : remote->authorization;
     if (authorization.size > 0)
         headers[count++] = (struct http_header){STR("authorization"), authorization};
+    char parent[TRACE_PARENT_TEXT_SIZE];
+    if (remote_traceparent(remote, parent))
+        headers[count++] = (struct http_header){STR("traceparent"), {parent, sizeof(parent)}};
     ASSERT(asked->header_count <= REMOTE_HEADERS_MAX);
     for (size_t i = 0; i < asked->header_count; i++)
         headers[count++] = asked->headers[i];

@@ -9,6 +9,7 @@
  */
 #include "base/json.h"
 #include "net/http/transport.h"
+#include "object/measures.h"
 #include "worker/name.h"
 
 /* A source of a token that changes while the program runs. Any thread may ask it. */
@@ -29,6 +30,8 @@ struct remote {
     struct transport_tls tls;
     struct http_client *http; /* not shared with other copies */
     int tries_max;            /* attempts of one request while the server answers "later" */
+    /* For the stores of its tables. Requests continue the trace of its `scope`. */
+    struct object_measures measures;
 };
 struct remote_options {
     const char *uri;
@@ -53,6 +56,8 @@ status remote_authorize(struct remote *remote, struct arena *arena,
                         const struct remote_options *options, struct diag *diag);
 /* The bearer token of the next request; empty: none. */
 struct str remote_token(const struct remote *remote, struct arena *arena);
+/* The traceparent of the next request. False: it has none. */
+bool remote_traceparent(const struct remote *remote, char out[TRACE_PARENT_TEXT_SIZE]);
 /* Fetches the configuration, and a token if there is a credential. Texts live in the arena. */
 status remote_open(struct arena *arena, const struct remote_options *options, struct diag *diag,
                    struct remote *out);

@@ -12,7 +12,7 @@
 
 #include <inttypes.h>
 
-enum { VARIABLES_MAX = 9, EVIDENCE_BYTES = 1500 };
+enum { VARIABLES_MAX = 10, EVIDENCE_BYTES = 1500 };
 enum { CODE_AGAIN = 75, CODE_CONFLICT = 76, CODE_SIGNAL = 128 }; /* 75: EX_TEMPFAIL */
 
 /* A running program, and the current line of each of its two output streams. */
@@ -98,6 +98,7 @@ static status environment(struct worker_task *task, struct diag *diag,
     struct remote_table table = {.warehouse = STR("")};
     struct str fence =
         arena_printf(task->arena, "%" PRIu64 ":%" PRIu64, task->fence.task, task->fence.fence);
+    char parent[TRACE_PARENT_TEXT_SIZE];
     struct buf name;
     size_t count = 0;
     buf_init(&name, task->arena, SIZE_MAX);
@@ -112,6 +113,8 @@ static status environment(struct worker_task *task, struct diag *diag,
     add(task, out, &count, "TARN_CLIENT_KEY", str_from(task->remote->tls.key));
     add(task, out, &count, "TARN_WAREHOUSE", table.warehouse);
     add(task, out, &count, "TARN_TABLE", buf_view(&name));
+    if (remote_traceparent(task->remote, parent))
+        add(task, out, &count, "TRACEPARENT", (struct str){parent, sizeof(parent)});
     out[count] = NULL;
     for (size_t i = 0; i < count; i++)
         if (out[i] == NULL)

@@ -142,6 +142,8 @@ static status renew_keys(struct renewing_store_source *self, struct diag *diag,
         *out_until_ms = UINT64_MAX;
     if (is_ok(result))
         result = object_store_open(keys->root, &profile, diag, out);
+    if (is_ok(result))
+        object_store_measure(out, &keys->remote.measures);
     arena_deinit(&arena);
     return result;
 }
@@ -239,6 +241,7 @@ status remote_table_load(struct remote *remote, struct arena *arena, struct diag
     TRY(find_root(remote, arena, diag, table));
     TRY(find_keys(reply.json, table->location, arena, diag, &profile, &until_ms));
     TRY(object_store_open(table->root, &profile, diag, &table->store));
+    object_store_measure(&table->store, &remote->measures);
     if (until_ms == 0)
         return OK;
     status result = keep_renewing(remote, until_ms, diag, table);

@@ -35,10 +35,14 @@ struct worker_task {
     uint32_t threads;       /* how many threads it may start */
     uint32_t requests;      /* parallel ones to the table's store: they mostly wait */
 
-    struct buf result;            /* JSON; empty: null */
-    struct str evidence;          /* of a failure, when the text is too long for a diag */
-    bool has_ended;               /* its last commit has ended it */
-    uint64_t checkpoint_ns;       /* when the last one was saved, or the task began */
+    struct buf result;        /* JSON; empty: null */
+    struct str evidence;      /* of a failure, when the text is too long for a diag */
+    bool has_ended;           /* its last commit has ended it */
+    uint64_t checkpoint_ns;   /* when the last one was saved, or the task began */
+    struct trace_scope scope; /* of its work now */
+    struct span span;         /* for task_span.c, like the next two */
+    struct trace_scope ended_span;
+    bool has_ended_span;
     struct worker *worker;        /* for task.c */
     struct task_progress *shared; /* for task.c */
 };
@@ -68,6 +72,13 @@ bool worker_task_is_checkpoint_due(const struct worker_task *task);
 /* Saves `json` durably for the next attempt. FENCED. While the catalog does not answer, the task
  * continues without a checkpoint. Only on the task's thread. */
 status worker_task_checkpoint(struct worker_task *task, struct str json, struct diag *diag);
+
+/* For a task without an end: ends its span early, if it has not ended. Then each step of its work
+ * can be a trace. Only on the task's thread, while it runs no others. */
+void worker_task_span_end(struct worker_task *task, status result);
+void worker_task_step_begin(struct worker_task *task);
+/* `facts` has the name and the attributes. */
+void worker_task_step_end(struct worker_task *task, status result, struct span_facts facts);
 
 struct task_kind {
     const char *name;

@@ -30,6 +30,7 @@ struct worker_options {
     const char *scratch;    /* a folder; workers may share it */
     uint64_t scratch_bytes; /* of all tasks */
     uint32_t idle_ms;       /* ends by itself after so long without work; 0: never */
+    struct tracer *tracer;  /* NULL: no traces */
 };
 
 struct worker;

@@ -66,6 +66,8 @@ static inline uint64_t worker__now_ns(const struct worker *worker)
 /* task.c: whether the worker still has the task, and whether it must give the task back. */
 bool worker__is_ours(const struct worker_task *task);
 bool worker__is_given_back(const struct worker_task *task);
+/* task_span.c: `given` is the task as the server has sent it. */
+void worker__span_begin(struct worker_task *task, const struct json *given);
 /* worker_task.c: the life of a slot's thread. */
 void *worker__slot_main(void *slot);
 /* worker.c: waits for a session. False: there will be no more work. */

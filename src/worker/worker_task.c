@@ -122,12 +122,10 @@ static void end_task(struct worker_slot *slot, struct worker_task *task, status 
             ours ? "a task failed" : "a task was taken away, and stopped",
             U64("task", task->fence.task), TEXT("kind", task->kind), NS("took", took_ns),
             TEXT("why", why));
-    metric_observe_ns(worker->metrics, METRIC_WORKER_TASK_DURATION,
-                      metric_labels(is_ok(result) ? 0
-                                    : ours        ? 1
-                                                  : 2,
-                                    0, 0),
-                      took_ns);
+    struct metric_labels labels = metric_labels(is_ok(result) ? 0 : ours ? 1 : 2, 0, 0);
+    metric_observe_ns(worker->metrics, METRIC_WORKER_TASK_DURATION, labels, took_ns);
+    worker_task_span_end(task, result);
+    span_exemplar(&task->ended_span, METRIC_WORKER_TASK_DURATION, labels, took_ns);
     arena_deinit(&arena);
 }
 
@@ -204,10 +202,14 @@ static void run_task(struct worker_slot *slot, const struct json *given, struct 
     buf_init(&task.result, &arena, JOBS_INPUT_MAX);
     LOG(worker->log, INFO, "task.begun", "a task begins", U64("task", slot->task),
         TEXT("kind", task.kind), U64("attempt", task.attempt));
+    worker__span_begin(&task, given);
+    remote.measures = (struct object_measures){worker->metrics, options->tracer, &task.scope};
     worker_task_progress(&task, "begins", 0, 0, "");
     status result =
         task.scratch != NULL ? run_in(&task, &diag) : FAIL(&diag, NOMEM, "no memory for a task");
+    slot->remote.measures = remote.measures;
     end_task(slot, &task, result, &diag, worker__now_ns(worker) - begun_ns);
+    slot->remote.measures.scope = NULL;
     arena_deinit(&arena);
 }
 

@@ -98,7 +98,10 @@ static void read_ready(struct http_exchange *exchange)
         fail(call, result);
         return;
     }
-    call->job = (struct pool_job){.work = check, .done = checked, .diag = &call->diag};
+    call->job = (struct pool_job){.work = check,
+                                  .done = checked,
+                                  .diag = &call->diag,
+                                  .scope = http_exchange_scope(exchange)};
     /* The path names the warehouse whose store is tested. */
     status submitted = pool_job_submit(call->api->pool, call->api->env,
                                        str_hash(call->exchange->path), &call->job);

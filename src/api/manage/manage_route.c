@@ -323,6 +323,9 @@ status manage__parse(struct manage_call *call)
     if (call->route == NULL)
         return FAIL(&call->diag, NOT_FOUND, "no such route of the management API: %s %.*s",
                     http_method_name(exchange->method), STR_ARG(exchange->path));
+    exchange->tracing.route_root = root->path;
+    exchange->tracing.route_rest = call->route->path;
+    exchange->tracing.waits = call->route->rule == RULE_WORKER_CLAIM;
     TRY(read_names(call, path));
     return read_query(call);
 }

@@ -130,6 +130,8 @@ static void count(const struct api_call *call)
                metric_labels(operation, outcome_of(call), 0), 1);
     metric_observe_ns(api->metrics, METRIC_CATALOG_OPERATION_DURATION,
                       metric_labels(operation, 0, 0), now - call->exchange->start_ns);
+    span_exemplar(&call->exchange->tracing.span.scope, METRIC_CATALOG_OPERATION_DURATION,
+                  metric_labels(operation, 0, 0), now - call->exchange->start_ns);
     count_commit(call);
     log_request(call, now - call->exchange->start_ns);
 }

@@ -43,7 +43,8 @@ struct gate *gate_open(const struct api *api, struct http_exchange *exchange,
         return NULL;
     gate->exchange = exchange;
     gate->log = api->log;
-    gate->wait = (struct publisher_wait){.version = *version, .ready = file_ready};
+    gate->wait = (struct publisher_wait){
+        .version = *version, .ready = file_ready, .scope = http_exchange_scope(exchange)};
     publisher_await(api->publisher, &gate->wait);
     return gate;
 }

@@ -264,9 +264,13 @@ static status try_once(struct rebase_slot *slot, bool follows, struct diag *diag
     struct kv_snapshot *snapshot = NULL;
     TRY(node_read(call->api->node, diag, &snapshot));
     arena_init(&try.scratch, allocator_heap(), SCRATCH_BYTES_MAX);
+    const struct span span = span_begin(&call->proposal.task.scope, 0);
+    const struct trace_scope *outer = trace_enter(&span.scope);
     status result = prepare(&try, &snapshot->reader);
     if (is_ok(result) && follows)
         result = make_body(&try);
+    trace_leave(&span.scope, outer);
+    span_end(&span, &(struct span_facts){.name = STR("tarn.rebase"), .error = span_error(result)});
     kv_snapshot_close(snapshot);
     arena_deinit(&try.scratch);
     *diag = try.diag;

@@ -58,7 +58,10 @@ static void run_on_pool(struct api_call *call, enum job_wait wait,
 {
     call->work = work;
     call->work_done = done;
-    call->job = (struct pool_job){.work = job_run, .done = job_done, .diag = &call->diag};
+    call->job = (struct pool_job){.work = job_run,
+                                  .done = job_done,
+                                  .diag = &call->diag,
+                                  .scope = http_exchange_scope(call->exchange)};
     status submitted =
         pool_job_submit(call->api->pool, call->api->env, what_it_waits_for(call, wait), &call->job);
     if (is_ok(submitted))
@@ -113,6 +116,7 @@ static bool waits_for_news(struct api_call *call)
         !json_as_u64(json_get(call->request.body, "wait-ms"), &wait_ms) || wait_ms == 0)
         return false;
     call->news.exchange = call->exchange;
+    call->exchange->tracing.waits = true;
     call->news.again = read_again;
     call->news.seen = call->session;
     /* No snapshot stays open while the call waits. After event_waits_add another thread may have
@@ -251,7 +255,8 @@ static void await_next(struct api_call *call)
     /* All versions of a transaction share the deadline of the first. */
     call->wait = (struct publisher_wait){.version = call->response.await[call->awaited],
                                          .ready = file_ready,
-                                         .deadline_ns = call->wait.deadline_ns};
+                                         .deadline_ns = call->wait.deadline_ns,
+                                         .scope = call->proposal.task.scope};
     publisher_await(call->api->publisher, &call->wait);
 }
 
@@ -322,6 +327,8 @@ static void write_done(struct node_task *self, status result, struct kv_snapshot
         maintenance_note(call->api->maintenance, &call->response.commits[i]);
     if (!is_ok(result))
         call->awaited = call->response.await_count = 0;
+    else if (call->response.await_count == 0)
+        publisher_trace(call->api->publisher, self);
     if (answers_early(call))
         return;
     bool makes_folder = is_ok(result) && call->response.metadata_folder.size > 0;

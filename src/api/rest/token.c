@@ -150,6 +150,8 @@ bool token_handle(const struct checking *checking, struct http_exchange *exchang
 {
     if (!token_is_request(exchange))
         return false;
+    exchange->tracing.route_root = "/v1/";
+    exchange->tracing.route_rest = "oauth/tokens";
     struct str wanted = field(exchange, "grant_type");
     struct token_call *call = ARENA_NEW(exchange->arena, struct token_call);
     if (!str_is(wanted, "client_credentials") && !str_is(wanted, "refresh_token") &&

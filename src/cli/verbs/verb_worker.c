@@ -12,6 +12,7 @@
 #include "net/http/http_server.h"
 #include "net/log_sink.h"
 #include "net/process_metrics.h"
+#include "net/tracing/tracer.h"
 #include "worker/worker.h"
 
 #include <signal.h>
@@ -197,7 +198,7 @@ static status run(struct cli *cli, const struct worker_options *options, struct 
 
 int cli_worker(struct cli *cli)
 {
-    struct worker_options options;
+    struct worker_options options = {.tracer = NULL};
     struct log_sink_config sink_config = {.fd = fileno(cli->err), .threshold = LOG_INFO};
     struct http_server *server = NULL;
     struct tls_context *tls = NULL;
@@ -217,7 +218,11 @@ int cli_worker(struct cli *cli)
     if (is_ok(result))
         result = serve_metrics(cli, metrics, tls, log_sink_log(sink), &diag, &server);
     if (is_ok(result))
+        result = tracer_open(&(struct tracer_identity){"tarn-worker", options.name},
+                             log_sink_log(sink), metrics, &diag, &options.tracer);
+    if (is_ok(result))
         result = run(cli, &options, log_sink_log(sink), metrics, &diag);
+    tracer_close(options.tracer);
     http_server_close(server);
     tls_context_close(tls);
     log_sink_close(sink);

@@ -12,7 +12,7 @@
  * http_respond() the caller may not touch the exchange any more.
  */
 #include "base/arena.h"
-#include "net/trace.h"
+#include "net/tracing/span.h"
 
 enum http_method {
     HTTP_METHOD_GET,
@@ -81,6 +81,16 @@ struct http_channel {
     struct str envelope; /* of a local exchange: what the node that forwards it has found out */
 };
 
+/* The span of an exchange, and what its handler adds to it. */
+struct http_tracing {
+    struct span span;
+    bool has_parent; /* the request has a traceparent */
+    bool waits;      /* it may wait for news, so it is never kept for being slow */
+    /* A route that has no label in the metrics, in two static parts; NULL: none. */
+    const char *route_root;
+    const char *route_rest;
+};
+
 struct access_caller;
 struct grpc_tally;
 struct http_exchange;
@@ -108,7 +118,8 @@ struct http_exchange {
     struct str client_address; /* text without the port */
     struct str request_id;     /* the caller's x-request-id, or a new one */
     struct http_channel channel;
-    struct trace_context trace;
+    struct trace_context trace; /* of its span; without a tracer, as the client sent it */
+    struct http_tracing tracing;
     uint64_t start_ns;              /* CLOCK_MONOTONIC when the request was complete */
     uint32_t route;                 /* set by the handler: the id for metrics; 0 means unmatched */
     struct str allow;               /* set by the handler: the methods for the header of a 405 */
@@ -144,6 +155,8 @@ void http_exchange_gather(struct http_exchange *exchange, void (*fn)(struct http
 bool http_exchange_is_abandoned(const struct http_exchange *exchange);
 /* Loop thread only. Whether its connection has no other request that awaits one answer. */
 bool http_exchange_is_alone(const struct http_exchange *exchange);
+/* For the spans of work that is done for the exchange. Only its present holder may ask. */
+struct trace_scope http_exchange_scope(struct http_exchange *exchange);
 /* Whether trailers reach the client: not with HTTP/1.1. */
 bool http_exchange_has_trailers(const struct http_exchange *exchange);
 

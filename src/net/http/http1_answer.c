@@ -26,7 +26,7 @@ void http1__answer_finish(struct http_conn *conn)
 {
     ASSERT(conn->exchange_count == 1 && !conn->write_pending);
     close_stream(conn);
-    http__count_end(conn->loop->server, &conn->exchange, conn->response.status_code);
+    http__count_end(conn->loop->server, &conn->exchange, &conn->response);
     mem_free(conn->stream_buffer);
     conn->stream_buffer = NULL;
     http_request_reset(&conn->request);

@@ -64,7 +64,7 @@ static void finish(struct http2_stream *stream)
     ASSERT(!stream->is_open && !stream->is_held);
     if (stream->response.stream != NULL)
         stream->response.stream->close(stream->response.stream);
-    http__count_end(loop->server, &stream->exchange, stream->response.status_code);
+    http__count_end(loop->server, &stream->exchange, &stream->response);
     h2->live_count -= stream->exchange.live != NULL ? 1 : 0;
     http__live_free(&stream->exchange);
     mem_free(stream->buffer);

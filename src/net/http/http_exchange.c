@@ -105,7 +105,9 @@ void http__exchange_identify(struct http_exchange *exchange, struct prng *prng,
 {
     struct str parent = http_header_get(exchange, "traceparent");
     struct str id = http_header_get(exchange, "x-request-id");
-    if (parent.data == NULL || !trace_parse(parent, &exchange->trace))
+    exchange->tracing = (struct http_tracing){.has_parent = parent.data != NULL &&
+                                                            trace_parse(parent, &exchange->trace)};
+    if (!exchange->tracing.has_parent)
         exchange->trace = trace_new(prng);
     if (id.data == NULL || !is_plain_token(id)) {
         struct trace_context random = trace_new(prng);
@@ -157,21 +159,26 @@ void http__count_rejected(const struct http_server *server, const char *reason)
 void http__count_begin(const struct http_server *server, struct http_exchange *exchange)
 {
     exchange->start_ns = uv_hrtime();
+    http__span_begin(server->tracer, exchange);
     metric_gauge_add(server->metrics, METRIC_HTTP_SERVER_ACTIVE_REQUESTS,
                      metric_labels((uint32_t)exchange->method, 0, 0), 1);
 }
 
-void http__count_end(const struct http_server *server, const struct http_exchange *exchange,
-                     int code)
+void http__count_end(const struct http_server *server, struct http_exchange *exchange,
+                     const struct http_response *response)
 {
     if (exchange->start_ns == 0)
         return; /* refused before a handler saw it */
     metric_gauge_add(server->metrics, METRIC_HTTP_SERVER_ACTIVE_REQUESTS,
                      metric_labels((uint32_t)exchange->method, 0, 0), -1);
-    metric_observe_ns(
-        server->metrics, METRIC_HTTP_SERVER_REQUEST_DURATION,
-        metric_labels((uint32_t)exchange->method, exchange->route, metric_http_code(code)),
-        uv_hrtime() - exchange->start_ns);
+    struct metric_labels labels = metric_labels((uint32_t)exchange->method, exchange->route,
+                                                metric_http_code(response->status_code));
+    uint64_t now_ns = uv_hrtime();
+    uint64_t took_ns = now_ns - exchange->start_ns;
+    metric_observe_ns(server->metrics, METRIC_HTTP_SERVER_REQUEST_DURATION, labels, took_ns);
+    if (server->tracer != NULL && http__span_end(server->metrics, exchange, response, now_ns))
+        span_exemplar(&exchange->tracing.span.scope, METRIC_HTTP_SERVER_REQUEST_DURATION, labels,
+                      took_ns);
 }
 
 static const char *reason_of(int code)

@@ -231,6 +231,7 @@ struct http_server {
     bool (*streams_body)(void *context, const struct http_exchange *exchange);
     struct log *log;
     struct metrics *metrics;
+    struct tracer *tracer; /* may be NULL */
     struct http_loop *loops;
     uint32_t loop_count;
     struct http_addresses *addresses;
@@ -344,8 +345,12 @@ struct http_response http__refusal(const struct http_conn *conn, struct arena *a
 void http__count_rejected(const struct http_server *server, const char *reason);
 void http__count_begin(const struct http_server *server, struct http_exchange *exchange);
 /* Counts an exchange that is over, unless no handler has got it. */
-void http__count_end(const struct http_server *server, const struct http_exchange *exchange,
-                     int code);
+void http__count_end(const struct http_server *server, struct http_exchange *exchange,
+                     const struct http_response *response);
+/* http_span.c. `tracer` may be NULL. The end returns whether the span is exported. */
+void http__span_begin(struct tracer *tracer, struct http_exchange *exchange);
+bool http__span_end(const struct metrics *metrics, struct http_exchange *exchange,
+                    const struct http_response *response, uint64_t ended_ns);
 /* Neither CR, LF nor NUL: cannot forge headers. */
 bool http__header_is_safe(struct str s);
 /* Brings loop->date up to date. */

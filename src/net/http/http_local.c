@@ -82,6 +82,8 @@ static void finish(struct local_exchange *x)
                                                  .trailers = response->trailers,
                                                  .trailer_count = response->trailer_count,
                                                  .body = response->body};
+    if (x->local->config.tracer != NULL)
+        (void)http__span_end(x->local->config.metrics, &x->exchange, response, uv_hrtime());
     x->done(x->context, &complete);
     destroy(x);
 }
@@ -207,6 +209,7 @@ static void run_handler(struct http_exchange *exchange)
 {
     struct http_local *local = local_of(exchange)->local;
     exchange->start_ns = uv_hrtime();
+    http__span_begin(local->config.tracer, exchange);
     local->handler(local->context, exchange);
 }
 

@@ -11,10 +11,12 @@
 #include "net/http/http.h"
 
 struct http_local_config {
-    uint32_t threads;          /* 1..64 */
-    uint32_t in_flight_max;    /* at least 1 */
-    size_t response_bytes_max; /* a larger body becomes an error answer */
-    size_t arena_bytes_max;    /* one request */
+    uint32_t threads;              /* 1..64 */
+    uint32_t in_flight_max;        /* at least 1 */
+    size_t response_bytes_max;     /* a larger body becomes an error answer */
+    size_t arena_bytes_max;        /* one request */
+    struct tracer *tracer;         /* kept; NULL: requests have no spans */
+    const struct metrics *metrics; /* kept, for the names of routes; may be NULL */
 };
 struct http_local_config http_local_config_default(void);
 

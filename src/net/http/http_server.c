@@ -161,6 +161,7 @@ status http_server_open(const struct http_server_config *config, http_handler ha
         add_port(server, &config->others[i]);
     server->handler = handler;
     server->streams_body = config->streams_body;
+    server->tracer = config->tracer;
     server->log = log;
     server->metrics = metrics;
     server->loops = loops;

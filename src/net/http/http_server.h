@@ -60,6 +60,7 @@ struct http_server_config {
      * body. True: the handler gets the request now, without the body. It reads the body as it
      * arrives (http_live.h), or refuses the request. NULL: never. */
     bool (*streams_body)(void *context, const struct http_exchange *exchange);
+    struct tracer *tracer; /* kept; NULL: requests have no spans */
 };
 
 struct http_server;

@@ -12,6 +12,7 @@
 #include "net/http/transport.h"
 
 #include "base/buf.h"
+#include "env/env.h"
 #include "net/address.h"
 #include "net/http/authorities.h"
 
@@ -19,6 +20,7 @@
 #include <errno.h>
 #include <pthread.h>
 #include <semaphore.h>
+#include <stdatomic.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -267,6 +269,27 @@ static void set_patience(CURL *curl, const struct transport_config *config, bool
     SET(curl, CURLOPT_LOW_SPEED_TIME, (long)(config->stall_ms + 999) / 1000);
 }
 
+static int on_progress(void *context, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
+{
+    const _Atomic uint64_t *give_up_ns = context;
+    (void)a, (void)b, (void)c, (void)d;
+    return env_linux()->ops->monotonic_ns(env_linux()) >= atomic_load(give_up_ns) ? 1 : 0;
+}
+
+static void set_own_limits(CURL *curl, const struct transport_request *request)
+{
+    if (request->timeout_ms != 0)
+        SET(curl, CURLOPT_TIMEOUT_MS, (long)request->timeout_ms);
+    if (request->give_up_ns == NULL)
+        return;
+    SET(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
+    SET(curl, CURLOPT_XFERINFODATA, (void *)(uintptr_t)request->give_up_ns);
+    SET(curl, CURLOPT_NOPROGRESS, 0L);
+#if LIBCURL_VERSION_NUM >= 0x075700
+    SET(curl, CURLOPT_QUICK_EXIT, 1L); /* does not wait for a name server either */
+#endif
+}
+
 static void set_request(CURL *curl, const struct transport_request *request)
 {
     /* By default libcurl repeats a request that is lost on a reused connection. */
@@ -350,6 +373,7 @@ static status perform(struct exchange *exchange, const struct transport_request 
     curl_easy_reset(exchange->curl); /* keeps the connection */
     set_rules(exchange);
     set_patience(exchange->curl, &exchange->transport->config, request->is_long);
+    set_own_limits(exchange->curl, request);
     set_request(exchange->curl, request);
     status result = set_headers(exchange->curl, request, exchange->arena, diag, &headers);
     if (is_ok(result)) {

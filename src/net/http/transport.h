@@ -44,6 +44,10 @@ struct transport_request {
     bool is_long;                /* the answer may take minutes, with almost no bytes meanwhile */
     bool is_once;                /* a lost request is not sent again */
     struct transport_sink *sink; /* NULL: the body is in the answer */
+    uint32_t timeout_ms;         /* 0: that of the transport */
+    /* NULL, or a time of the monotonic clock that another thread may change. The request ends
+     * within a second after it. */
+    const _Atomic uint64_t *give_up_ns;
 };
 enum { TRANSPORT_HEADERS_MAX = 48 };
 struct transport_answer {

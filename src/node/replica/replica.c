@@ -228,6 +228,7 @@ status replica_start(struct replica *replica, struct diag *diag)
         return FAIL(diag, INTERNAL, "the consensus core did not start: %s",
                     diag_message(&replica->diag, STATUS_INTERNAL));
     replica->started = true;
+    replica->traced_after = raft_last_index(replica->raft);
     if (replica->snapshot_index != 0 && !is_ok(replica__step(replica, &snapshot)))
         return FAIL(diag, INTERNAL, "the consensus core refused a snapshot");
     return OK;

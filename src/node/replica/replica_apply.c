@@ -108,8 +108,10 @@ static void count_proposal(struct replica *replica, const struct node_task *task
     else if (task->result.code == STATUS_NOT_LEADER)
         result = PROPOSAL_DROPPED;
     metric_add(replica->metrics, METRIC_RAFT_PROPOSALS, metric_labels((uint32_t)result, 0, 0), 1);
+    uint64_t now_ns = replica->env->ops->monotonic_ns(replica->env);
     metric_observe_ns(replica->metrics, METRIC_RAFT_COMMIT_DURATION, metric_labels(0, 0, 0),
-                      replica->env->ops->monotonic_ns(replica->env) - task->proposed_ns);
+                      now_ns - task->proposed_ns);
+    replica__trace_committed(task, now_ns);
 }
 
 void replica__answer(struct replica *replica, struct node_task *task)
@@ -247,8 +249,10 @@ static status apply_entries(struct replica *replica, uint64_t first, uint64_t la
         return FAIL(&replica->diag, NOMEM, "could not write the row of members");
     uint64_t begin = replica->env->ops->monotonic_ns(replica->env);
     TRY(kv_store_apply(replica_store(replica), replica->applies, count, &replica->diag));
+    uint64_t end = replica->env->ops->monotonic_ns(replica->env);
     metric_observe_ns(replica->metrics, METRIC_RAFT_APPLY_DURATION, metric_labels(0, 0, 0),
-                      replica->env->ops->monotonic_ns(replica->env) - begin);
+                      end - begin);
+    replica__trace_applied(replica, count, begin, end);
     *out_count = count;
     return OK;
 }

@@ -16,7 +16,8 @@ static status encode(struct replica *replica, struct node_task *task, hlc_stamp 
     bool alone = replica->options.node.peer_listen.size == 0;
     size_t max = wal_payload_max(replica->wal);
     buf_init(&payload, task->arena, alone ? max : u64_min(max, replica__entry_bytes_max(replica)));
-    kv_payload_encode(task->batch, stamp, &task->trace, &payload);
+    const struct kv_trace trace = replica__trace_of_entry(task);
+    kv_payload_encode(task->batch, stamp, &trace, &payload);
     TRY(buf_finish(&payload, "the commit's log entry", task->diag));
     task->payload = buf_view(&payload);
     return OK;
@@ -31,11 +32,13 @@ static status evaluate(struct replica *replica, struct node_task *task, uint64_t
     TRY(kv_batch_create(task->arena, kv_inflight_reader(replica->inflight), task->diag,
                         &task->batch));
     evaluation.batch = task->batch;
-    evaluation.stamp = log_clock_tick(&replica->clock, replica__now(replica));
+    uint64_t began_ns = replica__now(replica);
+    evaluation.stamp = log_clock_tick(&replica->clock, began_ns);
     task->result = task->evaluate(task, &evaluation, task->diag);
     task->wants_snapshot = evaluation.wants_snapshot && is_ok(task->result);
     task->object_key = evaluation.object_key;
     task->proposed_ns = replica->env->ops->monotonic_ns(replica->env);
+    replica__trace_evaluated(task, &evaluation, began_ns);
     *out_stamp = evaluation.stamp;
     return OK;
 }

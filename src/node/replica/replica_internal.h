@@ -189,6 +189,7 @@ struct replica {
     uint64_t clock_looked_ns;
     struct prng prng;
     uint64_t now_ns;
+    uint64_t traced_after; /* the last index at the start */
     uint64_t first_now_ns; /* the first reading since replica_take_first_now_ns; 0: none */
     uint64_t raft_deadline_ns;
     uint64_t next_id; /* of reads, forwards: never reused */
@@ -413,6 +414,17 @@ uint64_t replica__now(struct replica *replica);
 void replica__clock_round(struct replica *replica);
 /* Takes an entry's stamp into account. */
 void replica__clock_see(struct replica *replica, hlc_stamp stamp);
+
+/* replica_trace.c: spans. The first function also begins task->commit. */
+void replica__trace_evaluated(struct node_task *task, const struct node_evaluation *evaluation,
+                              uint64_t began_ns);
+struct kv_trace replica__trace_of_entry(const struct node_task *task);
+void replica__trace_committed(const struct node_task *task, uint64_t now_ns);
+/* Before the buffers up to `sequence` are recycled. */
+void replica__trace_written(struct replica *replica, uint64_t sequence);
+/* For the first `count` of `applies`. */
+void replica__trace_applied(struct replica *replica, size_t count, uint64_t began_ns,
+                            uint64_t ended_ns);
 
 /* replica_condition.c: the condition of members, this node included. */
 struct replica_standing {

@@ -139,6 +139,7 @@ void replica_log_done(struct replica *replica, uint64_t sequence, bool failed)
         (void)!is_ok(replica__step(replica, &event));
         return;
     }
+    replica__trace_written(replica, sequence);
     replica__log_recycle(replica, sequence);
     if (replica->install_phase == INSTALL_WRITING && replica->outstanding == NULL) {
         replica__install_written(replica);

@@ -158,6 +158,22 @@ static status survey(struct loop *loop)
     return OK;
 }
 
+static status commit_traced(struct ingest *ingest, struct diag *diag)
+{
+    const struct span_attribute attributes[] = {
+        SPAN_TEXT("tarn.pipeline", ingest->definition.name),
+        SPAN_NUMBER("tarn.task.id", ingest->task->fence.task),
+        SPAN_NUMBER("messaging.batch.message_count", ingest->counts.messages),
+        SPAN_NUMBER("tarn.rejected", ingest->counts.rejected)};
+    worker_task_step_begin(ingest->task);
+    status result = ingest__commit(ingest, diag);
+    worker_task_step_end(ingest->task, result,
+                         (struct span_facts){.name = STR("tarn.ingest.commit"),
+                                             .attributes = attributes,
+                                             .attribute_count = COUNTOF(attributes)});
+    return result;
+}
+
 static status commit(struct loop *loop)
 {
     struct ingest *ingest = loop->ingest;
@@ -172,7 +188,7 @@ static status commit(struct loop *loop)
     TRY(checked);
     if (ingest->changed != NULL)
         return OK;
-    TRY(ingest__commit(ingest, loop->diag));
+    TRY(commit_traced(ingest, loop->diag));
     ingest__advance(ingest);
     loop->idle_ms = began_ms;
     loop->commit_ms = now_ms(ingest) - began_ms;
@@ -236,6 +252,7 @@ static status run(struct ingest *ingest, struct diag *diag)
     struct loop loop = {.ingest = ingest, .diag = diag};
     TRY(ingest__introduce(ingest, diag));
     TRY(connect_source(ingest, diag));
+    worker_task_span_end(ingest->task, OK);
     worker_task_progress(ingest->task, "reads", 0, 0, "commits");
     for (;;)
         TRY(turn(&loop));
