@@ -2,8 +2,9 @@
 /*
  * rows_fuzz.c - any lines as JSON rows for a few tables: each row is taken or INVALID, the files
  * have the taken rows, and a grown or planned schema is valid. A line "=TYPE" gives the type of the
- * rows after it.
+ * rows after it. A batch that gets rows as text where it can makes the same files.
  */
+#include "base/hash.h"
 #include "rows/rows.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -49,7 +50,18 @@ static void check_schema(struct arena *arena, const struct json *json)
     ASSERT(is_ok(schema_validate(schema, 3, NULL)));
 }
 
-static void write_rows(struct arena *arena, const struct rows_input *rows, size_t count, int table)
+static uint64_t hash_of(const struct rows_made *made)
+{
+    uint64_t hash = 0;
+    for (size_t i = 0; i < made->file_count; i++)
+        for (size_t piece = 0; piece < made->files[i].piece_count; piece++)
+            hash = hash128(made->files[i].pieces[piece], hash).low;
+    return hash;
+}
+
+/* `texts` may be NULL. A row that is NULL is no JSON. Returns a hash of the files. */
+static uint64_t write_rows(struct arena *arena, const struct rows_input *rows,
+                           const struct str *texts, size_t count, int table)
 {
     struct str metadata = arena_printf(
         arena,
@@ -71,6 +83,13 @@ static void write_rows(struct arena *arena, const struct rows_input *rows, size_
     ASSERT(is_ok(rows_create(&options, NULL, &batch)));
     for (size_t i = 0; i < count; i++) {
         struct diag diag = {.count = 0};
+        if (texts != NULL && texts[i].size > 0 && rows_add_text(batch, texts[i], &rows[i])) {
+            ASSERT(rows[i].row != NULL);
+            taken++;
+            continue;
+        }
+        if (rows[i].row == NULL)
+            continue;
         status keyed = rows_key(batch, &rows[i], NULL, &key);
         status added = rows_add(batch, &rows[i], &diag);
         ASSERT(is_ok(keyed) || keyed.code == STATUS_INVALID);
@@ -83,26 +102,33 @@ static void write_rows(struct arena *arena, const struct rows_input *rows, size_
     ASSERT(taken == 0);
     if (made.schema.size > 0)
         check_schema(arena, parse(arena, made.schema, false));
+    uint64_t hash = hash_of(&made);
     rows_destroy(batch);
+    return hash;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    struct rows_input rows[ROWS_MAX];
-    struct rows_table table = {.name = STR("t"), .samples = rows};
+    struct rows_input rows[ROWS_MAX], samples[ROWS_MAX];
+    struct str texts[ROWS_MAX];
+    size_t count = 0;
+    struct rows_table table = {.name = STR("t"), .samples = samples};
     struct str rest = {(const char *)data, size}, line;
     const struct json *type = NULL;
     struct arena arena;
     arena_init(&arena, allocator_heap(), 1 << 30);
-    while (table.sample_count < ROWS_MAX && str_split(&rest, '\n', &line)) {
-        const struct json *row = parse(&arena, line, line.size % 4 != 0);
+    while (count < ROWS_MAX && str_split(&rest, '\n', &line)) {
+        bool keeps_reals = line.size % 4 != 0;
         if (str_starts(line, STR("=")))
             type = parse(&arena, str_from_pos(line, 1), true);
-        else if (row != NULL)
-            rows[table.sample_count++] = (struct rows_input){.row = row, .type = type};
+        rows[count] = (struct rows_input){.row = parse(&arena, line, keeps_reals), .type = type};
+        texts[count] = keeps_reals && type == NULL ? line : STR("");
+        if (rows[count++].row != NULL)
+            samples[table.sample_count++] = rows[count - 1];
     }
     for (int i = 0; i < 3; i++)
-        write_rows(&arena, rows, table.sample_count, i);
+        ASSERT(write_rows(&arena, rows, NULL, count, i) ==
+               write_rows(&arena, rows, texts, count, i));
     status planned = rows_table_request(&table, &arena, NULL, &line);
     ASSERT(is_ok(planned) || planned.code == STATUS_INVALID);
     if (is_ok(planned))

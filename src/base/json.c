@@ -10,6 +10,8 @@
  */
 #include "base/json.h"
 
+#include "base/json_scan.h"
+
 #include <stdlib.h>
 #include <yyjson.h>
 
@@ -239,46 +241,18 @@ static size_t nesting_depth(struct str text)
  * ends with NULs, so each scan stops there.
  */
 
-enum { QUICK_BYTES_MAX = 8192, QUICK_KEYS_MAX = 64, QUICK_PADDING = 16 };
+enum { QUICK_BYTES_MAX = 8192, QUICK_KEYS_MAX = 64 };
 
 struct quick {
     const struct json_limits *limits;
     yyjson_val *next, *end;
 };
 
-static TN_INLINE char *skip_blanks(char *at)
-{
-    while (UNLIKELY(*at <= ' ') && (*at == ' ' || *at == '\n' || *at == '\r' || *at == '\t'))
-        at++;
-    return at;
-}
-
-static char *skip_utf8(char *start)
-{
-    char *at = start;
-    while ((unsigned char)*at >= ' ' && *at != '"' && *at != '\\')
-        at++;
-    return *at == '"' && str_is_utf8((struct str){start, (size_t)(at - start)}) ? at : NULL;
-}
-
 /* `start` is after the quote. */
 static TN_INLINE char *quick_string(char *start, yyjson_val *out)
 {
-    _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the first byte is the lowest");
-    const uint64_t ones = UINT64_C(0x0101010101010101);
-    char *at = start;
-    for (;; at += sizeof(uint64_t)) {
-        uint64_t word;
-        memcpy(&word, at, sizeof(word));
-        /* The lowest bit marks the first quote, control character, backslash or byte above 127. */
-        word = (((word ^ 2 * ones) - 0x21 * ones) | ((word ^ '\\' * ones) - ones) | word) &
-               0x80 * ones;
-        if (word != 0) {
-            at += (unsigned)__builtin_ctzll(word) / 8;
-            break;
-        }
-    }
-    if (UNLIKELY(*at != '"') && (at = skip_utf8(at)) == NULL)
+    char *at = json_scan_string(start);
+    if (at == NULL)
         return NULL;
     *at = '\0';
     out->tag = (uint64_t)(at - start) << YYJSON_TAG_BIT | YYJSON_TYPE_STR;
@@ -286,38 +260,20 @@ static TN_INLINE char *quick_string(char *start, yyjson_val *out)
     return at + 1;
 }
 
-/* NULL: there is no digit. */
-static TN_INLINE char *skip_digits(char *start, uint64_t *value)
-{
-    char *at = start;
-    for (uint64_t digit; (digit = (uint64_t)(unsigned char)*at - '0') <= 9; at++)
-        *value = *value * 10 + digit;
-    return at == start ? NULL : at;
-}
-
 static TN_INLINE char *quick_number(const struct quick *q, char *start, yyjson_val *out)
 {
-    enum { SAFE_BYTES = 18 };
-    uint64_t value = 0, unused = 0;
-    char *digits = start + (*start == '-');
-    char *end = skip_digits(digits, &value), *at = end;
-    if (end == NULL || (*digits == '0' && end - digits > 1))
+    struct json_scanned number;
+    char *at = json_scan_number(start, &number);
+    if (at == NULL || (size_t)(at - start) > q->limits->number_size_max)
         return NULL;
-    if (*at == '.' && (at = skip_digits(at + 1, &unused)) == NULL)
-        return NULL;
-    if ((*at | 32) == 'e' &&
-        (at = skip_digits(at + 1 + (at[1] == '-' || at[1] == '+'), &unused)) == NULL)
-        return NULL;
-    if ((size_t)(at - start) > q->limits->number_size_max)
-        return NULL;
-    if (at == end && at - start <= SAFE_BYTES) {
-        out->tag = YYJSON_TYPE_NUM | (digits == start ? YYJSON_SUBTYPE_UINT : YYJSON_SUBTYPE_SINT);
-        out->uni.u64 = digits == start ? value : 0 - value;
+    if (number.is_integer && at - start <= JSON_SCAN_SAFE_BYTES) {
+        out->tag = YYJSON_TYPE_NUM | (*start == '-' ? YYJSON_SUBTYPE_SINT : YYJSON_SUBTYPE_UINT);
+        out->uni.u64 = *start == '-' ? 0 - number.magnitude : number.magnitude;
         return at;
     }
     out->tag = (uint64_t)(at - start) << YYJSON_TAG_BIT | YYJSON_TYPE_RAW;
     out->uni.str = start;
-    if (at == end)
+    if (number.is_integer)
         read_integer(out);
     return at;
 }
@@ -340,16 +296,16 @@ static char *quick_container(struct quick *q, char *at, size_t depth)
     uint64_t seen = 0, count = 0;
     if (depth > q->limits->depth_max)
         return NULL;
-    at = skip_blanks(at + 1);
+    at = json_scan_blanks(at + 1);
     for (bool has_more = *at != (is_object ? '}' : ']'); has_more; count++) {
         if (q->end - next < 2)
             return NULL;
         if (is_object) {
             if (*at != '"' || (at = quick_string(at + 1, next)) == NULL ||
                 count == QUICK_KEYS_MAX || is_repeated(container, next++, &seen) ||
-                *(at = skip_blanks(at)) != ':')
+                *(at = json_scan_blanks(at)) != ':')
                 return NULL;
-            at = skip_blanks(at + 1);
+            at = json_scan_blanks(at + 1);
         }
         if (*at == '"') {
             at = quick_string(at + 1, next++);
@@ -364,9 +320,9 @@ static char *quick_container(struct quick *q, char *at, size_t depth)
         }
         if (at == NULL)
             return NULL;
-        at = skip_blanks(at);
+        at = json_scan_blanks(at);
         has_more = *at == ',';
-        at = has_more ? skip_blanks(at + 1) : at;
+        at = has_more ? json_scan_blanks(at + 1) : at;
     }
     container->tag = count << YYJSON_TAG_BIT | (is_object ? YYJSON_TYPE_OBJ : YYJSON_TYPE_ARR);
     container->uni.ofs = (size_t)(next - container) * sizeof(*next);
@@ -381,14 +337,15 @@ static const struct json *parse_quickly(struct arena *arena, struct str text,
     if (text.data[0] != '{' || text.size > u64_min(QUICK_BYTES_MAX, limits->string_size_max) ||
         limits->keys_max < QUICK_KEYS_MAX)
         return NULL;
-    yyjson_val *values = arena_alloc(arena, count * sizeof(*values) + text.size + QUICK_PADDING);
+    yyjson_val *values =
+        arena_alloc(arena, count * sizeof(*values) + text.size + JSON_SCAN_PADDING);
     if (values == NULL)
         return NULL;
     struct quick q = {limits, values, values + count};
     char *copy = memcpy(q.end, text.data, text.size);
-    memset(copy + text.size, 0, QUICK_PADDING);
+    memset(copy + text.size, 0, JSON_SCAN_PADDING);
     char *end = quick_container(&q, copy, 1);
-    return end != NULL && skip_blanks(end) == copy + text.size ? json_of(values) : NULL;
+    return end != NULL && json_scan_blanks(end) == copy + text.size ? json_of(values) : NULL;
 }
 
 status json_parse(struct arena *arena, struct str text, const struct json_limits *limits,

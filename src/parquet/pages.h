@@ -90,10 +90,12 @@ static TN_INLINE void parquet_pages_add(struct parquet_writer *writer, struct pa
     char *to = pages->levels.data + pages->levels.size;
     pages->levels.size += 2;
     memcpy(to, cell, 2);
+    __builtin_prefetch(to + 64, 1); /* the processor does not follow so many streams of writes */
     if (cell->definition < pages->shape.definition_max ||
         !parquet_bytes_room(writer, &pages->values, size + SPARE_BYTES))
         return;
     to = pages->values.data + pages->values.size;
+    __builtin_prefetch(to + 128, 1);
     if (pages->shape.physical < PARQUET_BYTE_ARRAY) {
         pages->values.size += size;
         memcpy(to, &cell->bits, sizeof(cell->bits));

@@ -199,6 +199,7 @@ void rows_destroy(struct rows_batch *batch)
         parquet_bytes_free(&batch->writer, &at->numbers);
     }
     parquet_bytes_free(&batch->writer, &batch->cells);
+    parquet_bytes_free(&batch->writer, &batch->text);
     arena_deinit(&batch->schema.arena);
     arena_deinit(&batch->scratch);
     arena_deinit(&batch->arena);
@@ -279,6 +280,21 @@ status rows_add(struct rows_batch *batch, const struct rows_input *input, struct
     if (is_ok(result) && !batch->writer.failed)
         rows__store(batch);
     return checked(batch, result, diag);
+}
+
+bool rows_add_text(struct rows_batch *batch, struct str text, const struct rows_input *input)
+{
+    ASSERT(!batch->is_finished && input->type == NULL);
+    if (batch->scratch.chunks != NULL)
+        arena_rewind(&batch->scratch, KEPT_BYTES);
+    if (!batch->has_extras)
+        rows__find_extras(batch, &batch->schema, input);
+    if (batch->rows == INT32_MAX || !rows__shred_text(batch, text, input) ||
+        (batch->part_count + batch->sort_count > 0 && !is_ok(rows__place(batch, NULL))) ||
+        batch->writer.failed)
+        return false;
+    rows__store(batch);
+    return !batch->writer.failed;
 }
 
 static status add_key(struct rows_batch *batch, const struct rows_input *input, struct str name,

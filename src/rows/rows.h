@@ -46,6 +46,10 @@ void rows_destroy(struct rows_batch *batch); /* may be NULL */
  * have changed. After NOMEM the batch can only be destroyed.
  */
 status rows_add(struct rows_batch *batch, const struct rows_input *input, struct diag *diag);
+/* As rows_add, but faster, for a row without a type whose JSON text is not parsed; input->row is
+ * not used. False: the row was not added, so parse it and call rows_add. That is so for unusual
+ * rows, and for those with fewer than three members, which may be envelopes of a row. */
+bool rows_add_text(struct rows_batch *batch, struct str text, const struct rows_input *input);
 /* Appends lake_value_key of each key column, as rows_add would store it. The row needs no other
  * fields. INVALID: a key column is null or does not fit. */
 status rows_key(struct rows_batch *batch, const struct rows_input *input, struct diag *diag,

@@ -44,8 +44,10 @@ struct rows_node {
     struct lake_type type;
     bool is_required;
     bool is_extra;
-    uint8_t definition; /* the level where it is not null */
-    uint8_t repetition; /* the lists and maps above it */
+    bool is_binary;      /* JSON has its values in base64 */
+    bool has_plain_name; /* JSON needs no escape for it */
+    uint8_t definition;  /* the level where it is not null */
+    uint8_t repetition;  /* the lists and maps above it */
     struct parquet_shape shape;
     uint32_t first_leaf, leaf_count; /* no leaves: it is in no file, and can only be null */
     uint32_t position;               /* among its parent's children */
@@ -182,7 +184,7 @@ struct rows_batch {
     int32_t spec_id, sort_order_id;
 
     /* The current row. */
-    struct parquet_bytes cells;
+    struct parquet_bytes cells, text;
     struct buf key, sort_key;
     uint64_t visits;
     struct json_item members[PARQUET_DEPTH_MAX][ROWS_MEMBERS]; /* of a struct at each depth */
@@ -204,6 +206,8 @@ void rows__find_extras(struct rows_batch *batch, struct rows_schema *schema,
 /* Sets batch->cells and batch->sources. INVALID, also after the writer has failed. */
 status rows__shred(struct rows_batch *batch, const struct rows_schema *schema,
                    const struct rows_input *input, struct diag *diag);
+/* rows_text.c: the same for the text of a row; input->row is not used. False: parse the row. */
+bool rows__shred_text(struct rows_batch *batch, struct str text, const struct rows_input *input);
 /* INVALID, with the message for a value that does not fit. */
 status rows__refuse(const struct rows_node *node, const struct json_item *item, struct arena *arena,
                     struct diag *diag);

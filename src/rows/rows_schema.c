@@ -228,11 +228,21 @@ static int plain_kind_of(struct lake_type type)
     }
 }
 
+static bool is_plain_name(struct str name)
+{
+    for (size_t i = 0; i < name.size; i++)
+        if ((unsigned char)name.data[i] < ' ' || name.data[i] == '"' || name.data[i] == '\\')
+            return false;
+    return true;
+}
+
 static void lay_out(struct rows_schema *schema, struct rows_node *node, bool has_leaves)
 {
     uint32_t repeats = node->type.kind != SCHEMA_STRUCT;
     has_leaves = has_leaves && is_written(node);
     node->first_leaf = schema->leaf_count;
+    node->is_binary = node->type.kind == SCHEMA_BINARY || node->type.kind == SCHEMA_FIXED;
+    node->has_plain_name = is_plain_name(node->name);
     node->plain_kind =
         has_leaves && node->source == ROWS_NONE ? plain_kind_of(node->type) : ROWS_NONE;
     if (has_leaves && parquet_shape_of(node->type, &node->shape)) {

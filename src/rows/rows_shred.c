@@ -8,18 +8,11 @@
  *
  * Levels: https://github.com/apache/parquet-format#nested-encoding
  */
-#include "rows/rows_internal.h"
+#include "rows/rows_shred.h"
 
 #include <stdlib.h>
 
 enum { CELLS_MAX = 1 << 22, VALUE_BYTES_MAX = 64 << 20 }; /* of one row */
-
-struct shredder {
-    struct rows_batch *batch;
-    struct diag *diag;
-    struct parquet_cell *next, *end;
-    uint64_t value_bytes;
-};
 
 static struct str name_of(const struct rows_node *node)
 {
@@ -71,9 +64,8 @@ static TN_INLINE status make_room(struct shredder *s, size_t count)
     return LIKELY((size_t)(s->end - s->next) >= count) ? OK : grow_cells(s, count);
 }
 
-/* Says for each leaf of the node that its path is defined only up to this level. */
-static status put_levels(struct shredder *s, const struct rows_node *node, int definition,
-                         uint8_t repetition)
+status shred__levels(struct shredder *s, const struct rows_node *node, int definition,
+                     uint8_t repetition)
 {
     TRY(make_room(s, node->leaf_count));
     for (uint32_t i = 0; i < node->leaf_count; i++)
@@ -118,8 +110,8 @@ void rows__cell_of(const struct rows_node *leaf, const struct lake_value *value,
     set_cell(leaf, value, arena, out);
 }
 
-static status put_value(struct shredder *s, const struct rows_node *leaf,
-                        const struct lake_value *value, uint8_t repetition)
+static TN_INLINE status put_value(struct shredder *s, const struct rows_node *leaf,
+                                  const struct lake_value *value, uint8_t repetition)
 {
     TRY(make_room(s, 1));
     struct parquet_cell *cell = s->next++;
@@ -136,8 +128,8 @@ static status put_value(struct shredder *s, const struct rows_node *leaf,
 static status shred_other(struct shredder *s, const struct rows_node *node,
                           const struct json_item *item, uint8_t repetition);
 
-static status shred_converted(struct shredder *s, const struct rows_node *node,
-                              const struct json_item *item, uint8_t repetition)
+status shred__converted(struct shredder *s, const struct rows_node *node,
+                        const struct json_item *item, uint8_t repetition)
 {
     struct lake_value value;
     if (item->kind == JSON_NULL || rows__is_nested(node) || node->leaf_count == 0 ||
@@ -146,26 +138,8 @@ static status shred_converted(struct shredder *s, const struct rows_node *node,
     return put_value(s, node, &value, repetition);
 }
 
-/* The most frequent values are stored as they are. */
-static TN_INLINE status shred(struct shredder *s, const struct rows_node *node,
-                              const struct json_item *item, uint8_t repetition)
-{
-    struct parquet_cell *cell = s->next;
-    if ((int)item->kind != node->plain_kind || item->is_large || cell == s->end)
-        return shred_converted(s, node, item, repetition);
-    size_t size = item->kind == JSON_STRING ? item->text.size : node->shape.width;
-    s->next++;
-    s->value_bytes += size;
-    *cell = (struct parquet_cell){.definition = node->definition,
-                                  .repetition = repetition,
-                                  .column = (uint16_t)node->first_leaf,
-                                  .size = (uint32_t)size};
-    memcpy(&cell->bits, &item->i64, sizeof(cell->bits)); /* or the address of the text */
-    return OK;
-}
-
-static status shred_missing(struct shredder *s, const struct rows_node *node, uint64_t visit,
-                            uint8_t repetition)
+status shred__missing(struct shredder *s, const struct rows_node *node, uint64_t visit,
+                      uint8_t repetition)
 {
     const struct json_item null = {.kind = JSON_NULL};
     for (uint32_t i = 0; i < node->child_count; i++) {
@@ -178,24 +152,6 @@ static status shred_missing(struct shredder *s, const struct rows_node *node, ui
             TRY(shred_other(s, child, &null, repetition));
     }
     return OK;
-}
-
-/* Names are short, so that a call of memcmp would take longer than comparing them. */
-static TN_INLINE bool is_name(struct str a, struct str b)
-{
-    size_t size = a.size;
-    if (size != b.size || size == 0)
-        return size == b.size;
-    if (size < 4)
-        return a.data[0] == b.data[0] && a.data[size / 2] == b.data[size / 2] &&
-               a.data[size - 1] == b.data[size - 1];
-    if (size <= 8)
-        return memcmp(a.data, b.data, 4) == 0 &&
-               memcmp(a.data + size - 4, b.data + size - 4, 4) == 0;
-    for (size_t at = 0; at + 8 < size; at += 8)
-        if (memcmp(a.data + at, b.data + at, 8) != 0)
-            return false;
-    return memcmp(a.data + size - 8, b.data + size - 8, 8) == 0;
 }
 
 static status pass_unknown(const struct shredder *s, const struct rows_node *parent,
@@ -216,7 +172,7 @@ static status shred_struct(struct shredder *s, const struct rows_node *node,
     while (iter.left > 0) {
         const struct json_item *end = members + json_next_items(&iter, members, ROWS_MEMBERS);
         for (const struct json_item *member = members; member < end; member++) {
-            struct rows_node *child = LIKELY(is_name(expected->name, member->key))
+            struct rows_node *child = LIKELY(shred__is_name(expected->name, member->key))
                                           ? expected
                                           : rows__node_child(node, member->key);
             if (UNLIKELY(child == NULL)) {
@@ -231,10 +187,10 @@ static status shred_struct(struct shredder *s, const struct rows_node *node,
                             STR_ARG(name_of(child)));
             child->visit = visit;
             done++;
-            TRY(shred(s, child, member, repetition));
+            TRY(shred__item(s, child, member, repetition));
         }
     }
-    return done == node->child_count ? OK : shred_missing(s, node, visit, repetition);
+    return done == node->child_count ? OK : shred__missing(s, node, visit, repetition);
 }
 
 static int by_bytes(const void *left, const void *right)
@@ -271,13 +227,13 @@ static status shred_repeated(struct shredder *s, const struct rows_node *node,
     struct json_item item;
     size_t count = iter.left, start = (size_t)((char *)s->next - s->batch->cells.data);
     if (count == 0)
-        return put_levels(s, node, node->definition, repetition);
+        return shred__levels(s, node, node->definition, repetition);
     while (json_next_item(&iter, &item)) {
         if (node->type.kind == SCHEMA_MAP) {
             struct json_item key = {.kind = JSON_STRING, .value = json, .text = item.key};
-            TRY(shred(s, node->children[0], &key, repetition));
+            TRY(shred__item(s, node->children[0], &key, repetition));
         }
-        TRY(shred(s, element, &item, repetition));
+        TRY(shred__item(s, element, &item, repetition));
         repetition = element->repetition;
     }
     if (node->type.kind == SCHEMA_LIST || node->children[0]->type.kind == SCHEMA_STRING)
@@ -290,7 +246,7 @@ static status shred_other(struct shredder *s, const struct rows_node *node,
 {
     enum schema_type kind = node->type.kind;
     if (item->kind == JSON_NULL && !node->is_required)
-        return put_levels(s, node, node->definition - 1, repetition);
+        return shred__levels(s, node, node->definition - 1, repetition);
     if (node->leaf_count == 0 || !rows__is_nested(node) || item->value == NULL ||
         item->kind != (kind == SCHEMA_LIST ? JSON_ARRAY : JSON_OBJECT))
         return rows__refuse(node, item, &s->batch->scratch, s->diag);
@@ -322,33 +278,45 @@ static status shred_extra(struct shredder *s, const struct rows_schema *schema,
     struct json_item item = rows__extra_item(
         extra, node == NULL ? lake_type_simple(SCHEMA_STRING) : node->type, &s->batch->scratch);
     if (node != NULL)
-        return shred(s, node, &item, 0);
+        return shred__item(s, node, &item, 0);
     if (extra->is_null && !s->batch->options.evolves)
         return OK;
     return refuse_unknown(s, schema->root, extra->name, &item);
 }
 
-status rows__shred(struct rows_batch *batch, const struct rows_schema *schema,
-                   const struct rows_input *input, struct diag *diag)
+status shred__begin(struct shredder *s, const struct rows_schema *schema,
+                    const struct rows_input *input, uint32_t *out_done)
 {
-    struct parquet_cell *first = (void *)batch->cells.data;
-    struct shredder s = {.batch = batch,
-                         .diag = diag,
-                         .next = first,
-                         .end = first + u64_min(batch->cells.capacity / sizeof(*first), CELLS_MAX)};
-    uint32_t done = 0;
+    struct rows_batch *batch = s->batch;
+    s->next = (void *)batch->cells.data;
+    s->end = s->next + u64_min(batch->cells.capacity / sizeof(*s->next), CELLS_MAX);
+    *out_done = 0;
     if (schema->leaf_count == 0)
-        return FAIL(diag, INVALID, "the table has no column that a row could be written to");
+        return FAIL(s->diag, INVALID, "the table has no column that a row could be written to");
     for (size_t i = 0; i < batch->source_count; i++)
         batch->sources[i].node = NULL;
     for (size_t i = 0; i < input->extra_count; i++) {
-        TRY(shred_extra(&s, schema, batch->extras[i], &input->extras[i]));
-        done += batch->extras[i] != NULL;
+        TRY(shred_extra(s, schema, batch->extras[i], &input->extras[i]));
+        *out_done += batch->extras[i] != NULL;
     }
-    TRY(shred_struct(&s, schema->root, input->row, 0, done));
-    if (s.value_bytes > VALUE_BYTES_MAX)
-        return FAIL(diag, INVALID, "the values of the row have more than %d bytes",
-                    VALUE_BYTES_MAX);
-    batch->cells.size = (size_t)((char *)s.next - batch->cells.data);
     return OK;
+}
+
+status shred__end(struct shredder *s)
+{
+    if (s->value_bytes > VALUE_BYTES_MAX)
+        return FAIL(s->diag, INVALID, "the values of the row have more than %d bytes",
+                    VALUE_BYTES_MAX);
+    s->batch->cells.size = (size_t)((char *)s->next - s->batch->cells.data);
+    return OK;
+}
+
+status rows__shred(struct rows_batch *batch, const struct rows_schema *schema,
+                   const struct rows_input *input, struct diag *diag)
+{
+    struct shredder s = {.batch = batch, .diag = diag};
+    uint32_t done;
+    TRY(shred__begin(&s, schema, input, &done));
+    TRY(shred_struct(&s, schema->root, input->row, 0, done));
+    return shred__end(&s);
 }

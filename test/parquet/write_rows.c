@@ -124,6 +124,8 @@ static void add_lines(struct run *run, struct rows_batch *batch, struct str line
             input.type = parse(run, &run->arena, str_from_pos(line, 1));
             continue;
         }
+        if (input.type == NULL && number % 2 == 0 && rows_add_text(batch, line, &input))
+            continue;
         input.row = parse(run, &run->arena, line);
         status result = rows_add(batch, &input, &run->diag);
         if (result.code != STATUS_INVALID) {
@@ -230,9 +232,11 @@ static void measure(struct run *run, uint64_t count, char **terms)
     must(run, rows_create(&options, &run->diag, &batch));
     for (uint64_t i = 0; i < count; i++) {
         arena_rewind(&arena, 1 << 20);
-        input.row = parse(run, &arena, messages[i]);
         extras[0].value.i64 = (int64_t)(i / 1000 % 4);
         extras[1].value.i64 = (int64_t)(i / 4000 * 1000 + i % 1000);
+        if (rows_add_text(batch, messages[i], &input))
+            continue;
+        input.row = parse(run, &arena, messages[i]);
         must(run, rows_add(batch, &input, &run->diag));
     }
     struct rows_sizes sizes = rows_sizes(batch);

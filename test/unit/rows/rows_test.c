@@ -625,6 +625,39 @@ static void test_every_failing_allocation_is_reported(void **state)
     }
 }
 
+static void test_only_usual_rows_are_taken_as_text(void **state)
+{
+    static const char *const usual[] = {"{'a':1,'b':'x','l':[1,null]}",
+                                        "{ 'l' : [ ] , 'b' : 'é' , 'a' : -1234567890123456789 } ",
+                                        "{'a':null,'b':1.50,'l':null}"};
+    static const char *const others[] = {"{'a':1,'b':'x'}",
+                                         "{'a':1,'b':'\\n','l':[]}",
+                                         "{'a':1,'b':'x','new':1}",
+                                         "{'a':1,'b':'x','a':1}",
+                                         "{'a':1.5,'b':'x','l':[]}",
+                                         "{'a':1,'b':'x','l':[1,]}",
+                                         "{'a':1,'b':'x','l':[]} x",
+                                         "{'a':01,'b':'x','l':[]}",
+                                         "{'a':1,'b':'x','l':{}}",
+                                         "{'a':1,'b':'\xff','l':[]}",
+                                         "{'a':9223372036854775808,'b':'x','l':[]}",
+                                         "{'a':1,'b':'x','l"};
+    struct world *w = *state;
+    begin(w, (struct table){.fields =
+                                "{'id':1,'name':'a','required':false,'type':'long'},"
+                                "{'id':2,'name':'b','required':false,'type':'string'},"
+                                "{'id':3,'name':'l','required':false,'type':" LIST(4, "'int'") "}",
+                            .evolves = true});
+    for (size_t i = 0; i < COUNTOF(usual) + COUNTOF(others); i++) {
+        const char *row = i < COUNTOF(usual) ? usual[i] : others[i - COUNTOF(usual)];
+        struct str text = str_from(swapped(w, str_from(row), '\'', '"'));
+        if (rows_add_text(w->batch, text, &w->input) != (i < COUNTOF(usual)))
+            fail_msg("%s", row);
+    }
+    assert_string_equal(finish(w), "");
+    assert_int_equal(w->made.files[0].entry.record_count, COUNTOF(usual));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -640,6 +673,7 @@ int main(void)
         TEST(test_columns_have_a_limit),
         TEST(test_a_schema_grows_by_a_type),
         TEST(test_extras_and_keys),
+        TEST(test_only_usual_rows_are_taken_as_text),
         TEST(test_partitions_have_folders),
         TEST(test_memory_is_near_the_size_of_the_files),
         TEST(test_a_table_takes_most_samples),
