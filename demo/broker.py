@@ -17,8 +17,6 @@ JARS = os.environ.get("TARN_KAFKA_JARS", os.path.join(ROOT, "build", "kafka"))
 PATIENCE_S = 180.0
 QUICK_START = ("-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
 SETTINGS = """
-process.roles=broker,controller
-node.id=1
 controller.listener.names=CONTROLLER
 inter.broker.listener.name=PLAINTEXT
 offsets.topic.replication.factor=1
@@ -45,13 +43,18 @@ def is_installed() -> bool:
 
 
 class Broker:
-    """One node of Kafka that is broker and controller; it may be killed and started again."""
+    """One node of Kafka; it may be killed and started again. It is also the controller, unless it
+    joins another one under a number of its own."""
 
-    def __init__(self, folder: str, java: Sequence[str] = QUICK_START) -> None:
+    def __init__(self, folder: str, java: Sequence[str] = QUICK_START,
+                 joins: "tuple[Broker, int] | None" = None) -> None:
         self.folder, self.java = folder, list(java)
         port, self.controller = free_ports(2)
+        self.first, self.number = joins or (self, 1)
+        self.cluster = base64.b64encode(os.urandom(16), b"AB")[:22].decode()
         self.address = f"127.0.0.1:{port}"
         self.listeners = {"PLAINTEXT": self.address}
+        self.advertised: dict[str, str] = {}  # where that differs from the listener
         self.settings = SETTINGS
         self.format_flags: list[str] = []
         self.process: subprocess.Popen[bytes] | None = None
@@ -64,18 +67,21 @@ class Broker:
 
     def _configure(self) -> str:
         path = os.path.join(self.folder, "server.properties")
-        listeners = ",".join(f"{name}://{address}" for name, address in self.listeners.items())
+        is_first, controller = self.first is self, f"127.0.0.1:{self.first.controller}"
+        listeners, advertised = (
+            ",".join(f"{name}://{address}" for name, address in {**self.listeners, **more}.items())
+            for more in ({"CONTROLLER": controller} if is_first else {}, self.advertised))
         os.makedirs(self.folder, exist_ok=True)
         with open(path, "w", encoding="utf-8") as file:
-            file.write(f"{self.settings}\nlog.dirs={self.folder}/log\n"
-                       f"listeners={listeners},CONTROLLER://127.0.0.1:{self.controller}\n"
-                       f"advertised.listeners={listeners}\n"
-                       f"controller.quorum.bootstrap.servers=127.0.0.1:{self.controller}\n")
+            file.write(f"{self.settings}\nlog.dirs={self.folder}/log\nnode.id={self.number}\n"
+                       f"process.roles=broker{',controller' if is_first else ''}\n"
+                       f"listeners={listeners}\nadvertised.listeners={advertised}\n"
+                       f"controller.quorum.bootstrap.servers={controller}\n")
         if not os.path.exists(os.path.join(self.folder, "log", "meta.properties")):
-            cluster = base64.b64encode(os.urandom(16), b"AB")[:22].decode()
             done = subprocess.run(
-                self._command("kafka.tools.StorageTool", "format", "--standalone", "-c", path,
-                              "-t", cluster, *self.format_flags),
+                self._command("kafka.tools.StorageTool", "format", "-c", path,
+                              "--standalone" if is_first else "--no-initial-controllers",
+                              "-t", self.first.cluster, *self.format_flags),
                 capture_output=True, text=True, timeout=PATIENCE_S, check=False)
             if done.returncode != 0:
                 raise BrokerError(f"could not format Kafka's folder: {done.stdout}{done.stderr}")

@@ -21,7 +21,7 @@ Architecture: {architecture}
 Maintainer: The tarn developers
 Installed-Size: {size_kib}
 Depends: libc6 (>= 2.31), libgcc-s1, libstdc++6 (>= 5), passwd, tzdata
-Recommends: ca-certificates, librdkafka1
+Recommends: ca-certificates
 Section: database
 Priority: optional
 Description: {summary}

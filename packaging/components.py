@@ -43,6 +43,7 @@ COMPONENTS = [
     Component("libyaml", "libyaml-dev", "MIT", "sysroot/usr/share/doc/libyaml-dev/copyright"),
     Component("llhttp", "node-llhttp", "MIT", "sysroot/usr/share/doc/node-llhttp/copyright"),
     Component("lmdb", "liblmdb-dev", "OLDAP-2.8", "sysroot/usr/share/doc/liblmdb-dev/copyright"),
+    Component("lz4", "liblz4-dev", "BSD-2-Clause", "sysroot/usr/share/doc/liblz4-dev/copyright"),
     Component("nghttp2", "libnghttp2-dev", "MIT",
               "sysroot/usr/share/doc/libnghttp2-dev/copyright"),
     Component("openssl", "libssl-dev", "Apache-2.0", "sysroot/usr/share/doc/libssl-dev/copyright"),

@@ -1,291 +1,267 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * kafka.c - opens and closes a client, and asks about topics and offsets.
+ * kafka.c - opens and closes a client, keeps its brokers and topics, and waits for their answers.
  */
 #include "kafka/kafka_internal.h"
 
-#include <inttypes.h>
-#include <stdio.h>
+enum { LASTING_BYTES = 64 << 20, TOPICS_MAX = 8192, TOPIC_NAME_MAX = 249, PARTITION_MAX = 1 << 20 };
+enum { DEFAULT_PORT = 9092, FETCHED_BYTES = 256 << 20, STEP_MS = 25 };
 
-enum { SETTINGS_BYTES = 1 << 20, HANDLES_MAX = 8192 };
-
-/* --- settings --- */
-
-struct setting {
-    const char *name;
-    struct str value;
-};
-
-static status set_all(const struct kafka *kafka, rd_kafka_conf_t *conf,
-                      const struct setting *settings, size_t count, struct arena *arena,
-                      struct diag *diag)
+static status no_memory(struct diag *diag)
 {
-    char why[KAFKA_ERROR_MAX];
-    for (size_t i = 0; i < count; i++) {
-        if (settings[i].value.size == 0)
-            continue;
-        const char *value = arena_copy(arena, settings[i].value).data;
-        if (value == NULL)
-            return FAIL(diag, NOMEM, "could not connect to Kafka: no memory");
-        if (kafka->library.conf_set(conf, settings[i].name, value, why, sizeof(why)) != 0)
-            return FAIL(diag, INVALID, "librdkafka refuses the setting %s: %s", settings[i].name,
-                        why);
+    return FAIL(diag, NOMEM, "could not read from Kafka: no memory");
+}
+
+/* --- brokers --- */
+
+struct kafka_broker *kafka__broker(const struct kafka *kafka, int32_t id)
+{
+    for (size_t i = 0; i < kafka->broker_count && id != KAFKA_NO_BROKER; i++)
+        if (kafka->brokers[i]->id == id)
+            return kafka->brokers[i];
+    return NULL;
+}
+
+struct kafka_broker *kafka__add_broker(struct kafka *kafka, int32_t id)
+{
+    struct kafka_broker *broker =
+        kafka->broker_count < KAFKA_BROKERS_MAX ? mem_zalloc(sizeof(*broker)) : NULL;
+    if (broker == NULL)
+        return NULL;
+    broker->id = id;
+    link_init(&broker->asking, &kafka->setup);
+    link_init(&broker->fetching, &kafka->setup);
+    arena_init(&broker->arena, allocator_heap(), FETCHED_BYTES);
+    return kafka->brokers[kafka->broker_count++] = broker;
+}
+
+void kafka__remove_broker(struct kafka *kafka, size_t index)
+{
+    struct kafka_broker *broker = kafka->brokers[index];
+    link_deinit(&broker->asking);
+    link_deinit(&broker->fetching);
+    arena_deinit(&broker->arena);
+    mem_free(broker);
+    kafka->brokers[index] = kafka->brokers[--kafka->broker_count];
+}
+
+/* host, host:port or [address]:port, perhaps behind the name of a listener as in SSL://host:9093 */
+static status add_address(struct kafka *kafka, struct str whole, struct diag *diag)
+{
+    struct str host = str_from_pos(whole, (size_t)(str_rfind(whole, '/') + 1));
+    ptrdiff_t colon = str_rfind(host, ':');
+    int64_t port = DEFAULT_PORT;
+    if (colon > 0 && (colon == str_find(host, ':') || host.data[colon - 1] == ']')) {
+        if (!str_to_i64(str_from_pos(host, (size_t)colon + 1), &port))
+            port = 0;
+        host.size = (size_t)colon;
     }
+    if (str_starts(host, STR("[")) && str_ends(host, STR("]")))
+        host = str_slice(host, 1, host.size - 1);
+    struct kafka_broker *broker = kafka__add_broker(kafka, KAFKA_NO_BROKER);
+    if (broker == NULL)
+        return no_memory(diag);
+    return link_aim(&broker->asking, host, port)
+               ? OK
+               : FAIL(diag, INVALID, "%.*s is not the address of a broker: write host:port",
+                      STR_ARG(whole));
+}
+
+static status add_addresses(struct kafka *kafka, struct str list, struct diag *diag)
+{
+    for (struct str some, one; str_split(&list, ',', &some);)
+        while (str_split(&some, ' ', &one))
+            if (str_trim(one).size > 0)
+                TRY(add_address(kafka, str_trim(one), diag));
+    return kafka->broker_count > 0 ? OK : FAIL(diag, INVALID, "no broker is named");
+}
+
+/* --- topics --- */
+
+/* Where the name is, or belongs. */
+static size_t place_of(const struct kafka *kafka, struct str name)
+{
+    size_t low = 0, high = KAFKA_TOPIC_COUNT(kafka);
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (str_cmp(KAFKA_TOPICS(kafka)[middle]->name, name) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+struct kafka_known_topic *kafka__topic(const struct kafka *kafka, struct str name)
+{
+    size_t at = place_of(kafka, name);
+    bool is_there = at < KAFKA_TOPIC_COUNT(kafka) && str_eq(KAFKA_TOPICS(kafka)[at]->name, name);
+    return is_there ? KAFKA_TOPICS(kafka)[at] : NULL;
+}
+
+status kafka__add_topic(struct kafka *kafka, struct str name, struct diag *diag,
+                        struct kafka_known_topic **out)
+{
+    size_t at = place_of(kafka, name), count = KAFKA_TOPIC_COUNT(kafka);
+    struct kafka_known_topic *topic = kafka__topic(kafka, name);
+    if (topic == NULL) {
+        if (name.size > TOPIC_NAME_MAX || count == TOPICS_MAX)
+            return FAIL(diag, TOO_LARGE, "cannot read more than %d topics, or names this long",
+                        TOPICS_MAX);
+        if ((topic = ARENA_NEW(&kafka->arena, struct kafka_known_topic)) == NULL ||
+            (topic->name = arena_copy(&kafka->arena, name)).data == NULL)
+            return no_memory(diag);
+        buf_append(&kafka->topics, &topic, sizeof(topic));
+        TRY(buf_finish(&kafka->topics, "the topics", diag));
+        memmove(KAFKA_TOPICS(kafka) + at + 1, KAFKA_TOPICS(kafka) + at,
+                (count - at) * sizeof(topic));
+        KAFKA_TOPICS(kafka)[at] = topic;
+    }
+    *out = topic;
     return OK;
 }
 
-static status set_common(const struct kafka *kafka, rd_kafka_conf_t *conf,
-                         const struct kafka_options *o, struct arena *arena, struct diag *diag)
+struct kafka_partition *kafka__partition(const struct kafka *kafka, struct str name, int32_t number)
 {
-    static const char *const protocols[2][2] = {{"plaintext", "ssl"},
-                                                {"sasl_plaintext", "sasl_ssl"}};
-    bool has_sasl = o->sasl_user.size > 0;
-    const struct setting settings[] = {
-        {"bootstrap.servers", o->brokers},
-        {"client.id", STR("tarn")},
-        {"enable.auto.commit", STR("false")},
-        {"auto.commit.enable", STR("false")},
-        {"enable.auto.offset.store", STR("false")},
-        {"auto.offset.reset", STR("error")},
-        {"isolation.level", STR("read_committed")},
-        {"check.crcs", STR("true")},
-        {"enable.partition.eof", STR("true")},
-        {"fetch.error.backoff.ms", STR("100")},
-        {"reconnect.backoff.max.ms", STR("1000")},
-        {"socket.keepalive.enable", STR("true")},
-        {"socket.nagle.disable", STR("true")},
-        {"socket.timeout.ms", STR("15000")},
-        {"security.protocol", str_from(protocols[has_sasl][o->has_tls])},
-        {"ssl.endpoint.identification.algorithm", o->has_tls ? STR("https") : STR("")},
-        {"ssl.ca.pem", o->has_tls ? o->ca_certificate : STR("")},
-        {"ssl.certificate.pem", o->client_certificate},
-        {"ssl.key.pem", o->client_key},
-        {"sasl.mechanism", has_sasl ? o->sasl_mechanism : STR("")},
-        {"sasl.username", o->sasl_user},
-        {"sasl.password", o->sasl_password}};
-    return set_all(kafka, conf, settings, COUNTOF(settings), arena, diag);
+    const struct kafka_known_topic *topic = kafka__topic(kafka, name);
+    bool is_known = topic != NULL && number >= 0 && (size_t)number < topic->partition_count;
+    return is_known ? &topic->partitions[number] : NULL;
 }
 
-static status set_own(const struct kafka *kafka, rd_kafka_conf_t *conf,
-                      const struct kafka_options *o, bool reads, struct arena *arena,
-                      struct diag *diag)
+status kafka__add_partition(struct kafka *kafka, const struct kafka_position *position,
+                            struct diag *diag, struct kafka_partition **out)
 {
-    bool has_backoff = kafka->library.version() >= LIBRARY_VERSION_QUEUE_BACKOFF;
-    const struct setting reading[] = {
-        {"fetch.wait.max.ms", STR("100")},
-        {"fetch.max.bytes", arena_printf(arena, "%" PRIu64, o->queue_bytes / 2)},
-        {"queued.max.messages.kbytes", arena_printf(arena, "%" PRIu64, o->queue_bytes >> 10)},
-        {"queued.min.messages", arena_printf(arena, "%d", KAFKA_QUEUE_MESSAGES)},
-        {"fetch.queue.backoff.ms", has_backoff ? STR("5") : STR("")}};
-    /* A broker sends one batch of messages even if it is larger than the fetch. */
-    const struct setting asking[] = {{"group.id", o->group},
-                                     {"fetch.wait.max.ms", STR("0")},
-                                     {"max.partition.fetch.bytes", STR("1")},
-                                     {"queued.min.messages", STR("1")},
-                                     {"fetch.queue.backoff.ms", has_backoff ? STR("5") : STR("")}};
-    return reads ? set_all(kafka, conf, reading, COUNTOF(reading), arena, diag)
-                 : set_all(kafka, conf, asking, COUNTOF(asking), arena, diag);
+    size_t number = (size_t)position->partition;
+    struct kafka_known_topic *topic;
+    if (position->partition < 0 || number >= PARTITION_MAX)
+        return FAIL(diag, INVALID, "a topic has no partition %d", position->partition);
+    TRY(kafka__add_topic(kafka, position->topic, diag, &topic));
+    if (number >= topic->partition_count) {
+        struct kafka_partition *more = mem_realloc(topic->partitions, (number + 1) * sizeof(*more));
+        if (more == NULL)
+            return no_memory(diag);
+        topic->partitions = more;
+        while (topic->partition_count <= number)
+            more[topic->partition_count++] = (struct kafka_partition){
+                .leader = KAFKA_NO_BROKER, .epoch = -1, .asked_of = KAFKA_NO_BROKER, .ahead = -1};
+    }
+    *out = &topic->partitions[number];
+    return OK;
 }
 
 /* --- opening and closing --- */
 
-/* Runs inside the library's poll, so on the client's thread. */
-static void note_error(rd_kafka_t *client, int error, const char *text, void *context)
+static status set_up(struct kafka *kafka, const struct kafka_options *o, struct diag *diag)
 {
-    struct kafka *kafka = context;
-    const char *timing = strstr(text, " (after "); /* differs each time */
-    bool is_old = strstr(text, "SCRAM") != NULL && kafka->library.version() < LIBRARY_VERSION_SCRAM;
-    (void)client;
-    if (error != LIBRARY_ALL_BROKERS_DOWN || kafka->error[0] == '\0')
-        (void)snprintf(kafka->error, sizeof(kafka->error), "%.*s%s",
-                       (int)(timing != NULL ? (size_t)(timing - text) : strlen(text)), text,
-                       is_old ? ". Kafka 4 refuses SCRAM from librdkafka before 2.6.1: name a "
-                                "newer one in TARN_LIBRDKAFKA"
-                              : "");
-}
-
-static status open_side(struct kafka *kafka, struct kafka_side *side,
-                        const struct kafka_options *options, struct arena *arena, struct diag *diag)
-{
-    const struct kafka_library *library = &kafka->library;
-    rd_kafka_conf_t *conf = library->conf_new();
-    char why[KAFKA_ERROR_MAX];
-    library->conf_set_opaque(conf, kafka);
-    library->conf_set_error_cb(conf, note_error);
-    library->conf_set_log_cb(conf, NULL);
-    status result = set_common(kafka, conf, options, arena, diag);
-    if (is_ok(result))
-        result = set_own(kafka, conf, options, side == &kafka->reading, arena, diag);
-    if (is_ok(result))
-        side->client = library->new (LIBRARY_CONSUMER, conf, why, sizeof(why));
-    if (is_ok(result) && side->client == NULL)
-        result = FAIL(diag, INVALID, "could not make a client of Kafka: %s", why);
-    if (is_ok(result))
-        side->queue = library->queue_new(side->client);
-    else
-        library->conf_destroy(conf);
-    return result;
+    const struct dial_identity identity = {o->ca_certificate, o->client_certificate, o->client_key};
+    struct str *const texts[] = {&kafka->group, &kafka->setup.sasl_mechanism,
+                                 &kafka->setup.sasl_user, &kafka->setup.sasl_password};
+    kafka->group = o->group;
+    kafka->fetch_bytes = o->fetch_bytes;
+    kafka->setup =
+        (struct link_setup){o->env, NULL, o->sasl_mechanism, o->sasl_user, o->sasl_password};
+    for (size_t i = 0; i < COUNTOF(texts); i++)
+        if ((*texts[i] = arena_copy(&kafka->arena, *texts[i])).data == NULL)
+            return no_memory(diag);
+    if (o->has_tls)
+        TRY(dial_tls_open(&identity, diag, &kafka->setup.tls));
+    return add_addresses(kafka, o->brokers, diag);
 }
 
 status kafka_open(const struct kafka_options *options, struct diag *diag, struct kafka **out)
 {
     struct kafka *kafka = mem_zalloc(sizeof(*kafka));
-    struct arena arena;
-    status result;
     if (kafka == NULL)
-        return FAIL(diag, NOMEM, "could not connect to Kafka: no memory");
-    arena_init(&arena, allocator_heap(), SETTINGS_BYTES);
-    kafka->queue_bytes = options->queue_bytes;
-    TRY_OUT(result, kafka_library_load(&kafka->library, diag));
-    TRY_OUT(result, open_side(kafka, &kafka->reading, options, &arena, diag));
-    TRY_OUT(result, open_side(kafka, &kafka->asking, options, &arena, diag));
-    *out = kafka;
-    kafka = NULL;
-out:
-    arena_deinit(&arena);
-    kafka_close(kafka);
+        return no_memory(diag);
+    arena_init(&kafka->arena, allocator_heap(), LASTING_BYTES);
+    arena_init(&kafka->telling.arena, allocator_heap(), LASTING_BYTES);
+    buf_init(&kafka->topics, &kafka->arena, SIZE_MAX);
+    link_init(&kafka->telling.link, &kafka->setup);
+    status result = set_up(kafka, options, diag);
+    if (is_ok(result))
+        *out = kafka;
+    else
+        kafka_close(kafka);
     return result;
-}
-
-static void close_side(const struct kafka_library *library, struct kafka_side *side)
-{
-    if (side->client == NULL)
-        return;
-    for (size_t i = 0; i < side->handle_count; i++)
-        for (size_t p = 0; p < side->handles[i].tag_count; p++)
-            if (side->handles[i].tags[p] != NULL)
-                (void)library->consume_stop(side->handles[i].topic, (int32_t)p);
-    library->queue_destroy(side->queue);
-    for (size_t i = 0; i < side->handle_count; i++) {
-        library->topic_destroy(side->handles[i].topic);
-        mem_free(side->handles[i].tags);
-    }
-    mem_free(side->handles);
-    library->destroy_flags(side->client, LIBRARY_NO_CONSUMER_CLOSE);
 }
 
 void kafka_close(struct kafka *kafka)
 {
     if (kafka == NULL)
         return;
-    close_side(&kafka->library, &kafka->reading);
-    close_side(&kafka->library, &kafka->asking);
+    while (kafka->broker_count > 0)
+        kafka__remove_broker(kafka, 0);
+    for (size_t i = 0; i < KAFKA_TOPIC_COUNT(kafka); i++)
+        mem_free(KAFKA_TOPICS(kafka)[i]->partitions);
+    link_deinit(&kafka->telling.link);
+    dial_tls_close(kafka->setup.tls);
+    unpacker_deinit(&kafka->unpacker);
+    arena_deinit(&kafka->telling.arena);
+    arena_deinit(&kafka->arena);
     mem_free(kafka);
 }
 
-status kafka__handle(struct kafka *kafka, struct kafka_side *side, struct str topic,
-                     struct diag *diag, struct kafka_handle **out)
+/* --- waiting --- */
+
+void kafka__pump(struct kafka *kafka, bool fetches, uint64_t until_ms)
 {
-    for (size_t i = 0; i < side->handle_count; i++) {
-        *out = &side->handles[i];
-        if (str_is(topic, side->handles[i].name))
-            return OK;
+    struct dial *waiting[DIAL_WAIT_MAX];
+    size_t count = 0;
+    bool has_news = false, has_closed = false;
+    for (size_t i = 0; i <= kafka->broker_count; i++) {
+        struct link *link = i == kafka->broker_count ? &kafka->telling.link
+                            : fetches                ? &kafka->brokers[i]->fetching
+                                                     : &kafka->brokers[i]->asking;
+        has_news |= link_step(link);
+        has_closed |= link->stage == LINK_CLOSED && link->retry_ms > kafka__now_ms(kafka);
+        if (link->is_waiting)
+            waiting[count++] = link->dial;
     }
-    struct kafka_handle made = {.topic = NULL};
-    if (topic.size >= sizeof(made.name) || side->handle_count == HANDLES_MAX)
-        return FAIL(diag, TOO_LARGE, "cannot read more than %d topics, or names this long",
-                    HANDLES_MAX);
-    struct kafka_handle *more = mem_realloc(side->handles, (side->handle_count + 1) * sizeof(made));
-    if (more == NULL)
-        return FAIL(diag, NOMEM, "could not read a topic: no memory");
-    side->handles = more;
-    memcpy(made.name, topic.data, topic.size);
-    made.topic = kafka->library.topic_new(side->client, made.name, NULL);
-    if (made.topic == NULL)
-        return kafka__no_answer(kafka, "open a topic", kafka->library.last_error(), diag);
-    *out = &side->handles[side->handle_count++];
-    **out = made;
-    return OK;
+    uint64_t wait_ms = until_ms - u64_min(until_ms, kafka__now_ms(kafka));
+    if (!has_news && wait_ms > 0)
+        dial_wait(waiting, count, (uint32_t)(has_closed ? u64_min(wait_ms, STEP_MS) : wait_ms));
 }
 
-status kafka__no_answer(struct kafka *kafka, const char *what, int error, struct diag *diag)
+void kafka__new_question(struct kafka *kafka)
 {
-    (void)kafka->library.poll(kafka->asking.client, 0);
+    for (size_t i = 0; i < kafka->broker_count; i++)
+        kafka->brokers[i]->turn = TURN_NONE;
+}
+
+static void take_turn(struct kafka *kafka, struct kafka_broker *broker,
+                      const struct kafka_question *question)
+{
+    if (broker->turn == TURN_SENT && link_take(&broker->asking, &broker->answer))
+        broker->turn = TURN_ANSWERED;
+    if (broker->turn == TURN_SENT && !broker->asking.is_waiting) /* the connection is lost */
+        broker->turn = TURN_WANTED;
+    if (broker->turn == TURN_WANTED && link_is_ready(&broker->asking)) {
+        question->send(kafka, broker, question->context);
+        broker->turn = TURN_SENT;
+    }
+}
+
+bool kafka__ask(struct kafka *kafka, const struct kafka_question *question, uint64_t until_ms)
+{
+    for (bool is_late = false;; kafka__pump(kafka, false, until_ms)) {
+        bool has_all = true, has_one = false;
+        for (size_t i = 0; i < kafka->broker_count; i++) {
+            struct kafka_broker *broker = kafka->brokers[i];
+            take_turn(kafka, broker, question);
+            has_one |= broker->turn == TURN_ANSWERED;
+            has_all &= broker->turn == TURN_ANSWERED || broker->turn == TURN_NONE;
+        }
+        if (has_all || (has_one && question->one_is_enough))
+            return true;
+        if (is_late)
+            return false;
+        is_late = kafka__now_ms(kafka) >= until_ms; /* what has come meanwhile still counts */
+    }
+}
+
+status kafka__no_answer(const struct kafka *kafka, const char *what, struct diag *diag)
+{
     return FAIL(diag, UNAVAILABLE, "could not %s: %s", what,
-                kafka->error[0] != '\0' ? kafka->error : kafka->library.err2str(error));
-}
-
-/* --- asking --- */
-
-static bool copy_topic(const struct kafka *kafka, const struct library_topic_metadata *from,
-                       struct arena *arena, struct kafka_topic *out)
-{
-    size_t count = from->err != 0 || from->partition_cnt < 0 ? 0 : (size_t)from->partition_cnt;
-    bool *has_leader = ARENA_ARRAY(arena, bool, count + 1);
-    *out = (struct kafka_topic){.name = arena_copy(arena, str_from(from->topic)),
-                                .error = from->err == 0 ? NULL : kafka->library.err2str(from->err),
-                                .is_missing = from->err == LIBRARY_UNKNOWN_TOPIC_OR_PART,
-                                .partition_count = count,
-                                .has_leader = has_leader};
-    for (size_t i = 0; i < count && has_leader != NULL; i++)
-        if (from->partitions[i].id >= 0 && (size_t)from->partitions[i].id < count)
-            has_leader[from->partitions[i].id] = from->partitions[i].leader >= 0;
-    return has_leader != NULL && out->name.data != NULL;
-}
-
-status kafka_describe(struct kafka *kafka, const struct str *names, size_t name_count,
-                      struct arena *arena, struct diag *diag, struct kafka_cluster *out)
-{
-    const struct kafka_library *library = &kafka->library;
-    rd_kafka_t *client = kafka->asking.client;
-    const struct library_metadata *metadata;
-    struct kafka_handle *handle;
-    for (size_t i = 0; i < name_count; i++)
-        TRY(kafka__handle(kafka, &kafka->asking, names[i], diag, &handle));
-    int error = library->metadata(client, name_count == 0, NULL, &metadata, KAFKA_WAIT_MS);
-    if (error != 0)
-        return kafka__no_answer(kafka, "reach Kafka", error, diag);
-    (void)library->poll(client, 0);
-    kafka->error[0] = '\0';
-    size_t count = (size_t)metadata->topic_cnt;
-    struct kafka_topic *topics = ARENA_ARRAY(arena, struct kafka_topic, count + 1);
-    char *id = library->clusterid(client, KAFKA_WAIT_MS);
-    *out = (struct kafka_cluster){arena_copy(arena, id == NULL ? STR("") : str_from(id)), topics,
-                                  count};
-    bool fits = topics != NULL && out->id.data != NULL;
-    for (size_t i = 0; i < count && fits; i++)
-        fits = copy_topic(kafka, &metadata->topics[i], arena, &topics[i]);
-    library->mem_free(client, id);
-    library->metadata_destroy(metadata);
-    return fits ? OK : FAIL(diag, NOMEM, "could not list the topics of Kafka: no memory");
-}
-
-static struct library_list *list_of(const struct kafka *kafka,
-                                    const struct kafka_position *positions, size_t count)
-{
-    struct library_list *list = kafka->library.topic_partition_list_new((int)count);
-    for (size_t i = 0; i < count; i++)
-        kafka->library
-            .topic_partition_list_add(list, positions[i].topic.data, positions[i].partition)
-            ->offset = positions[i].offset;
-    return list;
-}
-
-status kafka_find(struct kafka *kafka, int64_t time_ms, struct kafka_position *positions,
-                  size_t count, struct diag *diag)
-{
-    if (count == 0)
-        return OK;
-    for (size_t i = 0; i < count; i++)
-        positions[i].offset = time_ms;
-    struct library_list *list = list_of(kafka, positions, count);
-    int error = kafka->library.offsets_for_times(kafka->asking.client, list, KAFKA_WAIT_MS);
-    for (size_t i = 0; i < count; i++) {
-        const struct library_partition *found = &list->elems[i];
-        bool is_answer =
-            found->err == 0 && (time_ms >= 0 ? found->offset != time_ms : found->offset >= 0);
-        ASSERT(found->partition == positions[i].partition);
-        positions[i].offset = is_answer ? found->offset : KAFKA_NO_ANSWER;
-    }
-    kafka->library.topic_partition_list_destroy(list);
-    return error == 0 ? OK : kafka__no_answer(kafka, "ask Kafka for offsets", error, diag);
-}
-
-void kafka_tell(struct kafka *kafka, const struct kafka_position *positions, size_t count)
-{
-    if (count == 0)
-        return;
-    struct library_list *list = list_of(kafka, positions, count);
-    (void)kafka->library.commit(kafka->asking.client, list, 1);
-    kafka->library.topic_partition_list_destroy(list);
+                kafka->setup.error[0] != '\0' ? kafka->setup.error
+                                              : "no broker has answered in time");
 }

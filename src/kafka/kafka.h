@@ -9,14 +9,17 @@
  */
 #include "base/buf.h"
 
+struct env;
+
 /* Texts are borrowed until kafka_open returns; an empty one is not set. */
 struct kafka_options {
+    struct env *env; /* kept */
     struct str brokers;
     struct str group; /* for kafka_tell */
     bool has_tls;
     struct str ca_certificate, client_certificate, client_key; /* PEM */
     struct str sasl_mechanism, sasl_user, sasl_password;       /* no user: no SASL */
-    uint64_t queue_bytes; /* of messages that are fetched before they are read */
+    uint64_t fetch_bytes; /* of the batches that are in memory, from all brokers together */
 };
 struct kafka;
 status kafka_open(const struct kafka_options *options, struct diag *diag, struct kafka **out);
@@ -59,20 +62,22 @@ void kafka_tell(struct kafka *kafka, const struct kafka_position *positions, siz
 
 /* --- messages --- */
 
+/* After the last two events a partition has no more, until it is started again. */
 enum kafka_event {
     KAFKA_MESSAGE,
     KAFKA_AT_END,       /* all messages before `offset` were read */
     KAFKA_OUT_OF_RANGE, /* the partition does not have the next offset */
-    KAFKA_BROKEN        /* `value` says why; later messages may follow a gap */
+    KAFKA_BROKEN        /* `value` says why */
 };
 /* Borrowed during the call. */
 struct kafka_message {
     enum kafka_event event;
-    void *tag; /* of its partition */
+    bool ends_batch; /* false: the next message of its partition follows at once */
+    void *tag;       /* of its partition */
     int64_t offset;
     int64_t time_ms;       /* -1: none */
     struct str key, value; /* data == NULL: null */
-    const void *native;
+    struct str headers;    /* for kafka_next_header */
 };
 /* False: no more messages for now. */
 typedef bool kafka_visit(void *context, const struct kafka_message *message);
@@ -87,6 +92,5 @@ size_t kafka_read(struct kafka *kafka, uint32_t wait_ms, kafka_visit *visit, voi
 /* Visits the first event at or after a position, without disturbing kafka_read. */
 status kafka_peek(struct kafka *kafka, const struct kafka_position *at, kafka_visit *visit,
                   void *context, struct diag *diag);
-/* The header at `index`; false: there is none. out_value->data == NULL: its value is null. */
-bool kafka_header(const struct kafka *kafka, const struct kafka_message *message, size_t index,
-                  struct str *out_name, struct str *out_value);
+/* Takes the first of a message's headers; false: none is left. out_value->data == NULL: null. */
+bool kafka_next_header(struct str *headers, struct str *out_name, struct str *out_value);

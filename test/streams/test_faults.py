@@ -21,7 +21,7 @@ from typing import Any
 
 from broker import Broker
 from harness import expect, wait_for
-from world import PATIENCE_S, Lake, Worker, ids, lake, newest_library, numbered
+from world import PATIENCE_S, Lake, Worker, ids, lake, numbered
 
 PARTITIONS = 4
 TOPIC = "flow"
@@ -206,7 +206,7 @@ def test_each_message_once_whatever_fails(group: Any) -> None:
         broker.create_topic(TOPIC, PARTITIONS)
         here = Lake(group, group.three(), broker)
         here.worker(node=here.nodes[0])
-        here.worker(node=here.nodes[1], library=newest_library())
+        here.worker(node=here.nodes[1])
         here.worker(node=here.nodes[2], queue="tables")  # compacts in long runs
         run(here, has_own_disk)
     finally:

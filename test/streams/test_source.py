@@ -7,7 +7,7 @@ from typing import Any
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import NewPartitions
 from harness import expect, request, wait_for
-from world import PASSWORD, PIPELINES, USER, Lake, ids, lake, newest_library, numbered, pem
+from world import PASSWORD, PIPELINES, USER, Lake, ids, lake, numbered, pem
 
 
 def blocked(here: Lake, kind: str) -> Any:
@@ -178,18 +178,28 @@ def test_tls_and_sasl(group: Any) -> None:
         sasl = {"brokers": here.broker.listeners["SASL_SSL"], "security": "sasl-tls",
                 "sasl_user": USER, "ca_certificate": authority,
                 "secrets": {"sasl-password": PASSWORD}}
-        here.pipeline("plain", topic, **sasl)
-        for name in ("mutual", "plain"):
+        mechanisms = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")
+        for name in mechanisms:
+            here.pipeline(name, topic, **sasl, sasl_mechanism=name, table=name.replace("-", "_"))
+        for name in ("mutual", *mechanisms):
             expect(PASSWORD not in str(here.committed(name, 3)), "a secret is shown")
             here.manage("DELETE", f"/{name}")
-        here.pipeline("wrong", topic, **{**sasl, "secrets": {"sasl-password": "guess"}})
-        here.pipeline("stranger", topic, **{**sasl, "ca_certificate": ""})
-        here.pipeline("nothing", "not-there")
-        here.until_problem("wrong", "authentication")
-        here.until_problem("stranger", "certificate")
-        here.until_problem("nothing", "does not exist")
-        here.workers[0].kill()
-        here.worker(library=newest_library())
-        here.pipeline("scram", topic, **sasl, sasl_mechanism="SCRAM-SHA-512")
-        here.committed("scram", 3)
+        guess = {"secrets": {"sasl-password": "guess"}}
+        by_name = sasl["brokers"].replace("127.0.0.1", "localhost")
+        wrong: list[tuple[str, dict[str, Any]]] = [
+            ("authentication", {**sasl, **guess}),
+            ("authentication", {**sasl, **guess, "sasl_mechanism": "SCRAM-SHA-512"}),
+            ("certificate is refused", {**sasl, "ca_certificate": ""}),
+            ("hostname mismatch", {**sasl, "brokers": by_name}),
+            ("security is that of the listener", {"brokers": sasl["brokers"]}),
+            ("security is that of the listener", {"security": "tls", "ca_certificate": authority}),
+            ("may need sasl", {"brokers": sasl["brokers"], "security": "tls",
+                               "ca_certificate": authority}),
+            ("write host:port", {"brokers": "127.0.0.1:port"}),
+            ("does not exist", {"topics": ["not-there"]})]
+        for at, (_, members) in enumerate(wrong):
+            here.pipeline(f"wrong{at}", topic, **members)
+        for at, (words, _) in enumerate(wrong):
+            here.until_problem(f"wrong{at}", words)
+            here.manage("DELETE", f"/wrong{at}")
         expect(PASSWORD not in here.workers[0].log() + here.node.log(), "a secret is logged")

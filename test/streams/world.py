@@ -3,7 +3,6 @@
 
 import atexit
 import contextlib
-import glob
 import itertools
 import json
 import os
@@ -15,7 +14,6 @@ import threading
 from collections.abc import Callable, Iterator
 from typing import Any
 
-import confluent_kafka
 import harness
 from broker import Broker
 from engines import duckdb_connection, pyiceberg_catalog
@@ -49,12 +47,15 @@ ssl.truststore.type=PEM
 ssl.truststore.location={pki}/ca.crt
 listener.name.ssl.ssl.client.auth=required
 listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL,SASL_SSL:SASL_SSL
-sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512
+sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512
 listener.name.sasl_ssl.plain.sasl.jaas.config=\
 {modules}.plain.PlainLoginModule required user_{USER}="{PASSWORD}";
+listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config={modules}.scram.ScramLoginModule required;
 listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config={modules}.scram.ScramLoginModule required;
 """
-    broker.format_flags = ["--add-scram", f'SCRAM-SHA-512=[name={USER},password="{PASSWORD}"]']
+    for bits in (256, 512):
+        broker.format_flags += ["--add-scram",
+                                f'SCRAM-SHA-{bits}=[name={USER},password="{PASSWORD}"]']
 
 
 def pem(broker: Broker, name: str) -> str:
@@ -76,16 +77,10 @@ def shared_broker(binary: str) -> Broker:
         return _shared[0]
 
 
-def newest_library() -> str:
-    """The librdkafka inside confluent-kafka. Workers otherwise use the system's."""
-    return glob.glob(os.path.dirname(confluent_kafka.__file__) + ".libs/librdkafka*")[0]
-
-
 class Worker:
     """One `tarn worker`; it may be killed and started again."""
 
-    def __init__(self, node: Any, name: str, flags: tuple[str, ...], library: str) -> None:
-        self.environment = {**os.environ, **({"TARN_LIBRDKAFKA": library} if library else {})}
+    def __init__(self, node: Any, name: str, flags: tuple[str, ...]) -> None:
         self.name, self.log_path = name, os.path.join(node.folder, f"{name}.log")
         self.command = [node.command[0], "worker", "--uri", f"http://127.0.0.1:{node.api}",
                         "--name", name, "--scratch", os.path.join(node.folder, "scratch"), *flags]
@@ -94,7 +89,7 @@ class Worker:
     def start(self) -> None:
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=log,
-                                            stderr=log, env=self.environment)
+                                            stderr=log)
 
     def kill(self) -> None:
         self.process.kill()
@@ -114,10 +109,8 @@ class Lake:
         self.workers: list[Worker] = []
         harness.make_namespace(self.node, "db")
 
-    def worker(self, *flags: str, queue: str = "streams", node: Any = None,
-               library: str = "") -> Worker:
-        made = Worker(node or self.node, f"w{len(self.workers) + 1}", ("--queue", queue, *flags),
-                      library)
+    def worker(self, *flags: str, queue: str = "streams", node: Any = None) -> Worker:
+        made = Worker(node or self.node, f"w{len(self.workers) + 1}", ("--queue", queue, *flags))
         self.workers.append(made)
         return made
 

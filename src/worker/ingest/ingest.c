@@ -16,7 +16,7 @@ enum {
     SURVEY_MS_LEAST = 1000,
     SURVEY_MS_MOST = 5000,
     WEIGH_BYTES = 256 << 10,
-    QUEUE_BYTES = 8 << 20,
+    FETCH_BYTES = 4 << 20,
     STEP_BYTES = 256 << 20,
     SCRAP_KEEP_BYTES = 1 << 20
 };
@@ -43,8 +43,8 @@ static status take_message(struct loop *loop, struct ingest_partition *partition
                            const struct kafka_message *from)
 {
     struct ingest *ingest = loop->ingest;
-    struct ingest_mark mark = ingest__mark_of(from);
     if (from->offset < partition->position) { /* the anchor, or one that was not there before */
+        struct ingest_mark mark = ingest__mark_of(from);
         if (mark.offset != partition->anchor.offset || mark.hash != partition->anchor.hash)
             ingest->changed = partition;
         return OK;
@@ -60,8 +60,7 @@ static status take_message(struct loop *loop, struct ingest_partition *partition
     TRY(ingest__take(ingest, &message, loop->diag));
     arena_rewind(&ingest->scrap, SCRAP_KEEP_BYTES);
     if (partition->anchor.offset < 0)
-        partition->anchor = mark;
-    partition->last = mark;
+        partition->anchor = ingest__mark_of(from);
     partition->last_ms = from->time_ms;
     partition->position = from->offset + 1;
     partition->bytes += from->key.size + from->value.size;
@@ -74,6 +73,8 @@ static status take_message(struct loop *loop, struct ingest_partition *partition
         loop->unweighed = 0;
         ingest__weigh(ingest);
     }
+    if (from->ends_batch || ingest->is_full) /* only then a commit can follow */
+        partition->last = ingest__mark_of(from);
     return OK;
 }
 
@@ -92,8 +93,7 @@ static bool visit(void *context, const struct kafka_message *message)
     case KAFKA_OUT_OF_RANGE: ingest->is_out_of_range = true; break;
     case KAFKA_BROKEN:
         loop->result = FAIL(loop->diag, UNAVAILABLE, "could not read the topic %s: %.*s",
-                            partition == NULL ? "" : partition->topic->name.data,
-                            STR_ARG(str_cut(message->value, 300)));
+                            partition->topic->name.data, STR_ARG(str_cut(message->value, 300)));
         break;
     }
     return is_ok(loop->result) && !ingest->is_full && !ingest->is_out_of_range &&
@@ -230,6 +230,7 @@ static status connect_source(struct ingest *ingest, struct diag *diag)
 {
     const struct pipeline_definition *d = &ingest->definition;
     const struct kafka_options options = {
+        .env = ingest->task->env,
         .brokers = d->brokers,
         .group = arena_printf(ingest->arena, "tarn.%.*s.%.*s", STR_ARG(ingest->warehouse),
                               STR_ARG(d->name)),
@@ -240,7 +241,7 @@ static status connect_source(struct ingest *ingest, struct diag *diag)
         .sasl_mechanism = d->sasl_mechanism,
         .sasl_user = d->sasl_user,
         .sasl_password = d->sasl_password,
-        .queue_bytes = QUEUE_BYTES};
+        .fetch_bytes = FETCH_BYTES};
     if (d->registry.size > 0)
         TRY(registry_open(d, diag, &ingest->registry));
     TRY(format_create(d, ingest->registry, diag, &ingest->decoder));

@@ -54,6 +54,12 @@ struct ingest_message {
     const struct kafka_message *live; /* has the headers instead; may be NULL */
 };
 
+/* The parts of a message that become columns. */
+struct ingest_extras {
+    struct rows_extra items[INGEST_EXTRAS_MAX];
+    size_t count;
+};
+
 /* A table, and the rows for it that are not committed. */
 struct ingest_sink {
     struct arena names; /* lives as long as the sink */
@@ -61,7 +67,8 @@ struct ingest_sink {
     bool is_rejected;
     const struct json *key;
     struct upsert *upsert;
-    struct str uuid; /* of the table that `upsert` belongs to */
+    uint32_t text_misses, text_pause; /* of rows_add_text: in a row, and messages to leave out */
+    struct str uuid;                  /* of the table that `upsert` belongs to */
 
     struct arena arena; /* freed with each commit */
     struct remote_table table;
@@ -100,6 +107,7 @@ struct ingest {
     struct str cluster_id;
     struct ingest_sink *sinks[PIPELINE_TABLES_MAX];
     size_t sink_count;
+    struct ingest_extras extras; /* of the present message */
 
     struct ingest_counts counts; /* since the last commit */
     uint64_t commit_count;
@@ -179,13 +187,9 @@ void ingest__clear_sinks(struct ingest *ingest, bool closes);
 
 /* --- ingest_columns.c: the parts of a message as columns --- */
 
-struct ingest_extras {
-    struct rows_extra items[INGEST_EXTRAS_MAX];
-    size_t count;
-};
 /* The message with its headers as text, and with `copies` with all its bytes, in the arena. */
-status ingest__keep(const struct ingest *ingest, const struct ingest_message *message, bool copies,
-                    struct arena *arena, struct diag *diag, struct ingest_message *out);
+status ingest__keep(const struct ingest_message *message, bool copies, struct arena *arena,
+                    struct diag *diag, struct ingest_message *out);
 /* `parts` has a flag for each enum pipeline_part. The message must have its headers as text if they
  * are wanted. */
 void ingest__extras(const struct ingest_message *message, const bool *parts,

@@ -13,7 +13,8 @@ enum {
     NAMES_BYTES = 1 << 20,
     ROUTE_BYTES_MAX = 128,
     REASON_BYTES_MAX = 1000,
-    KEY_BYTES_MAX = 1 << 20
+    KEY_BYTES_MAX = 1 << 20,
+    TEXT_PAUSE_MAX = 64
 };
 
 /* --- sinks --- */
@@ -181,7 +182,7 @@ status ingest__reject(struct ingest *ingest, const struct ingest_message *messag
     struct ingest_extras extras;
     struct ingest_sink *sink;
     struct rows_input input = {.extras = extras.items};
-    TRY(ingest__keep(ingest, message, false, &ingest->scrap, diag, &whole));
+    TRY(ingest__keep(message, false, &ingest->scrap, diag, &whole));
     ingest__rejected_extras(&whole, pipeline, reason, (int64_t)(env->ops->wall_ns(env) / 1000000),
                             &extras);
     input.extra_count = extras.count;
@@ -240,7 +241,7 @@ static status decode(struct ingest *ingest, const struct ingest_message *message
     struct ingest_message whole;
     TRY(format_decode(ingest->decoder, message->key, message->value, arena, diag, &out->record));
     if (ingest->definition.parts[PIPELINE_PART_HEADERS]) {
-        TRY(ingest__keep(ingest, message, false, arena, diag, &whole));
+        TRY(ingest__keep(message, false, arena, diag, &whole));
         message = &whole;
     }
     ingest__extras(message, ingest->definition.parts, &out->extras);
@@ -340,7 +341,7 @@ static status wait_for_table(struct ingest *ingest, struct ingest_sink *sink,
             diag, ingest->definition.route_by.size > 0 ? STATUS_INVALID : STATUS_UNAVAILABLE,
             __FILE__, __LINE__, "there is no table %.*s, and the pipeline does not make tables",
             STR_ARG(sink->name));
-    TRY(ingest__keep(ingest, message, true, &sink->arena, diag, &kept));
+    TRY(ingest__keep(message, true, &sink->arena, diag, &kept));
     buf_append(&sink->samples, &kept, sizeof(kept));
     return buf_finish(&sink->samples, "the first messages of a table", diag);
 }
@@ -423,9 +424,38 @@ static status place(struct ingest *ingest, const struct ingest_message *message,
     return wait_for_table(ingest, sink, message, diag);
 }
 
+/* The fast way, for JSON that is appended to a known table. Messages that cannot take it cost
+ * twice, so it is tried less often after each of them. */
+static bool add_text(struct ingest *ingest, const struct ingest_message *message)
+{
+    struct ingest_sink *sink = message->source == NULL ? NULL : message->source->sink;
+    struct ingest_extras *extras = &ingest->extras;
+    if (sink == NULL || sink->batch == NULL || sink->key != NULL ||
+        ingest->definition.format != PIPELINE_JSON ||
+        (ingest->definition.parts[PIPELINE_PART_HEADERS] && message->live->headers.size > 0))
+        return false;
+    if (sink->text_pause > 0) {
+        sink->text_pause--;
+        return false;
+    }
+    ingest__extras(message, ingest->definition.parts, extras);
+    const struct rows_input input = {.extras = extras->items, .extra_count = extras->count};
+    if (!rows_add_text(sink->batch, message->value, &input)) {
+        sink->text_pause = sink->text_misses;
+        sink->text_misses = (uint32_t)u64_min(sink->text_misses + 1, TEXT_PAUSE_MAX);
+        return false;
+    }
+    sink->text_misses = 0;
+    sink->changes++;
+    ingest->counts.rows++;
+    return true;
+}
+
 status ingest__take(struct ingest *ingest, const struct ingest_message *message, struct diag *diag)
 {
     struct ingest_sink *waiting = NULL;
+    if (message->live != NULL && add_text(ingest, message))
+        return OK;
     TRY(settle(ingest, message, place(ingest, message, diag, &waiting), diag));
     if (waiting != NULL && (BUF_COUNT(waiting->samples, struct ingest_message) >= SAMPLES_MAX ||
                             waiting->arena.used_bytes >= SAMPLE_BYTES_MAX))

@@ -1,5 +1,6 @@
-if cc.has_header('librdkafka/rdkafka.h')
-  test('kafka_library', executable('kafka_library_test', 'library_test.c',
+foreach name : ['batches', 'scram']
+  test('kafka-' + name, executable('kafka_' + name + '_test', name + '_test.c',
       dependencies: [kafka_dep, cmocka_dep]),
-    suite: 'unit/kafka')
-endif
+    suite: 'unit/kafka',
+    env: {'TARN_FIXTURES': meson.project_source_root() / 'test/fixtures/kafka'})
+endforeach
