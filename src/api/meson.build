@@ -29,7 +29,8 @@ api_lib = static_library('api', console_sources, debug_sources,
   include_directories: src_inc,
   dependencies: [access_dep, auth_dep, base_dep, kv_dep, catalog_dep, coord_dep, jobs_dep, net_dep,
                  bolt_dep, proposal_dep, object_dep, plan_dep, services_dep, threads_dep,
-                 debug_deps])
+                 worker_dep, debug_deps])
 api_dep = declare_dependency(link_with: api_lib, include_directories: src_inc,
   dependencies: [access_dep, auth_dep, base_dep, kv_dep, catalog_dep, coord_dep, jobs_dep, net_dep,
-                 bolt_dep, proposal_dep, object_dep, plan_dep, services_dep, debug_deps])
+                 bolt_dep, proposal_dep, object_dep, plan_dep, services_dep, worker_dep,
+                 debug_deps])

@@ -74,6 +74,15 @@ static struct str name_of(struct str host)
     return name;
 }
 
+/* A person follows a link from a dashboard or a chat. The other site cannot read the page, and the
+ * console changes nothing. */
+static bool is_link_to_console(const struct http_exchange *exchange)
+{
+    return exchange->method == HTTP_METHOD_GET && str_starts(exchange->path, STR("/console/")) &&
+           str_is(http_header_get(exchange, "sec-fetch-mode"), "navigate") &&
+           str_is(http_header_get(exchange, "sec-fetch-dest"), "document");
+}
+
 status origin_hosts_check(const char *hosts, struct diag *diag)
 {
     struct str rest = str_from(hosts);
@@ -102,7 +111,7 @@ status origin_check(const struct http_exchange *exchange, const char *hosts, str
         return FAIL(diag, DENIED,
                     "web pages of other origins may not use this server (Origin: %.*s)",
                     (int)u64_min(origin.size, 100), origin.data);
-    if (str_eq_nocase(site, STR("cross-site")))
+    if (str_eq_nocase(site, STR("cross-site")) && !is_link_to_console(exchange))
         return FAIL(diag, DENIED, "web pages of other sites may not use this server");
     /* Browsers always send a host, and they use HTTP/2, and so gRPC, only with TLS. Some gRPC
      * clients send an authority that is not the server's name. */

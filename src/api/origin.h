@@ -9,6 +9,7 @@
  * its host name is not this machine's. A page may have made its own name point to this machine (DNS
  * rebinding), and then the browser treats the server as the page's own. A proxy on the same machine
  * passes on the name that its clients use, so this name must be configured.
+ * Other sites may link to pages of the console.
  */
 #include "net/http/http.h"
 

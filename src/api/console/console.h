@@ -10,7 +10,7 @@ status console_open(const struct admin *admin, struct diag *diag, struct console
 void console_close(struct console *console); /* may be NULL */
 /* False: the request is not for the console. */
 bool console_handle(struct console *console, struct http_exchange *exchange);
-/* Whether a browser may send the request before it has an identity. */
+/* Whether the request passes without an identity. The console checks its visitors by itself. */
 bool console_is_login(const struct http_exchange *exchange);
 /* Whether the path is the console's. */
 bool console_owns(const struct http_exchange *exchange);

@@ -1,1 +1,13 @@
-console_sources = files('console.c')
+# The style is a list of lines, because C limits the length of a string.
+style_lines = []
+foreach line : fs.read('console.css').strip().split('\n')
+  style_lines += '"' + line.replace('\\', '\\\\').replace('"', '\\"') + '",'
+endforeach
+style = configure_file(input: 'style.c.in', output: 'style.c', configuration: {
+  'LINES': '\n'.join(style_lines),
+  'ICON': fs.read('icon.svg').replace('"', '\\"').replace('\n', '')})
+
+console_sources = [style] + files(
+  'chart.c', 'console.c', 'frame.c', 'html.c', 'login.c', 'page_access.c', 'page_catalog.c',
+  'page_cluster.c', 'page_files.c', 'page_jobs.c', 'page_pipelines.c', 'page_schema.c',
+  'page_search.c', 'page_table.c', 'sessions.c', 'visit.c')

@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * html.h - writes HTML in which the text of users stays text, and values of JSON as people read
+ * them.
+ */
+#include "base/json.h"
+
+/*
+ * Appends markup. `format` is written as it is. The texts of %s and %.*s are escaped, so they are
+ * safe between tags and in an attribute with double quotes. Besides these it knows only %d, %zu,
+ * PRId64 and %%.
+ */
+TN_PRINTF(2, 3) void html(struct buf *out, const char *format, ...);
+
+/* --- numbers in words --- */
+
+struct words {
+    char text[48];
+};
+struct words words_of_count(int64_t count);  /* 1,234,567 */
+struct words words_of_bytes(int64_t bytes);  /* 1.2 MiB */
+struct words words_of_duration(int64_t ms);  /* 2 min 5 s */
+struct words words_of_time(int64_t unix_ms); /* 2027-01-31 09:00:00, in UTC */
+static inline const char *plural(int64_t count)
+{
+    return count == 1 ? "" : "s";
+}
+
+/* --- members of JSON; a path is "key" or "key/key" --- */
+
+const struct json *member_at(const struct json *object, const char *path);
+struct str member_text(const struct json *object, const char *path); /* empty: absent */
+/* Also reads digits in a string, as the summaries of snapshots have them. 0: absent. */
+int64_t member_number(const struct json *object, const char *path);
+bool member_flag(const struct json *object, const char *path);
+
+/* --- values, lists of facts and tables --- */
+
+enum html_form { AS_TEXT, AS_CODE, AS_COUNT, AS_BYTES, AS_DURATION, AS_TIME, AS_STATE };
+/* A list of fields ends with one that has no title. */
+struct html_field {
+    const char *title;
+    const char *path; /* NULL: the page writes this cell by itself */
+    enum html_form form;
+};
+
+/* Long texts are cut. */
+void html_value(struct buf *out, const struct json *value, enum html_form form);
+/* A word such as "running", in the colour of its meaning. */
+void html_state(struct buf *out, struct str state);
+/* The fields that the object has, in a <dl> of the class "facts" or "tiles". */
+void html_facts(struct buf *out, const char *style, const struct json *object,
+                const struct html_field *fields);
+/* All members of an object, under a heading; nothing if it has none. */
+void html_members(struct buf *out, const char *heading, const struct json *object);
+
+/* A table whose rows the page begins. It appears with its first row. */
+struct html_table {
+    struct buf *out;
+    const char *label;
+    const struct html_field *fields;
+    size_t rows;
+};
+void html_row(struct html_table *table);
+/* The cells of the fields that have a path. */
+void html_cells(struct html_table *table, const struct json *row);
+/* `if_empty` is the sentence that stands for a table without rows. */
+void html_table_end(struct html_table *table, const char *if_empty);
+/* A whole table of the items of an array, if all fields have a path. */
+void html_list(struct html_table *table, const struct json *array, const char *if_empty);
