@@ -47,7 +47,7 @@ def test_figures_and_commands(group: Group) -> None:
     pages["files"].shows("Small files: 5 of 5.", "compact")
     pages["view"].shows("WHERE price > 100")
     pages["task"].shows("parked", "no input", "begins")
-    pages["pipeline"].shows("stalled", "49,500", "1 of clicks: 48,000. 0 of clicks: 1,200.")
+    pages["pipeline"].shows("stalled", "49,500", "clicks-1: 48,000. clicks-0: 1,200.")
     pages["pipelines"].shows("clicks: 49,500")
     expect(["orders", "5,500"] in [row[:2] for row in pages["namespace"].rows], "the table's rows")
     expect(len(visitor.get(address("tasks", kind="parked")).rows) == 1, "tasks by their state")

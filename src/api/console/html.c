@@ -208,7 +208,7 @@ static bool is_among(struct str word, const char *list)
 void html_state(struct buf *out, struct str state)
 {
     const char *tone = "plain";
-    if (is_among(state, "ok,up,running,done,grant,append,current,leader"))
+    if (is_among(state, "ok,up,running,done,grant,append,leader"))
         tone = "good";
     else if (is_among(state, "paused,delayed,due,behind,overwrite,delete,WARN"))
         tone = "warn";
@@ -222,7 +222,7 @@ void html_value(struct buf *out, const struct json *value, enum html_form form)
     int64_t number = 0;
     struct str text;
     bool is_number = as_number(value, &number);
-    if (json_is_null(value))
+    if (json_is_null(value) || (form == AS_TIME && is_number && number == 0)) /* 0: never */
         return;
     if (form == AS_STATE && json_as_str(value, &text)) {
         html_state(out, text);

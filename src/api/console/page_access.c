@@ -165,7 +165,7 @@ static void write_record(struct visit *visit, struct html_table *table, const st
     html(out, "</div>");
     if (json_get(record, "changes") != NULL)
         html_value(out, json_get(record, "changes"), AS_CODE);
-    else if (json_size(objects) == 0)
+    else
         html_value(out, json_get(record, "detail"), AS_CODE);
     html(out, "</td>");
 }

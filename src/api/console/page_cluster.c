@@ -75,11 +75,11 @@ static void write_health(struct buf *out, const struct json *cluster)
              troubled > 0 ? "Degraded" : "Healthy", tolerance, plural(tolerance));
     for (size_t i = 0; i < json_size(members); i++) {
         const char *state = state_of(json_at(members, i));
-        if (strcmp(state, "up") != 0)
-            html(out, "; %.*s %s", STR_ARG(label_of(json_at(members, i))),
-                 strcmp(state, "disk full") == 0 ? "has a full disk" : "is ");
-        if (strcmp(state, "up") != 0 && strcmp(state, "disk full") != 0)
-            html(out, "%s", state);
+        struct str label = label_of(json_at(members, i));
+        if (strcmp(state, "disk full") == 0)
+            html(out, "; %.*s has a full disk", STR_ARG(label));
+        else if (strcmp(state, "up") != 0)
+            html(out, "; %.*s is %s", STR_ARG(label), state);
     }
     html(out, ".</p>\n");
 }

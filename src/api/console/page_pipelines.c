@@ -7,7 +7,7 @@
 
 #include <inttypes.h>
 
-enum { BARS_MAX = 12, COMMANDS_MAX = 3, WAREHOUSES_SHOWN = 20 };
+enum { BARS_MAX = 12, COMMANDS_MAX = 3, WAREHOUSES_SHOWN = 20, TOPIC_SHOWN = 26 };
 
 /* The largest lags, descending. */
 struct lags {
@@ -159,9 +159,9 @@ static void write_partitions(struct visit *visit, const struct json *partitions)
     struct lags lags = {.count = 0};
     const struct json *partition;
     for (struct json_iter iter = json_iter(partitions); json_next(&iter, NULL, &partition);) {
-        struct str label =
-            visit_printf(visit, "%" PRId64 " of %.*s", member_number(partition, "partition"),
-                         STR_ARG(member_text(partition, "topic")));
+        struct str label = visit_printf(
+            visit, "%.*s-%" PRId64, STR_ARG(str_cut(member_text(partition, "topic"), TOPIC_SHOWN)),
+            member_number(partition, "partition"));
         offer(&lags, (struct chart_bar){label, member_number(partition, "lag"), false});
     }
     html(table.out, "<h2>Partitions</h2>");
@@ -196,13 +196,10 @@ static void write_tasks(struct buf *out, const struct json *tasks)
 
 void page_pipeline(struct visit *visit)
 {
-    static const struct html_field tiles[] = {{"Lag", "lag", AS_COUNT},
-                                              {"Messages/s", "messages-per-s", AS_COUNT},
-                                              {"Freshness", "freshness-ms", AS_DURATION},
-                                              {"Rows", "rows", AS_COUNT},
-                                              {"Rejected", "rejected", AS_COUNT},
-                                              {"Commits", "commits", AS_COUNT},
-                                              {NULL}};
+    static const struct html_field tiles[] = {
+        {"Lag", "lag", AS_COUNT},         {"Messages/s", "messages-per-s", AS_COUNT},
+        {"Rows", "rows", AS_COUNT},       {"Rejected", "rejected", AS_COUNT},
+        {"Commits", "commits", AS_COUNT}, {NULL}};
     struct buf *out = &visit->body;
     struct str warehouse = visit->query.warehouse;
     const struct json *pipeline =
@@ -223,6 +220,10 @@ void page_pipeline(struct visit *visit)
          str_is(state, "running") ? "good" : (str_is(state, "paused") ? "warn" : "bad"),
          STR_ARG(state), why.size > 0 ? ":" : ".", STR_ARG(why));
     html_facts(out, "tiles", pipeline, tiles);
+    if (member_number(pipeline, "last-commit-ms") > 0)
+        html(out, "<p class=\"note\">The last commit was at %s. Its oldest message was %s old.</p>",
+             words_of_time(member_number(pipeline, "last-commit-ms")).text,
+             words_of_duration(member_number(pipeline, "freshness-ms")).text);
     write_partitions(visit, json_get(pipeline, "partitions"));
     write_tasks(out, json_get(pipeline, "tasks"));
     html_members(out, "Definition", json_get(pipeline, "definition"));
