@@ -122,7 +122,7 @@ struct words words_of_time(int64_t unix_ms)
 
 /* --- members of JSON --- */
 
-const struct json *member_at(const struct json *object, const char *path)
+const struct json *html_member_at(const struct json *object, const char *path)
 {
     struct str rest = str_from(path);
     for (struct str key; str_split(&rest, '/', &key);)
@@ -130,10 +130,10 @@ const struct json *member_at(const struct json *object, const char *path)
     return object;
 }
 
-struct str member_text(const struct json *object, const char *path)
+struct str html_text_at(const struct json *object, const char *path)
 {
     struct str text = {"", 0};
-    (void)json_as_str(member_at(object, path), &text);
+    (void)json_as_str(html_member_at(object, path), &text);
     return text;
 }
 
@@ -143,16 +143,16 @@ static bool as_number(const struct json *value, int64_t *out)
     return json_as_i64(value, out) || (json_as_str(value, &digits) && str_to_i64(digits, out));
 }
 
-int64_t member_number(const struct json *object, const char *path)
+int64_t html_number_at(const struct json *object, const char *path)
 {
     int64_t number = 0;
-    return as_number(member_at(object, path), &number) ? number : 0;
+    return as_number(html_member_at(object, path), &number) ? number : 0;
 }
 
-bool member_flag(const struct json *object, const char *path)
+bool html_flag_at(const struct json *object, const char *path)
 {
     bool flag = false;
-    (void)json_as_bool(member_at(object, path), &flag);
+    (void)json_as_bool(html_member_at(object, path), &flag);
     return flag;
 }
 
@@ -250,7 +250,7 @@ void html_facts(struct buf *out, const char *style, const struct json *object,
 {
     size_t count = 0;
     for (const struct html_field *field = fields; field->title != NULL; field++) {
-        const struct json *value = member_at(object, field->path);
+        const struct json *value = html_member_at(object, field->path);
         if (json_is_null(value))
             continue;
         if (count++ == 0)
@@ -312,7 +312,7 @@ void html_cells(struct html_table *table, const struct json *row)
         if (field->path == NULL)
             continue;
         html(table->out, "<td class=\"%s\">", class_of(field->form));
-        html_value(table->out, member_at(row, field->path), field->form);
+        html_value(table->out, html_member_at(row, field->path), field->form);
         html(table->out, "</td>");
     }
 }

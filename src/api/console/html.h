@@ -29,11 +29,11 @@ static inline const char *plural(int64_t count)
 
 /* --- members of JSON; a path is "key" or "key/key" --- */
 
-const struct json *member_at(const struct json *object, const char *path);
-struct str member_text(const struct json *object, const char *path); /* empty: absent */
+const struct json *html_member_at(const struct json *object, const char *path);
+struct str html_text_at(const struct json *object, const char *path); /* empty: absent */
 /* Also reads digits in a string, as the summaries of snapshots have them. 0: absent. */
-int64_t member_number(const struct json *object, const char *path);
-bool member_flag(const struct json *object, const char *path);
+int64_t html_number_at(const struct json *object, const char *path);
+bool html_flag_at(const struct json *object, const char *path);
 
 /* --- values, lists of facts and tables --- */
 

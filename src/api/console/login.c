@@ -118,7 +118,7 @@ bool login_identify(struct sessions *sessions, struct visit *visit)
     if (caller != NULL)
         become(visit, caller);
     const struct json *answer = visit_get(visit, whoami);
-    visit->user = member_text(answer, "user");
+    visit->user = html_text_at(answer, "user");
     /* After another failure each question of the page says what is wrong. */
     if (answer != NULL || visit->refusal_code != 401) {
         visit->has_session = caller != NULL;
@@ -165,7 +165,7 @@ static status begin_session(struct sessions *sessions, struct visit *visit, stru
         return FAIL(diag, UNAUTHENTICATED, "%.*s", STR_ARG(visit->refusal));
     if (answer == NULL)
         return FAIL(diag, UNAVAILABLE, "%.*s", STR_ARG(visit->refusal));
-    struct str user = member_text(answer, "user");
+    struct str user = html_text_at(answer, "user");
     sessions_end(sessions, cookie_of(visit));
     TRY(sessions_begin(sessions, visit->exchange->caller, user, visit->arena, diag, &secret));
     set_cookie(visit, secret);

@@ -12,9 +12,9 @@ enum { BODY_BYTES_MAX = 1 << 20, OBJECTS_SHOWN = 3 };
 static void write_object(struct visit *visit, const struct json *object)
 {
     struct buf *out = &visit->body;
-    struct str type = member_text(object, "type");
-    struct str warehouse = member_text(object, "warehouse");
-    struct str name = member_text(object, str_is(type, "keys") ? "prefix" : "name");
+    struct str type = html_text_at(object, "type");
+    struct str warehouse = html_text_at(object, "warehouse");
+    struct str name = html_text_at(object, str_is(type, "keys") ? "prefix" : "name");
     const char *const pages[] = {"warehouse", "namespace", "table", "view"};
     html(out, "<span class=\"note\">%.*s</span> ", STR_ARG(type));
     for (size_t i = 0; i < COUNTOF(pages); i++) {
@@ -146,10 +146,10 @@ static void write_record(struct visit *visit, struct html_table *table, const st
 {
     const struct json *objects = json_get(record, "objects");
     struct buf *out = table->out;
-    struct str time = member_text(record, "time"); /* 2027-01-31T09:00:00.000+00:00 */
+    struct str time = html_text_at(record, "time"); /* 2027-01-31T09:00:00.000+00:00 */
     html_row(table);
     html(out, "<td class=\"number\">%" PRId64 "</td><td class=\"time\">%.*s %.*s</td>",
-         member_number(record, "sequence"), STR_ARG(str_cut(time, 10)),
+         html_number_at(record, "sequence"), STR_ARG(str_cut(time, 10)),
          STR_ARG(str_cut(str_from_pos(time, 11), 8)));
     html_cells(table, record);
     html(out, "<td>");
@@ -183,8 +183,8 @@ void page_audit(struct visit *visit)
                                                {NULL}};
     struct html_table table = {&visit->body, "Audit records, newest first", fields};
     const struct json *head = visit_get(visit, "/management/v1/audit?pageSize=1");
-    int64_t first = member_number(head, "first") > 0 ? member_number(head, "first") : 1;
-    int64_t last = member_number(head, "last");
+    int64_t first = html_number_at(head, "first") > 0 ? html_number_at(head, "first") : 1;
+    int64_t last = html_number_at(head, "last");
     int64_t shown = 0;
     visit->title = STR("Audit log");
     if (str_to_i64(visit->query.after, &shown) && shown > first && shown <= last)
@@ -202,7 +202,7 @@ void page_audit(struct visit *visit)
             json_get(visit_get(visit, "/management/v1/audit?pageSize=1&after=%" PRId64, at - 1),
                      "records"),
             0);
-        if (member_number(record, "sequence") == at)
+        if (html_number_at(record, "sequence") == at)
             write_record(visit, &table, record);
         visit_scratch_end(visit, &scratch);
     }

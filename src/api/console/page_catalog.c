@@ -22,7 +22,7 @@ void page_warehouses(struct visit *visit)
         return;
     }
     for (size_t i = range.from; i < range.to; i++) {
-        struct str name = member_text(json_at(list, i), "name");
+        struct str name = html_text_at(json_at(list, i), "name");
         html_row(&table);
         html(table.out, "<td>");
         frame_link(table.out, "warehouse", name, STR(""), name);
@@ -100,7 +100,7 @@ static void write_list(struct visit *visit, const struct listing *listing, bool 
         return;
     html(table.out, "<h2>%s</h2>", listing->title);
     for (struct json_iter iter = json_iter(list); json_next(&iter, NULL, &item);) {
-        struct str last = member_text(item, "name");
+        struct str last = html_text_at(item, "name");
         struct str dotted =
             visit_dotted(visit, is_namespace ? item : json_get(item, "namespace"), last);
         if (is_namespace)
@@ -113,7 +113,7 @@ static void write_list(struct visit *visit, const struct listing *listing, bool 
             write_figures(visit, &table, last);
     }
     html_table_end(&table, listing->if_empty);
-    frame_next(visit, str_from(listing->kind), member_text(answer, "next-page-token"),
+    frame_next(visit, str_from(listing->kind), html_text_at(answer, "next-page-token"),
                listing->more);
 }
 
@@ -179,17 +179,17 @@ void page_view(struct visit *visit)
         return;
     }
     const struct json *version = page_item(json_get(view, "versions"), "version-id",
-                                           member_number(view, "current-version-id"));
+                                           html_number_at(view, "current-version-id"));
     const struct json *forms = json_get(version, "representations");
     for (size_t i = 0; i < json_size(forms) && i < DIALECTS_MAX; i++) {
-        struct str sql = member_text(json_at(forms, i), "sql");
+        struct str sql = html_text_at(json_at(forms, i), "sql");
         html(out, "<h2>SQL for %.*s</h2><pre>%.*s%s</pre>",
-             STR_ARG(str_cut(member_text(json_at(forms, i), "dialect"), 64)),
+             STR_ARG(str_cut(html_text_at(json_at(forms, i), "dialect"), 64)),
              STR_ARG(str_cut(sql, SQL_BYTES_MAX)), sql.size > SQL_BYTES_MAX ? "…" : "");
     }
     html(out, "<h2>Columns</h2>");
     page_columns(visit, page_item(json_get(view, "schemas"), "schema-id",
-                                  member_number(version, "schema-id")));
+                                  html_number_at(version, "schema-id")));
     html(out, "<h2>Details</h2>");
     html_facts(out, "facts", view, facts);
     html_members(out, "Properties", json_get(view, "properties"));

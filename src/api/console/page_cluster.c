@@ -22,19 +22,19 @@ void page_home(struct visit *visit)
 
 static struct str label_of(const struct json *member)
 {
-    struct str name = member_text(member, "name");
-    return name.size > 0 ? name : member_text(member, "node-id");
+    struct str name = html_text_at(member, "name");
+    return name.size > 0 ? name : html_text_at(member, "node-id");
 }
 
 static const char *state_of(const struct json *member)
 {
-    if (!member_flag(member, "connected"))
+    if (!html_flag_at(member, "connected"))
         return "down";
-    if (member_flag(member, "disk-full"))
+    if (html_flag_at(member, "disk-full"))
         return "disk full";
-    if (member_flag(member, "log-stands"))
+    if (html_flag_at(member, "log-stands"))
         return "stalled";
-    return member_flag(member, "behind") ? "behind" : "up";
+    return html_flag_at(member, "behind") ? "behind" : "up";
 }
 
 /* --- health --- */
@@ -42,25 +42,25 @@ static const char *state_of(const struct json *member)
 /* NULL: writes are possible. */
 static const char *why_stopped(const struct json *cluster)
 {
-    if (member_flag(cluster, "failed"))
+    if (html_flag_at(cluster, "failed"))
         return "this node cannot write its log; fix its disk and restart it";
-    if (member_flag(cluster, "diverged"))
+    if (html_flag_at(cluster, "diverged"))
         return "this node's state differs from the leader's";
-    if (member_flag(cluster, "waiting"))
+    if (html_flag_at(cluster, "waiting"))
         return "this node is in no cluster yet";
     if (json_is_null(json_get(cluster, "leader-id")))
         return "this node knows no leader";
-    if (member_number(cluster, "failure-tolerance") < 0)
-        return member_flag(cluster, "disk-full") ? "the disk is nearly full"
-                                                 : "no majority of the voters can write";
-    return member_flag(cluster, "ready") ? NULL : "this node is not ready";
+    if (html_number_at(cluster, "failure-tolerance") < 0)
+        return html_flag_at(cluster, "disk-full") ? "the disk is nearly full"
+                                                  : "no majority of the voters can write";
+    return html_flag_at(cluster, "ready") ? NULL : "this node is not ready";
 }
 
 static void write_health(struct buf *out, const struct json *cluster)
 {
     const struct json *members = json_get(cluster, "members");
     const char *stopped = why_stopped(cluster);
-    int64_t tolerance = member_number(cluster, "failure-tolerance");
+    int64_t tolerance = html_number_at(cluster, "failure-tolerance");
     size_t troubled = 0;
     for (size_t i = 0; i < json_size(members); i++)
         troubled += strcmp(state_of(json_at(members, i)), "up") != 0 ? 1 : 0;
@@ -103,9 +103,9 @@ static void write_members(struct buf *out, const struct json *members)
     for (struct json_iter iter = json_iter(members); json_next(&iter, NULL, &member);) {
         html_row(&table);
         html(out, "<td><strong>%.*s</strong>%s</td><td>", STR_ARG(label_of(member)),
-             member_flag(member, "is-self") ? " (this node)" : "");
+             html_flag_at(member, "is-self") ? " (this node)" : "");
         html_state(out, str_from(state_of(member)));
-        if (member_flag(member, "is-leader"))
+        if (html_flag_at(member, "is-leader"))
             html_state(out, STR("leader"));
         html(out, "</td>");
         html_cells(&table, member);
@@ -123,10 +123,10 @@ static void write_lag(struct visit *visit, const struct json *cluster)
     int64_t most = 0;
     for (size_t i = 0; i < json_size(members) && i < MEMBERS_MAX; i++) {
         const struct json *member = json_at(members, i);
-        int64_t lag = member_number(member, "lag");
-        if (member_flag(member, "is-leader"))
+        int64_t lag = html_number_at(member, "lag");
+        if (html_flag_at(member, "is-leader"))
             leader = label_of(member);
-        else if (member_flag(cluster, "is-leader"))
+        else if (html_flag_at(cluster, "is-leader"))
             bars[chart.count++] =
                 (struct chart_bar){label_of(member), lag, strcmp(state_of(member), "up") != 0};
         most = lag > most ? lag : most;

@@ -42,9 +42,9 @@ static void keep_if_smallest(struct census *census, const struct json *file, int
     if (at == SMALLEST_SHOWN)
         return;
     struct file *kept = &census->smallest[at];
-    struct str path = str_cut(member_text(file, "file-path"), PATH_BYTES_MAX);
+    struct str path = str_cut(html_text_at(file, "file-path"), PATH_BYTES_MAX);
     kept->bytes = bytes;
-    kept->rows = member_number(file, "record-count");
+    kept->rows = html_number_at(file, "record-count");
     kept->path_size = path.size;
     memcpy(kept->path, path.data, path.size);
 }
@@ -55,7 +55,7 @@ static void count_answer(struct census *census, const struct json *answer)
     const struct json *item;
     struct str task;
     while (json_next(&iter, NULL, &item)) {
-        int64_t bytes = member_number(item, "data-file/file-size-in-bytes");
+        int64_t bytes = html_number_at(item, "data-file/file-size-in-bytes");
         size_t size = 0;
         while (size < SIZES - 1 && bytes >= sizes[size].below_bytes)
             size++;
@@ -138,13 +138,13 @@ static void write_advice(struct visit *visit)
         frame_lack(visit, "The advice");
         return;
     }
-    if (!member_flag(advice, "enabled"))
+    if (!html_flag_at(advice, "enabled"))
         html(table.out, "<p class=\"note\">Automatic maintenance is off for this table.</p>");
     for (struct json_iter iter = json_iter(json_get(advice, "advice"));
          json_next(&iter, NULL, &item);) {
         html_row(&table);
         html(table.out, "<td>");
-        html_state(table.out, member_flag(item, "due") ? STR("due") : STR("ok"));
+        html_state(table.out, html_flag_at(item, "due") ? STR("due") : STR("ok"));
         html(table.out, "</td>");
         html_cells(&table, item);
     }
@@ -159,7 +159,7 @@ void page_files(struct visit *visit)
     if (metadata == NULL || census == NULL)
         return;
     /* As in catalog/maintenance/maintenance_rules.c. */
-    int64_t target = member_number(metadata, "properties/write.target-file-size-bytes");
+    int64_t target = html_number_at(metadata, "properties/write.target-file-size-bytes");
     census->small_below_bytes = (target > 0 ? target : 512 * MIB) / 4;
     buf_init(&census->tasks, visit->arena, VISIT_BYTES_MAX);
     bool is_read = count_files(visit, census, STR(""));

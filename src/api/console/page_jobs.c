@@ -50,7 +50,7 @@ static void write_workers(struct visit *visit)
     }
     html_list(&(struct html_table){&visit->body, "Workers", fields}, json_get(answer, "workers"),
               "No worker is registered.");
-    frame_next(visit, STR("workers"), member_text(answer, "next-page-token"), "More workers");
+    frame_next(visit, STR("workers"), html_text_at(answer, "next-page-token"), "More workers");
 }
 
 void page_jobs(struct visit *visit)
@@ -79,17 +79,17 @@ void page_jobs(struct visit *visit)
          json_next(&iter, NULL, &job);) {
         html_row(&table);
         html(table.out, "<td>");
-        frame_link(table.out, "job", STR(""), member_text(job, "name"), member_text(job, "name"));
+        frame_link(table.out, "job", STR(""), html_text_at(job, "name"), html_text_at(job, "name"));
         html(table.out, "</td><td>");
-        html_state(table.out, member_flag(job, "paused") ? STR("paused") : STR("active"));
+        html_state(table.out, html_flag_at(job, "paused") ? STR("paused") : STR("active"));
         html(table.out, "</td><td>");
-        if (member_number(job, "last-task") > 0)
-            write_task_link(visit, member_number(job, "last-task"));
+        if (html_number_at(job, "last-task") > 0)
+            write_task_link(visit, html_number_at(job, "last-task"));
         html(table.out, "</td>");
         html_cells(&table, job);
     }
     html_table_end(&table, "No job is defined. The maintenance of tables needs none: see Tasks.");
-    frame_next(visit, STR("jobs"), member_text(answer, "next-page-token"), "More jobs");
+    frame_next(visit, STR("jobs"), html_text_at(answer, "next-page-token"), "More jobs");
     write_workers(visit);
 }
 
@@ -117,18 +117,18 @@ static bool add_tasks(struct visit *visit, struct html_table *table, uint64_t *a
     const struct json *task;
     for (struct json_iter iter = json_iter(json_get(answer, "tasks"));
          json_next(&iter, NULL, &task);) {
-        if (visit->query.kind.size > 0 && !str_eq(member_text(task, "state"), visit->query.kind))
+        if (visit->query.kind.size > 0 && !str_eq(html_text_at(task, "state"), visit->query.kind))
             continue;
         if (table->rows == PAGE_ROWS)
             return true;
-        *after = (uint64_t)member_number(task, "id");
+        *after = (uint64_t)html_number_at(task, "id");
         html_row(table);
         html(table->out, "<td>");
-        write_task_link(visit, member_number(task, "id"));
+        write_task_link(visit, html_number_at(task, "id"));
         html(table->out, "</td>");
         html_cells(table, task);
     }
-    *after = (uint64_t)member_number(answer, "next-page-token");
+    *after = (uint64_t)html_number_at(answer, "next-page-token");
     return answer != NULL;
 }
 
@@ -257,9 +257,9 @@ void page_task(struct visit *visit)
         frame_fail(visit);
         return;
     }
-    if (member_text(task, "error").size > 0)
+    if (html_text_at(task, "error").size > 0)
         html(out, "<p class=\"alert bad\"><strong>Last error:</strong> %.*s</p>",
-             STR_ARG(member_text(task, "error")));
+             STR_ARG(html_text_at(task, "error")));
     html_facts(out, "facts", task, facts);
     if (json_size(json_get(task, "failures")) > 0) {
         html(out, "<h2>Failed attempts</h2>");

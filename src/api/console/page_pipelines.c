@@ -46,9 +46,9 @@ static void write_lags(struct visit *visit, const struct lags *lags, const char 
 /* The metrics call a running pipeline with a problem so, too. */
 static struct str state_of(const struct json *pipeline)
 {
-    struct str state = member_text(pipeline, "state");
-    return str_is(state, "running") && member_text(pipeline, "problem").size > 0 ? STR("stalled")
-                                                                                 : state;
+    struct str state = html_text_at(pipeline, "state");
+    return str_is(state, "running") && html_text_at(pipeline, "problem").size > 0 ? STR("stalled")
+                                                                                  : state;
 }
 
 /* --- the list --- */
@@ -69,8 +69,8 @@ static void write_list(struct visit *visit, struct str warehouse, const struct j
     const struct json *pipeline;
     size_t at = 0;
     for (struct json_iter iter = json_iter(list); json_next(&iter, NULL, &pipeline); at++) {
-        struct str name = member_text(pipeline, "name");
-        offer(&lags, (struct chart_bar){name, member_number(pipeline, "lag"),
+        struct str name = html_text_at(pipeline, "name");
+        offer(&lags, (struct chart_bar){name, html_number_at(pipeline, "lag"),
                                         !str_is(state_of(pipeline), "running")});
         if (at < range.from || at >= range.to)
             continue;
@@ -131,7 +131,7 @@ void page_pipelines(struct visit *visit)
     else if (range.total == 0)
         html(&visit->body, "<p class=\"note\">There is no warehouse that you may see.</p>");
     for (size_t i = range.from; i < range.to; i++) {
-        struct str name = member_text(json_at(all, i), "name");
+        struct str name = html_text_at(json_at(all, i), "name");
         struct visit_scratch scratch;
         if (i < range.from + COMMANDS_MAX)
             frame_command(visit, "pipeline ls", name, STR(""));
@@ -160,9 +160,9 @@ static void write_partitions(struct visit *visit, const struct json *partitions)
     const struct json *partition;
     for (struct json_iter iter = json_iter(partitions); json_next(&iter, NULL, &partition);) {
         struct str label = visit_printf(
-            visit, "%.*s-%" PRId64, STR_ARG(str_cut(member_text(partition, "topic"), TOPIC_SHOWN)),
-            member_number(partition, "partition"));
-        offer(&lags, (struct chart_bar){label, member_number(partition, "lag"), false});
+            visit, "%.*s-%" PRId64, STR_ARG(str_cut(html_text_at(partition, "topic"), TOPIC_SHOWN)),
+            html_number_at(partition, "partition"));
+        offer(&lags, (struct chart_bar){label, html_number_at(partition, "lag"), false});
     }
     html(table.out, "<h2>Partitions</h2>");
     write_lags(visit, &lags, "Lag of partitions, in messages");
@@ -186,7 +186,7 @@ static void write_tasks(struct buf *out, const struct json *tasks)
     const struct json *task;
     html(out, "<h2>Tasks</h2>");
     for (struct json_iter iter = json_iter(tasks); json_next(&iter, NULL, &task);) {
-        int64_t id = member_number(task, "task");
+        int64_t id = html_number_at(task, "task");
         html_row(&table);
         html(out, "<td><a href=\"/console/task?name=%" PRId64 "\">%" PRId64 "</a></td>", id, id);
         html_cells(&table, task);
@@ -215,15 +215,15 @@ void page_pipeline(struct visit *visit)
         return;
     }
     struct str state = state_of(pipeline);
-    struct str why = member_text(pipeline, str_is(state, "blocked") ? "question/text" : "problem");
+    struct str why = html_text_at(pipeline, str_is(state, "blocked") ? "question/text" : "problem");
     html(out, "<p class=\"alert %s\"><strong>The pipeline is %.*s%s</strong> %.*s</p>",
          str_is(state, "running") ? "good" : (str_is(state, "paused") ? "warn" : "bad"),
          STR_ARG(state), why.size > 0 ? ":" : ".", STR_ARG(why));
     html_facts(out, "tiles", pipeline, tiles);
-    if (member_number(pipeline, "last-commit-ms") > 0)
+    if (html_number_at(pipeline, "last-commit-ms") > 0)
         html(out, "<p class=\"note\">The last commit was at %s. Its oldest message was %s old.</p>",
-             words_of_time(member_number(pipeline, "last-commit-ms")).text,
-             words_of_duration(member_number(pipeline, "freshness-ms")).text);
+             words_of_time(html_number_at(pipeline, "last-commit-ms")).text,
+             words_of_duration(html_number_at(pipeline, "freshness-ms")).text);
     write_partitions(visit, json_get(pipeline, "partitions"));
     write_tasks(out, json_get(pipeline, "tasks"));
     html_members(out, "Definition", json_get(pipeline, "definition"));

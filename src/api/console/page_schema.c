@@ -42,15 +42,15 @@ static void collect_in(struct visit *visit, const struct json *type, const struc
     for (struct json_iter iter = json_iter(json_get(type, "fields"));
          json_next(&iter, NULL, &field);)
         collect(visit,
-                (struct column){parent, member_text(field, "name"), member_number(field, "id"),
-                                json_get(field, "type"), member_flag(field, "required"), field},
+                (struct column){parent, html_text_at(field, "name"), html_number_at(field, "id"),
+                                json_get(field, "type"), html_flag_at(field, "required"), field},
                 all);
     for (size_t i = 0; i < COUNTOF(parts); i++)
         if (json_get(type, parts[i][0]) != NULL)
             collect(visit,
-                    (struct column){parent, str_from(parts[i][0]), member_number(type, parts[i][1]),
-                                    json_get(type, parts[i][0]),
-                                    parts[i][2] == NULL || member_flag(type, parts[i][2]), NULL},
+                    (struct column){parent, str_from(parts[i][0]),
+                                    html_number_at(type, parts[i][1]), json_get(type, parts[i][0]),
+                                    parts[i][2] == NULL || html_flag_at(type, parts[i][2]), NULL},
                     all);
 }
 
@@ -112,7 +112,7 @@ static void write_sources(struct html_table *table, const struct json *fields, s
 {
     html(table->out, "<h2>%s</h2>", table->label);
     for (size_t i = 0; i < json_size(fields) && i < SOURCES_MAX; i++) {
-        int64_t id = member_number(json_at(fields, i), "source-id");
+        int64_t id = html_number_at(json_at(fields, i), "source-id");
         html_row(table);
         html(table->out, "<td>");
         for (size_t c = 0; c < BUF_COUNT(all, struct column *); c++)
@@ -140,11 +140,11 @@ void page_schema(struct visit *visit)
     if (metadata == NULL)
         return;
     struct buf all = columns_of(visit, page_item(json_get(metadata, "schemas"), "schema-id",
-                                                 member_number(metadata, "current-schema-id")));
+                                                 html_number_at(metadata, "current-schema-id")));
     const struct json *spec = page_item(json_get(metadata, "partition-specs"), "spec-id",
-                                        member_number(metadata, "default-spec-id"));
+                                        html_number_at(metadata, "default-spec-id"));
     const struct json *order = page_item(json_get(metadata, "sort-orders"), "order-id",
-                                         member_number(metadata, "default-sort-order-id"));
+                                         html_number_at(metadata, "default-sort-order-id"));
     write_columns(visit, all);
     write_sources(&(struct html_table){&visit->body, "Partitioning", spec_fields},
                   json_get(spec, "fields"), all, "The table is not partitioned.");

@@ -73,7 +73,7 @@ static void take_item(struct search *search, const char *kind, const struct json
     struct visit *visit = search->visit;
     struct name name;
     if (!json_is(item, JSON_ARRAY)) {
-        struct str last = member_text(item, "name");
+        struct str last = html_text_at(item, "name");
         offer(search, kind, visit_dotted(visit, json_get(item, "namespace"), last), last);
     } else if (is_ok(name_read(item, NULL, &name)) && name.count > 0) {
         struct str levels =
@@ -105,7 +105,7 @@ static void walk_list(struct search *search, const char *kind, struct str levels
         search->is_incomplete |= answer == NULL;
         while (json_next(&iter, NULL, &item))
             take_item(search, kind, item);
-        token = arena_copy(search->arena, member_text(answer, "next-page-token"));
+        token = arena_copy(search->arena, html_text_at(answer, "next-page-token"));
         visit_scratch_end(visit, &scratch);
     }
 }
@@ -136,8 +136,8 @@ static void write_form(struct visit *visit, const struct json *warehouses)
          STR_ARG(visit->query.q), PATTERN_BYTES_MAX);
     for (struct json_iter iter = json_iter(warehouses); json_next(&iter, NULL, &item);)
         html(out, "<option%s>%.*s</option>",
-             str_eq(member_text(item, "name"), visit->query.warehouse) ? " selected" : "",
-             STR_ARG(member_text(item, "name")));
+             str_eq(html_text_at(item, "name"), visit->query.warehouse) ? " selected" : "",
+             STR_ARG(html_text_at(item, "name")));
     html(out, "</select></label><button>Search</button></form>");
 }
 
@@ -165,7 +165,7 @@ void page_search(struct visit *visit)
         search.skip = 0;
     buf_init(&search.waiting, visit->arena, VISIT_BYTES_MAX);
     for (struct json_iter iter = json_iter(warehouses); json_next(&iter, NULL, &item);) {
-        struct str name = member_text(item, "name");
+        struct str name = html_text_at(item, "name");
         if (visit->query.warehouse.size > 0 && !str_eq(name, visit->query.warehouse))
             continue;
         if (walked++ < COMMANDS_MAX)

@@ -113,9 +113,9 @@ static void write_growth(struct visit *visit, const struct json *metadata)
     for (size_t m = 0; m < COUNTOF(measures); m++) {
         size_t known = 0;
         for (size_t i = first; i < count; i++)
-            if (member_at(all[i], measures[m].path) != NULL)
-                points[known++] = (struct chart_point){member_number(all[i], "timestamp-ms"),
-                                                       member_number(all[i], measures[m].path)};
+            if (html_member_at(all[i], measures[m].path) != NULL)
+                points[known++] = (struct chart_point){html_number_at(all[i], "timestamp-ms"),
+                                                       html_number_at(all[i], measures[m].path)};
         if (known > 0)
             chart_steps(&visit->body, measures[m].title, points, known, measures[m].words_of);
     }
@@ -205,7 +205,7 @@ void page_refs(struct visit *visit)
         if (i < range.from)
             continue;
         const struct json *snapshot = page_item(json_get(metadata, "snapshots"), "snapshot-id",
-                                                member_number(ref, "snapshot-id"));
+                                                html_number_at(ref, "snapshot-id"));
         html_row(&table);
         html(table.out, "<td><strong>%.*s</strong></td><td>", STR_ARG(name));
         html_value(table.out, json_get(snapshot, "timestamp-ms"), AS_TIME);

@@ -202,7 +202,7 @@ static const struct json *ask(struct visit *visit, enum http_method method, stru
         return question.answer;
     /* The message outlives a scratch arena. */
     struct str message =
-        arena_copy(visit->exchange->arena, member_text(question.answer, "error/message"));
+        arena_copy(visit->exchange->arena, html_text_at(question.answer, "error/message"));
     visit->refusal_code = question.code >= 400 ? question.code : 503;
     visit->refusal = message.size > 0 ? message : STR("the node lacks the memory for this page");
     return NULL;
