@@ -111,7 +111,9 @@ def test_what_nobody_looks_after(group: Group) -> None:
         faults.submit(node, "unserved")
         group.tarn("pipeline", "create", "clicks", "--brokers", nobody, "--topic", "clicks",
                    "--table", "demo.clicks", node=node)
-        found = Tape(group).until_fired("waiting-task", "stale-pipeline", "expiring-certificate")
+        found = Tape(group).until_fired("waiting-task", "stale-pipeline", "expiring-certificate",
+                                        "dropped-telemetry")
+    expect(about(found, "dropped-telemetry", "signal") == ["trace"], found)
     expect("unserved" in about(found, "waiting-task", "queue"), found)
     expect(about(found, "stale-pipeline", "pipeline") == ["lake/clicks"], found)
     expect("expired-certificate" not in found and "stuck-task" not in found, found)

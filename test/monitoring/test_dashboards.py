@@ -15,7 +15,7 @@ from typing import Any
 import confluent_kafka
 import faults
 import prometheus
-from harness import ROOT, Group, Node, expect, wait_for
+from harness import PATIENCE_S, ROOT, Group, Node, expect, request, wait_for
 from prometheus import DEPLOY, RULES, alerts
 
 import generate  # isort: skip
@@ -88,12 +88,47 @@ def pipeline(group: Group, node: Node) -> Iterator[None]:
         yield
 
 
+@contextlib.contextmanager
+def traced(nodes: list[Node]) -> Iterator[None]:
+    """The nodes send the traces that clients ask for to a collector that only accepts them."""
+    def accept(asked: Any, _: Any) -> Any:
+        asked.status, asked.headers = 200, {"Content-Type": "application/x-protobuf"}
+        return asked
+
+    collector = faults.borrowed("openapi/proxy.py").Proxy()
+    collector.between = accept
+    for node in nodes:
+        node.command = ["env", f"OTEL_EXPORTER_OTLP_ENDPOINT={collector.uri}",
+                        "OTEL_TRACES_SAMPLER=parentbased_always_off", *node.command]
+    try:
+        yield
+    finally:
+        collector.stop()
+
+
+def check_exemplars(server: prometheus.Server, node: Node) -> None:
+    """The graph of commit latency leads to the trace of a client's commit."""
+    trace = os.urandom(16).hex()
+    target = next(target for title, target in queries() if title == "Commit latency")
+    body = {"requirements": [], "updates": [{"action": "set-properties", "updates": {"a": "b"}}]}
+
+    def has_arrived() -> bool:
+        request(node.api, "POST", f"{faults.TABLES}/steady", body,
+                {"traceparent": f"00-{trace}-{'1' * 16}-01"})
+        time.sleep(0.5)
+        return any(each["labels"]["trace_id"] == trace and 0 < float(each["value"]) < PATIENCE_S
+                   for series in server.ask("query_exemplars", query=target["expr"]) or []
+                   for each in series["exemplars"])
+    expect(target["exemplar"], "the panel asks for exemplars")
+    wait_for(has_arrived, "Prometheus has the exemplar")
+
+
 def test_each_panel_shows_data(group: Group) -> None:
     """A cluster that does a bit of everything, under a real Prometheus."""
     nodes = faults.listed(group, 3)
     faults.certify(group, nodes)
     with prometheus.server(group) as server, faults.s3_behind_proxy(group) as proxy, \
-            faults.running(group, nodes, None), pipeline(group, nodes[0]):
+            traced(nodes), faults.running(group, nodes, None), pipeline(group, nodes[0]):
         leader = group.leader()
         group.tarn("backup", "--out", os.path.join(group.folder, "backups"), node=leader)
         faults.make_s3_table(leader, proxy)
@@ -108,6 +143,7 @@ def test_each_panel_shows_data(group: Group) -> None:
                 empty = [(title, target) for title, target in empty if not any(
                     each["value"][1] != "NaN"
                     for each in server.ask("query", query=target["expr"])["result"])]
+        check_exemplars(server, leader)
 
         def evaluated() -> list[dict[str, Any]]:
             rules = [rule for each in server.ask("rules")["groups"] for rule in each["rules"]]
