@@ -164,9 +164,9 @@ static void add_event(struct recorder *recorder, const struct log_event *event, 
         *field = event->fields[i];
         if (field->kind != LOG_KIND_STR)
             continue;
-        field->value.str =
-            redact_named(recorder->config.secrets, str_from(field->key), field->value.str,
-                         texts + used, u64_min(sizeof(texts) - used, FIELD_BYTES_MAX));
+        field->value.str = redact_named(recorder->config.secrets, event->name, str_from(field->key),
+                                        field->value.str, texts + used,
+                                        u64_min(sizeof(texts) - used, FIELD_BYTES_MAX));
         used += field->value.str.size;
     }
     if (suppressed > 0)

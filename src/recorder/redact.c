@@ -121,7 +121,8 @@ static struct cut value_of_name(struct str rest)
     return (struct cut){0, 0};
 }
 
-static struct cut cut_at(const struct secrets *secrets, struct str text, size_t at, bool is_in_url)
+static struct cut cut_at(const struct secrets *secrets, struct str text, size_t at,
+                         const char *url_ends)
 {
     struct str rest = str_from_pos(text, at);
     size_t known = 0;
@@ -132,21 +133,23 @@ static struct cut cut_at(const struct secrets *secrets, struct str text, size_t 
         return (struct cut){0, known};
     if (str_starts(rest, STR("://")))
         return user_of_url(str_slice(text, 0, at), str_from_pos(rest, 3));
-    if (is_in_url && rest.data[0] == '?')
+    if (is_one_of(rest.data[0], url_ends))
         return (struct cut){1, word_size(str_from_pos(rest, 1), "")};
     bool is_inside = at > 0 && (is_alnum(text.data[at - 1]) || is_one_of(text.data[at - 1], "_-"));
     return is_inside ? (struct cut){0, 0} : value_of_name(rest);
 }
 
-struct str redact(const struct secrets *secrets, struct str text, char *out, size_t capacity)
+/* In a URL, everything behind the first of `url_ends` is removed. */
+static struct str copy(const struct secrets *secrets, struct str text, const char *url_ends,
+                       char *out, size_t capacity)
 {
     const struct str removed = STR(REMOVED);
     size_t size = 0;
     bool is_in_url = false;
     for (size_t at = 0; at < text.size;) {
         struct str rest = str_from_pos(text, at);
-        struct cut cut = cut_at(secrets, text, at, is_in_url);
-        if (cut.remove == 0)
+        struct cut cut = cut_at(secrets, text, at, is_in_url ? url_ends : "");
+        if (cut.remove == 0 && !str_starts(rest, STR("://")))
             cut.keep = 1;
         is_in_url = str_starts(rest, STR("://")) ||
                     (is_in_url && word_size((struct str){rest.data, 1}, "") == 1);
@@ -163,9 +166,15 @@ struct str redact(const struct secrets *secrets, struct str text, char *out, siz
     return (struct str){out, size};
 }
 
-struct str redact_named(const struct secrets *secrets, struct str name, struct str value, char *out,
-                        size_t capacity)
+struct str redact(const struct secrets *secrets, struct str text, char *out, size_t capacity)
 {
-    return redact(secrets, is_secret_name(name) && value.size > 0 ? STR(REMOVED) : value, out,
-                  capacity);
+    return copy(secrets, text, "?", out, capacity);
+}
+
+struct str redact_named(const struct secrets *secrets, const char *owner, struct str name,
+                        struct str value, char *out, size_t capacity)
+{
+    bool is_webhook = str_starts(str_from(owner), STR("webhook."));
+    return copy(secrets, is_secret_name(name) && value.size > 0 ? STR(REMOVED) : value,
+                is_webhook ? "/?" : "?", out, capacity);
 }

@@ -18,9 +18,10 @@ void secrets_from_environment(char *const *environment, struct secrets *out);
 /* Copies the text with "[removed]" for each secret, and cuts it where `out` is full. JSON stays
  * JSON. `secrets` may be NULL. The result lies in `out`. */
 struct str redact(const struct secrets *secrets, struct str text, char *out, size_t capacity);
-/* The same for a value that has its name beside it. */
-struct str redact_named(const struct secrets *secrets, struct str name, struct str value, char *out,
-                        size_t capacity);
+/* The same for a value that has its name beside it. `owner` is the name of its event, or "". URLs
+ * in events of webhooks also lose their path, which many receivers use as a secret. */
+struct str redact_named(const struct secrets *secrets, const char *owner, struct str name,
+                        struct str value, char *out, size_t capacity);
 /* With this capacity nothing is cut. */
 static inline size_t redact_capacity(struct str text)
 {

@@ -41,8 +41,9 @@ static void write_settings(struct json_writer *w, const struct secrets *secrets,
         jw_object(w);
         write_member(w, NULL, "setting", name);
         jw_key(w, "value");
-        write_text(w, NULL,
-                   redact_named(secrets, str_from(name), str_from(value), clean, sizeof(clean)));
+        write_text(
+            w, NULL,
+            redact_named(secrets, "", str_from(name), str_from(value), clean, sizeof(clean)));
         write_member(w, secrets, "origin", settings->origins[i]);
         jw_end(w);
     }
