@@ -8,11 +8,13 @@
 #include "api/admin/cluster.h"
 
 #include "api/forward.h"
+#include "api/pool_job.h"
 #include "base/hex.h"
 #include "base/json.h"
+#include "base/uuid.h"
 #include "node/outlook.h"
 #include "raft/raft.h"
-#include "storage/snapshot.h"
+#include "storage/snapshot_transfer.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -95,6 +97,13 @@ static void write_member(struct json_writer *w, const struct node_status *node, 
     jw_end(w);
 }
 
+static void write_digest(struct json_writer *w, uint64_t high, uint64_t low)
+{
+    char digest[33];
+    (void)snprintf(digest, sizeof(digest), "%016" PRIx64 "%016" PRIx64, high, low);
+    write_text(w, "digest", digest);
+}
+
 static void write_status(struct json_writer *w, const struct node_status *node)
 {
     jw_object(w);
@@ -119,10 +128,7 @@ static void write_status(struct json_writer *w, const struct node_status *node)
     jw_i64(w, node->clock_ahead_ms);
     jw_key(w, "failure-tolerance");
     jw_i64(w, outlook_tolerance(node));
-    char digest[33];
-    (void)snprintf(digest, sizeof(digest), "%016" PRIx64 "%016" PRIx64, node->digest.high,
-                   node->digest.low);
-    write_text(w, "digest", digest);
+    write_digest(w, node->digest.high, node->digest.low);
     jw_key(w, "members");
     jw_array(w);
     for (size_t i = 0; i < node->member_count; i++)
@@ -299,19 +305,25 @@ struct snapshot_call {
     uint64_t index;
 };
 
-/* The folder of the snapshot of that index; data == NULL when it is not there. */
-static struct str snapshot_folder(const struct snapshot_call *call)
+static const char *snapshots_folder(const struct admin *admin, struct arena *arena)
+{
+    return arena_printf(arena, "%.*s/snapshots", STR_ARG(admin->api->data_dir)).data;
+}
+
+/* Opens the snapshot that was taken, and gives its folder; data == NULL when it is not there. */
+static struct str open_taken(const struct snapshot_call *call, struct snapshot *out)
 {
     struct arena *arena = call->exchange->arena;
+    struct env *env = call->admin->api->env;
     struct snapshot_ref *refs;
     size_t count;
-    struct str dir = arena_printf(arena, "%.*s/snapshots", STR_ARG(call->admin->api->data_dir));
-    if (dir.data == NULL ||
-        !is_ok(snapshot_list(call->admin->api->env, arena, dir.data, NULL, &refs, &count)))
+    const char *dir = snapshots_folder(call->admin, arena);
+    if (dir == NULL || !is_ok(snapshot_list(env, arena, dir, NULL, &refs, &count)))
         return (struct str){NULL, 0};
     for (size_t i = 0; i < count; i++)
-        if (refs[i].index == call->index)
-            return arena_printf(arena, "%.*s/%s", STR_ARG(dir), refs[i].name);
+        if (refs[i].index == call->index &&
+            is_ok(snapshot_open(env, arena, dir, refs[i].name, NULL, out)))
+            return arena_printf(arena, "%s/%s", dir, refs[i].name);
     return (struct str){NULL, 0};
 }
 
@@ -321,7 +333,10 @@ static void snapshot_answer(struct http_exchange *exchange)
     struct diag diag = {0};
     struct json_writer w;
     struct buf text;
-    struct str path = call->index == 0 ? (struct str){NULL, 0} : snapshot_folder(call);
+    struct snapshot snapshot;
+    struct uuid cluster;
+    char cluster_text[UUID_TEXT_SIZE + 1] = {0};
+    struct str path = call->index == 0 ? (struct str){NULL, 0} : open_taken(call, &snapshot);
     if (path.data == NULL) {
         status failed =
             FAIL(&diag, UNAVAILABLE, "the snapshot could not be taken; the node's log says why");
@@ -334,6 +349,10 @@ static void snapshot_answer(struct http_exchange *exchange)
     write_u64(&w, "snapshot-index", call->index);
     jw_key(&w, "path");
     jw_str(&w, path);
+    memcpy(cluster.bytes, snapshot.cluster_id, sizeof(cluster.bytes));
+    uuid_format(cluster, cluster_text);
+    write_text(&w, "cluster-id", cluster_text);
+    write_digest(&w, snapshot.meta.digest.high, snapshot.meta.digest.low);
     jw_end(&w);
     buf_byte(&text, '\n');
     respond_json(exchange, 200, &text);
@@ -364,6 +383,98 @@ static void take_snapshot(const struct admin *admin, struct http_exchange *excha
     node_snapshot_now(admin->api->node, snapshot_done, call);
 }
 
+/* --- pieces of a snapshot --- */
+
+/* A pool thread reads the piece, because the admin port's only thread also answers the probes. */
+struct piece_call {
+    const struct admin *admin;
+    struct http_exchange *exchange;
+    struct pool_job job;
+    struct snapshot_request request;
+    struct buf answer;
+    struct diag diag;
+    status result;
+};
+
+/* Reads NAME/FILE/OFFSET. snapshot_serve checks the name. */
+static status read_piece_path(struct str path, struct diag *diag, struct snapshot_request *out)
+{
+    struct str name = STR("");
+    struct str file = STR("");
+    uint64_t number = SNAPSHOT_MANIFEST_FILE;
+    if (!str_split(&path, '/', &name) || !str_split(&path, '/', &file) || name.size == 0 ||
+        name.size >= sizeof(out->name) || !str_to_u64(path, &out->offset) ||
+        out->offset > INT64_MAX / 2 ||
+        (!str_is(file, "manifest") && (!str_to_u64(file, &number) || number >= SNAPSHOT_FILES_MAX)))
+        return FAIL(diag, INVALID,
+                    "a piece of a snapshot is /v1/snapshot/INDEX-TERM/FILE/OFFSET, where FILE is "
+                    "\"manifest\" or the number of a file");
+    memcpy(out->name, name.data, name.size);
+    out->file = (uint32_t)number;
+    out->length = SNAPSHOT_PIECE_MAX;
+    return OK;
+}
+
+static status read_piece(struct pool_job *job)
+{
+    struct piece_call *call = CONTAINER_OF(job, struct piece_call, job);
+    struct arena *arena = call->exchange->arena;
+    struct snapshot_chunk chunk;
+    const char *dir = snapshots_folder(call->admin, arena);
+    if (dir == NULL)
+        return FAIL(job->diag, NOMEM, "could not read a snapshot: no memory");
+    snapshot_serve(job->env, arena, dir, &call->request, &chunk);
+    if (chunk.code == STATUS_NOT_FOUND || chunk.code == STATUS_INVALID)
+        return FAIL(job->diag, NOT_FOUND,
+                    "this node has no such snapshot or file; a newer one may have replaced it");
+    if (chunk.code != STATUS_OK)
+        return FAIL(job->diag, IO, "could not read the snapshot; check the node's disk");
+    buf_init(&call->answer, arena, 2 * SNAPSHOT_PIECE_MAX);
+    snapshot_chunk_encode(&chunk, &call->answer);
+    return buf_finish(&call->answer, "a piece of a snapshot", job->diag);
+}
+
+static void piece_answer(struct http_exchange *exchange)
+{
+    struct piece_call *call = exchange->user;
+    if (!is_ok(call->result)) {
+        http_respond_status(exchange, call->result.code, &call->diag);
+        return;
+    }
+    const struct http_response response = {.status_code = 200,
+                                           .content_type = STR("application/octet-stream"),
+                                           .body = buf_view(&call->answer)};
+    http_respond(exchange, &response);
+}
+
+static void piece_done(struct pool_job *job, status result)
+{
+    struct piece_call *call = CONTAINER_OF(job, struct piece_call, job);
+    call->result = result;
+    http_exchange_post(call->exchange, piece_answer);
+}
+
+static void send_piece(const struct admin *admin, struct http_exchange *exchange, struct str path)
+{
+    struct piece_call *call = ARENA_NEW(exchange->arena, struct piece_call);
+    if (exchange->method != HTTP_METHOD_GET || call == NULL) {
+        http_respond_status(exchange, call == NULL ? STATUS_NOMEM : STATUS_METHOD_NOT_ALLOWED,
+                            NULL);
+        return;
+    }
+    call->admin = admin;
+    call->exchange = exchange;
+    call->job = (struct pool_job){.work = read_piece, .done = piece_done, .diag = &call->diag};
+    exchange->user = call;
+    status result = read_piece_path(path, &call->diag, &call->request);
+    if (is_ok(result))
+        result = pool_job_submit(admin->api->pool, admin->api->env, 0, &call->job);
+    if (!is_ok(result))
+        http_respond_status(exchange, result.code, &call->diag);
+}
+
+/* --- routes --- */
+
 /* False: the request was refused, and has its answer. */
 static bool is_allowed(const struct admin *admin, struct http_exchange *exchange,
                        enum access_rule_id rule)
@@ -379,7 +490,11 @@ static bool is_allowed(const struct admin *admin, struct http_exchange *exchange
     checking_report_read(checking, &access, result);
     if (!is_ok(result))
         http_respond_status(exchange, result.code, &diag);
-    else if (access.is_enforced && rule != RULE_CLUSTER_SHOW)
+    else if (rule == RULE_SNAPSHOT_READ && str_ends(exchange->path, STR("/0")))
+        LOG(checking->log, INFO, "snapshot.sent", "a client copies a file of a snapshot",
+            TEXT("user", access.user), TEXT("path", exchange->path),
+            TEXT("client", exchange->client_address));
+    else if (access.is_enforced && rule != RULE_CLUSTER_SHOW && rule != RULE_SNAPSHOT_READ)
         LOG(checking->log, INFO, "access.operated", "a client asks for a change of the cluster",
             TEXT("user", access.user), CSTR("method", http_method_name(exchange->method)),
             TEXT("path", exchange->path), TEXT("client", exchange->client_address));
@@ -389,9 +504,15 @@ static bool is_allowed(const struct admin *admin, struct http_exchange *exchange
 bool cluster_handle(const struct admin *admin, struct http_exchange *exchange)
 {
     const struct str below = STR("/v1/cluster/");
+    const struct str pieces = STR("/v1/snapshot/");
     bool reads = exchange->method == HTTP_METHOD_GET || exchange->method == HTTP_METHOD_HEAD;
     bool takes = str_is(exchange->path, "/v1/snapshot");
     bool shows = str_is(exchange->path, "/v1/cluster") && reads;
+    if (str_starts(exchange->path, pieces)) {
+        if (is_allowed(admin, exchange, RULE_SNAPSHOT_READ))
+            send_piece(admin, exchange, str_from_pos(exchange->path, pieces.size));
+        return true;
+    }
     if (!takes && !shows && !str_starts(exchange->path, below))
         return false;
     if (!is_allowed(admin, exchange,

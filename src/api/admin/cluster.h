@@ -9,6 +9,7 @@
  *   DELETE /v1/cluster/members/ID
  *   POST   /v1/cluster/transfer               {"to": ID}; without a body to the most advanced voter
  *   POST   /v1/snapshot                       takes a durable snapshot of this node now
+ *   GET    /v1/snapshot/NAME/FILE/OFFSET      a piece of it, encoded as in snapshot_transfer.h
  *
  * ID is a node id (16 hex digits) or a member's name. Changes are carried out by the leader;
  * another node forwards them. They answer when the change is committed.

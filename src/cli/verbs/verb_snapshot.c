@@ -5,9 +5,11 @@
  *
  * A snapshot is a folder INDEX-TERM. For a stopped node its newest state is copied, which also has
  * the entries after the last snapshot. A running node takes a snapshot when its admin port is asked
- * to (POST /v1/snapshot answers {"path"}), and this one is copied from its folder. A restored
- * folder gets its node.json last: without that file it belongs to no node.
+ * to (POST /v1/snapshot answers {"path"}), and this one is copied from its folder. If that folder
+ * is not on this machine, the snapshot comes through the admin port. A restored folder gets its
+ * node.json last: without that file it belongs to no node.
  */
+#include "base/hex.h"
 #include "base/uuid.h"
 #include "cli/args.h"
 #include "cli/client.h"
@@ -123,7 +125,46 @@ static void say_progress(struct cli *cli, const struct snapshot_receive *receive
                 done == total ? "\n" : "");
 }
 
-static status pull(struct cli *cli, const char *dir, struct snapshot_receive *receive,
+/* Where a snapshot is read: in its folder, or through the admin port of its node. */
+struct source {
+    struct place place;
+    struct client *client; /* NULL: the folder is on this machine */
+};
+
+static status download(struct client *client, struct arena *arena,
+                       const struct snapshot_request *request, struct diag *diag,
+                       struct snapshot_chunk *out)
+{
+    struct remote_reply reply;
+    struct str file = request->file == SNAPSHOT_MANIFEST_FILE
+                          ? STR("manifest")
+                          : arena_printf(arena, "%" PRIu32, request->file);
+    struct str path = arena_printf(arena, "/snapshot/%s/%.*s/%" PRIu64, request->name,
+                                   STR_ARG(file), request->offset);
+    if (file.data == NULL || path.data == NULL)
+        return FAIL(diag, NOMEM, "no memory");
+    TRY(remote_call(&client->remote, "GET", path, STR(""), arena, diag, &reply));
+    if (reply.http != 200)
+        return remote_refused(&reply, "GET", path, diag);
+    TRY(snapshot_chunk_decode(reply.body, diag, out));
+    if (out->file != request->file || out->offset != request->offset ||
+        strcmp(out->name, request->name) != 0 || out->data.size == 0)
+        return FAIL(diag, CORRUPT, "the node has sent another piece than %.*s", STR_ARG(path));
+    out->data.size = u64_min(out->data.size, request->length);
+    return OK;
+}
+
+static status get_piece(struct cli *cli, const struct source *from, struct arena *arena,
+                        const struct snapshot_request *request, struct diag *diag,
+                        struct snapshot_chunk *out)
+{
+    if (from->client != NULL)
+        return download(from->client, arena, request, diag, out);
+    snapshot_serve(cli->env, arena, from->place.dir, request, out);
+    return OK;
+}
+
+static status pull(struct cli *cli, const struct source *from, struct snapshot_receive *receive,
                    struct diag *diag)
 {
     struct snapshot_request request;
@@ -133,25 +174,30 @@ static status pull(struct cli *cli, const char *dir, struct snapshot_receive *re
     arena_init(&arena, allocator_heap(), 4 << 20);
     while (is_ok(result) && snapshot_receive_next(receive, &request)) {
         arena_reset(&arena);
-        snapshot_serve(cli->env, &arena, dir, &request, &chunk);
-        result = snapshot_receive_chunk(receive, &chunk, diag);
+        result = get_piece(cli, from, &arena, &request, diag, &chunk);
+        if (is_ok(result))
+            result = snapshot_receive_chunk(receive, &chunk, diag);
         say_progress(cli, receive);
     }
     arena_deinit(&arena);
     return result;
 }
 
-static status read_manifest(struct cli *cli, struct place place, struct diag *diag, struct str *out)
+static status read_manifest(struct cli *cli, const struct source *from, struct diag *diag,
+                            struct str *out)
 {
+    struct place place = from->place;
     struct snapshot_request request = {.file = SNAPSHOT_MANIFEST_FILE,
                                        .length = SNAPSHOT_PIECE_MAX};
     struct snapshot_chunk chunk = {0};
     struct buf buf;
-    memcpy(request.name, place.name, strlen(place.name)); /* open_place has seen that it fits */
+    if (strlen(place.name) >= sizeof(request.name))
+        return FAIL(diag, INVALID, "%s is not the name of a snapshot", place.name);
+    memcpy(request.name, place.name, strlen(place.name));
     buf_init(&buf, cli->arena, SNAPSHOT_MANIFEST_MAX);
     do {
         request.offset = buf.size;
-        snapshot_serve(cli->env, cli->arena, place.dir, &request, &chunk);
+        TRY(get_piece(cli, from, cli->arena, &request, diag, &chunk));
         if (chunk.code != STATUS_OK || chunk.data.size == 0)
             return FAIL(diag, IO, "could not read the manifest of %s/%s", place.dir, place.name);
         buf_str(&buf, chunk.data);
@@ -180,20 +226,19 @@ static status check_saved(struct cli *cli, struct place place, const struct snap
     return FAIL(diag, ALREADY_EXISTS, "save to another folder with --out");
 }
 
-/* Copies as between two nodes, with the same checks. */
-static status copy_snapshot(struct cli *cli, struct place from, const char *out, struct diag *diag)
+/* Copies as between two nodes, with the same checks. Of `wanted`, cluster and digest are used. */
+static status copy_snapshot(struct cli *cli, const struct source *from,
+                            const struct snapshot *wanted, const char *out, struct diag *diag)
 {
-    struct snapshot snapshot;
     struct snapshot_receive *receive = NULL;
     struct str manifest;
-    TRY(open_place(cli, from, diag, &snapshot));
     TRY(read_manifest(cli, from, diag, &manifest));
-    status result = snapshot_receive_begin(cli->env, out, from.name, snapshot.cluster_id, manifest,
-                                           diag, &receive);
+    status result = snapshot_receive_begin(cli->env, out, from->place.name, wanted->cluster_id,
+                                           manifest, diag, &receive);
     if (result.code == STATUS_ALREADY_EXISTS)
-        return check_saved(cli, (struct place){out, from.name}, &snapshot, diag);
+        return check_saved(cli, (struct place){out, from->place.name}, wanted, diag);
     TRY(result);
-    result = pull(cli, from.dir, receive, diag);
+    result = pull(cli, from, receive, diag);
     if (is_ok(result))
         return snapshot_receive_finish(receive, diag);
     snapshot_receive_abort(receive, true);
@@ -233,7 +278,8 @@ static status newest(struct inspect *inspect, const char *out, struct diag *diag
     struct str name = arena_copy(cli->arena, str_from(snapshot.name));
     if (name.data == NULL)
         return FAIL(diag, NOMEM, "no memory");
-    TRY(copy_snapshot(cli, (struct place){inspect->snapshots, name.data}, out, diag));
+    const struct source from = {.place = {inspect->snapshots, name.data}};
+    TRY(copy_snapshot(cli, &from, &snapshot, out, diag));
     *out_place = (struct place){out, name.data};
     return OK;
 }
@@ -285,38 +331,75 @@ static int save_stopped(struct cli *cli, const char *out, struct place *out_plac
 
 /* --- of a running node --- */
 
-static int ask_for_snapshot(struct cli *cli, const char **out_path)
+/* False: the node is of a version that sends no snapshots. */
+static bool read_description(const struct json *answer, struct snapshot *out)
 {
-    struct client client;
-    struct reply reply;
-    struct str path = STR("");
-    int exit_code = client_open_admin(cli, &client);
-    if (exit_code != CLI_OK)
-        return exit_code;
-    exit_code = client_need(&client, "POST", STR("/snapshot"), STR("{}"), &reply);
-    if (exit_code == CLI_OK && !json_as_str(json_get(reply.json, "path"), &path))
-        exit_code = print_problem(cli, CLI_FAILURE, "this is not tarn's admin port",
-                                  "its answer names no snapshot", "check --admin-uri");
-    *out_path = arena_copy(cli->arena, path).data;
-    client_close(&client);
-    return exit_code;
+    struct uuid cluster;
+    struct str digest = reply_text(answer, "digest");
+    if (!uuid_parse(reply_text(answer, "cluster-id"), &cluster) || digest.size != 32)
+        return false;
+    memcpy(out->cluster_id, cluster.bytes, sizeof(out->cluster_id));
+    return hex_id_read(str_slice(digest, 0, 16), &out->meta.digest.high) &&
+           hex_id_read(str_from_pos(digest, 16), &out->meta.digest.low);
+}
+
+/* A folder of the same path on this machine may be another cluster's. */
+static status copy_taken(struct client *client, const struct json *answer, struct place place,
+                         const char *out, struct diag *diag)
+{
+    struct cli *cli = client->cli;
+    struct snapshot described = {0};
+    struct snapshot here;
+    if (place.dir == NULL || place.name == NULL)
+        return FAIL(diag, NOMEM, "no memory");
+    bool is_sent = read_description(answer, &described);
+    status opened = open_place(cli, place, diag, &here);
+    if (is_ok(opened) &&
+        (!is_sent || memcmp(here.cluster_id, described.cluster_id, sizeof(here.cluster_id)) == 0))
+        return copy_snapshot(cli, &(struct source){place, NULL}, &here, out, diag);
+    if (!is_sent) {
+        (void)FAIL(diag, NOT_FOUND,
+                   "upgrade the node, or run this on its machine: the snapshot is in %s",
+                   place.dir);
+        return opened;
+    }
+    diag_reset(diag);
+    status result = copy_snapshot(cli, &(struct source){place, client}, &described, out, diag);
+    if (result.code == STATUS_DENIED)
+        (void)FAIL(diag, DENIED,
+                   "use the token of an administrator, or run this on the node's machine");
+    return result;
+}
+
+static int copy_answered(struct client *client, const struct json *answer, const char *out,
+                         struct place *out_place)
+{
+    struct cli *cli = client->cli;
+    struct diag diag = {.count = 0};
+    struct str path = reply_text(answer, "path");
+    if (path.size == 0)
+        return print_problem(cli, CLI_FAILURE, "this is not tarn's admin port",
+                             "its answer names no snapshot", "check --admin-uri");
+    struct place from = place_of(cli, arena_copy(cli->arena, path).data);
+    status result = snapshot_start(cli->env, out, &diag);
+    if (is_ok(result))
+        result = copy_taken(client, answer, from, out, &diag);
+    *out_place = (struct place){out, from.name};
+    return is_ok(result) ? CLI_OK : print_status(cli, result, &diag, NULL);
 }
 
 static int save_running(struct cli *cli, const char *out, struct place *out_place)
 {
-    struct diag diag = {.count = 0};
-    const char *path = NULL;
-    int exit_code = ask_for_snapshot(cli, &path);
+    struct client client;
+    struct reply reply;
+    int exit_code = client_open_admin(cli, &client);
     if (exit_code != CLI_OK)
         return exit_code;
-    struct place from = place_of(cli, path);
-    status result = snapshot_start(cli->env, out, &diag);
-    if (is_ok(result))
-        result = copy_snapshot(cli, from, out, &diag);
-    if (result.code == STATUS_NOT_FOUND)
-        (void)FAIL(&diag, NOT_FOUND, "run this on the node's machine: the snapshot is in %s", path);
-    *out_place = (struct place){out, from.name};
-    return is_ok(result) ? CLI_OK : print_status(cli, result, &diag, NULL);
+    exit_code = client_need(&client, "POST", STR("/snapshot"), STR("{}"), &reply);
+    if (exit_code == CLI_OK)
+        exit_code = copy_answered(&client, reply.json, out, out_place);
+    client_close(&client);
+    return exit_code;
 }
 
 static int save(struct cli *cli, struct place *out_place)
@@ -346,12 +429,45 @@ int cli_snapshot_save(struct cli *cli)
     return print_snapshot(cli, place.dir, &snapshot, "not read");
 }
 
+/* Keeps the new backup and the `keep` - 1 before it. What cannot be read, what is later and what is
+ * another cluster's stays too, and does not count. */
+static status remove_older(struct cli *cli, struct place place, uint64_t keep, struct diag *diag)
+{
+    struct snapshot saved;
+    struct snapshot_ref *refs;
+    size_t count;
+    uint64_t kept = 1;
+    TRY(open_place(cli, place, diag, &saved));
+    TRY(snapshot_list(cli->env, cli->arena, place.dir, diag, &refs, &count));
+    for (size_t i = 0; i < count; i++) {
+        struct snapshot older;
+        if (refs[i].index >= saved.meta.applied_index ||
+            !is_ok(snapshot_open(cli->env, cli->arena, place.dir, refs[i].name, NULL, &older)) ||
+            memcmp(older.cluster_id, saved.cluster_id, sizeof(older.cluster_id)) != 0)
+            continue;
+        if (kept++ >= keep)
+            TRY(snapshot_remove(cli->env, place.dir, refs[i].name, diag));
+    }
+    return OK;
+}
+
 int cli_backup(struct cli *cli)
 {
     struct place place;
+    struct diag diag = {.count = 0};
+    uint64_t keep = UINT64_MAX;
+    status result = args_u64(cli->args, "keep", &diag, &keep);
+    if (is_ok(result) && keep == 0)
+        result = FAIL(&diag, USAGE, "--keep must be at least 1");
+    if (!is_ok(result))
+        return print_status(cli, result, &diag, NULL);
     int exit_code = save(cli, &place);
     if (exit_code == CLI_OK)
         exit_code = verify(cli, place);
+    if (exit_code == CLI_OK && args_has(cli->args, "keep"))
+        result = remove_older(cli, place, keep, &diag);
+    if (!is_ok(result))
+        return print_status(cli, result, &diag, NULL);
     if (exit_code == CLI_OK && cli->format == CLI_TABLE)
         fputs(
             "note: the key to the credentials of warehouses is not in it: copy secrets.key of the "
