@@ -1,0 +1,2 @@
+image: {repository: tarn}
+warehouses: {lake: "s3://bucket/lake"}
