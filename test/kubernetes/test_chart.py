@@ -1,0 +1,106 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the chart renders, without a cluster: Helm and the program itself are the judges."""
+
+import base64
+import json
+import pathlib
+import subprocess
+
+import programs
+import yaml
+from harness import ROOT, Group, expect
+from programs import CHART
+from stand_in.api import Object
+from stand_in.kubelet import expand
+
+SMALLEST = str(CHART / "ci/smallest.yaml")
+
+
+def render(group: Group, values: str, chart: str = str(CHART)) -> list[Object]:
+    """The objects of a release."""
+    done = programs.run(pathlib.Path(group.folder), "helm", "template", "tarn", chart, "-f", values)
+    expect(done.returncode == 0, done.stderr)
+    return [each for each in yaml.load_all(done.stdout, yaml.CSafeLoader) if each]
+
+
+def pod_of(each: Object) -> Object | None:
+    """The pod of a StatefulSet, Deployment, Job or CronJob."""
+    spec = each.get("spec", {})
+    pod: Object | None = spec.get("jobTemplate", {"spec": spec})["spec"].get("template")
+    return pod and pod["spec"]
+
+
+def check_command(group: Group, container: Object) -> None:
+    """`tarn config show` reads a node's flags, values and variables. The help of each other command
+    lists its flags."""
+    variables = {each["name"]: each.get("value", "") for each in container.get("env", [])}
+    variables |= {"POD_NAME": "tarn-0", "POD_IP": "127.0.0.1"}
+    words = [expand(each, variables) for each in container["args"]]
+    if words[0] == "serve":
+        done = subprocess.run([group.binary, "config", "show", *words[1:]], env=variables,
+                              capture_output=True, text=True, check=False)
+        expect(done.returncode == 0 and not done.stderr, f"{words}: {done.stderr}")
+        return
+    known = group.tarn(*(each for each in words if each.isalpha()), "--help")
+    for name in [each.split("=")[0] for each in words if each.startswith("--")] + [
+            each for each in variables if each.startswith("TARN_")]:
+        expect(name in known, f"tarn {words[0]} does not know {name}")
+
+
+def test_the_program_knows_each_flag(group: Group) -> None:
+    """For each file of ci/, which also passes helm lint."""
+    commands = set()
+    for values in CHART.glob("ci/*.yaml"):
+        done = programs.run(pathlib.Path(group.folder), "helm", "lint", "--strict", str(CHART),
+                            "-f", str(values))
+        expect(done.returncode == 0, done.stdout + done.stderr)
+        for pod in filter(None, map(pod_of, render(group, str(values)))):
+            (container,) = pod["containers"]
+            check_command(group, container)
+            commands.add(container["args"][0])
+            expect(container["securityContext"]["readOnlyRootFilesystem"], container)
+    expect(commands == {"serve", "worker", "backup", "snapshot"}, commands)
+
+
+def test_the_package_has_alerts_and_dashboards(group: Group) -> None:
+    """The chart only links to them."""
+    folder, source = pathlib.Path(group.folder), pathlib.Path(ROOT, "deploy/monitoring")
+    programs.run(folder, "helm", "package", str(CHART), "--destination", group.folder)
+    objects = render(group, str(CHART / "ci/everything.yaml"), str(next(folder.glob("*.tgz"))))
+    expect([each["spec"] for each in objects if each["kind"] == "PrometheusRule"]
+           == [yaml.safe_load((source / "alerts.yaml").read_text())], "other alerts")
+    dashboards = [text for each in objects if each["kind"] == "ConfigMap"
+                  for text in each["data"].values()]
+    expect(dashboards and dashboards == [each.read_text() for each in
+                                         sorted(source.glob("dashboards/*.json"))], "dashboards")
+
+
+def test_refusals(group: Group) -> None:
+    """Each message names the value."""
+    for setting, message in (
+            ("image.repository=", "image.repository is not set"),
+            ("warehouses=null", "warehouses is empty"),
+            ("warehouses.lake=/var/lib/tarn/lake", "a folder that the pods do not share"),
+            ("replicas=2", "/replicas"),
+            ("persistance.size=1Gi", "persistance"),
+            ("workers.pools.tables.replica=2", "replica"),
+            ("settings.insecure=true", "insecure"),
+            ("otel.TARN_AUTH=x", "TARN_AUTH"),
+            ("restore.snapshot=newest", "/restore/snapshot"),
+            ("tls.source=existing,tls.apiSecret=a,tls.peerSecret=a", "two different Secrets"),
+            ("tls.apiSecret=a", "tls.source=existing"),
+            ("workers.enabled=true", "workers.tokenSecret"),
+            ("backup.enabled=true", "backup.tokenSecret"),
+            ("monitoring.serviceMonitor=true", "networkPolicy.adminFrom")):
+        done = programs.run(pathlib.Path(group.folder), "helm", "template", str(CHART),
+                            "-f", SMALLEST, "--set", setting)
+        expect(done.returncode != 0 and message in done.stderr, f"{setting}: {done.stderr}")
+
+
+def test_clients_and_nodes_have_different_authorities(group: Group) -> None:
+    """Otherwise the certificate for clients would make a member."""
+    objects = render(group, SMALLEST)
+    authorities = {base64.b64decode(each["data"]["ca.key"]) for each in objects
+                   if each.get("type") == "kubernetes.io/tls"}
+    expect(len(authorities) == 2, "one authority")
+    expect("ca.key" not in json.dumps(list(filter(None, map(pod_of, objects)))), "a pod has it")
