@@ -85,6 +85,19 @@ static char *put_fixed(char *at, uint64_t value, size_t size)
     return put_raw(at, &little, size);
 }
 
+static bool is_ascii(struct str text)
+{
+    uint64_t all = 0;
+    size_t i = 0;
+    for (uint64_t word; i + sizeof(word) <= text.size; i += sizeof(word)) {
+        memcpy(&word, text.data + i, sizeof(word));
+        all |= word;
+    }
+    for (; i < text.size; i++)
+        all |= (unsigned char)text.data[i];
+    return (all & UINT64_C(0x8080808080808080)) == 0;
+}
+
 /* A receiver refuses the whole batch for one text that is not UTF-8. */
 static char *put_text(char *at, struct str text, size_t max)
 {
@@ -92,7 +105,7 @@ static char *put_text(char *at, struct str text, size_t max)
         return at;
     text = text.size > max ? str_cut(text, max) : text;
     char *end = put_raw(at, text.data, text.size);
-    if (!str_is_utf8(text))
+    if (!is_ascii(text) && !str_is_utf8(text))
         for (; at < end; at++)
             *at = (unsigned char)*at < 0x80 ? *at : '?';
     return end;

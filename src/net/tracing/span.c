@@ -67,7 +67,8 @@ struct span span_begin_root(struct tracer *tracer, const struct trace_context *p
 void span_end(const struct span *span, const struct span_facts *facts)
 {
     struct tracer *tracer = span->scope.tracer;
-    char bytes[OTLP_SPAN_BYTES_MAX];
+    /* The build sets every variable to zero, which would cost more than the encoding. */
+    char bytes[OTLP_SPAN_BYTES_MAX] __attribute__((uninitialized));
     if (tracer == NULL)
         return;
     uint64_t ended_ns = facts->ended_ns != 0 ? facts->ended_ns : tracer__now_ns();
