@@ -95,13 +95,19 @@ static TN_INLINE void emit(struct reading *r, const struct kafka_message *messag
     r->goes_on = r->visitor->visit(r->visitor->context, message);
 }
 
+bool kafka_place_halt(struct kafka_place *place, enum kafka_event event, const char *why,
+                      struct kafka_visitor *visitor)
+{
+    const struct kafka_message last = {
+        .event = event, .tag = place->tag, .offset = place->next, .value = str_from(why)};
+    place->has_halted = true;
+    visitor->count++;
+    return visitor->visit(visitor->context, &last);
+}
+
 static void halt(struct reading *r, enum kafka_event event, const char *why)
 {
-    r->place->has_halted = true;
-    emit(r, &(struct kafka_message){.event = event,
-                                    .tag = r->place->tag,
-                                    .offset = r->place->next,
-                                    .value = str_from(why)});
+    r->goes_on = kafka_place_halt(r->place, event, why, r->visitor);
 }
 
 static TN_INLINE void emit_message(struct reading *r, const struct kafka_message *message)

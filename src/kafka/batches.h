@@ -59,6 +59,9 @@ struct kafka_visitor {
 /* False: the visitor has stopped. A later call goes on with what is left of the part. */
 bool kafka_part_visit(struct kafka_part *part, struct kafka_place *place,
                       struct kafka_visitor *visitor);
+/* Ends the events of a partition with this one. Returns what the visitor does. */
+bool kafka_place_halt(struct kafka_place *place, enum kafka_event event, const char *why,
+                      struct kafka_visitor *visitor);
 /* The offset behind the last whole batch. It is not checked. */
 int64_t kafka_part_ahead(const struct kafka_part *part);
 /* Whether new metadata or some time can mend this error of Kafka. */

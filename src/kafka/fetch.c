@@ -19,6 +19,7 @@ enum {
     BROKER_BYTES_LEAST = 256 << 10,
     VISIT_BYTES = 256 << 10, /* after so many, kafka_read returns to its caller */
     KEEP_BYTES = 1 << 20,
+    UNANSWERED_MAX = 5,
     REFRESH_WAIT_MS = 500,
     REFRESH_PAUSE_MS_MOST = 1000
 };
@@ -161,6 +162,7 @@ static void fetch_from(struct kafka *kafka, struct kafka_broker *broker)
     for (size_t i = 0; i < kafka->broker_count; i++)
         busy += kafka->brokers[i]->fetching.stage != LINK_CLOSED;
     size_t first = broker->fetch_count++ % count;
+    broker->unanswered++;
     struct wire_list list =
         begin_fetch(link, u64_max(kafka->fetch_bytes / u64_max(busy, 1), BROKER_BYTES_LEAST));
     add_wanted(kafka, broker, &list, first, count);
@@ -193,6 +195,8 @@ void kafka__take_answer(struct kafka *kafka, struct kafka_broker *broker, struct
     }
     if (at.failed)
         link_fail(&broker->fetching, "its answer to a fetch cannot be understood");
+    else
+        broker->unanswered = 0;
     const struct kafka_fetched *all = BUF_ITEMS(broker->fetched, struct kafka_fetched);
     size_t count = BUF_COUNT(broker->fetched, struct kafka_fetched);
     for (size_t i = 0; i < count; i++)
@@ -239,6 +243,24 @@ static void find_leaders(struct kafka *kafka)
     kafka->refresh_ms = kafka__now_ms(kafka) + kafka->refresh_pause_ms;
 }
 
+/* A broker that takes connections, but fails each fetch, would stop the reading without a word. */
+static void report_failing(struct kafka *kafka, struct kafka_broker *broker,
+                           struct kafka_visitor *visitor)
+{
+    if (broker->unanswered < UNANSWERED_MAX || broker->fetching.is_waiting)
+        return;
+    broker->unanswered = 0;
+    for (size_t t = 0; t < KAFKA_TOPIC_COUNT(kafka); t++) {
+        for (size_t p = 0; p < KAFKA_TOPICS(kafka)[t]->partition_count; p++) {
+            struct kafka_partition *each = &KAFKA_TOPICS(kafka)[t]->partitions[p];
+            if (is_wanted(each) && each->leader == broker->id) {
+                (void)kafka_place_halt(&each->place, KAFKA_BROKEN, kafka->setup.error, visitor);
+                return;
+            }
+        }
+    }
+}
+
 size_t kafka_read(struct kafka *kafka, uint32_t wait_ms, kafka_visit *visit, void *context)
 {
     struct kafka_visitor visitor = {visit, context, &kafka->unpacker};
@@ -256,6 +278,10 @@ size_t kafka_read(struct kafka *kafka, uint32_t wait_ms, kafka_visit *visit, voi
         for (size_t i = 0; i < kafka->broker_count; i++)
             if (link_take(&kafka->brokers[i]->fetching, &at))
                 kafka__take_answer(kafka, kafka->brokers[i], at);
+        for (size_t i = 0; i < kafka->broker_count && visitor.count == 0; i++)
+            report_failing(kafka, kafka->brokers[i], &visitor);
+        if (visitor.count > 0)
+            break;
     }
     return visitor.count;
 }

@@ -47,7 +47,8 @@ struct kafka_broker {
     enum kafka_turn turn; /* in the present question */
     struct cursor answer; /* TURN_ANSWERED */
     uint32_t fetch_count;
-    struct arena arena; /* of `fetched`; the batches are in the link */
+    uint32_t unanswered; /* fetches since the last good answer */
+    struct arena arena;  /* of `fetched`; the batches are in the link */
     struct buf fetched;
     size_t visited;
 };

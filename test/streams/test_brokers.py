@@ -7,46 +7,15 @@ import json
 import os
 import socket
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from broker import Broker
-from confluent_kafka import ElectionType, Producer, TopicPartition
+from confluent_kafka import Producer
 from confluent_kafka.admin import NewTopic
 from harness import Skip, expect, wait_for
 from node import free_ports
 from world import PATIENCE_S, Lake, ids, lake, numbered
-
-
-def test_a_damaged_batch_stops_it(group: Any) -> None:
-    with lake(group) as here:
-        topic = here.topic()
-        for first in (0, 5, 10):
-            here.broker.produce(topic, numbered(first, first + 5))
-        (path,) = glob.glob(f"{here.broker.folder}/log/{topic}-0/*.log")
-        with open(path, "r+b", buffering=0) as file:
-            at = file.read().index(b'"id": 7') + 6
-            os.pwrite(file.fileno(), b"8", at)
-            here.pipeline("t", topic)
-            here.until_problem("t", "its checksum is wrong")
-            os.pwrite(file.fileno(), b"7", at)
-        here.committed("t", 15)
-        expect(ids(here.rows("t")) == list(range(15)), "each once")
-
-
-def test_three_brokers_of_librdkafka(group: Any) -> None:
-    """Its mock cluster is another implementation of the protocol. One named broker is down."""
-    producer = Producer({"test.mock.num.brokers": 3, "log_level": 0})
-    for message in numbered(0, 40, 4):
-        producer.produce("mocked", **message)
-    expect(producer.flush(PATIENCE_S) == 0, "delivered")
-    one = next(iter(producer.list_topics(timeout=PATIENCE_S).brokers.values()))
-    with lake(group) as here, socket.socket() as down:
-        down.bind(("127.0.0.1", 0))
-        brokers = f"127.0.0.1:{down.getsockname()[1]}, PLAINTEXT://{one.host}:{one.port}"
-        here.pipeline("t", "mocked", brokers=brokers)
-        here.committed("t", 40)
-        expect(ids(here.rows("t")) == list(range(40)), "each once")
 
 
 class Gate:
@@ -54,6 +23,7 @@ class Gate:
 
     def __init__(self, port: int) -> None:
         self.port, self.is_open = port, True
+        self.change: Callable[[bytes], bytes] = lambda data: data
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
         threading.Thread(target=self._accept, daemon=True).start()
@@ -72,9 +42,66 @@ class Gate:
     def _copy(self, source: socket.socket, sink: socket.socket) -> None:
         with contextlib.suppress(OSError):
             while (data := source.recv(1 << 16)) and self.is_open:
-                sink.sendall(data)
+                sink.sendall(self.change(data))
         with contextlib.suppress(OSError):
             sink.shutdown(socket.SHUT_RDWR)
+
+
+def test_a_damaged_batch_stops_it(group: Any) -> None:
+    with lake(group) as here:
+        topic = here.topic()
+        for first in (0, 5, 10):
+            here.broker.produce(topic, numbered(first, first + 5))
+        (path,) = glob.glob(f"{here.broker.folder}/log/{topic}-0/*.log")
+        with open(path, "r+b", buffering=0) as file:
+            at = file.read().index(b'"id": 7') + 6
+            os.pwrite(file.fileno(), b"8", at)
+            here.pipeline("t", topic)
+            here.until_problem("t", "its checksum is wrong")
+            os.pwrite(file.fileno(), b"7", at)
+        here.committed("t", 15)
+        expect(ids(here.rows("t")) == list(range(15)), "each once")
+
+
+def mocked(brokers: int) -> tuple[Producer, int]:
+    """The brokers live as long as the producer. The topic "mocked" has 40 messages."""
+    producer = Producer({"test.mock.num.brokers": brokers, "log_level": 0})
+    for message in numbered(0, 40, 4):
+        producer.produce("mocked", **message)
+    expect(producer.flush(PATIENCE_S) == 0, "delivered")
+    return producer, next(iter(producer.list_topics(timeout=PATIENCE_S).brokers.values())).port
+
+
+def test_three_brokers_of_librdkafka(group: Any) -> None:
+    """Its mock cluster is another implementation of the protocol. One named broker is down."""
+    producer, port = mocked(3)
+    with lake(group) as here, socket.socket() as down:
+        down.bind(("127.0.0.1", 0))
+        here.pipeline("t", "mocked",
+                      brokers=f"127.0.0.1:{down.getsockname()[1]}, PLAINTEXT://127.0.0.1:{port}")
+        here.committed("t", 40)
+        expect(ids(here.rows("t")) == list(range(40)), "each once")
+    producer.close()
+
+
+def test_fetches_that_always_fail_are_told(group: Any) -> None:
+    """The gate stands in the broker's place, and ends each connection that has messages."""
+    producer, port = mocked(1)
+    gate = Gate(port)
+    theirs, ours = (b"127.0.0.1" + number.to_bytes(4, "big")
+                    for number in (port, gate.listener.getsockname()[1]))
+
+    def change(data: bytes) -> bytes:
+        if is_broken and b'{"id"' in data:
+            raise OSError("cut")
+        return data.replace(theirs, ours)
+    is_broken, gate.change = True, change
+    with lake(group) as here:
+        here.pipeline("t", "mocked", brokers=gate.address)
+        here.until_problem("t", "could not read the topic mocked: broker")
+        is_broken = False
+        here.committed("t", 40)
+    producer.close()
 
 
 @contextlib.contextmanager
@@ -124,7 +151,8 @@ def leaders_are_killed(here: Lake, brokers: list[Broker], address: str) -> None:
 def an_election_is_unclean(here: Lake, brokers: list[Broker], gates: list[Gate]) -> None:
     """Offsets 5 to 9 are read but not committed. Then a leader has others there, and more."""
     admin = here.broker.admin()
-    lost = NewTopic("lost", 1, replica_assignment=[[2, 3]])
+    lost = NewTopic("lost", 1, replica_assignment=[[2, 3]],
+                    config={"unclean.leader.election.enable": "true"})
     admin.create_topics([lost])["lost"].result(PATIENCE_S)
     here.broker.produce("lost", numbered(0, 5))
     here.pipeline("t", "lost", brokers=gates[0].address, freshness_ms=3600000)
@@ -135,8 +163,6 @@ def an_election_is_unclean(here: Lake, brokers: list[Broker], gates: list[Gate])
     gates[2].is_open = False
     brokers[1].kill()
     brokers[2].start()
-    until_partition(here.broker, "lost", "it has no leader", leader=-1)
-    admin.elect_leaders(ElectionType.UNCLEAN, [TopicPartition("lost", 0)]).result(PATIENCE_S)
     until_partition(here.broker, "lost", "the replica that lags leads", leader=3)
     here.broker.produce("lost", numbered(100, 120))
     gates[2].is_open = True
