@@ -28,7 +28,7 @@ class Dns:
     def look_up(self, name: str) -> list[str]:
         """A pod has its name only while its endpoint is ready."""
         for service in list(self.services.values()):
-            about, address = service["metadata"], service["spec"]["clusterIP"]
+            about, address = service["metadata"], service["spec"].get("clusterIP", "None")
             own = f"{about['name']}.{about['namespace']}.{DOMAIN}"
             if address != "None" and name == own:
                 return [address]
