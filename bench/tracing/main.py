@@ -49,7 +49,7 @@ class Subject:
         for flag in ("--node-name", "--peer-listen", "--warehouse"):
             node.drop(flag)
         self.profile = f"{node.data}.callgrind" if counts_instructions else None
-        tool = [f"LD_PRELOAD={group.folder}/small_map.so", "valgrind", "--tool=callgrind",
+        tool = [f"LD_PRELOAD={group.folder}/preload.so", "valgrind", "--tool=callgrind",
                 f"--callgrind-out-file={self.profile}"]
         node.command = (traced.prefix(collector, {"BSP_SCHEDULE_DELAY": "1000"})
                         + (tool if counts_instructions else []) + node.command)
@@ -152,7 +152,7 @@ def run(binary: str, counts_instructions: bool, rounds: int, requests: int) -> N
         group = harness.Group(binary, folder)
         if counts_instructions:
             subprocess.run(["cc", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o",
-                            f"{folder}/small_map.so", f"{ROOT}/bench/tracing/small_map.c",
+                            f"{folder}/preload.so", f"{ROOT}/bench/tracing/for_callgrind.c",
                             "-ldl"], check=True)
         try:
             subjects = [Subject(group, each, counts_instructions)
@@ -164,6 +164,7 @@ def run(binary: str, counts_instructions: bool, rounds: int, requests: int) -> N
                 for at, label in ((1, "traced"), (2, "off")):
                     tell(case, f"{name}_{label}_over_off",
                          statistics.median(each[at] / each[0] for each in seen), "ratio")
+            assert not any(each.node.events("publish.failed") for each in subjects)
             assert collector.spans and traced.items(subjects[1].node, "dropped") == 0
         finally:
             group.close()
