@@ -10,13 +10,20 @@ from typing import Any
 from harness import PATIENCE_S, ROOT, expect, wait_for
 from selenium import webdriver
 from selenium.webdriver import ActionChains, Keys
-from selenium.webdriver.remote.webelement import WebElement
 
 AXE = pathlib.Path(ROOT, "build/console/node_modules/axe-core/axe.min.js")
 FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-sync",
          "--disable-background-networking", "--disable-component-update", "--no-proxy-server",
          "--disable-dev-shm-usage", "--hide-scrollbars", "--password-store=basic",
          "--host-resolver-rules=MAP localhost 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"]
+# These save processor time: one process shows all pages, and nothing else is started.
+FLAGS += ["--disable-extensions", "--disable-site-isolation-trials", "--disable-smooth-scrolling",
+          "--disable-features=BackForwardCache,RenderDocument,ProactivelySwapBrowsingInstance,"
+          "SpareRendererForSitePerProcess,WebUIOmniboxPopup,WebUIOmniboxAimPopup,OptimizationHints,"
+          "Translate,MediaRouter,PaintHolding"]
+FOCUS = """const e = document.activeElement;
+return [e.ariaLabel || e.labels?.[0]?.textContent || e.textContent.slice(0, 100),
+        getComputedStyle(e).outlineStyle];"""
 RUN_AXE = """const [options, done] = arguments;
 axe.run(options).then(r => done([r.passes.length, r.violations.map(
     v => v.id + ': ' + v.nodes.map(n => n.html.slice(0, 120) + n.failureSummary).join(' | '))]));"""
@@ -77,15 +84,14 @@ class Browser:
     def type(self, *keys: str) -> None:
         ActionChains(self.driver).send_keys(*keys).perform()
 
-    def tab_to(self, name: str) -> WebElement:
+    def tab_to(self, name: str) -> None:
         """Presses Tab until the element of that name has the focus, which must be visible."""
         for _ in range(60):
             self.type(Keys.TAB)
-            element = self.driver.switch_to.active_element
-            if element.accessible_name == name:
-                expect(element.value_of_css_property("outline-style") != "none",
-                       f"the focus on {name} is not visible")
-                return element
+            found, outline = self.run(FOCUS)
+            if found == name:
+                expect(outline != "none", f"the focus on {name} is not visible")
+                return
         raise AssertionError(f"Tab does not reach {name!r} on {self.driver.current_url}")
 
     def enter(self, part: str) -> None:

@@ -80,6 +80,10 @@ def test_the_session(group: Group) -> None:
     expect("default-src 'none'" in policy and "frame-ancestors 'none'" in policy
            and "unsafe" not in policy, policy)
 
+    proxied = Visitor(admin.node.admin).send("GET", cluster, None,
+                                             {"authorization": f"Bearer {user.token}"})
+    expect(proxied.status == 200, "a header needs no session")
+
     # The cookie opens nothing else, neither as a cookie nor as a token.
     visitor.get("/v1/cluster", 401)
     at_api = Visitor(admin.node.api)

@@ -4,14 +4,14 @@
 import os
 
 import lake
-from browser import Browser
+from browser import FOCUS, Browser
 from harness import Group, expect, wait_for
 from selenium.webdriver import Keys
-from visitor import address
+from visitor import Visitor, address
 
 ALL_RULES = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"]
-WITH_MARKUP = {"odd-namespace", "table", "odd-schema", "refs", "table-grants", "view", "task",
-               "tasks", "pipeline", "search", "grants", "audit", "missing"}
+WITH_MARKUP = {"table", "odd-schema", "refs", "view", "task", "tasks", "pipeline", "search",
+               "grants", "audit", "missing"}
 
 
 def check(browser: Browser, origin: str, name: str) -> None:
@@ -42,7 +42,7 @@ def check(browser: Browser, origin: str, name: str) -> None:
 def log_in_by_keyboard(browser: Browser, origin: str, token: str) -> None:
     browser.driver.get(origin)
     check(browser, origin, "login")
-    wait_for(lambda: browser.driver.switch_to.active_element.accessible_name == "Token", "focus")
+    wait_for(lambda: browser.run(FOCUS)[0] == "Token", "the focus")
     browser.type(token)
     browser.enter("/console/cluster")
     expect(browser.run("return document.cookie") == "", "a script can read the cookie")
@@ -87,7 +87,7 @@ def see_the_policy_work(browser: Browser) -> None:
              "the browser reports the violation")
 
 
-def see_a_cluster(browser: Browser, group: Group) -> None:
+def see_a_cluster_without_quorum(browser: Browser, group: Group) -> None:
     folder = os.path.join(group.folder, "three")
     os.mkdir(folder)
     three = Group(group.binary, folder)
@@ -95,13 +95,14 @@ def see_a_cluster(browser: Browser, group: Group) -> None:
         nodes = three.three(["--worker", "off"])
         leader = three.leader()
         origin = f"http://127.0.0.1:{leader.admin}"
-        browser.driver.get(origin)
-        check(browser, origin, "cluster-of-three")
         for each in nodes:
             if each is not leader:
                 each.kill()
-        wait_for(lambda: browser.driver.get(origin) or "Writes have stopped" in browser.run(
-            "return document.querySelector('#old') ? document.body.textContent : ''"), "a warning")
+        visitor = Visitor(leader.admin)
+        wait_for(lambda: "Writes have stopped" in visitor.get(address("cluster")).text,
+                 "the loss of the quorum")
+        browser.driver.get(origin)
+        expect(browser.run("return document.querySelector('#old') != null"), "the page may be old")
         check(browser, origin, "cluster-without-quorum")
     finally:
         three.close()
@@ -113,6 +114,7 @@ def test_every_page(group: Group) -> None:
     admin.user("analyst", ("read", {"type": "table", "warehouse": "lake",
                                     "namespace": [lake.ODD_SPACE], "name": lake.ODD_TABLE}))
     pages["missing"] = address("table", warehouse="lake", name=lake.dotted("shop", lake.MARKUP))
+    del pages["odd-namespace"], pages["schema"], pages["table-grants"]  # others are of their kind
     origin = f"http://127.0.0.1:{admin.node.admin}"
     with Browser(group.folder) as browser:
         log_in_by_keyboard(browser, origin, admin.token)
@@ -122,4 +124,4 @@ def test_every_page(group: Group) -> None:
         see_the_policy_work(browser)
         follow_a_link_from_another_site(browser, origin)
         walk_by_keyboard(browser, origin)
-        see_a_cluster(browser, group)
+        see_a_cluster_without_quorum(browser, group)

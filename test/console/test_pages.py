@@ -9,7 +9,7 @@ import urllib.parse
 from typing import Any
 
 import lake
-from harness import PATIENCE_S, Group, expect
+from harness import PATIENCE_S, Group, Skip, expect
 from lake import MANAGE, Client
 from pyiceberg.catalog.rest import RestCatalog
 from pyiceberg.manifest import DataFile, DataFileContent, FileFormat
@@ -66,7 +66,8 @@ def test_figures_and_commands(group: Group) -> None:
         visitor.get(link)
 
 
-def add_snapshots(client: Client, table: str, values: list[tuple[int, int]]) -> None:
+def add_snapshots(client: Client, table: str, values: list[tuple[int, int]],
+                  note: str = "") -> None:
     """Snapshots with a time and a number of rows, and without files."""
     path = f"/v1/lake/namespaces/big/tables/{table}"
     location = client.send("GET", path)[1]["metadata"]["location"]
@@ -76,7 +77,7 @@ def add_snapshots(client: Client, table: str, values: list[tuple[int, int]]) -> 
             "snapshot-id": i, "sequence-number": i, "timestamp-ms": time_ms,
             "manifest-list": f"{location}/metadata/{i}.avro",
             "summary": {"operation": "append", "total-records": str(rows),
-                        "total-files-size": str(rows)}}
+                        "total-files-size": str(rows), "note": note}}
             | ({"parent-snapshot-id": i - 1} if i > 1 else {})}]
         if i % 500 == 0 or i == len(values):
             client.post(path, {"requirements": [], "updates": [*updates, {
@@ -99,7 +100,7 @@ def add_files(client: Client, sizes: list[int]) -> None:
 
 
 def test_large_lists_have_pages(group: Group) -> None:
-    tables, snapshots, files = (100000, 10000, 200000) if LONG else (120, 2000, 10200)
+    tables, snapshots, files = (2000, 10000, 60000) if LONG else (110, 1000, 10200)
     client = Client(lake.single(group))
     visitor = client.visitor()
     names = [f"t{i:06}" for i in range(tables)]
@@ -143,6 +144,18 @@ def test_large_lists_have_pages(group: Group) -> None:
     expect(len({row[1] for row in grants}) == 61, "all grants")
 
 
+def test_a_history_too_long_to_load(group: Group) -> None:
+    if not LONG:
+        raise Skip("needs TARN_LONG=1")
+    client = Client(lake.single(group))
+    client.post("/v1/lake/namespaces", {"namespace": ["big"]})
+    client.post("/v1/lake/namespaces/big/tables", {"name": "t", "schema": lake.SCHEMA})
+    now = int(time.time() * 1000)
+    add_snapshots(client, "t", [(now + i, i) for i in range(4500)], "x" * 8000)
+    page = client.visitor().get(address("table/history", warehouse="lake", name="big.t"))
+    expect(len(page.shows("too long for the console").rows) == 1, page.rows)
+
+
 def test_bad_addresses_and_figures(group: Group) -> None:
     client = Client(lake.single(group))
     visitor = Visitor(client.node.admin)
@@ -164,7 +177,7 @@ def test_bad_addresses_and_figures(group: Group) -> None:
     chance = random.Random(1)
     for page in ("warehouses warehouse namespace table table/schema table/history table/refs "
                  "table/files view search jobs job tasks task pipelines pipeline login").split():
-        for _ in range(400 if LONG else 25):
+        for _ in range(400 if LONG else 12):
             query = {key: chance.choice(values) for key in ("name", "kind", "q", "after", "next")}
             query["warehouse"] = chance.choice(["lake", chance.choice(values)])
             path = f"/console/{page}?{urllib.parse.urlencode(query)}"

@@ -69,7 +69,7 @@ class Visitor:
                 "127.0.0.1", self.port, timeout=PATIENCE_S,
                 context=ssl.create_default_context(cafile=self.authority))
         try:
-            connection.request(method, path, form and urllib.parse.urlencode(form),
+            connection.request(method, path, urllib.parse.urlencode(form) if form else None,
                                ({"cookie": f"other=1; {self.cookie}"} if self.cookie else {})
                                | (headers or {}))
             page = Page(connection.getresponse())
