@@ -587,7 +587,7 @@ static status open_admin(struct server *server, struct diag *diag)
     metrics_on_write(server->metrics, admin_refresh, &server->api);
     name_node(server);
     TRY(debug_open(&server->admin, server->config, diag, &server->admin.debug));
-    return console_open(&server->admin, diag, &server->admin.console);
+    return console_open(&server->admin, api_handle, diag, &server->admin.console);
 }
 
 static status open_forwarding(struct server *server, struct diag *diag)

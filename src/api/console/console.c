@@ -27,6 +27,7 @@ static const uint64_t questions_for_ns = UINT64_C(3000000000);
 
 struct console {
     const struct admin *admin;
+    http_handler api;
     struct authenticator authenticator; /* of the questions to the API */
     struct http_local *local;
     struct pool *pool;
@@ -321,7 +322,7 @@ static void on_question(void *context, struct http_exchange *exchange)
 {
     const struct console *console = context;
     if (exchange->method != HTTP_METHOD_GET || !cluster_handle(console->admin, exchange))
-        api_handle(console->admin->api, exchange);
+        console->api(console->admin->api, exchange);
 }
 
 static status open_parts(struct console *console, struct diag *diag)
@@ -349,12 +350,14 @@ static status open_parts(struct console *console, struct diag *diag)
                            &console->local);
 }
 
-status console_open(const struct admin *admin, struct diag *diag, struct console **out)
+status console_open(const struct admin *admin, http_handler api, struct diag *diag,
+                    struct console **out)
 {
     struct console *console = mem_zalloc(sizeof(*console));
     if (console == NULL)
         return FAIL(diag, NOMEM, "could not allocate the console");
     console->admin = admin;
+    console->api = api;
     arena_init(&console->texts, allocator_heap(), PAGE_BYTES_MAX);
     status result = open_parts(console, diag);
     if (!is_ok(result)) {

@@ -5,8 +5,9 @@
  */
 #include "api/admin/admin.h"
 
-/* `admin` is kept. */
-status console_open(const struct admin *admin, struct diag *diag, struct console **out);
+/* `admin` is kept. `api` answers the questions of pages; its context is admin->api. */
+status console_open(const struct admin *admin, http_handler api, struct diag *diag,
+                    struct console **out);
 void console_close(struct console *console); /* may be NULL */
 /* False: the request is not for the console. */
 bool console_handle(struct console *console, struct http_exchange *exchange);
