@@ -79,7 +79,7 @@ workers:
       requests: {cpu: "1", memory: 3Gi}
       limits: {memory: 3Gi}
     terminationGracePeriodSeconds: 300
-    image: ""  # a whole reference: an image with tarn and your programs, or librdkafka
+    image: ""  # a whole reference: an image with tarn and your programs
     extraArgs: []
     nodeSelector: {}
     tolerations: []
