@@ -40,8 +40,8 @@ struct api {
     struct str warehouse_root;    /* file:// warehouses that are made over HTTP must be below it */
     struct log *log;
     struct metrics *metrics;
-    const atomic_bool *started; /* the configured warehouses exist, as far as this node knows */
-    bool verify_metadata_files; /* a load is answered 404 if its metadata file does not exist */
+    const atomic_bool *started;   /* the configured warehouses exist, as far as this node knows */
+    bool verify_metadata_files;   /* a load is answered 404 if its metadata file does not exist */
     struct debug *debug;          /* this and the next are set by debug_open */
     pthread_mutex_t metrics_lock; /* see admin_write_metrics */
     struct checking checking;
