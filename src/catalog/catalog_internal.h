@@ -128,6 +128,8 @@ status table__lock_check_name(struct catalog_context *context, const struct cata
                               uint64_t id);
 /* hold.c: HELD while files are being deleted that the table might name. */
 status hold__check(struct catalog_context *context, uint32_t warehouse, uint64_t table);
+/* The object whose hold has not been released, in force or not; 0: none. */
+status hold__owner(struct catalog_context *context, uint32_t warehouse, uint64_t *out_id);
 /* Makes a drop job of the table's rows. The caller deletes the name row. HELD, unless the table's
  * files are deleted, too. */
 status table__drop(struct catalog_context *context, const struct catalog__place *place, uint64_t id,

@@ -129,19 +129,28 @@ static status take_job(struct catalog_context *context, struct str key, struct s
     return OK;
 }
 
+/* A job that has left a hold comes first. Others would wait for it, and so would commits. */
 static status list_warehouse(struct catalog_context *context, uint32_t warehouse, bool all,
                              struct catalog_drop_job *jobs, size_t max, size_t *count)
 {
+    uint64_t holder = 0;
     struct key prefix = key_in(warehouse, KEY_PURGE);
     struct kv_cursor *cursor = NULL;
     struct str key;
     struct str value;
     bool found = true;
     status result = OK;
+    if (!all && *count < max)
+        TRY(hold__owner(context, warehouse, &holder));
+    struct key first = drop_key(warehouse, holder);
+    if (holder != 0)
+        TRY(kv_get(context->view, key_str(&first), context->diag, &value, &found));
+    if (holder != 0 && found)
+        TRY(take_job(context, key_str(&first), value, all, jobs, count));
     TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
-    while (is_ok(result) && found && *count < max) {
+    for (found = true; is_ok(result) && found && *count < max;) {
         result = kv_next(cursor, context->diag, &key, &value, &found);
-        if (is_ok(result) && found)
+        if (is_ok(result) && found && !str_eq(key, key_str(&first)))
             result = take_job(context, key, value, all, jobs, count);
     }
     kv_close(cursor);
@@ -235,6 +244,7 @@ status catalog_drop_step(struct catalog_context *context, const struct catalog_d
         TRY(claims__release(&own, job->warehouse, owner));
         TRY(claims__forget(&own, job->warehouse, owner));
         TRY(kv_delete(own.batch, key_str(&key), own.diag));
+        TRY(catalog_release_hold(&own, job)); /* left if the purge died after its last deletion */
     }
     *out_done = empty;
     return OK;

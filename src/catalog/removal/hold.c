@@ -14,7 +14,7 @@
  *     Requests that take a table out of the catalog without deleting its files wait, too, since the
  *     purge would not look at such a table any more.
  * L2  If a purge dies while it holds tables, the hold ends when the purge is continued, or after
- *     hold_ms.
+ *     hold_ms. It is continued before all others (drop.c).
  */
 #include "catalog/catalog_internal.h"
 #include "catalog/rows.h"
@@ -64,8 +64,7 @@ static const struct fields row_fields = {row_items, COUNTOF(row_items), "the row
                                          .row_status = STATUS_CORRUPT};
 
 /* All members are 0 when there is no row. */
-static status read_hold(struct catalog_context *context, uint32_t warehouse, struct hold_row *out,
-                        bool *out_held)
+static status read_hold(struct catalog_context *context, uint32_t warehouse, struct hold_row *out)
 {
     struct key key = key_in(warehouse, KEY_HOLD);
     const struct json *json = NULL;
@@ -73,18 +72,29 @@ static status read_hold(struct catalog_context *context, uint32_t warehouse, str
     TRY(rows__get(context, &key, &json));
     if (json != NULL)
         TRY(rows__read_struct(context, json, &row_fields, out));
-    *out_held = out->until_ms > (uint64_t)catalog_now_ms(context);
+    return OK;
+}
+
+static bool is_in_force(const struct catalog_context *context, const struct hold_row *row)
+{
+    return row->until_ms > (uint64_t)catalog_now_ms(context);
+}
+
+status hold__owner(struct catalog_context *context, uint32_t warehouse, uint64_t *out_id)
+{
+    struct hold_row row;
+    TRY(read_hold(context, warehouse, &row));
+    *out_id = row.by;
     return OK;
 }
 
 status hold__check(struct catalog_context *context, uint32_t warehouse, uint64_t table)
 {
     struct hold_row row;
-    bool is_held = false;
-    TRY(read_hold(context, warehouse, &row, &is_held));
-    if (!is_held)
+    TRY(read_hold(context, warehouse, &row));
+    if (!is_in_force(context, &row))
         return OK;
-    is_held = table > row.newest;
+    bool is_held = table > row.newest;
     for (size_t i = 0; i < row.tables.count && !is_held; i++)
         is_held = row.tables.items[i] == table;
     if (!is_held)
@@ -115,14 +125,13 @@ status catalog_hold(struct catalog_context *context, const struct catalog_drop_j
     struct key key = key_in(by->warehouse, KEY_HOLD);
     struct hold_row before;
     struct hold_row row = {.by = by->object_id};
-    bool is_held = false;
     context->view = kv_batch_reader(context->batch);
     TRY(drop__may_delete(context, by));
-    TRY(read_hold(context, by->warehouse, &before, &is_held));
+    TRY(read_hold(context, by->warehouse, &before));
     TRY(catalog__next_id(context, by->warehouse, &row.newest));
     if (row.newest <= by->object_id) /* the counter of ids is gone with the warehouse's rows */
         return FAIL(context->diag, CANCELLED, "The warehouse of the table was dropped");
-    if (is_held && before.by != by->object_id) /* L2 */
+    if (is_in_force(context, &before) && before.by != by->object_id) /* L2 */
         return FAIL(context->diag, HELD, "files of another table are being deleted");
     TRY(find_tables(context, by, &row.tables));
     row.until_ms = (uint64_t)catalog_now_ms(context) + hold_ms;
@@ -133,8 +142,7 @@ status catalog_release_hold(struct catalog_context *context, const struct catalo
 {
     struct key key = key_in(by->warehouse, KEY_HOLD);
     struct hold_row row;
-    bool is_held = false;
     context->view = kv_batch_reader(context->batch);
-    TRY(read_hold(context, by->warehouse, &row, &is_held));
+    TRY(read_hold(context, by->warehouse, &row));
     return row.by == by->object_id ? kv_delete(context->batch, key_str(&key), context->diag) : OK;
 }

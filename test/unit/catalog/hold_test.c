@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * hold_test.c - a table whose files are to be deleted loses its warehouse first.
+ * hold_test.c - holds whose warehouse is dropped, or whose purge has died.
  */
 #include "catalog/administration.h"
 #include "catalog_fixture.h"
@@ -71,10 +71,48 @@ static void holds_end_with_their_warehouse(void **state)
     fixture_close(&f);
 }
 
+static status list_order(struct catalog_context *context, void *argument)
+{
+    struct catalog_drop_job *jobs;
+    uint64_t *order = argument;
+    size_t count;
+    TRY(catalog_drop_list(context->view, context->arena, 10, context->diag, &jobs, &count));
+    *order = 0;
+    for (size_t i = 0; i < count; i++)
+        *order = *order * 10 + jobs[i].object_id;
+    return OK;
+}
+
+static void the_hold_of_a_dead_purge_ends_first(void **state)
+{
+    struct catalog_drop_job older = {.warehouse = LAKE, .object_id = 2};
+    struct catalog_drop_job newer = {.warehouse = LAKE, .object_id = 3};
+    struct fixture f;
+    uint64_t order;
+    (void)state;
+    fixture_open(&f);
+    EXPECT_BEGINS(&f, FIXTURE_NAMESPACE("a"), "200");
+    EXPECT_BEGINS(&f, "TABLE_CREATE a " FIXTURE_TABLE("t"), "200");
+    EXPECT_BEGINS(&f, "TABLE_CREATE a " FIXTURE_TABLE("u"), "200");
+    assert_string_equal(fixture_change(&f, publish, &older), "200");
+    assert_string_equal(fixture_change(&f, publish, &newer), "200");
+    EXPECT(&f, "TABLE_DROP a/t purge", "204");
+    EXPECT(&f, "TABLE_DROP a/u purge", "204");
+    assert_string_equal(fixture_change(&f, list_order, &order), "200");
+    assert_int_equal(order, 23);
+    assert_string_equal(fixture_change(&f, hold, &newer), "200");
+    assert_string_equal(fixture_change(&f, list_order, &order), "200");
+    assert_int_equal(order, 32);
+    assert_string_equal(fixture_change(&f, delete_table_rows, &newer), "200");
+    assert_string_equal(fixture_change(&f, hold, &older), "200");
+    fixture_close(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(holds_end_with_their_warehouse),
+        cmocka_unit_test(the_hold_of_a_dead_purge_ends_first),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
