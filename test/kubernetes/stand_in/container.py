@@ -15,6 +15,7 @@ from typing import Any
 
 NEW_MOUNTS, NEW_HOST_NAME, NEW_PIDS, NEW_NETWORK = 0x20000, 0x4000000, 0x20000000, 0x40000000
 READ_ONLY, REMOUNT, BIND, RECURSIVE, PRIVATE = 1, 32, 4096, 16384, 1 << 18
+DETACH = 2
 SET_PARENT_DEATH_SIGNAL, SET_NO_NEW_PRIVILEGES = 1, 38
 LIBC = ctypes.CDLL(None, use_errno=True)
 
@@ -56,7 +57,10 @@ def enter_root(plan: dict[str, Any]) -> None:
         bind(source, root + target, is_read_only)
     if plan["is_read_only"]:
         call("mount", None, root, None, BIND | REMOUNT | READ_ONLY, None)
-    os.chroot(root)
+    # The machine's other mounts must go: a copy here would keep their file systems in use.
+    os.chdir(root)
+    call("pivot_root", ".", ".")
+    call("umount2", ".", DETACH)
     os.chdir("/")
 
 
