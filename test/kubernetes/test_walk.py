@@ -160,8 +160,11 @@ def test_more_and_fewer_voters(group: Group) -> None:
                     "a new member")
             release.until_whole()
             expect(len(voters(release)) == 5, "not five voters")
-            for name in (f"{NAME}-4", f"{NAME}-3"):
-                release.tarn(0, "cluster", "remove", name, "--yes")
+            for left in (4, 3):
+                release.kube.run("kubectl", "scale", "statefulset", NAME, f"--replicas={left}")
+                release.kube.run("kubectl", "wait", "--for=delete", f"pod/{NAME}-{left}",
+                                 "--timeout=5m")
+                release.tarn(0, "cluster", "remove", f"{NAME}-{left}", "--yes")
             release.helm("upgrade", replicas=3)
             release.until_whole()
         expect(len(voters(release)) == 3, "not three voters")
