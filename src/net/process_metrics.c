@@ -184,7 +184,7 @@ bool process_cgroup_memory(const char *root, struct process_memory *out)
 }
 
 /* `field`: of /proc/self/statm. That of the data also counts the first thread's stack. */
-static struct process_memory read_rlimit(int resource, size_t field)
+static struct process_memory read_rlimit(unsigned resource, size_t field)
 {
     char text[128];
     struct rlimit limit;

@@ -37,9 +37,9 @@ static TN_INLINE char *read_number(char *start, struct json_item *out)
 static TN_INLINE char *read_word(char *at, struct json_item *out)
 {
     bool is_true = memcmp(at, "true", 4) == 0, is_false = memcmp(at, "false", 5) == 0;
-    out->kind = is_true | is_false ? JSON_BOOL : JSON_NULL;
+    out->kind = is_true || is_false ? JSON_BOOL : JSON_NULL;
     out->i64 = is_true;
-    return is_true | is_false || memcmp(at, "null", 4) == 0 ? at + 4 + is_false : NULL;
+    return is_true || is_false || memcmp(at, "null", 4) == 0 ? at + 4 + is_false : NULL;
 }
 
 /* `item` is kept by the caller, so that it is cleared only once. */
