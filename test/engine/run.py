@@ -375,14 +375,16 @@ def test_threads_wait_in_peace(_, folder):
     path = write(folder / "one-group", [with_id(1, "a", LONG), with_id(2, "t", TEXT)],
                  [range(rows), [f"{row * 2654435761 % 2**40:x}" for row in range(rows)]],
                  row_group_size=rows)
-    spent = []
+    engines = []
     for threads in 1, 2:
         scratch = folder / f"threads-{threads}"
         scratch.mkdir()
-        engine = Engine(scratch, threads=threads)
-        for _ in range(5):  # who has the work is chance
-            engine.rewrite(schema((1, "a", "long"), (2, "t", "string")), [path])
-        spent.append(engine.cpu_seconds())
+        engines.append(Engine(scratch, threads=threads))
+    # Which thread has the work is chance. They take turns, for the machine's speed changes.
+    for engine in engines * 5:
+        engine.rewrite(schema((1, "a", "long"), (2, "t", "string")), [path])
+    spent = [engine.cpu_seconds() for engine in engines]
+    for engine in engines:
         engine.close()
     assert spent[1] < 1.5 * spent[0], spent
 
