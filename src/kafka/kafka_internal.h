@@ -57,7 +57,7 @@ struct kafka_broker {
 struct kafka_telling {
     struct link link;
     struct arena arena;
-    struct kafka_position *positions; /* NULL: all is told */
+    struct kafka_position *positions; /* NULL: no offset waits to be sent */
     size_t count;
     bool is_sent, knows_coordinator;
     uint32_t tries;
