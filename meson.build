@@ -81,6 +81,13 @@ add_project_link_arguments(
                                   '-Wl,--as-needed'),
   language: 'c')
 
+# A sanitizer intercepts the throwing of C++ exceptions and looks the real function up at the start.
+# DuckDB is loaded later, so the C++ library must be there already.
+if sanitized
+  add_project_link_arguments('-Wl,--push-state,--no-as-needed', '-lstdc++', '-Wl,--pop-state',
+    language: 'c')
+endif
+
 fuzz_link_args = []
 if get_option('fuzz')
   if cc.get_id() != 'clang'
