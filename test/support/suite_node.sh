@@ -4,10 +4,9 @@
 # For the suites that run commands against a node of their own; sourced, with the binary in TARN.
 # Makes $folder, which goes at the end together with the node.
 
-folder=$(mktemp -d)
+# shellcheck source=test/support/suite.sh
+. "$(dirname "$0")/../support/suite.sh"
 node=
-passed=0
-failed=0
 unset TARN_URI TARN_ADMIN_URI TARN_DATA TARN_CONFIG TARN_WAREHOUSE TARN_WAREHOUSES
 unset TARN_TOKEN TARN_PROFILE
 export XDG_CONFIG_HOME="$folder/config"
@@ -27,12 +26,11 @@ check() {
     code=0
     "$@" >"$folder/said" 2>&1 </dev/null || code=$?
     if [ "$code" = "$wanted" ] && { [ -z "$text" ] || grep -qF -- "$text" "$folder/said"; }; then
-        passed=$((passed + 1))
+        pass "$what"
         return
     fi
-    failed=$((failed + 1))
-    echo "FAILED: $what: exit code $code, wanted $wanted and '$text'"
-    sed 's/^/    /' "$folder/said" | head -n 20
+    fail "$what" "exit code $code, wanted $wanted and '$text'
+$(head -n 20 "$folder/said")"
 }
 
 # start_node DATA OPTION...: waits until it listens, and says where in TARN_URI.
@@ -57,11 +55,13 @@ stop_node() {
     code=0
     wait "$node" || code=$?
     node=
+    if [ "$code" -gt 128 ] || grep -qE 'Sanitizer|runtime error' "$folder/log"; then
+        { echo "a node ended with status $code:" && tail -n 40 "$folder/log"; } >>"$folder/died"
+    fi
     return $code
 }
 
-# The suite's last line.
-report() {
-    echo "$passed passed, $failed failed"
-    [ "$failed" = 0 ]
+before_report() {
+    [ -z "$node" ] || stop_node || echo "the last node ended with status $code" >>"$folder/died"
+    [ ! -s "$folder/died" ] || fail "no node dies" "$(cat "$folder/died")"
 }
