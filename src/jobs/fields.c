@@ -268,14 +268,21 @@ void jobs_write_worker(struct json_writer *w, const struct jobs_worker *worker)
 
 /* --- requests --- */
 
-static status check_work(struct jobs_work *work, struct diag *diag)
+void work__set_defaults(struct jobs_work *work)
 {
     if (work->queue.size == 0)
         work->queue = STR("default");
     if (work->tenant.size == 0)
         work->tenant = STR("default");
+    if (work->band == 0 && !work->has_band)
+        work->band = JOBS_MAINTENANCE;
     if (work->attempts_max == 0)
         work->attempts_max = JOBS_ATTEMPTS_DEFAULT;
+}
+
+static status check_work(struct jobs_work *work, struct diag *diag)
+{
+    work__set_defaults(work);
     TRY(rows__check_name(work->kind, "a kind of work", diag));
     TRY(rows__check_name(work->queue, "a queue", diag));
     if (work->unique.size > 0)
@@ -286,7 +293,7 @@ static status check_work(struct jobs_work *work, struct diag *diag)
 status jobs_read_work(const struct json *object, struct arena *arena, struct diag *diag,
                       struct jobs_work *out)
 {
-    *out = (struct jobs_work){.band = JOBS_MAINTENANCE};
+    *out = (struct jobs_work){.band = JOBS_MAINTENANCE, .has_band = true};
     TRY(fields_read(object, &fields__work, true, arena, diag, out));
     return check_work(out, diag);
 }
@@ -294,7 +301,8 @@ status jobs_read_work(const struct json *object, struct arena *arena, struct dia
 status jobs_read_definition(const struct json *object, struct arena *arena, struct diag *diag,
                             struct jobs_definition *out)
 {
-    *out = (struct jobs_definition){.work = {.band = JOBS_MAINTENANCE}, .catch_up = JOBS_CATCH_ONE};
+    *out = (struct jobs_definition){.work = {.band = JOBS_MAINTENANCE, .has_band = true},
+                                    .catch_up = JOBS_CATCH_ONE};
     TRY(fields_read(object, &fields__definition, true, arena, diag, out));
     TRY(rows__check_name(out->name, "a job", diag));
     if (out->on.size > 0)

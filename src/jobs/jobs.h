@@ -19,7 +19,7 @@
 #include "base/zone.h"
 #include "kv/kv.h"
 
-/* The queue of pipelines. Its workers have a short lease: a stream stands still until it ends. */
+/* The queue of pipelines. Its workers have a short lease: a stream is stalled until it ends. */
 #define JOBS_STREAMS_QUEUE "streams"
 
 enum {
@@ -88,7 +88,8 @@ struct jobs_labels {
     size_t count;
 };
 
-/* The work to be done: the part that definitions and tasks share. Texts are borrowed. */
+/* The work to be done: the part that definitions and tasks share. Texts are borrowed. Whoever makes
+ * a task, what is left out here gets its default. */
 struct jobs_work {
     struct str kind;   /* the kind of work, which a worker must know */
     struct str queue;  /* the workers of this queue get the task; empty: "default" */
@@ -96,8 +97,9 @@ struct jobs_work {
     struct str input;  /* JSON for the worker */
     /* Of all tasks that have not ended, at most one has this name; empty: none. */
     struct str unique;
-    uint64_t band;
-    uint64_t attempts_max; /* 0: the default */
+    uint64_t band;         /* 0: JOBS_MAINTENANCE, unless has_band */
+    bool has_band;         /* the band was not left out: 0 means JOBS_SYSTEM */
+    uint64_t attempts_max; /* 0: JOBS_ATTEMPTS_DEFAULT */
     struct jobs_amounts need;
     struct jobs_uses uses;
     struct jobs_labels require;
@@ -334,6 +336,10 @@ status jobs_get_definition(struct jobs_context *context, struct str name,
 /* Up to `max` rows after `after` (0 or "": from the first one on), in the arena. */
 status jobs_list_tasks(struct jobs_context *context, struct str definition, uint64_t after,
                        size_t max, struct jobs_task **out, size_t *out_count);
+/* Older versions gave the tasks of automatic maintenance one attempt only. Finds those that were
+ * parked for that reason, among the next `max` tasks after *after. Moves *after on; 0: the end. */
+status jobs_list_parked_early(struct jobs_context *context, uint64_t *after, size_t max,
+                              struct jobs_task **out, size_t *out_count);
 status jobs_list_definitions(struct jobs_context *context, struct str after, size_t max,
                              struct jobs_definition **out, size_t *out_count);
 status jobs_list_workers(struct jobs_context *context, struct str after, size_t max,
@@ -353,7 +359,7 @@ struct json_writer;
 void jobs_write_task(struct json_writer *w, const struct jobs_task *task);
 void jobs_write_definition(struct json_writer *w, const struct jobs_definition *definition);
 void jobs_write_worker(struct json_writer *w, const struct jobs_worker *worker);
-/* Read a JSON object of the same form. An unknown member is refused by name. INVALID. */
+/* Read a JSON object of the same form. An unknown field is refused by name. INVALID. */
 struct json;
 status jobs_read_work(const struct json *object, struct arena *arena, struct diag *diag,
                       struct jobs_work *out);

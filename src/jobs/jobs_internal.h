@@ -16,6 +16,7 @@
  * Q7  If a pool has room while tasks wait for it, there is a ready task that will ask for that
  *     room. If no worker takes that ready task, a worker that finds no other task wakes the waiting
  *     ones.
+ * Q8  Only task__create makes tasks, and it gives them the defaults. So no maker can miss them.
  */
 #include "base/fields.h"
 #include "jobs/jobs.h"
@@ -27,6 +28,8 @@ extern const struct fields fields__work;
 extern const struct fields fields__task;
 extern const struct fields fields__definition;
 extern const struct fields fields__worker;
+/* Gives all that was left out its default. */
+void work__set_defaults(struct jobs_work *work);
 
 /* --- rows.c --- */
 
@@ -110,8 +113,8 @@ status task__move(struct jobs_context *context, struct jobs_task *task, enum job
 status task__block(struct jobs_context *context, struct jobs_task *task, struct str pool);
 /* Makes the task ready, or delayed until not_before_ms. */
 status task__queue(struct jobs_context *context, struct jobs_task *task);
-/* Gives a new task its number and queues it. If a task with the same unique name has not ended,
- * *task becomes that task. */
+/* Gives a new task its defaults and its number, and queues it. If a task with the same unique name
+ * has not ended, *task becomes that task. */
 status task__create(struct jobs_context *context, struct jobs_task *task);
 /* Wakes as many of the tasks that wait for a pool as it has room for. */
 status pool__wake(struct jobs_context *context, struct str name);

@@ -45,6 +45,42 @@ status jobs_list_tasks(struct jobs_context *context, struct str definition, uint
     return OK;
 }
 
+/* Only those tasks have no tenant. */
+static bool is_parked_early(const struct jobs_task *task)
+{
+    enum jobs_failure failure = JOBS_PERMANENT;
+    (void)jobs_failure_named(task->error_class, &failure);
+    return task->state == JOBS_PARKED && task->work.tenant.size == 0 && failure != JOBS_PERMANENT &&
+           task->attempt < task->work.attempts_max;
+}
+
+status jobs_list_parked_early(struct jobs_context *context, uint64_t *after, size_t max,
+                              struct jobs_task **out, size_t *out_count)
+{
+    struct key prefix = key_jobs(KEY_JOBS_TASK);
+    struct key from = prefix;
+    struct str *keys;
+    size_t count;
+    key_u64(&from, *after + 1);
+    TRY(rows__keys(context, &prefix, &from, max, &keys, &count));
+    *out = ARENA_ARRAY(context->arena, struct jobs_task, count + 1);
+    *out_count = 0;
+    if (*out == NULL)
+        return FAIL(context->diag, NOMEM, "could not list tasks: no memory");
+    for (size_t i = 0; i < count; i++) {
+        struct jobs_task *task = &(*out)[*out_count];
+        status read = rows__task(context, key_read_u64(keys[i], prefix.size), task);
+        if (read.code == STATUS_CORRUPT) { /* it must not hide the others */
+            diag_reset(context->diag);
+            continue;
+        }
+        TRY(read);
+        *out_count += is_parked_early(task) ? 1 : 0;
+    }
+    *after = count < max ? 0 : key_read_u64(keys[count - 1], prefix.size);
+    return OK;
+}
+
 /* The names after `after`, in the arena. */
 static status names_after(struct jobs_context *context, enum key_jobs_kind kind, struct str after,
                           size_t max, struct str **out, size_t *out_count)

@@ -275,6 +275,7 @@ status task__create(struct jobs_context *context, struct jobs_task *task)
     TRY(rows__unique(context, task->work.unique, &same));
     if (same != 0)
         return rows__task(context, same, task);
+    work__set_defaults(&task->work); /* Q8 */
     TRY(rows__counters(context, &counters));
     task->id = counters.next_task++;
     task->created_ms = jobs__now(context);

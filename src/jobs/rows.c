@@ -273,8 +273,12 @@ static struct key named_key(enum key_jobs_kind kind, struct str name)
 status rows__task(struct jobs_context *context, uint64_t id, struct jobs_task *out)
 {
     struct key key = task_key(id);
-    *out = (struct jobs_task){.id = id};
+    *out = (struct jobs_task){.id = id, .work.has_band = true};
     status found = get_struct(context, &key, &fields__task, out);
+    /* Older versions stored automatic maintenance without attempts and without a tenant. The tenant
+     * stays empty, since it is in the keys of the task's other rows. */
+    if (out->work.attempts_max == 0)
+        out->work.attempts_max = JOBS_ATTEMPTS_DEFAULT;
     if (found.code != STATUS_CORRUPT && found.code != STATUS_NOT_FOUND)
         return found;
     diag_reset(context->diag);
@@ -291,7 +295,7 @@ status rows__task_put(struct jobs_context *context, const struct jobs_task *task
 
 status rows__definition(struct jobs_context *context, struct str name, struct jobs_definition *out)
 {
-    *out = (struct jobs_definition){.next_ms = 0};
+    *out = (struct jobs_definition){.work.has_band = true};
     return get_named(context, KEY_JOBS_DEFINITION, name, &fields__definition, out);
 }
 

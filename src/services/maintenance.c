@@ -8,6 +8,9 @@
  * C2  The log entry that makes the tasks checks again what is due, and stores the decision. So a
  *     new leader does not decide again, and no task is made twice.
  * C3  If a table needs work that no worker of this version can do, nothing is decided.
+ * C4  Older versions parked a task at its first failure, and the table's marks say that its work is
+ *     done. A new leader removes such tasks and takes their marks back, before its first walk. It
+ *     does not retry them: the table's properties and policies may have changed since.
  */
 #include "services/maintenance.h"
 
@@ -23,6 +26,7 @@
 #include <time.h>
 
 enum { SLOTS = 1024, TABLES_AT_ONCE = 100, ARENA_BYTES = 256 << 20, INPUT_BYTES = 8192 };
+enum { TASKS_AT_ONCE = 256 };
 static const uint64_t round_ns = UINT64_C(1000000000);
 static const uint64_t first_walk_ns = UINT64_C(60000000000);
 static const uint64_t day_ns = UINT64_C(86400) * 1000000000;
@@ -38,6 +42,7 @@ struct maintenance {
     const struct catalog_options *options;
     struct log *log;
     uint64_t walk_at_ns; /* when the next walk over all tables begins; 0: this node does not lead */
+    bool has_reopened;   /* C4, since this node leads */
     size_t walk_warehouse;
     struct str walk_after; /* where the walk continues in it; the text is in walk_text */
     char walk_text[512];
@@ -239,6 +244,63 @@ static void visit_all_noted(struct maintenance *maintenance, struct arena *arena
     }
 }
 
+/* --- those whose tasks were parked too early (C4) --- */
+
+/* The task's unique name has the table's id (submit), which stays when the table is renamed. */
+static status apply_reopen(struct command *command, struct command_context *context)
+{
+    const struct jobs_task *task = command->user;
+    struct str rest = task->work.unique;
+    struct str word;
+    uint64_t warehouse = 0;
+    uint64_t table = 0;
+    bool has_ids = str_split(&rest, ':', &word) && str_split(&rest, ':', &word) &&
+                   str_to_u64(word, &warehouse) && str_to_u64(rest, &table);
+    for (int kind = 0; kind < MAINTENANCE_KINDS && has_ids; kind++)
+        if (str_is(task->work.kind, maintenance_kind_name((enum maintenance_kind)kind)))
+            TRY(catalog_maintenance_reopen(&context->catalog, (uint32_t)warehouse, table,
+                                           (enum maintenance_kind)kind));
+    return jobs_forget(&context->jobs, task->id);
+}
+
+static const struct command_operation maintenance_reopen = {"MAINTENANCE_REOPEN", apply_reopen};
+
+static status reopen_some(struct maintenance *maintenance, uint64_t *after, struct arena *arena,
+                          struct diag *diag)
+{
+    struct kv_snapshot *snapshot;
+    struct jobs_task *tasks = NULL;
+    size_t count = 0;
+    TRY(node_read_own(maintenance->node, diag, &snapshot));
+    struct jobs_context jobs = {.view = &snapshot->reader, .arena = arena, .diag = diag};
+    status listed = jobs_list_parked_early(&jobs, after, TASKS_AT_ONCE, &tasks, &count);
+    kv_snapshot_close(snapshot);
+    TRY(listed);
+    for (size_t i = 0; i < count; i++) {
+        const struct command command = {
+            .operation = &maintenance_reopen, .user = &tasks[i], .options = maintenance->options};
+        TRY(proposal_run(maintenance->node, &command, arena, diag));
+        LOG(maintenance->log, INFO, "maintenance.reopened",
+            "removed a task that was parked at its first failure; its table is checked again",
+            U64("task", tasks[i].id), TEXT("kind", tasks[i].work.kind),
+            TEXT("why", tasks[i].error));
+    }
+    return OK;
+}
+
+/* False: it is tried again in the next round. */
+static bool reopen_all(struct maintenance *maintenance, struct arena *arena)
+{
+    uint64_t after = 0;
+    do {
+        struct diag diag = {.count = 0};
+        arena_rewind(arena, 1 << 20);
+        if (!may_go_on(maintenance) || !is_ok(reopen_some(maintenance, &after, arena, &diag)))
+            return false;
+    } while (after != 0);
+    return true;
+}
+
 /* --- all others, once a day --- */
 
 static status list_some(struct maintenance *maintenance, struct arena *arena, struct diag *diag,
@@ -305,8 +367,11 @@ static void *maintenance_main(void *argument)
     while (background_pause(&maintenance->background, round_ns)) {
         if (!node_is_leader(maintenance->node)) {
             maintenance->walk_at_ns = 0;
+            maintenance->has_reopened = false;
             continue;
         }
+        if (!maintenance->has_reopened)
+            maintenance->has_reopened = reopen_all(maintenance, &arena);
         visit_all_noted(maintenance, &arena);
         walk_on(maintenance, &arena);
         arena_rewind(&arena, 1 << 20);

@@ -35,7 +35,6 @@ static status add_task(struct streams_context *context, struct streams_pipeline 
     TRY(buf_finish(&input, "the input of a task", context->jobs->diag));
     const struct jobs_work work = {.kind = STR(STREAMS_KIND),
                                    .queue = STR(JOBS_STREAMS_QUEUE),
-                                   .tenant = STR("default"),
                                    .input = buf_view(&input),
                                    .band = JOBS_INGEST,
                                    .need.of[JOBS_CPU_MILLI] = TASK_CPU_MILLI};

@@ -488,6 +488,23 @@ status catalog_maintenance_decide(struct catalog_context *context,
     return kv_put(context->batch, key_str(&key), row, context->diag);
 }
 
+status catalog_maintenance_reopen(struct catalog_context *context, uint32_t warehouse,
+                                  uint64_t table, enum maintenance_kind kind)
+{
+    struct maintenance_needs needs = {.warehouse = warehouse, .table = table};
+    struct check check = {.context = context, .out = &needs};
+    const struct json *marks = NULL;
+    TRY(read_row(&check, PART_MAINTENANCE, &marks));
+    if (marks == NULL)
+        return OK;
+    read_marks(&check, marks);
+    if (kind == MAINTENANCE_COMPACT)
+        needs.marks.files = needs.marks.deletes = 0;
+    if (kind == MAINTENANCE_MANIFESTS)
+        needs.marks.manifests = 0;
+    return catalog_maintenance_decide(context, &needs);
+}
+
 status maintenance__copy(struct catalog_context *context, uint32_t warehouse, uint64_t from,
                          uint64_t to)
 {

@@ -59,6 +59,10 @@ status catalog_maintenance_find(struct catalog_context *context, struct str ware
 /* Copies the marks of a table to another table, which takes its place. */
 status maintenance__copy(struct catalog_context *context, uint32_t warehouse, uint64_t from,
                          uint64_t to);
+/* A task of this kind was made and has not done its work: the table is judged as if there had been
+ * none. Kinds that come again with time need nothing. The table may be gone. */
+status catalog_maintenance_reopen(struct catalog_context *context, uint32_t warehouse,
+                                  uint64_t table, enum maintenance_kind kind);
 /* Stores the marks, in the log entry that makes the tasks. */
 status catalog_maintenance_decide(struct catalog_context *context,
                                   const struct maintenance_needs *needs);

@@ -110,6 +110,45 @@ static void test_rows_of_older_versions(void **state)
     fixture_check(fixture);
 }
 
+/* As older versions stored automatic maintenance. */
+static void test_a_row_without_attempts(void **state)
+{
+    struct jobs_fixture *fixture = *state;
+    uint64_t task = fixture_submit(fixture, "{\"kind\":\"x\"}");
+    spoil(fixture, task, STR("\"attempts-max\":10,"), STR(""));
+    assert_string_equal(fixture_claim(fixture, "w", fixture_register(fixture, "w", NULL), 1), "1");
+    fail_with(fixture, task, STR("slow"));
+    assert_string_equal(fixture_state(fixture, task), "delayed 1");
+    fixture_check(fixture);
+}
+
+static void test_tasks_that_were_parked_early(void **state)
+{
+    struct jobs_fixture *fixture = *state;
+    uint64_t session = fixture_register(fixture, "w", NULL);
+    struct jobs_task *found;
+    uint64_t after = 0;
+    size_t count;
+    for (uint64_t id = 1; id <= 5; id++) {
+        (void)fixture_submit(fixture, "{\"kind\":\"x\",\"attempts-max\":1}");
+        (void)fixture_claim(fixture, "w", session, 1);
+        assert_true(is_ok(fixture_fail(fixture, id, id == 2 ? JOBS_PERMANENT : JOBS_TRANSIENT)));
+        if (id == 3) /* its maker wanted one attempt */
+            continue;
+        spoil(fixture, id, STR("\"attempts-max\":1,"), STR(""));
+        spoil(fixture, id, STR("\"tenant\":\"default\","), STR(""));
+    }
+    spoil(fixture, 1, STR("{"), STR("["));
+    for (uint64_t id = 4; id <= 5; id++) {
+        struct jobs_context context = fixture_begin(fixture);
+        assert_true(is_ok(fixture_end(
+            fixture, &context, jobs_list_parked_early(&context, &after, 4, &found, &count))));
+        assert_int_equal(count, 1);
+        assert_int_equal(found[0].id, id);
+        assert_int_equal(after, id == 4 ? 4 : 0);
+    }
+}
+
 /* No version can read it: it stays, and the others go on. */
 static void test_a_row_that_is_lost(void **state)
 {
@@ -137,6 +176,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_any_error_is_kept, setup, teardown),
         cmocka_unit_test_setup_teardown(test_rows_of_older_versions, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_row_without_attempts, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_tasks_that_were_parked_early, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_row_that_is_lost, setup, teardown)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,9 @@
 services_support = static_library('services_test_support', 'services_support.c',
   dependencies: [services_dep, env_dep, threads_dep, cmocka_dep])
-foreach name : ['publisher', 'purge_files', 'delayed_delete']
+foreach name : ['publisher', 'purge_files', 'delayed_delete', 'maintenance']
   slow_store = name == 'publisher' ? ['../object/fake_http.c', '../object/fake_s3.c'] : []
-  test(name, executable('services_' + name + '_test', [name + '_test.c'] + slow_store,
+  test(name == 'maintenance' ? 'services-maintenance' : name,
+    executable('services_' + name + '_test', [name + '_test.c'] + slow_store,
       include_directories: include_directories('../lake', '../object'),
       link_with: [services_support, lake_support],
       dependencies: [services_dep, env_dep, storage_dep, threads_dep, cmocka_dep]),
