@@ -110,19 +110,33 @@ lz4_dep = dependency('liblz4')
 isal_dep = dependency('libisal')
 xxhash_dep = dependency('libxxhash')
 yaml_dep = dependency('yaml-0.1')
-yyjson_dep = dependency('yyjson', version: '>=0.10')
 threads_dep = dependency('threads')
 dl_dep = dependency('dl')
 cmocka_dep = dependency('cmocka', required: get_option('tests'))
 
-# Debian ships llhttp as C sources inside node-llhttp; it is generated code, so without warnings.
-llhttp_root = get_option('llhttp')
-llhttp_include = include_directories(llhttp_root / 'include/llhttp', is_system: true)
-llhttp = static_library('llhttp',
-  llhttp_root / 'llhttp/api.c', llhttp_root / 'llhttp/http.c', llhttp_root / 'llhttp/llhttp.c',
-  include_directories: llhttp_include, c_args: ['-w', '-DLLHTTP_STRICT_MODE=1'],
-  override_options: ['warning_level=0'])
-llhttp_dep = declare_dependency(link_with: llhttp, include_directories: llhttp_include)
+# Many systems lack these two. `./dev setup build` then unpacks their sources, which are compiled
+# here without our warnings.
+unpacked = 'build/libraries'
+
+yyjson_dep = dependency('yyjson', version: '>=0.10', required: not fs.exists(unpacked / 'yyjson'))
+if not yyjson_dep.found()
+  yyjson_dep = declare_dependency(
+    link_with: static_library('yyjson', unpacked / 'yyjson/yyjson.c', c_args: '-w',
+      override_options: ['warning_level=0', 'optimization=2', 'debug=false']),
+    include_directories: include_directories(unpacked / 'yyjson', is_system: true))
+endif
+
+llhttp_root = fs.exists(get_option('llhttp') / 'llhttp/api.c') ? get_option('llhttp') : unpacked
+llhttp_dep = dependency('libllhttp', required: not fs.exists(llhttp_root / 'llhttp'))
+if not llhttp_dep.found()
+  llhttp_include = include_directories(llhttp_root / 'include/llhttp', is_system: true)
+  llhttp_dep = declare_dependency(
+    link_with: static_library('llhttp', llhttp_root / 'llhttp/api.c',
+      llhttp_root / 'llhttp/http.c', llhttp_root / 'llhttp/llhttp.c',
+      include_directories: llhttp_include, c_args: ['-w', '-DLLHTTP_STRICT_MODE=1'],
+      override_options: ['warning_level=0']),
+    include_directories: llhttp_include)
+endif
 
 # --- the tree ---
 

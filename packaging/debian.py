@@ -196,9 +196,9 @@ def fetch(apt: Apt, package: Package, kind: str, folder: pathlib.Path) -> str:
     return package.version
 
 
-def fetch_all(arch: str, folder: pathlib.Path) -> None:
+def fetch_all(arch: str, folder: pathlib.Path, only: list[str] | None = None) -> None:
     processor = DEBIAN_NAMES[arch]
-    packages = read_pins()
+    packages = [package for package in read_pins() if only is None or package.name in only]
     apt = Apt(processor, packages)
     lines = []
     for package in packages:

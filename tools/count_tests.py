@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Counts the cases in a meson test log (meson-logs/testlog.json) and prints `N passed, N failed`.
+"""Reports the cases in a meson test log (meson-logs/testlog.json) as a suite does.
 
 A program that printed TAP (cmocka does when CMOCKA_MESSAGE_OUTPUT=TAP) counts by its cases; any
 other counts as one.  A program that failed in another way than by a case (a crash, a sanitizer's
@@ -11,51 +11,58 @@ import json
 import pathlib
 import re
 import sys
+from typing import Any
 
-CASE = re.compile(r"^(not )?ok\b(?:\s+\d+)?(?:\s*-)?\s*(.*)$", re.MULTILINE)
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "test" / "support"))
+
+from runner import Report, Result  # noqa: E402
+
+CASE = re.compile(r"^(not )?ok\b(?: +\d+)?(?: *-)? *(.*)$", re.MULTILINE)
 PLAN = re.compile(r"^1\.\.(\d+)", re.MULTILINE)
 SKIPPED = re.compile(r"#\s*skip", re.IGNORECASE)
 
 
-def count_program(entry):
-    """Returns (passed, failed, [names of failures]) for one line of the log."""
-    name, output = entry["name"], entry.get("stdout") or ""
-    good = entry["result"] in ("OK", "EXPECTEDFAIL", "SKIP")
-    passed, failures = 0, []
+def results_of(entry: dict[str, Any]) -> list[Result]:
+    """The results of one line of the log."""
+    # Meson puts the suite before the name, in a form that depends on its version.
+    program = re.split(r" / |:", entry["name"])[-1]
+    output = entry.get("stdout") or ""
+    said = [line for line in (output + (entry.get("stderr") or "")).splitlines()
+            if not line.startswith("ok ")]
+    details = "\n".join(said[-60:])
+    results = []
     for bad, case in CASE.findall(output):
-        if SKIPPED.search(case):
-            continue  # cmocka says "not ok" of these too
-        if bad:
-            failures.append(f"{name}: {case}")
+        if SKIPPED.search(case):  # cmocka says "not ok" of these too
+            results.append(Result("skip", f"{program}.{SKIPPED.sub('', case).strip()}",
+                                  "the case has called skip()"))
         else:
-            passed += 1
+            results.append(Result("not ok" if bad else "ok", f"{program}.{case}",
+                                  details if bad else ""))
     planned = sum(int(number) for number in PLAN.findall(output))
-    seen = len(CASE.findall(output))
-    if seen == 0 and planned == 0 and entry["result"] == "SKIP":
-        return 0, 0, []
-    if seen == 0 and planned == 0:
-        return (1, 0, []) if good else (0, 1, [f"{name}: {entry['result']}"])
-    if planned != seen:
-        failures.append(f"{name}: planned {planned} cases, ran {seen}")
-    if not good and not failures:
-        failures.append(f"{name}: {entry['result']}, exit status {entry.get('returncode')}")
-    return passed, len(failures), failures
+    if planned != len(results):
+        return [*results, Result("not ok", program,
+                                 f"planned {planned} cases, ran {len(results)}\n{details}")]
+    if entry["result"] == "SKIP":
+        return results or [Result("skip", program, details.removeprefix("skipped: "))]
+    if entry["result"] in ("OK", "EXPECTEDFAIL"):
+        return results or [Result("ok", program)]
+    if all(each.verdict != "not ok" for each in results):
+        results.append(Result("not ok", program, f"{entry['result']}, exit status "
+                                                 f"{entry.get('returncode')}\n{details}"))
+    return results
 
 
-def main():
+def main() -> int:
     if len(sys.argv) != 2:
         raise SystemExit(__doc__)
-    log = pathlib.Path(sys.argv[1])
+    log, report = pathlib.Path(sys.argv[1]), Report()
     if not log.exists():
-        raise SystemExit(f"no test ran: there is no {log}")
-    passed = failed = 0
+        report.check("meson test", False, f"no test ran: there is no {log}")
+        return report.end()
     for line in log.read_text().splitlines():
-        more_passed, more_failed, failures = count_program(json.loads(line))
-        passed, failed = passed + more_passed, failed + more_failed
-        for failure in failures:
-            print(f"FAILED {failure}")
-    print(f"{passed} passed, {failed} failed")
-    return 1 if failed else 0
+        for result in results_of(json.loads(line)):
+            report.add(result)
+    return report.end()
 
 
 if __name__ == "__main__":

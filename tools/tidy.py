@@ -21,6 +21,7 @@ COLUMNS = 100
 FUNCTION_LINES = 70
 FILE_LINES_WARN, FILE_LINES_MAX = 1000, 1500
 TEXT = {".c", ".h", ".def", ".py", ".sh", ".md", ".build", ".txt", ".yml", ".yaml", ".supp"}
+SCRIPTS = {"dev", ".ci/run", "tools/build", "tools/setup/apt", "tools/setup/needs"}
 # Text that others wrote, or that a tool wrote: not ours to reformat.
 FOREIGN = re.compile(r"(^|/)(LICENSE|corpus/|testdata/|expected/|spec/|openapi/)")
 HEADINGS = ["Purpose", "Model", "Life of", "Files", "Tests"]
@@ -188,7 +189,7 @@ def check_readme(folder):
 def is_checked(path):
     if FOREIGN.search(path):
         return False
-    return pathlib.PurePath(path).suffix in TEXT or path in ("dev", ".ci/run")
+    return pathlib.PurePath(path).suffix in TEXT or path in SCRIPTS
 
 
 def project_files(root):

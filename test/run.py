@@ -1,0 +1,257 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Runs suites of test/suites.toml: installs their needs, builds, and runs two at a time.
+
+Without an option these are the quick suites. The last line is `N passed, N failed, N skipped`.
+"""
+
+import argparse
+import concurrent.futures
+import contextlib
+import dataclasses
+import functools
+import json
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import sys
+import threading
+import time
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "support"))
+
+import suite_table  # noqa: E402
+from suite_table import Outcome, Suite  # noqa: E402
+
+ROOT = pathlib.Path(__file__).resolve().parents[1]
+LOGS = ROOT / "build-logs"
+SANITIZERS = {"asan": "address", "tsan": "thread"}
+
+
+def say(text: str) -> None:
+    print(text + "\n", end="", flush=True)  # in one piece, for the other lane prints too
+
+
+@functools.cache
+def is_privileged() -> bool:
+    """Whether tests may make namespaces and mounts. Root in a container often may not."""
+    return os.geteuid() == 0 and subprocess.run(
+        ["sh", "-c", "unshare --net --mount true"], capture_output=True).returncode == 0
+
+
+class Run:
+    """The suites of one call, and what they have in common."""
+
+    def __init__(self, suites: list[Suite], options: argparse.Namespace) -> None:
+        self.suites, self.options = suites, options
+        self.everything = options.all or options.long
+        self.variables: dict[str, dict[str, str]] = {}  # what each installed need has said
+        self.queue: list[Suite] = []
+        self.lock = threading.Lock()
+        self.processes: set[subprocess.Popen[bytes]] = set()
+
+    def needs_of(self, suite: Suite) -> list[str]:
+        extras = [need for need in suite.extras if self.everything]
+        return ["build", *(["clang"] if suite.build != "gcc" else []), *suite.needs, *extras]
+
+    def install(self, needs: list[str]) -> None:
+        """A need that cannot be installed fails its own suites, and the others run."""
+        for need in dict.fromkeys(needs):
+            done = subprocess.run(["tools/setup/needs", need], stdout=subprocess.PIPE, text=True)
+            if done.returncode == 0:
+                pairs = (line.partition("=") for line in done.stdout.splitlines())
+                self.variables[need] = {name: value for name, _, value in pairs
+                                        if name.startswith("TARN_")}
+
+    def prepare(self) -> bool:
+        """Installs and builds. Downloads mostly wait, so the compiler works meanwhile."""
+        self.install(["build"])
+        if "build" not in self.variables:
+            return False
+        # lint would change the options of the build while other suites use it.
+        variant = "strict" if any(suite.name == "lint" for suite in self.suites) else "any"
+        with subprocess.Popen(["tools/build", variant]) as compiler:
+            self.install([need for suite in self.suites for need in self.needs_of(suite)[1:]])
+        return compiler.returncode == 0
+
+    def environment(self, suite: Suite, reports: pathlib.Path) -> dict[str, str]:
+        folder = "build" if suite.build == "gcc" else f"build-{suite.build}"
+        # A developer's own settings would lead the tests to the developer's own catalog.
+        made = {name: value for name, value in os.environ.items() if name not in (
+            "TARN_URI", "TARN_ADMIN_URI", "TARN_DATA", "TARN_CONFIG", "TARN_WAREHOUSE",
+            "TARN_WAREHOUSES", "TARN_TOKEN", "TARN_PROFILE", "TARN_BINARY")}
+        made |= {"TARN": str(ROOT / folder / "tarn"), "PYTHON": str(ROOT / ".venv/bin/python"),
+                 "PATH": f"{made['PATH']}:/usr/sbin:/sbin"}
+        for need in self.needs_of(suite):
+            made |= self.variables[need]
+        if self.everything:
+            made["TARN_ALL"] = "1"
+        if self.options.long:
+            made["TARN_LONG"] = "1"
+        if suite.build in SANITIZERS:
+            made |= {"TARN_SANITIZER": SANITIZERS[suite.build],
+                     "TARN_SANITIZER_REPORTS": str(reports)}
+        return made
+
+    def call(self, command: list[str], log: pathlib.Path, variables: dict[str, str],
+             limit_s: float) -> int | None:
+        """The exit status, or None after the limit. Nothing of its process group stays."""
+        with open(log, "ab") as output:
+            process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output,
+                                       stderr=output, env=variables, start_new_session=True)
+        self.processes.add(process)
+        try:
+            return process.wait(limit_s)
+        except subprocess.TimeoutExpired:
+            return None
+        finally:
+            end_group(process)
+            self.processes.discard(process)
+
+    def attempt(self, suite: Suite, log: pathlib.Path) -> Outcome:
+        if missing := [need for need in self.needs_of(suite) if need not in self.variables]:
+            return Outcome(problems=[f"could not install: {', '.join(missing)}"])
+        reports = log.with_suffix(".reports")
+        shutil.rmtree(reports, ignore_errors=True)
+        variables = self.environment(suite, reports)
+        # Elections and leases are by the clock, so a suite that waits for them goes first.
+        nice = ["nice", "-n", "10"] if len(self.suites) > 1 else []
+        limit_s = float(os.environ.get("TARN_SUITE_SECONDS") or
+                        max(1200, suite.minutes * 600) * (10 if self.everything else 1))
+        if suite.build != "gcc":
+            targets = [] if suite.script == "unit" else ["tarn"]
+            if self.call([*nice, "tools/build", suite.build, *targets], log, variables, limit_s):
+                return Outcome(problems=[f"could not build build-{suite.build}/"])
+        command = [f"test/suites/{suite.script}.sh", *suite.arguments]
+        if suite.build in SANITIZERS:
+            reports.mkdir()
+            command.insert(0, "test/support/sanitized")
+        status = self.call(command if suite.waits else [*nice, *command], log, variables, limit_s)
+        present = {*self.needs_of(suite), *(["all"] if self.everything else []),
+                   *(["root"] if is_privileged() else []),
+                   *([] if suite.build in SANITIZERS else ["plain"])}
+        outcome = suite_table.judge(suite, log.read_text(errors="replace"), status, present)
+        for report in sorted(reports.glob("*")):
+            outcome.problems.append(f"a sanitizer has written {report.relative_to(ROOT)}:\n"
+                                    + report.read_text(errors="replace")[:3000])
+        return outcome
+
+    def run_suite(self, suite: Suite) -> None:
+        say(f"== {suite.name} ...")
+        log, begin = LOGS / f"{suite.name}.log", time.monotonic()
+        log.write_text("")
+        outcome = self.attempt(suite, log)
+        outcome.seconds = round(time.monotonic() - begin)
+        say(describe(suite, outcome, log))
+        log.with_suffix(".json").write_text(json.dumps(dataclasses.asdict(outcome)))
+
+    def lane(self, end: int) -> None:
+        """Takes suites from one end of the queue until it is empty."""
+        while True:
+            with self.lock:
+                if not self.queue:
+                    return
+                suite = self.queue.pop(end)
+            self.run_suite(suite)
+
+    def run(self) -> None:
+        """One lane begins with the suites that compute, the other with those that wait. Each takes
+        the longest first, so that both end at about the same time."""
+        self.queue = sorted(self.suites, key=lambda suite: (
+            suite.waits, suite.minutes if suite.waits else -suite.minutes))
+        with concurrent.futures.ThreadPoolExecutor(2) as pool:
+            try:
+                for lane in [pool.submit(self.lane, end) for end in (0, -1)]:
+                    lane.result()
+            finally:
+                self.queue = []
+                for process in list(self.processes):
+                    end_group(process)
+
+
+def end_group(process: subprocess.Popen[bytes]) -> None:
+    """An interrupt first, so that a suite stops the servers that it has started."""
+    with contextlib.suppress(ProcessLookupError, PermissionError):
+        if process.poll() is None:
+            os.killpg(process.pid, signal.SIGINT)
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                process.wait(10)
+        os.killpg(process.pid, signal.SIGKILL)
+
+
+def describe(suite: Suite, outcome: Outcome, log: pathlib.Path) -> str:
+    lines = []
+    if outcome.failures:
+        lines += suite_table.failed_lines(log.read_text(errors="replace"))
+        lines += [line for problem in outcome.problems for line in problem.splitlines()]
+    lines += [f"skipped {skip}" for skip in outcome.skips]
+    return "".join(f"   | {line}\n" for line in lines) + (
+        f"== {suite.name}: {outcome.passed} ok, {outcome.failures} failed, "
+        f"{len(outcome.skips)} skipped, {outcome.seconds} s"
+        + (f"; all of it: {log.relative_to(ROOT)}" if outcome.failures else ""))
+
+
+def last_outcome(suite: Suite) -> Outcome:
+    try:
+        return Outcome(**json.loads((LOGS / f"{suite.name}.json").read_text()))
+    except (OSError, ValueError):
+        return Outcome(problems=["it has not run"])
+
+
+def parse(table: dict[str, Suite]) -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="./dev test", description=__doc__)
+    parser.add_argument("--ci", action="store_true", help="the suites of the tiers quick and ci")
+    parser.add_argument("--all", action="store_true", help="all suites, with all their extras")
+    parser.add_argument("--long", action="store_true",
+                        help="as --all, with ten times the seeds and faults")
+    parser.add_argument("--suite", action="append", choices=table, metavar="NAME",
+                        help="only this suite; may be repeated")
+    parser.add_argument("--resume", action="store_true",
+                        help="count the suites that passed in the last run, and run the others")
+    parser.add_argument("--list", action="store_true", help="print the table of suites")
+    return parser.parse_args()
+
+
+def main() -> int:
+    os.chdir(ROOT)
+    for number in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, signal.default_int_handler)
+    table = suite_table.read(ROOT / "test" / "suites.toml")
+    options = parse(table)
+    if options.list:
+        say(suite_table.listing(table))
+        return 0
+    tiers = suite_table.TIERS[:3 if options.all or options.long else 2 if options.ci else 1]
+    suites = [suite for suite in table.values()
+              if (suite.name in options.suite if options.suite else suite.tier in tiers)]
+    LOGS.mkdir(exist_ok=True)
+    if not options.resume:
+        for suite in table.values() if not options.suite else suites:
+            (LOGS / f"{suite.name}.json").unlink(missing_ok=True)
+    begin = time.monotonic()
+    run = Run([suite for suite in suites if last_outcome(suite).failures], options)
+    if not run.prepare():
+        say("0 passed, 1 failed, 0 skipped")
+        return 1
+    built = time.monotonic()
+    run.run()
+    outcomes = {suite.name: last_outcome(suite) for suite in suites}
+    say(f"== {(built - begin) / 60:.1f} minutes to install and build, "
+        f"{(time.monotonic() - built) / 60:.1f} minutes of tests")
+    if not options.suite and len(suites) < len(table):
+        say(f"== {len(table) - len(suites)} more suites are in higher tiers: ./dev test --list")
+    if failed := [name for name, outcome in outcomes.items() if outcome.failures]:
+        say(f"== failed: {' '.join(failed)}")
+    say(f"{sum(each.passed for each in outcomes.values())} passed, "
+        f"{sum(each.failures for each in outcomes.values())} failed, "
+        f"{sum(len(each.skips) for each in outcomes.values())} skipped")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(main())
+    except KeyboardInterrupt:
+        sys.exit(130)

@@ -1,0 +1,107 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The table test/suites.toml, and the verdict on what a suite has printed."""
+
+import dataclasses
+import fnmatch
+import pathlib
+import re
+import tomllib
+
+TIERS = ["quick", "ci", "all"]
+BUILDS = ["gcc", "clang", "asan", "tsan"]
+# What a test may lack and no installer brings; test/suites.toml explains them.
+CIRCUMSTANCES = {"root", "plain", "all"}
+COUNT = re.compile(r"^(\d+) passed, (\d+) failed, (\d+) skipped$", re.MULTILINE)
+SKIP = re.compile(r"^skip (.*)$", re.MULTILINE)
+FAILURE = re.compile(r"^not ok .*\n(?:(?:    .*)?\n)*", re.MULTILINE)
+LINES_SHOWN = 80
+
+
+@dataclasses.dataclass
+class Suite:
+    """One row of the table."""
+    name: str
+    tier: str
+    minutes: float
+    script: str
+    needs: list[str] = dataclasses.field(default_factory=list)
+    build: str = "gcc"
+    arguments: list[str] = dataclasses.field(default_factory=list)
+    waits: bool = False
+    skips: dict[str, list[str]] = dataclasses.field(default_factory=dict)
+
+    @property
+    def extras(self) -> list[str]:
+        """The needs that only --all installs."""
+        return [need for need in self.skips if need not in CIRCUMSTANCES]
+
+    def may_skip(self, test: str, present: set[str]) -> bool:
+        return any(fnmatch.fnmatchcase(test, pattern) for need, patterns in self.skips.items()
+                   if need not in present for pattern in patterns)
+
+
+@dataclasses.dataclass
+class Outcome:
+    """What became of a suite. A problem is a failure that none of its tests has reported."""
+    passed: int = 0
+    failed: int = 0
+    skips: list[str] = dataclasses.field(default_factory=list)
+    problems: list[str] = dataclasses.field(default_factory=list)
+    seconds: int = 0
+
+    @property
+    def failures(self) -> int:
+        return self.failed + len(self.problems)
+
+
+def read(path: pathlib.Path) -> dict[str, Suite]:
+    """The suites by name. A script beside the table that no row names would never run."""
+    table: dict[str, Suite] = {}
+    for name, row in tomllib.loads(path.read_text()).items():
+        like = dataclasses.asdict(table[row.pop("like")]) if "like" in row else {"script": name}
+        suite = table[name] = Suite(**like | row | {"name": name})
+        if suite.tier not in TIERS or suite.build not in BUILDS:
+            raise SystemExit(f"{path}: {name}: the tiers are {TIERS}, and the builds {BUILDS}")
+    scripts = {script.stem for script in path.with_suffix("").glob("*.sh")}
+    if odd := scripts ^ {suite.script for suite in table.values()}:
+        raise SystemExit(f"{path}: each suite needs both a row and a script in suites/; these "
+                         f"have only one: {', '.join(sorted(odd))}")
+    return table
+
+
+def listing(table: dict[str, Suite]) -> str:
+    lines = [f"{'suite':14}{'tier':7}{'minutes':9}needs (and with --all)"]
+    for suite in sorted(table.values(), key=lambda suite: TIERS.index(suite.tier)):
+        extras = [f"({' '.join(suite.extras)})"] if suite.extras else []
+        needs = ([] if suite.build == "gcc" else ["clang"]) + suite.needs + extras
+        lines.append(f"{suite.name:14}{suite.tier:7}{suite.minutes:7.1f}  {' '.join(needs)}")
+    return "\n".join(line.rstrip() for line in lines)
+
+
+def judge(suite: Suite, log: str, status: int | None, present: set[str]) -> Outcome:
+    """`status` is None for a suite that ran too long. `present` are the needs that it had."""
+    outcome = Outcome(skips=SKIP.findall(log))
+    counts = COUNT.findall(log)
+    if status is None:
+        outcome.problems.append("it ran too long; TARN_SUITE_SECONDS sets the limit")
+    elif not counts:
+        outcome.problems.append(f"it printed no count, and ended with status {status}")
+    else:
+        outcome.passed, outcome.failed, skipped = map(int, counts[-1])
+        if skipped != len(outcome.skips):
+            outcome.problems.append(f"it counted {skipped} skips and named {len(outcome.skips)}")
+        if not outcome.passed and not outcome.failed:
+            outcome.problems.append("it ran no test")
+        elif status != 0 and not outcome.failed:
+            outcome.problems.append(f"it ended with status {status}")
+    for test in (skip.split(" # ")[0] for skip in outcome.skips):
+        if not suite.may_skip(test, present):
+            outcome.problems.append(f"test/suites.toml does not allow the skip of {test}")
+    return outcome
+
+
+def failed_lines(log: str) -> list[str]:
+    """The failed tests with their details; the end of the log if it names none."""
+    lines = "".join(FAILURE.findall(log)).splitlines()
+    return lines[:2 * LINES_SHOWN] or [
+        line for line in log.splitlines() if not line.startswith(("ok ", "skip "))][-LINES_SHOWN:]

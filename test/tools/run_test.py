@@ -1,0 +1,105 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""test/run.py lets no suite pass that skips unasked, runs nothing, hangs or ends badly."""
+
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+GOOD = "echo 'ok a'; echo '1 passed, 0 failed, 0 skipped'"
+SKIPS = "echo 'ok a'; echo 'skip big.one # no room'; echo '1 passed, 0 failed, 1 skipped'"
+# Only the need `broken` cannot be installed.
+NEEDS = '[ "$1" != broken ] && echo "TARN_$1=here"'
+
+
+class Run(unittest.TestCase):
+    """The real runner, in a tree whose suites are one line each."""
+
+    def setUp(self):
+        self.tree = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for path in ("test/run.py", "test/support/suite_table.py", "test/support/sanitized"):
+            (self.tree / path).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(ROOT / path, self.tree / path)
+        self.script("tools/setup/needs", NEEDS)
+        self.script("tools/build", "true")
+        self.table = ""
+
+    def script(self, path, line):
+        (self.tree / path).parent.mkdir(parents=True, exist_ok=True)
+        (self.tree / path).write_text(f"#!/bin/sh\n{line}\n")
+        (self.tree / path).chmod(0o755)
+
+    def suite(self, name, line, more="", tier="quick"):
+        self.script(f"test/suites/{name}.sh", line)
+        self.table += f'[{name}]\ntier = "{tier}"\nminutes = 1\n{more}\n'
+
+    def expect(self, status, text, *options, **variables):
+        (self.tree / "test/suites.toml").write_text(self.table)
+        done = subprocess.run([self.tree / "test/run.py", *options], capture_output=True, text=True,
+                              env={"PATH": os.environ["PATH"], **variables}, check=False)
+        self.assertEqual(done.returncode, status, done.stdout + done.stderr)
+        self.assertIn(text, done.stdout + done.stderr)
+        return done.stdout
+
+    def test_tiers(self):
+        for tier in ("quick", "ci", "all"):
+            self.suite(tier, GOOD, tier=tier)
+        self.assertTrue(self.expect(0, "2 more suites").endswith("1 passed, 0 failed, 0 skipped\n"))
+        self.expect(0, "2 passed", "--ci")
+        self.expect(0, "3 passed", "--all")
+
+    def test_resume_counts_the_last_run(self):
+        self.suite("first", GOOD)
+        self.suite("second", GOOD, tier="ci")
+        self.expect(0, "1 passed")
+        self.assertNotIn("== first", self.expect(0, "2 passed", "--ci", "--resume"))
+
+    def test_a_skip_needs_its_row(self):
+        self.suite("s", SKIPS, 'skips.java = ["small.*"]')
+        self.expect(1, "does not allow the skip of big.one")
+
+    def test_a_skip_is_allowed_only_without_its_need(self):
+        self.suite("s", SKIPS, 'skips.java = ["big.*"]')
+        self.assertIn("skipped big.one # no room", self.expect(0, "1 passed, 0 failed, 1 skipped"))
+        self.expect(1, "does not allow the skip of big.one", "--all")
+
+    def test_a_skip_without_a_name(self):
+        self.suite("s", "echo '1 passed, 0 failed, 1 skipped'")
+        self.expect(1, "counted 1 skips and named 0")
+
+    def test_a_suite_that_ran_nothing(self):
+        self.suite("good", GOOD)
+        self.suite("s", "echo '0 passed, 0 failed, 0 skipped'")
+        self.expect(1, "it ran no test")
+
+    def test_bad_ends(self):
+        self.suite("silent", "true")
+        self.suite("late", f"{GOOD}; exit 3")
+        self.suite("hangs", f"{GOOD}; exec sleep 600")
+        said = self.expect(1, "1 passed, 3 failed", TARN_SUITE_SECONDS="5")
+        for text in ("printed no count", "ended with status 3", "ran too long"):
+            self.assertIn(text, said)
+
+    def test_a_report_of_a_sanitizer(self):
+        self.suite("s", f'echo "heap-use-after-free" >"${{ASAN_OPTIONS##*log_path=}}.7"; {GOOD}',
+                   'build = "asan"')
+        self.expect(1, "heap-use-after-free")
+
+    def test_needs(self):
+        self.suite("served", f'[ "$TARN_java" = here ] && {GOOD.replace(";", " &&")}',
+                   'needs = ["java"]')
+        self.suite("unserved", GOOD, 'needs = ["broken"]')
+        self.assertIn("could not install: broken", self.expect(1, "1 passed, 1 failed"))
+
+    def test_a_script_without_a_row(self):
+        self.suite("s", GOOD)
+        self.script("test/suites/forgotten.sh", GOOD)
+        self.expect(1, "forgotten")
+
+
+if __name__ == "__main__":
+    unittest.main()
