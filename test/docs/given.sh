@@ -1,0 +1,82 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# What pages take as given. Each page says in words what it needs; test_pages.py names the function.
+
+# FOLDER PORT [FLAG...]: a node, with its admin port behind PORT.
+given_node_at() {
+    local folder=$1 port=$2
+    shift 2
+    tarn serve --data "$folder" --listen "127.0.0.1:$port" --admin "127.0.0.1:$((port + 1))" "$@" \
+        2>>"$HOME/nodes.log" &
+    until curl -s "http://127.0.0.1:$((port + 1))/readyz" >/dev/null 2>&1; do
+        kill -0 $! || { cat "$HOME/nodes.log" && exit 1; }
+        sleep 0.1
+    done
+}
+
+# [FLAG...]: the node of the quickstart.
+# shellcheck disable=SC2120 # test_pages.py gives flags
+given_node() {
+    given_node_at ./tarn-data 8181 "$@"
+}
+
+# [PORT]: the table shop.orders of the quickstart, in six small files.
+given_orders() {
+    python - "${1:-8181}" <<'PYTHON'
+import sys
+import pyarrow as pa
+from pyiceberg.catalog import load_catalog
+
+catalog = load_catalog("tarn", type="rest", uri=f"http://127.0.0.1:{sys.argv[1]}")
+catalog.create_namespace("shop")
+orders = pa.table({"id": [1, 2, 3], "country": ["NO", "SE", "NO"], "amount": [120, 80, 45]})
+table = catalog.create_table("shop.orders", schema=orders.schema)
+for _ in range(6):
+    table.append(orders)
+PYTHON
+}
+
+# A node with the table shop.orders.
+given_shop() {
+    given_node && given_orders
+}
+
+# Two other catalogs: one with a table at port 9181, and an empty one at 9281. All three have the
+# same folder as their warehouse, because an import copies no file. And a table without a catalog.
+given_catalogs() {
+    given_node_at ./old-data 9181 --warehouse "prod=$PWD/lake" && given_orders 9181 &&
+        given_node_at ./new-data 9281 --warehouse "prod=$PWD/lake" &&
+        given_node_at ./tarn-data 8181 --warehouse "lake=$PWD/lake" &&
+        python - <<'PYTHON'
+from pathlib import Path
+from pyiceberg.partitioning import PartitionSpec
+from pyiceberg.schema import Schema
+from pyiceberg.table.metadata import new_table_metadata
+from pyiceberg.table.sorting import UNSORTED_SORT_ORDER
+from pyiceberg.types import LongType, NestedField
+
+table = Path("lake/hadoop/logs.db/visits").resolve()
+(table / "metadata").mkdir(parents=True)
+metadata = new_table_metadata(Schema(NestedField(1, "id", LongType())), PartitionSpec(),
+                              UNSORTED_SORT_ORDER, table.as_uri())
+(table / "metadata" / "v1.metadata.json").write_text(metadata.model_dump_json())
+PYTHON
+}
+
+# A server of etcd's API at etcd's port, with one key. test/clients imports from etcd itself.
+given_etcd() {
+    given_node_at ./etcd-data 2379 && etcdctl put greeting hello
+}
+
+# Kafka at localhost:9092, with messages in the topic clicks.
+given_kafka() {
+    PYTHONPATH=$DOCS_DEMO python - <<'PYTHON'
+import os
+from broker import Broker
+
+broker = Broker(os.path.abspath("kafka"))
+broker.address = broker.listeners["PLAINTEXT"] = "127.0.0.1:9092"
+broker.start()
+broker.produce(broker.create_topic("clicks"), [f'{{"page": {page}}}' for page in range(100)])
+PYTHON
+}

@@ -1,0 +1,146 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the commands of README.md and of the pages in docs/ as they stand."""
+
+import functools
+import os
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
+
+import runner
+import shell
+from pages import PageError, blocks, mentions
+
+TARN = os.environ.get("TARN", str(runner.ROOT / "build" / "tarn"))
+GENERATED = {"docs/cli.md"}  # `tarn help --markdown` prints it, and the suite cli compares
+# What a page says that it needs, as functions of given.sh. Other pages begin with nothing.
+GIVEN = {
+    "README.md": "given_node",
+    "docs/access.md": "given_shop",
+    "docs/audit.md": "given_node && tarn auth init --data ./tarn-data",
+    "docs/catalog.md": "given_node",
+    "docs/coordination.md": "given_node",
+    "docs/diagnosis.md": "given_node",
+    "docs/etcd-operations.md": "given_node --node-name n1 --peers n1=127.0.0.1:8183",
+    "docs/etcd-users.md": "given_node",
+    "docs/events.md": "given_node",
+    "docs/fences.md": "given_shop",
+    "docs/from-etcd.md": "given_etcd",
+    "docs/identity.md": "given_node",
+    "docs/import.md": "given_catalogs",
+    "docs/jobs.md": "given_shop",
+    "docs/oidc.md": "given_shop && tarn auth init --data ./tarn-data",
+    "docs/streams.md": "given_node && given_kafka",
+    "docs/workers.md": "given_node",
+}
+
+
+def read_pages():
+    paths = [runner.ROOT / "README.md", *sorted((runner.ROOT / "docs").glob("*.md"))]
+    texts = {str(path.relative_to(runner.ROOT)): path.read_text() for path in paths}
+    return {page: text for page, text in texts.items() if page not in GENERATED}
+
+
+@functools.cache
+def flags_of(*verbs):
+    """The flags that the program's help lists for a command, or None if it has no such one."""
+    shown = subprocess.run([TARN, *verbs, "--help"], capture_output=True, text=True, check=False)
+    listed = re.findall(r"(?m)^ +(?:(-\w), )?(--[\w.-]+)", shown.stdout)
+    return {flag for pair in listed for flag in pair} if shown.returncode == 0 else None
+
+
+def check_words(page, text):
+    """Refuses verbs and flags that the program lacks, also where nothing is run."""
+    for line, words in mentions(page, text):
+        verbs = re.match(r"([a-z][a-z-]*( |$)){0,2}", " ".join(words))[0].split()
+        known = flags_of(*verbs)
+        if known is None:
+            raise PageError(page, line, f"there is no command `tarn {' '.join(verbs)}`")
+        for flag in re.findall(r" \[?(--?[a-z][\w.-]*)", " " + " ".join(words)):
+            if verbs and flag not in known:
+                raise PageError(page, line, f"`tarn {' '.join(verbs)}` has no flag {flag}")
+
+
+def need_namespaces():
+    if reason := shell.why_not():
+        raise runner.Skip(f"no namespaces: {reason}")
+
+
+def need_programs(page, text):
+    given = GIVEN.get(page, "")
+    typed = "".join(block.text for block in blocks(page, text) if block.runs)
+    if "etcdctl " in typed and not shutil.which("etcdctl"):
+        raise runner.Skip("etcdctl is not installed")
+    jars = Path(os.environ.get("TARN_KAFKA_JARS", runner.ROOT / "build" / "kafka"))
+    if "given_kafka" in given and not (jars / "fetched.xml").exists():
+        raise runner.Skip("Kafka is not installed: ./dev setup kafka")
+
+
+def try_page(page, text):
+    try:
+        check_words(page, text)
+        if any(block.runs for block in blocks(page, text)):
+            need_namespaces()
+            need_programs(page, text)
+            shell.run(page, text, TARN, GIVEN.get(page, ""))
+    except PageError as error:
+        raise runner.Failure(error) from None
+    return "\n".join(f"line {block.line} is not run: {block.reason}"
+                     for block in blocks(page, text) if block.reason)
+
+
+def sh(text, mark=""):
+    return f"{mark and f'<!-- {mark} -->'}\n```sh\n{text}\n```\n"
+
+
+# A page with one mistake, and the beginning of what must be reported.
+MISTAKES = {
+    "a failing command": (sh("true\nfalse\ntrue"), "4: ended with 1"),
+    "a failure in a loop": (sh("for i in 1 2; do\n  test $i = 2\ndone"), "3: ended with 1"),
+    "a failure in a pipe": (sh("tarn ns ls | cat"), "3: ended with 6"),
+    "a failure before &&": (sh("false && true"), "3: ended with 1"),
+    "a failure in the background": (sh("(exit 3) &\nsleep 1"), "3: ended with 3"),
+    "a refused request": (sh("given_node\ncurl -s 127.0.0.1:8181/v1/none"), "4: ended with 22"),
+    "an exit before the end": (sh("exit 0\ntrue"), "3: ended with 0"),
+    "an error in Python": ("```python\n1 / 0\n```\n", "2: ended with 1"),
+    "no refusal": (sh("true", "test: the last command ends with 22"), "3: ended with 0"),
+    "an early end": (sh("true", "test: the last command needs Ctrl-C"), "3: ended with 0"),
+    "an open quote": (sh("echo 'a"), "3: the shell cannot read"),
+    "an unknown verb": (sh("x -- tarn table melt a", "not run: why"), "3: there is no command"),
+    "an unknown flag": (sh("tarn ns ls \\\n --purge", "not run: why"), "3: `tarn ns ls` has no"),
+    "a flag in a sentence": ("Type\n`tarn serve --melt`.", "2: `tarn serve` has no flag"),
+    "no language": ("```\nls\n```\n", "1: name the block's language"),
+    "a command as text": ("```text\ntarn version\n```\n", "2: a command in a block of text"),
+    "an indented block": ("Type:\n\n    ls\n", "3: an indented block"),
+    "no reason": (sh("true", "not run:"), "1: an unknown mark"),
+    "a stray mark": ("<!-- not run: why -->\n\n", "1: a mark must stand"),
+}
+
+
+def mistakes_are_found():
+    need_namespaces()
+    for name, (text, expected) in MISTAKES.items():
+        try:
+            try_page("page", text)
+            reported = "nothing"
+        except runner.Failure as failure:
+            reported = str(failure)
+        assert reported.startswith(f"page:{expected}"), f"{name}: reported {reported}"
+
+
+def index_has_every_page():
+    index = (runner.ROOT / "docs" / "README.md").read_text()
+    pages = {path.name for path in (runner.ROOT / "docs").glob("*.md")} - {"README.md"}
+    missing = sorted(page for page in pages if f"]({page})" not in index)
+    assert not missing, f"docs/README.md lacks {missing}"
+
+
+if __name__ == "__main__":
+    tests = {page: functools.partial(try_page, page, text) for page, text in read_pages().items()}
+    tests["mistakes in a page are found"] = mistakes_are_found
+    tests["the index has every page"] = index_has_every_page
+    sys.exit(runner.main(tests, runner.parser(__doc__, jobs=3).parse_args()))
