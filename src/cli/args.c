@@ -105,49 +105,42 @@ static status take_words(struct line *line, struct args *args, struct diag *diag
     return OK;
 }
 
-static status unknown_command(const char *verb, const char *sub, struct diag *diag)
+status args_unknown_command(const char *verb, const char *sub, struct diag *diag)
 {
-    struct suggest near = suggest_for(str_from(sub == NULL ? verb : sub));
+    bool of_noun = sub != NULL && command_has_verb(verb);
+    struct suggest near = suggest_for(str_from(of_noun ? sub : verb));
     size_t count = 0;
     const struct cli_command *table = command_table(&count);
     for (size_t i = 0; i < count; i++) {
-        if (sub == NULL)
+        if (!of_noun) {
             suggest_offer(&near, str_from(table[i].verb));
-        else if (strcmp(table[i].verb, verb) == 0)
-            suggest_offer(&near, str_from(table[i].sub));
+        } else if (strcmp(table[i].verb, verb) == 0) {
+            struct command_names names = command_names(&table[i]);
+            for (size_t j = 0; j < names.count; j++)
+                suggest_offer(&near, str_from(names.items[j]));
+        }
     }
-    status failed = sub == NULL ? FAIL(diag, USAGE, "unknown command '%s'", verb)
-                                : FAIL(diag, USAGE, "`tarn %s` has no command '%s'", verb, sub);
-    if (near.best.data != NULL)
+    status failed = of_noun ? FAIL(diag, USAGE, "`tarn %s` has no command '%s'", verb, sub)
+                            : FAIL(diag, USAGE, "unknown command '%s'", verb);
+    if (near.best.size > 0)
         (void)FAIL(diag, USAGE, "did you mean '%.*s'?", STR_ARG(near.best));
+    else
+        (void)FAIL(diag, USAGE, "see `tarn help%s%s`", of_noun ? " " : "", of_noun ? verb : "");
     return failed;
-}
-
-static const struct cli_command *command_find(const char *verb, const char *sub, bool *out_has_verb)
-{
-    size_t count = 0;
-    const struct cli_command *table = command_table(&count);
-    *out_has_verb = false;
-    for (size_t i = 0; i < count; i++) {
-        if (strcmp(table[i].verb, verb) != 0)
-            continue;
-        *out_has_verb = true;
-        if (table[i].sub[0] == 0 || (sub != NULL && strcmp(table[i].sub, sub) == 0))
-            return &table[i];
-    }
-    return NULL;
 }
 
 /* Finds the command and takes its own words away from the arguments. */
 static status take_command(struct args *args, struct diag *diag)
 {
-    bool has_verb = false;
     bool only_asks = args_has(args, "help") || args_has(args, "version");
     if (args->word_count == 0)
         return only_asks ? OK : FAIL(diag, USAGE, "no command");
     const char *verb = args->words[0];
     const char *sub = args->word_count > 1 ? args->words[1] : NULL;
-    const struct cli_command *command = command_find(verb, sub, &has_verb);
+    bool has_verb = command_has_verb(verb);
+    const struct cli_command *command = command_named(verb, "");
+    if (command == NULL && sub != NULL)
+        command = command_named(verb, sub);
     if (command == NULL && has_verb && sub == NULL && only_asks)
         return OK;
     if (command == NULL && has_verb && sub == NULL) {
@@ -155,7 +148,7 @@ static status take_command(struct args *args, struct diag *diag)
         return FAIL(diag, USAGE, "see `tarn help %s`", verb);
     }
     if (command == NULL)
-        return unknown_command(verb, has_verb ? sub : NULL, diag);
+        return args_unknown_command(verb, sub, diag);
     size_t own = command->sub[0] == 0 ? 1 : 2;
     args->word_count -= own;
     memmove(args->words, args->words + own, args->word_count * sizeof args->words[0]);

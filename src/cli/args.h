@@ -29,6 +29,8 @@ struct args {
  * what to do. `out` is set as far as the line could be read, for the help of a command.
  */
 status args_parse(int argc, char **argv, struct args *out, struct diag *diag);
+/* USAGE: these words name no command; `sub` may be NULL. The second frame says what to do. */
+status args_unknown_command(const char *verb, const char *sub, struct diag *diag);
 
 /* The last value of a flag, or NULL. */
 const char *args_get(const struct args *args, const char *name);

@@ -67,7 +67,7 @@ static int dispatch(struct cli *cli, struct args *args, int argc, char **argv,
     if (run == NULL && cli_etcd_words(argv) != NULL)
         return cli_etcd(cli);
     if (argc <= 1) {
-        help_overview(cli, cli->err);
+        help_overview(cli->err);
         return CLI_USAGE;
     }
     status parsed = args_parse(argc, argv, args, &diag);

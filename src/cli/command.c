@@ -11,6 +11,19 @@ static const struct cli_command commands[] = {
 #undef COMMAND
 };
 
+static const struct {
+    const char *name;
+    const char *lists;
+    const char *removes;
+} nouns[] = {
+#define NOUN(name, lists, removes) {name, lists, removes},
+#include "cli/nouns.def"
+#undef NOUN
+};
+
+static const struct command_names list_words = {{"ls", "list"}, 2};
+static const struct command_names remove_words = {{"rm", "drop", "delete", "remove"}, 4};
+
 enum { GLOBAL_FLAGS = 5, SERVER_FLAGS = 5 };
 
 static const struct flag flags[] = {
@@ -37,12 +50,92 @@ const char *command_group_title(enum command_group group)
     case COMMAND_NODE: return "Run a node";
     case COMMAND_CATALOG: return "Use a catalog";
     case COMMAND_ACCESS: return "Control access";
-    case COMMAND_CARE: return "Check and measure";
+    case COMMAND_CHECK: return "Check and measure";
     case COMMAND_SHELL: return "The program itself";
     case COMMAND_GROUPS: break;
     }
     return "";
 }
+
+bool command_is_first_of_verb(const struct cli_command *command)
+{
+    return command == commands || strcmp(command[-1].verb, command->verb) != 0;
+}
+
+bool command_has_verb(const char *verb)
+{
+    for (size_t i = 0; i < COUNTOF(commands); i++)
+        if (strcmp(commands[i].verb, verb) == 0)
+            return true;
+    return false;
+}
+
+/* --- synonyms --- */
+
+static bool is_among(const struct command_names *names, const char *word)
+{
+    for (size_t i = 0; i < names->count; i++)
+        if (strcmp(names->items[i], word) == 0)
+            return true;
+    return false;
+}
+
+bool command_word_lists(const char *word)
+{
+    return is_among(&list_words, word);
+}
+
+bool command_word_removes(const char *word)
+{
+    return is_among(&remove_words, word);
+}
+
+static bool is_own_name(const char *verb, const char *sub)
+{
+    for (size_t i = 0; i < COUNTOF(commands); i++)
+        if (strcmp(commands[i].verb, verb) == 0 && strcmp(commands[i].sub, sub) == 0)
+            return true;
+    return false;
+}
+
+static void add_synonyms(struct command_names *names, const char *verb,
+                         const struct command_names *words)
+{
+    for (size_t i = 0; i < words->count; i++) {
+        if (is_own_name(verb, words->items[i]))
+            continue;
+        ASSERT(names->count < COMMAND_NAMES_MAX);
+        names->items[names->count++] = words->items[i];
+    }
+}
+
+struct command_names command_names(const struct cli_command *command)
+{
+    struct command_names names = {{command->sub}, 1};
+    for (size_t i = 0; i < COUNTOF(nouns); i++) {
+        if (strcmp(nouns[i].name, command->verb) != 0)
+            continue;
+        if (strcmp(nouns[i].lists, command->sub) == 0)
+            add_synonyms(&names, command->verb, &list_words);
+        if (strcmp(nouns[i].removes, command->sub) == 0)
+            add_synonyms(&names, command->verb, &remove_words);
+    }
+    return names;
+}
+
+const struct cli_command *command_named(const char *verb, const char *sub)
+{
+    for (size_t i = 0; i < COUNTOF(commands); i++) {
+        if (strcmp(commands[i].verb, verb) != 0)
+            continue;
+        struct command_names names = command_names(&commands[i]);
+        if (is_among(&names, sub))
+            return &commands[i];
+    }
+    return NULL;
+}
+
+/* --- flags --- */
 
 const struct flag *flag_at(size_t index)
 {

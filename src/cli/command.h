@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * command.h - all commands and flags, as their tables describe them (commands.def, flags.def,
- * settings.def). What a command does is in the file of its verb.
+ * command.h - all commands and flags, as their tables describe them (commands.def, nouns.def,
+ * flags.def, settings.def). What a command does is in the file of its verb.
  */
 #include "base/str.h"
 
@@ -10,7 +10,7 @@ enum command_group {
     COMMAND_NODE,
     COMMAND_CATALOG,
     COMMAND_ACCESS,
-    COMMAND_CARE,
+    COMMAND_CHECK,
     COMMAND_SHELL,
     COMMAND_GROUPS
 };
@@ -36,6 +36,23 @@ struct flag {
 
 const struct cli_command *command_table(size_t *out_count);
 const char *command_group_title(enum command_group group);
+/* Whether no row before this one has its verb. */
+bool command_is_first_of_verb(const struct cli_command *command);
+
+/* The words for a sub-command: its own name, then its synonyms (nouns.def). */
+enum { COMMAND_NAMES_MAX = 5 };
+struct command_names {
+    const char *items[COMMAND_NAMES_MAX];
+    size_t count;
+};
+struct command_names command_names(const struct cli_command *command);
+/* The command of a verb that answers to `sub`, which is "" for a verb without any; NULL: none. */
+const struct cli_command *command_named(const char *verb, const char *sub);
+bool command_has_verb(const char *verb);
+/* Whether the word is one of the synonyms for listing, or for removing. */
+bool command_word_lists(const char *word);
+bool command_word_removes(const char *word);
+
 /* The flag of that name, also of a setting; NULL when there is none. */
 const struct flag *flag_named(struct str name);
 const struct flag *flag_short(char short_name);

@@ -7,7 +7,6 @@
 #include "cli/args.h"
 #include "cli/print.h"
 #include "cli/settings.h"
-#include "cli/suggest.h"
 
 static const char intro[] =
     "tarn - the control plane and data movement layer of an open data lakehouse\n"
@@ -15,11 +14,20 @@ static const char intro[] =
     "usage: tarn COMMAND [ARGUMENTS] [FLAGS]\n";
 
 static const char outro[] =
-    "\n"
     "Names: NAMESPACE.TABLE. Dots separate the levels; quote a level with a dot: '\"a.b\".c'.\n"
     "Exit codes: 0 ok, 1 failure, 2 usage, 3 not found, 4 conflict, 5 denied,\n"
-    "            6 unavailable or too slow, 7 done in part.\n"
-    "`tarn help COMMAND` and `tarn COMMAND --help` show the flags of a command.\n";
+    "            6 unavailable or too slow, 7 done in part.\n";
+
+static const char next_steps[] =
+    "\n"
+    "tarn help NOUN             the commands of a noun, as in `tarn help table`\n"
+    "tarn help [NOUN] COMMAND   the flags of a command; also `--help` behind it\n"
+    "tarn help --all            every command, the form of names, the exit codes\n";
+
+static const char synonyms[] =
+    "To list, say `ls` or `list`. To remove, say `rm`, `drop` or `delete`.\n";
+
+enum { SCREEN_COLUMNS = 80, TITLE_COLUMNS = 20 };
 
 static void print_flag(FILE *out, const struct flag *flag)
 {
@@ -32,19 +40,66 @@ static void print_flag(FILE *out, const struct flag *flag)
     fprintf(out, "  %-38s %s\n", left, flag->help);
 }
 
+/* Prints nothing for a command that has none. */
+static void print_synonyms(FILE *out, const struct cli_command *command, const char *before,
+                           const char *after)
+{
+    struct command_names names = command_names(command);
+    for (size_t i = 1; i < names.count; i++)
+        fprintf(out, "%s`%s`", i == 1 ? before : ", ", names.items[i]);
+    fputs(names.count > 1 ? after : "", out);
+}
+
 static void print_command_line(FILE *out, const struct cli_command *command)
 {
     char left[96];
     (void)snprintf(left, sizeof left, "%s%s%s%s%s", command->verb, command->sub[0] == 0 ? "" : " ",
                    command->sub, command->arguments[0] == 0 ? "" : " ", command->arguments);
-    fprintf(out, "  %-46s %s\n", left, command->summary);
+    fprintf(out, "  %-46s %s", left, command->summary);
+    print_synonyms(out, command, " (also ", ")");
+    fputc('\n', out);
 }
 
-void help_overview(struct cli *cli, FILE *out)
+/* The nouns of a group, or its commands without a noun, behind the group's title. */
+static void print_group(FILE *out, enum command_group group, bool nouns)
+{
+    size_t count = 0;
+    size_t column = 0;
+    const struct cli_command *table = command_table(&count);
+    for (size_t i = 0; i < count; i++) {
+        const struct cli_command *command = &table[i];
+        if (command->group != group || (command->sub[0] != 0) != nouns ||
+            !command_is_first_of_verb(command))
+            continue;
+        size_t width = 2 + strlen(command->verb);
+        if (column == 0 || column + width > SCREEN_COLUMNS) {
+            fprintf(out, "%s  %-*s", column == 0 ? "" : "\n", TITLE_COLUMNS - 2,
+                    column == 0 ? command_group_title(group) : "");
+            column = TITLE_COLUMNS;
+        }
+        fprintf(out, "  %s", command->verb);
+        column += width;
+    }
+    fputs(column == 0 ? "" : "\n", out);
+}
+
+void help_overview(FILE *out)
+{
+    fputs(intro, out);
+    fputs("\nNouns, each with commands of its own (tarn table ls)\n", out);
+    for (unsigned group = 0; group < COMMAND_GROUPS; group++)
+        print_group(out, (enum command_group)group, true);
+    fputs("\nOther commands (tarn serve)\n", out);
+    for (unsigned group = 0; group < COMMAND_GROUPS; group++)
+        print_group(out, (enum command_group)group, false);
+    fputs(next_steps, out);
+    fputs(synonyms, out);
+}
+
+static void print_all(FILE *out)
 {
     size_t count = 0;
     const struct cli_command *table = command_table(&count);
-    (void)cli;
     fputs(intro, out);
     for (unsigned group = 0; group < COMMAND_GROUPS; group++) {
         fprintf(out, "\n%s\n", command_group_title((enum command_group)group));
@@ -56,7 +111,7 @@ void help_overview(struct cli *cli, FILE *out)
     fputs("\nFlags of every command\n", out);
     for (size_t i = 0; flag_at(i) != NULL && flag_is_global(flag_at(i)); i++)
         print_flag(out, flag_at(i));
-    fputs(outro, out);
+    fprintf(out, "\n%s%s", synonyms, outro);
 }
 
 static void print_flags_of(FILE *out, const struct cli_command *command, bool settings)
@@ -74,6 +129,7 @@ int help_command(struct cli *cli, const struct cli_command *command)
     fprintf(cli->out, "usage: tarn %s%s%s%s%s [FLAGS]\n\n%s\n", command->verb,
             command->sub[0] == 0 ? "" : " ", command->sub, command->arguments[0] == 0 ? "" : " ",
             command->arguments, command->summary);
+    print_synonyms(cli->out, command, "also: ", "\n");
     if (command->details[0] != 0)
         fprintf(cli->out, "\n%s\n", command->details);
     fputs("\nflags:\n", cli->out);
@@ -84,48 +140,34 @@ int help_command(struct cli *cli, const struct cli_command *command)
     return CLI_OK;
 }
 
-static struct str nearest_verb(struct cli *cli, const char *word)
+static int help_noun(struct cli *cli, const char *noun)
 {
     size_t count = 0;
     const struct cli_command *table = command_table(&count);
-    struct suggest near = suggest_for(str_from(word));
-    for (size_t i = 0; i < count; i++)
-        suggest_offer(&near, str_from(table[i].verb));
-    if (near.best.data == NULL || near.distance == 0)
-        return STR("see `tarn help`");
-    return arena_printf(cli->arena, "did you mean '%.*s'?", STR_ARG(near.best));
+    fprintf(cli->out, "usage: tarn %s COMMAND\n\n", noun);
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(table[i].verb, noun) == 0)
+            print_command_line(cli->out, &table[i]);
+    }
+    fprintf(cli->out, "\n`tarn help %s COMMAND` shows the flags of a command.\n", noun);
+    return CLI_OK;
 }
 
 int help_words(struct cli *cli, const char *const *words, size_t count)
 {
-    size_t commands = 0;
-    size_t shown = 0;
-    const struct cli_command *table = command_table(&commands);
-    const struct cli_command *only = NULL;
+    struct diag diag = {.count = 0};
     if (count == 0) {
-        help_overview(cli, cli->out);
+        help_overview(cli->out);
         return CLI_OK;
     }
-    for (size_t i = 0; i < commands; i++) {
-        if (strcmp(table[i].verb, words[0]) != 0 ||
-            (count > 1 && strcmp(table[i].sub, words[1]) != 0))
-            continue;
-        only = &table[i];
-        shown++;
-    }
-    if (shown == 1)
-        return help_command(cli, only);
-    if (shown == 0) {
-        struct str what = arena_printf(cli->arena, "there is no command '%s%s%s'", words[0],
-                                       count > 1 ? " " : "", count > 1 ? words[1] : "");
-        return print_problem(cli, CLI_USAGE, what.data, NULL, nearest_verb(cli, words[0]).data);
-    }
-    fprintf(cli->out, "usage: tarn %s COMMAND\n\n", words[0]);
-    for (size_t i = 0; i < commands; i++) {
-        if (strcmp(table[i].verb, words[0]) == 0)
-            print_command_line(cli->out, &table[i]);
-    }
-    return CLI_OK;
+    const struct cli_command *command = command_named(words[0], count > 1 ? words[1] : "");
+    if (command != NULL)
+        return help_command(cli, command);
+    if (count == 1 && command_has_verb(words[0]))
+        return help_noun(cli, words[0]);
+    status unknown = args_unknown_command(words[0], count > 1 ? words[1] : NULL, &diag);
+    return print_problem(cli, CLI_USAGE, diag_message(&diag, unknown.code), NULL,
+                         diag.frames[1].text);
 }
 
 /* --- the reference as Markdown --- */
@@ -161,6 +203,7 @@ static void markdown_command(FILE *out, const struct cli_command *command)
     fprintf(out, "    tarn %s%s%s%s%s\n\n%c%s.\n", command->verb, command->sub[0] == 0 ? "" : " ",
             command->sub, command->arguments[0] == 0 ? "" : " ", command->arguments,
             command->summary[0] - 32, command->summary + 1);
+    print_synonyms(out, command, "\nAlso: ", ".\n");
     if (command->details[0] != 0)
         fprintf(out, "\n```\n%s\n```\n", command->details);
     for (size_t i = 0; (flag = flag_at(i)) != NULL; i++) {
@@ -224,6 +267,7 @@ static void markdown(FILE *out)
           "address, it also goes to admin ports with the same host and scheme. It never goes over\n"
           "plain http to another machine. `--token @FILE` reads the file before each request.\n",
           out);
+    fprintf(out, "\n%s", synonyms);
     fputs("\nNames are `NAMESPACE.TABLE`. Dots separate the levels. A level that contains a dot\n"
           "stands in double quotes, and a double quote in it is doubled: `'\"a.b\".orders'`.\n\n"
           "| Exit code | Meaning |\n|---|---|\n| 0 | ok |\n| 1 | failure |\n| 2 | wrong usage |\n"
@@ -244,6 +288,10 @@ int cli_help(struct cli *cli)
 {
     if (args_has(cli->args, "markdown")) {
         markdown(cli->out);
+        return CLI_OK;
+    }
+    if (args_has(cli->args, "all") && cli->args->word_count == 0) {
+        print_all(cli->out);
         return CLI_OK;
     }
     return help_words(cli, cli->args->words, cli->args->word_count);

@@ -9,7 +9,8 @@
 /* The commit that this was built from, with "-dirty" if files had changed; or "unknown". */
 extern const char *const help_commit;
 
-void help_overview(struct cli *cli, FILE *out);
+/* One screen: the nouns and the other commands, by group. */
+void help_overview(FILE *out);
 int help_command(struct cli *cli, const struct cli_command *command);
 /* Help on the command that the words name, or on all commands of a verb, or the overview. */
 int help_words(struct cli *cli, const char *const *words, size_t count);

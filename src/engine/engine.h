@@ -13,6 +13,10 @@
 #include "lake/positions.h"
 #include "lake/theta.h"
 
+#define ENGINE_LIBRARY_ADVICE                                                                      \
+    "put libduckdb.so of that version into the folder lib beside the program (in a clone, "        \
+    "`./dev setup engine` fetches it into build/lib), or name it in TARN_DUCKDB"
+
 struct engine;
 struct engine_options {
     /* The library's path. NULL: $TARN_DUCKDB, else lib/libduckdb.so beside the running program or
@@ -25,6 +29,9 @@ struct engine_options {
 };
 /* NOT_FOUND: the library is missing. UNSUPPORTED: it has another version. */
 status engine_open(const struct engine_options *options, struct diag *diag, struct engine **out);
+/* Whether engine_open could load its library. A failure says what is wrong, ENGINE_LIBRARY_ADVICE
+ * what to do. *out_version is the version that is needed, also after a failure. */
+status engine_check_library(struct diag *diag, const char **out_version);
 void engine_close(struct engine *engine); /* NULL is allowed */
 /* Ends the running call, or else the next one, with CANCELLED. */
 void engine_stop(struct engine *engine);

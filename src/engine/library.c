@@ -61,11 +61,7 @@ static status find_library(struct arena *arena, const char *path, struct diag *d
     if (path == NULL || path[0] == '\0') {
         if (find_beside_program(arena, out))
             return OK;
-        return FAIL(diag, NOT_FOUND,
-                    "DuckDB's library, which rewrites data files, is not there: put libduckdb.so "
-                    "%s into the folder lib beside the program (./dev setup does), or name it in "
-                    "TARN_DUCKDB",
-                    ENGINE_LIBRARY_VERSION);
+        return FAIL(diag, NOT_FOUND, "DuckDB's library libduckdb.so is missing");
     }
     if (access(path, R_OK) != 0)
         return FAIL(diag, NOT_FOUND, "DuckDB's library %s cannot be read", path);
@@ -85,12 +81,11 @@ static status load_functions(struct library *library, const char *path, struct d
     }
     const char *version = library->library_version();
     if (strcmp(version, ENGINE_LIBRARY_VERSION) != 0)
-        return FAIL(diag, UNSUPPORTED, "%s is DuckDB %s, and tarn needs %s", path, version,
-                    ENGINE_LIBRARY_VERSION);
+        return FAIL(diag, UNSUPPORTED, "%s is DuckDB %s", path, version);
     return OK;
 }
 
-status library_load(struct library *library, const char *path, struct diag *diag)
+static status load(struct library *library, const char *path, struct diag *diag)
 {
     *library = (struct library){0};
     struct arena arena;
@@ -108,6 +103,27 @@ status library_load(struct library *library, const char *path, struct diag *diag
         library_unload(library);
     arena_deinit(&arena);
     return result;
+}
+
+status library_load(struct library *library, const char *path, struct diag *diag)
+{
+    struct diag cause = {.count = 0};
+    status result = load(library, path, &cause);
+    if (is_ok(result))
+        return OK;
+    return diag_fail(diag, result.code, __FILE__, __LINE__,
+                     "%s. tarn needs DuckDB " ENGINE_LIBRARY_VERSION
+                     " to read and rewrite data files: " ENGINE_LIBRARY_ADVICE,
+                     diag_message(&cause, result.code));
+}
+
+status engine_check_library(struct diag *diag, const char **out_version)
+{
+    struct library library;
+    *out_version = ENGINE_LIBRARY_VERSION;
+    TRY(load(&library, NULL, diag));
+    library_unload(&library);
+    return OK;
 }
 
 void library_unload(struct library *library)

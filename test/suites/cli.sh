@@ -16,6 +16,18 @@ check "help" 0 "usage: tarn COMMAND" "$TARN" help
 (sleep 0.2; "$TARN" help 2>"$folder/err") | true
 check "a reader that has gone" 0 "" test ! -s "$folder/err"
 check "help of a command" 0 "usage: tarn table get TABLE" "$TARN" help table get
+fits_a_screen() { "$TARN" help | awk 'length > 80 { exit 1 } END { if (NR > 24) exit 1 }'; }
+check "help fits a screen" 0 "" fits_a_screen
+names_all_verbs() {
+    "$TARN" help | tr ' ' '\n' >"$folder/words"
+    "$TARN" help --markdown | awk '/^### tarn/ { print $3 }' >"$folder/verbs"
+    [ -s "$folder/verbs" ] && ! grep -vxFf "$folder/words" "$folder/verbs"
+}
+check "help names every noun and command" 0 "" names_all_verbs
+check "help of a noun" 0 "drop a table (also \`rm\`, \`delete\`, \`remove\`)" "$TARN" help table
+check "help of a synonym" 0 "usage: tarn table drop TABLE" "$TARN" help table rm
+check "help of a mistyped synonym" 2 "did you mean 'list'?" "$TARN" help table lsit
+check "help of everything" 0 "pipeline rewind NAME" "$TARN" help --all
 check "no command" 2 "usage: tarn" "$TARN"
 check "unknown command" 2 "did you mean 'serve'?" "$TARN" srve
 check "unknown flag" 2 "did you mean '--data'?" "$TARN" serve --dtaa x
@@ -57,6 +69,30 @@ check "doctor" 0 "PASS" \
 check "doctor finds a warehouse that cannot be made" 1 "$folder/file/lake cannot be made" \
     sh -c "touch '$folder/file' && '$TARN' doctor --data '$folder/data' --listen 127.0.0.1:0 \
     --admin 127.0.0.1:0 --warehouse 'lake=$folder/file/lake'"
+# engine_check FOLDER [VARIABLE=VALUE]: what the doctor in that folder says of the data engine.
+engine_check() {
+    program=$1/tarn
+    shift
+    env -u TARN_DUCKDB "$@" "$program" doctor --data "$folder/data" --listen 127.0.0.1:0 \
+        --admin 127.0.0.1:0 -o json >"$folder/doctor" &&
+        "$PYTHON" -c 'import json, sys
+rows = [row for row in json.load(sys.stdin) if row["check"] == "data engine"]
+print(": ".join(rows[0].values()))' <"$folder/doctor"
+}
+mkdir -p "$folder/alone/bin"
+cp "$TARN" "$folder/alone/bin/tarn"
+check "doctor finds the data engine" 0 "PASS: data engine: DuckDB v" \
+    engine_check "$(dirname "$TARN")" ${TARN_DUCKDB:+"TARN_DUCKDB=$TARN_DUCKDB"}
+check "doctor misses the data engine" 0 "WARN: data engine: DuckDB's library libduckdb.so is miss" \
+    engine_check "$folder/alone/bin"
+check "doctor says how to get it" 0 "./dev setup engine" engine_check "$folder/alone/bin"
+check "doctor cannot load the data engine" 0 "WARN: data engine: could not load" \
+    engine_check "$folder/alone/bin" TARN_DUCKDB=/dev/null
+# It has every function, and each returns the version.
+sed -n 's/^CALL([^,]*, *\([a-z0-9_]*\),.*/const char *duckdb_\1(void) { return "v0.0.1"; }/p' \
+    src/engine/library.def | ${CC:-cc} -shared -fPIC -x c -o "$folder/old.so" -
+check "doctor finds another version of it" 0 "WARN: data engine: $folder/old.so is DuckDB v0.0.1" \
+    engine_check "$folder/alone/bin" "TARN_DUCKDB=$folder/old.so"
 check "doctor finds typos" 0 "TARN_THREDS" env TARN_THREDS=1 \
     "$TARN" doctor --data "$folder/data" --listen 127.0.0.1:0 --admin 127.0.0.1:0 --json
 n1_files="--peer-ca $folder/ca/ca.crt --peer-cert $folder/n1/n1.crt --peer-key $folder/n1/n1.key"
@@ -91,6 +127,10 @@ completes() { bash "$folder/complete.bash" "$folder/completion.bash" "$@"; }
 check "bash completes verbs" 0 "table" completes tarn ta
 check "bash completes commands" 0 "rename" completes tarn table re
 check "bash completes flags" 0 "--purge" completes tarn table drop --pu
+check "bash completes synonyms" 0 "delete" completes tarn table de
+check "bash completes their flags" 0 "--purge" completes tarn table rm --pu
+check "zsh knows synonyms" 0 "'table drop'*|'table rm'*" "$TARN" completion zsh
+check "fish knows synonyms" 0 "from table' -a rm " "$TARN" completion fish
 "$TARN" help --markdown >"$folder/cli.md"
 check "docs/cli.md is fresh" 0 "" diff docs/cli.md "$folder/cli.md"
 

@@ -141,6 +141,17 @@ task=$("$TARN" job run fails --json | sed -n 's/.*"id": \([0-9]*\).*/\1/p')
 check "a task that failed, by its number" 1 "tarn job retry $task" \
     timeout 60 "$TARN" job watch "$task"
 
+# --- synonyms ---
+check "list, for ls" 0 "orders" "$TARN" table list shop
+check "ls, for list" 0 "prod" "$TARN" warehouse ls
+check "delete, for rm" 0 "files" "$TARN" job delete files --yes
+check "it is gone" 3 "" "$TARN" job get files
+check "a synonym asks, too" 2 "--yes" "$TARN" table rm shop.orders
+check "properties set" 0 "" "$TARN" table properties set shop.orders colour=red
+check "properties ls" 0 "colour" "$TARN" table properties ls shop.orders
+check "properties rm" 0 "removed" "$TARN" table properties rm shop.orders colour
+check "advise" 0 "maintenance  " "$TARN" table advise shop.orders
+
 # --- lists ---
 check "a second table" 0 "" make_table prod shop returns
 for run in first second; do

@@ -5,9 +5,13 @@
 #include "cli/args.h"
 #include "cli/print.h"
 
-static bool is_first_of_verb(const struct cli_command *table, size_t i)
+/* The words that a command adds to the verbs (`verb` is NULL), or to the sub-commands of one. */
+static struct command_names words_of(const struct cli_command *command, const char *verb)
 {
-    return i == 0 || strcmp(table[i - 1].verb, table[i].verb) != 0;
+    if (verb == NULL)
+        return (struct command_names){{command->verb}, command_is_first_of_verb(command) ? 1 : 0};
+    return strcmp(command->verb, verb) == 0 ? command_names(command)
+                                            : (struct command_names){.count = 0};
 }
 
 /* Verbs, or the sub-commands of one. */
@@ -17,12 +21,18 @@ static void print_words(FILE *out, const char *verb)
     const struct cli_command *table = command_table(&count);
     bool any = false;
     for (size_t i = 0; i < count; i++) {
-        const char *word = verb == NULL ? table[i].verb : table[i].sub;
-        if (verb == NULL ? !is_first_of_verb(table, i) : strcmp(table[i].verb, verb) != 0)
-            continue;
-        fprintf(out, "%s%s", any ? " " : "", word);
-        any = true;
+        struct command_names words = words_of(&table[i], verb);
+        for (size_t j = 0; j < words.count; j++, any = true)
+            fprintf(out, "%s%s", any ? " " : "", words.items[j]);
     }
+}
+
+/* The pattern of a `case` of bash and zsh that matches the command by any of its names. */
+static void print_pattern(FILE *out, const struct cli_command *command)
+{
+    struct command_names names = command_names(command);
+    for (size_t i = 0; i < names.count; i++)
+        fprintf(out, "%s'%s %s'*", i == 0 ? "    " : "|", command->verb, names.items[i]);
 }
 
 static void print_flags(FILE *out, const struct cli_command *command)
@@ -55,7 +65,8 @@ static void bash(FILE *out)
           "  case \"${COMP_WORDS[1]-} ${COMP_WORDS[2]-}\" in\n",
           out);
     for (size_t i = 0; i < count; i++) {
-        fprintf(out, "    '%s %s'*) words='", table[i].verb, table[i].sub);
+        print_pattern(out, &table[i]);
+        fputs(") words='", out);
         print_flags(out, &table[i]);
         print_choices(out, &table[i]);
         fputs("' ;;\n", out);
@@ -66,7 +77,7 @@ static void bash(FILE *out)
     print_words(out, NULL);
     fputs("'; fi\n  if [ \"$COMP_CWORD\" = 2 ]; then case \"${COMP_WORDS[1]}\" in\n", out);
     for (size_t i = 0; i < count; i++) {
-        if (table[i].sub[0] == 0 || !is_first_of_verb(table, i))
+        if (table[i].sub[0] == 0 || !command_is_first_of_verb(&table[i]))
             continue;
         fprintf(out, "    %s) words='", table[i].verb);
         print_words(out, table[i].verb);
@@ -95,12 +106,12 @@ static void zsh_words(FILE *out, const char *verb)
     size_t count = 0;
     const struct cli_command *table = command_table(&count);
     for (size_t i = 0; i < count; i++) {
-        bool wanted = verb == NULL ? is_first_of_verb(table, i) : strcmp(table[i].verb, verb) == 0;
-        if (!wanted)
-            continue;
-        fprintf(out, " '%s:", verb == NULL ? table[i].verb : table[i].sub);
-        print_quoted(out, verb == NULL && table[i].sub[0] != 0 ? "..." : table[i].summary);
-        fputc('\'', out);
+        struct command_names words = words_of(&table[i], verb);
+        for (size_t j = 0; j < words.count; j++) {
+            fprintf(out, " '%s:", words.items[j]);
+            print_quoted(out, verb == NULL && table[i].sub[0] != 0 ? "..." : table[i].summary);
+            fputc('\'', out);
+        }
     }
 }
 
@@ -119,7 +130,7 @@ static void zsh(FILE *out)
           "  if (( CURRENT == 3 )); then case $words[2] in\n",
           out);
     for (size_t i = 0; i < count; i++) {
-        if (table[i].sub[0] == 0 || !is_first_of_verb(table, i))
+        if (table[i].sub[0] == 0 || !command_is_first_of_verb(&table[i]))
             continue;
         fprintf(out, "    %s) subs=(", table[i].verb);
         zsh_words(out, table[i].verb);
@@ -127,7 +138,8 @@ static void zsh(FILE *out)
     }
     fputs("  esac; fi\n  case \"$words[2] $words[3]\" in\n", out);
     for (size_t i = 0; i < count; i++) {
-        fprintf(out, "    '%s %s'*) flags=(", table[i].verb, table[i].sub);
+        print_pattern(out, &table[i]);
+        fputs(") flags=(", out);
         print_flags(out, &table[i]);
         print_choices(out, &table[i]);
         fputs(") ;;\n", out);
@@ -152,14 +164,15 @@ static void fish(FILE *out)
     const struct flag *flag;
     for (size_t i = 0; i < count; i++) {
         const struct cli_command *c = &table[i];
-        if (is_first_of_verb(table, i)) {
+        if (command_is_first_of_verb(&table[i])) {
             fprintf(out, "complete -c tarn -f -n __fish_use_subcommand -a %s -d '", c->verb);
             print_quoted(out, c->sub[0] == 0 ? c->summary : "...");
             fputs("'\n", out);
         }
-        if (c->sub[0] != 0) {
+        struct command_names names = command_names(c);
+        for (size_t j = 0; j < names.count && c->sub[0] != 0; j++) {
             fprintf(out, "complete -c tarn -f -n '__fish_seen_subcommand_from %s' -a %s -d '",
-                    c->verb, c->sub);
+                    c->verb, names.items[j]);
             print_quoted(out, c->summary);
             fputs("'\n", out);
         }

@@ -10,6 +10,7 @@
 #include "cli/client.h"
 #include "cli/machine.h"
 #include "cli/settings.h"
+#include "engine/engine.h"
 #include "net/http/http_client.h"
 #include "net/seal.h"
 #include "net/tls.h"
@@ -375,6 +376,22 @@ static void check_warehouse(struct doctor *doctor, const struct server_warehouse
               "check the location and its rights");
 }
 
+/* Only a warning: the catalog runs without it, and workers may be on other machines. */
+static void check_engine(struct doctor *doctor)
+{
+    struct diag diag = {.count = 0};
+    const char *version = NULL;
+    status result = engine_check_library(&diag, &version);
+    if (is_ok(result))
+        found(doctor, PASS, "data engine", SEEN("DuckDB %s", version), "");
+    else
+        found(doctor, WARN, "data engine", SEEN("%s", diag_message(&diag, result.code)),
+              SEEN("compaction, statistics, upserts and audit export need DuckDB %s on this "
+                   "machine: " ENGINE_LIBRARY_ADVICE,
+                   version)
+                  .data);
+}
+
 static void check_clock(struct doctor *doctor)
 {
     struct env *env = doctor->cli->env;
@@ -438,6 +455,7 @@ static int examine(struct doctor *doctor)
     check_secrets_key(doctor);
     for (size_t i = 0; i < settings->server.warehouse_count; i++)
         check_warehouse(doctor, &settings->server.warehouses[i]);
+    check_engine(doctor);
     check_clock(doctor);
     (void)table_print(&doctor->table);
     return doctor->failed > 0 ? CLI_FAILURE : CLI_OK;

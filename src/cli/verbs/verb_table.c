@@ -368,7 +368,8 @@ int cli_table_properties(struct cli *cli)
     struct name name;
     struct reply reply;
     bool set = strcmp(action, "set") == 0;
-    if (!set && strcmp(action, "remove") != 0 && strcmp(action, "get") != 0)
+    bool shows = strcmp(action, "get") == 0 || command_word_lists(action);
+    if (!set && !shows && !command_word_removes(action))
         return print_no_choice(cli, "action");
     /* The table is the second word here; load() looks at the first. */
     const struct args *all = cli->args;
@@ -383,7 +384,7 @@ int cli_table_properties(struct cli *cli)
     if (exit_code != CLI_OK)
         return exit_code;
     const struct json *properties = json_get(json_get(reply.json, "metadata"), "properties");
-    if (strcmp(action, "get") != 0)
+    if (!shows)
         exit_code = change_properties(cli, &client, &name, &reply, set);
     else if (cli->format == CLI_JSON)
         print_json_value(cli, properties);

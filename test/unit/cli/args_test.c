@@ -107,8 +107,7 @@ static void near_words_are_suggested(void **state)
     refused("tarn table lss x", "`tarn table` has no command 'lss'", "did you mean 'ls'?");
     refused("tarn table ls x --warehose w", "unknown flag '--warehose'",
             "did you mean '--warehouse'?");
-    refused("tarn zzzzzz", "unknown command 'zzzzzz'", NULL);
-    assert_int_equal(diag.count, 1);
+    refused("tarn zzzzzz", "unknown command 'zzzzzz'", "see `tarn help`");
 }
 
 static void flags_belong_to_commands(void **state)
@@ -153,6 +152,64 @@ static void every_flag_of_a_command_exists(void **state)
     }
 }
 
+/* The name of the command that the words reach; "": none. */
+static const char *reached(const char *noun, const char *word)
+{
+    char line[128];
+    (void)snprintf(line, sizeof line, "tarn %s %s --help", noun, word);
+    return is_ok(parse(line)) ? args.command->sub : "";
+}
+
+static bool is_one_of(const char *word, const char *words)
+{
+    struct str rest = str_from(words);
+    struct str each;
+    while (str_split(&rest, ' ', &each))
+        if (str_is(each, word))
+            return true;
+    return false;
+}
+
+/* A new noun fails here until it has its row in nouns.def, or is named as one without objects. */
+static void every_noun_lists_and_removes(void **state)
+{
+    static const char without_objects[] = "config cert auth audit debug inspect snapshot";
+    size_t count = 0;
+    const struct cli_command *table = command_table(&count);
+    (void)state;
+    for (size_t i = 0; i < count; i++) {
+        const char *noun = table[i].verb;
+        const char *sub = table[i].sub;
+        if (sub[0] == 0)
+            continue;
+        assert_string_equal(reached(noun, sub), sub); /* no synonym hides a command */
+        bool lists = !is_one_of(noun, without_objects);
+        bool removes = lists && strcmp(noun, "access") != 0;
+        if (lists != (reached(noun, "ls")[0] != 0) || removes != (reached(noun, "rm")[0] != 0) ||
+            removes != (reached(noun, "remove")[0] != 0))
+            fail_msg("nouns.def does not say how `tarn %s` lists and removes", noun);
+        assert_string_equal(reached(noun, "list"), reached(noun, "ls"));
+        assert_string_equal(reached(noun, "drop"), reached(noun, "rm"));
+        assert_string_equal(reached(noun, "delete"), reached(noun, "rm"));
+    }
+}
+
+static void a_synonym_changes_no_meaning(void **state)
+{
+    (void)state;
+    assert_string_equal(reached("role", "remove"), "remove");
+    assert_string_equal(reached("role", "rm"), "drop");
+    refused("tarn role rm analysts alice", "too many arguments: 'alice'",
+            "usage: tarn role drop ROLE");
+    assert_string_equal(reached("cluster", "ls"), "members");
+    assert_string_equal(reached("undrop", "rm"), "expire");
+    assert_true(is_ok(parse("tarn find ls")));
+    assert_string_equal(args.words[0], "ls");
+    refused("tarn table delte a.b", "`tarn table` has no command 'delte'",
+            "did you mean 'delete'?");
+    refused("tarn cert list", "`tarn cert` has no command 'list'", "see `tarn help cert`");
+}
+
 static void flag_names_are_unique(void **state)
 {
     const struct flag *flag;
@@ -173,6 +230,8 @@ int main(void)
         cmocka_unit_test(near_words_are_suggested),
         cmocka_unit_test(flags_belong_to_commands),
         cmocka_unit_test(arguments_are_counted),
+        cmocka_unit_test(every_noun_lists_and_removes),
+        cmocka_unit_test(a_synonym_changes_no_meaning),
         cmocka_unit_test(help_needs_no_arguments),
         cmocka_unit_test(every_flag_of_a_command_exists),
         cmocka_unit_test(flag_names_are_unique),

@@ -27,6 +27,7 @@ static void refuse_library(const char *path, int32_t code, const char *says)
     assert_int_equal(engine_open(&options, &diag, &engine).code, code);
     assert_null(engine);
     assert_non_null(strstr(diag_message(&diag, code), says));
+    assert_non_null(strstr(diag_message(&diag, code), "./dev setup engine"));
 }
 
 static void test_library_is_missing_or_another(void **state)
