@@ -28,7 +28,7 @@ static status check_members(const struct json *json, const char *known, struct d
         struct str word = STR("action");
         while (!str_eq(word, key))
             if (!str_split(&rest, ' ', &word))
-                return FAIL(diag, INVALID, "this change has no member \"%.*s\"; it has: %s",
+                return FAIL(diag, INVALID, "this change has no field \"%.*s\"; it has: %s",
                             STR_ARG(str_cut(key, 40)), known);
     }
     return OK;

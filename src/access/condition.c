@@ -91,7 +91,7 @@ static status read_member(struct str key, struct str text, struct diag *diag, st
     } else {
         /* If a misspelt member were ignored, the grant would hold without its condition. */
         return FAIL(diag, INVALID,
-                    "a condition has no member \"%.*s\"; it has from, until, network, property and "
+                    "a condition has no field \"%.*s\"; it has from, until, network, property and "
                     "value",
                     STR_ARG(str_cut(key, 40)));
     }
@@ -111,7 +111,7 @@ status condition_read(const struct json *json, struct diag *diag, struct conditi
         if (json_is_null(value))
             continue;
         if (!json_as_str(value, &text) || text.size > TEXT_MAX)
-            return FAIL(diag, INVALID, "the members of a condition are texts of at most %d bytes",
+            return FAIL(diag, INVALID, "the fields of a condition are texts of at most %d bytes",
                         TEXT_MAX);
         TRY(read_member(key, text, diag, &condition));
     }

@@ -134,7 +134,7 @@ static status check_object(struct arena *arena, yyjson_val *object,
 {
     size_t size = yyjson_obj_size(object);
     if (size > limits->keys_max)
-        return FAIL(diag, TOO_LARGE, "malformed JSON: an object has %zu members; the limit is %zu",
+        return FAIL(diag, TOO_LARGE, "malformed JSON: an object has %zu fields; the limit is %zu",
                     size, limits->keys_max);
     bool duplicate = false;
     if (limits->may_repeat_keys)

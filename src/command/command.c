@@ -54,7 +54,7 @@ static status mutate(const struct command *command, struct command_context *cont
     if (was_answered)
         return catalog_mutate(&context->catalog, request, out);
     return FAIL(context->catalog.diag, FENCED,
-                "a commit with the member \"pipeline\" needs the fence of one of its tasks in the "
+                "a commit with the field \"pipeline\" needs the fence of one of its tasks in the "
                 "header Tarn-Task");
 }
 

@@ -93,7 +93,8 @@ static status read_members(struct shape_maker *maker, const struct json *schema,
     for (struct json_iter iter = json_iter(members); json_next(&iter, NULL, &member);) {
         struct shape_part part = {0};
         if (!json_as_str(is_enum ? member : json_get(member, "name"), &part.name))
-            return FAIL(maker->diag, INVALID, "a member of %.*s has no name", STR_ARG(shape->name));
+            return FAIL(maker->diag, INVALID, "a field or symbol of %.*s has no name",
+                        STR_ARG(shape->name));
         if (!is_enum)
             TRY(read_type(maker, json_get(member, "type"), space_of(shape->name), &part.shape));
         TRY(shape_add(maker, shape, part));

@@ -65,7 +65,7 @@ static void on_lost(void *context, const struct peer_info *peer, enum peer_loss 
 static void on_silent(void *context, const struct peer_info *leader, uint64_t silent_ms)
 {
     struct node *node = context;
-    LOG(node->log, INFO, "peer.silent", "the leader is silent: it stands still or is cut off",
+    LOG(node->log, INFO, "peer.silent", "the leader is silent: it is stalled or cut off",
         CSTR("peer", leader->name), U64("silent_ms", silent_ms));
     post_about(node, NODE_EVENT_SILENT, leader, (struct str){NULL, 0});
 }

@@ -74,7 +74,7 @@ static void log_trouble(struct pass *pass, struct str name, const struct streams
             "a pipeline waits for an answer: see `tarn pipeline get`", TEXT("pipeline", name),
             TEXT("why", pipeline->question_text));
     else if (why.size > 0)
-        LOG(scheduler->log, WARN, "pipeline.problem", "a pipeline stands still, and tries again",
+        LOG(scheduler->log, WARN, "pipeline.problem", "a pipeline is stalled, and tries again",
             TEXT("pipeline", name), TEXT("why", why));
 }
 

@@ -250,7 +250,7 @@ static status follow_tables(struct commit *commit, struct buf *past)
             continue;
         if (commit->json == NULL)
             return FAIL(commit->context->catalog->diag, INVALID,
-                        "a pipeline's task commits snapshots only with the member \"pipeline\"");
+                        "a pipeline's task commits snapshots only with the field \"pipeline\"");
         TRY(tables__watch(commit->context, commit->pipeline, change));
         fields_write(&w, &tables__change_fields, change);
     }

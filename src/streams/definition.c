@@ -87,7 +87,7 @@ static status check_members(const struct json *object, const char *const *known,
     struct str key;
     for (struct json_iter iter = json_iter(object); json_next(&iter, &key, &value);)
         if (place_of(known, key) < 0)
-            return FAIL(diag, INVALID, "a pipeline has no member \"%.*s\"",
+            return FAIL(diag, INVALID, "a pipeline has no field \"%.*s\"",
                         STR_ARG(str_cut(key, 80)));
     return OK;
 }

@@ -48,7 +48,7 @@ static status read_headers(struct signing *signing, const struct json *headers)
         buf_init(&joined, call->exchange->arena, ANSWER_MAX);
         while (json_next(&each, NULL, &item)) {
             if (!json_as_str(item, &value))
-                return FAIL(&call->diag, INVALID, "the member headers must have lists of texts");
+                return FAIL(&call->diag, INVALID, "the field headers must have lists of texts");
             if (joined.size > 0)
                 buf_byte(&joined, ',');
             buf_str(&joined, value);

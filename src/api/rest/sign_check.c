@@ -187,7 +187,7 @@ static status split_uri(const struct sign_place *place, struct str uri, struct d
     ptrdiff_t colon = str_find(uri, ':');
     if (!is_plain_uri(uri) || colon < 0 ||
         !str_starts(str_from_pos(uri, (size_t)colon), STR("://")))
-        return FAIL(diag, INVALID, "the member uri is no URL that can be signed");
+        return FAIL(diag, INVALID, "the field uri is no URL that can be signed");
     if (!str_eq_nocase(str_slice(uri, 0, (size_t)colon), place->scheme))
         return denied(diag, "it has another scheme than the warehouse's endpoint");
     struct str rest = str_from_pos(uri, (size_t)colon + 3);

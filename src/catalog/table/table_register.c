@@ -164,7 +164,7 @@ static status read_extra(struct registration *reg)
     jw_object(&writer);
     size_t count = jw_members(&writer, reg->root, known_members);
     jw_end(&writer);
-    TRY(buf_finish(&text, "unknown members", reg->diag));
+    TRY(buf_finish(&text, "unknown fields", reg->diag));
     if (count > 0)
         reg->edit->now.extra = buf_view(&text);
     return OK;

@@ -95,7 +95,7 @@ status profiles_read(struct arena *arena, struct diag *diag, struct profiles *ou
     TRY(read_text(profiles.path, &text, diag));
     if (text.size > 0 && (!is_ok(json_parse(arena, buf_view(&text), &limits, NULL, &root)) ||
                           !json_is(json_get(root, "profiles"), JSON_OBJECT)))
-        return damaged(profiles.path, "it is not a JSON object with the member \"profiles\"", diag);
+        return damaged(profiles.path, "it is not a JSON object with the field \"profiles\"", diag);
     const struct json *all = json_get(root, "profiles");
     profiles.current = member(arena, root, "current");
     profiles.all = ARENA_ARRAY(arena, struct profile, json_size(all) + 1);

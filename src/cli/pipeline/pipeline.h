@@ -9,7 +9,7 @@
  * what to do after status 409, and may be NULL. Returns an exit code. */
 int pipeline__call(struct cli *cli, const char *method, const char *name, const char *rest,
                    struct str body, const char *fix, struct reply *out);
-/* Tells of a change: one line, and why the pipeline stands still; with -o json, the pipeline. */
+/* Tells of a change: one line, and why the pipeline is stalled; with -o json, the pipeline. */
 int pipeline__done(struct cli *cli, const char *action, const char *name,
                    const struct reply *reply);
 /* " --warehouse NAME" if the command has this flag, for commands that are proposed. */

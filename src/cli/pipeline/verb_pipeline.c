@@ -101,7 +101,7 @@ static struct str state_of(const struct json *pipeline)
     return json_get(pipeline, "problem") != NULL ? STR("stalled") : reply_text(pipeline, "state");
 }
 
-/* --- why it stands still --- */
+/* --- why it is stalled --- */
 
 static void propose_answers(struct cli *cli, FILE *file, struct str name, struct str kind)
 {
@@ -138,7 +138,7 @@ static void explain(struct cli *cli, FILE *file, const struct json *pipeline)
         question != NULL ? reply_text(question, "text") : reply_text(pipeline, "problem");
     if (why.size > 0) {
         print_safe(file, name);
-        fputs(question != NULL ? " is blocked: " : " stands still: ", file);
+        fputs(question != NULL ? " is blocked: " : " is stalled: ", file);
         print_safe(file, why);
         fputs(question != NULL ? "\nanswer with one of:\n" : "\n", file);
         propose_answers(cli, file, name, reply_text(question, "kind"));

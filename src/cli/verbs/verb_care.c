@@ -114,10 +114,10 @@ int cli_table_rewrite_manifests(struct cli *cli)
     if (reply_number(made, "rewritten-manifests") == 0)
         (void)fprintf(cli->out, "the manifests are good as they are\n");
     else
-        (void)fprintf(cli->out,
-                      "%s %" PRIu64 " manifests with %" PRIu64 " files into %" PRIu64 "\n",
-                      cli->dry_run ? "would put" : "put", reply_number(made, "rewritten-manifests"),
-                      reply_number(made, "entries"), reply_number(made, "added-manifests"));
+        (void)fprintf(
+            cli->out, "%s %" PRIu64 " manifests with %" PRIu64 " files into %" PRIu64 "\n",
+            cli->dry_run ? "would merge" : "merged", reply_number(made, "rewritten-manifests"),
+            reply_number(made, "entries"), reply_number(made, "added-manifests"));
     return CLI_OK;
 }
 
@@ -153,7 +153,7 @@ static struct str worth_of(struct cli *cli, const struct json *item)
 
 int cli_table_advise(struct cli *cli)
 {
-    static const char *const titles[] = {"care", "due", "why"};
+    static const char *const titles[] = {"maintenance", "due", "why"};
     const char *named = client_warehouse_given(cli);
     struct print_table table;
     struct client client;

@@ -57,9 +57,9 @@ int cli_table_compact(struct cli *cli)
         return exit_code;
     (void)fprintf(cli->out,
                   "%s %" PRIu64 " of %" PRIu64 " data files, %" PRIu64 " bytes, into %" PRIu64 "\n",
-                  cli->dry_run ? "would put" : "put", reply_number(made, "rewritten-data-files"),
-                  reply_number(made, "data-files"), reply_number(made, "rewritten-bytes"),
-                  reply_number(made, "added-data-files"));
+                  cli->dry_run ? "would compact" : "compacted",
+                  reply_number(made, "rewritten-data-files"), reply_number(made, "data-files"),
+                  reply_number(made, "rewritten-bytes"), reply_number(made, "added-data-files"));
     print_refusal(cli, made);
     return CLI_OK;
 }

@@ -145,7 +145,7 @@ status compact_made_init(const struct compact_job *job, const struct compact_gro
     out->by_path = ARENA_ARRAY(arena, size_t, count);
     if (out->inputs == NULL || out->first_rows == NULL || out->deleted == NULL ||
         out->by_path == NULL)
-        return FAIL(diag, NOMEM, "no memory to put %zu files together", count);
+        return FAIL(diag, NOMEM, "no memory to compact %zu files", count);
     for (size_t i = 0; i < count; i++) {
         out->inputs[i] = &job->snapshot.files[group->files[i].index];
         positions_init(&out->deleted[i], arena);
