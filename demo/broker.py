@@ -4,15 +4,19 @@
 import base64
 import os
 import subprocess
+import sys
 import time
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from confluent_kafka import KafkaException, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
-from node import free_ports, tail
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+sys.path.append(os.path.join(ROOT, "test", "support"))
+
+from node import free_ports, tail  # noqa: E402
+
 JARS = os.environ.get("TARN_KAFKA_JARS", os.path.join(ROOT, "build", "kafka"))
 PATIENCE_S = 180.0
 QUICK_START = ("-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")

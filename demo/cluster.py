@@ -13,17 +13,17 @@ import json
 import os
 import random
 import shutil
-import signal
-import subprocess
 import sys
 import tempfile
 import threading
 import time
 import uuid
 
-from node import free_ports
-
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+sys.path.append(os.path.join(ROOT, "test", "support"))
+
+from node import TARN, Node, free_ports, stop_all, tail  # noqa: E402
+
 GIVE_UP_S = 60  # a commit that no node has taken for so long has failed
 
 
@@ -41,35 +41,24 @@ def request(port, method, path, body=None, headers=None, timeout=10):
         connection.close()
 
 
-class Node:
-    """One `tarn serve`, which may be killed and started again on the same folder."""
+class Member(Node):
+    """A node of a cluster. `ports` are those for clients, for operators and for its peers."""
+
+    own_session = False
 
     def __init__(self, binary, folder, name, ports, peers):
-        self.name, self.api, self.admin = name, ports[0], ports[1]
-        self.log_path = os.path.join(folder, f"{name}.log")
-        self.process = None
-        self.command = [binary, "serve", "--data", os.path.join(folder, name),
-                        "--listen", f"127.0.0.1:{self.api}", "--admin", f"127.0.0.1:{self.admin}",
-                        "--node-name", name, "--peers", peers,
-                        "--peer-listen", f"127.0.0.1:{ports[2]}",
-                        "--warehouse", f"lake=file://{folder}/warehouse,publish=async",
-                        "--log-format", "json"]
+        self.api, self.admin, self.peer = ports
+        super().__init__(binary, os.path.join(folder, name), f"127.0.0.1:{self.api}",
+                         f"127.0.0.1:{self.admin}")
+        self.drop("--address-file")
+        self.command += ["--node-name", name, *(["--peers", peers] if peers else []),
+                         "--peer-listen", f"127.0.0.1:{self.peer}",
+                         "--warehouse", f"lake=file://{folder}/warehouse,publish=async",
+                         "--log-format", "json"]
 
-    def start(self):
-        with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen(self.command, stdout=log, stderr=log)
-
-    def kill(self):
-        self.process.send_signal(signal.SIGKILL)
-        self.process.wait()
-
-    def stop(self):
-        if self.process is not None and self.process.poll() is None:
-            self.process.terminate()
-            try:
-                self.process.wait(120)
-            except subprocess.TimeoutExpired:
-                self.kill()
+    def is_started(self):
+        """It cannot serve before the others are started."""
+        return True
 
     def look(self):
         """What it says of the cluster; None when it does not answer soon."""
@@ -202,7 +191,7 @@ def start_cluster(args, folder, show):
     ports = [free_ports(3) for _ in range(args.nodes)]
     names = [f"n{i + 1}" for i in range(args.nodes)]
     peers = ",".join(f"{name}=127.0.0.1:{each[2]}" for name, each in zip(names, ports))
-    nodes = [Node(args.binary, folder, name, each, peers) for name, each in zip(names, ports)]
+    nodes = [Member(args.binary, folder, name, each, peers) for name, each in zip(names, ports)]
     for node in nodes:
         node.start()
     leader = wait_for(lambda: all_voters(nodes), 60, "the cluster did not form")
@@ -239,7 +228,7 @@ def watch(nodes, clients, show, stop):
     while not stop.wait(0.5):
         total = sum(len(each.acknowledged) for each in clients)
         leader = leader_of(nodes)
-        state = " ".join(f"{node.name}:{'up' if node.process.poll() is None else 'DOWN'}"
+        state = " ".join(f"{node.name}:{'up' if node.is_up() else 'DOWN'}"
                          for node in nodes)
         show.line(f"{state}  leader {leader.name if leader else '-':4}  "
                   f"{total:6} commits  {(total - last) * 2:5}/s")
@@ -308,7 +297,7 @@ def main():
     parser.add_argument("--pause", type=float, default=4, help="between two kills")
     parser.add_argument("--clients", type=int, default=4)
     parser.add_argument("--json", action="store_true")
-    parser.add_argument("--binary", default=os.path.join(ROOT, "build", "tarn"))
+    parser.add_argument("--binary", default=TARN)
     args = parser.parse_args()
     folder = tempfile.mkdtemp(prefix="tarn-cluster-")
     show = Show(args.json)
@@ -319,11 +308,11 @@ def main():
     except SystemExit as problem:
         show.step(str(problem), False)
         for node in nodes:
-            with open(node.log_path, encoding="utf-8", errors="replace") as log:
-                sys.stderr.writelines(log.readlines()[-5:])
+            sys.stderr.write(tail(node.log, 5))
     finally:
-        for node in nodes:
-            node.stop()
+        stop_all(nodes, GIVE_UP_S)
+        if harm := "".join(node.complaint() for node in nodes):
+            show.step("no node died", False, harm)
         if all(show.steps):
             shutil.rmtree(folder, ignore_errors=True)
         else:

@@ -14,6 +14,7 @@ import time
 import warnings
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+sys.path.append(os.path.join(os.path.dirname(sys.path[0]), "test", "support"))
 
 import duckdb  # noqa: E402
 import pyarrow as pa  # noqa: E402

@@ -34,9 +34,9 @@ if fs.exists('stores/meson.build')
   subdir('stores')
 endif
 
-# asked by test/suites/engine.sh, with DuckDB's library
+# asked by test/suites/rewrite.sh, with DuckDB's library
 if fs.exists('engine/meson.build')
-  subdir('engine')
+  subdir('rewrite')
 endif
 
 # used by test/suites/parquet.sh

@@ -25,6 +25,9 @@ import sys
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
+sys.path.append(str(ROOT / "test" / "support"))
+import runner  # noqa: E402
+
 FLAGS = ["-std=gnu2x", "-O2", "-g0", "-D_GNU_SOURCE", "-DSIM_CORE_ONLY", "-w", "-fPIE",
          "-I" + str(ROOT / "src"), "-I" + str(ROOT)]
 LIBRARIES = ["-lxxhash", "-lisal", "-lyyjson", "-lpthread"]
@@ -79,7 +82,8 @@ def rejection(binary, here, seconds):
                     "--quiet", "--events", str(events)], capture_output=True, check=False)
     done = subprocess.run([str(ROOT / "model/trace"), str(events), "--last", "--rejected"],
                           capture_output=True, text=True, check=False)
-    return done.stdout.splitlines()[0] if done.returncode == 0 else ""
+    found = re.match(r"not ok (seed \d+)\n +(.*)", done.stdout)
+    return f"{found[1]}: {found[2]}" if found and done.returncode == 0 else ""
 
 
 def hunt(bug, common, changed, folder, build, seconds, model):
@@ -117,10 +121,14 @@ def hunt(bug, common, changed, folder, build, seconds, model):
     return row
 
 
-def show(row):
-    verdict = f"seed {row['seeds']}: {row['invariant']}" if row["caught"] \
-        else f"{'not seen' if row['masked'] else 'NOT CAUGHT'} in {row['runs']} runs"
-    print(f"{row['number']:4} {row['name']:5} {verdict:60} {row['what']}", flush=True)
+def show(report, row):
+    name = f"bug {row['number']} {row['name']}"
+    if row["masked"] and not row["caught"]:
+        report.skip(name, f"not seen in {row['runs']} runs: {row['masked']}")
+        return
+    seen = f"seed {row['seeds']}: {row['invariant']}" if row["caught"] \
+        else f"not caught in {row['runs']} runs"
+    report.check(name, row["caught"], f"{row['what']}; {seen}")
 
 
 def markdown(rows, path, seconds):
@@ -154,7 +162,10 @@ def main():
                                                            (options.expected and b[3]))]
     build = pathlib.Path(options.build).resolve()
     same, changed = sources()
-    rows = []
+    rows, report = [], runner.Report()
+    for bug in bugs():
+        if bug not in chosen and not options.bug:
+            report.skip(f"bug {bug[0]} {bug[1]}", f"hardly seen: {bug[3]}")
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name)
         common = compile_all(same, folder, 0)
@@ -162,13 +173,10 @@ def main():
             for row in pool.map(lambda bug: hunt(bug, common, changed, folder, build,
                                                  options.seconds, options.model), chosen):
                 rows.append(row)
-                show(row)
+                show(report, row)
     if options.markdown:
         markdown(rows, options.markdown, options.seconds)
-    expected = [row for row in rows if not row["masked"]]
-    caught = sum(row["caught"] for row in expected)
-    print(f"{caught} passed, {len(expected) - caught} failed")
-    return 0 if caught == len(expected) else 1
+    return report.end()
 
 
 if __name__ == "__main__":

@@ -12,7 +12,6 @@ import json
 import os
 import pathlib
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
@@ -20,9 +19,9 @@ import time
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(ROOT / "demo"))
+sys.path.append(str(ROOT / "test" / "support"))
 
-from node import free_ports  # noqa: E402
+from node import TARN, Process, free_ports  # noqa: E402
 
 BUILD = ROOT / "build" / "bench-etcd"
 START_TIMEOUT_S = 60
@@ -158,18 +157,20 @@ class Namespaces:
         run("ip", "link", "del", self.bridge, check=False)
 
 
-class Node:
-    """One member: its addresses and folder outlive its processes."""
+class Member(Process):
+    """One member, of tarn or of etcd: its addresses and folder outlive its processes."""
+
+    own_session = True
+    may_end = (0, 1)  # when it is removed, or its disk fails
 
     def __init__(self, cluster, index, folder):
-        self.cluster, self.index, self.name = cluster, index, f"n{index + 1}"
+        super().__init__([], f"{folder}/n{index + 1}.log")
+        self.cluster, self.index = cluster, index
         spaces = cluster.spaces
         self.host = spaces.host(index) if spaces else "127.0.0.1"
         self.port, self.peer_port, self.admin_port = \
             (12379, 12380, 12381) if spaces else free_ports(3)
-        self.data, self.log = f"{folder}/{self.name}", f"{folder}/{self.name}.log"
-        self.process, self.paused = None, False
-        self.environment = {}
+        self.data = f"{folder}/{self.name}"
         self.dialled = self.peer  # what the others are told: a proxy's address, maybe
         self.alias = self.name  # its name in the group; under a new one it is not in the list
 
@@ -189,54 +190,11 @@ class Node:
         return f"{self.host}:{self.peer_port}"
 
     def start(self):
-        """Starts the process and returns at once."""
-        command = self.cluster.command(self)
-        if self.cluster.spaces:
-            command = ["ip", "netns", "exec", self.cluster.spaces.name(self.index), *command]
-        with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log,
-                                            stderr=log, start_new_session=True,
-                                            env={**os.environ, **self.environment})
-        self.paused = False
-
-    def running(self):
-        """Whether there is a process."""
-        return self.process is not None and self.process.poll() is None
-
-    def signal(self, number):
-        """Sends a signal; `ip netns exec` replaces itself, so the process is the server."""
-        with contextlib.suppress(ProcessLookupError):
-            self.process.send_signal(number)
-
-    def kill(self):
-        """kill -9, and waits until it is gone."""
-        if self.running():
-            self.signal(signal.SIGKILL)
-            self.process.wait()
-
-    def pause(self):
-        """SIGSTOP."""
-        self.signal(signal.SIGSTOP)
-        self.paused = True
-
-    def resume(self):
-        """SIGCONT."""
-        self.signal(signal.SIGCONT)
-        self.paused = False
-
-    def rss_bytes(self):
-        """Resident memory now."""
-        with open(f"/proc/{self.process.pid}/status", encoding="ascii") as status:
-            for line in status:
-                if line.startswith("VmRSS:"):
-                    return int(line.split()[1]) * 1024
-        return 0
-
-    def cpu_seconds(self):
-        """Processor time used so far."""
-        with open(f"/proc/{self.process.pid}/stat", encoding="ascii", errors="replace") as stat:
-            ticks = stat.read().rsplit(")", 1)[1].split()[11:13]
-        return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
+        """Returns at once. `ip netns exec` replaces itself, so the process is the server."""
+        spaces = self.cluster.spaces
+        inside = ["ip", "netns", "exec", spaces.name(self.index)] if spaces else []
+        self.command = inside + self.cluster.command(self)
+        self.launch()
 
     def admin(self, method="GET", path="/v1/cluster", body=None, timeout=2):
         """(HTTP status, answer) of tarn's admin port; (0, None) when there was none."""
@@ -265,7 +223,7 @@ class Cluster:
     """N nodes with a common folder; a context manager that leaves nothing behind."""
 
     label = "?"
-    node_class = Node
+    node_class = Member
 
     def __init__(self, count=3, namespaces=False, folder=None, keep=False, warehouse=None):
         BUILD.mkdir(parents=True, exist_ok=True)
@@ -336,7 +294,7 @@ class Cluster:
                     probe("put", "--keys", 1, self.nodes[0].endpoint)[0]["ok"]:
                 return
             for node in self.nodes:
-                if not node.running():
+                if not node.is_up():
                     raise Untrue(f"{self.label}: {node.name} ended by itself", node.tail())
             time.sleep(0.03)
         raise Untrue(f"{self.label}: not whole in {timeout} s: {rows}", self.tails())
@@ -370,7 +328,7 @@ class TarnCluster(Cluster):
     label = "tarn"
 
     def __init__(self, binary=None, options=(), **rest):
-        self.binary = binary or os.environ.get("TARN") or str(ROOT / "build" / "tarn")
+        self.binary = binary or TARN
         self.options = list(options)
         super().__init__(**rest)
 
@@ -404,12 +362,6 @@ def etcd_binaries():
     return found
 
 
-def tarn_has_cluster(binary=None):
-    """Whether this tarn knows of clusters."""
-    path = binary or os.environ.get("TARN") or str(ROOT / "build" / "tarn")
-    return "--peers" in run(path, "serve", "--help", check=False).stdout
-
-
 def contenders(choose=None):
     """[(label, make(**options))] of everything that can run here, or of the labels chosen."""
     made = []
@@ -418,8 +370,7 @@ def contenders(choose=None):
         tuned = f"{label} tuned"
         made.append((tuned, lambda path=path, label=tuned, **o:
                      EtcdCluster(path, label, TUNED, **o)))
-    if tarn_has_cluster():
-        made.append(("tarn", lambda **o: TarnCluster(**o)))
+    made.append(("tarn", lambda **o: TarnCluster(**o)))
     if choose:
         made = [pair for pair in made if any(pair[0] == c for c in choose)]
     return made

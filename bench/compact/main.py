@@ -141,11 +141,10 @@ class Bench:
         time.sleep(1)
         self.world.compact(self.clone(source).name()[1], **{"dry-run": True})
         table = self.clone(source)
-        cpu = Cpu(worker.pid, self.world.node.process.pid)
+        cpu = Cpu(worker.process.pid, self.world.node.process.pid)
         figures = self.measure(f"tarn-{case}", cpu, table,
                                lambda: self.world.compact(table.name()[1], **options))
-        worker.terminate()
-        worker.wait()
+        worker.stop()
         return figures
 
     def pyiceberg(self, source):
@@ -165,8 +164,7 @@ class Bench:
             done = self.world.compact(name)
             times.append((time.monotonic() - begin) * 1000)
             assert done["added-data-files"] == 1, done
-        worker.terminate()
-        worker.wait()
+        worker.stop()
         self.tell("small", "small_table_ms", statistics.median(times), "ms")
 
     def run(self):
@@ -216,7 +214,7 @@ def main():
     if options.quick:
         options.mib = 64
     folder = tempfile.mkdtemp(prefix="tarn-bench-compact-", dir=options.data)
-    world = worlds.World(os.environ.get("TARN_BINARY", os.path.join(ROOT, "build", "tarn")), folder)
+    world = worlds.World(worlds.nodes.TARN, folder)
     try:
         Bench(options, world).run()
     finally:

@@ -14,7 +14,7 @@ from typing import Any
 import pyarrow
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.append(os.path.join(ROOT, "demo"))
+sys.path += [os.path.join(ROOT, "demo"), os.path.join(ROOT, "test", "support")]
 
 from broker import Broker  # noqa: E402
 from engines import duckdb_connection, pyiceberg_catalog  # noqa: E402

@@ -22,7 +22,7 @@ import urllib.request
 from typing import Any
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.insert(0, os.path.join(ROOT, "demo"))
+sys.path += [os.path.join(ROOT, "demo"), os.path.join(ROOT, "test", "support")]
 
 import duckdb  # noqa: E402
 import engines  # noqa: E402

@@ -141,7 +141,7 @@ def measure(target, table, options):
     cases = {"all": (AlwaysTrue(), True),
              "tenth": (LessThan("id", limit), {"type": "lt", "term": "id", "value": limit})}
     for planner, arguments in (("tarn", COLD), ("tarn again", KEPT)):
-        target.node.arguments = arguments
+        target.node.extra = arguments
         target.restart()
         for case, (_, row_filter) in cases.items():
             plan = functools.partial(Planner(target, table).plan, row_filter)

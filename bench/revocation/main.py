@@ -94,8 +94,7 @@ def main() -> None:
     parser.add_argument("--quick", action="store_true", help="five trials")
     parser.add_argument("--json", action="store_true", help="the output is always JSON")
     options = parser.parse_args()
-    binary = os.environ.get("TARN_BINARY") or os.path.join(ROOT, "build", "tarn")
-    with labs.opened(os.path.abspath(binary)) as lab:
+    with labs.opened() as lab:
         os.environ["XDG_CONFIG_HOME"] = str(lab.folder)
         measure(lab, 5 if options.quick else options.trials)
 

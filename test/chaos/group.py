@@ -58,7 +58,7 @@ def clock_library():
     return str(made)
 
 
-class ClockedNode(nodes.Node):
+class ClockedNode(nodes.Member):
     """A node whose wall clock can be moved."""
 
     def __init__(self, cluster, index, folder):
@@ -68,7 +68,7 @@ class ClockedNode(nodes.Node):
     def prepare_clock(self):
         """From its next start on."""
         self.set_clock(0)
-        self.environment = {"LD_PRELOAD": clock_library(), "CHAOS_CLOCK": self.clock}
+        self.environment = {**os.environ, "LD_PRELOAD": clock_library(), "CHAOS_CLOCK": self.clock}
 
     def set_clock(self, seconds):
         """How far it is from the true time."""

@@ -9,6 +9,7 @@ which includes that no acknowledged write is lost, and the tables must hold what
 
 import argparse
 import contextlib
+import functools
 import os
 import pathlib
 import random
@@ -26,6 +27,7 @@ import group  # noqa: E402
 import linear  # noqa: E402
 import nemesis  # noqa: E402
 import nodes  # noqa: E402
+import runner  # noqa: E402
 
 CLIENTS, KEYS, ROUND_S = 10, 8, 10
 READY_S = 240  # two PyIcebergs are started: on a busy machine that alone takes minutes
@@ -87,6 +89,8 @@ class Clients:
             uris = [node.uri for node in cluster.nodes]
             for i in range(2):
                 self._begin(sys.executable, "appends", i, [str(i + 1), *uris])
+            if not ICEBERG_PYTHON.exists():
+                runner.leave_out("writers with PyIceberg", "there is no .venv")
             for i in range(2 if ICEBERG_PYTHON.exists() else 0):
                 self._begin(ICEBERG_PYTHON, "tables", i,
                             ["3600", str(seed % 1000 + i * 1_000_000), *uris])
@@ -206,7 +210,7 @@ def why_not(name, target):
     return None
 
 
-def possible(names, target):
+def possible(report, names, target):
     """The nemeses that work here; the others are named with the reason."""
     kept = set()
     for name in names:
@@ -214,7 +218,7 @@ def possible(names, target):
             sys.exit(f"chaos: no such nemesis: {name} ({', '.join(nemesis.ALL)})")
         reason = why_not(name, target)
         if reason:
-            say(f"without {name}: {reason}")
+            report.skip(f"nemesis {name}", reason)
         else:
             kept.add(name)
     return kept
@@ -236,43 +240,34 @@ def parse():
     return parser.parse_args()
 
 
-def complaints_of(arguments, names, seed):
-    """What one run found, a line each; the data of one that found something is kept."""
+def judged_run(arguments, names, seed):
+    """One run; the data of one that found something is kept."""
     folder = tempfile.mkdtemp(prefix="chaos-", dir=arguments.data or nodes.BUILD)
-    title = f"{arguments.nodes} nodes of {arguments.target}, {arguments.seconds} s, " \
-            f"{', '.join(sorted(names))}, seed {seed}"
-    say(title)
+    say(f"{', '.join(sorted(names))}: {arguments.seconds} s, seed {seed}")
     try:
         complaints = one_run(arguments, names, seed, folder)
     except (nodes.Untrue, OSError, subprocess.SubprocessError) as wrong:
         say(getattr(wrong, "logs", ""))
         complaints = [str(wrong)]
-    if not complaints:
-        shutil.rmtree(folder, ignore_errors=True)
-        return []
-    lines = [f"WRONG: {' '.join(complaint.split())}"[:LINE_MAX] for complaint in complaints]
-    return [*lines[:LINES_MAX], f"WRONG: {len(lines)} in all; {title}, kept in {folder}"]
+    if complaints:
+        lines = [" ".join(complaint.split())[:LINE_MAX] for complaint in complaints]
+        raise runner.Failure("\n".join(
+            [*lines[:LINES_MAX], f"{len(lines)} in all; seed {seed}, kept in {folder}"]))
+    shutil.rmtree(folder, ignore_errors=True)
 
 
 def main():
-    """All runs. What was wrong is said at the end, where a log that was cut still has it."""
-    arguments, passed, wrong = parse(), 0, []
+    """All runs."""
+    arguments, report = parse(), runner.Report()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # nodes and namespaces do not stay
-    mixes = [possible(mix.split(","), arguments.target) for mix in arguments.nemesis.split("/")]
-    if arguments.target == "tarn" and not nodes.tarn_has_cluster():
-        say("skipped: this tarn does not form clusters")
-        mixes = []
+    mixes = [possible(report, mix.split(","), arguments.target)
+             for mix in arguments.nemesis.split("/")]
     nodes.BUILD.mkdir(parents=True, exist_ok=True)
     for turn in range(arguments.runs):
         for mix in filter(None, mixes):
-            found = complaints_of(arguments, set(mix), arguments.seed + turn)
-            say("\n".join(found) or "  nothing wrong")
-            wrong += [found] if found else []
-            passed += 0 if found else 1
-    for found in wrong:
-        print("\n".join(found))
-    print(f"{passed} passed, {len(wrong)} failed")
-    return 1 if wrong else 0
+            report.run(f"{arguments.nodes} nodes of {arguments.target}: {', '.join(sorted(mix))}",
+                       functools.partial(judged_run, arguments, set(mix), arguments.seed + turn))
+    return report.end()
 
 
 if __name__ == "__main__":

@@ -131,7 +131,7 @@ def transfer(cluster, chance):
 
 
 def _others(cluster, node):
-    return [other for other in cluster.nodes if other is not node and other.running()]
+    return [other for other in cluster.nodes if other is not node and other.is_up()]
 
 
 def _remove(cluster, node, old_id):
@@ -221,7 +221,7 @@ def disk_full(cluster, _chance):
         os.fsync(folder)  # else the next power cut brings it back
         os.close(folder)
         for node in cluster.nodes:
-            if not node.running():
+            if not node.is_up():
                 node.start()  # a node may stop on a full disk, but not forget
     return undo
 

@@ -23,12 +23,16 @@ sys.path.insert(0, os.path.join(ROOT, "test", "support"))
 
 import engines  # noqa: E402
 import node as nodes  # noqa: E402
+from runner import Skip  # noqa: E402
 
 JSON = "application/json"
 
 
-class Skip(Exception):
-    """Raised by a test that does not apply to this server."""
+def announced(target, holds, what):
+    """tarn has to announce it. Only the reference server may do without."""
+    if not holds and target.reference:
+        raise Skip(f"the reference server does not announce {what}")
+    assert holds, f"the server does not announce {what}"
 
 
 def reference_differs(why):
@@ -227,21 +231,15 @@ class ReferenceServer:
 class OwnNode:
     """A tarn node in a temporary directory."""
 
-    def __init__(self, binary=None, arguments=()):
-        binary = binary or os.environ.get("TARN_BINARY") or os.path.join(ROOT, "build", "tarn")
+    def __init__(self, arguments=()):
         self.folder = tempfile.TemporaryDirectory(prefix="tarn-clients-")
-        self.node = nodes.Node(binary, os.path.join(self.folder.name, "data"),
+        self.node = nodes.Node(nodes.TARN, os.path.join(self.folder.name, "data"),
                                log=os.path.join(self.folder.name, "node.log"),
                                arguments=arguments)
         self.node.start()
         self.uri = self.node.uri
 
     def stop(self):
-        """Ends the node and removes its files; a node that died by itself is an error."""
-        status = self.node.process.poll()
-        if status is not None:
-            log = nodes.tail(self.node.log)
-            self.folder.cleanup()
-            raise RuntimeError(f"the node ended by itself with status {status}:\n{log}")
+        """Ends the node and removes its files."""
         self.node.stop()
         self.folder.cleanup()

@@ -6,7 +6,6 @@ The folder `tls` has an authority, the node `n1` (for localhost only) and the cl
 
 import contextlib
 import http.client
-import json
 import os
 import pathlib
 import ssl
@@ -16,6 +15,7 @@ import time
 from typing import Any, Callable, Iterator
 
 import harness
+from node import Node, Process
 
 SERVER = ("--tls.cert", "tls/n1.crt", "--tls.key", "tls/n1.key")
 MUTUAL = (*SERVER, "--tls.client-ca", "tls/ca.crt")
@@ -45,7 +45,7 @@ class Site:
 
     def __init__(self, binary: str, folder: str) -> None:
         self.binary, self.folder = binary, pathlib.Path(folder)
-        self.processes: list[subprocess.Popen[bytes]] = []
+        self.processes: list[Process] = []
         self.api = self.admin = 0
         # Python's requests prefers these variables to what a program says.
         self.environment = {name: value for name, value in os.environ.items()
@@ -74,23 +74,25 @@ class Site:
         """The same for a command of tarn."""
         return self.run(self.binary, *words, code=code)
 
+    def launch(self, process: Process) -> None:
+        """In the folder, and with the variables of the site."""
+        process.directory, process.environment = self.folder, dict(self.environment)
+        process.own_session = False
+        self.processes.append(process)
+        process.launch()
+
     def start(self, *words: str) -> None:
         """A command of tarn in the background."""
-        with open(self.folder / "log", "ab") as log:
-            self.processes.append(subprocess.Popen([self.binary, *words], cwd=self.folder,
-                                                   env=self.environment, stdout=log, stderr=log))
+        self.launch(Process([self.binary, *words], self.folder / "log", words[0]))
 
     def serve(self, *flags: str, name: str = "n1") -> None:
-        """Starts a node, and waits until it listens."""
-        file = self.folder / f"{name}.address"
-        self.start("serve", "--data", name, "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0",
-                   "--address-file", str(file), "--maintenance", "off", "--drain-wait", "1ms",
-                   *flags)
-        until(lambda: file.exists() or self.processes[-1].poll() is not None)
-        assert file.exists(), self.log()
-        addresses = json.loads(file.read_text())
-        self.api, self.admin = (int(addresses[port].removeprefix("https://127.0.0.1:"))
-                                for port in ("api", "admin"))
+        """Starts a node, and waits until it listens with TLS."""
+        node = Node(self.binary, self.folder / name, log=self.folder / "log",
+                    arguments=["--maintenance", "off", "--drain-wait", "1ms", *flags])
+        self.launch(node)
+        node.wait_until(node.listens)
+        assert (self.folder / f"{name}.address").read_text().count('"https://127.0.0.1:') >= 2
+        self.api, self.admin = node.port, node.admin_port
         self.environment.update(TARN_URI=self.uri, TARN_ADMIN_URI=f"https://localhost:{self.admin}")
 
     def log(self) -> str:
@@ -122,9 +124,7 @@ def site_of(target: harness.Target) -> Iterator[Site]:
         try:
             yield site
             for process in reversed(site.processes):
-                process.terminate()
-                assert process.wait(60) == 0, site.log()
+                assert process.stop() == 0, site.log()
         finally:
             for process in site.processes:
                 process.kill()
-                process.wait()

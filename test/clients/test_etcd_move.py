@@ -16,7 +16,7 @@ from typing import Any
 import harness
 from test_etcd import _need
 
-TARN = os.path.abspath(os.environ.get("TARN_BINARY") or os.path.join(harness.ROOT, "build", "tarn"))
+TARN = harness.nodes.TARN
 READY = "ready to serve client requests"
 Json = dict[str, Any]
 
@@ -40,14 +40,17 @@ def _b64(data: bytes) -> str:
     return base64.b64encode(data).decode()
 
 
-class Member:
+class Member(harness.nodes.Process):
     """A server with etcd's flags: a real etcd, or tarn."""
+
+    may_end = (0, 1)
 
     def __init__(self, lab: "Lab", name: str) -> None:
         client, peer = harness.nodes.free_ports(2)
-        self.lab, self.name, self.address = lab, name, f"127.0.0.1:{client}"
+        super().__init__([], lab.folder / f"{name}.log")
+        self.lab, self.address = lab, f"127.0.0.1:{client}"
         self.url, self.peer = f"http://{self.address}", f"http://127.0.0.1:{peer}"
-        self.data, self.log = lab.folder / name, lab.folder / f"{name}.log"
+        self.data = lab.folder / name
         self.flags = {"name": name, "data-dir": str(self.data), "listen-client-urls": self.url,
                       "advertise-client-urls": self.url, "listen-peer-urls": self.peer,
                       "initial-advertise-peer-urls": self.peer,
@@ -57,21 +60,15 @@ class Member:
         return [f"--{name}={value}" for name, value in self.flags.items()]
 
     def spawn(self, *command: Any, **variables: str) -> "Member":
-        with self.log.open("w") as log:
-            self.process = subprocess.Popen(command, stdout=log, stderr=log,
-                                            env={**os.environ, **variables})
+        self.command, self.environment = list(command), {**os.environ, **variables}
+        self.earlier = len(self.said())
+        self.launch()
         self.lab.stack.callback(self.stop)
         return self
 
     def ready(self) -> "Member":
-        _until(lambda: READY in self.log.read_text() or self.process.poll() is not None,
-               self.log.read_text)
-        assert self.process.poll() is None, self.log.read_text()
+        self.wait_until(lambda: READY in self.said()[self.earlier:])
         return self
-
-    def stop(self) -> None:
-        self.process.terminate()
-        self.process.wait(60)
 
     def send(self, path: str, **body: Any) -> harness.Response:
         return harness.exchange(self.address, "POST", "/v3/" + path, json.dumps(body).encode())
@@ -137,7 +134,7 @@ def test_a_cluster_from_flags_variables_and_a_file(target: harness.Target) -> No
         listed = a.call("cluster/member/list")["members"]
         assert {each["name"]: each["clientURLs"] for each in listed} == {
             member.name: [member.flags["advertise-client-urls"]] for member in members}
-        assert "snapshot-count unsafe-no-fsync" in a.log.read_text()
+        assert "snapshot-count unsafe-no-fsync" in a.said()
         assert _run(lab.link, "--version").startswith("etcd Version: 3.")
 
 

@@ -11,7 +11,8 @@ import json
 import socket
 import urllib.parse
 
-from harness import OwnNode, Skip, assert_error, exchange, needs_node, reference_differs
+from harness import (OwnNode, Skip, announced, assert_error, exchange, needs_node,
+                     reference_differs)
 
 MIB = 1024 * 1024
 
@@ -337,8 +338,8 @@ def test_paging_of_tables(target):
 
 
 def test_paging_of_views(target):
-    if "GET /v1/{prefix}/namespaces/{namespace}/views" not in target.endpoints():
-        raise Skip("no views")
+    announced(target, "GET /v1/{prefix}/namespaces/{namespace}/views" in target.endpoints(),
+              "views")
     from test_protocol_tables import create_view
     name = target.namespace()
     for number in range(5):
@@ -502,7 +503,7 @@ def test_web_pages_are_refused(target):
 
 @needs_node
 def test_web_pages_are_refused_on_the_admin_port(target):
-    admin = target.node.admin.split("//")[-1]
+    admin = target.node.admin_uri.split("//")[-1]
     for headers in ({"Origin": "https://evil.example"}, {"Host": "evil.example"}):
         assert_error(exchange(admin, "POST", "/v1/snapshot", b"", headers), 403)
         assert_error(exchange(admin, "GET", "/v1/cluster", None, headers), 403)
@@ -514,7 +515,7 @@ def test_web_pages_are_refused_on_the_admin_port(target):
 @needs_node
 def test_a_proxy_passes_on_its_name(_):
     own = OwnNode(arguments=("--allowed-hosts", "catalog.example,*.internal.example"))
-    for uri, path in ((own.uri, "/v1/config"), (own.node.admin, "/v1/cluster")):
+    for uri, path in ((own.uri, "/v1/config"), (own.node.admin_uri, "/v1/cluster")):
         for host, status in (("catalog.example", 200), ("a.internal.example:8181", 200),
                              ("evil.example", 403)):
             answer = exchange(uri.split("//")[-1], "GET", path, None, {"Host": host})

@@ -6,8 +6,8 @@ import tempfile
 import threading
 import urllib.parse
 
-from harness import (SCHEMA, Skip, assert_error, needs_node, reference_differs, set_properties,
-                     snapshot, uuid7)
+from harness import (SCHEMA, Skip, announced, assert_error, needs_node, reference_differs,
+                     set_properties, snapshot, uuid7)
 
 APPEND = {"action": "set-snapshot-ref", "ref-name": "main", "type": "branch"}
 
@@ -567,8 +567,7 @@ def key_header(key):
 
 
 def needs_idempotency(target):
-    if "idempotency-key-lifetime" not in target.config:
-        raise Skip("the server does not advertise idempotency keys")
+    announced(target, "idempotency-key-lifetime" in target.config, "idempotency keys")
 
 
 def test_a_replayed_create_is_not_a_conflict(target):
@@ -781,9 +780,8 @@ def test_metrics_reports(target):
 
 
 def test_credentials(target):
-    if "GET /v1/{prefix}/namespaces/{namespace}/tables/{table}/credentials" not in \
-            target.endpoints():
-        raise Skip("the server does not offer it")
+    route = "GET /v1/{prefix}/namespaces/{namespace}/tables/{table}/credentials"
+    announced(target, route in target.endpoints(), route)
     name = target.namespace()
     target.table(name)
     answer = target.v1("GET", tables(name, "t", "/credentials"))
@@ -905,8 +903,8 @@ def test_view_rename(target):
 
 
 def test_register_view(target):
-    if "POST /v1/{prefix}/namespaces/{namespace}/register-view" not in target.endpoints():
-        raise Skip("the server does not have it")
+    route = "POST /v1/{prefix}/namespaces/{namespace}/register-view"
+    announced(target, route in target.endpoints(), route)
     if target.reference:
         raise Skip("its JDBC catalog removes the metadata file of a dropped view")
     name = target.namespace()

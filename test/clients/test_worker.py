@@ -11,33 +11,23 @@ import tempfile
 import time
 
 from harness import OwnNode, Target, needs_node
+from node import TARN, Process, stop_all
 from test_jobs import ask, numbers, state, submitted
 from test_manage import until
 
 LEASE_S = 10
 
 
-class Worker:
+class Worker(Process):
     """A process of `tarn worker`, with a scratch folder that others may share."""
 
     def __init__(self, target, queue, scratch, *flags):
-        self.name = target.name("worker")
-        self.log = pathlib.Path(scratch) / f"{self.name}.log"
-        with open(self.log, "wb") as log:
-            self.process = subprocess.Popen(
-                [os.environ["TARN_BINARY"], "worker", "--uri", f"http://{target.address}",
-                 "--name", self.name, "--queue", queue, "--scratch", f"{scratch}/files", *flags],
-                stderr=log)
-        until(lambda: "worker.registered" in self.log.read_text())
-
-    def send(self, number):
-        self.process.send_signal(number)
-
-    def end(self):
-        """Ends it in good order; returns the exit status."""
-        self.send(signal.SIGCONT)
-        self.send(signal.SIGTERM)
-        return self.process.wait(60)
+        name = target.name("worker")
+        super().__init__([TARN, "worker", "--uri", f"http://{target.address}", "--name", name,
+                          "--queue", queue, "--scratch", f"{scratch}/files", *flags],
+                         f"{scratch}/{name}.log")
+        self.launch()
+        self.wait_until(lambda: "worker.registered" in self.said())
 
 
 @contextlib.contextmanager
@@ -52,9 +42,7 @@ def workers():
         try:
             yield start
         finally:
-            for worker in started:
-                worker.process.kill()
-                worker.process.wait()
+            stop_all(started)
 
 
 def orders(target, appends=3):
@@ -73,7 +61,7 @@ def said(target, task):
 @contextlib.contextmanager
 def logs(target, task, *flags):
     """What `tarn job logs` prints, as it comes."""
-    with subprocess.Popen([os.environ["TARN_BINARY"], "job", "logs", str(task), *flags, "--uri",
+    with subprocess.Popen([TARN, "job", "logs", str(task), *flags, "--uri",
                            f"http://{target.address}"], stdout=subprocess.PIPE,
                           encoding="utf-8") as process:
         try:
@@ -110,7 +98,7 @@ def test_a_worker_verifies_a_table(target):
         found = ended(target, verify(target, queue, namespace))["result"]
         assert (found["problems"], found["examples"][0]["file"]) == (1, lost), found
         begin = time.monotonic()
-        assert worker.end() == 0
+        assert worker.stop() == 0
         assert time.monotonic() - begin < 8, "it waited for the answer to its last claim"
 
 
@@ -162,13 +150,13 @@ def test_a_worker_tells_why_it_cannot(target):
 def taken_asleep(target, queue, namespace, sleeper):
     """A task that a worker is given while it is stopped; it may not have asked for one yet."""
     while True:
-        sleeper.send(signal.SIGSTOP)
+        sleeper.signal(signal.SIGSTOP)
         task = verify(target, queue, namespace)
         for _ in range(50):
             if state(target, task)["state"] == "running":
                 return task
             time.sleep(0.1)
-        sleeper.send(signal.SIGCONT)
+        sleeper.signal(signal.SIGCONT)
         assert ended(target, task)["state"] == "done"
 
 
@@ -185,9 +173,9 @@ def test_a_stopped_worker_does_no_harm(target):
         start(target, queue)
         done = ended(target, task, 120)  # a node that is new ends no leases for a while
         assert (done["state"], done["attempt"]) == ("done", 2), done
-        sleeper.send(signal.SIGCONT)
-        until(lambda: "task.lost" in sleeper.log.read_text())
-        assert not [line for line in sleeper.log.read_text().splitlines()
+        sleeper.signal(signal.SIGCONT)
+        until(lambda: "task.lost" in sleeper.said())
+        assert not [line for line in sleeper.said().splitlines()
                     if "task.done" in line and f'"task":{task},' in line]
         again = ended(target, verify(target, queue, namespace))
         assert again["state"] == "done", again
@@ -195,8 +183,8 @@ def test_a_stopped_worker_does_no_harm(target):
         def folders():
             return [path for path in start.scratch.iterdir() if path.is_dir()]
         assert len(folders()) == 2
-        sleeper.send(signal.SIGKILL)
-        sleeper.process.wait()
+        sleeper.signal(signal.SIGKILL)
+        sleeper.until_ended()
         start(target, queue)
         assert len(folders()) == 2, "the dead worker's folder is still there"
 
@@ -319,10 +307,10 @@ def test_a_program_ends_with_its_task_and_its_worker(target):
         assert all(map(is_alive, pids)) and len(children(worker)) == 1
         ask(target, "POST", f"/tasks/{task}/cancel")
         until(lambda: not any(map(is_alive, pids)))
-        until(lambda: "task.lost" in worker.log.read_text())
+        until(lambda: "task.lost" in worker.said())
         assert children(worker) == [], "a zombie"
         _, pids = begun("second")
-        worker.send(signal.SIGKILL)
+        worker.signal(signal.SIGKILL)
         until(lambda: not any(map(is_alive, pids)))
 
 
@@ -357,8 +345,8 @@ def test_what_a_dead_worker_has_said(target):
         task = submitted(target, kind="talk", queue=queue,
                          input={"until": f"{folder}/never", "lines": 50000})
         until(lambda: [line["text"] for line in said(target, task)][-1:] == ["line 49999"], 60)
-        worker.send(signal.SIGKILL)
-        worker.process.wait()
+        worker.signal(signal.SIGKILL)
+        worker.until_ended()
         lines = said(target, task)
         assert lines[-1]["line"] == 50003, lines[-1]
         assert sum(len(line["text"]) for line in lines) < 40000 and len(lines) < 2000

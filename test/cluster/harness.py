@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the cluster tests stand on: real nodes on loopback, the CLI, and waiting with a limit."""
 
+import contextlib
 import http.client
 import importlib.util
 import json
 import os
-import signal
 import socket
 import subprocess
 import sys
@@ -13,11 +13,14 @@ import time
 import uuid
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.append(os.path.join(ROOT, "demo"))
+sys.path += [os.path.join(ROOT, "demo"), os.path.join(ROOT, "test", "support")]
+
+import runner  # noqa: E402
+from node import TARN, stop_all  # noqa: E402
 
 
 def _load_demo():
-    """demo/cluster.py: its Node is the one that users see at work."""
+    """demo/cluster.py: its Member is the one that users see at work."""
     path = os.path.join(ROOT, "demo", "cluster.py")
     spec = importlib.util.spec_from_file_location("demo_cluster", path)
     module = importlib.util.module_from_spec(spec)
@@ -27,10 +30,7 @@ def _load_demo():
 
 demo = _load_demo()
 PATIENCE_S = 60  # for an answer that must come, on a machine that is busy with other things
-
-
-class Skip(Exception):
-    """What the test needs is not on this machine."""
+Skip = runner.Skip
 
 
 def expect(condition, text):
@@ -75,84 +75,28 @@ def full_answer(port, method, path, body=None, headers=None, timeout=PATIENCE_S)
         connection.close()
 
 
-class Node(demo.Node):
-    """A node whose flags a test may change between two starts."""
+class Node(demo.Member):
+    """A node whose start may fail."""
+
+    may_end = (0, 1)
 
     def __init__(self, binary, folder, name, ports, peers):
-        super().__init__(binary, folder, name, ports, peers or "")
-        self.folder, self.peer, self.extra = folder, ports[2], []
-        self.data = os.path.join(folder, name)
-        if not peers:
-            self.drop("--peers")
+        super().__init__(binary, folder, name, ports, peers)
+        self.folder = folder
 
-    def drop(self, flag):
-        """Forgets a flag and its value."""
-        at = self.command.index(flag)
-        del self.command[at:at + 2]
+    def is_started(self):
+        """It takes requests and signals, or has ended; it need not be ready."""
+        if not any(f"127.0.0.1:{self.api}" in word for word in self.command + self.extra):
+            return True
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", self.api)) == 0 or not self.is_up()
 
     def start(self):
-        """Returns when the node takes requests and signals, or has ended; it need not be ready."""
-        with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen(self.command + self.extra, stdout=log, stderr=log)
-        if any(f"127.0.0.1:{self.api}" in word for word in self.command + self.extra):
-            wait_for(lambda: not self.is_up() or self.listens(), f"{self.name} listens")
-
-    def listens(self):
-        with socket.socket() as probe:
-            return probe.connect_ex(("127.0.0.1", self.api)) == 0
-
-    def is_up(self):
-        return self.process is not None and self.process.poll() is None
-
-    def stop(self):
-        """A drain; its exit code."""
-        if self.is_up():
-            self.process.send_signal(signal.SIGCONT)
-            super().stop()
-        return None if self.process is None else self.process.returncode
-
-    def pause(self):
-        self.process.send_signal(signal.SIGSTOP)
-
-    def resume(self):
-        self.process.send_signal(signal.SIGCONT)
-
-    def log(self):
-        if not os.path.exists(self.log_path):
-            return ""
-        with open(self.log_path, encoding="utf-8", errors="replace") as file:
-            return file.read()
-
-    def events(self, name):
-        """Log lines of one event, parsed."""
-        found = []
-        for line in self.log().splitlines():
-            if f'"{name}"' in line:
-                found.append(json.loads(line))
-        return found
-
-    def rss_mib(self):
-        with open(f"/proc/{self.process.pid}/status", encoding="utf-8") as file:
-            line = next(each for each in file if each.startswith("VmRSS"))
-        return int(line.split()[1]) / 1024
-
-    def is_ready(self):
-        """What /readyz says, as a balancer would ask."""
-        connection = http.client.HTTPConnection("127.0.0.1", self.admin, timeout=2)
-        try:
-            connection.request("GET", "/readyz")
-            return connection.getresponse().status == 200
-        except (OSError, http.client.HTTPException):
-            return False
-        finally:
-            connection.close()
+        self.launch()
+        wait_for(self.is_started, f"{self.name} listens")
 
     def until_ready(self):
         wait_for(self.is_ready, f"{self.name} is ready")
-
-    def until_ended(self):
-        """Its exit code, once it has ended by itself."""
-        return self.process.wait(PATIENCE_S)
 
     def status(self):
         """What it says of the cluster; who is up answers, now and then late. See also look()."""
@@ -251,11 +195,20 @@ class Group:
         return json.loads(done.stdout) if parse else text
 
     def close(self):
-        for each in self.nodes:
-            if each.is_up():
-                each.process.send_signal(signal.SIGCONT)
-                each.process.kill()
-                each.process.wait()
+        stop_all(self.nodes)
+
+
+@contextlib.contextmanager
+def fresh_group():
+    """The fixture of a test. A failure shows the last words of each node."""
+    with contextlib.closing(Group(TARN, runner.scratch("tarn-cluster-"))) as group:
+        try:
+            yield group
+        except Exception as failure:
+            for node in group.nodes:
+                lines = [line[34:260] for line in node.said().splitlines()[-3:]]
+                failure.add_note("\n  ".join([f"{node.log}:", *lines]))
+            raise
 
 
 # --- what is written and read ---

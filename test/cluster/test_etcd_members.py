@@ -105,7 +105,7 @@ def test_leader_alarms_and_hashes(group: Group) -> None:
 def test_without_a_quorum(group: Group) -> None:
     alone, *others = group.three()
     for each in others:
-        each.process.kill()
+        each.kill()
     wait_for(lambda: call(alone, "maintenance/status").get("errors") == ["etcdserver: no leader"],
              "it has no leader")
     health = fetch(alone, "/health")

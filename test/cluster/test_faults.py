@@ -7,12 +7,12 @@ import shutil
 import sys
 import time
 
-from harness import (ROOT, Skip, expect, fill, make_namespace, make_table, namespaces,
+from harness import (ROOT, expect, fill, make_namespace, make_table, namespaces,
                      wait_for)
 
 sys.path.append(os.path.join(ROOT, "test", "crash", "kill"))
 
-from disk import Disk, Skip as NoDisk  # noqa: E402
+from disk import Disk  # noqa: E402
 
 SMALL = ["--snapshot-after", "1MiB"]
 LARGE = ["--snapshot-after", "70MiB"]
@@ -63,11 +63,11 @@ def _repair(group, damage, more=lambda node: None):
     expect(namespaces(victim) == namespaces(group.leader()), "the same namespaces")
     # Its log is whole again: it starts once more without any repair.
     expect(victim.stop() == 0, "it stops")
-    before = len(victim.log())
+    before = len(victim.said())
     victim.start()
     group.whole()
     expect(group.same_state() == digest, "the digest")
-    expect("damage" not in victim.log()[before:], lambda: victim.log()[before:])
+    expect("damage" not in victim.said()[before:], lambda: victim.said()[before:])
 
 
 def test_a_log_damaged_in_the_middle_is_repaired(group):
@@ -101,7 +101,7 @@ def test_without_the_newest_segment_it_must_come_anew(group):
     os.unlink(written(victim)[0])
     victim.start()
     expect(victim.until_ended() == 1, "its votes may be lost: it does not start")
-    expect("empty data folder" in victim.log(), victim.log())
+    expect("empty data folder" in victim.said(), victim.said())
     shutil.rmtree(victim.data)
     victim.start()
     group.whole()
@@ -121,7 +121,7 @@ def test_one_alone_refuses_a_damaged_log(group):
     flip(path, used // 2)
     node.start()
     expect(node.until_ended() == 1, "it ends with 1")
-    text = node.log()
+    text = node.said()
     expect("damaged" in text and "backup" in text, text)
 
 
@@ -193,10 +193,7 @@ def test_the_sender_of_a_snapshot_is_killed(group):
 def test_a_node_joins_when_its_disk_has_space(group):
     """A full disk delays joining, and no restart is needed when there is space again."""
     nodes = group.listed(3)
-    try:
-        disk = Disk(group.folder, 400)
-    except NoDisk as reason:
-        raise Skip(str(reason)) from None
+    disk = Disk(group.folder, 400)
     try:
         ballast = os.path.join(disk.path, "ballast")
         with open(ballast, "wb") as file:

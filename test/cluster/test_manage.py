@@ -59,8 +59,7 @@ def test_undrop_with_another_leader(group):
                                f"/v1/lake/namespaces/demo/tables/{name}?purgeRequested=true")
         expect(code == 204, f"drop: {code} {answer}")
     old = group.leader()
-    old.process.kill()
-    old.process.wait()
+    old.kill()
     rest = [node for node in nodes if node is not old]
     leader = wait_for(lambda: group.leader(rest), "another one leads")
     code, answer = wait_for(lambda: ok(manage(leader, "GET", "/lake/deleted-tabulars")),
@@ -99,8 +98,7 @@ def test_what_a_task_said_with_another_leader(group):
     jobs(at, "POST", "/workers/w/heartbeat", {"session": session, "logs": [
         {"id": task, "fence": given["fence"], "lines": ["hello"]}]})
     old = group.leader()
-    old.process.kill()
-    old.process.wait()
+    old.kill()
     rest = [node for node in nodes if node is not old]
     wait_for(lambda: group.leader(rest), "another one leads")
     path = f"/management/v1/tasks/{task}/logs"

@@ -30,4 +30,4 @@ def test_a_long_election_timeout_is_waited_for(group: Group) -> None:
     time.sleep(0.5)
     leader.resume()
     for each in nodes:
-        expect(not each.events("peer.silent") and each.status()["term"] == term, each.log)
+        expect(not each.events("peer.silent") and each.status()["term"] == term, each.said)

@@ -27,7 +27,7 @@ def test_three_with_mutual_tls(group):
     leader = group.whole()
     make_namespace(nodes[0])
     expect(all(namespaces(each) == ["demo"] for each in nodes), "all show it")
-    expect(all('"tls":true' in each.log() for each in nodes), "they speak TLS")
+    expect(all('"tls":true' in each.said() for each in nodes), "they speak TLS")
     stranger = next(each for each in nodes if each is not leader)
     stranger.stop()
     stranger.extra = certify(group, stranger, "other")
@@ -53,10 +53,10 @@ def test_off_loopback_needs_tls(group):
     node = group.node("n1")
     node.command[node.command.index("--peer-listen") + 1] = f"0.0.0.0:{node.peer}"
     node.start()
-    expect(node.until_ended() == 1 and "--peer-address" in node.log(), node.log())
+    expect(node.until_ended() == 1 and "--peer-address" in node.said(), node.said())
     node.extra = ["--peer-address", f"10.0.0.1:{node.peer}"]
     node.start()
-    expect(node.until_ended() == 1 and "without TLS" in node.log(), node.log())
+    expect(node.until_ended() == 1 and "without TLS" in node.said(), node.said())
 
 
 def put_files(group, node, ca, bundle):

@@ -7,19 +7,16 @@ import shutil
 import sys
 import urllib.request
 
-from harness import ROOT, Skip, demo, expect, fill, make_namespace, namespaces, wait_for
+from harness import ROOT, demo, expect, fill, make_namespace, namespaces, wait_for
 
 sys.path.append(os.path.join(ROOT, "test", "crash", "kill"))
 
-from disk import Disk, Skip as NoDisk  # noqa: E402
+from disk import Disk  # noqa: E402
 
 
 def on_disk(group, node, megabytes):
     """Moves the data folder of a node that has not started to a file system of its own."""
-    try:
-        disk = Disk(group.folder, megabytes)
-    except NoDisk as reason:
-        raise Skip(str(reason)) from None
+    disk = Disk(group.folder, megabytes)
     node.data = os.path.join(disk.path, "data")
     node.command[node.command.index("--data") + 1] = node.data
     return disk

@@ -91,11 +91,10 @@ def case_killed_at_the_end(world, _options):
             answered = ask()
             assert answered.status == 200, answered
             worker.kill()
-            worker.wait()
 
         road.on_end, road.ends = kill, 0
         done.append((world.submit(f"killed_{number}", kind, queue=kind, **options), kind, table))
-        worker.wait(60)
+        worker.until_ended()
         assert road.ends == 1, f"{road.ends} commits were to end the task"
     heir = world.start_worker(None, *(flag for kind in TASKS for flag in ("--queue", kind)))
     deadline = time.monotonic() + 90
@@ -126,8 +125,7 @@ def check_lost_answers(world, name):
         assert not [line for line in log if line["severity"] != "INFO"], log
         check_end(world, task, kind)
         check_table(world, table, kind)
-    worker.terminate()
-    assert worker.wait(60) == 0
+    assert worker.stop() == 0
     road.stop()
 
 
@@ -135,7 +133,7 @@ def case_lost_answer(world, _options):
     """With a catalog that keeps answers for repeated requests, and with one that does not."""
     check_lost_answers(world, "kept")
     world.node.kill()
-    world.node.arguments += ["--idempotency-lifetime", "0s"]
+    world.node.extra += ["--idempotency-lifetime", "0s"]
     world.node.start()
     check_lost_answers(world, "unkept")
 
@@ -174,8 +172,7 @@ def case_lost_race(world, _options):
         assert found["attempt"] == 1 + look_fails and 2 in looks, (found, looks)
         rows = sorted(table.refresh().scan().to_arrow()["id"].to_pylist())
         assert rows == list(range(FILES + 1)), rows
-    worker.terminate()
-    assert worker.wait(60) == 0
+    assert worker.stop() == 0
     road.stop()
 
 
@@ -196,8 +193,7 @@ def case_one_result(world, _options):
     worker = world.start_worker(road.uri)
     task = world.submit("spared", "expire-rows")
     world.wait(task)
-    worker.terminate()
-    assert worker.wait(60) == 0 and road.ends == 1, road.ends
+    assert worker.stop() == 0 and road.ends == 1, road.ends
     found = world.call("GET", f"/management/v1/tasks/{task}")
     assert (found["attempt"], list(found["result"])) == (1, ["skipped"]), found
     road.stop()
@@ -211,8 +207,7 @@ def case_plain_end(world, _options):
     worker = world.start_worker(road.uri)
     task = world.submit("plain")
     world.wait(task)
-    worker.terminate()
-    assert worker.wait(60) == 0 and road.ends == 1, road.ends
+    assert worker.stop() == 0 and road.ends == 1, road.ends
     check_end(world, task, "compact")
     check_table(world, table, "compact")
     road.stop()
@@ -231,11 +226,10 @@ def case_checkpoint(world, _options):
         answered = ask()
         assert answered.status == 204, answered
         worker.kill()
-        worker.wait()
 
     road.on_checkpoint, road.load_s = kill, 5.5  # a checkpoint is due when so much time has passed
     task = world.submit("long", "verify-table")
-    worker.wait(60)
+    worker.until_ended()
     saved = world.call("GET", f"/management/v1/tasks/{task}")["checkpoint"]
     assert saved["state"]["files"] == 1, saved
     os.remove(first)  # it was there when its turn came
@@ -283,11 +277,10 @@ def case_other_checkpoint(world, _options):
             answered = ask()
             assert answered.status == 204, answered
             worker.kill()
-            worker.wait()
 
         road.on_checkpoint, road.load_s = kill, 5.5
         tasks[change] = world.submit(name, "verify-table", queue=name)
-        worker.wait(60)
+        worker.until_ended()
         change(world, table, before)
     heir = world.start_worker(None, *(flag for change in wanted
                                       for flag in ("--queue", change.__name__)))

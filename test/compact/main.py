@@ -2,25 +2,20 @@
 # SPDX-License-Identifier: Apache-2.0
 """Compaction and the rows: random tables, and writers that never stop. See README.md.
 
-Usage: main.py [--binary PROGRAM] [--seeds N] [--first SEED] [--seconds N] [CASE...]
+Usage: main.py [--seeds N] [--first SEED] [--seconds N] [CASE...]
 """
 
-import argparse
 import collections
 import contextlib
 import datetime
-import faulthandler
+import functools
 import glob
 import json
 import os
 import random
-import shutil
-import signal
 import subprocess
 import sys
-import tempfile
 import time
-import traceback
 import warnings
 import zlib
 
@@ -32,6 +27,7 @@ import pyarrow.parquet as pq
 import storm
 import tables
 import world as worlds
+import runner  # world.py has put its folder on the path
 from pyiceberg.manifest import ManifestContent
 from pyiceberg.partitioning import PartitionField, PartitionSpec
 from pyiceberg.schema import Schema
@@ -239,11 +235,11 @@ def check_late_delete(world, worker, version, how, **options):
         while world.call("GET", f"/management/v1/tasks/{task}")["state"] == "queued":
             time.sleep(0.002)
         time.sleep(0.03)
-        worker.send_signal(signal.SIGSTOP)
+        worker.pause()
         try:
             engine.execute(f"DELETE FROM lake.ns.{name} WHERE id % 1000 = 8 OR id = 1")
         finally:
-            worker.send_signal(signal.SIGCONT)
+            worker.resume()
     done = world.wait(task)
     left = [i for i in range(LATE_FILES * LATE_ROWS) if i % 1000 not in (7, 8) and i != 1]
     found = world.sql(f"SELECT id FROM lake.ns.{name} ORDER BY id")["id"].to_pylist()
@@ -284,7 +280,7 @@ def stop_in_rewrite(world, worker, task):
             world.call("GET", f"/management/v1/tasks/{task}")["state"] != "done":
         assert time.monotonic() < deadline, "nothing is rewritten"
         time.sleep(0.001)
-    worker.send_signal(signal.SIGSTOP)
+    worker.pause()
 
 
 def case_late_keys(world, _options):
@@ -311,7 +307,7 @@ def check_late_keys(world, worker, name):
     try:
         tables.write_equality_delete(table, [5, LATE_ROWS + 7])
     finally:
-        worker.send_signal(signal.SIGCONT)
+        worker.resume()
     done = world.wait(task)
     found = world.sql("SELECT count(*) AS n, count(*) FILTER (id IN (5, 150007)) AS gone "
                       f"FROM lake.ns.{name}").to_pylist()
@@ -347,7 +343,7 @@ def check_other_history(world, worker, name):
     try:
         world.set_main(name, beside)
     finally:
-        worker.send_signal(signal.SIGCONT)
+        worker.resume()
     done = world.wait(task)
     found = world.sql(f"SELECT id FROM lake.ns.{name}")["id"].to_pylist()
     left = [i for i in range(LATE_FILES * LATE_ROWS) if i % 1000 != 8]
@@ -373,7 +369,7 @@ def check_earlier_data(world, worker, name):
     try:
         world.set_main(name, before)
     finally:
-        worker.send_signal(signal.SIGCONT)
+        worker.resume()
     done = world.wait(task)
     found = world.sql(f"SELECT count(*) AS n FROM lake.ns.{name}")["n"].to_pylist()
     assert found == [LATE_FILES * LATE_ROWS - 1], (found, done)
@@ -413,7 +409,7 @@ def check_new_ids(world, worker, name):
         world.sql(f"INSERT INTO lake.ns.{name} VALUES (-1)")
         before = multiset(world.sql(f"SELECT id, _row_id FROM lake.ns.{name}"))
     finally:
-        worker.send_signal(signal.SIGCONT)
+        worker.resume()
     done = world.wait(task)
     assert multiset(world.sql(f"SELECT id, _row_id FROM lake.ns.{name}")) == before, done
     return done["lost-groups"] == 1
@@ -446,7 +442,7 @@ def check_back_again(world, worker, name):
         world.set_main(name, before)
         world.sql(f"DELETE FROM lake.ns.{name} WHERE id = 3")
     finally:
-        worker.send_signal(signal.SIGCONT)
+        worker.resume()
     done = world.wait(task)
     found = world.sql(f"SELECT id FROM lake.ns.{name} WHERE id < 10 ORDER BY id")["id"].to_pylist()
     assert found == [0, 1, 2, 4, 5, 6, 7, 8, 9], (found, done)
@@ -638,60 +634,28 @@ CASES = {"random_tables": case_random_tables, "page_index": case_page_index,
 CASE_LIMIT_S = 600  # many times what a case needs
 
 
-def stop_case(_signal, _frame):
-    """A case that waits for ever fails, and says where each thread is."""
-    faulthandler.dump_traceback()
-    raise TimeoutError("the case takes too long")
-
-
-@contextlib.contextmanager
-def limited(options):
-    """Ends a case that hangs. If a library keeps the interpreter's lock, no Python code can do it,
-    and the whole program ends a minute later."""
-    limit_s = CASE_LIMIT_S + int(2 * options.seconds + 30 * options.seeds)
-    faulthandler.dump_traceback_later(limit_s + 60, exit=True)
-    signal.alarm(limit_s)
-    try:
-        yield
-    finally:
-        signal.alarm(0)
-        faulthandler.cancel_dump_traceback_later()
+def run_case(case, options):
+    """In a world of its own. A failure shows the workers' last words."""
+    folder = runner.scratch("tarn-compact-")
+    with contextlib.closing(worlds.World(worlds.nodes.TARN, folder)) as world:
+        try:
+            case(world, options)
+        except Exception as failure:
+            failure.add_note(worlds.nodes.tail(os.path.join(folder, "workers.log"), 15))
+            raise
 
 
 def main():
-    """Runs the cases; the last line counts them."""
-    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    parser.add_argument("--binary", default=os.path.join(worlds.ROOT, "build", "tarn"))
+    """Runs the cases."""
+    parser = runner.parser(__doc__)
     parser.add_argument("--seeds", type=int, default=2)
     parser.add_argument("--first", type=int, default=1)
     parser.add_argument("--seconds", type=float, default=4)
-    parser.add_argument("cases", nargs="*", choices=[*CASES, []])
     options = parser.parse_args()
     warnings.filterwarnings("ignore")
-    signal.signal(signal.SIGALRM, stop_case)
-    passed = failed = 0
-    for name in options.cases or CASES:
-        folder = tempfile.mkdtemp(prefix="tarn-compact-")
-        world, begin = None, time.monotonic()
-        try:
-            with limited(options):
-                world = worlds.World(options.binary, folder)
-                CASES[name](world, options)
-            passed += 1
-            print(f"ok {name} ({time.monotonic() - begin:.0f} s)", flush=True)
-        except Exception:
-            failed += 1
-            traceback.print_exc()
-            print(f"FAILED {name}", flush=True)
-            if os.path.exists(log := os.path.join(folder, "workers.log")):
-                with open(log, encoding="utf-8") as lines:
-                    print("".join(lines.readlines()[-15:]))
-        finally:
-            if world:
-                world.close()
-            shutil.rmtree(folder, ignore_errors=True)
-    print(f"{passed} passed, {failed} failed")
-    return 1 if failed else 0
+    tests = {name: functools.partial(run_case, case, options) for name, case in CASES.items()}
+    return runner.main(tests, options,
+                       limit_s=CASE_LIMIT_S + int(2 * options.seconds + 30 * options.seeds))
 
 
 if __name__ == "__main__":

@@ -126,11 +126,10 @@ class Nemesis(threading.Thread):
             time.sleep(self.dice.uniform(1, 3))
             if self.dice.random() < 0.5:
                 worker.kill()
-                worker.wait()
                 self.kills += 1
             else:  # it wakes up beside its successors; World.close ends it
-                worker.send_signal(signal.SIGSTOP)
-                threading.Timer(self.dice.uniform(1, 15), worker.send_signal,
+                worker.pause()
+                threading.Timer(self.dice.uniform(1, 15), worker.signal,
                                 [signal.SIGCONT]).start()
                 self.pauses += 1
         self.world.start_worker()  # for what is still to be done

@@ -1,11 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """A node, workers that can be killed and paused, and two engines that read the same tables."""
 
-import contextlib
 import json
 import os
-import signal
-import subprocess
 import sys
 import time
 import urllib.request
@@ -13,7 +10,7 @@ import uuid
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
-sys.path.insert(0, os.path.join(ROOT, "demo"))
+sys.path[:0] = [os.path.join(ROOT, "demo"), os.path.join(ROOT, "test", "support")]
 
 import engines  # noqa: E402
 import node as nodes  # noqa: E402
@@ -98,22 +95,17 @@ class World:
     def start_worker(self, uri=None, *flags):
         """A worker process with one task at a time; `uri`: of what stands before the node."""
         name = f"w{len(self.workers)}"
-        with open(os.path.join(self.folder, "workers.log"), "ab") as log:
-            worker = subprocess.Popen(
-                [self.binary, "worker", "--uri", uri or self.node.uri, "--name", name,
-                 "--scratch", os.path.join(self.folder, "scratch"), *flags],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        worker = nodes.Process([self.binary, "worker", "--uri", uri or self.node.uri, "--name",
+                                name, "--scratch", os.path.join(self.folder, "scratch"), *flags],
+                               os.path.join(self.folder, "workers.log"), name)
+        worker.launch()
         self.workers.append(worker)
         return worker
 
     def close(self):
         """Ends everything."""
-        for worker in self.workers:
-            with contextlib.suppress(ProcessLookupError):
-                worker.send_signal(signal.SIGCONT)
-                worker.kill()
-            worker.wait()
-        self.node.kill()
+        nodes.stop_all(self.workers)
+        nodes.stop_all([self.node])
 
     # --- tasks ---
 

@@ -75,7 +75,7 @@ def test_the_session(group: Group) -> None:
         expect(page.headers["location"] == given, f"after the login: {page.headers['location']}")
     cookie = page.headers["set-cookie"]
     expect(cookie.split("; ")[1:] == ["Path=/console/", "HttpOnly", "SameSite=Strict"], cookie)
-    expect(user.token[5:] not in cookie + admin.node.log(), "the token is not kept")
+    expect(user.token[5:] not in cookie + admin.node.said(), "the token is not kept")
     policy = visitor.get(cluster).headers["content-security-policy"]
     expect("default-src 'none'" in policy and "frame-ancestors 'none'" in policy
            and "unsafe" not in policy, policy)

@@ -10,13 +10,14 @@ from typing import Any
 
 import lake
 from harness import PATIENCE_S, Group, Skip, expect
+from node import SANITIZERS
+from runner import ALL, LONG
 from lake import MANAGE, Client
 from pyiceberg.catalog.rest import RestCatalog
 from pyiceberg.manifest import DataFile, DataFileContent, FileFormat
 from pyiceberg.typedef import Record
 from visitor import Visitor, address
 
-LONG = os.environ.get("TARN_LONG") == "1"
 
 
 def run(group: Group, client: Client, command: str) -> str:
@@ -26,7 +27,7 @@ def run(group: Group, client: Client, command: str) -> str:
         stdin=subprocess.DEVNULL, cwd=group.folder,
         env={"PATH": os.path.dirname(group.binary) + ":/usr/bin:/bin", "HOME": group.folder,
              "TARN_URI": f"http://127.0.0.1:{node.api}", "TARN_TOKEN": client.token,
-             "TARN_ADMIN_URI": f"http://127.0.0.1:{node.admin}"})
+             "TARN_ADMIN_URI": f"http://127.0.0.1:{node.admin}", **SANITIZERS})
     expect(done.returncode == 0, f"{command}: exit code {done.returncode}: {done.stderr}")
     return done.stdout
 
@@ -145,8 +146,8 @@ def test_large_lists_have_pages(group: Group) -> None:
 
 
 def test_a_history_too_long_to_load(group: Group) -> None:
-    if not LONG:
-        raise Skip("needs TARN_LONG=1")
+    if not ALL:
+        raise Skip("needs TARN_ALL=1")
     client = Client(lake.single(group))
     client.post("/v1/lake/namespaces", {"namespace": ["big"]})
     client.post("/v1/lake/namespaces/big/tables", {"name": "t", "schema": lake.SCHEMA})

@@ -38,7 +38,7 @@ def test_fatal_signals(group: Group) -> None:
     node = debug.single(group)
     for number in (signal.SIGABRT, signal.SIGILL):
         resource.prlimit(node.process.pid, resource.RLIMIT_CORE, (0, 0))
-        node.process.send_signal(number)
+        node.signal(number)
         expect(node.until_ended() == -number, "the signal still ends the process")
         crash = debug.finding(group, "crash", node.data)
         expect(crash["subject"] == number.name and "addr2line" in crash["evidence"][0], crash)

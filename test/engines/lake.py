@@ -11,9 +11,10 @@ import sys
 import threading
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.insert(0, os.path.join(ROOT, "demo"))
+sys.path[:0] = [os.path.join(ROOT, "demo"), os.path.join(ROOT, "test", "support")]
 
 import engines  # noqa: E402
+from runner import Skip  # noqa: E402
 
 
 HOME = os.path.join(ROOT, ".cache", "engines")  # what test/engines/setup brought
@@ -24,10 +25,6 @@ def missing(engine):
     if os.path.isdir(os.path.join(HOME, engine)):
         return None
     return "not installed; ./dev setup engines installs it"
-
-
-class Skip(Exception):
-    """Raised by a step that does not apply here; it counts as neither passed nor failed."""
 
 
 class Lake:

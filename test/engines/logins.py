@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Spark, Trino and Flink log in at a node whose access control is on, and work with few grants.
 
-Usage: logins.py [ENGINE]...  The program is $TARN_BINARY or build/tarn. The last line is
-`N passed, N failed`.
+Usage: logins.py [ENGINE]...
 """
 
 import contextlib
@@ -12,8 +11,7 @@ import signal
 import sys
 import tempfile
 import time
-import traceback
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -24,6 +22,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "identity"))
 from providers import BRIEF_S, SECRET, Keycloak, OidcProvider, Provider  # noqa: E402
 from world import World  # noqa: E402
 from connected import Engine, Flink, Login, Spark, Trino  # noqa: E402
+from runner import Report  # noqa: E402
 
 ENGINES: dict[str, type[Engine]] = {"spark": Spark, "trino": Trino, "flink": Flink}
 # Java renews a token in the last tenth of its life. Half a second is too little on a busy machine.
@@ -126,27 +125,13 @@ def append_adds_rows_and_removes_none(case: Case) -> None:
 CASES = [create_is_enough_for_the_life_of_a_table, append_adds_rows_and_removes_none]
 
 
-def verdict(name: str, function: Callable[[], None]) -> bool:
-    """Prints whether the function has passed, and returns that."""
-    began = time.monotonic()
-    try:
-        function()
-    except Exception:
-        lines = [line for line in traceback.format_exc().splitlines()
-                 if not line.lstrip().startswith("at ")]  # Java's frames
-        print(f"not ok {name}", *lines[:60], sep="\n", flush=True)
-        return False
-    print(f"ok {name} ({time.monotonic() - began:.1f} s)", flush=True)
-    return True
-
-
-def start(world: World) -> list[Login]:
+def start(report: Report, world: World) -> list[Login]:
     """Starts the node and the providers that are installed."""
     providers: list[Provider] = [OidcProvider(world.folder)]
     if Keycloak.is_installed():
         providers.append(Keycloak(world.folder))
     else:
-        print("skip logins at keycloak: not installed; ./dev setup keycloak installs it")
+        report.skip("logins at keycloak", "not installed; ./dev setup keycloak installs it")
     world.serve(*(f"{provider.name}={provider.issuer},audience=tarn,leeway={LEEWAY_S}"
                   for provider in providers))
     world.catalog(token=world.administrator).create_table(
@@ -162,46 +147,43 @@ def start(world: World) -> list[Login]:
     return logins
 
 
-def run_engine(name: str, world: World, logins: list[Login]) -> list[bool]:
-    """The verdicts of all cases with all logins, in one process of the engine."""
+def run_engine(report: Report, name: str, world: World, logins: list[Login]) -> None:
+    """All cases with all logins, in one process of the engine."""
     printed = world.command("connect", name, "--token", world.administrator)
     (world.folder / name).mkdir()
-    verdicts = []
     with contextlib.ExitStack() as at_end:
         engine = ENGINES[name](printed, logins, world.folder / name, at_end)
         print(f"# logins of {name} {engine.version}", flush=True)
         for login in logins:
             if why := engine.impossible.get(login.name):
-                print(f"skip {name} with {login.name}: {why}", flush=True)
+                report.skip(f"{name} with {login.name}", why)
                 continue
             for number, function in enumerate(CASES):
                 case = Case(world, engine, login, f"{name}_{login.catalog}_{number}")
                 title = f"{name} with {login.name}: {function.__name__.replace('_', ' ')}"
-                verdicts.append(verdict(title, functools.partial(function, case)))
-    return verdicts
+                report.run(title, functools.partial(function, case))
 
 
 def main() -> int:
     """Starts nothing where no engine is installed."""
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so the children are stopped
     os.environ.update(NO_CLOUD, SPARK_LOCAL_IP="127.0.0.1")
-    names, verdicts = [], []
+    names, report = [], Report()
     for name in sys.argv[1:] or ENGINES:
         if name not in ENGINES:
             sys.exit(f"there is no engine '{name}' (there are: {' '.join(ENGINES)})")
         if why := ENGINES[name].scenario.Engine.missing():
-            print(f"skip logins of {name}: {why}")
+            report.skip(f"logins of {name}", why)
         else:
             names.append(name)
     if names:
         with tempfile.TemporaryDirectory(prefix="tarn-logins-") as folder, \
                 contextlib.ExitStack() as at_end:
             world = World(Path(folder), at_end)
-            logins = start(world)
+            logins = start(report, world)
             for name in names:
-                verdicts += run_engine(name, world, logins)
-    print(f"{sum(verdicts)} passed, {verdicts.count(False)} failed")
-    return 0 if all(verdicts) else 1
+                run_engine(report, name, world, logins)
+    return report.end()
 
 
 if __name__ == "__main__":

@@ -91,8 +91,8 @@ def start(node: Node, *flags: str) -> Node:
 
 def until_serving(node: Node) -> Node:
     """Waits for the line that scripts wait for."""
-    wait_for(lambda: "ready to serve client requests" in node.log() or not node.is_up(), "start")
-    expect(node.is_up(), node.log)
+    wait_for(lambda: "ready to serve client requests" in node.said() or not node.is_up(), "start")
+    expect(node.is_up(), node.said)
     return node
 
 

@@ -45,7 +45,7 @@ def test_revocation(group: Group) -> None:
     same([connects(node, tls) for tls in clients], [False, False, True])
     other = group.node("other")
     start(other, *authority.flags(other), f"--client-crl-file={authority.ca}").until_ended()
-    expect("as a revocation list" in other.log(), other.log)
+    expect("as a revocation list" in other.said(), other.said)
 
 
 def test_a_certificate_is_a_user_with_a_password(group: Group) -> None:

@@ -183,7 +183,7 @@ def test_peers_with_tls_and_a_name_that_is_taken(group: Group) -> None:
     until(one, "added to cluster|already exists", "member", "add", "two", "--peer-urls", urls[1])
     two.extra = ["--initial-cluster-state=existing", "--name=one"]
     two.start()
-    wait_for(lambda: "cluster.name.taken" in one.log(), "the leader says why it waits")
+    wait_for(lambda: "cluster.name.taken" in one.said(), "the leader says why it waits")
     until(one, f", unstarted, , {urls[1]},", "member", "list")
     two.stop()
     two.extra.pop()

@@ -123,11 +123,12 @@ def test_slow_reader(group: Group) -> None:
     etcd, slow = Client(node.api), Client(node.api).stream("Watch")
     for _ in range(50):
         slow.send(create={"key": b"k"}).take()
-    quick, before = etcd.watch(key=b"k"), node.rss_mib()
+    quick, before = etcd.watch(key=b"k"), node.rss_bytes() >> 20
     for _ in range(200):
         revision = etcd.put(b"k", bytes(100_000))
         same(quick.events(1)[0]["kv"]["mod_revision"], revision)
-    expect(node.rss_mib() - before < 400, f"from {before} to {node.rss_mib()} MiB")
+    after = node.rss_bytes() >> 20
+    expect(after - before < 400, f"from {before} to {after} MiB")
     for watch_id in range(1, 50):
         slow.send(cancel={"watch_id": watch_id})
     seen: list[int] = []

@@ -5,7 +5,6 @@ import collections
 import contextlib
 import os
 import random
-import subprocess
 import time
 
 import engines
@@ -13,6 +12,7 @@ import harness
 import pyarrow as pa
 import writers
 from pyarrow import compute
+from node import Process
 from pyiceberg.partitioning import PartitionField, PartitionSpec
 from pyiceberg.schema import Schema
 from pyiceberg.transforms import IdentityTransform
@@ -26,17 +26,14 @@ PARTITIONS = PartitionSpec(PartitionField(2, 1000, IdentityTransform(), "city"))
 @contextlib.contextmanager
 def worker(world, binary, folder):
     """A worker without any key of its own."""
-    environment = {name: value for name, value in os.environ.items() if "AWS" not in name}
-    with open(os.path.join(folder, "worker.log"), "ab") as log:
-        process = subprocess.Popen(
-            [binary, "worker", "--uri", world.uris[0], "--name", "care", "--scratch",
-             os.path.join(folder, "scratch")], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-            env=environment)
+    process = Process([binary, "worker", "--uri", world.uris[0], "--name", "care", "--scratch",
+                       os.path.join(folder, "scratch")], os.path.join(folder, "worker.log"))
+    process.environment = {name: value for name, value in os.environ.items() if "AWS" not in name}
+    process.launch()
     try:
         yield process
     finally:
-        process.terminate()
-        process.wait(60)
+        process.stop()
 
 
 def run(world, kind, table, seconds=120, **options):

@@ -2,22 +2,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """Real clients write to tables on a real S3 server while things break: see README.md.
 
-Usage: main.py [--binary PROGRAM] [--rounds N] [--seed N] [CASE…]
+Usage: main.py [--rounds N] [--seed N] [CASE…]
 """
 
-import argparse
 import contextlib
+import functools
 import os
-import shutil
 import sys
-import tempfile
 import time
-import traceback
 import urllib.request
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
-for directory in ("demo", "test/openapi", "test/stores", "test/cluster"):
+for directory in ("demo", "test/openapi", "test/stores", "test/support", "test/cluster"):
     sys.path.insert(0, os.path.join(ROOT, directory))
 
 import care  # noqa: E402
@@ -27,6 +24,7 @@ import harness  # noqa: E402
 import judge  # noqa: E402
 import requests  # noqa: E402
 import run as stores  # noqa: E402
+import runner  # noqa: E402
 import weather  # noqa: E402
 import writers  # noqa: E402
 
@@ -126,7 +124,7 @@ def on_versitygw(arguments, folder, count):
         raise harness.Skip(server.missing())
     with server.start():
         sky = weather.Weather(f"http://127.0.0.1:{server.port}", arguments.seed)
-        world = World(arguments.binary, folder, count, sky, credentials="static")
+        world = World(harness.TARN, folder, count, sky, credentials="static")
         try:
             yield world
         finally:
@@ -196,11 +194,11 @@ def expired(arguments, folder):
         urllib.request.urlopen(urllib.request.Request(f"http://127.0.0.1:{port}/lake",
                                                       method="PUT")).close()
         sky = weather.Weather(f"http://127.0.0.1:{port}", arguments.seed, TOKEN_LIFE_S)
-        world = World(arguments.binary, folder, 1, sky, credentials="sts",
+        world = World(harness.TARN, folder, 1, sky, credentials="sts",
                       **{"role-arn": "arn:aws:iam::123456789012:role/lake",
                          "sts-endpoint": sky.uri})
         try:
-            outlive_tokens(world, arguments.binary, folder)
+            outlive_tokens(world, harness.TARN, folder)
         finally:
             world.close()
 
@@ -245,7 +243,7 @@ def outlive_tokens(world, binary, folder):
 def cared_for(arguments, folder):
     """Tables are compacted and more by a worker, whatever the store does: see care.py."""
     with on_versitygw(arguments, folder, 1) as world, \
-            care.worker(world, arguments.binary, folder):
+            care.worker(world, harness.TARN, folder):
         care.small_files(world)
         care.large_files(world)
 
@@ -254,33 +252,14 @@ CASES = {"one-node": one_node, "three-nodes": three_nodes, "lost-answer": lost_a
          "expired": expired, "care": cared_for}
 
 
-def run_case(name, arguments):
-    """One case in a folder of its own, which stays when it fails: "ok", "skip" or "FAIL"."""
-    folder, begin = tempfile.mkdtemp(prefix="tarn-faults-"), time.monotonic()
-    verdict, text = "ok", ""
-    try:
-        CASES[name](arguments, folder)
-    except harness.Skip as reason:
-        verdict, text = "skip", f": {reason}"
-    except Exception:  # pylint: disable=broad-exception-caught
-        verdict, text = "FAIL", f", kept in {folder}\n{traceback.format_exc()}"
-    if verdict != "FAIL":
-        shutil.rmtree(folder, ignore_errors=True)
-    print(f"{verdict} {name} ({time.monotonic() - begin:.1f} s){text}", flush=True)
-    return verdict
-
-
 def main():
-    """The last line is `N passed, N failed`."""
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", default=os.path.join(ROOT, "build", "tarn"))
+    """Each case has a folder of its own."""
+    parser = runner.parser(__doc__)
     parser.add_argument("--rounds", type=int, default=2, help="how often each fault is made")
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("case", nargs="*", help=f"of {', '.join(CASES)}; all when none is named")
     arguments = parser.parse_args()
-    verdicts = [run_case(name, arguments) for name in arguments.case or CASES]
-    print(f"{verdicts.count('ok')} passed, {verdicts.count('FAIL')} failed")
-    return 1 if "FAIL" in verdicts else 0
+    return runner.main({name: functools.partial(case, arguments) for name, case in CASES.items()},
+                       arguments, lambda: contextlib.nullcontext(runner.scratch("tarn-faults-")))
 
 
 if __name__ == "__main__":

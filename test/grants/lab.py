@@ -4,21 +4,25 @@
 import contextlib
 import http.client
 import json
+import logging
 import pathlib
 import random
 import sys
 import tempfile
+import warnings
 from typing import Any, Iterator
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path += [str(ROOT / "test" / name) for name in ("clients", "access", "openapi")]
+sys.path += [str(ROOT / "test" / name) for name in ("clients", "credentials", "openapi")]
 
 import harness  # noqa: E402
 import node as nodes  # noqa: E402
+import runner  # noqa: E402
 from harness import SCHEMA, Response  # noqa: E402
+from node import Node  # noqa: E402
 
 Json = dict[str, Any]
-Skip = harness.Skip
+Skip = runner.Skip
 MANAGE = "/management/v1"
 SERVER: Json = {"type": "server"}
 SHOP = "/v1/lake/namespaces/shop"
@@ -179,16 +183,6 @@ def initialize(port: int, data: str, name: str = "admin", enabled: bool = True,
     return kind(port, made["token"])
 
 
-class Node(nodes.Node):
-    """A node that also counts as serving when it demands a token."""
-
-    def _is_serving(self) -> bool:
-        self.port, self.admin_port = (int(address.rsplit(":", 1)[1])
-                                      for address in (self.listen, self.admin))
-        return nodes.http_status(self.admin_port, "/readyz") == 200 and \
-            nodes.http_status(self.port, "/v1/config") in (200, 401)
-
-
 class Lab:
     """The folder of one test. `node` is its newest node; `stack` ends what the test started."""
 
@@ -220,7 +214,7 @@ class Lab:
         return admin
 
     def log(self) -> str:
-        return pathlib.Path(self.node.log).read_text(errors="replace")
+        return self.node.said()
 
 
 def finish(node: Node) -> None:
@@ -228,7 +222,8 @@ def finish(node: Node) -> None:
 
 
 @contextlib.contextmanager
-def opened(binary: str) -> Iterator[Lab]:
-    with tempfile.TemporaryDirectory(prefix="tarn-grants-") as folder, \
-            contextlib.ExitStack() as stack:
-        yield Lab(binary, folder, stack)
+def opened() -> Iterator[Lab]:
+    warnings.simplefilter("ignore")
+    logging.getLogger("pyiceberg").setLevel(logging.CRITICAL)
+    with contextlib.ExitStack() as stack:
+        yield Lab(nodes.TARN, runner.scratch("tarn-grants-"), stack)

@@ -141,4 +141,4 @@ def test_a_follower_passes_on_the_true_caller(lab: Lab) -> None:
             if each["outcome"] == "ok"]
     assert said == [("user:eve", "token", "127.0.0.1")] * 3, said
     for node in trio.nodes:
-        assert not any(client.token in node.log() for client in (admin, bob, eve))
+        assert not any(client.token in node.said() for client in (admin, bob, eve))

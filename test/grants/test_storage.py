@@ -155,7 +155,7 @@ def test_signatures(lab: Lab) -> None:
     admin.revoke("write", "write", on("table", "ns.t", "cloud"))
     assert sign(users["write"], *requests[0][1:]) == 404
 
-    os.environ["PYICEBERG_MAX_WORKERS"] = "1"  # see test/access/main.py
+    os.environ["PYICEBERG_MAX_WORKERS"] = "1"  # see test/credentials/main.py
 
     def catalog(client: Client) -> Any:
         return engines.pyiceberg_catalog(lab.node.uri, "cloud", token=client.token, **{

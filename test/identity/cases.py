@@ -339,7 +339,7 @@ def service_accounts_of_a_real_kubernetes(world: World) -> None:
     inside = f"ca={cluster.ca_file},token-file={reader}"
     for options in (inside, f"{inside},jwks={cluster.issuer}/openid/v1/jwks", f"jwks={keys}"):
         world.node.stop()
-        world.node.arguments = ["--oidc", f"{setting},{options}"]
+        world.node.extra = ["--oidc", f"{setting},{options}"]
         world.node.start()
         assert world.sees_shop(etl) and not world.sees_shop(daily)
         assert world.etcdctl(daily, "put /app/a 1") == "OK\n"

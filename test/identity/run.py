@@ -1,11 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the cases of cases.py; with arguments, those whose names have one of them.
 
-Several cases run at once, because most of them wait for a token to expire. The last line is
-`N passed, N failed`.
+Several cases run at once, because most of them wait for a token to expire.
 """
 
-import concurrent.futures
 import contextlib
 import functools
 import logging
@@ -13,69 +11,60 @@ import signal
 import sys
 import tempfile
 import textwrap
-import time
-import traceback
 import warnings
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import apiserver
 import cases
 from providers import Keycloak, OidcProvider, Provider
 from world import World, nodes
+import runner  # world.py has put its folder on the path
 
 CASES_AT_ONCE = 5
-Case = Callable[[World], None]
 
 
-def run_case(name: str, case: Case) -> bool:
-    """Prints the verdict, and returns whether the case has passed."""
-    began, failure = time.monotonic(), ""
-    with tempfile.TemporaryDirectory(prefix="tarn-identity-") as folder:
-        at_end = contextlib.ExitStack()
-        world = World(Path(folder), at_end)
-        try:
-            with at_end:
-                case(world)
-            assert world.node.process.returncode == 0, "the node did not stop cleanly"
-        except Exception:
-            failure = textwrap.indent(traceback.format_exc() + nodes.tail(world.node.log), "    ")
-    verdict = "not ok" if failure else "ok"
-    print(f"{verdict} {name} ({time.monotonic() - began:.2f} s)\n{failure}", end="", flush=True)
-    return not failure
+@contextlib.contextmanager
+def fresh_world() -> Iterator[World]:
+    """The fixture of a case. A failure shows the node's last words."""
+    at_end = contextlib.ExitStack()
+    world = World(Path(runner.scratch("tarn-identity-")), at_end)
+    try:
+        with at_end:
+            yield world
+    except Exception as failure:
+        failure.add_note(nodes.tail(world.node.log))
+        raise
+    assert world.node.process.returncode == 0, "the node did not stop cleanly"
 
 
-def chosen(named: dict[str, Case]) -> dict[str, Case]:
-    """The cases that the arguments ask for."""
-    parts = sys.argv[1:] or [""]
-    return {name: case for name, case in named.items() if any(part in name for part in parts)}
+def run_cases(report: runner.Report, functions: list[Callable[..., None]], missing: str = "",
+              kind: type[Provider] | None = None) -> None:
+    """Those that are chosen, with a provider of this kind. `missing`: why they cannot run."""
+    named = runner.chosen({(f"{kind.name}." if kind else "") + case.__name__: case
+                           for case in functions}, sys.argv[1:])
+    if missing or not named:
+        for name in named:
+            report.skip(name, missing)
+    elif kind is None:
+        report.run_all(named, fresh_world, CASES_AT_ONCE)
+    else:
+        with tempfile.TemporaryDirectory(prefix="tarn-identity-") as folder:
+            run_with(report, named, kind(Path(folder)))
 
 
-def run_cases(named: dict[str, Case]) -> list[bool]:
-    """The verdicts."""
-    with concurrent.futures.ThreadPoolExecutor(CASES_AT_ONCE) as pool:
-        return list(pool.map(run_case, named.keys(), named.values()))
-
-
-def run_with(kind: type[Provider], functions: list[Callable[..., None]]) -> list[bool]:
-    """Starts a provider for these cases, if any of them is chosen."""
-    with tempfile.TemporaryDirectory(prefix="tarn-identity-") as folder:
-        provider = kind(Path(folder))
-        named = chosen({f"{kind.name}::{case.__name__}": functools.partial(case, provider=provider)
-                        for case in functions})
-        try:
-            if named:
-                provider.start()
-            verdicts = run_cases(named)
-            if not all(verdicts):
-                log = textwrap.indent(nodes.tail(provider.log, 60), "    ")
-                print(f"# the log of {kind.name}:\n{log}")
-            return verdicts
-        except RuntimeError as error:
-            print(f"not ok {kind.name}: {error}")
-            return [False]
-        finally:
-            provider.stop()
+def run_with(report: runner.Report, named: dict[str, runner.Test], provider: Provider) -> None:
+    """Starts the provider for these cases."""
+    try:
+        provider.start()
+        if not report.run_all({name: functools.partial(case, provider=provider)
+                               for name, case in named.items()}, fresh_world, CASES_AT_ONCE):
+            log = textwrap.indent(nodes.tail(provider.log, 60), "    ")
+            print(f"# the log of {provider.name}:\n{log}")
+    except RuntimeError as error:
+        report.check(provider.name, False, str(error))
+    finally:
+        provider.stop()
 
 
 def main() -> int:
@@ -83,18 +72,14 @@ def main() -> int:
     warnings.simplefilter("ignore")
     logging.getLogger("pyiceberg").setLevel(logging.ERROR)
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so the children are stopped
-    verdicts = run_with(OidcProvider, cases.WITH_EACH_PROVIDER)
-    verdicts += run_cases(chosen({case.__name__: case for case in cases.ALONE}))
-    if apiserver.FOLDER:
-        verdicts += run_cases(chosen({case.__name__: case for case in cases.WITH_KUBERNETES}))
-    else:
-        print("# Kubernetes' case is skipped; TARN_KUBERNETES names kube-apiserver's folder")
-    if Keycloak.is_installed():
-        verdicts += run_with(Keycloak, cases.WITH_EACH_PROVIDER + cases.WITH_KEYCLOAK)
-    else:
-        print("# Keycloak's cases are skipped; ./dev setup keycloak installs it")
-    print(f"{sum(verdicts)} passed, {verdicts.count(False)} failed")
-    return 0 if verdicts and all(verdicts) else 1
+    report = runner.Report()
+    run_cases(report, cases.WITH_EACH_PROVIDER, kind=OidcProvider)
+    run_cases(report, cases.ALONE)
+    run_cases(report, cases.WITH_KUBERNETES,
+              "" if apiserver.FOLDER else "TARN_KUBERNETES is not set")
+    run_cases(report, cases.WITH_EACH_PROVIDER + cases.WITH_KEYCLOAK,
+              "" if Keycloak.is_installed() else "Keycloak is not installed", Keycloak)
+    return report.end()
 
 
 if __name__ == "__main__":

@@ -12,14 +12,13 @@ from typing import Any
 import requests
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "demo"))
+sys.path[:0] = [str(ROOT / "demo"), str(ROOT / "test" / "support")]
 
 import engines  # noqa: E402
 import node as nodes  # noqa: E402
 
 __all__ = ["ROOT", "TIMEOUT_S", "World", "assert_error", "engines", "nodes"]
 
-BINARY = os.environ.get("TARN_BINARY") or str(ROOT / "build" / "tarn")
 TIMEOUT_S = 60
 
 
@@ -29,27 +28,17 @@ def assert_error(answer: requests.Response, status: int, text: str) -> None:
     assert text in answer.json()["error"]["message"], answer.text
 
 
-class Node(nodes.Node):
-    """A node that counts as started although it refuses a request without a token."""
-
-    def _is_serving(self) -> bool:
-        self.admin_port = None
-        if super()._is_serving():
-            return True
-        return self.admin_port is not None and nodes.http_status(self.admin_port, "/readyz") == 200
-
-
 class World:
     """`at_end` stops what the case has started."""
 
     def __init__(self, folder: Path, at_end: contextlib.ExitStack) -> None:
         self.folder, self.at_end = folder, at_end
-        self.node = Node(BINARY, folder / "data")
+        self.node = nodes.Node(nodes.TARN, folder / "data")
         self.administrator = ""
 
     def serve(self, *issuers: str) -> None:
         """Starts the node with these values of --oidc and the namespace `shop`."""
-        self.node.arguments = [word for issuer in issuers for word in ("--oidc", issuer)]
+        self.node.extra = [word for issuer in issuers for word in ("--oidc", issuer)]
         self.node.start()
         self.at_end.callback(self.node.stop)
         first = (self.folder / "data" / "bootstrap.token").read_text().strip()
@@ -110,7 +99,7 @@ class World:
 
     def start_command(self, *words: str) -> "subprocess.Popen[str]":
         """Starts tarn with this node's address, and with its profiles in the case's folder."""
-        return self.start([BINARY, *words], TARN_URI=self.node.uri,
+        return self.start([nodes.TARN, *words], TARN_URI=self.node.uri,
                           TARN_ADMIN_URI=self.node.admin_uri,
                           XDG_CONFIG_HOME=str(self.folder / "config"))
 

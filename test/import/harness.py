@@ -10,17 +10,14 @@ import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
-sys.path.insert(0, os.path.join(ROOT, "demo"))
+sys.path.insert(0, os.path.join(ROOT, "test", "support"))
 
 import node as nodes  # noqa: E402
 import pyarrow as pa  # noqa: E402
 from pyiceberg.catalog.rest import RestCatalog  # noqa: E402
+from runner import Skip  # noqa: E402
 
 SCHEMA = pa.schema([pa.field("id", pa.int64(), nullable=False), ("name", pa.string())])
-
-
-class Skip(Exception):
-    """Raised by a test that cannot run here."""
 
 
 def rows(*ids):
@@ -85,9 +82,7 @@ class World:
             server.terminate()
             with contextlib.suppress(subprocess.TimeoutExpired):
                 server.wait(30)
-        for node in self.nodes:
-            if node.process.poll() is None:
-                node.kill()
+        nodes.stop_all(self.nodes)
 
 
 def outcomes(report):

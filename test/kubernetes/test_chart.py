@@ -9,6 +9,7 @@ import subprocess
 import programs
 import yaml
 from harness import ROOT, Group, expect
+from node import SANITIZERS
 from programs import CHART
 from stand_in.api import Object
 from stand_in.kubelet import expand
@@ -34,7 +35,7 @@ def check_command(group: Group, container: Object) -> None:
     """`tarn config show` reads a node's flags, values and variables. The help of each other command
     lists its flags."""
     variables = {each["name"]: each.get("value", "") for each in container.get("env", [])}
-    variables |= {"POD_NAME": "tarn-0", "POD_IP": "127.0.0.1"}
+    variables |= {"POD_NAME": "tarn-0", "POD_IP": "127.0.0.1", **SANITIZERS}
     words = [expand(each, variables) for each in container["args"]]
     if words[0] == "serve":
         done = subprocess.run([group.binary, "config", "show", *words[1:]], env=variables,

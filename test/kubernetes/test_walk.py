@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The long walk, with the chart's own numbers. It runs with TARN_LONG=1."""
+"""The long walk, with the chart's own numbers. It runs with TARN_ALL=1."""
 
 import contextlib
 import json
@@ -19,6 +19,7 @@ from control_plane import kubernetes
 from harness import Group, Skip, expect
 from installed import NAME, Release
 from load import Client, under_load
+from runner import ALL
 from stand_in.api import CORE
 from stand_in.metrics_adapter import serve_external_metrics
 
@@ -26,8 +27,8 @@ from stand_in.metrics_adapter import serve_external_metrics
 @contextlib.contextmanager
 def installed(group: Group, **values: Any) -> Iterator[Release]:
     """A release that has its administrator."""
-    if os.environ.get("TARN_LONG") != "1":
-        raise Skip("TARN_LONG is not 1")
+    if not ALL:
+        raise Skip("needs TARN_ALL=1")
     with kubernetes(group) as kube:
         release = Release(kube, **values)
         release.install()

@@ -6,12 +6,16 @@ import json
 import os
 import shlex
 import subprocess
+import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import requests
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
+from node import SANITIZERS, Node, stop_all  # noqa: E402
 
 TIMEOUT_S = 60
 
@@ -31,7 +35,7 @@ class World:
         self.binary, self.folder, self.at_end = binary, folder, at_end
         self.profiles = folder / "config" / "tarn" / "profiles.json"
         self.environment = {"PATH": os.environ["PATH"], "XDG_CONFIG_HOME": str(folder / "config")}
-        self.environment.update({k: v for k, v in os.environ.items() if k.endswith("SAN_OPTIONS")})
+        self.environment.update(SANITIZERS)
         self.uri = self.admin_uri = self.token = self.errors = ""
 
     def start(self, line: str, log: str) -> "subprocess.Popen[bytes]":
@@ -56,13 +60,14 @@ class World:
 
     def serve(self, flags: str = "", data: str = "data") -> None:
         """Starts a node, and names it in TARN_URI."""
-        address = self.folder / f"{data}.address"
-        node = self.start(f"serve --data {data} --listen 127.0.0.1:0 --admin 127.0.0.1:0"
-                          f" --threads 1 --worker off --maintenance off --address-file {address}"
-                          f" {flags}", data)
-        wait_for(lambda: node.poll() is not None or address.exists() and address.stat().st_size)
-        assert node.poll() is None, self.read(f"{data}.err")
-        addresses = json.loads(address.read_text())
+        node = Node(self.binary, self.folder / data, log=self.folder / f"{data}.err", arguments=[
+            "--threads", "1", "--worker", "off", "--maintenance", "off", *shlex.split(flags)])
+        node.directory, node.environment = self.folder, dict(self.environment)
+        node.own_session = False
+        self.at_end.callback(stop_all, [node])
+        node.launch()
+        node.wait_until(node.listens)
+        addresses = json.loads(self.read(f"{data}.address"))
         self.uri, self.admin_uri = addresses["api"], addresses["admin"]
         self.environment["TARN_URI"] = self.uri
 

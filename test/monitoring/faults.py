@@ -142,7 +142,8 @@ def preload(group: Group, node: Node, source: str, variable: str) -> Callable[[i
     with open(dial, "wb") as file:
         file.write(bytes(8))
     node.command = ["env", f"LD_PRELOAD={library}", f"{variable}={dial}",
-                    "ASAN_OPTIONS=verify_asan_link_order=0", *node.command]
+                    f"ASAN_OPTIONS={os.environ.get('ASAN_OPTIONS', '')}:verify_asan_link_order=0",
+                    *node.command]
 
     def turn(number: int) -> None:
         with open(dial, "r+b") as file:

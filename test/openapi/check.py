@@ -5,8 +5,7 @@
 A recording proxy stands before the server. First each operation is called with valid requests
 (exercise.py); request and answer must both satisfy the OpenAPI file. Then PyIceberg, DuckDB and the
 raw protocol tests run through the same proxy; their answers must satisfy it as well, and what those
-clients send is only reported. The server is chosen as in test/clients/run.py; the last line is
-`N passed, N failed`.
+clients send is only reported. The server is chosen as in test/clients/run.py.
 """
 
 import argparse
@@ -15,7 +14,6 @@ import contextlib
 import io
 import logging
 import os
-import signal
 import sys
 import warnings
 
@@ -27,6 +25,7 @@ import exercise  # noqa: E402
 import harness  # noqa: E402
 import proxy as proxies  # noqa: E402
 import run as clients  # noqa: E402
+import runner  # noqa: E402
 
 CLIENTS = ("test_pyiceberg", "test_duckdb", "test_plan", "test_protocol_tables")
 SHOWN = 12
@@ -77,7 +76,8 @@ def run_exercise(target):
 def run_clients(target, pattern):
     """Runs client tests through the proxy; their own verdicts belong to the clients' suite."""
     with contextlib.redirect_stdout(io.StringIO()):
-        return clients.run_all(clients.discover([pattern]), target)
+        word = pattern.removeprefix("test_")  # a file of that name, or a test that begins with it
+        clients.run_all(runner.Report(), [f"{word}.", f".{word}"], target)
 
 
 def verdicts(contract, offered, records, broken):
@@ -118,15 +118,8 @@ def print_counted(title, counted):
         print(f"#   and {len(counted) - SHOWN} more")
 
 
-def report_group(name, exchanges, counted):
-    """One line for a group of exchanges; True when its answers hold."""
-    print(f"{'not ok' if counted else 'ok'} {name}: {len(exchanges)} exchanges")
-    print_counted("violations", counted)
-    return not counted
-
-
-def check(contract, target, proxy, with_clients):
-    """Runs everything; returns (passed, failed)."""
+def check(report, contract, target, proxy, with_clients):
+    """Runs everything."""
     records = collections.defaultdict(Record)
     target.send("GET", "/v1/config")  # the target has read its configuration before the proxy
     broken = run_exercise(target)
@@ -144,21 +137,16 @@ def check(contract, target, proxy, with_clients):
             records[operation].statuses.update(record.statuses)
     print_table(rows, records)
     for operation, _, verdict, reason in rows:
-        if verdict == "not ok":
-            print(f"not ok {operation.id}: {reason}")
+        if verdict != "-":
+            report.check(operation.id, verdict == "ok", reason)
             print_counted("violations", records[operation.id].problems)
-    passed = sum(row[2] == "ok" for row in rows)
-    failed = sum(row[2] == "not ok" for row in rows)
     for pattern, said, remarks, counted in groups:
-        holds = report_group(f"answers to {pattern}", said, counted)
-        passed, failed = passed + holds, failed + (not holds)
+        report.check(f"answers to {pattern}", said and not counted, f"{len(said)} exchanges")
+        print_counted("violations", counted)
         if pattern not in ("test_plan", "test_protocol_tables"):  # they send wrong requests
             print_counted(f"what {pattern} sends beside the file (for information)", remarks)
     unknown = target.endpoints() - {operation.name for operation in contract.operations}
-    if unknown:
-        print(f"not ok the server offers operations that are not in the file: {sorted(unknown)}")
-        failed += 1
-    return passed, failed
+    report.check("every offered operation is in the file", not unknown, "\n".join(sorted(unknown)))
 
 
 def main():
@@ -170,19 +158,17 @@ def main():
     options = parser.parse_args()
     warnings.simplefilter("ignore")
     logging.getLogger("pyiceberg").setLevel(logging.CRITICAL)
-    signal.signal(signal.SIGALRM, clients._on_alarm)
-    contract = contracts.Contract()
+    contract, report = contracts.Contract(), runner.Report()
     server, direct = clients.start_server(options)
     proxy = proxies.Proxy(direct.uri)
     try:
         target = harness.Target(proxy.uri, direct.warehouse, reference=direct.reference)
-        passed, failed = check(contract, target, proxy, not options.no_clients)
+        check(report, contract, target, proxy, not options.no_clients)
     finally:
         proxy.stop()
         if server:
             server.stop()
-    print(f"{passed} passed, {failed} failed")
-    return 1 if failed or not passed else 0
+    return report.end()
 
 
 if __name__ == "__main__":

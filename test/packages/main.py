@@ -21,9 +21,10 @@ import pyarrow
 from places import Deb, Image, Place, Wheel, said
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
-sys.path.insert(0, str(ROOT / "demo"))
+sys.path[:0] = [str(ROOT / "demo"), str(ROOT / "test" / "support")]
 
 import engines  # noqa: E402
+import runner  # noqa: E402
 
 P = TypeVar("P", bound=Place)
 URI, WAREHOUSE, TABLE = "http://127.0.0.1:8181", "lake", ("shop", "orders")
@@ -36,30 +37,19 @@ sys.exit(Version(sys.argv[1]) > Version(sys.argv[2]))"""
 EXPOSURE_MAX = 20
 
 
-class Checks:
-    """Counts what holds. A failed check ends its story, for the next step needs it."""
-
-    def __init__(self) -> None:
-        self.passed = self.failed = 0
+class Checks(runner.Report):
+    """A failed check ends its story, for the next step needs it."""
 
     def that(self, what: str, holds: bool, why: object = "") -> None:
         """One check."""
         if not holds:
-            raise RuntimeError(f"{what}: {why}")
-        self.passed += 1
-        print(f"ok   {what}", flush=True)
+            raise runner.Failure(f"{what}: {why}")
+        self.check(what, True)
 
     def story(self, name: str, open_place: Callable[[], P],
               steps: Callable[["Checks", P], None]) -> None:
         """Checks that build on each other."""
-        began = time.monotonic()
-        try:
-            with contextlib.closing(open_place()) as place:
-                steps(self, place)
-        except Exception as failure:  # whatever the program does, the others are told, too
-            self.failed += 1
-            print(f"FAIL {name}: {failure}", flush=True)
-        print(f"     {name}: {time.monotonic() - began:.0f} s", flush=True)
+        self.run(name, functools.partial(steps, self), lambda: contextlib.closing(open_place()))
 
 
 def fill(place: Place) -> None:
@@ -218,8 +208,9 @@ def main() -> int:
         if list(now.glob("*-image-*")):
             checks.story("image", functools.partial(Image, folder / "image"),
                          functools.partial(run_image, now))
-    print(f"{checks.passed} passed, {checks.failed} failed")
-    return 1 if checks.failed or not checks.passed else 0
+        else:
+            checks.skip("image", "needs TARN_ALL=1")
+    return checks.end()
 
 
 if __name__ == "__main__":

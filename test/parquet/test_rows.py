@@ -7,6 +7,7 @@ usage: test_rows.py WRITE-ROWS SPLICE-FILES [SEEDS]        the programs of this 
 """
 
 import base64
+import contextlib
 import copy
 import datetime
 import decimal
@@ -19,15 +20,16 @@ import random
 import struct
 import subprocess
 import sys
-import tempfile
-import traceback
 import uuid
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any
 
 import duckdb
 import pyarrow as pa
 import pyarrow.parquet as pq
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+import runner  # noqa: E402
 from pyiceberg.transforms import parse_transform
 from pyiceberg.types import PrimitiveType
 
@@ -392,21 +394,12 @@ def test_files_have_their_size_and_can_be_spliced(world: World) -> None:
 
 
 def main() -> int:
-    tests: dict[str, Callable[[World], None]] = {
-        name: test for name, test in globals().items() if name.startswith("test_")}
+    tests, report = runner.functions(sys.modules[__name__]), runner.Report()
     for seed in range(int(sys.argv[3]) if len(sys.argv) > 3 else 30):
         tests[f"random table {seed}"] = functools.partial(random_table, seed=seed)
-    failed = 0
-    for name, test in tests.items():
-        with tempfile.TemporaryDirectory() as folder:
-            try:
-                test(World(pathlib.Path(folder)))
-                print(f"ok {name}")
-            except Exception:  # noqa: BLE001 (each failure is shown and counted)
-                failed += 1
-                print(f"not ok {name}\n{traceback.format_exc()}")
-    print(f"{len(tests) - failed} passed, {failed} failed")
-    return failed != 0
+    report.run_all(tests, lambda: contextlib.nullcontext(
+        World(pathlib.Path(runner.scratch("tarn-rows-")))))
+    return report.end()
 
 
 if __name__ == "__main__":

@@ -5,17 +5,19 @@
 usage: test_splice.py SPLICE-FILES        the program of test/parquet/splice_files.c
 """
 
+import contextlib
 import pathlib
 import subprocess
 import sys
-import tempfile
-import traceback
 
 import duckdb
 import pyarrow as pa
 import pyarrow.compute as pc
 import pyarrow.dataset as ds
 import pyarrow.parquet as pq
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+import runner  # noqa: E402
 
 ROWS, FILES = 5000, 4
 ROW_ID, UPDATED = "_row_id", "_last_updated_sequence_number"
@@ -199,20 +201,10 @@ def test_no_lineage_without_field_ids(world: World) -> None:
 
 
 def main() -> int:
-    passed = failed = 0
-    for name, test in list(globals().items()):
-        if not name.startswith("test_"):
-            continue
-        with tempfile.TemporaryDirectory() as folder:
-            try:
-                test(World(sys.argv[1], pathlib.Path(folder)))
-                passed += 1
-                print(f"ok {name}")
-            except Exception:  # noqa: BLE001 (each failure is shown and counted)
-                failed += 1
-                print(f"not ok {name}\n{traceback.format_exc()}")
-    print(f"{passed} passed, {failed} failed")
-    return failed != 0
+    report = runner.Report()
+    report.run_all(runner.functions(sys.modules[__name__]), lambda: contextlib.nullcontext(
+        World(sys.argv[1], pathlib.Path(runner.scratch("tarn-splice-")))))
+    return report.end()
 
 
 if __name__ == "__main__":

@@ -16,7 +16,6 @@ import json
 import os
 import pathlib
 import shutil
-import signal
 import struct
 import subprocess
 import sys
@@ -32,8 +31,8 @@ from wire import etcd, exchange
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
-sys.path.insert(0, str(ROOT / "demo"))
-from node import free_ports  # noqa: E402
+sys.path.insert(0, str(ROOT / "test" / "support"))
+import node as nodes  # noqa: E402
 
 PATIENCE_S = 60  # for what a node does in the background after its start
 NEXT = "/v1/lake/namespaces/next/tables/t"  # the table that is committed to
@@ -57,44 +56,25 @@ class Clock:
         return {"LD_PRELOAD": self.library, "CHAOS_CLOCK": self.offset}
 
 
-class Node:
-    """`tarn serve` as a child."""
+class Node(nodes.Node):
+    """A node without a worker, launched at once."""
+
+    own_session = False
 
     def __init__(self, binary: str, folder: str, flags: list[str], log: str,
                  clock: dict[str, str] | None = None) -> None:
-        api, admin = free_ports(2)
-        self.address, self.admin, self.log = f"127.0.0.1:{api}", f"127.0.0.1:{admin}", log
-        environment = {k: v for k, v in os.environ.items() if not k.startswith("TARN_")}
-        with open(log, "ab") as file:
-            self.process = subprocess.Popen(
-                [binary, "serve", "--data", folder, "--listen", self.address, "--admin",
-                 self.admin, "--worker", "off", "--log-format", "json", *flags],
-                stdin=subprocess.DEVNULL, stdout=file, stderr=file,
-                env={**environment, **(clock or {})})
+        super().__init__(binary, folder, log=log,
+                         arguments=["--worker", "off", "--log-format", "json", *flags])
+        self.drop("--address-file")
+        self.address, self.admin = f"127.0.0.1:{self.port}", f"127.0.0.1:{self.admin_port}"
+        self.environment = {name: value for name, value in os.environ.items()
+                            if not name.startswith("TARN_")} | (clock or {})
+        self.launch()
 
-    def wait(self, timeout_s: float = 180) -> "Node":
-        """Returns when it is ready."""
-        deadline = time.monotonic() + timeout_s
-        while True:
-            if self.process.poll() is not None:
-                last = pathlib.Path(self.log).read_text(errors="replace").splitlines()[-3:]
-                raise RuntimeError(f"the node ended with {self.process.returncode}: {last}")
-            with contextlib.suppress(OSError):
-                if exchange(self.admin, "GET", "/readyz", timeout_s=5).status == 200:
-                    return self
-            if time.monotonic() > deadline:
-                raise RuntimeError("the node did not become ready")
-            time.sleep(0.05)
-
-    def stop(self, how: int = signal.SIGTERM) -> int:
-        """Ends it; the exit code."""
-        if self.process.poll() is None:
-            self.process.send_signal(how)
-        try:
-            return self.process.wait(timeout=90)
-        except subprocess.TimeoutExpired:
-            self.process.kill()
-            return self.process.wait()
+    def ready(self) -> "Node":
+        """Returns when it is."""
+        self.wait_until(self.is_ready, 180)
+        return self
 
 
 class Receiver:
@@ -191,7 +171,7 @@ class Folder:
             self.nodes.append(Node(self.binary, data, [*self.facts["flags"], *more],
                                    f"{self.place}/log", now))
         for node in self.nodes:
-            node.wait()
+            node.ready()
 
     def stop(self) -> list[str]:
         """Stops them; what is wrong about that."""
@@ -297,7 +277,7 @@ class Folder:
             wrong += self.deliver(self.nodes[0]) + self.stop()
         finally:
             for node in self.nodes:
-                node.stop(signal.SIGKILL)
+                node.kill()
         if not wrong:
             shutil.rmtree(self.place)
         return wrong

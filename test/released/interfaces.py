@@ -18,7 +18,8 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from expected import AMONG, ANY, differences
-from folders import Clock, Folder, Node, free_ports
+from folders import Clock, Folder, Node
+from node import free_ports
 from wire import exchange, grpc
 
 Inventory = dict[str, Any]
@@ -316,7 +317,7 @@ def served(program: Program, folder: Folder, wanted: Inventory) -> Inventory:
             found["routes"] = routes(folder.nodes[0], wanted["routes"])
         finally:
             for node in folder.nodes:
-                node.stop(9)
+                node.kill()
     return found
 
 

@@ -14,7 +14,6 @@ import os
 import pathlib
 import re
 import shutil
-import signal
 import subprocess
 import sys
 import time
@@ -171,7 +170,7 @@ class Release:
         """One node: a folder after a clean stop, and a backup of the same moment."""
         self.emptied()
         data = f"{self.place}/data"
-        node = Node(self.binary, data, [], f"{self.place}/log").wait()
+        node = Node(self.binary, data, [], f"{self.place}/log").ready()
         try:
             m = Maker(self.binary, node, f"{data}/warehouse")
             again = fill(m, snapshots)
@@ -195,7 +194,7 @@ class Release:
     def killed(self) -> None:
         """The same folder a little later, killed while keys are written and a table is purged."""
         node = Node(self.binary, f"{self.place}/data", ["--purge-rate", "1"],
-                    f"{self.place}/log").wait()
+                    f"{self.place}/log").ready()
         put = []
         try:
             m = Maker(self.binary, node, f"{self.place}/data/warehouse")
@@ -217,7 +216,7 @@ class Release:
                 assert etcd(node.address, "Put", {"key": f"~{i:03}", "value": str(i)})
                 put.append({"key": f"~{i:03}", "value": str(i), "version": 1})
         finally:
-            node.stop(signal.SIGKILL)
+            node.kill()
         for item in expected:
             if item.get("ask", ["", ""])[1].endswith("/lake/purges"):
                 assert item["answer"]["purges"], "the purge had ended already"
@@ -241,13 +240,13 @@ class Release:
                       f"{self.place}/{name}.log") for name, address in PEERS.items()]
         try:
             for node in nodes:
-                node.wait()
+                node.ready()
             m = Maker(self.binary, nodes[0], f"{self.place}/more")
             admin = f"http://{nodes[0].admin}"
             while m.cli("cluster", "members", TARN_ADMIN_URI=admin).count("voter") < 3:
                 time.sleep(0.1)
             again = fill(m, snapshots)
-            nodes[2].stop(signal.SIGKILL)
+            nodes[2].kill()
             m.cli("ns", "create", "missed")
             m.etcdctl("put", "missed", "by n3")
             say("what a reader sees")

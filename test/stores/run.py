@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The stores against real servers, and the catalog over them with PyIceberg.
 
-The servers are programs that `./dev setup stores` builds or installs; one that is not there is left
-out with a line. The last line is `N passed, N failed`.
+The servers are programs that `./dev setup stores` builds or installs; one that is not there is
+skipped.
 """
 
 import base64
@@ -13,24 +13,22 @@ import hashlib
 import hmac
 import json
 import os
-import shutil
 import subprocess
 import sys
-import tempfile
 import threading
 import time
-import traceback
 import urllib.error
 import urllib.request
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
-sys.path[:0] = [os.path.join(ROOT, "demo"), os.path.join(ROOT, "test", "openapi")]
+sys.path[:0] = [os.path.join(ROOT, "test", "support"), os.path.join(ROOT, "test", "openapi")]
 
 import node as nodes  # noqa: E402
 import proxy  # noqa: E402
+import runner  # noqa: E402
 
-TARN = os.environ.get("TARN_BINARY") or os.path.join(ROOT, "build", "tarn")
+TARN = nodes.TARN
 CHECK = os.path.join(os.path.dirname(TARN), "test", "stores", "store-check")
 TOOLS = os.path.join(ROOT, "build", "stores")
 SECRET = "tarn-stores-secret-4711"
@@ -204,37 +202,13 @@ def environment(values):
         os.environ.update(before)
 
 
-class Counts:
-    """What passed and what did not."""
-
-    def __init__(self):
-        self.passed = self.failed = 0
-
-    def run(self, name, function, *arguments):
-        """One check; prints its line."""
-        begin = time.monotonic()
-        try:
-            function(*arguments)
-            self.passed += 1
-            print(f"ok {name} ({time.monotonic() - begin:.2f} s)", flush=True)
-        except Exception:
-            self.failed += 1
-            text = traceback.format_exc().rstrip().replace("\n", "\n    ")
-            print(f"not ok {name}\n    {text}", flush=True)
-
-    def program(self, name, command):
-        """A program that prints lines and counts as this one does."""
-        done = subprocess.run(command, capture_output=True, text=True, timeout=600, check=False)
-        lines = done.stdout.strip().splitlines()
-        print("\n".join(f"{line}" if line.startswith("not") else f"{line} [{name}]"
-                        for line in lines[:-1]), flush=True)
-        words = lines[-1].replace(",", "").split() if lines else []
-        if len(words) == 4 and words[1] == "passed":
-            self.passed += int(words[0])
-            self.failed += int(words[2])
-        else:
-            self.failed += 1
-            print(f"not ok {name}: it ended with {done.returncode}: {done.stderr[-500:]}")
+def check_store(report, name, *arguments):
+    """store-check, whose lines get the store's name."""
+    done = subprocess.run([CHECK, *arguments], stdout=subprocess.PIPE, text=True, timeout=600,
+                          check=False)
+    lines = [runner.RESULT.sub(rf"\g<0>{name}: ", line, 1) if runner.RESULT.match(line) else line
+             for line in done.stdout.splitlines()]
+    report.relay(name, lines, lambda: done.returncode)
 
 
 def catalog_of(node, server):
@@ -358,7 +332,7 @@ def secret_is_nowhere(node):
             assert SECRET.encode() not in data.read(), f"the secret is in {path}"
 
 
-def check_catalog(counts, server, folder, held):
+def check_catalog(report, server, folder, held):
     """The catalog over a server."""
     node = nodes.Node(TARN, os.path.join(folder, "data"), log=os.path.join(folder, "node.log"),
                       arguments=["--warehouse", f"lake={server.root}"])
@@ -368,47 +342,39 @@ def check_catalog(counts, server, folder, held):
         held.close()
         held.enter_context(server.start())
     try:
-        counts.run("PyIceberg creates, appends, reads", write_and_read, node, server)
-        counts.run("a storage that was restarted", survives_an_absent_storage, node, server,
-                   restart)
-        counts.run("purge removes the table's objects alone", purge_leaves_nothing, node, server)
-        counts.run("the secret is in no log and no file", secret_is_nowhere, node)
+        report.run_all({f"{server.name}: {name}": test for name, test in {
+            "PyIceberg creates, appends, reads": lambda: write_and_read(node, server),
+            "a storage that was restarted":
+                lambda: survives_an_absent_storage(node, server, restart),
+            "purge removes the table's objects alone": lambda: purge_leaves_nothing(node, server),
+            "the secret is in no log and no file": lambda: secret_is_nowhere(node)}.items()})
     finally:
-        if node.process.poll() is None:
-            node.kill()
+        node.kill()
 
 
-def check_server(counts, server, folder):
+def check_server(report, server, folder):
     """The store by itself, then the catalog over it."""
     with environment(server.environment()), contextlib.ExitStack() as held:
         held.enter_context(server.start())
-        counts.program(server.name, [CHECK, server.root, *getattr(server, "only", [])])
+        check_store(report, server.name, server.root, *getattr(server, "only", []))
         if hasattr(server, "client"):
-            check_catalog(counts, server, folder, held)
-            counts.run("a commit waits while old files are deleted", commit_waits_for_a_deletion,
-                       server, folder)
+            check_catalog(report, server, folder, held)
+            report.run(f"{server.name}: a commit waits while old files are deleted",
+                       lambda: commit_waits_for_a_deletion(server, folder))
 
 
 def main():
     """The exit status is 0 only when nothing failed and something ran."""
-    counts = Counts()
-    folder = tempfile.mkdtemp(prefix="tarn-stores-")
-    try:
-        with tempfile.TemporaryDirectory(prefix="tarn-stores-files-") as files:
-            counts.program("a folder", [CHECK, f"file://{files}/wh"])
-        for kind in (Versitygw, Moto, Azurite):
-            own = os.path.join(folder, kind.name)
-            os.makedirs(own)
-            server = kind(own)
-            why = server.missing()
-            if why:
-                print(f"skip {kind.name}: {why}")
-                continue
-            check_server(counts, server, own)
-    finally:
-        shutil.rmtree(folder, ignore_errors=True)
-    print(f"{counts.passed} passed, {counts.failed} failed")
-    return 1 if counts.failed or not counts.passed else 0
+    report = runner.Report()
+    check_store(report, "a folder", f"file://{runner.scratch('tarn-stores-')}/wh")
+    for kind in (Versitygw, Moto, Azurite):
+        folder = runner.scratch("tarn-stores-")
+        server = kind(folder)
+        if why := server.missing():
+            report.skip(kind.name, why)
+        else:
+            check_server(report, server, folder)
+    return report.end()
 
 
 if __name__ == "__main__":

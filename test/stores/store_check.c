@@ -24,8 +24,7 @@ struct checker {
     struct arena arena;
     struct diag diag;
     const char *only;
-    int passed;
-    int failed;
+    bool has_failed;
 };
 
 struct text_source {
@@ -391,11 +390,10 @@ static void check(struct checker *c, const char *name, status (*fn)(struct check
     diag_reset(&c->diag);
     status result = fn(c);
     if (is_ok(result)) {
-        c->passed++;
         printf("ok %s\n", name);
     } else {
-        c->failed++;
-        printf("not ok %s: %s\n", name, diag_message(&c->diag, result.code));
+        c->has_failed = true;
+        printf("not ok %s\n    %s\n", name, diag_message(&c->diag, result.code));
     }
     (void)fflush(stdout);
 }
@@ -426,6 +424,5 @@ int main(int count, char **arguments)
     }
     object_store_close(c.store);
     arena_deinit(&c.arena);
-    printf("%d passed, %d failed\n", c.passed, c.failed);
-    return c.failed == 0 ? 0 : 1;
+    return c.has_failed ? 1 : 0;
 }

@@ -15,6 +15,7 @@ from confluent_kafka import Producer
 from confluent_kafka.admin import NewTopic
 from harness import Skip, expect, wait_for
 from node import free_ports
+from runner import ALL
 from world import PATIENCE_S, Lake, ids, lake, numbered
 
 
@@ -172,8 +173,8 @@ def an_election_is_unclean(here: Lake, brokers: list[Broker], gates: list[Gate])
 
 
 def test_a_cluster_of_real_brokers(group: Any) -> None:
-    if not os.environ.get("TARN_LONG"):
-        raise Skip("TARN_LONG is not set")
+    if not ALL:
+        raise Skip("needs TARN_ALL=1")
     with cluster(group.folder) as (brokers, gates), lake(group, brokers[0]) as here:
         leaders_are_killed(here, brokers, gates[1].address)
         an_election_is_unclean(here, brokers, gates)

@@ -11,7 +11,6 @@ import json
 import os
 import random
 import shutil
-import signal
 import statistics
 import subprocess
 import threading
@@ -21,6 +20,7 @@ from typing import Any
 
 from broker import Broker
 from harness import expect, wait_for
+from runner import leave_out
 from world import PATIENCE_S, Lake, Worker, ids, lake, numbered
 
 PARTITIONS = 4
@@ -97,7 +97,7 @@ class Faults:
         began = time.monotonic()
         self.until_taken_over(worker, partition)
         self.gaps.append(time.monotonic() - began)
-        worker.start()
+        worker.launch()
 
     def kill_worker_in_commit(self) -> None:
         """As soon as a new data file is there."""
@@ -110,14 +110,14 @@ class Faults:
         for worker in self.here.workers:
             worker.kill()
         for worker in self.here.workers:
-            worker.start()
+            worker.launch()
 
     def pause_worker(self) -> None:
         """It wakes with rows in its memory that the other one has committed by then."""
         worker, partition = self.busy_worker()
-        worker.process.send_signal(signal.SIGSTOP)
+        worker.pause()
         self.until_taken_over(worker, partition)
-        worker.process.send_signal(signal.SIGCONT)
+        worker.resume()
 
     def kill_leader(self) -> None:
         leader = self.here.group.leader()
@@ -199,6 +199,8 @@ def test_each_message_once_whatever_fails(group: Any) -> None:
     os.mkdir(disk)
     has_own_disk = subprocess.run(["mount", "-t", "tmpfs", "-o", DISK_SIZE, "tmpfs", disk],
                                   capture_output=True, check=False).returncode == 0
+    if not has_own_disk:
+        leave_out("faults of the store", "this user may not mount a small file system")
     broker = Broker(os.path.join(group.folder, "kafka"))
     here = None
     try:

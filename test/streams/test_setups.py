@@ -11,6 +11,7 @@ from typing import Any
 from confluent_kafka import Consumer, TopicPartition
 from engines import pyiceberg_catalog
 from harness import ROOT, Skip, expect, wait_for
+from node import SANITIZERS
 from world import PATIENCE_S, ids, lake, numbered, shared_broker
 
 
@@ -25,7 +26,7 @@ def load(name: str, *path: str) -> ModuleType:
 
 def test_a_single_node_on_s3_with_access_control(group: Any) -> None:
     """The node starts the worker, which has only the keys that the catalog gives for each table."""
-    stores = load("stores", "access", "world.py")
+    stores = load("stores", "credentials", "world.py")
     broker = shared_broker(group.binary)
     topic = broker.create_topic("guarded", 2)
     node = group.node("n1")
@@ -37,7 +38,8 @@ def test_a_single_node_on_s3_with_access_control(group: Any) -> None:
 
     def tarn(*words: str) -> Any:
         done = subprocess.run([group.binary, *words, "--uri", uri, "--json"], capture_output=True,
-                              env={"PATH": os.environ["PATH"], "HOME": group.folder}, check=False)
+                              env={"PATH": os.environ["PATH"], "HOME": group.folder, **SANITIZERS},
+                              check=False)
         expect(done.returncode == 0, done)
         return json.loads(done.stdout)
 

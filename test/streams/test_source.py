@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """How a pipeline reads: where it begins, what it leaves out, and when it stops with a question."""
 
-import signal
 from typing import Any
 
 from confluent_kafka import Consumer, TopicPartition
@@ -83,7 +82,7 @@ def test_kafkas_tools_see_the_offsets_but_do_not_decide(group: Any) -> None:
         here.workers[0].kill()
         consumer.commit(offsets=[TopicPartition(topic, 0, 0)], asynchronous=False)
         consumer.close()
-        here.workers[0].start()
+        here.workers[0].launch()
         here.broker.produce(topic, numbered(count, count + 1))
         here.committed("told", count + 1)
         expect(ids(here.rows("told")) == list(range(count + 1)), "each once")
@@ -143,9 +142,9 @@ def test_a_topic_made_anew_under_a_worker_stops_it(group: Any) -> None:
         here.broker.produce(topic, numbered(0, 5))
         here.pipeline("t", topic)
         here.committed("t", 5)
-        here.workers[0].process.send_signal(signal.SIGSTOP)
+        here.workers[0].pause()
         make_anew(here, topic)
-        here.workers[0].process.send_signal(signal.SIGCONT)
+        here.workers[0].resume()
         goes_on_from_the_start(here)
 
 
@@ -202,4 +201,4 @@ def test_tls_and_sasl(group: Any) -> None:
         for at, (words, _) in enumerate(wrong):
             here.until_problem(f"wrong{at}", words)
             here.manage("DELETE", f"/wrong{at}")
-        expect(PASSWORD not in here.workers[0].log() + here.node.log(), "a secret is logged")
+        expect(PASSWORD not in here.workers[0].said() + here.node.said(), "a secret is logged")

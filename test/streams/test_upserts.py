@@ -213,7 +213,7 @@ def test_random_changes_with_kills_and_compactions(group: Any) -> None:
                         stream.chance.choices(range(400), k=40))
             if event == "kill":
                 here.workers[0].kill()
-                here.workers[0].start()
+                here.workers[0].launch()
             elif event in ("splice", "rewrite"):
                 options = DECODE if event == "rewrite" else {"min-row-group-size-bytes": 0}
                 for task in [begin_compaction(here, name, options) for name in stream.names]:

@@ -7,7 +7,6 @@ import itertools
 import json
 import os
 import shutil
-import signal
 import subprocess
 import tempfile
 import threading
@@ -18,7 +17,7 @@ import harness
 from broker import Broker
 from engines import duckdb_connection, pyiceberg_catalog
 from harness import expect, wait_for
-from node import free_ports
+from node import Process, free_ports, stop_all
 
 PIPELINES = "/management/v1/warehouse/lake/pipelines"
 PATIENCE_S = 120
@@ -77,27 +76,16 @@ def shared_broker(binary: str) -> Broker:
         return _shared[0]
 
 
-class Worker:
-    """One `tarn worker`; it may be killed and started again."""
+class Worker(Process):
+    """One `tarn worker`, started."""
+
+    may_end = (0,)
 
     def __init__(self, node: Any, name: str, flags: tuple[str, ...]) -> None:
-        self.name, self.log_path = name, os.path.join(node.folder, f"{name}.log")
-        self.command = [node.command[0], "worker", "--uri", f"http://127.0.0.1:{node.api}",
-                        "--name", name, "--scratch", os.path.join(node.folder, "scratch"), *flags]
-        self.start()
-
-    def start(self) -> None:
-        with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=log,
-                                            stderr=log)
-
-    def kill(self) -> None:
-        self.process.kill()
-        self.process.wait()
-
-    def log(self) -> str:
-        with open(self.log_path, encoding="utf-8", errors="replace") as file:
-            return file.read()
+        super().__init__([node.command[0], "worker", "--uri", f"http://127.0.0.1:{node.api}",
+                          "--name", name, "--scratch", f"{node.folder}/scratch", *flags],
+                         f"{node.folder}/{name}.log")
+        self.launch()
 
 
 class Lake:
@@ -141,7 +129,7 @@ class Lake:
         try:
             wait_for(look, what, PATIENCE_S)
         except AssertionError as late:
-            logs = "".join(each.log()[-1500:] for each in self.workers)
+            logs = "".join(each.said()[-1500:] for each in self.workers)
             raise AssertionError(f"{late}: {json.dumps(seen[0])}\n{logs}") from None
         return seen[0]
 
@@ -172,13 +160,8 @@ class Lake:
             return list(connection.sql(query).fetchall())
 
     def close(self) -> None:
-        """Ends the workers. None may have crashed."""
-        died = [(each.name, each.process.poll(), each.log()[-3000:]) for each in self.workers
-                if each.process.poll() not in (None, 0, -signal.SIGKILL)
-                or "Sanitizer" in each.log() or "runtime error" in each.log()]
-        for each in self.workers:
-            each.kill()
-        expect(not died, f"workers have died: {died}")
+        """Ends the workers."""
+        stop_all(self.workers)
 
 
 @contextlib.contextmanager

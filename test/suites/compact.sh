@@ -3,4 +3,4 @@
 # Tables compacted by workers hold the same rows before and after: see test/compact/README.md.
 set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
-exec "$root/.venv/bin/python" "$root/test/compact/main.py" --binary "${TARN:-$root/build/tarn}" "$@"
+exec "${PYTHON:-$root/.venv/bin/python}" "$root/test/compact/main.py" "$@"

@@ -3,5 +3,5 @@
 # The console, in Chromium with axe and over plain HTTP. Arguments: parts of the names of tests.
 set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
-exec "${PYTHON:-$root/.venv/bin/python}" "$root/test/cluster/main.py" --tests "$root/test/console" \
-  --binary "${TARN:-$root/build/tarn}" --jobs 3 "$@"
+exec "${PYTHON:-$root/.venv/bin/python}" "$root/test/cluster/main.py" \
+  --tests "$root/test/console" --jobs 3 "$@"

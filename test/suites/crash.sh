@@ -5,5 +5,5 @@
 # `./dev test --long` makes ten times as many rounds and cuts.
 
 set -eu
-TARN_BINARY=$TARN exec test/crash/run --rounds "200${TARN_LONG:+0}" \
+exec test/crash/run --rounds "200${TARN_LONG:+0}" \
     --cuts "20${TARN_LONG:+0}"

@@ -5,4 +5,4 @@
 set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
 exec "${PYTHON:-$root/.venv/bin/python}" "$root/test/cluster/main.py" \
-  --tests "$root/test/diagnosis" --binary "${TARN:-$root/build/tarn}" --jobs 5 "$@"
+  --tests "$root/test/diagnosis" --jobs 5 "$@"

@@ -4,5 +4,5 @@
 # and Patroni run on tarn where they are installed. Arguments: parts of the names of tests.
 set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
-exec "${PYTHON:-$root/.venv/bin/python}" "$root/test/cluster/main.py" --tests "$root/test/etcd" \
-  --binary "${TARN:-$root/build/tarn}" --jobs 4 "$@"
+exec "${PYTHON:-$root/.venv/bin/python}" "$root/test/cluster/main.py" \
+  --tests "$root/test/etcd" --jobs 4 "$@"

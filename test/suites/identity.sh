@@ -3,5 +3,4 @@
 # Clients that log in at real identity providers: see test/identity/README.md.
 set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
-export TARN_BINARY="${TARN:-$root/build/tarn}"
 exec "${PYTHON:-$root/.venv/bin/python}" "$root/test/identity/run.py" "$@"

@@ -3,4 +3,4 @@
 # tarn import, tarn export and the change feed, with real catalogs: see test/import/README.md.
 set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
-exec "$root/.venv/bin/python" "$root/test/import/main.py" --binary "${TARN:-$root/build/tarn}" "$@"
+exec "${PYTHON:-$root/.venv/bin/python}" "$root/test/import/main.py" "$@"

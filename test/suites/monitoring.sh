@@ -13,4 +13,4 @@ if [ "${free_kib:-0}" -gt 6000000 ] && ! grep -q ' /dev/shm .*noexec' /proc/moun
     trap 'find "$TMPDIR" -xdev \( -type d -empty -o ! -type d ! -name "*.log" \) -delete' EXIT
 fi
 "${PYTHON:-$root/.venv/bin/python}" "$root/test/cluster/main.py" \
-  --tests "$root/test/monitoring" --binary "${TARN:-$root/build/tarn}" --jobs 6 "$@"
+  --tests "$root/test/monitoring" --jobs 6 "$@"

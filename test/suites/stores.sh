@@ -3,5 +3,4 @@
 # Object stores: a folder and real S3 servers, by themselves and below a catalog with PyIceberg.
 set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
-export TARN_BINARY="${TARN:-$root/build/tarn}"
 exec "${PYTHON:-$root/.venv/bin/python}" "$root/test/stores/run.py" "$@"

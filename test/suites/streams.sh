@@ -4,5 +4,5 @@
 # the names of tests.
 set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
-exec "${PYTHON:-$root/.venv/bin/python}" "$root/test/cluster/main.py" --tests "$root/test/streams" \
-  --binary "${TARN:-$root/build/tarn}" --jobs 4 "$@"
+exec "${PYTHON:-$root/.venv/bin/python}" "$root/test/cluster/main.py" \
+  --tests "$root/test/streams" --jobs 4 "$@"

@@ -30,7 +30,7 @@ import threading
 import time
 import traceback
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from typing import Any, Optional
+from typing import Any
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LONG = bool(os.environ.get("TARN_LONG"))  # ten times the seeds and faults
@@ -56,7 +56,8 @@ class Result:
     verdict: str
     name: str
     text: str = ""
-    seconds: Optional[float] = None
+    seconds: float | None = None
+    left_out: Mapping[str, str] = dataclasses.field(default_factory=dict)
 
 
 # --- what belongs to a test ---
@@ -65,9 +66,13 @@ class Result:
 class _Scope:
     folders: list[str] = dataclasses.field(default_factory=list)
     watches: list[Callable[[], str]] = dataclasses.field(default_factory=list)
+    left_out: dict[str, str] = dataclasses.field(default_factory=dict)
+    harm: str = ""  # all complaints so far
 
     def complaints(self) -> str:
-        return "".join(each() for each in list(self.watches))
+        found = "".join(each() for each in list(self.watches))
+        self.harm += found
+        return found
 
 
 _SUITE = _Scope()
@@ -87,6 +92,11 @@ def scratch(prefix: str) -> str:
 def watch(complaint: Callable[[], str]) -> None:
     """A text from `complaint` fails the running test. Outside a test, it is asked after each."""
     _scope().watches.append(complaint)
+
+
+def leave_out(part: str, reason: str) -> None:
+    """The running test goes on without a part, which is reported as the skip `NAME: PART`."""
+    _scope().left_out[part] = reason
 
 
 def _close(scope: _Scope, failed: bool) -> str:
@@ -115,7 +125,7 @@ def _limited(seconds: int) -> Iterator[None]:
         faulthandler.cancel_dump_traceback_later()
 
 
-def attempt(name: str, test: Test, fixture: Optional[Fixture] = None, limit_s: int = 0) -> Result:
+def attempt(name: str, test: Test, fixture: Fixture | None = None, limit_s: int = 0) -> Result:
     """Runs `test`, with what the fixture gives if there is one. It may return a text to show."""
     outer, scope, begin = _scope(), _Scope(), time.monotonic()
     _THREAD.scope = scope
@@ -134,9 +144,9 @@ def attempt(name: str, test: Test, fixture: Optional[Fixture] = None, limit_s: i
     finally:
         _THREAD.scope = outer
     if complaints := scope.complaints() + _SUITE.complaints():
-        result = Result("not ok", name, f"{result.text.rstrip()}\n{complaints}")
+        result = Result("not ok", name, f"{result.text.rstrip()}\n{complaints.rstrip()}\n")
     result.text += _close(scope, result.verdict == "not ok")
-    result.seconds = time.monotonic() - begin
+    result.seconds, result.left_out = time.monotonic() - begin, scope.left_out
     return result
 
 
@@ -148,7 +158,7 @@ def functions(module: Any, prefix: str = "") -> dict[str, Test]:
             if name.startswith("test_") and callable(value) and value.__module__ == module.__name__}
 
 
-def discover(folder: "str | os.PathLike[str]") -> dict[str, Test]:
+def discover(folder: str | os.PathLike[str]) -> dict[str, Test]:
     """The functions test_NAME of each test_FILE.py of a folder, as FILE.NAME."""
     sys.path.insert(0, os.fspath(folder))
     tests: dict[str, Test] = {}
@@ -163,7 +173,7 @@ def chosen(tests: Mapping[str, Test], patterns: Sequence[str]) -> dict[str, Test
     return {name: test for name, test in tests.items() if any(each in name for each in parts)}
 
 
-def parser(description: Optional[str], jobs: int = 0) -> argparse.ArgumentParser:
+def parser(description: str | None, jobs: int = 0) -> argparse.ArgumentParser:
     """The arguments that main() wants; --jobs only where a default is given."""
     made = argparse.ArgumentParser(description=description)
     made.add_argument("patterns", nargs="*", help="parts of names of tests; all without any")
@@ -191,6 +201,8 @@ class Report:
             line += ("\n" + textwrap.indent(result.text.strip("\n"), "    ")).rstrip()
         self.counts[result.verdict] += 1
         print(line + "\n", end="", flush=True)  # in one piece, for tests in threads print too
+        for part, reason in result.left_out.items():
+            self.skip(f"{result.name}: {part}", reason)
         return result.verdict != "not ok"
 
     def check(self, name: str, holds: object, details: str = "") -> bool:
@@ -201,11 +213,11 @@ class Report:
         """A test that is left out."""
         self.add(Result("skip", name, reason))
 
-    def run(self, name: str, test: Test, fixture: Optional[Fixture] = None) -> bool:
+    def run(self, name: str, test: Test, fixture: Fixture | None = None) -> bool:
         """Runs one test; whether it is no failure."""
         return self.add(attempt(name, test, fixture))
 
-    def run_all(self, tests: Mapping[str, Test], fixture: Optional[Fixture] = None, jobs: int = 1,
+    def run_all(self, tests: Mapping[str, Test], fixture: Fixture | None = None, jobs: int = 1,
                 limit_s: int = 0, processes: bool = False) -> bool:
         """Runs each test, `jobs` at once in threads or processes; whether none failed.
 
@@ -223,14 +235,15 @@ class Report:
             pool.shutdown(cancel_futures=True)
 
     def relay(self, name: str, lines: Iterable[str], status: Callable[[], object]) -> None:
-        """Shows and counts the lines of another program, in which a step of a demo is a test too.
+        """Shows and counts the lines of another program. A step of a demo is a test, too.
 
         A program that has no result, or ends badly without a `not ok`, is a failure `name`."""
         before, line = self.counts.copy(), ""
         for line in map(str.rstrip, lines):
             if line.startswith('{"step"'):
                 step = json.loads(line)
-                self.check(step["step"], step["ok"], "" if step["ok"] else line)
+                self.check(step.get("title", step["step"]), step["ok"],
+                           "" if step["ok"] else line)
             elif not COUNT.fullmatch(line):
                 print(line, flush=True)
                 if result := RESULT.match(line):
@@ -251,15 +264,15 @@ class Report:
 
     def end(self) -> int:
         """Prints the last line; the exit status."""
-        if complaints := _SUITE.complaints():
-            self.check("the processes of the suite", False, complaints)
+        if _SUITE.complaints() or (_SUITE.harm and not self.counts["not ok"]):
+            self.check("the processes of the suite", False, _SUITE.harm)
         passed, failed, skipped = (self.counts[each] for each in ("ok", "not ok", "skip"))
         print(f"{_close(_SUITE, failed > 0)}{passed} passed, {failed} failed, {skipped} skipped",
               flush=True)
         return 0 if passed and not failed else 1
 
 
-def main(tests: Mapping[str, Test], options: argparse.Namespace, fixture: Optional[Fixture] = None,
+def main(tests: Mapping[str, Test], options: argparse.Namespace, fixture: Fixture | None = None,
          limit_s: int = 0, processes: bool = False) -> int:
     """A whole suite, as the options of parser() ask; the exit status."""
     tests = chosen(tests, options.patterns)

@@ -5,7 +5,7 @@
 # Makes $folder, which goes at the end together with the node.
 
 # shellcheck source=test/support/suite.sh
-. "$(dirname "$0")/../support/suite.sh"
+. "${suite_root:-$(dirname "$0")/../..}/test/support/suite.sh"
 node=
 unset TARN_URI TARN_ADMIN_URI TARN_DATA TARN_CONFIG TARN_WAREHOUSE TARN_WAREHOUSES
 unset TARN_TOKEN TARN_PROFILE

@@ -25,7 +25,7 @@ def test_variables_shape_the_request(group: Any) -> None:
         for _ in range(7):
             ask(node)
         until_items(node, 6, 0)
-        expect(node.stop() == 0, node.log())
+        expect(node.stop() == 0, node.said())
         expect([len(each.spans) for each in collector.requests] == [3, 3, 1], collector.requests)
         request, span = collector.requests[0], collector.spans[0]
         expect(request.path == "/base/v1/traces" and "lost" not in request.headers, request)
@@ -34,7 +34,7 @@ def test_variables_shape_the_request(group: Any) -> None:
         expect((span.resource["service.name"], span.resource["zone"]) == ("catalog", "Köln"), span)
         expect(span.attributes["url.path"] == "/v1/la", span)
         expect(len(node.events("tracing.variable.ignored")) == 1
-               and "OTEL_BSP_MAX_QUEUE_SIZE" in node.log(), node.log())
+               and "OTEL_BSP_MAX_QUEUE_SIZE" in node.said(), node.said())
 
 
 def test_off_means_off(group: Any) -> None:
@@ -44,7 +44,7 @@ def test_off_means_off(group: Any) -> None:
             node = single(group, collector, variables)
             ask(node)
             expect('signal="trace"' not in metrics(node) and node.stop() == 0, variables)
-        expect("OTEL_EXPORTER_OTLP_PROTOCOL" in node.log(), node.log())
+        expect("OTEL_EXPORTER_OTLP_PROTOCOL" in node.said(), node.said())
         expect(not collector.requests, collector.requests)
     expect('signal="trace"' not in metrics(single(group, None, {})), "on without an endpoint")
 
@@ -126,7 +126,7 @@ def test_a_collector_that_hangs_holds_up_nothing(group: Any) -> None:
         until_items(node, 0, 40)
         # The request has no time limit, so only the shutdown can end it.
         node.process.terminate()
-        expect(node.until_ended() == 0, node.log())
+        expect(node.until_ended() == 0, node.said())
 
 
 def test_a_collector_that_is_gone(group: Any) -> None:
@@ -139,5 +139,5 @@ def test_a_collector_that_is_gone(group: Any) -> None:
         until_items(node, 0, 1)
         harness.make_namespace(node)
         ask(node)
-        expect(items(node, "ok") == 0 and node.stop() == 0, node.log())
-        expect(node.events("tracing.export.failed") and "sesame" not in node.log(), node.log())
+        expect(items(node, "ok") == 0 and node.stop() == 0, node.said())
+        expect(node.events("tracing.export.failed") and "sesame" not in node.said(), node.said())

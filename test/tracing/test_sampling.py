@@ -31,7 +31,7 @@ ONLY_TAIL = {"TRACES_SAMPLER_ARG": "0"}
 
 def exported(node: Any, collector: Collector) -> set[str]:
     """Stops the node, which sends all that it has."""
-    expect(node.stop() == 0, node.log())
+    expect(node.stop() == 0, node.said())
     return {each.trace for each in collector.spans}
 
 

@@ -1,15 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """The compatibility kit against three nodes, each request at the next one.
 
-Usage: cluster.py PROGRAM.  What one node has answered, the others must know: the kit's client sees
-one catalog. The last line is the count.
+What one node has answered, the others must know: the kit's client sees one catalog.
 """
 
 import importlib.util
 import os
-import subprocess
 import sys
-import tempfile
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
 
@@ -36,23 +33,15 @@ def start(cluster, group):
 def main():
     """Runs the kit; a node that ended or disagrees with the others is a failure."""
     cluster = load("cluster_harness", "cluster", "harness.py")
-    with tempfile.TemporaryDirectory(prefix="tarn-rck-") as folder:
-        group = cluster.Group(os.path.abspath(sys.argv[1]), folder)
-        try:
-            nodes = start(cluster, group)
-            proxy = load("proxy", "openapi", "proxy.py").Proxy(
-                *(f"http://127.0.0.1:{node.api}" for node in nodes))
-            run = os.path.join(ROOT, "test", "clients", "rck", "run")
-            said = subprocess.run([run, "--uri", proxy.uri], check=False, stdout=subprocess.PIPE,
-                                  text=True)
-            print(f"{said.stdout}# {len(proxy.exchanges)} requests, each at the next node")
-            for node in nodes:
-                cluster.expect(node.is_up(), f"{node.name} ended by itself:\n{node.log()[-3000:]}")
-            group.same_state()
-        finally:
-            group.close()
-    print(said.stdout.splitlines()[-1])
-    return said.returncode
+    report = cluster.runner.Report()
+    with cluster.fresh_group() as group:
+        proxy = load("proxy", "openapi", "proxy.py").Proxy(
+            *(node.uri for node in start(cluster, group)))
+        report.follow("three nodes", [os.path.join(ROOT, "test", "clients", "rck", "run"),
+                                      "--uri", proxy.uri, "--title", "three nodes"])
+        print(f"# {len(proxy.exchanges)} requests, each at the next node")
+        report.run("three nodes: all have the same state", group.same_state)
+    return report.end()
 
 
 if __name__ == "__main__":

@@ -8,12 +8,10 @@ import struct
 import subprocess
 import time
 
+from runner import Skip
+
 FS_IOC_SHUTDOWN = 0x8004587D
 NO_LOG_FLUSH = 2
-
-
-class Skip(Exception):
-    """This machine does not allow the test; the text says why."""
 
 
 def tool(name, *arguments):

@@ -109,7 +109,7 @@ def node_disk(binary, folder, seed):
         episode.compare(all_files=True)
         episode.close()
     finally:
-        server.end()
+        server.kill()
         disk.remove()
     return episode.summary()
 
@@ -134,13 +134,13 @@ def node_disk_to_the_last_byte(binary, folder, seed):
             join(threads, episode.clients)
             for client in episode.clients:
                 client.disturbed = False
-            server.end()
+            server.kill()
             server.start()
             episode.settle()
             episode.compare(all_files=True)
         episode.close()
     finally:
-        server.end()
+        server.kill()
         disk.remove()
     return episode.summary()
 
@@ -198,7 +198,7 @@ def warehouse_disk(binary, folder, seed):
     root = os.path.join(disk.path, "lake")
     lake, later = episode.warehouses
     lake.root = root
-    server.arguments[1] = f"lake={root}"
+    server.extra[1] = f"lake={root}"
     try:
         episode.open()
         work(episode, 0.3)
@@ -234,6 +234,6 @@ def warehouse_disk(binary, folder, seed):
         episode.compare(all_files=True)
         episode.close()
     finally:
-        server.end()
+        server.kill()
         disk.remove()
     return episode.summary()

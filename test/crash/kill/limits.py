@@ -40,7 +40,7 @@ def few_descriptors(binary, folder, seed):
         episode.compare(all_files=True)
         episode.close()
     finally:
-        server.end()
+        server.kill()
     return episode.summary()
 
 
@@ -75,7 +75,7 @@ def little_memory(binary, folder, seed):
         episode.compare(all_files=True)
         episode.close()
     finally:
-        server.end()
+        server.kill()
     return f"{episode.summary()}; large requests: {sorted(map(str, seen))}"
 
 
@@ -88,7 +88,7 @@ def drain(binary, folder, seed):
         for client in episode.clients:
             client.abandons = False
         for _ in range(10):
-            episode.load(0.05 + episode.random.random() * 0.2, episode.server.stop)
+            episode.load(0.05 + episode.random.random() * 0.2, episode.server.drain)
             waiting = [c.pending for c in episode.clients if c.pending is not None]
             episode.server.start()
             episode.settle()
@@ -98,7 +98,7 @@ def drain(binary, folder, seed):
             episode.compare(all_files=True)
         episode.close()
     finally:
-        episode.server.end()
+        episode.server.kill()
     return f"{episode.summary()}; {lost} requests were not accepted at the end"
 
 
@@ -122,5 +122,5 @@ def pauses(binary, folder, seed):
         episode.compare(all_files=True)
         episode.close()
     finally:
-        server.end()
+        server.kill()
     return episode.summary()

@@ -73,7 +73,7 @@ def run(binary, folder, seed, rounds):
     except Untrue as wrong:
         failure = f"cut {done}: {wrong}"
     finally:
-        episode.server.end()
+        episode.server.kill()
         if failure is None:
             episode.disk.remove()
         elif episode.disk.is_mounted:

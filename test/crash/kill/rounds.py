@@ -98,7 +98,7 @@ class Episode:
         for thread in threads:
             thread.start()
         join(threads, self.clients)
-        require(all(results), "a request stays without an answer", self.server.log_tail())
+        require(all(results), "a request stays without an answer", self.server.said()[-3000:])
 
     def compare(self, all_files=False):
         """The server against the model; the files since the last look, or all of them."""
@@ -155,7 +155,7 @@ class Episode:
         if self.random.random() < 0.5:
             self.kill()
         else:
-            self.server.stop()
+            self.server.drain()
         if self.random.random() < 0.5:
             self.server.another_boot()
         self.server.start()
@@ -168,7 +168,7 @@ class Episode:
         for warehouse in self.warehouses:
             checks.settled_files(warehouse, everything=True)
             checks.purged_files(warehouse)
-        self.server.stop()
+        self.server.drain()
 
     def summary(self):
         """What happened, in a line."""
@@ -197,4 +197,4 @@ def run_episode(binary, folder, seed, rounds):
     except Untrue as wrong:
         return done, f"round {done}: {wrong}", episode.summary()
     finally:
-        episode.server.end()
+        episode.server.kill()

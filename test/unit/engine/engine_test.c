@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * engine_test.c - the parts of the engine that need no library: how it is missed, trees of columns
- * from damaged footers, the curve. What it does with the library is in test/engine/run.py.
+ * from damaged footers, the curve. What it does with the library is in test/rewrite/run.py.
  */
 #include "engine/columns.h"
 #include "engine/order.h"

@@ -1,19 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """Data files rewritten by the engine, compared with what PyArrow reads.
 
-usage: run.py [NAME…]    the last line is `N passed, N failed`
+usage: run.py [PART-OF-A-NAME…]
 """
 
 import datetime
 import decimal
+import functools
 import json
 import os
 import pathlib
 import random
 import struct
 import sys
-import tempfile
-import traceback
 import uuid
 
 import mmh3
@@ -24,6 +23,9 @@ from pyiceberg.utils.datetime import date_to_days, datetime_to_micros, time_to_m
 
 import random_tables as tables
 from support import ROOT, Engine, schema, with_id, write
+
+sys.path.append(str(ROOT / "test" / "support"))
+import runner  # noqa: E402
 
 LONG, TEXT = pa.int64(), pa.string()
 
@@ -686,29 +688,18 @@ def test_random_tables(engine, folder):
             raise AssertionError(f"SEED={seed} TABLES=1") from failure
 
 
+def in_a_folder(test, engine):
+    test(engine, pathlib.Path(runner.scratch("tarn-rewrite-")))
+
+
 def main():
-    wanted = sys.argv[1:]
-    tests = {name: test for name, test in globals().items() if name.startswith("test_")}
-    failed = 0
-    with tempfile.TemporaryDirectory(prefix="tarn-engine-") as scratch:
-        engine = Engine(scratch)
-        for name, test in tests.items():
-            if wanted and name not in wanted:
-                continue
-            folder = pathlib.Path(scratch) / name
-            folder.mkdir()
-            try:
-                test(engine, folder)
-                print(f"ok {name}")
-            except Exception:  # pylint: disable=broad-except
-                failed += 1
-                traceback.print_exc()
-                print(f"not ok {name}")
-        if engine.close() != 0:
-            failed += 1
-            print("not ok: the engine did not end well")
-    print(f"{len(wanted or tests) - failed} passed, {failed} failed")
-    sys.exit(failed != 0)
+    tests = runner.chosen(runner.functions(sys.modules[__name__]), sys.argv[1:])
+    engine, report = Engine(runner.scratch("tarn-rewrite-")), runner.Report()
+    report.run_all({name: functools.partial(in_a_folder, test, engine)
+                    for name, test in tests.items()})
+    if status := engine.close():
+        report.check("the engine ends well", False, f"status {status}")
+    return report.end()
 
 
-main()
+sys.exit(main())

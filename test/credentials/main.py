@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Credentials and remote signing against a server that speaks S3 and STS (moto), with PyIceberg.
 
-Usage: main.py PROGRAM [MOTO_SERVER].  Prints "ok NAME" for each check and the count last; checks
-nothing where there is no moto_server.  That server checks neither signatures nor policies: signing
+Usage: main.py [PART-OF-A-NAME…].  That server checks neither signatures nor policies: signing
 is tried again with versitygw (build/stores/versitygw or $VERSITYGW), which checks every signature;
 that a policy opens nothing else is shown by test/unit/access.
 """
@@ -10,6 +9,7 @@ that a policy opens nothing else is shown by test/unit/access.
 import base64
 import collections
 import datetime
+import functools
 import hashlib
 import hmac
 import importlib.util
@@ -26,11 +26,12 @@ import urllib.request
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
-sys.path[:0] = [os.path.join(ROOT, "demo"), os.path.join(ROOT, "test", "openapi")]
+sys.path[:0] = [os.path.join(ROOT, "test", "support"), os.path.join(ROOT, "test", "openapi")]
 
 import node as nodes  # noqa: E402
 import proxy  # noqa: E402
 import pyarrow as pa  # noqa: E402
+import runner  # noqa: E402
 from pyiceberg.partitioning import PartitionField, PartitionSpec  # noqa: E402
 from pyiceberg.schema import Schema  # noqa: E402
 from pyiceberg.transforms import IdentityTransform  # noqa: E402
@@ -42,10 +43,6 @@ ROWS = pa.table({"id": pa.array([1, 2, 3], pa.int64())})
 # Each thread of PyIceberg 0.12 takes the signer away from their common S3 client for a moment when
 # it begins, and requests of other threads then go out without a signature.
 os.environ["PYICEBERG_MAX_WORKERS"] = "1"
-
-
-class Skip(Exception):
-    """Raised by a test that cannot run here."""
 
 
 def fill(catalog):
@@ -299,7 +296,7 @@ def test_signed(world):
     """PyIceberg writes and reads without any key."""
     signed = world.name + "signed"
     if importlib.util.find_spec("s3fs") is None:
-        raise Skip("there is no s3fs here, which signs for PyIceberg")
+        raise runner.Skip("there is no s3fs here, which signs for PyIceberg")
     world.warehouse(signed, **{"remote-signing": True})
     catalog = world.catalog(signed, "remote-signing")
     catalog.properties["py-io-impl"] = "pyiceberg.io.fsspec.FsspecFileIO"
@@ -357,17 +354,21 @@ def test_sas(world):
         assert said["sig"] == base64.b64encode(code).decode()
 
 
+def no_secret_is_logged(node):
+    """After all other tests."""
+    assert node.stop() == 0
+    assert KEYS["secret-access-key"] not in node.said(), "a secret is in the log"
+
+
 def main():
     """Runs every test."""
-    program = os.path.abspath(sys.argv[1])
-    server = sys.argv[2] if len(sys.argv) > 2 else moto_program()
+    server, report = moto_program(), runner.Report()
     if server is None:
-        print("skip: there is no moto_server here\n0 passed, 0 failed")
-        return 0
-    passed = failed = 0
-    with tempfile.TemporaryDirectory() as folder, moto(server, folder) as store, \
-            versitygw(folder) as strict:
-        node = nodes.Node(program, os.path.join(folder, "node"),
+        report.skip("moto", "there is no moto_server")
+        return report.end()
+    folder = runner.scratch("tarn-credentials-")
+    with moto(server, folder) as store, versitygw(folder) as strict:
+        node = nodes.Node(nodes.TARN, os.path.join(folder, "node"),
                           arguments=["--warehouse", f"local={folder}/local"])
         node.start()
         world, other = World(node.uri, store), World(node.uri, strict, "versitygw-")
@@ -376,25 +377,18 @@ def main():
                                            test_cooling_versions, test_none, test_sas,
                                            test_signed)]
         if strict is None:
-            print("skip versitygw-signed: there is no versitygw; ./dev setup stores builds it")
+            report.skip("versitygw-signed", "there is no versitygw")
         else:
             runs.append((test_signed, other))
-        for test, place in runs:
-            name = place.name + test.__name__.removeprefix("test_")
-            try:
-                test(place)
-                passed += 1
-                print(f"ok {name}")
-            except Skip as reason:
-                print(f"skip {name}: {reason}")
-            except Exception as error:  # pylint: disable=broad-exception-caught
-                failed += 1
-                print(f"FAIL {name}: {type(error).__name__}: {error}")
-        node.kill()
-        with open(node.log, encoding="utf-8", errors="replace") as log:
-            assert KEYS["secret-access-key"] not in log.read(), "a secret is in the log"
-    print(f"{passed} passed, {failed} failed")
-    return 1 if failed else 0
+        try:
+            report.run_all(runner.chosen(
+                {place.name + test.__name__.removeprefix("test_"): functools.partial(test, place)
+                 for test, place in runs}, sys.argv[1:]))
+            if report.counts["ok"]:
+                report.run("no secret is in the log", lambda: no_secret_is_logged(node))
+        finally:
+            node.kill()
+    return report.end()
 
 
 if __name__ == "__main__":

@@ -10,7 +10,8 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-DRIVE = ROOT / "build/test/engine/engine-drive"
+BUILD = pathlib.Path(os.environ.get("TARN", ROOT / "build/tarn")).parent
+DRIVE = BUILD / "test/rewrite/engine-drive"
 
 
 class Refused(Exception):
@@ -22,7 +23,7 @@ class Refused(Exception):
 
 
 class Engine:
-    """A running engine-drive; see test/engine/engine_drive.c."""
+    """A running engine-drive; see test/rewrite/engine_drive.c."""
 
     def __init__(self, scratch, threads=2, memory=1 << 30, spill=8 << 30):
         environment = {"TARN_DUCKDB": str(ROOT / "build/lib/libduckdb.so"), **os.environ}
