@@ -237,7 +237,7 @@ def test_cooling_goes_on(world):
     road = _Road(world.uri)
     with tempfile.TemporaryDirectory() as folder:
         def start(uri):
-            return subprocess.Popen([os.path.abspath(sys.argv[1]), "worker", "--uri", uri,
+            return subprocess.Popen([nodes.TARN, "worker", "--uri", uri,
                                      "--queue", "resumed", "--scratch", folder],
                                     stderr=subprocess.DEVNULL)
         first = start(road.uri)

@@ -9,6 +9,8 @@ import http.server
 import json
 import threading
 import time
+from collections.abc import Iterator
+from typing import Any
 
 KEY = b"0123456789abcdef01234567"
 SECRET = "whsec_" + base64.b64encode(KEY).decode()
@@ -19,29 +21,30 @@ class Receiver(http.server.ThreadingHTTPServer):
 
     daemon_threads = True
 
-    def __init__(self):
+    def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
-        self.taken, self.bad, self.refused, self.refuse = [], 0, 0, 0
+        self.taken: list[tuple[str, Any]] = []
+        self.bad = self.refused = self.refuse = 0
         self.lock = threading.Lock()
 
     @property
-    def url(self):
+    def url(self) -> str:
         """Where messages go."""
         return f"http://127.0.0.1:{self.server_port}/hook"
 
-    def events(self):
+    def events(self) -> list[Any]:
         """All events in the order in which they were told, repeated ones too."""
         with self.lock:
             return [event for _, message in self.taken for event in message["data"]["events"]]
 
-    def tables(self):
+    def tables(self) -> list[str]:
         """Names of the created tables in the order in which they were told."""
         return [event["operation"]["identifier"]["name"] for event in self.events()
                 if event["operation"]["operation-type"] == "create-table"]
 
-    def check_ids(self):
+    def check_ids(self) -> None:
         """Whoever is told again gets the same message under the same id."""
-        told = {}
+        told: dict[str, Any] = {}
         for message_id, message in self.taken:
             assert told.setdefault(message_id, message) == message, "an id has two messages"
 
@@ -49,7 +52,9 @@ class Receiver(http.server.ThreadingHTTPServer):
 class Handler(http.server.BaseHTTPRequestHandler):
     """One message."""
 
-    def do_POST(self):  # pylint: disable=invalid-name
+    server: Receiver
+
+    def do_POST(self) -> None:  # pylint: disable=invalid-name
         """Checks the signature as the standard says."""
         server = self.server
         body = self.rfile.read(int(self.headers["content-length"]))
@@ -67,12 +72,12 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.send_response(answer)
         self.end_headers()
 
-    def log_message(self, format, *args):  # pylint: disable=redefined-builtin
+    def log_message(self, format: str, *args: Any) -> None:
         """Nothing."""
 
 
 @contextlib.contextmanager
-def receiver():
+def receiver() -> Iterator[Receiver]:
     """A running one."""
     server = Receiver()
     thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.05})
