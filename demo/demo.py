@@ -33,7 +33,6 @@ import dataset  # noqa: E402
 import engines  # noqa: E402
 import healing  # noqa: E402
 import node as nodes  # noqa: E402
-import stream  # noqa: E402
 from report import Report  # noqa: E402
 
 NAMESPACE = "nyc"
@@ -373,19 +372,27 @@ def kill_and_restart(demo, node, report):
 
 
 def farewell(node, report):
-    """Says what still runs and how to use and stop it."""
-    pid = node.process.pid
+    """Says how to go on with the catalog."""
+    pid, tarn = node.process.pid, os.path.relpath(node.binary)
+    if not node.is_up():
+        report.line(f"""
+The catalog is stopped. To keep one running, with these tables:
+  ./dev serve --data {os.path.relpath(node.data)}
+Then, in another terminal:
+  {tarn} table ls {NAMESPACE}
+  {tarn} connect duckdb     (also spark, trino, pyiceberg, flink)""")
+        return
     report.line(f"""
 The node is still running: process {pid}, data in {node.data}
   catalog   {node.uri}
   health    {node.admin_uri}/readyz   metrics {node.admin_uri}/metrics
-  look      {os.path.relpath(node.binary)} table ls {NAMESPACE}
-  connect   {os.path.relpath(node.binary)} connect duckdb     (also spark, trino, pyiceberg, flink)
+  look      {tarn} table ls {NAMESPACE}
+  connect   {tarn} connect duckdb     (also spark, trino, pyiceberg, flink)
   stop      kill {pid}""")
 
 
 def run(options, report):
-    """The whole demo; returns the node that is left running, if any."""
+    """The whole demo; returns its node, if it has one."""
     if options.catalog_uri:
         Demo(report, options.catalog_uri.rstrip("/"), options.warehouse).work()
         return None
@@ -396,10 +403,12 @@ def run(options, report):
         demo = Demo(report, node.uri, options.warehouse or "lake")
         demo.work()
         healing.heal(report, demo.catalog, node.uri, demo.warehouse, NAMESPACE)
-        stream.flow(report, node, demo.warehouse, NAMESPACE)
+        if options.stream:
+            import stream  # only here, for it needs Kafka's client
+            stream.flow(report, node, demo.warehouse, NAMESPACE)
         kill_and_restart(demo, node, report)
     except BaseException:
-        if options.stop_after and node.process.poll() is None:
+        if not options.keep and node.process.poll() is None:
             node.kill()
         raise
     return node
@@ -411,13 +420,20 @@ def parse(arguments):
     parser.add_argument("--binary", default=os.path.join(ROOT, "build", "tarn"),
                         help="the tarn program (default build/tarn)")
     parser.add_argument("--data", default="./tarn-demo-data", help="the node's data directory")
-    parser.add_argument("--listen", default="127.0.0.1:8181", help="address of the catalog")
-    parser.add_argument("--admin", default="127.0.0.1:8182", help="address of health and metrics")
+    parser.add_argument("--listen", help="address of the catalog (default: a free port)")
+    parser.add_argument("--admin", help="address of health and metrics (default: a free port)")
     parser.add_argument("--catalog-uri", help="use a server that already runs; nothing is killed")
     parser.add_argument("--warehouse", help="warehouse name (default: lake on our own node)")
-    parser.add_argument("--stop-after", action="store_true", help="stop the node at the end")
+    parser.add_argument("--stream", action="store_true", help="also a pipeline from Kafka")
+    parser.add_argument("--keep", action="store_true",
+                        help="leave the node running, by default on the ports 8181 and 8182")
+    parser.add_argument("--stop-after", dest="keep", action="store_false",
+                        help="stop the node at the end (default)")
     parser.add_argument("--json", action="store_true", help="one JSON object for each step")
-    return parser.parse_args(arguments)
+    options = parser.parse_args(arguments)
+    options.listen = options.listen or f"127.0.0.1:{8181 if options.keep else 0}"
+    options.admin = options.admin or f"127.0.0.1:{8182 if options.keep else 0}"
+    return options
 
 
 def main(arguments=None):
@@ -440,9 +456,9 @@ def main(arguments=None):
             raise
     fields = {"catalog": node.uri, "pid": node.process.pid} if node else {}
     report.summary(ok=status == 0, **fields)
-    if node and options.stop_after:
+    if node and not options.keep:
         node.stop()
-    elif node:
+    if node:
         farewell(node, report)
     return status or (1 if report.failed else 0)
 

@@ -47,7 +47,7 @@ def heal(report, catalog, uri, warehouse, namespace):
             files, size, seconds, answer = _cost(table, connection, name)
         step.check("every row is there", answer == (APPENDS, sum(range(APPENDS)) * 7), answer)
         step.note(f"{files} files, {size / 1024:.0f} KiB; a sum over them takes {seconds:.2f} s")
-    with report.step("Let the lake tend itself, and wait") as step:
+    with report.step("Turn maintenance on, and wait for the compaction") as step:
         with table.transaction() as change:
             change.set_properties({"maintenance.enabled": "true"})
         table = _wait_for_compaction(step, catalog, (namespace, "clicks"), files)

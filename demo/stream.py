@@ -84,10 +84,7 @@ def _steps(report: Any, stream: Stream, broker: brokers.Broker, warehouse: str) 
 
 
 def flow(report: Any, node: Any, warehouse: str, namespace: str) -> None:
-    """Three steps, if there is a broker."""
-    if not brokers.is_installed():
-        report.line("     (no stream is shown: ./dev setup kafka fetches a broker)")
-        return
+    """Three steps."""
     with tempfile.TemporaryDirectory(prefix="tarn-demo-kafka-") as folder:
         broker, stream = brokers.Broker(folder), Stream(node, folder, f"{namespace}.orders")
         stream.tarn("rm", TOPIC, "--yes")  # of a demo that was interrupted
