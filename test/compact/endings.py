@@ -102,7 +102,7 @@ def case_killed_at_the_end(world, _options):
         assert time.monotonic() < deadline, "dead workers are still there"
         time.sleep(0.2)
     heir.terminate()
-    assert heir.wait(60) == 0
+    assert heir.until_ended() == 0
     for task, kind, table in done:
         check_end(world, task, kind)
         check_table(world, table, kind)
