@@ -100,7 +100,7 @@ class Run:
         """The exit status, or None after the limit. Nothing of its process group stays."""
         with open(log, "ab") as output:
             process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output,
-                                       stderr=output, env=variables, start_new_session=True)
+                                       stderr=output, env=variables, process_group=0)
         self.processes.add(process)
         try:
             return process.wait(limit_s)
