@@ -5,12 +5,23 @@
  * I1  next <= end, both inside the newest chunk (or both NULL).
  * I2  used_bytes is the sum of the chunks' sizes and never exceeds budget_bytes.
  * Chunks double from 4 KiB to 1 MiB; a larger allocation gets a chunk of its own size.
+ *
+ * AddressSanitizer takes a chunk for one allocation. So what is not handed out is poisoned: the
+ * padding, the rest of the chunk, and all of a chunk that is rewound.
  */
 #include "base/arena.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+
+/* Not every compiler's installation has the header; without the sanitizer its macros do nothing. */
+#if __has_include(<sanitizer/asan_interface.h>)
+#include <sanitizer/asan_interface.h>
+#else
+#define ASAN_POISON_MEMORY_REGION(memory, size) ((void)0)
+#define ASAN_UNPOISON_MEMORY_REGION(memory, size) ((void)0)
+#endif
 
 enum { ALIGNMENT = 16, CHUNK_MIN = 4096, CHUNK_MAX = 1 << 20 };
 
@@ -27,6 +38,7 @@ static void start_in(struct arena *arena, struct arena_chunk *chunk)
     arena->next = (char *)chunk + header_size;
     arena->end = (char *)chunk + chunk->size;
     arena->used_bytes += chunk->size;
+    ASAN_POISON_MEMORY_REGION(arena->next, chunk->size - header_size);
 }
 
 void arena_init(struct arena *arena, struct allocator *allocator, size_t budget_bytes)
@@ -39,6 +51,7 @@ void arena_reset(struct arena *arena)
     struct arena_chunk *chunk = arena->chunks;
     while (chunk != NULL) {
         struct arena_chunk *older = chunk->older;
+        ASAN_UNPOISON_MEMORY_REGION(chunk, chunk->size);
         arena->allocator->release(arena->allocator, chunk, chunk->size);
         chunk = older;
     }
@@ -103,6 +116,7 @@ void *arena_alloc(struct arena *arena, size_t size)
                                    : (arena_grow(arena, ALIGNMENT) ? arena->next : NULL);
     void *memory = arena->next;
     arena->next += need;
+    ASAN_UNPOISON_MEMORY_REGION(memory, size);
     return memory;
 }
 

@@ -2,6 +2,15 @@
 /* arena_test.c - alignment, budget, failing allocations, everything given back. */
 #include "base_test_support.h"
 
+#ifdef __has_feature
+#define UNDER_ASAN __has_feature(address_sanitizer)
+#else
+#define UNDER_ASAN 0
+#endif
+#if UNDER_ASAN
+#include <sanitizer/asan_interface.h>
+#endif
+
 static void test_memory_is_aligned_and_distinct(void **state)
 {
     struct arena arena;
@@ -87,6 +96,21 @@ static void test_a_chunk_is_kept_for_what_comes_next(void **state)
     arena_deinit(&arena);
 }
 
+#if UNDER_ASAN
+static void test_the_sanitizer_sees_what_is_not_handed_out(void **state)
+{
+    struct arena arena;
+    (void)state;
+    arena_init(&arena, allocator_heap(), 1 << 20);
+    char *memory = arena_alloc(&arena, 21);
+    assert_ptr_equal(__asan_region_is_poisoned(memory, 32), memory + 21);
+    assert_true(__asan_address_is_poisoned(memory + 32));
+    arena_rewind(&arena, 1 << 20);
+    assert_true(__asan_address_is_poisoned(memory));
+    arena_deinit(&arena);
+}
+#endif
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -95,6 +119,9 @@ int main(void)
         cmocka_unit_test(test_every_failure_is_clean),
         cmocka_unit_test(test_text),
         cmocka_unit_test(test_a_chunk_is_kept_for_what_comes_next),
+#if UNDER_ASAN
+        cmocka_unit_test(test_the_sanitizer_sees_what_is_not_handed_out),
+#endif
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
