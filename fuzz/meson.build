@@ -47,10 +47,13 @@ if is_variable('catalog_fixture_dep') # the tests are built
   }
 endif
 
+# Their inputs hold JSON.
+json_targets = ['access', 'formats', 'recorder', 'rows', 'streams']
+
 foreach name, deps : fuzz_targets
   if get_option('fuzz')
-    executable(name + '_fuzz', name + '_fuzz.c', include_directories: inc, dependencies: deps,
-      link_args: fuzz_link_args)
+    executable(name + '_fuzz', name + '_fuzz.c', name in json_targets ? ['json_mutator.c'] : [],
+      include_directories: inc, dependencies: deps, link_args: fuzz_link_args)
   else
     replay = executable(name + '_fuzz', name + '_fuzz.c', 'replay.c', include_directories: inc,
       dependencies: deps)

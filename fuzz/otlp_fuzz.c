@@ -2,24 +2,37 @@
 /*
  * otlp_fuzz.c - any text as a collector's answer, as the value of the OTEL_* variables, and in all
  * texts of a span. No header may hold a line's end, and a span must fit and be well-formed.
+ *
+ * An input that begins with OTEL_ is lines of NAME=value instead: the variables that are set.
  */
 #include "base/alloc.h"
 #include "net/tracing/otlp.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static const char *get(void *text, const char *name)
+struct variables {
+    struct str text;
+    struct arena *arena;
+};
+
+static const char *get(void *context, const char *name)
 {
-    return strcmp(name, "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT") == 0 ? "http://127.0.0.1:1" : text;
+    const struct variables *all = context;
+    struct str rest = all->text, line, left;
+    while (str_split(&rest, '\n', &line))
+        if (str_find(line, '=') >= 0 && str_split(&line, '=', &left) && str_is(left, name))
+            return arena_copy(all->arena, line).data;
+    if (str_starts(all->text, STR("OTEL_")))
+        return NULL;
+    if (strcmp(name, "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT") == 0)
+        return "http://127.0.0.1:1";
+    return arena_copy(all->arena, all->text).data;
 }
 
 static void check_variables(struct str text, struct arena *arena)
 {
     struct tracing_config config;
-    char *value = arena_zalloc(arena, text.size + 1);
-    ASSERT(value != NULL);
-    memcpy(value, text.data, text.size);
-    tracing_config_read(get, value, arena, NULL, &config);
+    tracing_config_read(get, &(struct variables){text, arena}, arena, NULL, &config);
     if (config.url == NULL)
         return;
     for (size_t i = 0; i < config.headers.count; i++) {
