@@ -401,11 +401,9 @@ static void init_lock(struct worker *worker)
     pthread_condattr_destroy(&attributes);
 }
 
-static status start(struct worker *worker, struct diag *diag)
+/* Needs the lock. Each thread takes it first, so none sees slot_count change. */
+static status start_threads(struct worker *worker, struct diag *diag)
 {
-    TRY(remote_open(&worker->arena, &worker->options.remote, diag, &worker->remote));
-    TRY(scratch_open(worker->env, worker->options.scratch, &worker->arena, diag, &worker->scratch));
-    TRY(register_worker(worker, &worker->arena, diag));
     if (pthread_create(&worker->heartbeat_thread, NULL, heartbeat_main, worker) != 0)
         return FAIL(diag, NOMEM, "could not start a thread");
     for (uint32_t i = 0; i < worker->options.parallel; i++) {
@@ -418,11 +416,20 @@ static status start(struct worker *worker, struct diag *diag)
             remote_close(&slot->remote);
             return FAIL(diag, NOMEM, "could not start a thread");
         }
-        pthread_mutex_lock(&worker->lock);
         worker->slot_count++;
-        pthread_mutex_unlock(&worker->lock);
     }
     return OK;
+}
+
+static status start(struct worker *worker, struct diag *diag)
+{
+    TRY(remote_open(&worker->arena, &worker->options.remote, diag, &worker->remote));
+    TRY(scratch_open(worker->env, worker->options.scratch, &worker->arena, diag, &worker->scratch));
+    TRY(register_worker(worker, &worker->arena, diag));
+    pthread_mutex_lock(&worker->lock);
+    status started = start_threads(worker, diag);
+    pthread_mutex_unlock(&worker->lock);
+    return started;
 }
 
 status worker_open(const struct worker_options *options, struct env *env, struct log *log,
