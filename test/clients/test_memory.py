@@ -2,9 +2,10 @@
 """Memory that a node used for something large is the system's again afterwards."""
 
 import json
+import os
 import uuid
 
-from harness import SCHEMA, assert_error, needs_node
+from harness import SCHEMA, Skip, assert_error, needs_node
 from pyiceberg.io import load_file_io
 from test_manage import until
 
@@ -42,6 +43,8 @@ def register_history(target, snapshots):
 
 @needs_node
 def test_a_long_history_leaves_little_behind(target):
+    if os.environ.get("TARN_SANITIZER"):
+        raise Skip("a sanitizer's allocator keeps freed memory")
     before = own_mib(target)
     answer = register_history(target, SNAPSHOTS)
     assert answer.status == 200, answer
