@@ -12,7 +12,7 @@ unset TARN_TOKEN TARN_PROFILE
 export XDG_CONFIG_HOME="$folder/config"
 
 finish() {
-    [ -z "$node" ] || kill "$node" 2>/dev/null
+    [ -z "$node" ] || kill "$node" 2>/dev/null || :
     wait
     rm -rf "$folder"
 }
@@ -51,7 +51,7 @@ start_node() {
 }
 
 stop_node() {
-    kill -TERM "$node"
+    kill -TERM "$node" 2>/dev/null || :
     code=0
     wait "$node" || code=$?
     node=
