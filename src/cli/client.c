@@ -155,7 +155,7 @@ static const char *remedy(const struct client *client, const char *cause)
     return "start a node (`tarn serve --data DIR`), or name another with --uri or TARN_URI";
 }
 
-static int unreachable(struct client *client, status failed, const struct diag *diag)
+static int no_answer(struct client *client, status failed, const struct diag *diag)
 {
     struct str what =
         arena_printf(client->cli->arena, "no answer from the %s at %.*s",
@@ -174,7 +174,7 @@ int client_call(struct client *client, const char *method, struct str path, stru
     status called =
         remote_call(&client->remote, method, path, body, client->cli->arena, &diag, &answer);
     if (!is_ok(called))
-        return unreachable(client, called, &diag);
+        return no_answer(client, called, &diag);
     *out = (struct reply){answer.http, answer.body, answer.json};
     return CLI_OK;
 }
@@ -375,7 +375,7 @@ int client_list(struct client *client, struct str path, const char *member, clie
         struct diag diag = {.count = 0};
         status called = remote_page(&client->remote, path, token, client->cli->arena, &diag, &page);
         if (!is_ok(called))
-            return unreachable(client, called, &diag);
+            return no_answer(client, called, &diag);
         const struct reply reply = {page.http, page.body, page.json};
         if (page.http < 200 || page.http > 299)
             return client_refused(client, "GET", path, &reply, NULL);
