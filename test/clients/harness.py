@@ -49,6 +49,18 @@ def needs_node(function):
     return function
 
 
+def needs_engine(function):
+    """Marks a test whose workers rewrite data files, with DuckDB's library."""
+    function.needs_engine = True
+    return needs_node(function)
+
+
+def has_engine():
+    """Whether the program finds DuckDB's library."""
+    beside = os.path.join(os.path.dirname(nodes.TARN), "lib", "libduckdb.so")
+    return os.path.exists(os.environ.get("TARN_DUCKDB") or beside)
+
+
 class Response:
     """A whole HTTP answer."""
 

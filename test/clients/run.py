@@ -23,6 +23,8 @@ def run_one(function, target):
     """One test. Our own node is started again if the test before has ended it."""
     if target.node is None and getattr(function, "needs_node", False):
         raise runner.Skip("needs a node of its own")
+    if getattr(function, "needs_engine", False) and not harness.has_engine():
+        raise runner.Skip("there is no DuckDB library; ./dev setup engine fetches it")
     if target.node is not None and not target.node.is_up():
         target.node.start()
     try:

@@ -4,6 +4,7 @@
 import datetime
 import json
 import re
+import shutil
 import ssl
 import sys
 import time
@@ -12,7 +13,7 @@ import duckdb
 import grpc
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
-from harness import Target, assert_error, engines, needs_node, nodes
+from harness import Skip, Target, assert_error, engines, needs_engine, needs_node, nodes
 from secured import CLIENT, MUTUAL, SERVER, TRUST, Site, ask, site_of, until
 
 APPENDS = """
@@ -42,7 +43,7 @@ def refusal(site: Site, context: ssl.SSLContext) -> str:
     raise AssertionError(f"the server answered: {answer}")
 
 
-@needs_node
+@needs_engine
 def test_pyiceberg_writes_and_the_own_worker_compacts(target: Target) -> None:
     with site_of(target) as site:
         site.serve(*MUTUAL)
@@ -66,6 +67,8 @@ def test_duckdb_with_the_lines_of_tarn_connect(target: Target) -> None:
 
 @needs_node
 def test_etcd_clients(target: Target) -> None:
+    if not shutil.which("etcdctl"):
+        raise Skip("etcdctl is not installed")
     with site_of(target) as site:
         site.serve(*MUTUAL)
         etcdctl = ("etcdctl", "--endpoints", site.uri, "--cacert", "tls/ca.crt", "--cert",

@@ -10,7 +10,7 @@ from pyiceberg.schema import Schema
 from pyiceberg.transforms import IdentityTransform
 from pyiceberg.types import DateType, LongType, NestedField
 
-from harness import needs_node
+from harness import needs_engine, needs_node
 from test_jobs import expire as expire_snapshots
 from test_jobs import submitted
 from test_manage import until
@@ -69,7 +69,7 @@ def test_old_partitions_leave_the_table(target):
         assert len(table.refresh().metadata.snapshots) == 2
 
 
-@needs_node
+@needs_engine
 def test_a_compaction_brings_no_data(target):
     """What is old is counted from when data last came, also when that snapshot has expired."""
     queue, namespace, catalog = target.name("queue"), target.namespace(), target.catalog()

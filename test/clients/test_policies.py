@@ -9,7 +9,7 @@ from pyiceberg.schema import Schema
 from pyiceberg.transforms import IdentityTransform
 from pyiceberg.types import LongType, NestedField
 
-from harness import assert_error, exchange, needs_node
+from harness import assert_error, exchange, needs_engine, needs_node
 from test_jobs import ask
 from test_manage import until
 
@@ -98,8 +98,8 @@ def care_tasks(target, namespace):
             and task.get("input", {}).get("namespace") == [namespace]]
 
 
-@needs_node
-def test_a_table_gets_care_by_itself(target):
+@needs_engine
+def test_a_table_gets_maintenance_by_itself(target):
     """Few files: none. With a policy that asks for it: at once, and with its options."""
     namespace = target.namespace()
     table = partitioned(target, namespace, 5)

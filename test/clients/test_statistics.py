@@ -14,7 +14,7 @@ from pyiceberg.table.puffin import PuffinFile
 from pyiceberg.transforms import IdentityTransform
 from pyiceberg.types import DateType, LongType, NestedField, StringType
 
-from harness import needs_node
+from harness import needs_engine
 from test_jobs import submitted
 from test_manage import until
 from test_worker import ended, workers
@@ -76,7 +76,7 @@ def partitions(table):
         return [(record[0][0], record[2], record[3]) for record in records]
 
 
-@needs_node
+@needs_engine
 def test_statistics_are_computed_and_continued(target):
     queue = target.name("queue")
     namespace = target.namespace()
@@ -128,7 +128,7 @@ def test_statistics_are_computed_and_continued(target):
         check_sketches(table, range(1, 1700, 2), cities)
 
 
-@needs_node
+@needs_engine
 def test_statistics_follow_the_table(target):
     """Once somebody has asked for them, they are computed again when a tenth of the rows is new."""
     namespace = target.namespace()

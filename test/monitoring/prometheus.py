@@ -42,7 +42,7 @@ def program(name: str) -> str:
     """The path of prometheus or promtool."""
     path = os.path.join(ROOT, "build", "prometheus", "usr", "bin", name)
     if not os.access(path, os.X_OK):
-        raise Skip(f"there is no {name}; test/monitoring/setup unpacks it")
+        raise Skip(f"there is no {name}; ./dev setup prometheus unpacks it")
     return path
 
 

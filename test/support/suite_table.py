@@ -10,7 +10,7 @@ import tomllib
 TIERS = ["quick", "ci", "all"]
 BUILDS = ["gcc", "clang", "asan", "tsan"]
 # What a test may lack and no installer brings; test/suites.toml explains them.
-CIRCUMSTANCES = {"root", "plain", "all"}
+CIRCUMSTANCES = {"root", "plain", "all", "always"}
 COUNT = re.compile(r"^(\d+) passed, (\d+) failed, (\d+) skipped$", re.MULTILINE)
 SKIP = re.compile(r"^skip (.*)$", re.MULTILINE)
 FAILURE = re.compile(r"^not ok .*\n(?:(?:    .*)?\n)*", re.MULTILINE)
@@ -33,7 +33,7 @@ class Suite:
     @property
     def extras(self) -> list[str]:
         """The needs that only --all installs."""
-        return [need for need in self.skips if need not in CIRCUMSTANCES]
+        return [need for need in self.skips if need not in CIRCUMSTANCES and need not in self.needs]
 
     def may_skip(self, test: str, present: set[str]) -> bool:
         return any(fnmatch.fnmatchcase(test, pattern) for need, patterns in self.skips.items()
