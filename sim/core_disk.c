@@ -140,7 +140,7 @@ static void image_write(struct core *core, struct core_image *image, const struc
             image_truncate(core, image, job->truncate_from);
         --*left;
     }
-    for (uint32_t i = 0; i<job->count && * left> 0; i++, --*left) {
+    for (uint32_t i = 0; i < job->count && *left > 0; i++, --*left) {
         uint64_t index = job->first + i;
         if (TARN_BUG != 107 && index != image_last(image) + 1)
             core_fail(core, "log-gap", "an append of entry %" PRIu64 " behind entry %" PRIu64,

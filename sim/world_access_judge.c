@@ -12,7 +12,7 @@
 #include <inttypes.h>
 
 #define BREAKS(rule, try, text, number)                                                            \
-    world_fail(world, rule, "try %td of %s: " text, (try)-world->access->tries,                    \
+    world_fail(world, rule, "try %td of %s: " text, (try) - world->access->tries,                  \
                deed_subject((try)->deed->actor), number)
 
 /* --- the model --- */

@@ -42,7 +42,7 @@ struct jobs_judge {
 
 #define BREAKS(rule, task, text)                                                                   \
     world_fail(world, rule, "task %" PRIu64 " at entry %" PRIu64 ": " text,                        \
-               (uint64_t)((task)-judge->tasks), index)
+               (uint64_t)((task) - judge->tasks), index)
 
 static struct str text_of(const struct json *row, const char *name)
 {

@@ -16,7 +16,7 @@
 
 #define FAIL_AT(attempt, invariant, text)                                                          \
     world_fail(world, invariant, "request %zu (kind %d, place %u%s): " text,                       \
-               (size_t)((attempt)-world->catalog->attempts), (int)(attempt)->wish->request.kind,   \
+               (size_t)((attempt) - world->catalog->attempts), (int)(attempt)->wish->request.kind, \
                (attempt)->wish->request.place, (attempt)->wish->has_key ? ", with a key" : "")
 
 /* --- the log --- */

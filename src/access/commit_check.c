@@ -26,7 +26,7 @@ struct commit {
     struct added {
         int64_t id;
         int64_t parent;
-    } * added;
+    } *added;
 };
 
 static bool is_word(const struct json *object, const char *key, const char *word)

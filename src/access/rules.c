@@ -30,8 +30,8 @@ static const struct access_rule rules[RULE_COUNT] = {
      .needs = needs_##wanted & PRIVILEGES_ALL,                                                     \
      .is_open = (needs_##wanted & needs_nothing) != 0,                                             \
      .always_holds = ((flags) & (ALWAYS | CLAIMS)) != 0,                                           \
-     .may_claim = ((flags)&CLAIMS) != 0,                                                           \
-     .is_routine = ((flags)&ROUTINE) != 0},
+     .may_claim = ((flags) & CLAIMS) != 0,                                                         \
+     .is_routine = ((flags) & ROUTINE) != 0},
 #include "access/rules.def"
 #undef RULE
 };

@@ -50,19 +50,20 @@ struct field {
     const struct field_form *form;
 };
 #define FIELD(type, name_, kind_, member_, flags_)                                                 \
-    {                                                                                              \
-        .name = (name_), .kind = (kind_), .flags = (flags_), .offset = offsetof(type, member_)     \
-    }
+    {.name = (name_), .kind = (kind_), .flags = (flags_), .offset = offsetof(type, member_)}
 #define FIELD_CHOICE_OF(type, name_, member_, flags_, names_)                                      \
-    {                                                                                              \
-        .name = (name_), .kind = FIELD_CHOICE, .flags = (flags_),                                  \
-        .offset = offsetof(type, member_), .names = (names_), .name_count = COUNTOF(names_)        \
-    }
+    {.name = (name_),                                                                              \
+     .kind = FIELD_CHOICE,                                                                         \
+     .flags = (flags_),                                                                            \
+     .offset = offsetof(type, member_),                                                            \
+     .names = (names_),                                                                            \
+     .name_count = COUNTOF(names_)}
 #define FIELD_FORM(type, name_, member_, flags_, form_)                                            \
-    {                                                                                              \
-        .name = (name_), .kind = FIELD_OWN, .flags = (flags_), .offset = offsetof(type, member_),  \
-        .form = (form_)                                                                            \
-    }
+    {.name = (name_),                                                                              \
+     .kind = FIELD_OWN,                                                                            \
+     .flags = (flags_),                                                                            \
+     .offset = offsetof(type, member_),                                                            \
+     .form = (form_)}
 
 enum { FIELDS_MAX = 64 };
 struct fields {

@@ -59,10 +59,7 @@ status etcd__coord_check(struct etcd_call *call, struct str body);
 status etcd__coord_read(struct etcd_call *call, struct access_context *access);
 status etcd__coord_apply(struct command *command, struct command_context *context);
 status etcd__coord_authorize(struct command *command, struct access_context *access);
-#define ETCD_COORD_WRITE(name)                                                                     \
-    {                                                                                              \
-        (name), etcd__coord_apply, etcd__coord_authorize                                           \
-    }
+#define ETCD_COORD_WRITE(name) {(name), etcd__coord_apply, etcd__coord_authorize}
 
 /* etcd_answer.c: sends call->result and the response. Loop thread; the call has been freed
  * afterwards. */

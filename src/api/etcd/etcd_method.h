@@ -36,10 +36,7 @@ struct etcd_method {
     bool streams_responses;
     bool may_repeat; /* a write that may be carried out twice */
 };
-#define ETCD_PATH(path_)                                                                           \
-    {                                                                                              \
-        .data = (path_), .size = sizeof(path_) - 1                                                 \
-    }
+#define ETCD_PATH(path_) {.data = (path_), .size = sizeof(path_) - 1}
 
 struct etcd_service {
     const struct etcd_method *methods;

@@ -46,10 +46,7 @@ static status apply(struct command *command, struct command_context *context)
 #define POST HTTP_METHOD_POST
 #define PUT HTTP_METHOD_PUT
 #define DELETE HTTP_METHOD_DELETE
-#define ROUTE(method, path, name, ...)                                                             \
-    {                                                                                              \
-        method, path, RULE_##name, __VA_ARGS__                                                     \
-    }
+#define ROUTE(method, path, name, ...) {method, path, RULE_##name, __VA_ARGS__}
 #define WRITE(method, path, name, ...)                                                             \
     ROUTE(method, path, name, .operation = {#name, apply, authorize}, __VA_ARGS__)
 #define READ(path, name, function) ROUTE(GET, path, name, .read = function)

@@ -135,7 +135,7 @@ static void collect_and_finish(struct http_exchange *exchange)
 static void run_task(struct pool_task *task)
 {
     struct local_exchange *x = CONTAINER_OF(task, struct local_exchange, task);
-    void (*fn)(struct http_exchange * exchange) = x->fn;
+    void (*fn)(struct http_exchange *exchange) = x->fn;
     x->fn = NULL;
     fn(&x->exchange);
 }

@@ -101,7 +101,7 @@ struct replica_payloads {
     struct replica_doomed {
         char *block;
         uint64_t sequence;
-    } * doomed;
+    } *doomed;
     size_t doomed_count;
     size_t doomed_capacity;
 };

@@ -16,10 +16,7 @@ struct option {
     size_t offset; /* of a uint64_t in struct compact_rules */
     uint64_t min;
 };
-#define OPTION(name, member, min)                                                                  \
-    {                                                                                              \
-        name, offsetof(struct compact_rules, member), min                                          \
-    }
+#define OPTION(name, member, min) {name, offsetof(struct compact_rules, member), min}
 static const struct option numbers[] = {OPTION("target-file-size-bytes", target_bytes, 1),
                                         OPTION("min-file-size-bytes", min_bytes, 0),
                                         OPTION("max-file-size-bytes", max_bytes, 1),

@@ -17,9 +17,10 @@
     "'spark.sql.streaming.queryId':'" #query "','spark.sql.streaming.epochId':'" #epoch "'"
 #define SPARK(query, epoch) EPOCH(query, epoch) ",'spark.app.id':'a'," FILES(9)
 #define FLINK(job, operator, checkpoint, bytes)                                                    \
-    "'flink.job-id':'" #job "','flink.operator-id':'" #                                            \
-    operator"',"                                                                                   \
-            "'flink.max-committed-checkpoint-id':'" #checkpoint "'," FILES(bytes)
+    "'flink.job-id':'" #job                                                                        \
+    "','flink.operator-id':'" #operator"',"                                                        \
+                                       "'flink.max-committed-checkpoint-id':'" #checkpoint         \
+                                       "'," FILES(bytes)
 #define CONNECT(group, commit, offsets)                                                            \
     "'kafka.connect.commit-id':'" #commit "','kafka.connect.offsets.control." #group               \
     "':'{" offsets "}'," FILES(9)

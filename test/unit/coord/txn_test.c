@@ -25,10 +25,8 @@ static int teardown(void **state)
 
 #define EXPECT(fixture, request, text) assert_string_equal(fixture_text(fixture, &(request)), text)
 #define OPS(...)                                                                                   \
-    {                                                                                              \
-        .items = (struct coord_request[]){__VA_ARGS__},                                            \
-        .count = COUNTOF(((struct coord_request[]){__VA_ARGS__}))                                  \
-    }
+    {.items = (struct coord_request[]){__VA_ARGS__},                                               \
+     .count = COUNTOF(((struct coord_request[]){__VA_ARGS__}))}
 #define THEN(...)                                                                                  \
     {                                                                                              \
         .kind = COORD_TXN, .txn = {.success = OPS(__VA_ARGS__) }                                   \

@@ -93,10 +93,7 @@ struct skip_case {
     const char *bytes; /* of the skipped value */
     size_t size;
 };
-#define SKIP(type, bytes_)                                                                         \
-    {                                                                                              \
-        BEHIND(type), bytes_, sizeof(bytes_) - 1                                                   \
-    }
+#define SKIP(type, bytes_) {BEHIND(type), bytes_, sizeof(bytes_) - 1}
 
 #define UUID(size)                                                                                 \
     "{\"type\":\"fixed\",\"name\":\"uuid_fixed\",\"size\":" size ",\"logicalType\":\"uuid\"}"
@@ -476,10 +473,7 @@ struct snappy_case {
     size_t size;
     const char *unpacked; /* NULL: refused */
 };
-#define SNAPPY(bytes_, unpacked_)                                                                  \
-    {                                                                                              \
-        bytes_, sizeof(bytes_) - 1, unpacked_                                                      \
-    }
+#define SNAPPY(bytes_, unpacked_) {bytes_, sizeof(bytes_) - 1, unpacked_}
 
 static const struct snappy_case snappy_cases[] = {
     SNAPPY("\0", ""),

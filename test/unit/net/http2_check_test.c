@@ -16,13 +16,7 @@ struct field {
     struct str name;
     struct str value;
 };
-#define F(name, value)                                                                             \
-    {                                                                                              \
-        {name, sizeof(name) - 1},                                                                  \
-        {                                                                                          \
-            value, sizeof(value) - 1                                                               \
-        }                                                                                          \
-    }
+#define F(name, value) {{name, sizeof(name) - 1}, {value, sizeof(value) - 1}}
 
 struct request {
     struct field head[FIELDS_MAX];

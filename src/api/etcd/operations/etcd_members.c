@@ -306,10 +306,8 @@ static void run(struct etcd_call *call, struct str body)
 }
 
 #define CHANGE(path, gateway, name)                                                                \
-    {                                                                                              \
-        ETCD_PATH(path), {(gateway)}, RULE_CLUSTER_CHANGE, &name##_request, &name##_response,      \
-            .run = run                                                                             \
-    }
+    {ETCD_PATH(path), {(gateway)},      RULE_CLUSTER_CHANGE,                                       \
+     &name##_request, &name##_response, .run = run}
 static const struct etcd_method methods[] = {
     CHANGE("/etcdserverpb.Cluster/MemberAdd", "cluster/member/add", add),
     CHANGE("/etcdserverpb.Cluster/MemberRemove", "cluster/member/remove", remove),

@@ -157,10 +157,13 @@ static void turn(struct etcd_stream *stream)
 static const struct etcd_stream_type type = {.size = sizeof(bool), .turn = turn};
 
 #define REFLECTION(version)                                                                        \
-    {                                                                                              \
-        ETCD_PATH("/grpc.reflection." version ".ServerReflection/ServerReflectionInfo"), {NULL},   \
-            RULE_INFO, &request_message, &response_message,                                        \
-            .stream = &type, .streams_requests = true, .streams_responses = true                   \
-    }
+    {ETCD_PATH("/grpc.reflection." version ".ServerReflection/ServerReflectionInfo"),              \
+     {NULL},                                                                                       \
+     RULE_INFO,                                                                                    \
+     &request_message,                                                                             \
+     &response_message,                                                                            \
+     .stream = &type,                                                                              \
+     .streams_requests = true,                                                                     \
+     .streams_responses = true}
 static const struct etcd_method methods[] = {REFLECTION("v1"), REFLECTION("v1alpha")};
 const struct etcd_service etcd_reflection_service = {methods, COUNTOF(methods)};

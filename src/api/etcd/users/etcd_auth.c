@@ -19,10 +19,7 @@ const struct wire_message etcd_permission =
 #undef WIRE_TYPE
 
 #define WIRE_TYPE struct etcd_auth_request
-#define NO_FIELDS(name)                                                                            \
-    {                                                                                              \
-        (name), NULL, 0, sizeof(WIRE_TYPE)                                                         \
-    }
+#define NO_FIELDS(name) {(name), NULL, 0, sizeof(WIRE_TYPE)}
 static const struct wire_message enable_request = NO_FIELDS("etcdserverpb.AuthEnableRequest");
 static const struct wire_message disable_request = NO_FIELDS("etcdserverpb.AuthDisableRequest");
 static const struct wire_message status_request = NO_FIELDS("etcdserverpb.AuthStatusRequest");

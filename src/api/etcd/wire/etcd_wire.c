@@ -298,7 +298,7 @@ static uint64_t varint_of(const struct wire_field *field, const void *at)
         return *(const uint32_t *)at;
     if (field->kind == WIRE_BOOL)
         return *(const bool *)at ? 1 : 0;
-    return (uint64_t)(int64_t) * (const int32_t *)at;
+    return (uint64_t)(int64_t)*(const int32_t *)at;
 }
 
 static size_t delimited_size(const struct wire_field *field, size_t size)

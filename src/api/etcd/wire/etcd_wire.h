@@ -67,40 +67,23 @@ struct wire_message {
 #define WIRE_AT(number_, kind_, member, name_)                                                     \
     .name = (name_), .number = (number_), .kind = WIRE_##kind_,                                    \
     .offset = offsetof(WIRE_TYPE, member)
-#define WIRE_FIELD(number, kind, member, name)                                                     \
-    {                                                                                              \
-        WIRE_AT(number, kind, member, name)                                                        \
-    }
+#define WIRE_FIELD(number, kind, member, name) {WIRE_AT(number, kind, member, name)}
 #define WIRE_SUB(number, kind, member, name, message_)                                             \
-    {                                                                                              \
-        WIRE_AT(number, kind, member, name), .message = &(message_)                                \
-    }
+    {WIRE_AT(number, kind, member, name), .message = &(message_)}
 #define WIRE_CHOICE(number, kind, member, name, values_)                                           \
-    {                                                                                              \
-        WIRE_AT(number, kind, member, name), .values = &(values_)                                  \
-    }
+    {WIRE_AT(number, kind, member, name), .values = &(values_)}
 /* One field of a oneof. It is set if `which` has the value `value`. */
 #define WIRE_CASE(number, kind, member, name, message_, which, value)                              \
-    {                                                                                              \
-        WIRE_AT(number, kind, member, name), .message = (message_),                                \
-                                             .case_offset = offsetof(WIRE_TYPE, which),            \
-                                             .case_value = (value)                                 \
-    }
+    {WIRE_AT(number, kind, member, name), .message = (message_),                                   \
+     .case_offset = offsetof(WIRE_TYPE, which), .case_value = (value)}
 #define WIRE_TABLE(name, ...)                                                                      \
-    {                                                                                              \
-        (name), (const struct wire_field[]){__VA_ARGS__},                                          \
-            sizeof((const struct wire_field[]){__VA_ARGS__}) / sizeof(struct wire_field),          \
-            sizeof(WIRE_TYPE)                                                                      \
-    }
-#define WIRE_EMPTY(name)                                                                           \
-    {                                                                                              \
-        (name), NULL, 0, 1                                                                         \
-    }
+    {(name), (const struct wire_field[]){__VA_ARGS__},                                             \
+     sizeof((const struct wire_field[]){__VA_ARGS__}) / sizeof(struct wire_field),                 \
+     sizeof(WIRE_TYPE)}
+#define WIRE_EMPTY(name) {(name), NULL, 0, 1}
 #define WIRE_VALUES(name, ...)                                                                     \
-    {                                                                                              \
-        (name), (const char *const[]){__VA_ARGS__},                                                \
-            sizeof((const char *const[]){__VA_ARGS__}) / sizeof(const char *)                      \
-    }
+    {(name), (const char *const[]){__VA_ARGS__},                                                   \
+     sizeof((const char *const[]){__VA_ARGS__}) / sizeof(const char *)}
 
 enum { WIRE_DEPTH_MAX = 300 }; /* levels of sub-messages */
 
