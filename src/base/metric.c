@@ -6,7 +6,8 @@
  * I2  A cell is one word for counters and gauges, BUCKETS + 1 words (buckets, sum) for histograms.
  *     A histogram's count is the sum of its buckets, so count and buckets can never disagree.
  * I3  A gauge or counter is shown from its first recording on: bit 0 of `shown` is set with it.
- * I4  Label values are only ever appended; `value_count` is published after the value.
+ * I4  Label values are only ever appended; `value_count` is published after the value. What
+ *     makes a series shown is published too, so whoever writes it out sees its labels' values.
  * I5  The exemplars of a cell are allocated with its first one. They are used under exemplar_lock.
  */
 #include "base/metric.h"
@@ -276,7 +277,7 @@ static void record(struct metrics *metrics, enum metric_id id, struct metric_lab
     else
         atomic_store_explicit(cell_of(metrics, id, at), value, memory_order_relaxed);
     if (!atomic_load_explicit(&metrics->shown[id][at], memory_order_relaxed))
-        atomic_store_explicit(&metrics->shown[id][at], true, memory_order_relaxed);
+        atomic_store_explicit(&metrics->shown[id][at], true, memory_order_release);
 }
 
 void metric_add(struct metrics *metrics, enum metric_id id, struct metric_labels labels, uint64_t n)
@@ -336,7 +337,7 @@ void metric_observe_ns(struct metrics *metrics, enum metric_id id, struct metric
         return;
     ASSERT(rows[id].kind == KIND_HISTOGRAM);
     _Atomic uint64_t *cell = cell_of(metrics, id, combination_of(id, labels));
-    atomic_fetch_add_explicit(cell + bucket_of(ns), 1, memory_order_relaxed);
+    atomic_fetch_add_explicit(cell + bucket_of(ns), 1, memory_order_release);
     atomic_fetch_add_explicit(cell + BUCKETS, ns, memory_order_relaxed);
 }
 
@@ -344,7 +345,7 @@ static uint64_t histogram_count(const _Atomic uint64_t *cell)
 {
     uint64_t total = 0;
     for (size_t i = 0; i < BUCKETS; i++)
-        total += atomic_load_explicit(cell + i, memory_order_relaxed);
+        total += atomic_load_explicit(cell + i, memory_order_acquire);
     return total;
 }
 
@@ -556,7 +557,7 @@ static bool is_shown(const struct metrics *metrics, enum metric_id id, size_t co
 {
     if (rows[id].kind == KIND_HISTOGRAM)
         return histogram_count(cell_of(metrics, id, combination)) > 0;
-    return atomic_load_explicit(&metrics->shown[id][combination], memory_order_relaxed);
+    return atomic_load_explicit(&metrics->shown[id][combination], memory_order_acquire);
 }
 
 /* False: the cell has none. */
