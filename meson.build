@@ -103,7 +103,10 @@ libuv_dep = dependency('libuv', version: '>=1.44')
 nghttp2_dep = dependency('libnghttp2', version: '>=1.52')
 curl_dep = dependency('libcurl', version: '>=7.88')
 openssl_dep = dependency('openssl', version: '>=3.0')
-lmdb_dep = dependency('lmdb', version: '>=0.9.24')
+lmdb_dep = dependency('lmdb', version: '>=0.9.24', required: false)
+if not lmdb_dep.found() # conda-forge's package has no file for pkg-config
+  lmdb_dep = cc.find_library('lmdb', has_headers: 'lmdb.h')
+endif
 zlib_dep = dependency('zlib')
 zstd_dep = dependency('libzstd')
 lz4_dep = dependency('liblz4')

@@ -17,6 +17,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import textwrap
 import threading
 import time
 
@@ -186,7 +187,12 @@ def describe(suite: Suite, outcome: Outcome, log: pathlib.Path) -> str:
     if outcome.failures:
         lines += suite_table.failed_lines(log.read_text(errors="replace"))
         lines += [line for problem in outcome.problems for line in problem.splitlines()]
-    lines += [f"skipped {skip}" for skip in outcome.skips]
+    by_reason: dict[str, list[str]] = {}
+    for name, _, reason in (skip.partition(" # ") for skip in outcome.skips):
+        by_reason.setdefault(reason, []).append(name)
+    for reason, names in by_reason.items():
+        lines += textwrap.wrap(f"skipped ({reason}): {', '.join(names)}", 94,
+                               subsequent_indent="    ", break_on_hyphens=False)
     return "".join(f"   | {line}\n" for line in lines) + (
         f"== {suite.name}: {outcome.passed} ok, {outcome.failures} failed, "
         f"{len(outcome.skips)} skipped, {outcome.seconds} s"

@@ -31,13 +31,17 @@ def results_of(entry: dict[str, Any]) -> list[Result]:
             if not line.startswith("ok ")]
     details = "\n".join(said[-60:])
     results = []
-    for bad, case in CASE.findall(output):
+    for found in CASE.finditer(output):
+        bad, case = found.groups()
         if SKIPPED.search(case):  # cmocka says "not ok" of these too
             results.append(Result("skip", f"{program}.{SKIPPED.sub('', case).strip()}",
                                   "the case has called skip()"))
+        elif bad:  # its own lines, and with the first failure what the program said besides
+            own = CASE.split(output[found.end():])[0].strip()
+            is_first = all(each.verdict != "not ok" for each in results)
+            results.append(Result("not ok", f"{program}.{case}", details if is_first else own))
         else:
-            results.append(Result("not ok" if bad else "ok", f"{program}.{case}",
-                                  details if bad else ""))
+            results.append(Result("ok", f"{program}.{case}"))
     planned = sum(int(number) for number in PLAN.findall(output))
     if planned != len(results):
         return [*results, Result("not ok", program,

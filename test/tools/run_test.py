@@ -64,7 +64,8 @@ class Run(unittest.TestCase):
 
     def test_a_skip_is_allowed_only_without_its_need(self):
         self.suite("s", SKIPS, 'skips.java = ["big.*"]')
-        self.assertIn("skipped big.one # no room", self.expect(0, "1 passed, 0 failed, 1 skipped"))
+        said = self.expect(0, "1 passed, 0 failed, 1 skipped")
+        self.assertIn("skipped (no room): big.one", said)
         self.expect(1, "does not allow the skip of big.one", "--all")
 
     def test_a_skip_without_a_name(self):

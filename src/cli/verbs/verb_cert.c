@@ -336,9 +336,8 @@ static void show_one(struct cli *cli, struct json_writer *w, const struct tls_ce
     int64_t left_s = facts->not_after_s - (int64_t)now_s(cli);
     end_date(facts->not_before_s, from);
     end_date(facts->not_after_s, until);
-    const char *state = left_s<0 ? " (expired)" : facts->not_before_s>(int64_t) now_s(cli)
-                            ? " (not valid yet)"
-                            : "";
+    bool is_early = facts->not_before_s > (int64_t)now_s(cli);
+    const char *state = left_s < 0 ? " (expired)" : is_early ? " (not valid yet)" : "";
     const struct shown rows[] = {
         {"subject", "subject", facts->subject},
         {"issuer", "issuer", facts->issuer},

@@ -4,6 +4,8 @@
  */
 #include "http2_test_client.h"
 
+#include "socket_receive.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -208,7 +210,7 @@ bool h2_pump(struct h2_client *client)
     static const size_t size = 64 << 10;
     uint8_t *data = test_alloc(size);
     assert_int_equal(nghttp2_session_send(client->session), 0);
-    ssize_t n = recv(client->fd, data, size, 0);
+    ssize_t n = socket_receive(client->fd, data, size, 0);
     client->is_cut = n <= 0;
     if (n > 0)
         assert_int_equal(nghttp2_session_mem_recv(client->session, data, (size_t)n), n);

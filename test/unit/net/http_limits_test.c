@@ -3,6 +3,7 @@
  * http_limits_test.c - what the server refuses: malformed, too large, too slow, too many.
  */
 #include "http_test_support.h"
+#include "socket_receive.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -236,7 +237,7 @@ static void test_an_answer_may_take_only_so_long(void **state)
     int fd = raw_connect(&f);
     raw_send(fd, "GET /stream-brief/50000000 HTTP/1.1\r\n" HOST "\r\n");
     for (int i = 0; i < WAIT_TRIES && (f.handled == 0 || f.streams_open > 0); i++) {
-        (void)recv(fd, out, sizeof(out), 0); /* 100 KB/s */
+        (void)socket_receive(fd, out, sizeof(out), 0); /* 100 KB/s */
         usleep(10000);
     }
     assert_int_equal(f.streams_open, 0);

@@ -4,6 +4,7 @@
  * is resumed, and a client that leaves meanwhile takes nothing away from whoever resumes it.
  */
 #include "http_test_support.h"
+#include "socket_receive.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -120,9 +121,9 @@ static size_t read_letters(int fd, const char *end)
 {
     static char data[64 << 10];
     size_t letters = 0;
-    struct timeval brief = {.tv_usec = 300000};
-    (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &brief, sizeof(brief));
-    for (ssize_t n; (n = recv(fd, data, sizeof(data) - 1, 0)) > 0;) {
+    struct timeval limit = {.tv_sec = end == NULL ? 0 : 20, .tv_usec = 300000};
+    (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
+    for (ssize_t n; (n = socket_receive(fd, data, sizeof(data) - 1, 0)) > 0;) {
         data[n] = 0;
         for (ssize_t i = 0; i < n; i++)
             letters += data[i] == 'z';

@@ -3,6 +3,7 @@
  * http_server_test.c - requests and answers: framing, order, bodies, streams, other threads.
  */
 #include "http_test_support.h"
+#include "socket_receive.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -239,7 +240,7 @@ static void test_100_continue(void **state)
     int fd = raw_connect(&f);
     raw_send(fd,
              "POST /echo HTTP/1.1\r\n" HOST "Expect: 100-continue\r\nContent-Length: 2\r\n\r\n");
-    assert_int_equal(recv(fd, out, 25, MSG_WAITALL), 25);
+    assert_int_equal(socket_receive(fd, out, 25, MSG_WAITALL), 25);
     assert_string_equal(out, "HTTP/1.1 100 Continue\r\n\r\n");
     raw_send(fd, "ok");
     assert_int_equal(raw_read_answer(fd, body, sizeof(body)), 200);
@@ -296,7 +297,7 @@ static void test_http10(void **state)
 static bool read_line(int fd, char *line, size_t size)
 {
     for (size_t at = 0; at < size - 1; at++) {
-        if (recv(fd, line + at, 1, 0) != 1)
+        if (socket_receive(fd, line + at, 1, 0) != 1)
             return false;
         line[at + 1] = '\0';
         if (line[at] == '\n')
@@ -308,7 +309,7 @@ static bool read_line(int fd, char *line, size_t size)
 /* One chunk's data, and the line end behind it; false when cut off. */
 static bool read_chunk(int fd, char *data, size_t size, long long offset)
 {
-    if (recv(fd, data, size + 2, MSG_WAITALL) != (ssize_t)size + 2)
+    if (socket_receive(fd, data, size + 2, MSG_WAITALL) != (ssize_t)size + 2)
         return false;
     for (size_t i = 0; i < size; i += 97)
         assert_int_equal(data[i], 'a' + (offset + (long long)i) % 23);
@@ -402,7 +403,7 @@ static void test_a_client_that_leaves_mid_stream_frees_it(void **state)
     for (int i = 0; i < 5; i++) {
         int fd = raw_connect(&f);
         raw_send(fd, "GET /stream/50000000 HTTP/1.1\r\n" HOST "\r\n");
-        (void)recv(fd, some, sizeof(some), 0);
+        (void)socket_receive(fd, some, sizeof(some), 0);
         (void)close(fd);
     }
     for (int i = 0; i < WAIT_TRIES && f.streams_open > 0; i++)

@@ -19,6 +19,7 @@
 #include "http_test_support.h"
 
 #include "base/buf.h"
+#include "socket_receive.h"
 
 #include <arpa/inet.h>
 #include <poll.h>
@@ -268,7 +269,7 @@ size_t raw_read_all(int fd, char *out, size_t size)
 {
     size_t at = 0;
     while (at < size - 1) {
-        ssize_t n = recv(fd, out + at, size - 1 - at, 0);
+        ssize_t n = socket_receive(fd, out + at, size - 1 - at, 0);
         if (n <= 0)
             break;
         at += (size_t)n;
@@ -281,7 +282,7 @@ size_t raw_read_all(int fd, char *out, size_t size)
 static bool read_head(int fd, char *head, size_t size)
 {
     for (size_t at = 0; at < size - 1; at++) {
-        if (recv(fd, head + at, 1, 0) != 1)
+        if (socket_receive(fd, head + at, 1, 0) != 1)
             return false;
         head[at + 1] = '\0';
         if (at >= 3 && memcmp(head + at - 3, "\r\n\r\n", 4) == 0)
@@ -302,7 +303,7 @@ int raw_read_answer(int fd, char *body, size_t size)
     size_t at = 0;
     assert_true(left < size);
     while (at < left) {
-        ssize_t n = recv(fd, body + at, left - at, 0);
+        ssize_t n = socket_receive(fd, body + at, left - at, 0);
         if (n <= 0)
             return 0;
         at += (size_t)n;
@@ -324,5 +325,5 @@ bool raw_is_closed(int fd)
 {
     char byte;
     struct pollfd poll_fd = {.fd = fd, .events = POLLIN};
-    return poll(&poll_fd, 1, WAIT_TRIES * 10) == 1 && recv(fd, &byte, 1, 0) <= 0;
+    return poll(&poll_fd, 1, WAIT_TRIES * 10) == 1 && socket_receive(fd, &byte, 1, 0) <= 0;
 }

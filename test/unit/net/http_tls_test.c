@@ -7,6 +7,7 @@
 #include "base/prng.h"
 #include "http_test_support.h"
 #include "net/tls_cert.h"
+#include "socket_receive.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -94,7 +95,7 @@ static void flush(struct client *client)
 static bool fill(struct client *client)
 {
     char bytes[4096];
-    ssize_t size = recv(client->fd, bytes, sizeof(bytes), 0);
+    ssize_t size = socket_receive(client->fd, bytes, sizeof(bytes), 0);
     return size > 0 && tls_feed(client->tls, (struct str){bytes, (size_t)size});
 }
 

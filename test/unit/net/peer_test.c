@@ -2,6 +2,7 @@
 /* peer_test.c - nodes that find each other, speak, vanish and come back; over the loopback. */
 #include "net/peer/peer_frame.h"
 #include "peer_test_support.h"
+#include "socket_receive.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -529,7 +530,7 @@ static bool is_closed(int fd)
     ssize_t n;
     (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
     do
-        n = recv(fd, bytes, sizeof(bytes), 0);
+        n = socket_receive(fd, bytes, sizeof(bytes), 0);
     while (n > 0);
     return n == 0 || errno == ECONNRESET;
 }
@@ -614,10 +615,10 @@ static int join_raw(struct peer_test_node *node, uint64_t start)
     char answer[PEER_FRAME_HEADER];
     int fd = connect_raw(node);
     send_frame(fd, 0, PEER_FRAME_HELLO, (struct str){bytes, peer_hello_write(&hello, bytes)});
-    assert_int_equal(recv(fd, answer, sizeof(answer), MSG_WAITALL), sizeof(answer));
+    assert_int_equal(socket_receive(fd, answer, sizeof(answer), MSG_WAITALL), sizeof(answer));
     assert_int_equal(answer[3], PEER_FRAME_WELCOME);
     /* Closing over unread input would reset the connection. */
-    assert_true(recv(fd, bytes, (unsigned char)answer[8], MSG_WAITALL) > 0);
+    assert_true(socket_receive(fd, bytes, (unsigned char)answer[8], MSG_WAITALL) > 0);
     send_frame(fd, 0, PEER_FRAME_READY, STR(""));
     return fd;
 }
