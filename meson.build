@@ -119,7 +119,7 @@ cmocka_dep = dependency('cmocka', required: get_option('tests'))
 
 # Many systems lack these two. `./dev setup build` then unpacks their sources, which are compiled
 # here without our warnings.
-unpacked = 'build/libraries'
+unpacked = 'build-libraries'
 
 yyjson_dep = dependency('yyjson', version: '>=0.10', required: not fs.exists(unpacked / 'yyjson'))
 if not yyjson_dep.found()

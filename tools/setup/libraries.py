@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Unpacks the sources of yyjson and llhttp into build/libraries, for a system without them.
+"""Unpacks the sources of yyjson and llhttp into build-libraries, for a system without them.
 
 usage: libraries.py NAME...
 
@@ -21,7 +21,7 @@ sys.path.insert(0, str(ROOT / "packaging"))
 
 import debian  # noqa: E402
 
-FOLDER = ROOT / "build" / "libraries"
+FOLDER = ROOT / "build-libraries"
 # As Debian lays them out, so that meson.build knows one layout. The first file is written last: it
 # tells that the library is whole.
 FILES = {
@@ -66,7 +66,7 @@ def main(names: list[str]) -> None:
     names = [name for name in names if not (FOLDER / FILES[name][0]).exists()]
     if not names:
         return
-    print(f"setup: unpacking the sources of {' and '.join(names)} into build/libraries",
+    print(f"setup: unpacking the sources of {' and '.join(names)} into build-libraries",
           file=sys.stderr)
     is_debian = (shutil.which("apt-get") and os.path.exists(debian.KEYRING)
                  and platform.freedesktop_os_release().get("ID") == "debian")
