@@ -6,8 +6,9 @@ channels:
   - conda-forge
   - nodefaults
 dependencies:
-  - gcc_linux-64=14
   - gcc=14
+  - conda-gcc-specs # makes gcc look for headers and libraries in the environment
+  - binutils
   - sysroot_linux-64=2.34
   - meson
   - ninja

@@ -116,6 +116,10 @@ yaml_dep = dependency('yaml-0.1')
 threads_dep = dependency('threads')
 dl_dep = dependency('dl')
 cmocka_dep = dependency('cmocka', required: get_option('tests'))
+if cmocka_dep.found() # cmocka 2 has new names for assertions, which Debian's version lacks
+  cmocka_dep = declare_dependency(dependencies: cmocka_dep,
+    compile_args: '-Wno-deprecated-declarations')
+endif
 
 # Many systems lack these two. `./dev setup build` then unpacks their sources, which are compiled
 # here without our warnings.

@@ -201,7 +201,8 @@ def children(node):
     """Processes that the node, or a worker, has started."""
     tasks = f"{node.process.pid}/task"
     threads = os.listdir(f"/proc/{tasks}")
-    return [int(pid) for each in threads for pid in read_proc(f"{tasks}/{each}/children").split()]
+    return [int(pid) for each in threads for pid in read_proc(f"{tasks}/{each}/children").split()
+            if "symbolizer" not in read_proc(f"{pid}/comm")]  # a sanitizer starts that one
 
 
 def is_alive(pid):

@@ -62,7 +62,7 @@ static void start(struct fixture *f)
         fail_msg("%s", diag_message(&f->diag, result.code));
 }
 
-static void stop(struct fixture *f)
+static void close_node(struct fixture *f)
 {
     node_close(f->node);
     f->node = NULL;
@@ -162,7 +162,7 @@ static void writes_survive_restarts(void **state)
         for (int i = 0; i < 20; i++)
             (void)run_increment(f, "a");
         assert_int_equal(read_counter(f, "a"), round * 20 + 20);
-        stop(f);
+        close_node(f);
     }
 }
 
@@ -196,7 +196,7 @@ static void concurrent_writers_lose_nothing(void **state)
     for (int i = 0; i < WRITERS; i++)
         assert_int_equal(pthread_join(threads[i], NULL), 0);
     assert_int_equal(read_counter(f, "shared"), WRITERS * WRITES);
-    stop(f);
+    close_node(f);
     start(f);
     assert_int_equal(read_counter(f, "shared"), WRITERS * WRITES);
 }
@@ -335,7 +335,7 @@ static void lost_state_is_rebuilt(void **state)
     wait_for_snapshot(f, 0);
     write_padded(f, 10);
     struct kv_digest before = digest_of(f);
-    stop(f);
+    close_node(f);
     size_t snapshots = count_entries(f->folder, "snapshots");
     assert_true(snapshots >= 1 && snapshots <= 2);
     remove_state(f);
@@ -352,7 +352,7 @@ static void replace_damaged_log(struct fixture *f, int writes)
     char command[256];
     start(f);
     write_padded(f, writes);
-    stop(f);
+    close_node(f);
     (void)snprintf(command, sizeof(command),
                    "printf damage | dd of=%s/wal/0000000000000001.seg bs=1 seek=%d conv=notrunc "
                    "2>/dev/null",
@@ -364,7 +364,7 @@ static void replace_damaged_log(struct fixture *f, int writes)
         (void)usleep(10000);
         node_status(f->node, &f->seen);
     }
-    stop(f);
+    close_node(f);
     start(f);
     assert_int_equal(read_counter(f, "big"), writes);
 }
@@ -392,7 +392,7 @@ static void damaged_newest_snapshot_falls_back(void **state)
         wait_for_snapshot(f, before);
     }
     struct kv_digest before = digest_of(f);
-    stop(f);
+    close_node(f);
     assert_int_equal(count_entries(f->folder, "snapshots"), 2);
     remove_state(f);
     (void)snprintf(command, sizeof(command),
@@ -413,12 +413,12 @@ static void b41_a_log_behind_the_state_is_refused(void **state)
     char command[256];
     start(f);
     (void)run_increment(f, "a");
-    stop(f);
+    close_node(f);
     (void)snprintf(command, sizeof(command), "cp -r '%s/wal' '%s/wal.old'", f->folder, f->folder);
     assert_int_equal(system(command), 0);
     start(f);
     (void)run_increment(f, "a");
-    stop(f);
+    close_node(f);
     (void)snprintf(command, sizeof(command), "rm -rf '%s/wal'; mv '%s/wal.old' '%s/wal'", f->folder,
                    f->folder, f->folder);
     assert_int_equal(system(command), 0);
@@ -434,7 +434,7 @@ static void missing_log_is_refused(void **state)
     char command[128];
     start(f);
     (void)run_increment(f, "a");
-    stop(f);
+    close_node(f);
     (void)snprintf(command, sizeof(command), "rm -rf '%s/wal'", f->folder);
     assert_int_equal(system(command), 0);
     status result = node_open(env_linux(), &f->options, NULL, NULL, &f->diag, &f->node);
@@ -456,7 +456,7 @@ static void lonely_tasks_run_inline(void **state)
     for (int i = 0; i < WRITERS; i++)
         assert_int_equal(pthread_join(threads[i], NULL), 0);
     assert_int_equal(read_counter(f, "shared"), WRITERS * WRITES + 50);
-    stop(f);
+    close_node(f);
     start(f);
     assert_int_equal(read_counter(f, "shared"), WRITERS * WRITES + 50);
 }
@@ -523,7 +523,7 @@ static void full_disk_refuses_writes_and_serves_reads(void **state)
     struct increment add;
     start(f);
     (void)run_increment(f, "a");
-    stop(f);
+    close_node(f);
     f->options.disk_reserve_bytes = UINT64_MAX;
     start(f);
     increment_init(&add, "a");
@@ -555,7 +555,7 @@ static void killed_node_keeps_what_it_acknowledged(void **state)
         uint64_t kept = read_counter(f, "k");
         assert_true(kept >= promised && kept <= promised + 1);
         atomic_store(acknowledged, kept);
-        stop(f);
+        close_node(f);
     }
     munmap(acknowledged, 4096);
 }

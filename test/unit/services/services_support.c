@@ -259,7 +259,7 @@ static void start(struct fixture *f)
     worker_warehouse(f, "lake", location.data);
 }
 
-static void stop(struct fixture *f)
+static void close_node(struct fixture *f)
 {
     node_close(f->node);
     stores_destroy(f->stores);
@@ -269,7 +269,7 @@ static void stop(struct fixture *f)
 
 void worker_restart(struct fixture *f)
 {
-    stop(f);
+    close_node(f);
     start(f);
 }
 
@@ -300,7 +300,7 @@ int worker_teardown(void **state)
     struct recorder *recorder = *state;
     struct fixture *f = &recorder->fixture;
     char command[128];
-    stop(f);
+    close_node(f);
     arena_deinit(&f->arena);
     (void)snprintf(command, sizeof(command), "rm -rf '%s'", f->folder);
     int outcome = system(command);
