@@ -432,6 +432,6 @@ void world_streams_finish(struct world *world)
             waiting += !world->streams->has_gone_on[i];
     }
     if (waiting > 0)
-        world_fail(world, "streams-S4", "%zu partitions stand still long after the faults",
+        world_fail(world, "streams-S4", "%zu partitions are stalled long after the faults",
                    waiting);
 }

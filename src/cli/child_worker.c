@@ -27,7 +27,7 @@ enum { TEXT_MAX = 4200, END_MS = 3000, LOOK_MS = 20 };
 static const uint64_t second_ns = UINT64_C(1000000000);
 #define TOKEN_VARIABLE "TARN_PARENT_TOKEN"
 
-/* A stream stands still during the pause before the next start. */
+/* A stream is stalled during the pause before the next start. */
 static const struct {
     const char *name, *queue, *parallel, *memory;
     uint64_t pause_s;

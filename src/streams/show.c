@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * show.c - a pipeline for people: how far it is, and why it stands still.
+ * show.c - a pipeline for people: how far it is, and why it is stalled.
  */
 #include "streams/streams_internal.h"
 
@@ -12,7 +12,7 @@ static uint64_t lag_of(const struct streams_partition *partition)
     return waits ? (uint64_t)(partition->end - partition->next) : 0;
 }
 
-/* --- why it stands still --- */
+/* --- why it is stalled --- */
 
 static status problem_of(struct streams_context *context, const struct streams_slot *slot,
                          struct str *out)

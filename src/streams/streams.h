@@ -122,7 +122,7 @@ status streams_partitions(struct streams_context *context, const struct streams_
 enum streams_state { STREAMS_RUNNING, STREAMS_PAUSED, STREAMS_BLOCKED };
 struct streams_health {
     enum streams_state state;
-    struct str problem; /* why a running pipeline stands still; empty: it does not */
+    struct str problem; /* why a running pipeline is stalled; empty: it does not */
     uint64_t lag;       /* messages */
     uint64_t bytes_per_s, messages_per_s;
 };

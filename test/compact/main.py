@@ -603,7 +603,7 @@ def check_storm(world, name, writers, results, nemesis):
         total.update({key: value for key, value in result.items() if isinstance(value, int)})
     assert total["rewritten-data-files"] > 0, results
     print(f"  {name}: {len(rows)} rows by {sum(w.done for w in writers)} commits; "
-          f"{len(results)} compactions put {total['rewritten-data-files']} files into "
+          f"{len(results)} runs compacted {total['rewritten-data-files']} files into "
           f"{total['added-data-files']}, "
           f"{total['commit-retries']} commits made again, {total['lost-groups']} groups planned "
           f"anew; {nemesis.kills} workers killed, {nemesis.pauses} paused", flush=True)

@@ -270,7 +270,7 @@ def a_new_key_replaces_the_old_one(world: World) -> None:
 
 
 def start_cluster(world: World) -> kubernetes.Cluster:
-    """The stand-in for Kubernetes."""
+    """The mock for Kubernetes."""
     cluster = kubernetes.Cluster(world.folder)
     world.at_end.callback(cluster.stop)
     return cluster

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A stand-in for a cluster of Kubernetes: its tokens, and the two documents of its API server."""
+"""A mock for a cluster of Kubernetes: its tokens, and the two documents of its API server."""
 
 import base64
 import datetime

@@ -136,7 +136,7 @@ def kubernetes(group: Group, dns_cache_s: float = 30) -> Iterator[Kubernetes]:
                  "kube-proxy"):
         programs.program(name)
     if not (shutil.which("nft") and shutil.which("ip")):
-        raise Skip("there is no nft or no ip: run test/kubernetes/setup")
+        raise Skip("there is no nft or no ip: run ./dev setup kubernetes")
     with own_network(), contextlib.ExitStack() as stack:
         made = Kubernetes(group, stack, dns_cache_s)
         yield made

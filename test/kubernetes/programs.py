@@ -15,7 +15,7 @@ def program(name: str) -> str:
     """Its path. The test is skipped without it."""
     path = pathlib.Path(os.environ.get("TARN_KUBERNETES") or f"{ROOT}/build/kubernetes/bin", name)
     if not path.exists():
-        raise Skip(f"there is no {name}: run test/kubernetes/setup, or set TARN_KUBERNETES")
+        raise Skip(f"there is no {name}: run ./dev setup kubernetes, or set TARN_KUBERNETES")
     return str(path)
 
 

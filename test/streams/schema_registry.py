@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A stand-in for Confluent's schema registry, and Confluent's serializers for any registry.
+"""A mock for Confluent's schema registry, and Confluent's serializers for any registry.
 
-The stand-in has the routes that serializers and tarn use, with the documented answers and error
+The mock has the routes that serializers and tarn use, with the documented answers and error
 codes: https://docs.confluent.io/platform/current/schema-registry/develop/api.html
 """
 

@@ -136,7 +136,7 @@ class Faults:
                                   capture_output=True, check=False).returncode == 0
         self.here.until("t", lambda seen: not seen.get("problem"), "it has no problem")
         wait_for(lambda: remount(broken()), "the store fails")
-        self.here.until("t", lambda seen: seen.get("problem"), "it says why it stands still")
+        self.here.until("t", lambda seen: seen.get("problem"), "it says why it is stalled")
         expect(remount(whole), "the store takes writes again")
 
     def fill_disk(self) -> None:

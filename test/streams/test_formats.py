@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Confluent's serializers and Debezium produce, and PyIceberg reads the tables.
 
-TARN_REGISTRY (the URL of a real schema registry) and TARN_DEBEZIUM replace the stand-in and the
+TARN_REGISTRY (the URL of a real schema registry) and TARN_DEBEZIUM replace the mock and the
 captured events: see test/fixtures/formats/README.md.
 """
 

@@ -134,7 +134,7 @@ class Lake:
         return seen[0]
 
     def until_problem(self, name: str, words: str) -> None:
-        """Waits until the pipeline says with these words why it stands still."""
+        """Waits until the pipeline says with these words why it is stalled."""
         self.until(name, lambda seen: words in seen.get("problem", "").lower(), f"it says {words}")
 
     def committed(self, name: str, offsets: int) -> Any:

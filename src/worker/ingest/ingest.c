@@ -259,7 +259,7 @@ static status run(struct ingest *ingest, struct diag *diag)
         TRY(turn(&loop));
 }
 
-/* Tells the catalog why the pipeline stands still. */
+/* Tells the catalog why the pipeline is stalled. */
 static void complain(struct ingest *ingest, status failure, const struct diag *diag)
 {
     struct diag ignored = {.count = 0};

@@ -118,7 +118,7 @@ struct ingest {
     bool is_healthy;      /* it has committed, or has nothing to read */
     bool starts_over;     /* the failure only asks to read again from the catalog's offsets */
     struct ingest_partition *changed; /* its topic is not the one that was read before */
-    char problem[INGEST_PROBLEM_MAX]; /* why it stands still; empty: it does not */
+    char problem[INGEST_PROBLEM_MAX]; /* why it is stalled; empty: it does not */
 };
 
 #define INGEST_TOPICS(ingest) BUF_ITEMS((ingest)->topics, struct ingest_topic *)

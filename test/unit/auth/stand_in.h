@@ -19,7 +19,7 @@
 #define START_S 1800000000 /* the clock at the start of each test */
 
 struct stand_in {
-    struct env env; /* first, so that the clock finds the stand-in */
+    struct env env; /* first, so that the clock finds the mock */
     struct env_ops ops;
     _Atomic uint64_t elapsed_ms;
     struct log log;
@@ -50,7 +50,7 @@ int stand_in_teardown(void **state);
 TN_PRINTF(2, 3) const char *stand_in_text(struct stand_in *s, const char *format, ...);
 /* Returns the path of the file. */
 const char *stand_in_write_file(struct stand_in *s, const char *name, const char *text);
-/* Opens s->oidc with the stand-in as the issuer `corp`, the audience `tarn`, and the options. */
+/* Opens s->oidc with the mock as the issuer `corp`, the audience `tarn`, and the options. */
 void stand_in_trust(struct stand_in *s, const char *options);
 void stand_in_release_answer(struct stand_in *s);
 

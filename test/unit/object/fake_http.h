@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * fake_http.h - a small HTTP server in this process, for stand-ins of object stores: a thread for
+ * fake_http.h - a small HTTP server in this process, for mocks of object stores: a thread for
  * each connection, answers that are lost, cut, stalled or sent drop by drop.
  */
 #include "object/sigv4.h"

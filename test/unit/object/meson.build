@@ -1,4 +1,4 @@
-# Each stand-in of a service with the tests that talk to it.
+# Each mock of a service with the tests that talk to it.
 object_fakes = {'adls': ['fake_azure.c', 'fake_http.c'],
   'gcs': ['fake_google.c', 'fake_http.c'], 's3': ['fake_http.c', 'fake_s3.c']}
 foreach name : ['adls', 'gcs', 'object', 'profile', 's3', 'sigv4', 'wire']
