@@ -189,7 +189,8 @@ static status run(struct compact_job *job, struct diag *diag)
         remote_table_close(&job->table);
     } while (is_ok(result) && compact_goes_on(job) && ++round < ROUNDS_MAX);
     ASSERT(!job->task->has_ended || !compact_goes_on(job));
-    return result;
+    TRY(result);
+    return compact_check_reached(job, diag);
 }
 
 status worker_compact(struct worker_task *task, struct diag *diag)

@@ -64,6 +64,7 @@ struct compact_job {
     size_t refused_count, refused_room;
     size_t refused_known; /* number refused before the plan; these are sorted by path */
     bool leaves_others; /* some files of a group were refused: a new plan is made for the others */
+    bool has_unreachable_group; /* all of its files that were tested are missing or denied */
     struct compact_report report;
 };
 
@@ -166,6 +167,8 @@ bool compact_blames_files(struct compact_job *job, status failure);
  */
 status compact_judge(struct compact_job *job, const struct compact_group *group, status failure,
                      struct arena *arena, struct diag *diag, bool *out_all);
+/* After the last round. UNAVAILABLE: nothing was done, because files were out of reach. */
+status compact_check_reached(const struct compact_job *job, struct diag *diag);
 status compact_refuse_group(struct compact_job *job, const struct compact_group *group,
                             const char *why, struct diag *diag);
 

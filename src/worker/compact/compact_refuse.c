@@ -12,6 +12,8 @@
  *     replace both entries, so the file stays.
  * R4  When something is missing or denied, but each file can be rewritten alone, the store refuses
  *     the outputs. No file is the cause, so the task fails.
+ * R5  When all tested files of a group are missing or denied, a mount may be lost for a while. The
+ *     other groups go on. A task that has then committed nothing fails, and is tried again.
  */
 #include "worker/compact/compact_internal.h"
 
@@ -232,6 +234,16 @@ status compact_refuse_group(struct compact_job *job, const struct compact_group 
     return result;
 }
 
+status compact_check_reached(const struct compact_job *job, struct diag *diag)
+{
+    if (!job->has_unreachable_group || job->report.commits > 0 || job->refused_count == 0)
+        return OK;
+    return FAIL(
+        diag, UNAVAILABLE, /* R5 */
+        "could not reach the table's data files; check that this worker can read them: %.*s",
+        STR_ARG(job->refused[job->refused_count - 1].why));
+}
+
 status compact_judge(struct compact_job *job, const struct compact_group *group, status failure,
                      struct arena *arena, struct diag *diag, bool *out_all)
 {
@@ -255,6 +267,9 @@ status compact_judge(struct compact_job *job, const struct compact_group *group,
     }
     if (is_place && trial.failed == 0) /* R4 */
         return failure;
+    pthread_mutex_lock(&job->lock);
+    job->has_unreachable_group |= is_place && trial.tried > 1 && trial.failed == trial.tried;
+    pthread_mutex_unlock(&job->lock);
     *out_all = trial.failed == trial.tried || trial.failed == 0; /* 0: they only fail together */
     return *out_all ? OK : refuse_failed(&trial, diag);
 }
