@@ -41,6 +41,8 @@ static void write_dropped(struct json_writer *w, const struct catalog_dropped *d
     write_time(w, "expiration-date", dropped->expires_ms);
     jw_key(w, "purge");
     jw_bool(w, dropped->purge);
+    jw_key(w, "expired-snapshots"); /* not the table itself, but the files of these */
+    jw_bool(w, dropped->is_snapshots);
     jw_end(w);
 }
 

@@ -339,8 +339,9 @@ static int dropped_row(void *context, const struct json *dropped)
     struct dropped_list *list = context;
     struct str name =
         client_name_text(list->client, json_get(dropped, "namespace"), reply_text(dropped, "name"));
+    bool is_snapshots = str_is(yes_or_no(dropped, "expired-snapshots"), "yes");
     const struct str cells[] = {reply_text(dropped, "id"),
-                                reply_text(dropped, "type"),
+                                is_snapshots ? STR("snapshots") : reply_text(dropped, "type"),
                                 name,
                                 reply_text(dropped, "deleted-at"),
                                 reply_text(dropped, "expiration-date"),
@@ -411,9 +412,10 @@ int cli_undrop_restore(struct cli *cli)
 int cli_undrop_expire(struct cli *cli)
 {
     int exit_code = CLI_OK;
-    if (!print_confirm(cli, "give up", cli->args->words[0], &exit_code))
+    if (!print_confirm(cli, "remove for good, with the files of a purge,", cli->args->words[0],
+                       &exit_code))
         return exit_code;
-    return send_target(cli, "/deleted-tabulars/expire", "gave up");
+    return send_target(cli, "/deleted-tabulars/expire", "removed for good");
 }
 
 /* --- protection --- */
