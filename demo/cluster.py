@@ -143,9 +143,10 @@ class Show:
         self.as_json = as_json
         self.begin = time.monotonic()
         self.steps = []
+        self.is_over = False
 
     def line(self, text):
-        if not self.as_json:
+        if not self.as_json and not self.is_over:
             print(f"{time.monotonic() - self.begin:6.1f} s  {text}", flush=True)
 
     def step(self, title, ok, detail=""):
@@ -266,6 +267,7 @@ def run_clients(args, nodes, show):
     gaps = []
     if args.chaos:
         timer = threading.Timer(args.seconds, stop_chaos.set)
+        timer.daemon = True  # it must not outlast an interrupt
         timer.start()
         gaps = kill_leader(nodes, clients, show, stop_chaos, args.pause)
     else:
@@ -299,6 +301,8 @@ def main():
     parser.add_argument("--json", action="store_true")
     parser.add_argument("--binary", default=TARN)
     args = parser.parse_args()
+    if args.nodes < 1 or args.clients < 1:
+        parser.error("--nodes and --clients must be 1 or more")
     folder = tempfile.mkdtemp(prefix="tarn-cluster-")
     show = Show(args.json)
     nodes = []
@@ -309,6 +313,13 @@ def main():
         show.step(str(problem), False)
         for node in nodes:
             sys.stderr.write(tail(node.log, 5))
+    except KeyboardInterrupt:
+        show.is_over = True
+        for node in nodes:  # the terminal has interrupted them too
+            node.kill()
+        shutil.rmtree(folder, ignore_errors=True)
+        nodes = []
+        return 130
     finally:
         stop_all(nodes, GIVE_UP_S)
         if harm := "".join(node.complaint() for node in nodes):

@@ -35,7 +35,7 @@ import healing  # noqa: E402
 import node as nodes  # noqa: E402
 from report import Report  # noqa: E402
 
-NAMESPACE = "nyc"
+NAMESPACE, COMMENT = "nyc", "nycflights13"
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 RENAMED = {"dep_time": "departure_time", "arr_time": "arrival_time"}
 
@@ -43,8 +43,9 @@ RENAMED = {"dep_time": "departure_time", "arr_time": "arrival_time"}
 class Demo:
     """The tables in the catalog, the same tables in memory, and the steps between."""
 
-    def __init__(self, report, uri, warehouse):
+    def __init__(self, report, uri, warehouse, more_tables=()):
         self.report, self.uri, self.warehouse = report, uri, warehouse
+        self.more_tables = more_tables  # which later steps make
         self.catalog = None
         self.raw = {}        # the data set as read
         self.expected = {}   # what each table must hold now
@@ -92,25 +93,29 @@ class Demo:
             step.note(", ".join(f"{name} {t.num_rows:,}" for name, t in self.raw.items()) + " rows")
 
     def clean(self):
-        """Removes what an earlier demo left in this catalog."""
+        """Purges the tables that an earlier demo left in this catalog, and no others."""
         try:
-            left = self.catalog.list_tables(NAMESPACE)
+            properties = self.catalog.load_namespace_properties(NAMESPACE)
         except NoSuchNamespaceError:
             return
-        with self.report.step("Drop what an earlier demo left") as step:
-            for identifier in left:
-                self.catalog.drop_table(identifier)
-            self.catalog.drop_namespace(NAMESPACE)
-            step.note(f"{len(left)} tables")
+        with self.report.step("Purge the tables that an earlier demo left") as step:
+            step.check(f"the namespace {NAMESPACE} was made by the demo",
+                       properties.get("comment") == COMMENT, "choose another --data or catalog")
+            left = [table for table in self.catalog.list_tables(NAMESPACE)
+                    if table[-1] in (*self.raw, *self.more_tables)]
+            for table in left:
+                self.catalog.purge_table(table)
+            step.note(", ".join(".".join(table) for table in left))
 
     def create(self):
         """A namespace and five empty tables."""
         with self.report.step("Create a namespace and five tables") as step:
-            self.catalog.create_namespace(NAMESPACE, {"comment": "nycflights13"})
+            self.catalog.create_namespace_if_not_exists(NAMESPACE, {"comment": COMMENT})
             for name, data in self.raw.items():
                 self.catalog.create_table((NAMESPACE, name), schema=data.schema)
                 self.expected[name] = data.slice(0, 0)
-            found = sorted(name for _, name in self.catalog.list_tables(NAMESPACE))
+            found = sorted(name for _, name in self.catalog.list_tables(NAMESPACE)
+                           if name in self.raw)
             step.check("the catalog lists the five tables", found == sorted(self.raw), found)
             step.note(", ".join(f"{NAMESPACE}.{name}" for name in found))
 
@@ -398,9 +403,12 @@ def run(options, report):
         return None
     node = nodes.Node(options.binary, options.data, options.listen, options.admin)
     stop_earlier(node, report)
+    if os.path.exists(node.log):  # a failure shows the end of the log, which must be this run's
+        os.replace(node.log, node.log + ".old")
     start(node, report, "Start a node")
     try:
-        demo = Demo(report, node.uri, options.warehouse or "lake")
+        demo = Demo(report, node.uri, options.warehouse or "lake",
+                    ("clicks", "orders") if options.stream else ("clicks",))
         demo.work()
         healing.heal(report, demo.catalog, node.uri, demo.warehouse, NAMESPACE)
         if options.stream:
@@ -416,7 +424,8 @@ def run(options, report):
 
 def parse(arguments):
     """The command line."""
-    parser = argparse.ArgumentParser(prog="demo/run", description=__doc__.split("\n", 1)[0])
+    parser = argparse.ArgumentParser(prog="./dev demo", description=__doc__.split("\n", 1)[0],
+                                     epilog="The demo of a cluster: ./dev demo --nodes 3 --help")
     parser.add_argument("--binary", default=os.path.join(ROOT, "build", "tarn"),
                         help="the tarn program (default build/tarn)")
     parser.add_argument("--data", default="./tarn-demo-data", help="the node's data directory")

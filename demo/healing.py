@@ -54,5 +54,5 @@ def heal(report, catalog, uri, warehouse, namespace):
         with engines.duckdb_connection(uri, warehouse) as connection:
             left, small, faster, same = _cost(table, connection, name)
         step.check("the same rows", same == answer, same)
-        step.note(f"{files} files became {left}, {size / 1024:.0f} KiB became {small / 1024:.0f}; "
-                  f"the sum takes {faster:.2f} s instead of {seconds:.2f}")
+        step.note(f"{files} files became {left}, {size / 1024:.0f} KiB became "
+                  f"{small / 1024:.0f} KiB; the sum takes {faster:.2f} s instead of {seconds:.2f}")

@@ -159,9 +159,11 @@ class Run:
 
     def run(self) -> None:
         """One lane begins with the suites that compute, the other with those that wait. Each takes
-        the longest first, so that both end at about the same time."""
+        the longest first, so that both end at about the same time. The second lane leaves other
+        builds than gcc's for later: meanwhile the first lane makes them."""
         self.queue = sorted(self.suites, key=lambda suite: (
-            suite.waits, suite.minutes if suite.waits else -suite.minutes))
+            suite.waits, suite.waits and suite.build == "gcc",
+            suite.minutes if suite.waits else -suite.minutes))
         with concurrent.futures.ThreadPoolExecutor(2) as pool:
             try:
                 for lane in [pool.submit(self.lane, end) for end in (0, -1)]:
@@ -238,6 +240,8 @@ def main() -> int:
             (LOGS / f"{suite.name}.json").unlink(missing_ok=True)
     begin = time.monotonic()
     run = Run([suite for suite in suites if last_outcome(suite).failures], options)
+    if kept := [suite.name for suite in suites if suite not in run.suites]:
+        say(f"== counted from the last run, and not run again: {' '.join(kept)}")
     if not run.prepare():
         say("0 passed, 1 failed, 0 skipped")
         return 1
