@@ -117,7 +117,9 @@ static void set(struct fake_s3 *fake, struct str key, struct str bytes, struct s
     if (object == NULL) {
         ASSERT(fake->object_count < OBJECTS_MAX);
         object = &fake->objects[fake->object_count++];
-        *object = (struct object){.key = strndup(key.data, key.size)};
+        *object = (struct object){.key = calloc(key.size + 1, 1)};
+        ASSERT(object->key != NULL);
+        memcpy(object->key, key.data, key.size);
     }
     free(object->data);
     object->data = malloc(bytes.size + 1);
