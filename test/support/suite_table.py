@@ -57,9 +57,15 @@ class Outcome:
 def read(path: pathlib.Path) -> dict[str, Suite]:
     """The suites by name. A script beside the table that no row names would never run."""
     table: dict[str, Suite] = {}
-    for name, row in tomllib.loads(path.read_text()).items():
-        like = dataclasses.asdict(table[row.pop("like")]) if "like" in row else {"script": name}
-        suite = table[name] = Suite(**like | row | {"name": name})
+    rows = tomllib.loads(path.read_text())
+    for name, row in rows.items():
+        fields = {"script": name} | row
+        while "like" in row:
+            other = row["like"]
+            row = rows[other]
+            fields = row | fields | {"script": row.get("script", other)}
+        fields.pop("like", None)
+        suite = table[name] = Suite(name=name, **fields)
         if suite.tier not in TIERS or suite.build not in BUILDS:
             raise SystemExit(f"{path}: {name}: the tiers are {TIERS}, and the builds {BUILDS}")
     scripts = {script.stem for script in path.with_suffix("").glob("*.sh")}
