@@ -29,17 +29,7 @@ if cmocka_dep.found()
   endif
 endif
 
-# asked of real servers by test/suites/stores.sh
-if fs.exists('stores/meson.build')
-  subdir('stores')
-endif
-
-# asked by test/suites/rewrite.sh, with DuckDB's library
-if fs.exists('engine/meson.build')
-  subdir('rewrite')
-endif
-
-# used by test/suites/parquet.sh
-if fs.exists('parquet/meson.build')
-  subdir('parquet')
-endif
+# Programs that the suites of these names drive.
+subdir('stores')
+subdir('rewrite')
+subdir('parquet')
