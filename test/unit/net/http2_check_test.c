@@ -105,6 +105,16 @@ static void add_preface(struct bytes *out)
 
 /* --- the two judges --- */
 
+/* Without this, some versions of nghttp2 reset the stream and others pass over the field. */
+static int refuse_field(nghttp2_session *session, const nghttp2_frame *frame, const uint8_t *name,
+                        size_t name_size, const uint8_t *value, size_t value_size, uint8_t flags,
+                        void *user)
+{
+    (void)session, (void)frame, (void)name, (void)name_size;
+    (void)value, (void)value_size, (void)flags, (void)user;
+    return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+}
+
 static bool nghttp2_resets(const struct request *request)
 {
     nghttp2_session_callbacks *callbacks;
@@ -113,6 +123,7 @@ static bool nghttp2_resets(const struct request *request)
     const uint8_t *frame;
     bool resets = false;
     assert_int_equal(nghttp2_session_callbacks_new(&callbacks), 0);
+    nghttp2_session_callbacks_set_on_invalid_header_callback(callbacks, refuse_field);
     assert_int_equal(nghttp2_session_server_new(&session, callbacks, NULL), 0);
     add_preface(&in);
     add_request(&in, 1, request);
@@ -131,17 +142,22 @@ struct peer {
     size_t resets;
 };
 
-static int open_peer(void **state)
+static void connect_peer(struct peer *peer)
 {
-    struct peer *peer = *state = test_alloc(sizeof(*peer));
-    struct http_limits limits = http_limits_default();
     struct bytes out = {.size = 0};
-    fixture_open(&peer->fixture, &limits, 1);
     peer->fd = raw_connect(&peer->fixture);
     peer->id = 1;
     add_preface(&out);
     add_frame(&out, NGHTTP2_WINDOW_UPDATE, 0, 0, &(const struct bytes){{0x70, 0, 0, 0}, 4});
     raw_send_bytes(peer->fd, out.data, out.size);
+}
+
+static int open_peer(void **state)
+{
+    struct peer *peer = *state = test_alloc(sizeof(*peer));
+    struct http_limits limits = http_limits_default();
+    fixture_open(&peer->fixture, &limits, 1);
+    connect_peer(peer);
     return 0;
 }
 
@@ -159,6 +175,10 @@ static bool server_resets(struct peer *peer, const struct request *request)
 {
     struct bytes out = {.size = 0};
     uint8_t in[FRAME_HEAD + FRAME_MAX];
+    if (peer->id > 400) { /* newer versions of nghttp2 end a connection with many faults */
+        (void)close(peer->fd);
+        connect_peer(peer);
+    }
     uint32_t id = peer->id += 2;
     add_request(&out, id, request);
     raw_send_bytes(peer->fd, out.data, out.size);
