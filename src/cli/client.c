@@ -140,11 +140,12 @@ static const char *remedy(const struct client *client, const char *cause)
 {
     static const char *const known[][2] = {
         {"wrong version number", "this port does not use TLS: begin the address with http://"},
-        {"SSL certificate problem",
+        {"SSL certificate ", /* "problem", or in a newer libcurl "OpenSSL verify result" */
          "name the authority of the server's certificate with --ca-cert or TARN_CA_CERT"},
         {"subject name", "use a host that the server's certificate names (`tarn cert show FILE`)"},
         {" alert ", "the server refuses this client's certificate: check --client-cert"},
         {"certificate", "check the files of --ca-cert and --client-cert"},
+        {"trust anchors", "check the files of --ca-cert and --client-cert"},
         {"private key", "check the file of --client-key"}};
     for (size_t i = 0; i < COUNTOF(known); i++)
         if (strstr(cause, known[i][0]) != NULL)

@@ -164,7 +164,8 @@ static void examine_refusal(struct work *work, const struct bundle_node *node)
                               .node = node->name,
                               .subject = STR("api"),
                               .since_ms = work->bundle->taken_ms};
-    if (!mentions(node->problem, "certificate problem: certificate has expired"))
+    if (!mentions(node->problem, "certificate problem: certificate has expired") &&
+        !mentions(node->problem, "verify result: certificate has expired")) /* a newer libcurl */
         return;
     finding.summary = SAY("the certificate of %.*s has expired", STR_ARG(node->name));
     finding_add_evidence(&finding, node->problem);
