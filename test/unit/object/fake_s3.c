@@ -432,7 +432,8 @@ static struct answer delete_many(struct request *request)
         ASSERT(is_ok(xml_text_of(&scan, &request->arena, NULL, &key)));
         struct object *object = find(fake_of(request), key);
         if (str_ends(key, STR("/locked")))
-            buf_printf(&body, "<Error><Key>%s</Key><Code>AccessDenied</Code></Error>", key.data);
+            buf_printf(&body, "<Error><Key>%.*s</Key><Code>AccessDenied</Code></Error>",
+                       STR_ARG(key));
         else if (object != NULL)
             unset(fake_of(request), object);
     }
