@@ -7,7 +7,7 @@
  *     A histogram's count is the sum of its buckets, so count and buckets can never disagree.
  * I3  A gauge or counter is shown from its first recording on: bit 0 of `shown` is set with it.
  * I4  Label values are only ever appended; `value_count` is published after the value. What
- *     makes a series shown is published too, so whoever writes it out sees its labels' values.
+ *     makes a series shown is published too, so a scrape sees the values of its labels.
  * I5  The exemplars of a cell are allocated with its first one. They are used under exemplar_lock.
  */
 #include "base/metric.h"

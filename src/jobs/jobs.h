@@ -88,8 +88,8 @@ struct jobs_labels {
     size_t count;
 };
 
-/* The work to be done: the part that definitions and tasks share. Texts are borrowed. Whoever makes
- * a task, what is left out here gets its default. */
+/* The work to be done: the part that definitions and tasks share. Texts are borrowed. A field
+ * that the maker of a task leaves out gets its default. */
 struct jobs_work {
     struct str kind;   /* the kind of work, which a worker must know */
     struct str queue;  /* the workers of this queue get the task; empty: "default" */
