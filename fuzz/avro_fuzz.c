@@ -4,9 +4,9 @@
  * refused; never anything else, and never without end.
  */
 #include "base/hash.h"
-#include "lake/append_check.h"
-#include "lake/data_file.h"
-#include "lake/manifest_write.h"
+#include "table/iceberg/append_check.h"
+#include "table/iceberg/data_file.h"
+#include "table/iceberg/manifest_write.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

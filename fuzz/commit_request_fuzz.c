@@ -5,8 +5,8 @@
  * version that was made can be rebuilt from the rows of the last one, byte by byte, and its file
  * goes where the answer says, in that location's canonical spelling.
  */
-#include "catalog/catalog_internal.h"
 #include "catalog_fixture.h"
+#include "state/catalog/catalog_internal.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,8 +3,8 @@
  * etcd_file_fuzz.c - any bytes as a database of etcd: refused, or imported. What was imported is
  * written as a snapshot, which must have the same revisions.
  */
-#include "api/etcd/transfer/etcd_file.h"
-#include "net/bcrypt.h"
+#include "io/net/bcrypt.h"
+#include "server/api/etcd/transfer/etcd_file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

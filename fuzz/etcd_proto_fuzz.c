@@ -5,7 +5,7 @@
  * read is stable: it encodes to bytes that decode to what encodes to the same bytes. Requests are
  * also checked by the rules that come before any state.
  */
-#include "api/etcd/etcd_method.h"
+#include "server/api/etcd/etcd_method.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

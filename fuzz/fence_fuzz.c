@@ -3,7 +3,7 @@
  * fence_fuzz.c - any bytes as the header Tarn-Fence: refused, or a fence that no empty store
  * accepts.
  */
-#include "coord/fence.h"
+#include "state/etcd/fence.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

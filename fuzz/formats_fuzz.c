@@ -7,7 +7,7 @@
  * between them. The registry has that schema under every id. A capital letter gives the pipeline a
  * key.
  */
-#include "formats/format.h"
+#include "worker/decode/format.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,7 +5,7 @@
  * reads back as the same message.
  */
 #include "base/alloc.h"
-#include "net/http/grpc.h"
+#include "io/net/http/grpc.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,7 +4,7 @@
  * a server with a handler that looks at everything. The first byte says how large the pieces are in
  * which the rest is sent. The server must end the connection, and have nothing left over.
  */
-#include "net/http/http_server.h"
+#include "io/net/http/http_server.h"
 
 #include <arpa/inet.h>
 #include <netinet/tcp.h>

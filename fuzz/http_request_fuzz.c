@@ -3,7 +3,7 @@
  * http_request_fuzz.c - any bytes on a connection, read whole and read in pieces: both ways must
  * see the same requests, or refuse. The first byte says how large the pieces are.
  */
-#include "net/http/http_request.h"
+#include "io/net/http/http_request.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

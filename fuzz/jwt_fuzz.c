@@ -3,8 +3,8 @@
  * jwt_fuzz.c - the input as a token, as a setting, and as four lines: a header, claims, a key set
  * and a signature. The lines are encoded here, so that a change of the input is a change of JSON.
  */
-#include "auth/jwks.h"
-#include "net/digest.h"
+#include "io/net/digest.h"
+#include "server/auth/jwks.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -7,8 +7,8 @@
  */
 #include "base/crc32c.h"
 #include "base/hash.h"
-#include "kafka/kafka_internal.h"
-#include "kafka/wire.h"
+#include "io/kafka/kafka_internal.h"
+#include "io/kafka/wire.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,7 +3,7 @@
  * kv_payload_fuzz.c - any bytes as the payload of a log entry: refused or read inside their bounds,
  * and what was accepted is canonical: it encodes to the same bytes again, and applies.
  */
-#include "kv/store.h"
+#include "state/kv/store.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,7 +3,7 @@
  * location_fuzz.c - any bytes as a location: refused, or canonical for good and without a way out
  * of its warehouse, however often somebody decodes percent-escapes later.
  */
-#include "catalog/catalog_internal.h"
+#include "state/catalog/catalog_internal.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,7 +3,7 @@
  * node_wire_fuzz.c - any bytes as a message between replicas: refused, or read inside their bounds
  * into a message whose encoding reads as the same message again.
  */
-#include "node/wire.h"
+#include "replica/node/wire.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

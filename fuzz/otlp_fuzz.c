@@ -6,7 +6,7 @@
  * An input that begins with OTEL_ is lines of NAME=value instead: the variables that are set.
  */
 #include "base/alloc.h"
-#include "net/tracing/otlp.h"
+#include "io/net/tracing/otlp.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,9 +4,9 @@
  * refused; what was opened is written again and read with the same result, described, spliced
  * with itself, and cut.
  */
-#include "parquet/metrics.h"
-#include "parquet/move.h"
-#include "parquet/splice.h"
+#include "table/parquet/metrics.h"
+#include "table/parquet/move.h"
+#include "table/parquet/splice.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

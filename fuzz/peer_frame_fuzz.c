@@ -5,7 +5,7 @@
  * handshake, which encodes to itself again; or such a payload in a frame of ours, which must be
  * accepted whole and refused with any bit changed.
  */
-#include "net/peer/peer_frame.h"
+#include "io/net/peer/peer_frame.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,7 +4,7 @@
  * binds again and is written the same. Its own values are rows too: one that meets a condition is
  * neither left out by its partition, whatever the transform, nor by bounds around it.
  */
-#include "plan/project.h"
+#include "table/scan/project.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -25,42 +25,42 @@ static const char schema_text[] =
     "{\"id\":13,\"name\":\"m\",\"type\":\"fixed[2]\",\"required\":false},"
     "{\"id\":14,\"name\":\"n\",\"type\":\"boolean\",\"required\":false}]}";
 
-static void check_partition(struct arena *arena, const struct plan_predicate *predicate,
+static void check_partition(struct arena *arena, const struct scan_predicate *predicate,
                             const struct lake_value *row, const char *name)
 {
     struct lake_transform transform = lake_transform_parse(str_from(name));
-    struct plan_test inclusive;
-    struct plan_test strict;
+    struct scan_test inclusive;
+    struct scan_test strict;
     struct lake_value partition;
-    bool meets = plan_test_value(&predicate->test, row);
-    bool has_inclusive = plan_project_inclusive(arena, &transform, predicate, &inclusive);
-    bool has_strict = plan_project_strict(arena, &transform, predicate, &strict);
+    bool meets = scan_test_value(&predicate->test, row);
+    bool has_inclusive = scan_project_inclusive(arena, &transform, predicate, &inclusive);
+    bool has_strict = scan_project_strict(arena, &transform, predicate, &strict);
     if (!lake_transform_apply(&transform, predicate->source, row, &partition))
         return;
-    ASSERT(!meets || !has_inclusive || plan_test_value(&inclusive, &partition));
-    ASSERT(meets || !has_strict || !plan_test_value(&strict, &partition));
+    ASSERT(!meets || !has_inclusive || scan_test_value(&inclusive, &partition));
+    ASSERT(meets || !has_strict || !scan_test_value(&strict, &partition));
 }
 
-static void check_rows(struct arena *arena, const struct plan_binder *binder)
+static void check_rows(struct arena *arena, const struct scan_binder *binder)
 {
     static const char *const transforms[] = {
         "identity", "bucket[7]", "truncate[1]", "truncate[4]", "truncate[2147483647]",
         "year",     "month",     "day",         "hour"};
     for (size_t i = 0; i < binder->predicate_count && i < 100; i++) {
-        const struct plan_predicate *predicate = binder->predicates[i];
+        const struct scan_predicate *predicate = binder->predicates[i];
         if (predicate->term.kind != LAKE_IDENTITY)
             continue;
         for (size_t k = 0; k < predicate->test.count && k < 10; k++) {
             const struct lake_value *row = &predicate->test.values[k];
-            struct plan_range range = {.may_value = true,
+            struct scan_range range = {.may_value = true,
                                        .has_lower = true,
                                        .has_upper = true,
                                        .lower = *row,
                                        .upper = *row};
             for (size_t t = 0; t < COUNTOF(transforms); t++)
                 check_partition(arena, predicate, row, transforms[t]);
-            ASSERT(!plan_test_value(&predicate->test, row) ||
-                   plan_test_range(&predicate->test, &range));
+            ASSERT(!scan_test_value(&predicate->test, row) ||
+                   scan_test_range(&predicate->test, &range));
         }
     }
 }
@@ -69,16 +69,16 @@ static bool bind(struct arena *arena, const struct schema *schema, struct str te
                  struct str *out_written)
 {
     struct json_limits limits = json_limits_document();
-    struct plan_binder binder = {.arena = arena, .schema = schema, .case_sensitive = true};
+    struct scan_binder binder = {.arena = arena, .schema = schema, .case_sensitive = true};
     const struct json *json = NULL;
-    const struct plan_expr *expr = NULL;
+    const struct scan_expr *expr = NULL;
     struct buf written;
     if (!is_ok(json_parse(arena, text, &limits, NULL, &json)) ||
-        !is_ok(plan_expr_parse(&binder, json, &expr)))
+        !is_ok(scan_expr_parse(&binder, json, &expr)))
         return false;
     buf_init(&written, arena, 64 << 20);
     check_rows(arena, &binder);
-    plan_expr_write(expr, &written);
+    scan_expr_write(expr, &written);
     *out_written = buf_view(&written);
     return written.failed == STATUS_OK;
 }

@@ -3,7 +3,7 @@
  * positions_fuzz.c - any bytes as a bitmap of row positions: refused, or a set that is the
  * same when it was written and read again.
  */
-#include "lake/positions.h"
+#include "table/iceberg/positions.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,7 +2,7 @@
 /*
  * puffin_fuzz.c - any bytes as a Puffin file: refused, or its blobs are in it and can be read.
  */
-#include "lake/puffin.h"
+#include "table/iceberg/puffin.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

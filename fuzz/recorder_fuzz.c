@@ -6,7 +6,7 @@
  * get right ones: the first byte of a part gives its kind, its run and the time since the last.
  */
 #include "base/redact.h"
-#include "recorder/analysis.h"
+#include "server/recorder/analysis.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,7 +3,7 @@
  * route_fuzz.c - any request line as a route: refused, or an operation whose names are not empty,
  * valid UTF-8 and without NUL. Input: a digit for the verb, then path and query.
  */
-#include "api/rest/route.h"
+#include "server/api/rest/route.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

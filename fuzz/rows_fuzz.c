@@ -5,7 +5,7 @@
  * rows after it. A batch that gets rows as text where it can makes the same files.
  */
 #include "base/hash.h"
-#include "rows/rows.h"
+#include "table/writer/rows.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,7 +5,7 @@
  *   - fresh ids are 1..n, each once, and keep every name,
  *   - "the same" means the same in both directions.
  */
-#include "schema/schema.h"
+#include "table/schema/schema.h"
 
 enum { BUDGET_BYTES = 1 << 28 };
 

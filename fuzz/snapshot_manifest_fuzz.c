@@ -5,7 +5,7 @@
  * reach the fields behind it.
  */
 #include "base/crc32c.h"
-#include "storage/snapshot_manifest.h"
+#include "replica/storage/snapshot_manifest.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

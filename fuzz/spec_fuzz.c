@@ -3,7 +3,7 @@
  * spec_fuzz.c - {"schema":..,"spec":..,"order":..}: specs and orders are refused with words, or
  * written and read again they are the same; numbering and rebinding give what validates as before.
  */
-#include "schema/partition.h"
+#include "table/schema/partition.h"
 
 enum { BUDGET_BYTES = 1 << 28 };
 

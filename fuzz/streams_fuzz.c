@@ -4,8 +4,8 @@
  * a line chooses the request, and the rest is its body. Nothing may reach an assertion, and the
  * pipeline must stay readable. Commits have the fence of the last task that a worker has got.
  */
-#include "command/command.h"
 #include "jobs_fixture.h"
+#include "state/command/command.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,8 +3,8 @@
  * view_fuzz.c - any text as the metadata file of a view that is registered: refused, or what is
  * served for it registers again and is served as the same text.
  */
-#include "catalog/view/view.h"
-#include "kv/store.h"
+#include "state/catalog/view/view.h"
+#include "state/kv/store.h"
 
 enum { BUDGET_BYTES = 1 << 28 };
 

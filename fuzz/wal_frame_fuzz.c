@@ -3,7 +3,7 @@
  * wal_frame_fuzz.c - any bytes as a structure of the write-ahead log: refused or read inside their
  * bounds, and what is accepted encodes to the same bytes again. The first byte picks the structure.
  */
-#include "storage/wal_format.h"
+#include "replica/storage/wal_format.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

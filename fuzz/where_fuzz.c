@@ -3,8 +3,8 @@
  * where_fuzz.c - any bytes as a condition: refused with a reason, or an expression that can be
  * bound, if only its columns were there.
  */
-#include "plan/expr.h"
-#include "plan/where.h"
+#include "table/scan/expr.h"
+#include "table/scan/where.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -29,14 +29,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct diag diag = {.count = 0};
     struct arena arena;
     const struct json *json = NULL;
-    const struct plan_expr *expr = NULL;
+    const struct scan_expr *expr = NULL;
     arena_init(&arena, allocator_heap(), 256 << 20);
-    struct plan_binder binder = {
+    struct scan_binder binder = {
         .arena = &arena, .schema = read_schema(&arena), .plain_times = true, .diag = &diag};
-    status parsed = plan_where_parse(&arena, (struct str){(const char *)data, size}, &diag, &json);
+    status parsed = scan_where_parse(&arena, (struct str){(const char *)data, size}, &diag, &json);
     if (is_ok(parsed)) {
         /* What it makes is an expression: only columns and types can be wrong. */
-        status bound = plan_expr_parse(&binder, json, &expr);
+        status bound = scan_expr_parse(&binder, json, &expr);
         ASSERT(is_ok(bound) || bound.code == STATUS_ILLEGAL_ARGUMENT);
     } else {
         ASSERT(parsed.code == STATUS_ILLEGAL_ARGUMENT && diag.count > 0);

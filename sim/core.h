@@ -14,7 +14,7 @@
  */
 #include "base/arena.h"
 #include "base/prng.h"
-#include "raft/raft.h"
+#include "replica/raft/raft.h"
 #include "sim/queue.h"
 #include "sim/sim.h"
 

@@ -313,7 +313,8 @@ size_t world_access_open(const struct world *world)
     return count;
 }
 
-/* Runs with workers get no users: the zoo finds the bugs of src/jobs in them, by their seeds. */
+/* Runs with workers get no users: the zoo finds the bugs of src/state/jobs in them, by their
+ * seeds. */
 void world_access_create(struct world *world)
 {
     struct prng prng;

@@ -9,7 +9,7 @@
  * them belongs to a tenant, which the warehouse joins and leaves. Each owns a job and a pipeline,
  * and the administrator commits under their fences, as a worker that may do everything.
  *
- * The judge follows the log with a model of its own, and uses no code of src/access:
+ * The judge follows the log with a model of its own, and uses no code of src/state/access:
  *
  * A1  A change is in the log only if the model allows it at the entry before, and only once.
  * A2  An answer is the model's answer at some index between the request's start and its end.

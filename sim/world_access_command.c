@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * world_access_command.c - what a node does for users and for the administrator. It calls
- * src/access and src/command in the order in which src/api does.
+ * src/state/access and src/state/command in the order in which src/server/api does.
  *
  * The tables are in a warehouse of their own, so the model of world_catalog.c never meets them.
  */
-#include "access/manage.h"
-#include "access/tokens.h"
 #include "base/hash.h"
-#include "kv/keys.h"
 #include "sim/world_access_internal.h"
+#include "state/access/manage.h"
+#include "state/access/tokens.h"
+#include "state/kv/keys.h"
 
 #include <inttypes.h>
 

@@ -6,8 +6,8 @@
  * the record of a refusal. The model says which of the two it must be.
  */
 #include "base/json.h"
-#include "kv/keys.h"
 #include "sim/world_access_internal.h"
+#include "state/kv/keys.h"
 
 #include <inttypes.h>
 

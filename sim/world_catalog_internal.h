@@ -2,9 +2,9 @@
 #pragma once
 /* world_catalog_internal.h - what world_catalog.c (who asks) and world_judge.c (who judges)
  * share. */
-#include "catalog/catalog.h"
 #include "sim/world.h"
 #include "sim/world_catalog.h"
+#include "state/catalog/catalog.h"
 
 enum { ATTEMPTS_MAX = 2048, SESSIONS = 4 };
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * world_coord.c - what the nodes do for etcd's keys: requests on their way to the leader, and the
- * work of src/api/etcd/etcd_keeper.c.
+ * work of src/server/api/etcd/etcd_keeper.c.
  *
  * Envelope: {'K', ask u64le}; reply: {code u32le, run u64le}. A refusal is a reply, as it is in the
  * API. The trace of an entry is {'K', run u64le}.

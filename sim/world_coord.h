@@ -3,12 +3,12 @@
 /*
  * world_coord.h - clients of etcd's keys in the world: writers, watchers, leases and a lock.
  *
- * Every node runs src/coord as src/api/etcd does: a hub for its watchers, and on the leader the
- * expiry of leases and the cleaning after a compaction. Watchers resume on any node, as etcd's
- * clients do. Sessions keep a lease, contend for one lock, and write under its fence, also long
- * after they have lost it.
+ * Every node runs src/state/etcd as src/server/api/etcd does: a hub for its watchers, and on the
+ * leader the expiry of leases and the cleaning after a compaction. Watchers resume on any node, as
+ * etcd's clients do. Sessions keep a lease, contend for one lock, and write under its fence, also
+ * long after they have lost it.
  *
- * The judge follows the log with a model of its own, and uses no code of src/coord:
+ * The judge follows the log with a model of its own, and uses no code of src/state/etcd:
  *
  * K1  Each entry makes the revision that the model makes, and binds keys only to living leases.
  * K2  A watcher gets each of its changes once and in order, and all of a revision in one response.

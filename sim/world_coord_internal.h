@@ -2,11 +2,11 @@
 #pragma once
 /* world_coord_internal.h - what world_coord.c (the nodes), world_coord_client.c (who asks),
  * world_coord_watch.c (who watches) and world_coord_judge.c (who judges) share. */
-#include "coord/contest.h"
-#include "coord/lease.h"
-#include "coord/renewals.h"
-#include "coord/watch.h"
 #include "sim/world_coord.h"
+#include "state/etcd/contest.h"
+#include "state/etcd/lease.h"
+#include "state/etcd/renewals.h"
+#include "state/etcd/watch.h"
 
 /* The keys are "k0" to "k5", and those of the lock "m". */
 enum { PLAIN_KEYS = 6, NAME_SIZE = 20, SESSIONS = 3, VIEWERS = SESSIONS + 3, SIGHTS = 2 };

@@ -5,8 +5,8 @@
  * The model carries out the request that the trace of an entry names. Only for an expiry it reads
  * rows: the leader decides which leases end.
  */
-#include "kv/keys.h"
 #include "sim/world_coord_internal.h"
+#include "state/kv/keys.h"
 
 #include <inttypes.h>
 

@@ -5,8 +5,8 @@
 #include "sim/world_jobs.h"
 
 #include "base/json.h"
-#include "jobs/jobs.h"
-#include "kv/keys.h"
+#include "state/jobs/jobs.h"
+#include "state/kv/keys.h"
 
 #include <inttypes.h>
 

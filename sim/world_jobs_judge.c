@@ -6,8 +6,8 @@
  * seen here.
  */
 #include "base/json.h"
-#include "kv/keys.h"
 #include "sim/world_jobs.h"
+#include "state/kv/keys.h"
 
 #include <inttypes.h>
 

@@ -6,7 +6,7 @@
  * when its event comes and has written it one latency later, all at once; the power may be cut in
  * the middle of that write.
  */
-#include "node/replica/replica_internal.h"
+#include "replica/node/replica/replica_internal.h"
 #include "sim/world.h"
 #include "sim/world_catalog.h"
 

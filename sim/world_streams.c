@@ -5,8 +5,8 @@
  */
 #include "sim/world_streams.h"
 
-#include "catalog/lookup.h"
-#include "catalog/table/lineage.h"
+#include "state/catalog/lookup.h"
+#include "state/catalog/table/lineage.h"
 
 #include <inttypes.h>
 

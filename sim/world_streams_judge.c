@@ -5,8 +5,8 @@
  * Rows are read by their keys and members alone, not by the code of pipelines.
  */
 #include "base/json.h"
-#include "kv/keys.h"
 #include "sim/world_streams.h"
+#include "state/kv/keys.h"
 
 #include <inttypes.h>
 

@@ -6,8 +6,8 @@
  * state or its log, an entry above the version that it understands; and once all members run the
  * newest program, the cluster's version rises.
  */
-#include "kv/cluster_version.h"
 #include "sim/world.h"
+#include "state/kv/cluster_version.h"
 
 #include <inttypes.h>
 

@@ -7,7 +7,7 @@
  * is not known after damage; it is taken from the node then.
  */
 #include "base/hash.h"
-#include "node/replica/replica_internal.h"
+#include "replica/node/replica/replica_internal.h"
 #include "sim/world.h"
 
 #include <inttypes.h>

@@ -3,7 +3,7 @@
  * main.c - the tarn program: everything is in src/cli, but for the keepers of other programs.
  */
 #include "cli/cli.h"
-#include "env/process.h"
+#include "io/env/process.h"
 
 #include <string.h>
 

@@ -1,10 +1,14 @@
-# One static library per folder, lowest layer first (docs/ARCHITECTURE.md).
+# One static library per folder, lowest layer first (tools/layers.txt).
 src_inc = include_directories('.')
-foreach folder : ['base', 'bolt', 'raft', 'kv', 'schema', 'catalog', 'coord', 'jobs', 'streams',
-                  'access', 'command', 'env', 'storage', 'net', 'node', 'object', 'lake', 'parquet',
-                  'rows', 'formats', 'kafka', 'engine', 'plan', 'services', 'worker', 'auth',
-                  'recorder', 'api', 'cli']
-  if fs.exists(folder / 'meson.build')
-    subdir(folder)
-  endif
+foreach folder : [
+  'base',
+  'table/schema', 'table/avro', 'table/iceberg', 'table/scan', 'table/parquet', 'table/writer',
+  'state/kv', 'state/catalog', 'state/etcd', 'state/jobs', 'state/pipelines', 'state/access',
+  'state/command',
+  'io/env', 'io/net', 'io/object_store', 'io/kafka',
+  'replica/raft', 'replica/storage', 'replica/node',
+  'worker/decode', 'worker/duckdb', 'worker',
+  'server/bolt', 'server/plan', 'server/background', 'server/auth', 'server/recorder', 'server/api',
+  'cli']
+  subdir(folder)
 endforeach

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# test/unit/<folder>/meson.build, where it exists, lists the unit tests of src/<folder>.  One entry:
+# test/unit/<folder>/meson.build, where it exists, lists the unit tests of the folder of that name
+# in src/.  One entry:
 #
 #   test('arena',
 #     executable('base_arena_test', 'arena_test.c', dependencies: [base_dep, cmocka_dep]),
@@ -15,10 +16,10 @@ if cmocka_dep.found()
       subdir(folder)
     endif
   endforeach
-  foreach folder : ['base', 'bolt', 'env', 'raft', 'kv', 'schema', 'catalog', 'coord', 'jobs',
-                    'streams', 'access', 'command', 'storage', 'net', 'node', 'object', 'lake',
-                    'parquet', 'rows', 'formats', 'kafka', 'engine', 'plan', 'worker', 'services',
-                    'auth', 'recorder', 'api', 'cli', 'bench', 'sim']
+  foreach folder : ['base', 'bolt', 'env', 'raft', 'kv', 'schema', 'catalog', 'etcd', 'jobs',
+                    'pipelines', 'access', 'command', 'storage', 'net', 'node', 'object_store',
+                    'iceberg', 'parquet', 'writer', 'decode', 'kafka', 'duckdb', 'scan', 'worker',
+                    'background', 'auth', 'recorder', 'api', 'cli', 'bench', 'sim']
     if fs.exists('unit' / folder / 'meson.build')
       subdir('unit' / folder)
     endif

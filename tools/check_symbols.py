@@ -4,7 +4,7 @@
 
 usage: check_symbols.py BUILD_FOLDER
 
- 1. Pure folders (before env in tools/layers.txt) use nothing from outside but tools/symbols.txt.
+ 1. Pure folders (tools/layers.txt) use nothing from outside but tools/symbols.txt.
  2. No folder uses a function of a folder above it, not even through its own declaration.
  3. No folder has mutable variables: several servers live in one test process.
 """
@@ -72,20 +72,21 @@ def is_allowed(symbol, source, allowed):
     return False
 
 
-def check_objects(objects, ranks, allowed, state):
+def check_objects(objects, ranks, pure, allowed, state):
     """objects: source path -> read_object().  Yields one message for each finding."""
-    pure_below = ranks.get("env", len(ranks))
+    folders = {source: check_layers.folder_of(source.removeprefix("src/"), ranks)
+               for source in objects}
     home = {}
     for source, (_, defined, _) in objects.items():
         for symbol in defined:
-            home[symbol] = source.split("/")[1]
+            home[symbol] = folders[source]
     for source, (undefined, _, mutable) in sorted(objects.items()):
-        rank = ranks.get(source.split("/")[1], len(ranks))
+        rank = ranks.get(folders[source], len(ranks))
         for symbol in sorted(undefined):
             if symbol in home:
                 if ranks.get(home[symbol], len(ranks)) > rank:
                     yield f"{source}: uses {symbol} of {home[symbol]}/, which is above it"
-            elif rank < pure_below and not is_allowed(symbol, source, allowed):
+            elif folders[source] in pure and not is_allowed(symbol, source, allowed):
                 yield f"{source}: uses {symbol}, which a pure folder may not (tools/symbols.txt)"
         for symbol, section in mutable:
             if (source, symbol) not in state:
@@ -107,13 +108,13 @@ def main():
     if len(sys.argv) != 2:
         raise SystemExit(__doc__)
     root = pathlib.Path(__file__).resolve().parent.parent
-    ranks, _ = check_layers.read_layers(root / "tools/layers.txt")
+    ranks, _, pure = check_layers.read_layers(root / "tools/layers.txt")
     allowed, state = read_rules(root / "tools/symbols.txt")
     found = built_objects(root, pathlib.Path(sys.argv[1]).resolve())
     if not found:
         raise SystemExit(f"nothing of src/ is compiled in {sys.argv[1]}")
     objects = {source: read_object(path) for source, path in found.items()}
-    wrong = list(check_objects(objects, ranks, allowed, state))
+    wrong = list(check_objects(objects, ranks, pure, allowed, state))
     print("\n".join(wrong), end="\n" if wrong else "")
     return 1 if wrong else 0
 

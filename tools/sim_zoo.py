@@ -31,8 +31,8 @@ import runner  # noqa: E402
 FLAGS = ["-std=gnu2x", "-O2", "-g0", "-D_GNU_SOURCE", "-DSIM_CORE_ONLY", "-w", "-fPIE",
          "-I" + str(ROOT / "src"), "-I" + str(ROOT)]
 LIBRARIES = ["-lxxhash", "-lisal", "-lpthread"]
-OF_WORLD = 201  # bugs from here on are in src/jobs and src/streams
-OF_KEYS = 301  # and from here on in src/coord
+OF_WORLD = 201  # bugs from here on are in src/state/jobs and src/state/pipelines
+OF_KEYS = 301  # and from here on in src/state/etcd
 
 
 def bugs():
@@ -44,7 +44,8 @@ def bugs():
 
 def sources():
     """Every file of the core simulator, and those that a bug can change."""
-    files = sorted((ROOT / "src/raft").glob("*.c")) + sorted((ROOT / "sim").glob("core_*.c"))
+    files = sorted((ROOT / "src/replica/raft").glob("*.c"))
+    files += sorted((ROOT / "sim").glob("core_*.c"))
     files += [ROOT / "sim/queue.c", ROOT / "sim/rare.c", ROOT / "sim/tell.c",
               ROOT / "sim/sim_main.c"]
     changed = [f for f in files if re.search(r"\b(TARN|RAFT)_BUG\b", f.read_text())]

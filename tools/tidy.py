@@ -17,6 +17,8 @@ import re
 import subprocess
 import sys
 
+import check_layers
+
 COLUMNS = 100
 FUNCTION_LINES = 70
 FILE_LINES_WARN, FILE_LINES_MAX = 1000, 1500
@@ -51,15 +53,16 @@ BANNED = [
      "LOG, or an output stream that is handed down", ["cli", "main.c"]),
     ("clock and chance", calls("time", "clock_gettime", "gettimeofday", "nanosleep", "sleep",
                                "getrandom", "getentropy", "RAND_bytes"),
-     "env/", ["env"]),
+     "io/env/", ["io/env"]),
     ("files and sockets", calls("open", "openat", "read", "write", "pread", "pwrite", "pwritev",
                                 "fsync", "fdatasync", "fopen", "mmap", "rename", "unlink", "socket",
                                 "connect", "bind", "listen", "accept", "send", "recv", "poll",
                                 "epoll_wait"),
-     "env/", ["env", "storage", "net", "node", "object", "cli", "main.c"]),
+     "io/env/", ["io/env", "io/net", "io/object_store", "replica/storage", "replica/node", "cli",
+                 "main.c"]),
     ("threads", re.compile(r"(?<![\w.>])(pthread_\w+|thrd_create|uv_thread_create)\s*\("),
-     "env/", ["env", "storage", "net", "node", "object", "worker", "services", "auth", "api",
-              "recorder", "cli"]),
+     "io/env/", ["io/env", "io/net", "io/object_store", "replica/storage", "replica/node", "worker",
+                 "server/background", "server/auth", "server/api", "server/recorder", "cli"]),
 ]
 
 CODE_NOISE = re.compile(r'"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\'|/\*.*?\*/|//[^\n]*', re.DOTALL)
@@ -142,7 +145,7 @@ def check_static(code):
 def check_banned(code, place):
     """Yields (line, message) for calls that the file at place (below src/) may not make."""
     for what, pattern, instead, allowed in BANNED:
-        if place in allowed or place.split("/")[0] in allowed:
+        if any(f"{place}/".startswith(f"{each}/") for each in allowed):
             continue
         for number, line in enumerate(code.split("\n"), 1):
             found = pattern.search(line)
@@ -215,7 +218,8 @@ def main():
             print(f"{path}:{number}: {message}")
             found += 1
     if not sys.argv[1:] and (root / "src").is_dir():
-        for folder in sorted(p for p in (root / "src").iterdir() if any(p.glob("*.c"))):
+        ranks, _, _ = check_layers.read_layers(root / "tools/layers.txt")
+        for folder in (root / "src" / name for name in ranks):
             for number, message in check_readme(folder):
                 print(f"{folder.relative_to(root)}/README.md:{number}: {message}")
                 found += 1

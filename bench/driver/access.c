@@ -5,7 +5,7 @@
  */
 #include "bench.h"
 #include "cli/machine.h"
-#include "net/tls_cert.h"
+#include "io/net/tls_cert.h"
 
 enum { PLAIN, SECURED, KINDS };
 enum { CLIENTS_MAX = 64 };

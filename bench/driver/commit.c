@@ -9,7 +9,7 @@
  * with snapshots=refs and tries again, as engines do.
  */
 #include "bench.h"
-#include "storage/wal_measure.h"
+#include "replica/storage/wal_measure.h"
 
 #include <inttypes.h>
 #include <math.h>

@@ -5,11 +5,11 @@
  * The state is made by the product's own commands, without a server. Each user has two roles.
  * Grants are on tables and namespaces, for users and roles, and one in twenty is a forbid.
  */
-#include "access/manage.h"
-#include "access/tokens.h"
 #include "base/hash.h"
 #include "bench.h"
-#include "storage/lmdb_store.h"
+#include "replica/storage/lmdb_store.h"
+#include "state/access/manage.h"
+#include "state/access/tokens.h"
 
 enum { NAMESPACES = 100, USERS = 1000, ROLES = 100, BATCH = 500 };
 

@@ -9,8 +9,8 @@
  * rest is read and counted. It reads what catalogs send: Content-Length and chunked bodies.
  */
 #include "base/buf.h"
-#include "env/env.h"
-#include "net/tls.h"
+#include "io/env/env.h"
+#include "io/net/tls.h"
 
 struct bench_answer {
     int status_code;

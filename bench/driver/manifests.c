@@ -6,7 +6,7 @@
  * All in memory, in one thread: 100,000 data files with the metrics of 20 columns.
  */
 #include "bench.h"
-#include "lake/rewrite_manifests.h"
+#include "table/iceberg/rewrite_manifests.h"
 
 enum { MANIFESTS = 100, FILES = 1000, QUICK_FILES = 50, COLUMNS = 20, BOUND_BYTES = 16 };
 static const char metadata_text[] =

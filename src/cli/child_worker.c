@@ -12,9 +12,9 @@
  */
 #include "cli/child_worker.h"
 
-#include "env/process.h"
-#include "jobs/jobs.h"
-#include "net/http/http_client.h"
+#include "io/env/process.h"
+#include "io/net/http/http_client.h"
+#include "state/jobs/jobs.h"
 
 #include <errno.h>
 #include <signal.h>

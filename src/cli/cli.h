@@ -8,7 +8,7 @@
  * the reason on `err` (print.h) before it returns.
  */
 #include "base/arena.h"
-#include "env/env.h"
+#include "io/env/env.h"
 
 #include <stdio.h>
 

@@ -4,9 +4,9 @@
  */
 #include "cli/client.h"
 
-#include "catalog/ident.h"
 #include "cli/access/bearer.h"
 #include "cli/access/destination.h"
+#include "state/catalog/ident.h"
 
 #include <limits.h>
 #include <unistd.h>

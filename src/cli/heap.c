@@ -5,7 +5,7 @@
  */
 #include "cli/heap.h"
 
-#include "net/process_metrics.h"
+#include "io/net/process_metrics.h"
 
 #include <malloc.h>
 

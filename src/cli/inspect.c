@@ -7,12 +7,12 @@
 #include "base/timefmt.h"
 #include "base/uuid.h"
 #include "cli/args.h"
-#include "kv/cluster_version.h"
-#include "kv/kv.h"
-#include "net/trace.h"
-#include "raft/raft.h"
-#include "storage/snapshot.h"
-#include "storage/wal.h"
+#include "io/net/trace.h"
+#include "replica/raft/raft.h"
+#include "replica/storage/snapshot.h"
+#include "replica/storage/wal.h"
+#include "state/kv/cluster_version.h"
+#include "state/kv/kv.h"
 
 #include <inttypes.h>
 

@@ -2,13 +2,13 @@
 /*
  * inspect_state.c - tarn inspect state: rows counted by kind, or those of one table as JSON lines.
  */
-#include "catalog/catalog.h"
 #include "cli/args.h"
 #include "cli/client.h"
 #include "cli/inspect.h"
 #include "cli/row_kind.h"
-#include "kv/keys.h"
-#include "storage/lmdb_store.h"
+#include "replica/storage/lmdb_store.h"
+#include "state/catalog/catalog.h"
+#include "state/kv/keys.h"
 #include "worker/name.h"
 
 #include <inttypes.h>

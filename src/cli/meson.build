@@ -31,8 +31,10 @@ cli_lib = static_library('cli', commit,
   'verbs/verb_warehouse.c', 'verbs/verb_webhook.c', 'verbs/verb_worker.c',
   include_directories: src_inc,
   c_args: '-DTARN_LIBEXEC="../@0@"'.format(get_option('libexecdir')),
-  dependencies: [base_dep, env_dep, kv_dep, raft_dep, storage_dep, object_dep, net_dep, api_dep,
+  dependencies: [base_dep, env_dep, kv_dep, raft_dep, storage_dep, object_store_dep, net_dep,
+                 api_dep,
                  recorder_dep, worker_dep, yaml_dep, threads_dep])
 cli_dep = declare_dependency(link_with: cli_lib, include_directories: src_inc,
-  dependencies: [base_dep, env_dep, kv_dep, raft_dep, storage_dep, object_dep, net_dep, api_dep,
+  dependencies: [base_dep, env_dep, kv_dep, raft_dep, storage_dep, object_store_dep, net_dep,
+                 api_dep,
                  worker_dep])

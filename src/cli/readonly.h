@@ -7,7 +7,7 @@
  * Opening a log or a store writes a little (it cuts a torn tail, it sets a mark). With this env the
  * same code reads a stopped node's folder without changing it. Locks are real.
  */
-#include "env/env.h"
+#include "io/env/env.h"
 
 struct readonly_env {
     struct env env; /* first member */

@@ -5,7 +5,7 @@
  */
 #include "cli/row_kind.h"
 
-#include "kv/keys.h"
+#include "state/kv/keys.h"
 
 static const char *part_text(enum key_part part)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * row_kind.h - what a row of the state is, by its key (kv/keys.h).
+ * row_kind.h - what a row of the state is, by its key (state/kv/keys.h).
  */
 #include "base/str.h"
 

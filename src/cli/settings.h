@@ -4,8 +4,8 @@
  * settings.h - the settings of `tarn serve`, from four sources: flags over the environment over a
  * YAML file over defaults. Every value remembers where it comes from.
  */
-#include "api/server.h"
 #include "cli/cli.h"
+#include "server/api/server.h"
 
 enum {
     SETTINGS_MAX = 64,

@@ -4,10 +4,10 @@
  */
 #include "cli/task.h"
 
-#include "access/access.h"
 #include "cli/args.h"
 #include "cli/signals.h"
 #include "cli/verb.h"
+#include "state/access/access.h"
 
 #include <inttypes.h>
 #include <poll.h>

@@ -7,7 +7,7 @@
  */
 #include "worker/age.h"
 
-#include "schema/schema.h"
+#include "table/schema/schema.h"
 
 static const int64_t day_ms = 86400000;
 

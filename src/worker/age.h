@@ -5,8 +5,8 @@
  * the table is partitioned by that column, else through the column's upper bound. Data files are
  * not read.
  */
-#include "lake/data_file.h"
-#include "lake/manifest_spec.h"
+#include "table/iceberg/data_file.h"
+#include "table/iceberg/manifest_spec.h"
 
 enum { AGE_SPECS_MAX = 64 };
 struct age_part {

@@ -9,8 +9,8 @@
  */
 #include "worker/append_rows.h"
 
-#include "engine/json_rows.h"
-#include "parquet/metrics.h"
+#include "table/parquet/metrics.h"
+#include "worker/duckdb/json_rows.h"
 #include "worker/scratch.h"
 
 enum { ENGINE_BYTES = 1 << 30 };

@@ -4,7 +4,7 @@
  */
 #include "worker/catalog_client.h"
 
-#include "net/http/http_client.h"
+#include "io/net/http/http_client.h"
 
 enum { PAGE_SIZE = 1000, TRIES_MAX = 6, PAUSE_MS_MAX = 5000 };
 

@@ -15,7 +15,7 @@
  * Y2  A row is removed only if its column has a time, and that time is long enough ago.
  */
 #include "base/property.h"
-#include "lake/replace.h"
+#include "table/iceberg/replace.h"
 #include "worker/age.h"
 #include "worker/snapshot_commit.h"
 

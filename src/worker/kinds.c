@@ -6,7 +6,7 @@
 
 static const struct task_kind kinds[] = {
 #define WORKER_KIND(name, function) {name, worker_##function},
-#include "jobs/worker_kinds.def"
+#include "state/jobs/worker_kinds.def"
 #undef WORKER_KIND
 };
 

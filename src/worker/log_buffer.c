@@ -4,7 +4,7 @@
  */
 #include "worker/log_buffer.h"
 
-#include "jobs/jobs.h"
+#include "state/jobs/jobs.h"
 
 struct head {
     uint64_t time_ms;

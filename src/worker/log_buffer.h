@@ -4,7 +4,7 @@
  * log_buffer.h - the last lines of a task's log that the catalog does not have yet, numbered.
  *
  * At most `room` bytes are kept, and sent at a time. The line numbers tell the catalog which lines
- * are missing, and which were sent twice (jobs/task_log.c).
+ * are missing, and which were sent twice (state/jobs/task_log.c).
  */
 #include "base/json.h"
 #include "base/log.h"

@@ -11,7 +11,7 @@
  * visited. Tables of format version 1 have no such order: there a checkpoint is valid for its own
  * snapshot alone.
  */
-#include "lake/manifest.h"
+#include "table/iceberg/manifest.h"
 #include "worker/task.h"
 
 struct manifest_walk {

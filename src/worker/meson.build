@@ -20,9 +20,11 @@ worker_lib = static_library('worker',
   'statistics/statistics.c', 'statistics/statistics_columns.c', 'statistics/statistics_earlier.c',
   'statistics/statistics_partitions.c',
   include_directories: src_inc,
-  dependencies: [base_dep, kv_dep, catalog_dep, jobs_dep, env_dep, net_dep, object_dep, lake_dep,
-                 parquet_dep, engine_dep, plan_dep, threads_dep,
-                 formats_dep, kafka_dep, rows_dep])
+  dependencies: [base_dep, kv_dep, catalog_dep, jobs_dep, env_dep, net_dep, object_store_dep,
+                 iceberg_dep,
+                 parquet_dep, duckdb_dep, scan_dep, threads_dep,
+                 decode_dep, kafka_dep, writer_dep])
 worker_dep = declare_dependency(link_with: worker_lib, include_directories: src_inc,
-  dependencies: [base_dep, env_dep, net_dep, object_dep, lake_dep, parquet_dep, engine_dep,
-                 plan_dep, formats_dep, kafka_dep, rows_dep])
+  dependencies: [catalog_dep, env_dep, net_dep, object_store_dep, iceberg_dep, parquet_dep,
+                 duckdb_dep,
+                 scan_dep, decode_dep, kafka_dep, writer_dep])

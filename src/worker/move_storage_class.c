@@ -14,8 +14,8 @@
  * manifests that are done, and the totals.
  */
 #include "base/property.h"
-#include "lake/cost.h"
-#include "lake/snapshot_write.h"
+#include "table/iceberg/cost.h"
+#include "table/iceberg/snapshot_write.h"
 #include "worker/manifest_walk.h"
 #include "worker/parallel.h"
 #include "worker/snapshot_commit.h"

@@ -4,7 +4,7 @@
  */
 #include "worker/parallel.h"
 
-#include "net/pool.h"
+#include "io/net/pool.h"
 
 #include <stdatomic.h>
 

@@ -6,8 +6,8 @@
  * its standard input. The fence is in its environment. So once the task belongs to another worker,
  * the program's commits are refused, and the program is ended.
  */
-#include "env/process.h"
-#include "jobs/jobs.h"
+#include "io/env/process.h"
+#include "state/jobs/jobs.h"
 #include "worker/task.h"
 
 #include <inttypes.h>

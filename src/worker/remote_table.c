@@ -13,8 +13,8 @@
 #include "base/prng.h"
 #include "base/property.h"
 #include "base/uuid.h"
-#include "catalog/lookup.h"
-#include "env/env.h"
+#include "io/env/env.h"
+#include "state/catalog/lookup.h"
 #include "worker/renewing_store.h"
 
 #include <inttypes.h>

@@ -4,8 +4,8 @@
  * renewing_store.h - a store that outlives its keys: shortly before they expire it is opened again
  * with new keys, while requests continue.
  */
-#include "env/env.h"
-#include "object/object.h"
+#include "io/env/env.h"
+#include "io/object_store/object.h"
 
 /* The source of newer keys. */
 struct renewing_store_source {

@@ -7,7 +7,7 @@
  * Other writers continue meanwhile. After a lost race only a new manifest list is written, unless a
  * replaced manifest has left the table.
  */
-#include "lake/rewrite_manifests.h"
+#include "table/iceberg/rewrite_manifests.h"
 
 #include "base/property.h"
 #include "worker/snapshot_commit.h"

@@ -7,7 +7,7 @@
  */
 #include "worker/scratch.h"
 
-#include "net/http/http_client.h"
+#include "io/net/http/http_client.h"
 
 #include <inttypes.h>
 

@@ -6,7 +6,7 @@
  * Each process has a folder below a common root, and a lock beside it, which is freed when the
  * process ends in any way. The next process removes the folders whose lock is free.
  */
-#include "env/env.h"
+#include "io/env/env.h"
 
 struct scratch {
     struct env *env;

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * snapshot_commit.h - writes the files of a snapshot that lake/snapshot_write.h has made, and
- * commits the snapshot under the fence of a task.
+ * snapshot_commit.h - writes the files of a snapshot that table/iceberg/snapshot_write.h has made,
+ * and commits the snapshot under the fence of a task.
  */
-#include "lake/snapshot_write.h"
+#include "table/iceberg/snapshot_write.h"
 #include "worker/remote_table.h"
 #include "worker/task.h"
 

@@ -2,7 +2,7 @@
 /*
  * task.c - what task.h offers to the code that does a task's work.
  */
-#include "jobs/jobs.h"
+#include "state/jobs/jobs.h"
 #include "worker/worker_internal.h"
 
 #include <inttypes.h>

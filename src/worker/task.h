@@ -3,18 +3,18 @@
 /*
  * task.h - one task as the code that does its work sees it.
  *
- * A kind of work is one line of jobs/worker_kinds.def: a name, and a function that runs in a thread
- * of its own and returns when the work is done. The function writes its result into `result`. If it
- * fails, the class of its status decides: RETRY and UNKNOWN mean another attempt after a while,
- * CONFLICT another attempt soon, and all others that the task is given up. A kind keeps no state of
- * its own between attempts, except in `checkpoint`.
+ * A kind of work is one line of state/jobs/worker_kinds.def: a name, and a function that runs in a
+ * thread of its own and returns when the work is done. The function writes its result into
+ * `result`. If it fails, the class of its status decides: RETRY and UNKNOWN mean another attempt
+ * after a while, CONFLICT another attempt soon, and all others that the task is given up. A kind
+ * keeps no state of its own between attempts, except in `checkpoint`.
  *
  * The task may be taken away at any time: somebody cancelled it, or no heartbeat of this worker
  * arrived within its lease. Call worker_task_check() between steps. Even if that is missed, a
  * commit under the old fence is refused. Files of a task that did not commit are orphans.
  */
 #include "base/log.h"
-#include "env/env.h"
+#include "io/env/env.h"
 #include "worker/remote_table.h"
 
 struct worker;

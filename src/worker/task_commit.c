@@ -10,7 +10,7 @@
  *     keeps no answers for repeated requests. Then the worker asks whether the task is done: under
  *     its fence only this commit can have ended it.
  */
-#include "jobs/jobs.h"
+#include "state/jobs/jobs.h"
 #include "worker/task.h"
 
 #include <inttypes.h>

@@ -10,7 +10,7 @@
  * not ended, since both have the same unique name.
  */
 #include "base/hash.h"
-#include "catalog/ident.h"
+#include "state/catalog/ident.h"
 #include "worker/task.h"
 
 #include <inttypes.h>

@@ -8,7 +8,7 @@
  * storage-tier.cold-after ("30d"); storage-tier.old-versions-kept ("7d"): how long the bucket keeps
  * old versions of objects, if it keeps any.
  */
-#include "object/profile.h"
+#include "io/object_store/profile.h"
 #include "worker/age.h"
 
 enum tier { TIER_HOT, TIER_WARM, TIER_COLD, TIER_COUNT };

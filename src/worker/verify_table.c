@@ -8,7 +8,7 @@
  * Problems that are found are the task's result, not its failure. Data is not read. A checkpoint
  * has the result up to then.
  */
-#include "lake/manifest.h"
+#include "table/iceberg/manifest.h"
 #include "worker/manifest_walk.h"
 #include "worker/parallel.h"
 

@@ -8,7 +8,7 @@
  */
 #include "base/log.h"
 #include "base/metric.h"
-#include "env/env.h"
+#include "io/env/env.h"
 #include "worker/catalog_client.h"
 
 enum { WORKER_QUEUES_MAX = 8, WORKER_PARALLEL_MAX = 64, WORKER_PROGRAMS_MAX = 16 };

@@ -5,8 +5,8 @@
  * A claim waits on the server until there is a task, so a task begins as soon as it is made. The
  * end of a task may be reported twice: the second report is refused and changes nothing.
  */
-#include "jobs/jobs.h"
-#include "net/http/http_client.h"
+#include "io/net/http/http_client.h"
+#include "state/jobs/jobs.h"
 #include "worker/worker_internal.h"
 
 #include <inttypes.h>

@@ -14,7 +14,7 @@ SNAPSHOTS = 400
 
 
 def history(target, count=SNAPSHOTS):
-    """A table with a history of some runs (src/catalog/table/table_stream.c) and a rest."""
+    """A table with a history of some runs (src/state/catalog/table/table_stream.c) and a rest."""
     name = target.namespace()
     target.table(name)
     parent = None

@@ -7,7 +7,7 @@
  *   cut MOUNT       stops the file system at once, without flushing its journal: a power cut
  *   check DIR ACK   opens the log after a remount: everything acknowledged must be there
  */
-#include "storage/wal.h"
+#include "replica/storage/wal.h"
 
 #include <fcntl.h>
 #include <stdio.h>

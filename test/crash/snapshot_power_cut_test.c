@@ -5,7 +5,7 @@
  */
 #include "base/prng.h"
 #include "env_sim.h"
-#include "storage/snapshot.h"
+#include "replica/storage/snapshot.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

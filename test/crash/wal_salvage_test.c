@@ -7,7 +7,7 @@
  * entries are known to be lost. That memory survives crashes until the log is as good again.
  */
 #include "failing_allocator.h"
-#include "storage/wal_format.h"
+#include "replica/storage/wal_format.h"
 #include "wal_files.h"
 
 #include <setjmp.h>

@@ -131,7 +131,8 @@ def test_access(lab: Lab) -> str:
 
 
 def test_no_operation_is_left_out(_: Lab) -> None:
-    rules = re.findall(r"^\w+\((\w+),", (ROOT / "src/access/rules.def").read_text(), re.MULTILINE)
+    table = (ROOT / "src/state/access/rules.def").read_text()
+    rules = re.findall(r"^\w+\((\w+),", table, re.MULTILINE)
     tried = {case.operation for case in cases.ALL} | set(" ".join(ELSEWHERE.values()).split())
     assert set(rules) == tried, f"not tried: {set(rules) - tried}; no rule: {tried - set(rules)}"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * splice_files.c - splices local Parquet files by parquet/splice.h.
+ * splice_files.c - splices local Parquet files by table/parquet/splice.h.
  *
  * usage: splice-files OUT FILE...                             without lineage
  *        splice-files OUT FILE,FIRST-ROW-ID,SEQUENCE...       with it; FIRST-ROW-ID may be -1
@@ -8,7 +8,7 @@
  * FILE may have a '-' before it: its place is kept, its rows are left out. Prints each file's first
  * row in OUT, and what it took; a refusal's reason goes to stderr (exit status 1).
  */
-#include "parquet/splice.h"
+#include "table/parquet/splice.h"
 
 #include <fcntl.h>
 #include <inttypes.h>

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Random schemas and rows, written by src/rows: PyArrow and DuckDB must read the same rows, and
-the manifest entries must be true.
+"""Random schemas and rows, written by src/table/writer: PyArrow and DuckDB must read the same
+rows, and the manifest entries must be true.
 
 usage: test_rows.py WRITE-ROWS SPLICE-FILES [SEEDS]        the programs of this folder
 """

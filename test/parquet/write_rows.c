@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * write_rows.c - writes JSON rows as local Parquet files by rows/rows.h.
+ * write_rows.c - writes JSON rows as local Parquet files by table/writer/rows.h.
  *
  * usage: write-rows METADATA ROWS FILE-BYTES evolves|fixed
  *        write-rows --measure COUNT [PARTITION-BY [SORT-BY]]      as '["hour(ts)"]' '["user_id"]'
@@ -9,7 +9,7 @@
  * output is JSON: the refused lines, the new schema, and the manifest entry of each file.
  * --measure prints the processor time for click events of 195 bytes, and writes nothing.
  */
-#include "rows/rows.h"
+#include "table/writer/rows.h"
 
 #include <inttypes.h>
 #include <stdio.h>

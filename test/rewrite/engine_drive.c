@@ -9,9 +9,9 @@
  * requests: see distinct, describe, run_carry and run_deletes.
  */
 #include "base/json.h"
-#include "engine/engine.h"
-#include "env/env.h"
-#include "parquet/metrics.h"
+#include "io/env/env.h"
+#include "table/parquet/metrics.h"
+#include "worker/duckdb/engine.h"
 
 #include <pthread.h>
 #include <stdio.h>

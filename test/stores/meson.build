@@ -1,2 +1,2 @@
 # The checks of a store against a real server; test/suites/stores.sh starts the servers.
-executable('store-check', 'store_check.c', dependencies: [object_dep, threads_dep])
+executable('store-check', 'store_check.c', dependencies: [object_store_dep, threads_dep])

@@ -8,7 +8,7 @@
  * below ROOT/check and leaves nothing there.
  */
 #include "base/buf.h"
-#include "object/object.h"
+#include "io/object_store/object.h"
 
 #include <pthread.h>
 #include <stdio.h>

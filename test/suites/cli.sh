@@ -88,7 +88,7 @@ check "doctor cannot load the data engine" 0 "WARN: data engine: could not load"
     engine_check "$folder/alone/bin" TARN_DUCKDB=/dev/null
 # It has every function, and each returns the version.
 sed -n 's/^CALL([^,]*, *\([a-z0-9_]*\),.*/const char *duckdb_\1(void) { return "v0.0.1"; }/p' \
-    src/engine/library.def | ${CC:-gcc} -shared -fPIC -x c -o "$folder/old.so" -
+    src/worker/duckdb/library.def | ${CC:-gcc} -shared -fPIC -x c -o "$folder/old.so" -
 check "doctor finds another version of it" 0 "WARN: data engine: $folder/old.so is DuckDB v0.0.1" \
     engine_check "$folder/alone/bin" "TARN_DUCKDB=$folder/old.so"
 check "doctor finds typos" 0 "TARN_THREDS" env TARN_THREDS=1 \

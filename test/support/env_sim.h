@@ -15,7 +15,7 @@
  * Deterministic: the same calls with the same seeds give the same bytes. One thread.
  */
 #include "base/prng.h"
-#include "env/env.h"
+#include "io/env/env.h"
 
 struct env_sim;
 

@@ -6,7 +6,7 @@
  */
 #include "base/prng.h"
 #include "env_sim.h"
-#include "storage/wal.h"
+#include "replica/storage/wal.h"
 
 enum { WAL_MODEL_ENTRIES = 4096, WAL_MODEL_BATCH = 16 };
 

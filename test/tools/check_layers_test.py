@@ -14,6 +14,8 @@ LAYERS = """
 folder base   # lowest
 folder raft
 folder storage
+pure worker/decode
+folder worker
 header lmdb.h : storage
 header curl/ : storage
 """
@@ -27,7 +29,7 @@ class CheckLayers(unittest.TestCase):
             for path, text in files.items():
                 (top / "src" / path).parent.mkdir(parents=True, exist_ok=True)
                 (top / "src" / path).write_text(text)
-            ranks, owners = check_layers.read_layers(top / "layers.txt")
+            ranks, owners, _ = check_layers.read_layers(top / "layers.txt")
             return list(check_layers.check_tree(top / "src", ranks, owners))
 
     def test_own_and_lower_folders_are_allowed(self):
@@ -54,6 +56,12 @@ class CheckLayers(unittest.TestCase):
 
     def test_unknown_folder_is_refused(self):
         self.assertIn("not in tools/layers.txt", self.check({"misc/a.c": ""})[0])
+
+    def test_a_listed_folder_inside_another_has_its_own_height(self):
+        files = {"worker/compact/a.c": '#include "worker/decode/csv.h"\n#include "worker/task.h"\n',
+                 "worker/decode/csv.c": '#include "worker/task.h"\n'}
+        self.assertEqual(self.check(files), [
+            "src/worker/decode/csv.c:1: worker/decode/ may not include worker/, which is above it"])
 
     def test_main_stands_above_all(self):
         self.assertEqual(self.check({"main.c": '#include "storage/wal.h"\n'}), [])

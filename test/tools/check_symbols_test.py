@@ -29,7 +29,7 @@ class CheckSymbols(unittest.TestCase):
                 subprocess.run([compiler, "-O1", "-fPIE", "-c", source, "-o", output], check=True)
                 objects[path] = check_symbols.read_object(output)
             rules = check_symbols.read_rules(top / "rules")
-            return list(check_symbols.check_objects(objects, RANKS, *rules))
+            return list(check_symbols.check_objects(objects, RANKS, {"base", "raft"}, *rules))
 
     def test_allowed_and_own_symbols_pass(self):
         text = "void *memcpy(void *, const void *, unsigned long);\n" \

@@ -14,7 +14,7 @@ HEAD = "/* SPDX-License-Identifier: Apache-2.0 */\n/*\n * a.c - an example.\n */
 
 
 class Tidy(unittest.TestCase):
-    def check(self, body, path="src/raft/a.c", head=HEAD):
+    def check(self, body, path="src/replica/raft/a.c", head=HEAD):
         return [message for _, message in tidy.check_file(path, head + body)]
 
     def test_good_code_passes(self):
@@ -54,7 +54,7 @@ class Tidy(unittest.TestCase):
         self.assertIn("malloc", self.check("void *p = malloc(1);\n")[0])
         self.assertEqual(self.check("void *p = malloc(1);\n", path="src/base/alloc.c"), [])
         self.assertIn("env/", self.check("int n = read(fd, b, 1);\n")[0])
-        self.assertEqual(self.check("int n = read(fd, b, 1);\n", path="src/storage/a.c"), [])
+        self.assertEqual(self.check("int n = read(fd, b, 1);\n", path="src/io/env/a.c"), [])
         self.assertEqual(self.check("int n = pthread_join(t, 0);\n", path="test/unit/a.c"), [])
 
     def test_members_comments_and_strings_are_not_calls(self):

@@ -4,10 +4,10 @@
  */
 #include "cli/access/provider.h"
 
-#include "auth/jwt.h"
 #include "cli/access/destination.h"
 #include "cli/print.h"
-#include "net/http/http_client.h"
+#include "io/net/http/http_client.h"
+#include "server/auth/jwt.h"
 #include "worker/name.h"
 
 enum {

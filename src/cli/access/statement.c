@@ -15,7 +15,7 @@
 
 static const char *const privilege_names[] = {
 #define PRIVILEGE(NAME, name, bit, ...) [bit] = #name,
-#include "access/privileges.def"
+#include "state/access/privileges.def"
 #undef PRIVILEGE
 };
 

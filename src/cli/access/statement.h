@@ -5,10 +5,10 @@
  *
  * Subjects and conditions have one form each, so two statements that mean the same are equal.
  */
-#include "access/condition.h"
-#include "access/privileges.h"
 #include "cli/access/scope.h"
 #include "cli/cli.h"
+#include "state/access/condition.h"
+#include "state/access/privileges.h"
 
 struct statement {
     bool is_forbid;

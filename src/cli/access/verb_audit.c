@@ -7,7 +7,7 @@
 #include "cli/access/records.h"
 #include "cli/access/statement.h"
 #include "cli/args.h"
-#include "net/http/http_client.h"
+#include "io/net/http/http_client.h"
 
 #include <inttypes.h>
 

@@ -12,8 +12,8 @@
 #include "cli/args.h"
 #include "cli/settings.h"
 #include "cli/verb.h"
-#include "net/digest.h"
-#include "net/http/http_client.h"
+#include "io/net/digest.h"
+#include "io/net/http/http_client.h"
 #include "worker/append_rows.h"
 
 #include <inttypes.h>

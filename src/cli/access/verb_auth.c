@@ -12,7 +12,7 @@
 #include "cli/args.h"
 #include "cli/client.h"
 #include "cli/machine.h"
-#include "net/digest.h"
+#include "io/net/digest.h"
 
 #include <errno.h>
 #include <fcntl.h>

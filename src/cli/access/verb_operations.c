@@ -2,8 +2,8 @@
 /*
  * verb_operations.c - tarn access operations: the rules that this program's server checks.
  */
-#include "access/rules.h"
 #include "cli/print.h"
+#include "state/access/rules.h"
 
 int cli_access_operations(struct cli *cli)
 {

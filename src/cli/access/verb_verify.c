@@ -6,7 +6,7 @@
 #include "cli/access/records.h"
 #include "cli/args.h"
 #include "cli/machine.h"
-#include "net/digest.h"
+#include "io/net/digest.h"
 
 #include <inttypes.h>
 

@@ -12,9 +12,9 @@
 #include "cli/args.h"
 #include "cli/client.h"
 #include "cli/settings.h"
-#include "net/http/http_client.h"
-#include "recorder/history.h"
-#include "recorder/ring.h"
+#include "io/net/http/http_client.h"
+#include "server/recorder/history.h"
+#include "server/recorder/ring.h"
 
 #include <inttypes.h>
 #include <sys/stat.h>

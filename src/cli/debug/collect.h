@@ -7,7 +7,7 @@
  * Without arguments these are the node of --admin-uri and all members that it knows.
  */
 #include "cli/cli.h"
-#include "recorder/bundle.h"
+#include "server/recorder/bundle.h"
 
 /* `with_texts`: also the answers that only people read. A node that gives nothing is no failure:
  * it is in the bundle as missing. Returns an exit code. */

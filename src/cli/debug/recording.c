@@ -7,7 +7,7 @@
 #include "base/json.h"
 #include "cli/command.h"
 #include "cli/help.h"
-#include "recorder/ring.h"
+#include "server/recorder/ring.h"
 
 #include <sys/utsname.h>
 #include <unistd.h>

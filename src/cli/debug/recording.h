@@ -4,7 +4,7 @@
  * recording.h - starts the recorder of `tarn serve`.
  */
 #include "cli/settings.h"
-#include "recorder/recorder.h"
+#include "server/recorder/recorder.h"
 
 /* Sets settings->server.recorder, and returns the log for the node. If the recorder cannot be
  * started, the node runs without it, and the result is `log` itself. */

@@ -7,7 +7,7 @@
 #include "cli/debug/collect.h"
 #include "cli/print.h"
 #include "cli/settings.h"
-#include "recorder/analysis.h"
+#include "server/recorder/analysis.h"
 
 enum { STUCK_AFTER_MS = 30000 };
 

@@ -7,7 +7,7 @@
 #include "cli/args.h"
 #include "cli/debug/collect.h"
 #include "cli/print.h"
-#include "recorder/history.h"
+#include "server/recorder/history.h"
 
 enum { LIMIT_DEFAULT = 50 };
 

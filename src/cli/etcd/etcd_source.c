@@ -8,7 +8,7 @@
 #include "cli/access/bearer.h"
 #include "cli/args.h"
 #include "cli/client.h"
-#include "net/digest.h"
+#include "io/net/digest.h"
 
 #include <errno.h>
 #include <fcntl.h>

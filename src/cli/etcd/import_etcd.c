@@ -1,22 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * import_etcd.c - checks the whole source, then sends it in steps (coord/restore.h). A step whose
- * answer is lost is sent again, so an import outlasts a change of the leader.
+ * import_etcd.c - checks the whole source, then sends it in steps (state/etcd/restore.h). A step
+ * whose answer is lost is sent again, so an import outlasts a change of the leader.
  *
  * Users and roles go through the Auth service, between the first step and the keys. So nothing is
  * made in a tarn that has keys, and after a failure the command can run again.
  */
 #include "cli/etcd/import_etcd.h"
 
-#include "api/etcd/transfer/etcd_file.h"
-#include "api/etcd/transfer/etcd_import.h"
-#include "api/etcd/users/etcd_password.h"
 #include "cli/args.h"
 #include "cli/client.h"
 #include "cli/etcd/etcd_source.h"
-#include "net/digest.h"
-#include "net/http/grpc.h"
-#include "net/http/http_client.h"
+#include "io/net/digest.h"
+#include "io/net/http/grpc.h"
+#include "io/net/http/http_client.h"
+#include "server/api/etcd/transfer/etcd_file.h"
+#include "server/api/etcd/transfer/etcd_import.h"
+#include "server/api/etcd/users/etcd_password.h"
 
 #include <inttypes.h>
 

@@ -3,11 +3,11 @@
  * verb_etcd.c - tarn etcd: `tarn serve` for scripts, units and manifests that were written for
  * etcd.
  */
-#include "api/etcd/operations/etcd_operations.h"
 #include "cli/etcd/etcd_flags.h"
 #include "cli/print.h"
 #include "cli/verbs/serve.h"
-#include "net/tls_cert.h"
+#include "io/net/tls_cert.h"
+#include "server/api/etcd/operations/etcd_operations.h"
 
 #include <errno.h>
 #include <fcntl.h>

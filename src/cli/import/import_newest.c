@@ -15,7 +15,7 @@
  */
 #include "base/uuid.h"
 #include "cli/import/import.h"
-#include "object/gunzip.h"
+#include "io/object_store/gunzip.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -11,9 +11,9 @@
  * R3  When the other catalog has stopped answering, the rest is not tried, since each attempt takes
  *     seconds.
  */
-#include "catalog/ident.h"
 #include "cli/import/import.h"
-#include "env/wake.h"
+#include "io/env/wake.h"
+#include "state/catalog/ident.h"
 
 #include <errno.h>
 #include <pthread.h>

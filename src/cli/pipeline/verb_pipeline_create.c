@@ -10,7 +10,7 @@
 #include "cli/pipeline/pipeline.h"
 #include "cli/settings.h"
 #include "cli/verb.h"
-#include "streams/definition.h"
+#include "state/pipelines/definition.h"
 
 #include <stdlib.h>
 

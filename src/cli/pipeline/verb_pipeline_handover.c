@@ -8,7 +8,7 @@
  */
 #include "cli/args.h"
 #include "cli/pipeline/pipeline.h"
-#include "streams/definition.h"
+#include "state/pipelines/definition.h"
 
 #include <inttypes.h>
 

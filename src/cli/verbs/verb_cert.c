@@ -9,7 +9,7 @@
 #include "base/timefmt.h"
 #include "cli/args.h"
 #include "cli/print.h"
-#include "net/tls_cert.h"
+#include "io/net/tls_cert.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -8,7 +8,7 @@
 #include "cli/args.h"
 #include "cli/client.h"
 #include "cli/verb.h"
-#include "env/env.h"
+#include "io/env/env.h"
 
 #include <poll.h>
 #include <time.h>

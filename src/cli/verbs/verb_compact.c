@@ -4,7 +4,7 @@
  */
 #include "cli/args.h"
 #include "cli/task.h"
-#include "plan/where.h"
+#include "table/scan/where.h"
 
 #include <inttypes.h>
 
@@ -30,7 +30,7 @@ static status write_compact(struct cli *cli, struct json_writer *w, struct diag 
     const char *where = args_get(cli->args, "where");
     const struct json *expr;
     if (where != NULL) {
-        TRY(plan_where_parse(cli->arena, str_from(where), diag, &expr));
+        TRY(scan_where_parse(cli->arena, str_from(where), diag, &expr));
         jw_key(w, "where");
         jw_cstr(w, where);
     }

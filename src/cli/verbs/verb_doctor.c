@@ -10,13 +10,13 @@
 #include "cli/client.h"
 #include "cli/machine.h"
 #include "cli/settings.h"
-#include "engine/engine.h"
-#include "net/http/http_client.h"
-#include "net/seal.h"
-#include "net/tls.h"
-#include "object/object.h"
-#include "recorder/finding.h"
-#include "storage/wal_measure.h"
+#include "io/net/http/http_client.h"
+#include "io/net/seal.h"
+#include "io/net/tls.h"
+#include "io/object_store/object.h"
+#include "replica/storage/wal_measure.h"
+#include "server/recorder/finding.h"
+#include "worker/duckdb/engine.h"
 
 #include <arpa/inet.h>
 #include <inttypes.h>

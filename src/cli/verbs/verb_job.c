@@ -6,7 +6,7 @@
 #include "cli/args.h"
 #include "cli/task.h"
 #include "cli/verb.h"
-#include "services/maintenance.h"
+#include "server/background/maintenance.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

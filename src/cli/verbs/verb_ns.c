@@ -2,10 +2,10 @@
 /*
  * verb_ns.c - tarn ns: namespaces.
  */
-#include "catalog/ident.h"
 #include "cli/args.h"
 #include "cli/client.h"
 #include "cli/verb.h"
+#include "state/catalog/ident.h"
 
 struct ns_list {
     struct client *client;

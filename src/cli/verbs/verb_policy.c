@@ -3,9 +3,9 @@
  * verb_policy.c - tarn policy: rules for the maintenance of tables, with Apache Polaris' policy
  * API.
  */
-#include "catalog/ident.h"
 #include "cli/args.h"
 #include "cli/verb.h"
+#include "state/catalog/ident.h"
 
 #include <inttypes.h>
 

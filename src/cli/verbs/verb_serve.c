@@ -10,7 +10,7 @@
 #include "cli/settings.h"
 #include "cli/signals.h"
 #include "cli/verbs/serve.h"
-#include "net/log_sink.h"
+#include "io/net/log_sink.h"
 
 #include <stdlib.h>
 #include <sys/socket.h>

@@ -14,10 +14,10 @@
 #include "cli/args.h"
 #include "cli/client.h"
 #include "cli/inspect.h"
-#include "kv/cluster_version.h"
-#include "storage/lmdb_store.h"
-#include "storage/snapshot_restore.h"
-#include "storage/snapshot_transfer.h"
+#include "replica/storage/lmdb_store.h"
+#include "replica/storage/snapshot_restore.h"
+#include "replica/storage/snapshot_transfer.h"
+#include "state/kv/cluster_version.h"
 
 #include <inttypes.h>
 #include <unistd.h>

@@ -8,11 +8,11 @@
 #include "cli/settings.h"
 #include "cli/signals.h"
 #include "cli/verb.h"
-#include "jobs/jobs.h"
-#include "net/http/http_server.h"
-#include "net/log_sink.h"
-#include "net/process_metrics.h"
-#include "net/tracing/tracer.h"
+#include "io/net/http/http_server.h"
+#include "io/net/log_sink.h"
+#include "io/net/process_metrics.h"
+#include "io/net/tracing/tracer.h"
+#include "state/jobs/jobs.h"
 #include "worker/worker.h"
 
 #include <signal.h>

@@ -6,7 +6,7 @@
  * other writers may delete more rows of the old files. Both become deletes of the new files, by row
  * position there: deletion vectors in version 3, one delete file for each data file in version 2.
  */
-#include "lake/moved_deletes.h"
+#include "table/iceberg/moved_deletes.h"
 #include "worker/compact/compact_internal.h"
 
 static status exhausted(struct diag *diag)

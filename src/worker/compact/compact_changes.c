@@ -12,8 +12,8 @@ enum { BUCKETS = 16384 };
 
 struct changed {
     struct str key;
-    const struct plan_spec *spec;
-    struct plan_slot *slots;
+    const struct scan_spec *spec;
+    struct scan_slot *slots;
     struct changed *next;  /* in its bucket */
     struct changed *older; /* of all */
 };
@@ -26,7 +26,7 @@ struct compact_changes {
     bool is_all; /* a delete file for all partitions has come */
     struct changed *newest;
     struct changed *buckets[BUCKETS];
-    struct plan_range *ranges; /* room for the summaries of one manifest */
+    struct scan_range *ranges; /* room for the summaries of one manifest */
 };
 
 static status exhausted(struct diag *diag)
@@ -66,7 +66,7 @@ status compact_changes_open(struct remote *remote, const struct remote_table *ta
                             struct diag *diag, struct compact_changes **out)
 {
     struct compact_changes *changes = ARENA_NEW(arena, struct compact_changes);
-    struct plan_range *ranges = ARENA_ARRAY(arena, struct plan_range, PLAN_PARTS_MAX);
+    struct scan_range *ranges = ARENA_ARRAY(arena, struct scan_range, SCAN_PARTS_MAX);
     const struct json *metadata;
     if (changes == NULL || ranges == NULL)
         return exhausted(diag);
@@ -103,8 +103,8 @@ bool compact_changes_have(const struct compact_changes *changes, struct str key)
     return changes->is_all || each != NULL;
 }
 
-static status add(struct compact_changes *changes, const struct plan_spec *spec,
-                  const struct plan_slot *slots, struct str key, struct diag *diag)
+static status add(struct compact_changes *changes, const struct scan_spec *spec,
+                  const struct scan_slot *slots, struct str key, struct diag *diag)
 {
     struct changed **bucket = &changes->buckets[str_hash(key) % BUCKETS];
     struct changed *made = ARENA_NEW(changes->arena, struct changed);
@@ -113,14 +113,14 @@ static status add(struct compact_changes *changes, const struct plan_spec *spec,
     *made = (struct changed){
         .key = arena_copy(changes->arena, key),
         .spec = spec,
-        .slots = ARENA_ARRAY(changes->arena, struct plan_slot, spec->part_count + 1),
+        .slots = ARENA_ARRAY(changes->arena, struct scan_slot, spec->part_count + 1),
         .next = *bucket,
         .older = changes->newest};
     if (made->key.data == NULL || made->slots == NULL)
         return exhausted(diag);
     for (size_t i = 0; i < spec->part_count; i++) {
-        struct plan_slot *slot = &made->slots[i];
-        *slot = (struct plan_slot){
+        struct scan_slot *slot = &made->slots[i];
+        *slot = (struct scan_slot){
             .is_null = slots[i].is_null, .known = slots[i].known, .value = slots[i].value};
         if (slot->is_null || !slot->known ||
             lake_class_of(spec->parts[i].type.kind) != LAKE_CLASS_BYTES)
@@ -134,7 +134,7 @@ static status add(struct compact_changes *changes, const struct plan_spec *spec,
 }
 
 status compact_changes_note(struct compact_changes *changes, const struct manifest_entry *entry,
-                            const struct plan_spec *spec, const struct plan_slot *slots,
+                            const struct scan_spec *spec, const struct scan_slot *slots,
                             struct str key, struct diag *diag)
 {
     const struct compact_file file = {.spec_id = spec->id,
@@ -147,12 +147,12 @@ status compact_changes_note(struct compact_changes *changes, const struct manife
     return compact_changes_have(changes, key) ? OK : add(changes, spec, slots, key, diag);
 }
 
-bool compact_changes_may_list(const struct compact_changes *changes, const struct plan_spec *spec,
+bool compact_changes_may_list(const struct compact_changes *changes, const struct scan_spec *spec,
                               const struct avro_value *summaries)
 {
-    size_t count = plan_manifest_ranges(spec, summaries, changes->ranges);
+    size_t count = scan_manifest_ranges(spec, summaries, changes->ranges);
     bool may = changes->is_all;
     for (const struct changed *each = changes->newest; each != NULL && !may; each = each->older)
-        may = each->spec == spec && plan_ranges_may_have(spec, changes->ranges, count, each->slots);
+        may = each->spec == spec && scan_ranges_may_have(spec, changes->ranges, count, each->slots);
     return may;
 }

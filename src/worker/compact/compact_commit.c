@@ -6,7 +6,7 @@
  * the metadata is written again, some files of a few KiB. Rows that were deleted meanwhile are
  * deleted in the new files, too. A group is given up only if its inputs have left the table.
  */
-#include "lake/replace.h"
+#include "table/iceberg/replace.h"
 #include "worker/compact/compact_internal.h"
 #include "worker/snapshot_commit.h"
 

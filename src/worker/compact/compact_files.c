@@ -2,8 +2,8 @@
 /*
  * compact_files.c - names, fetches and describes files of the table.
  */
-#include "parquet/metrics.h"
-#include "parquet/splice.h"
+#include "table/parquet/metrics.h"
+#include "table/parquet/splice.h"
 #include "worker/compact/compact_internal.h"
 #include "worker/worker_internal.h"
 

@@ -29,14 +29,14 @@ static status exhausted(struct diag *diag)
 static status write_constants(const struct bring *bring, const struct compact_partition *partition,
                               struct str *out)
 {
-    const struct plan_spec *spec = partition->spec;
+    const struct scan_spec *spec = partition->spec;
     struct json_writer w;
     struct buf json;
     buf_init(&json, bring->arena, 1 << 20);
     json_writer_init(&w, &json);
     jw_object(&w);
     for (size_t i = 0; i < spec->part_count; i++) {
-        const struct plan_part *part = &spec->parts[i];
+        const struct scan_part *part = &spec->parts[i];
         struct lake_value value;
         struct buf text;
         char id[16];

@@ -3,12 +3,12 @@
 /*
  * compact_internal.h - the parts of a running compaction.
  */
-#include "engine/engine.h"
-#include "lake/positions.h"
-#include "lake/snapshot_write.h"
-#include "parquet/parquet.h"
+#include "table/iceberg/positions.h"
+#include "table/iceberg/snapshot_write.h"
+#include "table/parquet/parquet.h"
 #include "worker/compact/compact_plan.h"
 #include "worker/compact/compact_snapshot.h"
+#include "worker/duckdb/engine.h"
 #include "worker/task.h"
 
 #include <pthread.h>
@@ -153,7 +153,7 @@ status compact_bring(struct compact_job *job, struct compact_made *made, const c
 
 /* compact_places.c: puts rows into partitions of another spec; a "place" is the number of such a
  * partition. UNSUPPORTED: the spec has an unknown transform. */
-status compact_places_open(const struct plan_spec *spec, struct arena *arena, struct diag *diag,
+status compact_places_open(const struct scan_spec *spec, struct arena *arena, struct diag *diag,
                            struct engine_parting *out);
 const struct compact_partition *compact_places_get(const struct engine_parting *parting,
                                                    size_t place);

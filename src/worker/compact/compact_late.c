@@ -12,7 +12,7 @@
  *     to outputs in the same partition, but not to outputs in another spec: such a group is
  *     rewritten.
  */
-#include "lake/replace.h"
+#include "table/iceberg/replace.h"
 #include "worker/compact/compact_internal.h"
 
 #include <stdlib.h>

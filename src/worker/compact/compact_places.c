@@ -9,9 +9,9 @@
 enum { PLACES_MAX = 10000, SLOTS = 32768, KEY_BYTES_MAX = 1 << 20 };
 
 struct compact_places {
-    const struct plan_spec *spec;
+    const struct scan_spec *spec;
     size_t *keys; /* for each field of the spec: the index of its column among the key columns */
-    struct plan_slot *slots;
+    struct scan_slot *slots;
     struct buf key;
     struct compact_partition *all;
     size_t count;
@@ -27,7 +27,7 @@ static status exhausted(struct diag *diag)
 
 /* --- one row --- */
 
-static void set_datum(const struct plan_part *part, struct arena *arena, struct plan_slot *slot)
+static void set_datum(const struct scan_part *part, struct arena *arena, struct scan_slot *slot)
 {
     struct avro_datum *datum = &slot->datum;
     *datum = (struct avro_datum){.kind = AVRO_DATUM_NULL, .id = part->field_id};
@@ -59,12 +59,12 @@ static void set_datum(const struct plan_part *part, struct arena *arena, struct 
 
 static status find_tuple(struct compact_places *places, const struct str *keys, struct diag *diag)
 {
-    const struct plan_spec *spec = places->spec;
+    const struct scan_spec *spec = places->spec;
     for (size_t i = 0; i < spec->part_count; i++) {
-        const struct plan_part *part = &spec->parts[i];
-        struct plan_slot *slot = &places->slots[i];
+        const struct scan_part *part = &spec->parts[i];
+        struct scan_slot *slot = &places->slots[i];
         struct lake_value value;
-        *slot = (struct plan_slot){.is_null = true, .known = true};
+        *slot = (struct scan_slot){.is_null = true, .known = true};
         if (part->transform.kind == LAKE_VOID || keys[places->keys[i]].data == NULL)
             continue;
         slot->is_null = false;
@@ -74,13 +74,13 @@ static status find_tuple(struct compact_places *places, const struct str *keys, 
                         part->source_id);
     }
     buf_clear(&places->key);
-    plan_tuple_key(spec, places->slots, &places->key);
+    scan_tuple_key(spec, places->slots, &places->key);
     return places->key.failed == STATUS_OK ? OK : exhausted(diag);
 }
 
 static status add_partition(struct compact_places *places, struct diag *diag)
 {
-    const struct plan_spec *spec = places->spec;
+    const struct scan_spec *spec = places->spec;
     struct compact_partition *made = &places->all[places->count];
     if (places->count == PLACES_MAX)
         return FAIL(diag, UNSUPPORTED,
@@ -127,14 +127,14 @@ static status find_place(void *context, const struct str *keys, uint32_t *out, s
 static status find_keys(struct compact_places *places, struct arena *arena, struct diag *diag,
                         struct engine_parting *out)
 {
-    const struct plan_spec *spec = places->spec;
+    const struct scan_spec *spec = places->spec;
     int32_t *ids = ARENA_ARRAY(arena, int32_t, spec->part_count + 1);
     size_t count = 0;
     places->keys = ARENA_ARRAY(arena, size_t, spec->part_count + 1);
     if (ids == NULL || places->keys == NULL)
         return exhausted(diag);
     for (size_t i = 0; i < spec->part_count; i++) {
-        const struct plan_part *part = &spec->parts[i];
+        const struct scan_part *part = &spec->parts[i];
         size_t at = 0;
         if (part->transform.kind == LAKE_VOID)
             continue;
@@ -152,7 +152,7 @@ static status find_keys(struct compact_places *places, struct arena *arena, stru
     return OK;
 }
 
-status compact_places_open(const struct plan_spec *spec, struct arena *arena, struct diag *diag,
+status compact_places_open(const struct scan_spec *spec, struct arena *arena, struct diag *diag,
                            struct engine_parting *out)
 {
     struct compact_places *places = ARENA_NEW(arena, struct compact_places);
@@ -160,7 +160,7 @@ status compact_places_open(const struct plan_spec *spec, struct arena *arena, st
         return exhausted(diag);
     *places =
         (struct compact_places){.spec = spec,
-                                .slots = ARENA_ARRAY(arena, struct plan_slot, spec->part_count + 1),
+                                .slots = ARENA_ARRAY(arena, struct scan_slot, spec->part_count + 1),
                                 .all = ARENA_ARRAY(arena, struct compact_partition, PLACES_MAX),
                                 .table = ARENA_ARRAY(arena, uint32_t, SLOTS),
                                 .arena = arena};

@@ -12,7 +12,7 @@
  */
 #include "worker/compact/compact_plan.h"
 
-#include "engine/engine.h"
+#include "worker/duckdb/engine.h"
 
 #include <stdlib.h>
 

@@ -105,7 +105,7 @@ static status set_parting(struct rewrite *rewrite)
 {
     const struct compact_job *job = rewrite->job;
     struct engine_parting *parting = &rewrite->parting;
-    const struct plan_spec *spec = job->snapshot.specs;
+    const struct scan_spec *spec = job->snapshot.specs;
     uint32_t place;
     if (rewrite->group->way != COMPACT_PART)
         return OK;

@@ -10,8 +10,8 @@
  */
 #include "worker/compact/compact_snapshot.h"
 
-#include "plan/where.h"
-#include "schema/partition.h"
+#include "table/scan/where.h"
+#include "table/schema/partition.h"
 #include "worker/compact/compact_internal.h"
 #include "worker/parallel.h"
 
@@ -26,17 +26,17 @@ struct reader {
     struct compact_snapshot *out;
     struct manifest_file *manifests;
     size_t manifest_count, manifest_capacity;
-    struct plan_spec *specs;
+    struct scan_spec *specs;
     size_t spec_count;
-    struct plan_filter filter; /* of the files that are asked for */
+    struct scan_filter filter; /* of the files that are asked for */
     struct compact_changes *changes;
     bool is_looking; /* for changes */
-    struct plan_deletes *index;
+    struct scan_deletes *index;
     size_t file_capacity, delete_capacity;
-    struct plan_slot *slots;
+    struct scan_slot *slots;
     const struct compact_partition *partition; /* of the previous file */
     struct buf key;
-    struct plan_delete **found;
+    struct scan_delete **found;
     size_t found_capacity;
 };
 
@@ -99,13 +99,13 @@ static status read_specs(struct reader *reader)
     const struct json *row;
     size_t count;
     TRY(read_schemas(reader, &schemas, &count));
-    reader->specs = ARENA_ARRAY(reader->arena, struct plan_spec, json_size(rows) + 1);
+    reader->specs = ARENA_ARRAY(reader->arena, struct scan_spec, json_size(rows) + 1);
     if (reader->specs == NULL)
         return exhausted(reader);
     while (json_next(&iter, NULL, &row)) {
-        struct plan_schemas all = {schemas, count};
+        struct scan_schemas all = {schemas, count};
         bool missing;
-        TRY(plan_spec_read(row, &all, reader->arena, reader->diag,
+        TRY(scan_spec_read(row, &all, reader->arena, reader->diag,
                            &reader->specs[reader->spec_count++], &missing));
     }
     reader->out->specs = reader->specs;
@@ -113,7 +113,7 @@ static status read_specs(struct reader *reader)
     return OK;
 }
 
-static struct plan_spec *find_spec(struct reader *reader, int32_t id)
+static struct scan_spec *find_spec(struct reader *reader, int32_t id)
 {
     for (size_t i = 0; i < reader->spec_count; i++)
         if (reader->specs[i].id == id)
@@ -125,28 +125,28 @@ static struct plan_spec *find_spec(struct reader *reader, int32_t id)
 
 static status read_where(struct reader *reader, const struct json *where)
 {
-    struct plan_binder binder = {.arena = reader->arena,
+    struct scan_binder binder = {.arena = reader->arena,
                                  .schema = reader->out->schema,
                                  .plain_times = true,
                                  .diag = reader->diag};
-    const struct plan_expr *expr;
+    const struct scan_expr *expr;
     struct str text;
     if (json_as_str(where, &text))
-        TRY(plan_where_parse(reader->arena, text, reader->diag, &where));
-    TRY(plan_expr_parse(&binder, where, &expr));
-    return plan_filter_make(&binder, expr, &reader->filter);
+        TRY(scan_where_parse(reader->arena, text, reader->diag, &where));
+    TRY(scan_expr_parse(&binder, where, &expr));
+    return scan_filter_make(&binder, expr, &reader->filter);
 }
 
 /* Whether the file may have rows that are asked for, by its partition and the bounds of its
  * columns. */
 static status is_wanted(struct reader *reader, const struct manifest_entry *entry,
-                        struct plan_spec *spec, struct arena *scratch, bool *out)
+                        struct scan_spec *spec, struct arena *scratch, bool *out)
 {
-    const struct plan_expr *residual =
-        plan_filter_residual(&reader->filter, spec, reader->slots, scratch);
+    const struct scan_expr *residual =
+        scan_filter_residual(&reader->filter, spec, reader->slots, scratch);
     if (residual == NULL)
         return exhausted(reader);
-    *out = plan_filter_file(&reader->filter, residual, entry);
+    *out = scan_filter_file(&reader->filter, residual, entry);
     return OK;
 }
 
@@ -154,7 +154,7 @@ static status is_wanted(struct reader *reader, const struct manifest_entry *entr
 
 /* A commit compares all delete files with those of its plan, so none is left out. */
 static bool is_unchanged(const struct reader *reader, const struct manifest_file *file,
-                         const struct plan_spec *spec)
+                         const struct scan_spec *spec)
 {
     const struct compact_changes *changes = reader->changes;
     if (changes == NULL)
@@ -170,7 +170,7 @@ static status keep_manifest(struct reader *reader, const struct manifest_file *f
 {
     if (file->added_files == 0 && file->existing_files == 0)
         return OK;
-    struct plan_spec *spec = find_spec(reader, file->spec_id);
+    struct scan_spec *spec = find_spec(reader, file->spec_id);
     bool may = true;
     if (spec == NULL)
         return FAIL(reader->diag, INVALID, "A manifest refers to the unknown partition spec %d",
@@ -182,7 +182,7 @@ static status keep_manifest(struct reader *reader, const struct manifest_file *f
         return OK;
     }
     if (file->content == MANIFEST_DATA)
-        TRY(plan_filter_manifest(&reader->filter, spec, &file->partitions, reader->diag, &may));
+        TRY(scan_filter_manifest(&reader->filter, spec, &file->partitions, reader->diag, &may));
     if (!may) {
         reader->out->other_files += files;
         return OK;
@@ -225,7 +225,7 @@ bool compact_knows_all(const struct compact_snapshot *snapshot, const struct dat
                                                        : applied->is_in_changed_partition;
 }
 
-static status take_delete(struct reader *reader, const struct plan_spec *spec,
+static status take_delete(struct reader *reader, const struct scan_spec *spec,
                           const struct manifest_entry *entry, const struct data_entry *kept)
 {
     struct compact_snapshot *out = reader->out;
@@ -238,12 +238,12 @@ static status take_delete(struct reader *reader, const struct plan_spec *spec,
         reader->changes != NULL && compact_changes_have(reader->changes, buf_view(&reader->key)) &&
         (spec->is_partitioned || entry->content != MANIFEST_FILE_EQUALITY_DELETES);
     out->deletes[out->delete_count++] = &slot->entry;
-    return plan_deletes_add(reader->index, entry, spec, reader->slots, out->schema, reader->diag);
+    return scan_deletes_add(reader->index, entry, spec, reader->slots, out->schema, reader->diag);
 }
 
 /* --- data files --- */
 
-static status find_partition(struct reader *reader, const struct plan_spec *spec)
+static status find_partition(struct reader *reader, const struct scan_spec *spec)
 {
     const struct compact_partition *last = reader->partition;
     if (last != NULL && str_eq(last->key, buf_view(&reader->key)))
@@ -265,15 +265,15 @@ static status find_partition(struct reader *reader, const struct plan_spec *spec
     return OK;
 }
 
-static status find_deletes(struct reader *reader, const struct plan_spec *spec,
+static status find_deletes(struct reader *reader, const struct scan_spec *spec,
                            const struct manifest_entry *entry, struct compact_source *source)
 {
-    if (plan_deletes_is_empty(reader->index))
+    if (scan_deletes_is_empty(reader->index))
         return OK;
-    size_t count = plan_deletes_find(reader->index, entry, entry->sequence_number, spec,
+    size_t count = scan_deletes_find(reader->index, entry, entry->sequence_number, spec,
                                      reader->slots, reader->found, reader->found_capacity);
     if (count > reader->found_capacity) {
-        reader->found = ARENA_ARRAY(reader->arena, struct plan_delete *, count * 2);
+        reader->found = ARENA_ARRAY(reader->arena, struct scan_delete *, count * 2);
         reader->found_capacity = reader->found == NULL ? 0 : count * 2;
         if (reader->found == NULL)
             return exhausted(reader);
@@ -304,7 +304,7 @@ static uint64_t count_row_groups(const struct manifest_entry *entry)
     return count;
 }
 
-static status take_data(struct reader *reader, const struct plan_spec *spec,
+static status take_data(struct reader *reader, const struct scan_spec *spec,
                         const struct manifest_entry *entry)
 {
     struct compact_snapshot *out = reader->out;
@@ -334,7 +334,7 @@ static status take_data(struct reader *reader, const struct plan_spec *spec,
 
 /* --- manifests --- */
 
-static status take_entry(struct reader *reader, struct plan_spec *spec,
+static status take_entry(struct reader *reader, struct scan_spec *spec,
                          struct manifest_entry *entry, const struct data_entry *kept,
                          struct arena *scratch)
 {
@@ -345,9 +345,9 @@ static status take_entry(struct reader *reader, struct plan_spec *spec,
     entry->sequence_number = kept->sequence_number;
     entry->has_first_row_id = kept->file.has_first_row_id;
     entry->first_row_id = kept->file.first_row_id;
-    TRY(plan_tuple_read(spec, &entry->partition, reader->diag, reader->slots));
+    TRY(scan_tuple_read(spec, &entry->partition, reader->diag, reader->slots));
     buf_clear(&reader->key);
-    plan_tuple_key(spec, reader->slots, &reader->key);
+    scan_tuple_key(spec, reader->slots, &reader->key);
     struct str key = buf_view(&reader->key);
     if (reader->key.failed != STATUS_OK)
         return exhausted(reader);
@@ -466,7 +466,7 @@ status compact_snapshot_read(const struct remote_table *table, const struct json
                             .out = out};
     *out = (struct compact_snapshot){.json = remote_table_snapshot(table)};
     buf_init(&reader.key, arena, KEY_BYTES_MAX);
-    reader.slots = ARENA_ARRAY(arena, struct plan_slot, PLAN_PARTS_MAX);
+    reader.slots = ARENA_ARRAY(arena, struct scan_slot, SCAN_PARTS_MAX);
     if (reader.slots == NULL)
         return exhausted(&reader);
     TRY(json_need_i32(table->metadata, "format-version", "table metadata", diag,
@@ -479,7 +479,7 @@ status compact_snapshot_read(const struct remote_table *table, const struct json
     bool found;
     TRY(json_opt_i64(out->json, "sequence-number", "snapshot", diag, &out->sequence_number,
                      &found));
-    TRY(plan_deletes_create(arena, diag, &reader.index));
+    TRY(scan_deletes_create(arena, diag, &reader.index));
     if (changes != NULL)
         TRY(read_files(&reader, true));
     return read_files(&reader, false);

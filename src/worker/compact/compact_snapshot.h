@@ -6,13 +6,13 @@
  * Only what planning and rewriting need of a data file is kept, some 200 bytes and its path.
  * Everything else stays in its manifest.
  */
-#include "lake/data_file.h"
-#include "plan/deletes.h"
+#include "table/iceberg/data_file.h"
+#include "table/scan/deletes.h"
 #include "worker/compact/compact_changes.h"
 
 /* A partition, shared by neighbouring files. */
 struct compact_partition {
-    const struct plan_spec *spec;
+    const struct scan_spec *spec;
     struct str key; /* equal bytes: equal values */
     struct avro_datum *values;
     size_t count;
@@ -46,7 +46,7 @@ struct compact_snapshot {
     int32_t format_version;
     const struct json *json;
     struct schema *schema; /* the table's current one */
-    const struct plan_spec *specs;
+    const struct scan_spec *specs;
     size_t spec_count;
     struct compact_source *files;
     size_t file_count;

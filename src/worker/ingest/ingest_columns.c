@@ -3,7 +3,7 @@
  * ingest_columns.c - the parts of a message as columns: `_kafka_offset` and the like, and the
  * columns of the rejected table.
  */
-#include "net/digest.h"
+#include "io/net/digest.h"
 #include "worker/ingest/ingest_internal.h"
 
 /* Bytes that are no UTF-8 are written in base64, under another key. */

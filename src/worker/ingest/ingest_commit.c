@@ -9,8 +9,8 @@
  * C3  New columns have ids from the schema that the rows began with. If somebody has changed the
  *     schema in another way meanwhile, the rows are read again.
  */
-#include "lake/replace.h"
-#include "net/http/http_client.h"
+#include "io/net/http/http_client.h"
+#include "table/iceberg/replace.h"
 #include "worker/ingest/ingest_internal.h"
 #include "worker/parallel.h"
 

@@ -10,9 +10,9 @@
  * I3  Before a commit, one message of each topic is read again. If it has changed, the topic is
  *     another one, and the pipeline stops with a question.
  */
-#include "formats/format.h"
-#include "kafka/kafka.h"
-#include "rows/rows.h"
+#include "io/kafka/kafka.h"
+#include "table/writer/rows.h"
+#include "worker/decode/format.h"
 #include "worker/ingest/upsert.h"
 
 enum { INGEST_PROBLEM_MAX = 600, INGEST_EXTRAS_MAX = 10 };

@@ -6,7 +6,7 @@
  * files, and adds the messages that were rejected again. So a replay may be interrupted anywhere,
  * and no message is taken twice.
  */
-#include "lake/replace.h"
+#include "table/iceberg/replace.h"
 #include "worker/ingest/ingest_internal.h"
 #include "worker/ingest/table_rows.h"
 

@@ -16,7 +16,7 @@
  */
 #include "worker/ingest/key_index.h"
 
-#include "lake/value.h"
+#include "table/iceberg/value.h"
 #include "worker/scratch.h"
 
 #include <stdio.h>

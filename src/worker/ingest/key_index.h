@@ -12,7 +12,7 @@
  * up. NOMEM, IO.
  */
 #include "base/hash.h"
-#include "env/env.h"
+#include "io/env/env.h"
 
 struct key_entry {
     struct hash128 key;

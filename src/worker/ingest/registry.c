@@ -12,9 +12,9 @@
 #include "worker/ingest/registry.h"
 
 #include "base/hash.h"
-#include "env/env.h"
-#include "net/digest.h"
-#include "net/http/http_client.h"
+#include "io/env/env.h"
+#include "io/net/digest.h"
+#include "io/net/http/http_client.h"
 
 enum {
     ANSWER_BYTES_MAX = 8 << 20,

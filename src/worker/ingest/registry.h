@@ -3,7 +3,7 @@
 /*
  * registry.h - asks the schema registry of a pipeline over HTTP.
  */
-#include "formats/format.h"
+#include "worker/decode/format.h"
 
 /* Sends no request yet. `definition` must outlive the registry. */
 status registry_open(const struct pipeline_definition *definition, struct diag *diag,

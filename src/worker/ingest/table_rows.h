@@ -12,7 +12,7 @@
  * Manifests are kept from one list to the next, so following a table costs only the new ones.
  */
 #include "base/hash.h"
-#include "engine/read_rows.h"
+#include "worker/duckdb/read_rows.h"
 #include "worker/snapshot_commit.h"
 
 /* A live entry of a manifest. Those of data files have no metrics. */

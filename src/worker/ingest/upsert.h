@@ -10,7 +10,7 @@
  * each attempt to commit, and upsert_committed once. After any other failure than that of the
  * commit itself, or to forget what was not committed, the caller closes it.
  */
-#include "rows/rows.h"
+#include "table/writer/rows.h"
 #include "worker/snapshot_commit.h"
 
 struct upsert;

@@ -6,7 +6,7 @@
  * that the index knows: gone ones are forgotten, new delete files are read, and then the keys of
  * new data files. So a compaction, a rollback and the first commit of a task are the same case.
  */
-#include "streams/definition.h"
+#include "state/pipelines/definition.h"
 #include "worker/ingest/upsert_internal.h"
 
 #include <inttypes.h>

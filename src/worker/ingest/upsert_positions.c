@@ -5,7 +5,7 @@
  * The data engine can write one too, but its time depends on the data file's rows, not on the
  * deleted ones, and a commit may have such a file for every data file of the table.
  */
-#include "parquet/footer.h"
+#include "table/parquet/footer.h"
 #include "worker/ingest/upsert_internal.h"
 
 enum { POSITION_ID = 2147483545, ZSTD_LEVEL = 1, FILE_BYTES_MAX = 1 << 30 };

@@ -3,7 +3,7 @@
 /*
  * statistics_internal.h - the parts of the task compute-statistics.
  */
-#include "lake/puffin.h"
+#include "table/iceberg/puffin.h"
 #include "worker/compact/compact_internal.h"
 
 struct statistics_column {

@@ -2,7 +2,7 @@
 /*
  * statistics_partitions.c - the manifests of a snapshot, counted by partition.
  */
-#include "lake/partition_stats.h"
+#include "table/iceberg/partition_stats.h"
 #include "worker/statistics/statistics_internal.h"
 
 static status add_entry(void *context, const struct data_entry *entry, struct diag *diag)

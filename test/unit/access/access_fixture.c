@@ -4,8 +4,8 @@
  */
 #include "access_fixture.h"
 
-#include "access/manage.h"
-#include "access/tokens.h"
+#include "state/access/manage.h"
+#include "state/access/tokens.h"
 
 #include <stdio.h>
 

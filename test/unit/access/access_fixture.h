@@ -4,8 +4,8 @@
  * access_fixture.h - commands of clients over a store in memory. The warehouse "lake" has the
  * namespaces a and b, the table a.t, and the administrator "admin". In texts ' stands for ".
  */
-#include "command/command.h"
-#include "kv/store.h"
+#include "state/command/command.h"
+#include "state/kv/store.h"
 
 struct access_fixture {
     struct kv_store *store;

@@ -3,8 +3,8 @@
  * boundary_test.c - access boundaries for Google's storage, read back as JSON and as the expression
  * in it: its literals are the table's own name, whatever bytes that is made of.
  */
-#include "access/policy.h"
 #include "base/json.h"
+#include "state/access/policy.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

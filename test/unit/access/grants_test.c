@@ -3,9 +3,9 @@
  * grants_test.c - what the tests over HTTP (test/grants) cannot see: the rows of grants, their
  * bytes, a clock that moves, and memory that runs out.
  */
-#include "access/rows.h"
 #include "access_fixture.h"
 #include "failing_allocator.h"
+#include "state/access/rows.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

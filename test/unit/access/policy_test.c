@@ -6,7 +6,7 @@
  * The evaluator knows allow statements, patterns with '*' and '?', the escapes ${*}, ${?} and ${$},
  * and other variables, which it takes for the widest: for anything at all.
  */
-#include "access/policy.h"
+#include "state/access/policy.h"
 
 #include "base/json.h"
 

@@ -3,9 +3,9 @@
  * etcd_wire_test.c - protobuf by tables: vectors made by hand from the encoding's rules, forms that
  * other writers may choose, and what must be refused.
  */
-#include "api/etcd/etcd_method.h"
 #include "base/buf.h"
 #include "failing_allocator.h"
+#include "server/api/etcd/etcd_method.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* forward_wire_test.c - a forwarded request and its answer arrive as they were sent, or not at
  * all. */
-#include "api/forward_wire.h"
+#include "server/api/forward_wire.h"
 
-#include "access/caller.h"
+#include "state/access/caller.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -18,7 +18,7 @@ test('pool_job', executable('api_pool_job_test', 'pool_job_test.c',
   suite: 'unit/api')
 test('tag', executable('api_tag_test', 'tag_test.c', dependencies: [api_dep, cmocka_dep]),
   suite: 'unit/api')
-test('vend', executable('api_vend_test', 'vend_test.c', '../object/fake_http.c',
-    include_directories: include_directories('../object'),
+test('vend', executable('api_vend_test', 'vend_test.c', '../object_store/fake_http.c',
+    include_directories: include_directories('../object_store'),
     dependencies: [api_dep, threads_dep, cmocka_dep]),
   suite: 'unit/api')

@@ -2,7 +2,7 @@
 /*
  * origin_test.c - who is let in, by what browsers and engines send.
  */
-#include "api/origin.h"
+#include "server/api/origin.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

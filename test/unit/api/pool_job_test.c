@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* pool_job_test.c - requests behind a store that hangs do not wait for ever. */
-#include "api/pool_job.h"
+#include "server/api/pool_job.h"
 
 #include <pthread.h>
 #include <setjmp.h>

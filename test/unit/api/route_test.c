@@ -5,7 +5,7 @@
  * A line is "VERB path[?query]"; its transcript is "OPERATION warehouse=W levels=a|b name=N …" or
  * "CODE: message". Every row of operations.def is tried with and without prefix below every root.
  */
-#include "api/rest/route.h"
+#include "server/api/rest/route.h"
 
 #include <inttypes.h>
 #include <setjmp.h>

@@ -2,7 +2,7 @@
 /*
  * sign_check_test.c - requests that are signed, and the ways out of a table that are not.
  */
-#include "api/rest/sign_check.h"
+#include "server/api/rest/sign_check.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

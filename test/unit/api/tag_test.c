@@ -3,7 +3,7 @@
  * tag_test.c - entity tags of compressed answers: each form has its own, and any of them asks about
  * the same table.
  */
-#include "api/rest/tag.h"
+#include "server/api/rest/tag.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

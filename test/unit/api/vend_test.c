@@ -3,11 +3,11 @@
  * vend_test.c - what a token service is asked for a table's credentials, and what its refusals come
  * to; and Amazon's names in each partition.
  */
-#include "api/rest/vend.h"
+#include "server/api/rest/vend.h"
 
-#include "api/rest/sign_check.h"
 #include "fake_http.h"
-#include "object/uri.h"
+#include "io/object_store/uri.h"
+#include "server/api/rest/sign_check.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* rate_limit_test.c - each client has its own rate, however many others there are. */
-#include "auth/rate_limit.h"
+#include "server/auth/rate_limit.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

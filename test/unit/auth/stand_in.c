@@ -4,7 +4,7 @@
  */
 #include "stand_in.h"
 
-#include "net/digest.h"
+#include "io/net/digest.h"
 
 #include <openssl/core_names.h>
 #include <openssl/ec.h>

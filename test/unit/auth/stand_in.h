@@ -4,8 +4,8 @@
  * stand_in.h - an identity provider on the loopback, its keys and tokens, and a clock that the test
  * moves. In the texts of JSON that these functions take, ' stands for ".
  */
-#include "auth/oidc.h"
-#include "net/http/http_server.h"
+#include "io/net/http/http_server.h"
+#include "server/auth/oidc.h"
 
 #include <openssl/evp.h>
 #include <pthread.h>

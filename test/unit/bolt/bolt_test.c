@@ -2,7 +2,7 @@
 /*
  * bolt_test.c - trees are written and read back, whole and damaged.
  */
-#include "bolt/bolt_internal.h"
+#include "server/bolt/bolt_internal.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,7 +2,7 @@
 /*
  * append_test.c - which commits may follow the winner of a race, and what they become.
  */
-#include "catalog/table/append_race.h"
+#include "state/catalog/table/append_race.h"
 #include "table_support.h"
 
 #include <setjmp.h>

@@ -9,7 +9,7 @@
 
 static const char *const op_names[] = {
 #define CATALOG_OP(name, mutates, verb, path) [CATALOG_##name] = #name,
-#include "catalog/operations.def"
+#include "state/catalog/operations.def"
 #undef CATALOG_OP
 };
 

@@ -12,9 +12,9 @@
  * A ' in the body stands for ". Time is a counter and chance is seeded, so equal lines give equal
  * answers.
  */
-#include "catalog/catalog.h"
-#include "kv/inflight.h"
-#include "kv/store.h"
+#include "state/catalog/catalog.h"
+#include "state/kv/inflight.h"
+#include "state/kv/store.h"
 
 /* Bodies and parts of bodies. */
 #define FIXTURE_SCHEMA                                                                             \

@@ -2,9 +2,9 @@
 /*
  * claims_test.c - no two tables at, in or around one location, whatever way a table gets there.
  */
-#include "catalog/administration.h"
 #include "catalog_fixture.h"
-#include "kv/keys.h"
+#include "state/catalog/administration.h"
+#include "state/kv/keys.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

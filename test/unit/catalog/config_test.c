@@ -51,7 +51,7 @@ static void endpoints_are_the_operations(void **state)
 {
     static const char *const wanted[] = {
 #define CATALOG_OP(name, mutates, verb, path) verb " " path,
-#include "catalog/operations.def"
+#include "state/catalog/operations.def"
 #undef CATALOG_OP
     };
     (void)state;

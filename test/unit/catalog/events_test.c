@@ -3,8 +3,8 @@
  * events_test.c - the change feed: what has events and what has none, filters, pages, tokens, and
  * what is kept.
  */
-#include "catalog/administration.h"
 #include "catalog_fixture.h"
+#include "state/catalog/administration.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

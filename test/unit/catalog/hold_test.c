@@ -2,8 +2,8 @@
 /*
  * hold_test.c - holds whose warehouse is dropped, or whose purge has died.
  */
-#include "catalog/administration.h"
 #include "catalog_fixture.h"
+#include "state/catalog/administration.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

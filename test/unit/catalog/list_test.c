@@ -3,7 +3,7 @@
  * list_test.c - lists whole and by pages: nothing lost, nothing twice, foreign tokens refused.
  */
 #include "catalog_fixture.h"
-#include "kv/keys.h"
+#include "state/kv/keys.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

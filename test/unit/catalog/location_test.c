@@ -2,7 +2,7 @@
 /*
  * location_test.c - one spelling for one place; nothing outside the warehouse passes.
  */
-#include "catalog/catalog_internal.h"
+#include "state/catalog/catalog_internal.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

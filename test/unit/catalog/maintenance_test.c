@@ -3,9 +3,9 @@
  * maintenance_test.c - when a table needs maintenance: by growth, once, and again only when more
  * has come.
  */
-#include "catalog/maintenance/maintenance_rules.h"
-#include "catalog/maintenance/policy.h"
-#include "kv/cluster_version.h"
+#include "state/catalog/maintenance/maintenance_rules.h"
+#include "state/catalog/maintenance/policy.h"
+#include "state/kv/cluster_version.h"
 #include "table_support.h"
 
 #include <setjmp.h>

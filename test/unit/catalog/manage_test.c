@@ -2,9 +2,9 @@
 /*
  * manage_test.c - warehouses, protection and undrop: rules and texts, row by row.
  */
-#include "catalog/administration.h"
 #include "catalog_fixture.h"
-#include "kv/keys.h"
+#include "state/catalog/administration.h"
+#include "state/kv/keys.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,7 +2,7 @@
 /*
  * names_test.c - names to ids, name rows, metadata file names: the functions that operations share.
  */
-#include "catalog/names.h"
+#include "state/catalog/names.h"
 
 #include "catalog_fixture.h"
 

@@ -3,7 +3,7 @@
  * outbox_test.c - the outbox: what a commit leaves, every unpublished version rebuilt byte by byte
  * from newer rows, what publishing removes; dropped tables.
  */
-#include "kv/keys.h"
+#include "state/kv/keys.h"
 #include "table_support.h"
 
 #include <setjmp.h>

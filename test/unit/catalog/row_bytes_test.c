@@ -3,9 +3,9 @@
  * row_bytes_test.c - rows as they are stored, byte by byte: clusters hold them since their first
  * version, and replicas compare them.
  */
-#include "catalog/administration.h"
-#include "catalog/table/table.h"
 #include "catalog_fixture.h"
+#include "state/catalog/administration.h"
+#include "state/catalog/table/table.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

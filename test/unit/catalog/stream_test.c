@@ -3,7 +3,7 @@
  * stream_test.c - a document comes out the same whatever the size of the pieces, in the order of
  * Iceberg's writer, and with memory that does not grow with the table. ETags and conditional loads.
  */
-#include "kv/keys.h"
+#include "state/kv/keys.h"
 #include "table_support.h"
 
 #include <setjmp.h>

@@ -7,10 +7,10 @@
  * two columns, SQL and times are those of create_body; the clock stands at 1000 ms and moves by one
  * for each change.
  */
-#include "catalog/view/view.h"
+#include "state/catalog/view/view.h"
 
-#include "kv/store.h"
 #include "leaf.h"
+#include "state/kv/store.h"
 
 #include <stdio.h>
 

@@ -6,5 +6,5 @@ foreach name : ['args', 'settings', 'text', 'import', 'import_newest']
 endforeach
 test('cli-row_kind', executable('cli_row_kind_test', 'row_kind_test.c',
   include_directories: inc, dependencies: [cli_dep, cmocka_dep],
-  c_args: ['-DKEYS_H="@0@/src/kv/keys.h"'.format(meson.project_source_root())]),
+  c_args: ['-DKEYS_H="@0@/src/state/kv/keys.h"'.format(meson.project_source_root())]),
   suite: 'unit/cli', timeout: 60)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* row_kind_test.c - every key that src/kv/keys.h describes has words in `tarn inspect state`. */
+/* row_kind_test.c - every key that src/state/kv/keys.h describes has words in `tarn inspect
+ * state`. */
 #include "cli/row_kind.h"
 
 #include <setjmp.h>

@@ -3,7 +3,7 @@
  * command_test.c - a change, its task's fence and end, and the tasks that it causes: one log entry
  * or none.
  */
-#include "command/command.h"
+#include "state/command/command.h"
 
 #include "jobs_fixture.h"
 

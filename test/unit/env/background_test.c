@@ -2,7 +2,7 @@
 /*
  * background_test.c - a thread that works in rounds pauses between them, and ends when it is asked.
  */
-#include "env/background.h"
+#include "io/env/background.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

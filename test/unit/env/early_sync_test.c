@@ -2,7 +2,7 @@
 /*
  * early_sync_test.c - a file that grows, and one that never comes, are synced until the end.
  */
-#include "env/early_sync.h"
+#include "io/env/early_sync.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

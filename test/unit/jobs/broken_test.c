@@ -5,7 +5,7 @@
  */
 #include "base/json.h"
 #include "jobs_fixture.h"
-#include "kv/keys.h"
+#include "state/kv/keys.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -4,7 +4,7 @@
  */
 #include "jobs_fixture.h"
 
-#include "jobs/jobs_internal.h"
+#include "state/jobs/jobs_internal.h"
 
 #include <stdio.h>
 

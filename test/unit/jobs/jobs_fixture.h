@@ -3,8 +3,8 @@
 /*
  * jobs_fixture.h - the scheduler's rules over a store in memory: each call is one log entry.
  */
-#include "jobs/jobs.h"
-#include "kv/store.h"
+#include "state/jobs/jobs.h"
+#include "state/kv/store.h"
 
 struct jobs_fixture {
     struct kv_store *store;

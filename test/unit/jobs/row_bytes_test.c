@@ -4,7 +4,7 @@
  * first version, and replicas compare them.
  */
 #include "base/json.h"
-#include "jobs/jobs.h"
+#include "state/jobs/jobs.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

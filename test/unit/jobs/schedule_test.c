@@ -2,8 +2,8 @@
 /*
  * schedule_test.c - when schedules are due, and that no time is served twice.
  */
-#include "jobs/jobs_internal.h"
 #include "jobs_fixture.h"
+#include "state/jobs/jobs_internal.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,11 +2,11 @@
 /*
  * batches_test.c - what a broker sends becomes the right events, or halts the partition.
  */
-#include "kafka/batches.h"
+#include "io/kafka/batches.h"
 
 #include "base/crc32c.h"
 #include "base/prng.h"
-#include "kafka/wire.h"
+#include "io/kafka/wire.h"
 
 #include <inttypes.h>
 #include <setjmp.h>

@@ -2,7 +2,7 @@
 /*
  * scram_test.c - the example of RFC 7677, and servers that a client must not believe.
  */
-#include "net/client/scram.h"
+#include "io/net/client/scram.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

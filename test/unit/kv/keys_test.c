@@ -2,7 +2,7 @@
 /*
  * keys_test.c - keys order as their fields do, and what is written can be read back.
  */
-#include "kv/keys.h"
+#include "state/kv/keys.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -5,8 +5,8 @@
  * in-flight overlay and batches against it. Used for every store.
  */
 #include "base/prng.h"
-#include "kv/inflight.h"
-#include "kv/store.h"
+#include "state/kv/inflight.h"
+#include "state/kv/store.h"
 
 /* Rows in key order. Keys and values live in the arena of the run and are shared between models. */
 enum { MODEL_ROWS_MAX = 400 };

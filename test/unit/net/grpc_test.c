@@ -3,7 +3,7 @@
  * grpc_test.c - messages, timeouts and outcomes of gRPC calls; each exchange is a fake that keeps
  * what it is answered.
  */
-#include "net/http/grpc.h"
+#include "io/net/http/grpc.h"
 
 #include "base/alloc.h"
 

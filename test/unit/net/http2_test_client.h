@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * http2_test_client.h - a blocking client of HTTP/2 on a raw socket, for the tests of net/.
+ * http2_test_client.h - a blocking client of HTTP/2 on a raw socket, for the tests of io/net/.
  */
 #include "http_test_support.h"
 

@@ -3,7 +3,7 @@
  * http_client_test.c - the client against our own server: answers, limits, the classes of
  * failure.
  */
-#include "net/http/http_client.h"
+#include "io/net/http/http_client.h"
 
 #include "http_test_support.h"
 

@@ -3,7 +3,7 @@
  * http_coding_test.c - what clients ask for, and units that are packed by one coder and sent by
  * another.
  */
-#include "net/http/http_coding.h"
+#include "io/net/http/http_coding.h"
 
 #include "base/prng.h"
 

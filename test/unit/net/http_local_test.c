@@ -2,7 +2,7 @@
 /*
  * http_local_test.c - the handler answers a caller that is no connection.
  */
-#include "net/http/http_local.h"
+#include "io/net/http/http_local.h"
 
 #include "base/alloc.h"
 #include "base/buf.h"

@@ -3,7 +3,7 @@
  * http_request_test.c - the parser alone: any split of the bytes gives the same request, any
  * failing allocation is survived.
  */
-#include "net/http/http_request.h"
+#include "io/net/http/http_request.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

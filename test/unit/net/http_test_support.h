@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * http_test_support.h - a server on the loopback and a raw client, for the tests of net/.
+ * http_test_support.h - a server on the loopback and a raw client, for the tests of io/net/.
  */
-#include "net/http/http_server.h"
+#include "io/net/http/http_server.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -6,7 +6,7 @@
 #include "base/buf.h"
 #include "base/prng.h"
 #include "http_test_support.h"
-#include "net/tls_cert.h"
+#include "io/net/tls_cert.h"
 #include "socket_receive.h"
 
 #include <stdio.h>

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * http_wrk_server.c - the server with a trivial handler, to be measured with wrk and h2load
- * (src/net/README.md).
+ * (src/io/net/README.md).
  *
  *     http_wrk_server [threads]      prints its port, serves until stdin ends
  */
-#include "net/http/grpc.h"
-#include "net/http/http_server.h"
-#include "net/pool.h"
+#include "io/net/http/grpc.h"
+#include "io/net/http/http_server.h"
+#include "io/net/pool.h"
 
 #include <stdio.h>
 #include <stdlib.h>

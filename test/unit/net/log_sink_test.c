@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* log_sink_test.c - whole lines, none lost silently, callers never blocked. */
-#include "net/log_sink.h"
+#include "io/net/log_sink.h"
 
 #include "base/json.h"
 

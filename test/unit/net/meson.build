@@ -1,4 +1,4 @@
-# Measured with wrk by hand: src/net/README.md.
+# Measured with wrk by hand: src/io/net/README.md.
 executable('http_wrk_server', 'http_wrk_server.c', include_directories: inc, dependencies: net_dep,
   build_by_default: false)
 

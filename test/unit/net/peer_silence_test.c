@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* peer_silence_test.c - when a leader counts as silent, on a clock that the test moves. */
-#include "net/peer/peer_silence.h"
+#include "io/net/peer/peer_silence.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* peer_test.c - nodes that find each other, speak, vanish and come back; over the loopback. */
-#include "net/peer/peer_frame.h"
+#include "io/net/peer/peer_frame.h"
 #include "peer_test_support.h"
 #include "socket_receive.h"
 

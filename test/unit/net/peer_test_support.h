@@ -3,7 +3,7 @@
 /*
  * peer_test_support.h - nodes with a transport each, which write down what they are told.
  */
-#include "net/peer/peer.h"
+#include "io/net/peer/peer.h"
 
 #include <pthread.h>
 #include <setjmp.h>

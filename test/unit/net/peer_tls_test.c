@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* peer_tls_test.c - who may speak with whom: certificates made here, checked by real handshakes. */
-#include "net/tls_cert.h"
+#include "io/net/tls_cert.h"
 #include "peer_test_support.h"
 
 #include <stdio.h>

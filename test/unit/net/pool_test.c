@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* pool_test.c - tasks run once each, a full queue refuses, closing runs what is queued. */
-#include "net/pool.h"
+#include "io/net/pool.h"
 
 #include <pthread.h>
 #include <setjmp.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* process_metrics_test.c - limits of memory, from files as Linux's control groups have them. */
-#include "net/process_metrics.h"
+#include "io/net/process_metrics.h"
 
 #include <ftw.h>
 #include <setjmp.h>

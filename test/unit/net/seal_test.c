@@ -2,7 +2,7 @@
 /*
  * seal_test.c - secrets that only their key opens, only where they belong, and only unchanged.
  */
-#include "net/seal.h"
+#include "io/net/seal.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* trace_test.c - the W3C recommendation's own examples and what it forbids. */
-#include "net/trace.h"
+#include "io/net/trace.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,9 +2,9 @@
 /*
  * autopilot_test.c - the rules of the membership as a table, and who makes a cluster.
  */
-#include "node/autopilot.h"
+#include "replica/node/autopilot.h"
 
-#include "node/form.h"
+#include "replica/node/form.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -3,7 +3,7 @@
  * condition_test.c - a disk that fills, a member that falls silent: what the others know of it, and
  * who leads then.
  */
-#include "node/outlook.h"
+#include "replica/node/outlook.h"
 #include "replica_world.h"
 
 static char full_folders[NODES]; /* of which machines the disk is full, as 'x' */

@@ -2,7 +2,7 @@
 /*
  * log_clock_test.c - time goes on and never back, whatever the clocks do.
  */
-#include "node/log_clock.h"
+#include "replica/node/log_clock.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

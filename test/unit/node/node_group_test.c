@@ -3,8 +3,8 @@
  * node_group_test.c - two nodes with their threads and sockets: what readers on other threads may
  * believe while the group grows.
  */
-#include "node/node_internal.h"
-#include "raft/raft.h"
+#include "replica/node/node_internal.h"
+#include "replica/raft/raft.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>

@@ -2,7 +2,7 @@
 /*
  * node_test.c - a node on a real folder: order, durability over restarts, rebuilding, limits.
  */
-#include "node/node.h"
+#include "replica/node/node.h"
 
 #include <dirent.h>
 #include <inttypes.h>

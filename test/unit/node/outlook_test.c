@@ -5,9 +5,9 @@
  * A member a letter: v votes and works, f its disk is full, s its log stands, b is far behind,
  * d is down, l is a learner. After a blank the voters of before, of a joint configuration.
  */
-#include "node/outlook.h"
+#include "replica/node/outlook.h"
 
-#include "raft/raft_config.h"
+#include "replica/raft/raft_config.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -6,8 +6,8 @@
  * The states are files of LMDB. A kill leaves what is in the folder: it is copied as it is then,
  * and the member goes on from the copy.
  */
+#include "replica/storage/snapshot.h"
 #include "replica_world.h"
-#include "storage/snapshot.h"
 
 #include <dirent.h>
 #include <stdlib.h>

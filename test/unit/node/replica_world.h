@@ -3,10 +3,10 @@
 /*
  * replica_world.h - several replicas in one thread over a network of queues, for tests.
  */
-#include "net/peer/peer.h"
-#include "node/fetch.h"
-#include "node/replica/replica.h"
-#include "node/wire.h"
+#include "io/net/peer/peer.h"
+#include "replica/node/fetch.h"
+#include "replica/node/replica/replica.h"
+#include "replica/node/wire.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

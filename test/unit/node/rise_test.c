@@ -5,7 +5,7 @@
  * A member a letter: n runs the new program, h too but holds version 2, q too but has announced
  * nothing yet, d ran it and is down, 1 and 2 understand these versions, p is a reserved place.
  */
-#include "node/rise.h"
+#include "replica/node/rise.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* waiting_test.c - a node without a leader names the cause. */
-#include "node/waiting.h"
+#include "replica/node/waiting.h"
 
-#include "raft/raft_config.h"
+#include "replica/raft/raft_config.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,7 +2,7 @@
 /*
  * wire_test.c - messages of replicas: round trips, older readers, and what is refused.
  */
-#include "node/wire.h"
+#include "replica/node/wire.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -3,10 +3,10 @@
  * metrics_test.c - what a manifest says about files of real writers, as PyIceberg says it; bounds
  * that must be cut, missing or wrong; and which columns have metrics at all.
  */
-#include "parquet/bound.h"
-#include "parquet/format.h"
-#include "parquet/move.h"
 #include "parquet_support.h"
+#include "table/parquet/bound.h"
+#include "table/parquet/format.h"
+#include "table/parquet/move.h"
 
 #include <inttypes.h>
 #include <setjmp.h>

@@ -3,7 +3,7 @@
 /*
  * parquet_support.h - files of test/fixtures/parquet.
  */
-#include "parquet/parquet.h"
+#include "table/parquet/parquet.h"
 
 /* A whole file; free() its data. */
 struct str fixture(const char *name);

@@ -4,12 +4,12 @@
  * page index are where the new footer says and are those of the input. That engines read the same
  * rows is test/parquet's business.
  */
-#include "parquet/splice.h"
+#include "table/parquet/splice.h"
 
 #include "failing_allocator.h"
-#include "parquet/format.h"
-#include "parquet/metrics.h"
 #include "parquet_support.h"
+#include "table/parquet/format.h"
+#include "table/parquet/metrics.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -9,7 +9,7 @@
  */
 #include "base/arena.h"
 #include "base/prng.h"
-#include "raft/raft.h"
+#include "replica/raft/raft.h"
 
 enum {
     CLUSTER_MAX = 7,

@@ -5,7 +5,7 @@
  * A small host stands in for the node: it keeps what was asked to be written until the story says
  * it is durable.
  */
-#include "raft/raft.h"
+#include "replica/raft/raft.h"
 
 #include "base/prng.h"
 

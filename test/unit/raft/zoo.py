@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Puts known bugs back into the consensus core and says which tests catch them.
 
-usage: test/unit/raft/zoo.py [BUILD] [NUMBER…]     (default: build, every number in src/raft)
+usage: test/unit/raft/zoo.py [BUILD] [NUMBER…]     (default: build, every number in the sources)
 
-Compiles src/raft with -DTARN_BUG=n for each `RAFT_BUG == n` or `!= n` in the sources, runs every
+Compiles raft with -DTARN_BUG=n for each `RAFT_BUG == n` or `!= n` in the sources, runs every
 test of this folder with it, and fails if a bug is caught by none. Needs BUILD to have been built.
 """
 
@@ -21,12 +21,12 @@ SECONDS = 60
 
 
 def numbers():
-    text = "".join(path.read_text() for path in sorted((ROOT / "src/raft").glob("*.c")))
+    text = "".join(path.read_text() for path in sorted((ROOT / "src/replica/raft").glob("*.c")))
     return sorted({int(n) for n in re.findall(r"RAFT_BUG [!=]= (\d+)", text)} - {0})
 
 
 def build(bug, folder, base):
-    core = sorted((ROOT / "src/raft").glob("*.c")) + [HERE / "cluster.c"]
+    core = sorted((ROOT / "src/replica/raft").glob("*.c")) + [HERE / "cluster.c"]
     objects = []
     for source in core:
         objects.append(folder / f"{source.stem}.o")

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* recorder_test.c - the ring as it wraps, a disk that hangs, floods, assertions; the analysis of
  * samples that no injected fault makes. */
-#include "recorder/recorder.h"
+#include "server/recorder/recorder.h"
 
-#include "recorder/analysis.h"
-#include "recorder/ring.h"
+#include "server/recorder/analysis.h"
+#include "server/recorder/ring.h"
 
 #include <semaphore.h>
 #include <setjmp.h>

@@ -2,7 +2,7 @@
 /*
  * partition_test.c - partition specs: transforms and sources, names, ids, equality, writing.
  */
-#include "schema/partition.h"
+#include "table/schema/partition.h"
 
 #include "leaf.h"
 

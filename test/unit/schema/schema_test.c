@@ -2,7 +2,7 @@
 /*
  * schema_test.c - schemas: what is understood, what is refused and with which words, ids, equality.
  */
-#include "schema/schema.h"
+#include "table/schema/schema.h"
 
 #include "failing_allocator.h"
 #include "leaf.h"

@@ -3,7 +3,7 @@
  * sort_test.c - sort orders: sources, directions, the reserved id, equality, rebinding, writing.
  */
 #include "leaf.h"
-#include "schema/partition.h"
+#include "table/schema/partition.h"
 
 static const char *const schema_text =
     "{\"fields\":[{\"id\":5,\"name\":\"id\",\"required\":true,\"type\":\"long\"},"

@@ -7,8 +7,8 @@
  * usage: storage_lmdb_store_bench DIRECTORY [TABLES]     the directory must not exist
  */
 #include "base/prng.h"
-#include "kv/keys.h"
-#include "storage/lmdb_store.h"
+#include "replica/storage/lmdb_store.h"
+#include "state/kv/keys.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
  * lmdb_store_test.c - the LMDB store against the model, across reopening, copies, a killed process,
  * and after a machine stop that it must notice.
  */
-#include "storage/lmdb_store.h"
+#include "replica/storage/lmdb_store.h"
 
 #include "failing_allocator.h"
 #include "store_property.h"

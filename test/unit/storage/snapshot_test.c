@@ -2,11 +2,11 @@
 /*
  * snapshot_test.c - a snapshot of an LMDB store on a real disk: taken, found, verified, restored.
  */
-#include "storage/snapshot.h"
+#include "replica/storage/snapshot.h"
 
-#include "kv/keys.h"
-#include "storage/lmdb_store.h"
-#include "storage/snapshot_restore.h"
+#include "replica/storage/lmdb_store.h"
+#include "replica/storage/snapshot_restore.h"
+#include "state/kv/keys.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -3,11 +3,11 @@
  * snapshot_transfer_test.c - a snapshot of the store in memory goes from one simulated machine to
  * another: whole, resumed, damaged on its way, and with a power cut at every step.
  */
-#include "storage/snapshot_transfer.h"
+#include "replica/storage/snapshot_transfer.h"
 
 #include "env_sim.h"
-#include "storage/snapshot_internal.h"
-#include "storage/state_driver.h"
+#include "replica/storage/snapshot_internal.h"
+#include "replica/storage/state_driver.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -4,8 +4,8 @@
  *
  * usage: storage_wal_bench DIR [COUNT]
  */
-#include "storage/wal.h"
-#include "storage/wal_measure.h"
+#include "replica/storage/wal.h"
+#include "replica/storage/wal_measure.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -5,7 +5,7 @@
  */
 #include "base/crc32c.h"
 #include "env_sim.h"
-#include "storage/wal_format.h"
+#include "replica/storage/wal_format.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

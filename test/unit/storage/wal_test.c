@@ -2,11 +2,11 @@
 /*
  * wal_test.c - the write-ahead log on a virtual disk: appends, rolls, recovery, refusals.
  */
-#include "storage/wal.h"
+#include "replica/storage/wal.h"
 
 #include "base/crc32c.h"
 #include "env_sim.h"
-#include "storage/wal_format.h"
+#include "replica/storage/wal_format.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

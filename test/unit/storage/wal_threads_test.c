@@ -3,7 +3,7 @@
  * wal_threads_test.c - wal_prepare and the facts on one thread while another appends, on a real
  * disk. Meant for the thread sanitizer.
  */
-#include "storage/wal.h"
+#include "replica/storage/wal.h"
 
 #include <pthread.h>
 #include <setjmp.h>

@@ -2,7 +2,7 @@
 /*
  * age_test.c - how old files are told to be, and which moves pay.
  */
-#include "lake/cost.h"
+#include "table/iceberg/cost.h"
 #include "worker/tiers.h"
 
 #include <setjmp.h>

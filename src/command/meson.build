@@ -1,4 +1,0 @@
-command_lib = static_library('command', 'command.c', 'owned.c', 'parts.c', 'table_name.c',
-  include_directories: src_inc, dependencies: [access_dep, coord_dep, jobs_dep, streams_dep])
-command_dep = declare_dependency(link_with: command_lib, include_directories: src_inc,
-  dependencies: [access_dep, coord_dep, jobs_dep, streams_dep])

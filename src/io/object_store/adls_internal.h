@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * adls_internal.h - one store in Azure's Data Lake, by the Blob service's protocol, which serves
+ * the same objects.
+ * https://learn.microsoft.com/en-us/rest/api/storageservices/blob-service-rest-api
+ */
+#include "io/object_store/http_store.h"
+#include "io/object_store/uri.h"
+
+struct adls_store {
+    struct object_store base;
+    struct arena arena; /* for data that never change */
+    struct str root;
+    struct uri_root parts;
+    struct storage_profile profile;
+    struct object_tuning tuning;
+    struct transport *transport;
+    struct str
+        base_url; /* "https://account.blob.core.windows.net", or an emulator's with its path */
+    struct str base_path; /* the path in it: "/devstoreaccount1", or empty */
+    struct str account;
+    struct str key; /* decoded; empty: none */
+    struct http_store_clock clock;
+};
+
+enum { ADLS_HEADERS_MAX = 12, ADLS_URL_MAX = 8192 };
+struct adls_call {
+    const char *method;
+    struct str key;   /* of the object; empty for the container */
+    struct str query; /* encoded, parameters in the order of their names */
+    struct http_header headers[ADLS_HEADERS_MAX]; /* lower-case names */
+    size_t header_count;
+    struct str body;
+    size_t answer_bytes_max;
+};
+void adls_call__header(struct adls_call *call, struct str name, struct str value);
+/* Signs and sends the request, and repeats it while that may help. Any other answer is a
+ * success. */
+status adls__call(struct adls_store *store, const struct adls_call *call, struct arena *arena,
+                  struct diag *diag, struct transport_answer *out);
+status adls__key(const struct adls_store *store, struct str location, struct diag *diag,
+                 struct str *out);
+status adls__put(struct object_store *self, struct str location, struct object_source *source,
+                 struct diag *diag);
+status adls__put_new(struct object_store *self, struct str location, struct object_source *source,
+                     struct diag *diag);
+status adls__list(struct object_store *self, struct str folder, struct str from,
+                  struct arena *arena, struct diag *diag, struct object_page *out);

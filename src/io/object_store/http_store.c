@@ -1,0 +1,374 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * http_store.c - retries, pieces of a source, errors.
+ *
+ * Only requests that can be repeated are retried: reads, whole puts, removals, parts. After a retry
+ * of a request that creates a new object, the bytes of the existing object show whether an earlier
+ * attempt wrote it.
+ */
+#include "io/object_store/http_store.h"
+
+#include "base/timefmt.h"
+#include "io/env/env.h"
+#include "io/net/digest.h"
+#include "io/object_store/xml.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <time.h>
+
+enum { FIRST_PIECE_BYTES = 256 << 10, NONCE_BYTES = 16, WORDS_MAX = 300 };
+/* The strictest service accepts signatures of the last five minutes. */
+enum { CLOCK_TOLERANCE_S = 240 };
+
+struct object_tuning http_store_tuning(const struct object_tuning *wanted)
+{
+    struct object_tuning set = wanted == NULL ? (struct object_tuning){0} : *wanted;
+    set.attempts_max = set.attempts_max == 0 ? 6 : set.attempts_max;
+    set.backoff_ms = set.backoff_ms == 0 ? 100 : set.backoff_ms;
+    set.backoff_max_ms = set.backoff_max_ms == 0 ? 5000 : set.backoff_max_ms;
+    set.total_ms = set.total_ms == 0 ? 10000 : set.total_ms;
+    set.long_timeout_ms = set.long_timeout_ms == 0 ? 900000 : set.long_timeout_ms;
+    set.part_bytes = set.part_bytes == 0 ? 8 << 20 : set.part_bytes;
+    set.copy_bytes_min = set.copy_bytes_min == 0 ? 5 << 20 : set.copy_bytes_min;
+    set.copy_bytes_max = set.copy_bytes_max == 0 ? 256 << 20 : set.copy_bytes_max;
+    return set;
+}
+
+uint64_t http_store_now_s(void)
+{
+    return env_linux()->ops->wall_ns(env_linux()) / UINT64_C(1000000000);
+}
+
+struct http_store_time http_store_time(struct http_store_clock *clock)
+{
+    return (struct http_store_time){.clock = clock, .ahead_s = atomic_load(&clock->ahead_s)};
+}
+
+uint64_t http_store_time_s(const struct http_store_time *time)
+{
+    return http_store_now_s() + (uint64_t)time->ahead_s;
+}
+
+bool http_store_time_correct(struct http_store_time *time, const struct transport_answer *answer)
+{
+    uint64_t theirs_ms = 0;
+    bool refuses = answer->status_code >= 400 && answer->status_code <= 403;
+    if (time->is_from_answer && answer->status_code < 400)
+        atomic_store(&time->clock->ahead_s, time->ahead_s);
+    if (time->is_from_answer || !refuses ||
+        !timefmt_read(transport_header_get(answer, "date"), &theirs_ms))
+        return false;
+    int64_t ahead_s = (int64_t)(theirs_ms / 1000) - (int64_t)http_store_now_s();
+    int64_t off_s = ahead_s - time->ahead_s;
+    if (off_s > -CLOCK_TOLERANCE_S && off_s < CLOCK_TOLERANCE_S)
+        return false;
+    time->ahead_s = ahead_s;
+    time->is_from_answer = true;
+    return true;
+}
+
+static uint64_t now_ms(void)
+{
+    return env_linux()->ops->monotonic_ns(env_linux()) / UINT64_C(1000000);
+}
+
+struct http_store_attempts http_store_attempts(const struct object_tuning *tuning)
+{
+    return (struct http_store_attempts){.tuning = tuning, .made = 1, .began_ms = now_ms()};
+}
+
+bool http_store_is_busy(int status_code)
+{
+    return status_code == 408 || status_code == 429 || status_code == 500 || status_code == 502 ||
+           status_code == 503 || status_code == 504;
+}
+
+static uint64_t random_below(uint64_t bound)
+{
+    uint64_t value = 0;
+    env_linux()->ops->random(env_linux(), &value, sizeof(value));
+    return bound == 0 ? 0 : value % bound;
+}
+
+static void pause_ms(uint64_t wait_ms)
+{
+    struct timespec left = {(time_t)(wait_ms / 1000), (long)(wait_ms % 1000) * 1000000};
+    (void)clock_nanosleep(CLOCK_MONOTONIC, 0, &left, NULL);
+}
+
+/* Retry-After: seconds, or a date. https://www.rfc-editor.org/rfc/rfc9110#name-retry-after */
+static uint64_t asked_ms(const struct transport_answer *answer)
+{
+    uint64_t seconds = 0;
+    uint64_t at_ms = 0;
+    struct str text = answer == NULL ? STR("") : transport_header_get(answer, "retry-after");
+    if (!str_to_u64(text, &seconds) && timefmt_read(text, &at_ms) &&
+        at_ms / 1000 > http_store_now_s())
+        seconds = at_ms / 1000 - http_store_now_s();
+    return u64_min(seconds, 3600) * 1000;
+}
+
+bool http_store_retry(struct http_store_attempts *attempts, const struct transport_answer *answer)
+{
+    const struct object_tuning *tuning = attempts->tuning;
+    uint64_t most_ms = tuning->backoff_ms;
+    if (attempts->made >= tuning->attempts_max)
+        return false;
+    for (uint32_t i = 1; i < attempts->made && most_ms < tuning->backoff_max_ms; i++)
+        most_ms *= 2;
+    /* Full jitter, but never without a pause. */
+    most_ms = u64_min(most_ms, tuning->backoff_max_ms);
+    uint64_t wait_ms = most_ms / 4 + random_below(most_ms - most_ms / 4) + asked_ms(answer);
+    wait_ms = u64_min(wait_ms, 4 * (uint64_t)tuning->backoff_max_ms);
+    uint64_t total_ms = attempts->is_long ? tuning->long_timeout_ms : tuning->total_ms;
+    if (now_ms() - attempts->began_ms + wait_ms > total_ms)
+        return false;
+    attempts->made++;
+    if (attempts->store != NULL)
+        metric_add(attempts->store->measures.metrics, METRIC_OBJSTORE_RETRIES,
+                   metric_labels(attempts->store->kind, 0, 0), 1);
+    pause_ms(wait_ms);
+    return true;
+}
+
+struct str http_store_nonce(struct arena *arena)
+{
+    unsigned char bytes[NONCE_BYTES];
+    env_linux()->ops->random(env_linux(), bytes, sizeof(bytes));
+    return digest_hex(arena, bytes, sizeof(bytes));
+}
+
+static status make_room(struct http_store_piece *piece, size_t *capacity, size_t max,
+                        struct diag *diag)
+{
+    if (piece->size < *capacity)
+        return OK;
+    size_t wanted = *capacity == 0 ? FIRST_PIECE_BYTES : *capacity * 4;
+    wanted = wanted > max ? max : wanted;
+    char *grown = mem_realloc(piece->data, wanted);
+    if (grown == NULL)
+        return FAIL(diag, NOMEM, "could not upload: no memory for %zu bytes", wanted);
+    piece->data = grown;
+    *capacity = wanted;
+    return OK;
+}
+
+status http_store_fill(struct object_source *source, size_t max, struct diag *diag,
+                       struct http_store_piece *piece)
+{
+    size_t capacity = 0;
+    mem_free(piece->data);
+    *piece = (struct http_store_piece){0};
+    while (!piece->is_last && piece->size < max) {
+        size_t got = 0;
+        TRY(make_room(piece, &capacity, max, diag));
+        TRY(source->fill(source, piece->data + piece->size, capacity - piece->size, diag, &got,
+                         &piece->is_last));
+        ASSERT(got <= capacity - piece->size);
+        piece->size += got;
+    }
+    return OK;
+}
+
+/* --- errors --- */
+
+/* The storage's error code. Answers to HEAD have no body, so theirs is in a header. */
+static struct str code_of(const struct transport_answer *answer, struct arena *arena)
+{
+    struct str code = xml_find(answer->body, "Code", arena);
+    return code.size > 0 ? code : transport_header_get(answer, "x-ms-error-code");
+}
+
+static bool is_one_of(struct str code, const char *const *names, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (str_is(code, names[i]))
+            return true;
+    return false;
+}
+
+/*
+ * Refusals (4xx) are final, except 408, 429 and these codes, whose cause passes: a body that
+ * arrived too slowly or damaged, a rate limit, another request for the same object.
+ * https://docs.aws.amazon.com/AmazonS3/latest/API/ErrorResponses.html
+ */
+bool http_store_is_retryable(const struct transport_answer *answer, struct arena *arena)
+{
+    static const char *const names[] = {
+        "RequestTimeout",       "SlowDown",           "BadDigest",
+        "OperationAborted",     "Throttling",         "ConditionalRequestConflict",
+        "RequestLimitExceeded", "ThrottlingException"};
+    return http_store_is_busy(answer->status_code) ||
+           (answer->status_code >= 400 && answer->status_code < 500 &&
+            is_one_of(code_of(answer, arena), names, COUNTOF(names)));
+}
+
+/* Amazon says 503 SlowDown, Google 429, Azure 503 ServerBusy. Any other 503 is an outage. */
+static bool is_throttling(const struct transport_answer *answer, struct arena *arena)
+{
+    static const char *const names[] = {"SlowDown",   "SlowDownRead",        "SlowDownWrite",
+                                        "ServerBusy", "ThrottlingException", "RequestLimitExceeded",
+                                        "Throttling"};
+    return answer->status_code == 429 ||
+           (answer->status_code >= 400 && is_one_of(code_of(answer, arena), names, COUNTOF(names)));
+}
+
+/* The host and port of a URL, without a user. */
+static struct str host_of(const char *url)
+{
+    const char *begin = strstr(url, "://");
+    begin = begin == NULL ? "" : begin + 3;
+    struct str authority = {begin, strcspn(begin, "/?#")};
+    return str_from_pos(authority, (size_t)(str_rfind(authority, '@') + 1));
+}
+
+/* Without the URL, whose query may hold a signature. `answer` NULL: none came. */
+static void end_span(const struct span *span, const struct transport_request *request,
+                     status result, const struct transport_answer *answer)
+{
+    char code[16] = "";
+    struct span_attribute attributes[4] = {
+        SPAN_TEXT("http.request.method", str_from(request->method)),
+        SPAN_TEXT("server.address", host_of(request->url))};
+    if (answer != NULL) {
+        struct str id = transport_header_get(answer, "x-amz-request-id");
+        id = id.size > 0 ? id : transport_header_get(answer, "x-ms-request-id");
+        attributes[2] = SPAN_NUMBER("http.response.status_code", (uint64_t)answer->status_code);
+        attributes[3] = SPAN_TEXT("tarn.store.request_id", id);
+        if (answer->status_code >= 400)
+            (void)snprintf(code, sizeof(code), "%d", answer->status_code);
+    }
+    span_end(span,
+             &(struct span_facts){.name = str_from(request->method),
+                                  .kind = SPAN_CLIENT,
+                                  .error = answer != NULL ? str_from(code) : span_error(result),
+                                  .attributes = attributes,
+                                  .attribute_count = COUNTOF(attributes)});
+}
+
+status http_store_send(const struct object_store *store, struct transport *transport,
+                       const struct transport_request *request, struct arena *arena,
+                       struct diag *diag, struct transport_answer *out,
+                       enum transport_failure *out_failure)
+{
+    const struct span span = span_begin(trace_current(store->measures.tracer), 0);
+    status result = transport_call(transport, request, arena, diag, out, out_failure);
+    if (span_is_recorded(&span))
+        end_span(&span, request, result, is_ok(result) ? out : NULL);
+    if (is_ok(result) && is_throttling(out, arena))
+        metric_add(store->measures.metrics, METRIC_OBJSTORE_THROTTLED,
+                   metric_labels(store->kind, 0, 0), 1);
+    return result;
+}
+
+/* "AccessDenied: you may not", without secrets and cut to a line. */
+static struct str words_of(const struct storage_profile *profile,
+                           const struct transport_answer *answer, struct arena *arena)
+{
+    struct str code = code_of(answer, arena);
+    struct str message = xml_find(answer->body, "Message", arena);
+    struct str region = str_cut(transport_header_get(answer, "x-amz-bucket-region"), 100);
+    struct str ours = profile->region.size > 0 ? profile->region : STR("us-east-1");
+    message = storage_profile_redact(profile, arena, message);
+    message = str_cut(message, WORDS_MAX);
+    if (region.size > 0 && !str_eq(region, ours))
+        return arena_printf(arena, "HTTP status %d: the bucket is in the region %.*s, not %.*s",
+                            answer->status_code, STR_ARG(region), STR_ARG(ours));
+    if (code.size == 0 || code.size > 100)
+        return arena_printf(arena, "HTTP status %d", answer->status_code);
+    return arena_printf(arena, "%.*s (HTTP status %d)%s%.*s", STR_ARG(code), answer->status_code,
+                        message.size > 0 ? ": " : "", STR_ARG(message));
+}
+
+/* The status that the caller gets for a refusal. */
+static int32_t status_of(const struct transport_answer *answer, struct arena *arena)
+{
+    /* The same request succeeds with a new token or a new upload. */
+    static const char *const renewed[] = {"ExpiredToken", "ExpiredTokenException",
+                                          "TokenRefreshRequired", "NoSuchUpload",
+                                          "InvalidBlockList"};
+    static const char *const places[] = {"NoSuchBucket", "ContainerNotFound"};
+    int http = answer->status_code;
+    struct str code = code_of(answer, arena);
+    if (http_store_is_retryable(answer, arena) || is_one_of(code, renewed, COUNTOF(renewed)))
+        return STATUS_UNAVAILABLE;
+    if (http == 404 && !is_one_of(code, places, COUNTOF(places)))
+        return STATUS_NOT_FOUND;
+    if (http == 401 || http == 403)
+        return STATUS_DENIED;
+    if (http == 412 && !str_starts(code, STR("Lease"))) /* on Azure: another client has a lease */
+        return STATUS_ALREADY_EXISTS;
+    if (http == 501)
+        return STATUS_NOT_IMPLEMENTED;
+    /* 301: the bucket is permanently elsewhere. */
+    return http == 301 || (http >= 400 && http < 500) ? STATUS_ILLEGAL_ARGUMENT
+                                                      : STATUS_UNAVAILABLE;
+}
+
+status http_store_fail(const struct storage_profile *profile, const struct transport_answer *answer,
+                       const char *verb, struct str location, struct arena *arena,
+                       struct diag *diag)
+{
+    struct str words = words_of(profile, answer, arena);
+    if (words.data == NULL)
+        return FAIL(diag, NOMEM, "could not %s %.*s: no memory", verb, STR_ARG(location));
+    int32_t status_code = status_of(answer, arena);
+    if (status_code == STATUS_NOT_FOUND)
+        return FAIL(diag, NOT_FOUND, "Failed to open input stream for file: %.*s",
+                    STR_ARG(location));
+    if (status_code == STATUS_ALREADY_EXISTS)
+        return FAIL(diag, ALREADY_EXISTS, "could not %s %.*s: it exists, with other contents", verb,
+                    STR_ARG(location));
+    bool never = status_class_of(status_code) == CLASS_INVALID;
+    return diag_fail(diag, status_code, __FILE__, __LINE__, "%s %s %.*s: the storage said %.*s",
+                     never ? "cannot" : "could not", verb, STR_ARG(location), STR_ARG(words));
+}
+
+struct str http_store_range(uint64_t offset, size_t size, struct arena *arena)
+{
+    return arena_printf(arena, "bytes=%" PRIu64 "-%" PRIu64, offset, offset + size - 1);
+}
+
+status http_store_ranged(const struct storage_profile *profile,
+                         const struct transport_answer *answer, struct str location,
+                         uint64_t offset, size_t size, struct arena *arena, struct diag *diag,
+                         struct str *out)
+{
+    bool whole = answer->status_code == 200 && offset == 0 && answer->body.size == size;
+    if (answer->status_code == 416 || (answer->status_code == 206 && answer->body.size < size))
+        return FAIL(diag, CORRUPT, "%.*s ends before byte %" PRIu64 ", which must be there",
+                    STR_ARG(location), offset + size);
+    if (answer->status_code == 200 && !whole)
+        return FAIL(diag, NOT_IMPLEMENTED, "cannot read a part of %.*s: the storage sends it whole",
+                    STR_ARG(location));
+    if (!whole && answer->status_code != 206)
+        return http_store_fail(profile, answer, "read", location, arena, diag);
+    *out = answer->body;
+    return OK;
+}
+
+status http_store_sized(const struct storage_profile *profile,
+                        const struct transport_answer *answer, struct str location,
+                        struct arena *arena, struct diag *diag, uint64_t *out_bytes)
+{
+    if (answer->status_code != 200)
+        return http_store_fail(profile, answer, "look at", location, arena, diag);
+    if (!str_to_u64(transport_header_get(answer, "content-length"), out_bytes))
+        return FAIL(diag, UNAVAILABLE, "could not look at %.*s: the storage sent no size",
+                    STR_ARG(location));
+    return OK;
+}
+
+status http_store_removed(const struct storage_profile *profile,
+                          const struct transport_answer *answer, struct str location,
+                          struct arena *arena, struct diag *diag)
+{
+    int code = answer->status_code;
+    if (code == 200 || code == 202 || code == 204)
+        return OK;
+    status result = http_store_fail(profile, answer, "remove", location, arena, NULL);
+    if (result.code == STATUS_NOT_FOUND)
+        return OK;
+    return http_store_fail(profile, answer, "remove", location, arena, diag);
+}

@@ -1,0 +1,289 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * measured.c - a store around another one that notes the time, the result and the bytes of each
+ * operation, as metrics and as a span. The stores behind HTTP add their attempts (http_store.c).
+ */
+#include "io/env/env.h"
+#include "io/object_store/object.h"
+
+#include <sys/stat.h>
+
+/* Indices of LABEL_STORE_OPERATION, LABEL_STORE_RESULT and LABEL_DIRECTION. */
+enum operation { GET, PUT, DELETE, LIST, HEAD };
+enum { RESULT_OK, RESULT_NOT_FOUND, RESULT_CONFLICT, RESULT_ERROR };
+enum { DIRECTION_READ, DIRECTION_WRITE };
+
+struct measured {
+    struct object_store base;
+    struct object_store_ops ops;
+    struct object_store *inner;
+};
+
+/* One operation in progress. */
+struct measure {
+    struct object_store *inner;
+    enum operation operation;
+    struct str location;
+    uint64_t began_ns;
+    uint64_t bytes;
+    struct span span;
+    const struct trace_scope *outer; /* of the thread, before the operation */
+};
+
+static uint64_t now_ns(void)
+{
+    return env_linux()->ops->monotonic_ns(env_linux());
+}
+
+static struct object_store *inner_of(struct object_store *self)
+{
+    return CONTAINER_OF(self, struct measured, base)->inner;
+}
+
+static void begin(struct measure *measure, struct object_store *self, enum operation operation,
+                  struct str location)
+{
+    const struct object_measures *measures = &self->measures;
+    *measure = (struct measure){.inner = inner_of(self),
+                                .operation = operation,
+                                .location = location,
+                                .began_ns = now_ns()};
+    measure->span =
+        span_begin(measures->scope != NULL ? measures->scope : trace_current(measures->tracer),
+                   measure->began_ns);
+    measure->outer = trace_enter(&measure->span.scope);
+}
+
+/* A client may name a location, and may have put a signature behind it. */
+static struct str without_query(struct str location)
+{
+    ptrdiff_t query = str_find(location, '?');
+    return query < 0 ? location : str_slice(location, 0, (size_t)query);
+}
+
+static void end_span(const struct measure *measure, status result, uint64_t ended_ns)
+{
+    static const char *const names[] = {"tarn.store.get", "tarn.store.put", "tarn.store.delete",
+                                        "tarn.store.list", "tarn.store.head"};
+    const struct span_attribute attributes[] = {
+        SPAN_TEXT("tarn.location", without_query(measure->location)),
+        SPAN_NUMBER("tarn.bytes", is_ok(result) ? measure->bytes : 0)};
+    trace_leave(&measure->span.scope, measure->outer);
+    span_end(&measure->span, &(struct span_facts){.name = str_from(names[measure->operation]),
+                                                  .ended_ns = ended_ns,
+                                                  .error = span_error(result),
+                                                  .attributes = attributes,
+                                                  .attribute_count = COUNTOF(attributes)});
+}
+
+static uint32_t result_of(status result)
+{
+    return is_ok(result)                          ? RESULT_OK
+           : result.code == STATUS_NOT_FOUND      ? RESULT_NOT_FOUND
+           : result.code == STATUS_ALREADY_EXISTS ? RESULT_CONFLICT
+                                                  : RESULT_ERROR;
+}
+
+static status end(struct measure *measure, status result)
+{
+    const struct object_store *store = measure->inner;
+    uint32_t direction = measure->operation == PUT ? DIRECTION_WRITE : DIRECTION_READ;
+    struct metric_labels labels = metric_labels(store->kind, measure->operation, result_of(result));
+    uint64_t took_ns = now_ns() - measure->began_ns;
+    metric_observe_ns(store->measures.metrics, METRIC_OBJSTORE_REQUEST_DURATION, labels, took_ns);
+    if (span_is_recorded(&measure->span)) {
+        end_span(measure, result, measure->began_ns + took_ns);
+        span_exemplar(&measure->span.scope, METRIC_OBJSTORE_REQUEST_DURATION, labels, took_ns);
+    }
+    if (is_ok(result) && measure->bytes > 0)
+        metric_add(store->measures.metrics, METRIC_OBJSTORE_BYTES,
+                   metric_labels(store->kind, direction, 0), measure->bytes);
+    return result;
+}
+
+static uint64_t file_bytes(const char *path)
+{
+    struct stat found;
+    return stat(path, &found) == 0 ? (uint64_t)found.st_size : 0;
+}
+
+/* --- reading --- */
+
+static status measured_read(struct object_store *self, struct str location, size_t size_max,
+                            struct arena *arena, struct diag *diag, struct str *out)
+{
+    struct measure m;
+    begin(&m, self, GET, location);
+    status result = m.inner->ops->read(m.inner, location, size_max, arena, diag, out);
+    m.bytes = is_ok(result) ? out->size : 0;
+    return end(&m, result);
+}
+
+static status measured_read_range(struct object_store *self, struct str location, uint64_t offset,
+                                  size_t size, struct arena *arena, struct diag *diag,
+                                  struct str *out)
+{
+    struct measure m;
+    begin(&m, self, GET, location);
+    m.bytes = size;
+    return end(&m, m.inner->ops->read_range(m.inner, location, offset, size, arena, diag, out));
+}
+
+static status measured_fetch(struct object_store *self, struct str location, uint64_t size,
+                             const char *path, struct diag *diag)
+{
+    struct measure m;
+    begin(&m, self, GET, location);
+    status result = m.inner->ops->fetch(m.inner, location, size, path, diag);
+    m.bytes = file_bytes(path);
+    return end(&m, result);
+}
+
+static status measured_class_of(struct object_store *self, struct str location, struct arena *arena,
+                                struct diag *diag, struct str *out)
+{
+    struct measure m;
+    begin(&m, self, HEAD, location);
+    return end(&m, m.inner->ops->class_of(m.inner, location, arena, diag, out));
+}
+
+static status measured_size(struct object_store *self, struct str location, struct diag *diag,
+                            uint64_t *out_bytes)
+{
+    struct measure m;
+    begin(&m, self, HEAD, location);
+    return end(&m, m.inner->ops->size(m.inner, location, diag, out_bytes));
+}
+
+static status measured_list(struct object_store *self, struct str folder, struct str from,
+                            struct arena *arena, struct diag *diag, struct object_page *out)
+{
+    struct measure m;
+    begin(&m, self, LIST, folder);
+    return end(&m, m.inner->ops->list(m.inner, folder, from, arena, diag, out));
+}
+
+/* --- writing --- */
+
+struct counted_source {
+    struct object_source base;
+    struct object_source *source;
+    uint64_t *bytes;
+};
+
+static status counted_fill(struct object_source *self, char *out, size_t capacity,
+                           struct diag *diag, size_t *out_size, bool *out_end)
+{
+    struct counted_source *counted = CONTAINER_OF(self, struct counted_source, base);
+    TRY(counted->source->fill(counted->source, out, capacity, diag, out_size, out_end));
+    *counted->bytes += *out_size;
+    return OK;
+}
+
+static status measured_put(struct object_store *self, struct str location,
+                           struct object_source *source, struct diag *diag)
+{
+    struct measure m;
+    begin(&m, self, PUT, location);
+    struct counted_source counted = {{counted_fill}, source, &m.bytes};
+    return end(&m, m.inner->ops->put(m.inner, location, &counted.base, diag));
+}
+
+static status measured_put_new(struct object_store *self, struct str location,
+                               struct object_source *source, struct diag *diag)
+{
+    struct measure m;
+    begin(&m, self, PUT, location);
+    struct counted_source counted = {{counted_fill}, source, &m.bytes};
+    return end(&m, m.inner->ops->put_new(m.inner, location, &counted.base, diag));
+}
+
+static status measured_compose(struct object_store *self, struct str location,
+                               const struct object_part *parts, size_t count, struct diag *diag)
+{
+    struct measure m;
+    begin(&m, self, PUT, location);
+    for (size_t i = 0; i < count; i++)
+        m.bytes += parts[i].source.size > 0 ? parts[i].size : parts[i].bytes.size;
+    return end(&m, m.inner->ops->compose(m.inner, location, parts, count, diag));
+}
+
+static status measured_take(struct object_store *self, struct str location, const char *path,
+                            struct diag *diag)
+{
+    struct measure m;
+    begin(&m, self, PUT, location);
+    m.bytes = file_bytes(path);
+    return end(&m, m.inner->ops->take(m.inner, location, path, diag));
+}
+
+static status measured_reclass(struct object_store *self, struct str location,
+                               struct str storage_class, struct diag *diag)
+{
+    struct measure m;
+    begin(&m, self, PUT, location);
+    return end(&m, m.inner->ops->reclass(m.inner, location, storage_class, diag));
+}
+
+static status measured_remove(struct object_store *self, struct str location, struct diag *diag)
+{
+    struct measure m;
+    begin(&m, self, DELETE, location);
+    return end(&m, m.inner->ops->remove(m.inner, location, diag));
+}
+
+static status measured_remove_many(struct object_store *self, const struct str *locations,
+                                   size_t count, struct diag *diag)
+{
+    struct measure m;
+    begin(&m, self, DELETE, count > 0 ? locations[0] : STR(""));
+    return end(&m, m.inner->ops->remove_many(m.inner, locations, count, diag));
+}
+
+/* --- what only a folder has to do --- */
+
+static status measured_prepare(struct object_store *self, struct str folder, struct diag *diag)
+{
+    return inner_of(self)->ops->prepare(inner_of(self), folder, diag);
+}
+
+static status measured_sync(struct object_store *self, const struct str *locations, size_t count,
+                            struct diag *diag)
+{
+    return inner_of(self)->ops->sync(inner_of(self), locations, count, diag);
+}
+
+static void measured_close(struct object_store *self)
+{
+    object_store_close(inner_of(self));
+    mem_free(CONTAINER_OF(self, struct measured, base));
+}
+
+void object_store_measure(struct object_store **store, const struct object_measures *measures)
+{
+    struct measured *measured = measures->metrics == NULL ? NULL : mem_zalloc(sizeof(*measured));
+    if (measured == NULL)
+        return;
+    measured->inner = *store;
+    measured->inner->measures = *measures;
+    measured->ops = (struct object_store_ops){.prepare = measured_prepare,
+                                              .read = measured_read,
+                                              .read_range = measured_read_range,
+                                              .put = measured_put,
+                                              .put_new = measured_put_new,
+                                              .compose = measured_compose,
+                                              .take = measured_take,
+                                              .fetch = measured_fetch,
+                                              .reclass = measured_reclass,
+                                              .class_of = measured_class_of,
+                                              .sync = measured_sync,
+                                              .size = measured_size,
+                                              .remove = measured_remove,
+                                              .removes_singly = (*store)->ops->removes_singly,
+                                              .remove_many = measured_remove_many,
+                                              .list = measured_list,
+                                              .close = measured_close};
+    measured->base = **store;
+    measured->base.ops = &measured->ops;
+    *store = &measured->base;
+}

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * object.h - storage of table files: one interface for local folders, S3, Google's and Azure's
+ * storage.
+ *
+ * The root of a store is a warehouse's location. The store never reads or writes outside of it, for
+ * any location that it gets. Symbolic links that lead out are refused, too. Locations are canonical
+ * ("file:///data/lake/a/b"). All calls block; use them from a worker thread. A put is atomic:
+ * readers see the old object or the complete new one. It is visible when put returns, durable when
+ * sync returns.
+ */
+#include "io/object_store/measures.h"
+#include "io/object_store/profile.h"
+
+/* Yields the bytes of an object piece by piece, as catalog streams do. */
+struct object_source {
+    status (*fill)(struct object_source *self, char *out, size_t capacity, struct diag *diag,
+                   size_t *out_size, bool *out_end);
+};
+
+/* Bytes in memory as a source. */
+struct object_text {
+    struct object_source base;
+    struct str left;
+};
+struct object_text object_text(struct str text);
+
+struct object_entry {
+    struct str location;
+    uint64_t bytes;
+    uint64_t modified_ms; /* unix time */
+};
+struct object_page {
+    struct object_entry *entries; /* in the arena, ordered by the bytes of their locations */
+    size_t count;
+    struct str next; /* where the next page begins; empty after the last page */
+};
+enum { OBJECT_PAGE_MAX = 1000 };
+
+/* A piece of an object that is composed: a range of another object of the store, or bytes. */
+struct object_part {
+    struct str source; /* location of the other object; empty: the part is `bytes` */
+    uint64_t offset;
+    uint64_t size; /* from `offset` on */
+    struct str bytes;
+};
+
+#define OBJECT_VERSIONED " with versions"
+
+struct object_store;
+struct object_store_ops {
+    /* Creates a folder if the storage has folders, so that engines can write into it. */
+    status (*prepare)(struct object_store *self, struct str folder, struct diag *diag);
+    /* NOT_FOUND "Failed to open input stream for file: <location>", TOO_LARGE, DENIED, IO. In the
+     * arena. */
+    status (*read)(struct object_store *self, struct str location, size_t size_max,
+                   struct arena *arena, struct diag *diag, struct str *out);
+    /* Exactly `size` bytes from `offset` on, in the arena. CORRUPT: the object ends before. */
+    status (*read_range)(struct object_store *self, struct str location, uint64_t offset,
+                         size_t size, struct arena *arena, struct diag *diag, struct str *out);
+    /* Replaces an existing object. After UNAVAILABLE the object may have been written or not; the
+     * call can be repeated. */
+    status (*put)(struct object_store *self, struct str location, struct object_source *source,
+                  struct diag *diag);
+    /* Never replaces an object: ALREADY_EXISTS when the existing one has other bytes. Success when
+     * it has the same bytes, so this call, too, can be repeated after UNAVAILABLE. */
+    status (*put_new)(struct object_store *self, struct str location, struct object_source *source,
+                      struct diag *diag);
+    /* As put_new, with the parts one after the other. The storage copies as much as it can itself;
+     * the rest passes through some MiB of memory. The sources must not change meanwhile. */
+    status (*compose)(struct object_store *self, struct str location,
+                      const struct object_part *parts, size_t count, struct diag *diag);
+    /* put_new with the bytes of a local file that is not needed afterwards: in a folder, the file
+     * itself may become the object. After success and after failure, the file may no longer
+     * exist. */
+    status (*take)(struct object_store *self, struct str location, const char *path,
+                   struct diag *diag);
+    /* Makes a local file with the object's bytes. It must only be read, because in a folder it may
+     * be the object itself. `size`: of the object if the caller has it, which saves a request; 0:
+     * unknown. ALREADY_EXISTS: the local file exists. After any other failure there is no local
+     * file. CORRUPT: the object is shorter. */
+    status (*fetch)(struct object_store *self, struct str location, uint64_t size, const char *path,
+                    struct diag *diag);
+    /* Moves an object to another storage class, which has the storage's own name. Readers see no
+     * change. Success if the object is in that class already. NOT_IMPLEMENTED: the storage has no
+     * such class. */
+    status (*reclass)(struct object_store *self, struct str location, struct str storage_class,
+                      struct diag *diag);
+    /* The object's class, in the arena. It ends with OBJECT_VERSIONED if the storage keeps replaced
+     * versions: an object that moves then leaves its old version in the old class. */
+    status (*class_of)(struct object_store *self, struct str location, struct arena *arena,
+                       struct diag *diag, struct str *out);
+    /* Makes objects and their folders durable; many at once cost little more than one. With a count
+     * of 0: everything done so far, removals too. */
+    status (*sync)(struct object_store *self, const struct str *locations, size_t count,
+                   struct diag *diag);
+    status (*size)(struct object_store *self, struct str location, struct diag *diag,
+                   uint64_t *out_bytes);
+    /* Success when there is no such object. */
+    status (*remove)(struct object_store *self, struct str location, struct diag *diag);
+    /* remove_many sends one request per object. A caller with little time should remove them one by
+     * one. */
+    bool removes_singly;
+    /* Removes all objects with few requests. After a failure some may be removed; the call can be
+     * repeated. */
+    status (*remove_many)(struct object_store *self, const struct str *locations, size_t count,
+                          struct diag *diag);
+    /*
+     * A page of the objects below a folder, at any depth, of at most OBJECT_PAGE_MAX. `from` is
+     * empty, or `next` of the previous page; it stays valid while objects are added and removed. An
+     * empty page when there is no such folder.
+     */
+    status (*list)(struct object_store *self, struct str folder, struct str from,
+                   struct arena *arena, struct diag *diag, struct object_page *out);
+    void (*close)(struct object_store *self);
+};
+struct object_store {
+    const struct object_store_ops *ops;
+    enum storage_kind kind; /* also the index of LABEL_PROVIDER */
+    struct object_measures measures;
+};
+
+/*
+ * A store for the root location, by its scheme: file://, s3://, gs://, abfss://; NOT_IMPLEMENTED
+ * for others. `profile` is copied; NULL means an empty one, which is enough for a folder. Sends no
+ * request; creates the root folder of a file:// store when absent. The store may be used by many
+ * threads. ILLEGAL_ARGUMENT.
+ */
+status object_store_open(struct str root, const struct storage_profile *profile, struct diag *diag,
+                         struct object_store **out);
+/* Replaces a store that was just opened by one that records the metrics and spans of its
+ * operations. Without metrics, or without memory, the store stays as it is. */
+void object_store_measure(struct object_store **store, const struct object_measures *measures);
+/* Removes OBJECT_VERSIONED from the end of a class. Returns whether it was there. */
+static inline bool object_class_cut(struct str *class_of)
+{
+    bool is_versioned = str_ends(*class_of, str_from(OBJECT_VERSIONED));
+    class_of->size -= is_versioned ? sizeof(OBJECT_VERSIONED) - 1 : 0;
+    return is_versioned;
+}
+/* put_new with the bytes of a local file. */
+status object_put_file(struct object_store *store, struct str location, const char *path,
+                       struct diag *diag);
+static inline void object_store_close(struct object_store *store)
+{
+    if (store != NULL)
+        store->ops->close(store);
+}

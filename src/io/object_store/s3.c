@@ -1,0 +1,219 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * s3.c - objects in a bucket: opens a store, reads objects, gets their sizes, removes them.
+ * s3_call.c signs and repeats requests, s3_put.c and s3_parts.c write, s3_copy.c lets the storage
+ * copy, s3_list.c lists and removes many.
+ *
+ * O1  When a put succeeds, the object is complete, visible and durable, so `sync` and `prepare`
+ *     have nothing to do.
+ * O2  Each operation has its own arena, which is freed at its end. Results are in the caller's
+ *     arena.
+ */
+#include "io/object_store/amazon.h"
+#include "io/object_store/parts.h"
+#include "io/object_store/s3_internal.h"
+
+enum { STORE_ARENA_BYTES = 1 << 20, CALL_ARENA_BYTES = 4 << 20 };
+
+static struct s3_store *of(struct object_store *self)
+{
+    return CONTAINER_OF(self, struct s3_store, base);
+}
+
+static status s3_prepare(struct object_store *self, struct str folder, struct diag *diag)
+{
+    struct str key = {"", 0};
+    return s3__key(of(self), folder, diag, &key);
+}
+
+static status s3_sync(struct object_store *self, const struct str *locations, size_t count,
+                      struct diag *diag)
+{
+    (void)self, (void)locations, (void)count, (void)diag; /* O1 */
+    return OK;
+}
+
+static status s3_read(struct object_store *self, struct str location, size_t size_max,
+                      struct arena *arena, struct diag *diag, struct str *out)
+{
+    struct s3_store *store = of(self);
+    struct transport_answer answer;
+    struct s3_call call = {.method = "GET", .answer_bytes_max = size_max};
+    TRY(s3__key(store, location, diag, &call.key));
+    TRY(s3__call(store, &call, arena, diag, &answer));
+    if (answer.status_code != 200)
+        return http_store_fail(&store->profile, &answer, "read", location, arena, diag);
+    *out = answer.body;
+    return OK;
+}
+
+static status s3_read_range(struct object_store *self, struct str location, uint64_t offset,
+                            size_t size, struct arena *arena, struct diag *diag, struct str *out)
+{
+    struct s3_store *store = of(self);
+    struct transport_answer answer;
+    struct s3_call call = {.method = "GET", .answer_bytes_max = size};
+    if (size == 0) {
+        *out = STR("");
+        return OK;
+    }
+    s3_call__header(&call, STR("range"), http_store_range(offset, size, arena));
+    TRY(s3__key(store, location, diag, &call.key));
+    TRY(s3__call(store, &call, arena, diag, &answer));
+    return http_store_ranged(&store->profile, &answer, location, offset, size, arena, diag, out);
+}
+
+static status head(struct s3_store *store, struct str location, struct arena *arena,
+                   struct diag *diag, uint64_t *out_bytes)
+{
+    struct transport_answer answer;
+    struct s3_call call = {.method = "HEAD"};
+    TRY(s3__key(store, location, diag, &call.key));
+    TRY(s3__call(store, &call, arena, diag, &answer));
+    return http_store_sized(&store->profile, &answer, location, arena, diag, out_bytes);
+}
+
+static status s3_size(struct object_store *self, struct str location, struct diag *diag,
+                      uint64_t *out_bytes)
+{
+    struct arena arena;
+    arena_init(&arena, allocator_heap(), CALL_ARENA_BYTES);
+    status result = head(of(self), location, &arena, diag, out_bytes);
+    arena_deinit(&arena);
+    return result;
+}
+
+static status remove_one(struct s3_store *store, struct str location, struct arena *arena,
+                         struct diag *diag)
+{
+    struct transport_answer answer;
+    struct s3_call call = {.method = "DELETE"};
+    TRY(s3__key(store, location, diag, &call.key));
+    TRY(s3__call(store, &call, arena, diag, &answer));
+    return http_store_removed(&store->profile, &answer, location, arena, diag);
+}
+
+static status s3_remove(struct object_store *self, struct str location, struct diag *diag)
+{
+    struct arena arena;
+    arena_init(&arena, allocator_heap(), CALL_ARENA_BYTES);
+    status result = remove_one(of(self), location, &arena, diag);
+    arena_deinit(&arena);
+    return result;
+}
+
+static void s3_close(struct object_store *self)
+{
+    struct s3_store *store = of(self);
+    gcs_tokens__close(store->tokens);
+    transport_close(store->transport);
+    arena_deinit(&store->arena);
+    mem_free(store);
+}
+
+static const struct object_store_ops s3_ops = {.prepare = s3_prepare,
+                                               .read = s3_read,
+                                               .read_range = s3_read_range,
+                                               .put = s3__put,
+                                               .put_new = s3__put_new,
+                                               .compose = s3__compose,
+                                               .take = object_put_file,
+                                               .fetch = parts_fetch,
+                                               .reclass = s3__reclass,
+                                               .class_of = s3__class_of,
+                                               .sync = s3_sync,
+                                               .size = s3_size,
+                                               .remove = s3_remove,
+                                               .remove_many = s3__remove_many,
+                                               .list = s3__list,
+                                               .close = s3_close};
+
+/* --- opening --- */
+
+/* Sets base_url, host and bucket_path. The bucket goes into the path if the profile requires that,
+ * or if its name has dots, because a wildcard certificate does not cover such a name. */
+static status set_address(struct s3_store *store, struct diag *diag)
+{
+    struct arena *arena = &store->arena;
+    struct str bucket = store->parts.bucket;
+    struct str endpoint = store->profile.endpoint;
+    if (endpoint.size == 0)
+        endpoint = store->is_google
+                       ? STR("https://storage.googleapis.com")
+                       : arena_printf(arena, "https://s3.%.*s.%.*s", STR_ARG(store->region),
+                                      STR_ARG(amazon_domain(store->region)));
+    if (endpoint.data == NULL)
+        return FAIL(diag, NOMEM, "could not open a store: no memory");
+    if (str_ends(endpoint, STR("/")))
+        endpoint.size--;
+    bool tls = str_starts(endpoint, STR("https://"));
+    struct str host = str_from_pos(endpoint, tls ? 8 : 7);
+    bool in_path =
+        store->profile.path_style || store->is_google || (tls && str_find(bucket, '.') >= 0);
+    if (in_path)
+        store->bucket_path = arena_printf(arena, "/%.*s", STR_ARG(bucket));
+    else
+        host = arena_printf(arena, "%.*s.%.*s", STR_ARG(bucket), STR_ARG(host));
+    store->host = host;
+    store->base_url = arena_printf(arena, "%s%.*s", tls ? "https://" : "http://", STR_ARG(host));
+    if (host.data == NULL || store->base_url.data == NULL || store->bucket_path.data == NULL)
+        return FAIL(diag, NOMEM, "could not open a store: no memory");
+    return OK;
+}
+
+static status bucket_check(struct str bucket, struct diag *diag)
+{
+    for (size_t i = 0; i < bucket.size; i++) {
+        char c = bucket.data[i];
+        if (!((c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '.' || c == '_'))
+            return FAIL(diag, ILLEGAL_ARGUMENT, "'%.*s' cannot be the name of a bucket",
+                        STR_ARG(bucket));
+    }
+    return OK;
+}
+
+static status open_into(struct s3_store *store, struct str root,
+                        const struct storage_profile *profile, struct diag *diag)
+{
+    TRY(storage_profile_check(profile, diag));
+    TRY(storage_profile_copy(profile, &store->arena, diag, &store->profile));
+    store->root = arena_copy(&store->arena, root);
+    if (store->root.data == NULL)
+        return FAIL(diag, NOMEM, "could not open %.*s: no memory", STR_ARG(root));
+    TRY(uri_root_parse(store->root, diag, &store->parts));
+    TRY(bucket_check(store->parts.bucket, diag));
+    store->is_google = profile->kind == STORAGE_GCS;
+    store->region = store->profile.region.size > 0 ? store->profile.region
+                    : store->is_google             ? STR("auto")
+                                                   : STR("us-east-1");
+    store->bucket_path = STR("");
+    TRY(set_address(store, diag));
+    struct transport_config config = {.allow_private = profile->allow_private_endpoint,
+                                      .timeout_ms = store->tuning.timeout_ms,
+                                      .stall_ms = store->tuning.stall_ms,
+                                      .long_timeout_ms = store->tuning.long_timeout_ms};
+    TRY(transport_open(&config, diag, &store->transport));
+    if (store->is_google && (profile->private_key.size > 0 || profile->access_token.size > 0))
+        TRY(gcs_tokens__open(&store->profile, diag, &store->tokens));
+    return OK;
+}
+
+status object_s3_open(struct str root, const struct storage_profile *profile,
+                      const struct object_tuning *tuning, struct diag *diag,
+                      struct object_store **out)
+{
+    struct s3_store *store = mem_zalloc(sizeof(*store));
+    if (store == NULL)
+        return FAIL(diag, NOMEM, "could not open %.*s: no memory", STR_ARG(root));
+    arena_init(&store->arena, allocator_heap(), STORE_ARENA_BYTES);
+    store->base.ops = &s3_ops;
+    store->base.kind = profile->kind;
+    store->tuning = http_store_tuning(tuning);
+    status result = open_into(store, root, profile, diag);
+    if (!is_ok(result)) {
+        s3_close(&store->base);
+        return result;
+    }
+    *out = &store->base;
+    return OK;
+}

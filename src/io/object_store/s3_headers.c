@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * s3_headers.c - what every request that writes an object says of it: encryption, storage class,
+ * tags, and the text of a checksum.
+ */
+#include "io/net/digest.h"
+#include "io/object_store/s3_internal.h"
+
+static struct str encoded_tags(const struct s3_store *store, struct arena *arena)
+{
+    enum { TAGS_BYTES_MAX = 16 << 10 };
+    struct buf buf;
+    buf_init(&buf, arena, TAGS_BYTES_MAX);
+    for (size_t i = 0; i < store->profile.tag_count; i++) {
+        if (i > 0)
+            buf_byte(&buf, '&');
+        uri_encode(&buf, store->profile.tags[i].key, false);
+        buf_byte(&buf, '=');
+        uri_encode(&buf, store->profile.tags[i].value, false);
+    }
+    return buf.failed == STATUS_OK ? buf_view(&buf) : (struct str){NULL, 0};
+}
+
+void s3__add_properties(const struct s3_store *store, struct s3_call *call,
+                        struct str storage_class, struct arena *arena)
+{
+    const struct storage_profile *profile = &store->profile;
+    if (storage_class.size == 0)
+        storage_class = profile->storage_class;
+    s3_call__header(call, STR("content-type"), STR("application/octet-stream"));
+    if (profile->sse != STORAGE_SSE_NONE)
+        s3_call__vendor(store, call, arena, "server-side-encryption",
+                        profile->sse == STORAGE_SSE_KMS ? STR("aws:kms") : STR("AES256"));
+    if (profile->kms_key_id.size > 0)
+        s3_call__vendor(store, call, arena, "server-side-encryption-aws-kms-key-id",
+                        profile->kms_key_id);
+    if (storage_class.size > 0)
+        s3_call__vendor(store, call, arena, "storage-class", storage_class);
+}
+
+void s3__add_tags(const struct s3_store *store, struct s3_call *call, struct arena *arena)
+{
+    if (store->profile.tag_count > 0)
+        s3_call__vendor(store, call, arena, "tagging", encoded_tags(store, arena));
+}
+
+struct str s3__crc_text(uint32_t crc, struct arena *arena)
+{
+    unsigned char big_endian[4] = {(unsigned char)(crc >> 24), (unsigned char)(crc >> 16),
+                                   (unsigned char)(crc >> 8), (unsigned char)crc};
+    return digest_base64(arena, big_endian, sizeof(big_endian));
+}

@@ -1,0 +1,249 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * frame.c - see frame.h.
+ */
+#include "server/api/console/frame.h"
+
+enum { NAME_BYTES_MAX = 1 << 20 };
+
+/* --- the document --- */
+
+static void write_account(struct visit *visit, struct buf *out)
+{
+    if (visit->user.size > 0)
+        html(out, "<span class=\"user\">%.*s</span>", STR_ARG(visit->user));
+    if (visit->has_session)
+        html(out,
+             "<form method=\"post\" action=\"/console/logout\"><button>Log out</button></form>");
+    else if (visit->user.size == 0)
+        html(out, "<a href=\"/console/login\">Log in</a>");
+}
+
+static void write_header(struct visit *visit, const char *section, struct buf *out)
+{
+    static const char *const sections[][2] = {{"cluster", "Cluster"}, {"warehouses", "Catalog"},
+                                              {"jobs", "Jobs"},       {"pipelines", "Pipelines"},
+                                              {"grants", "Grants"},   {"audit", "Audit"}};
+    html(out, "<header><a class=\"skip\" href=\"#main\">Skip to the content</a>"
+              "<a class=\"brand\" href=\"/console/\">"
+              "<img src=\"/console/icon.svg\" alt=\"\" width=\"24\" height=\"24\">tarn</a>"
+              "<nav aria-label=\"Sections\">");
+    for (size_t i = 0; i < COUNTOF(sections); i++)
+        html(out, "<a href=\"/console/%s\" aria-current=\"%s\">%s</a>", sections[i][0],
+             strcmp(section, sections[i][0]) == 0 ? "true" : "false", sections[i][1]);
+    html(out,
+         "</nav><form role=\"search\" action=\"/console/search\"><input type=\"search\" name=\"q\" "
+         "aria-label=\"Search the catalog\" placeholder=\"Search tables\" value=\"%.*s\"></form>",
+         STR_ARG(visit->query.q));
+    write_account(visit, out);
+    html(out, "</header>\n");
+}
+
+static void write_age(struct visit *visit, struct buf *out)
+{
+    struct node_read read = {.consistency = NODE_STALE, .age_ns = UINT64_MAX};
+    struct kv_snapshot *snapshot = NULL;
+    if (node_read_now(visit->api->node, &read, &snapshot))
+        kv_snapshot_close(snapshot);
+    html(out, "<p class=\"alert warn\" id=\"old\"><strong>This page may be old.</strong> No leader "
+              "has confirmed it, so it shows this node's own state.");
+    if (read.age_ns != UINT64_MAX)
+        html(out, " The node last heard from its cluster %s ago.",
+             words_of_duration((int64_t)(read.age_ns / 1000000)).text);
+    html(out, "</p>\n");
+}
+
+void frame_write(struct visit *visit, const char *section, const char *style_path, struct buf *out)
+{
+    uint64_t now_ms = visit->api->env->ops->wall_ns(visit->api->env) / 1000000;
+    html(out,
+         "<!doctype html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">"
+         "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">"
+         "<title>%.*s · tarn</title><link rel=\"stylesheet\" href=\"%s\">"
+         "<link rel=\"icon\" href=\"/console/icon.svg\"></head><body>\n",
+         STR_ARG(visit->title), style_path);
+    write_header(visit, section, out);
+    html(out, "<main id=\"main\" tabindex=\"-1\">");
+    if (visit->is_old)
+        write_age(visit, out);
+    html(out, "<div class=\"head\"><div>");
+    if (visit->path.size > 0) {
+        html(out, "<nav aria-label=\"Path\"><ol>");
+        buf_str(out, buf_view(&visit->path));
+        html(out, "</ol></nav>");
+    }
+    html(out, "<h1>%.*s</h1></div>", STR_ARG(visit->title));
+    if (visit->commands.size > 0) {
+        html(out, "<ul class=\"commands\" aria-label=\"The same on the command line\">");
+        buf_str(out, buf_view(&visit->commands));
+        html(out, "</ul>");
+    }
+    html(out, "</div>\n");
+    buf_str(out, buf_view(&visit->body));
+    html(out, "</main><footer>tarn " TARN_VERSION " · read at %s · all times are UTC</footer>",
+         words_of_time((int64_t)now_ms).text);
+    html(out, "</body></html>\n");
+}
+
+/* --- links --- */
+
+static void write_parameter(struct buf *out, const char *key, struct str value, bool *has_any)
+{
+    if (value.size == 0)
+        return;
+    html(out, "%s%s=", *has_any ? "&" : "?", key);
+    name_write_encoded(out, value);
+    *has_any = true;
+}
+
+void frame_link(struct buf *out, const char *page, struct str warehouse, struct str name,
+                struct str text)
+{
+    bool has_any = false;
+    html(out, "<a href=\"/console/%s", page);
+    write_parameter(out, "warehouse", warehouse, &has_any);
+    write_parameter(out, "name", name, &has_any);
+    html(out, "\">%.*s</a>", STR_ARG(text));
+}
+
+void frame_above(struct visit *visit, const char *page, struct str warehouse, struct str name,
+                 struct str text)
+{
+    html(&visit->path, "<li>");
+    frame_link(&visit->path, page, warehouse, name, text);
+    html(&visit->path, "</li>");
+}
+
+void frame_catalog_title(struct visit *visit)
+{
+    const struct name *name = &visit->name;
+    struct str warehouse = visit->query.warehouse;
+    struct buf dotted;
+    buf_init(&dotted, visit->arena, NAME_BYTES_MAX);
+    frame_above(visit, "warehouses", STR(""), STR(""), STR("Catalog"));
+    visit->title = name->count == 0 ? warehouse : name->levels[name->count - 1];
+    if (name->count > 0)
+        frame_above(visit, "warehouse", warehouse, STR(""), warehouse);
+    for (size_t count = 1; count < name->count; count++) {
+        buf_clear(&dotted);
+        name_write(&dotted, name, count);
+        frame_above(visit, "namespace", warehouse, buf_view(&dotted), name->levels[count - 1]);
+    }
+}
+
+/* --- commands --- */
+
+static bool needs_quotes(struct str word)
+{
+    for (size_t i = 0; i < word.size; i++) {
+        char c = word.data[i];
+        bool is_letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+        if (!is_letter && (c < '0' || c > '9') && strchr("_.-/:", c) == NULL)
+            return true;
+    }
+    return false;
+}
+
+/* A backslash stands outside the quotes like a quote, because fish reads it inside them. */
+static void write_word(struct buf *out, struct str word)
+{
+    const char *quote = needs_quotes(word) ? "'" : "";
+    html(out, "%s", quote);
+    for (size_t i = 0; i < word.size; i++)
+        if (word.data[i] == '\'' || word.data[i] == '\\')
+            html(out, "'\\%.*s'", 1, &word.data[i]);
+        else
+            html(out, "%.*s", 1, &word.data[i]);
+    html(out, "%s", quote);
+}
+
+static void write_flag(struct buf *out, const char *flag, struct str value)
+{
+    if (value.size == 0)
+        return;
+    html(out, " <span class=\"flag\">--%s</span>%s", flag, str_starts(value, STR("-")) ? "=" : " ");
+    write_word(out, value);
+}
+
+void frame_command(struct visit *visit, const char *words, struct str warehouse,
+                   struct str argument)
+{
+    struct buf *out = &visit->commands;
+    bool is_like_flag = str_starts(argument, STR("-"));
+    html(out, "<li><code>tarn %s", words);
+    if (argument.size > 0 && !is_like_flag) {
+        html(out, " ");
+        write_word(out, argument);
+    }
+    write_flag(out, "warehouse", warehouse);
+    if (is_like_flag) {
+        html(out, " -- ");
+        write_word(out, argument);
+    }
+    html(out, "</code></li>");
+}
+
+/* --- refusals --- */
+
+void frame_fail(struct visit *visit)
+{
+    visit->code = visit->refusal_code;
+    html(&visit->body, "<p class=\"alert bad\"><strong>%s.</strong> %.*s</p>\n",
+         http_reason(visit->code), STR_ARG(visit->refusal));
+}
+
+void frame_lack(struct visit *visit, const char *what)
+{
+    html(&visit->body, "<p class=\"note\">%s cannot be shown: %.*s</p>\n", what,
+         STR_ARG(visit->refusal));
+}
+
+/* --- further rows --- */
+
+static void write_page_link(struct visit *visit, struct str kind, struct str after,
+                            const char *text)
+{
+    struct buf *out = &visit->body;
+    bool has_any = false;
+    html(out, "<a class=\"button\" href=\"%.*s", STR_ARG(visit->exchange->path));
+    write_parameter(out, "warehouse", visit->query.warehouse, &has_any);
+    write_parameter(out, "name", visit->query.name, &has_any);
+    write_parameter(out, "q", visit->query.q, &has_any);
+    write_parameter(out, "kind", kind, &has_any);
+    write_parameter(out, "after", after, &has_any);
+    html(out, "\">%s</a>", text);
+}
+
+void frame_next(struct visit *visit, struct str kind, struct str after, const char *text)
+{
+    if (after.size == 0)
+        return;
+    html(&visit->body, "<p class=\"pager\">");
+    write_page_link(visit, kind, after, text);
+    html(&visit->body, "</p>\n");
+}
+
+struct frame_range frame_range(const struct visit *visit, size_t total, size_t rows)
+{
+    uint64_t from = 0;
+    if (!str_to_u64(visit->query.after, &from) || from >= total)
+        from = 0;
+    return (struct frame_range){(size_t)from, (size_t)u64_min(from + rows, total), total, rows};
+}
+
+void frame_pager(struct visit *visit, struct str kind, struct frame_range range)
+{
+    if (range.from == 0 && range.to == range.total)
+        return;
+    html(&visit->body, "<p class=\"pager\"><span>%s to %s of %s</span>",
+         words_of_count((int64_t)range.from + 1).text, words_of_count((int64_t)range.to).text,
+         words_of_count((int64_t)range.total).text);
+    if (range.from > 0)
+        write_page_link(
+            visit, kind,
+            visit_printf(visit, "%zu", range.from > range.rows ? range.from - range.rows : 0),
+            "Previous");
+    if (range.to < range.total)
+        write_page_link(visit, kind, visit_printf(visit, "%zu", range.to), "Next");
+    html(&visit->body, "</p>\n");
+}

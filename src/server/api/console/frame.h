@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * frame.h - what all pages have around their content: navigation, title, commands, links to further
+ * rows.
+ */
+#include "server/api/console/visit.h"
+
+/* The whole document. `section` is the entry of the navigation that the page belongs to. */
+void frame_write(struct visit *visit, const char *section, const char *style_path, struct buf *out);
+
+/* A link to /console/PAGE. Empty parameters are left out. */
+void frame_link(struct buf *out, const char *page, struct str warehouse, struct str name,
+                struct str text);
+/* Adds a link to the path above the title. */
+void frame_above(struct visit *visit, const char *page, struct str warehouse, struct str name,
+                 struct str text);
+/* Title and path of a page about visit->name. */
+void frame_catalog_title(struct visit *visit);
+/* Shows `tarn WORDS --warehouse WAREHOUSE ARGUMENT`. The last two may be empty, and are quoted for
+ * a shell. */
+void frame_command(struct visit *visit, const char *words, struct str warehouse,
+                   struct str argument);
+
+/* The last question was refused. frame_fail: so the page fails; frame_lack: it goes on. */
+void frame_fail(struct visit *visit);
+void frame_lack(struct visit *visit, const char *what);
+
+/* A link to the same page from `after` on; nothing if that is empty. */
+void frame_next(struct visit *visit, struct str kind, struct str after, const char *text);
+/* For a list that the page has as a whole: the rows [from, to) are shown. */
+struct frame_range {
+    size_t from, to, total, rows;
+};
+struct frame_range frame_range(const struct visit *visit, size_t total, size_t rows);
+void frame_pager(struct visit *visit, struct str kind, struct frame_range range);

@@ -1,0 +1,336 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * html.c - see html.h.
+ */
+#include "server/api/console/html.h"
+
+#include "base/timefmt.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+enum { TEXT_BYTES_MAX = 2000, MEMBERS_MAX = 500, ITEMS_MAX = 100, JSON_BYTES_MAX = 1 << 20 };
+
+static void escape(struct buf *out, struct str text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        unsigned char c = (unsigned char)text.data[i];
+        if (c == '&' || c == '<' || c == '>' || c == '"' || c == '\'')
+            buf_printf(out, "&#%d;", (int)c);
+        else if (c < ' ' && c != '\n' && c != '\t')
+            buf_str(out, STR("\xef\xbf\xbd")); /* the replacement character */
+        else
+            buf_byte(out, (char)c);
+    }
+}
+
+static bool take(struct str *format, const char *start)
+{
+    if (!str_starts(*format, str_from(start)))
+        return false;
+    *format = str_from_pos(*format, strlen(start));
+    return true;
+}
+
+void html(struct buf *out, const char *format, ...)
+{
+    struct str rest = str_from(format);
+    va_list values;
+    va_start(values, format);
+    for (ptrdiff_t at = str_find(rest, '%'); at >= 0; at = str_find(rest, '%')) {
+        buf_str(out, str_slice(rest, 0, (size_t)at));
+        rest = str_from_pos(rest, (size_t)at + 1);
+        if (take(&rest, "s")) {
+            escape(out, str_from(va_arg(values, const char *)));
+        } else if (take(&rest, ".*s")) {
+            int size = va_arg(values, int);
+            escape(out, (struct str){va_arg(values, const char *), (size_t)size});
+        } else if (take(&rest, "d")) {
+            buf_i64(out, va_arg(values, int));
+        } else if (take(&rest, "zu")) {
+            buf_u64(out, va_arg(values, size_t));
+        } else if (take(&rest, PRId64)) {
+            buf_i64(out, va_arg(values, int64_t));
+        } else {
+            bool is_percent = take(&rest, "%");
+            ASSERT(is_percent);
+            buf_byte(out, '%');
+        }
+    }
+    buf_str(out, rest);
+    va_end(values);
+}
+
+/* --- numbers in words --- */
+
+struct words words_of_count(int64_t count)
+{
+    struct words words = {{0}};
+    char digits[24];
+    size_t size = (size_t)snprintf(digits, sizeof(digits), "%" PRId64, count);
+    size_t at = 0;
+    for (size_t i = 0; i < size; i++) {
+        if (i > 0 && digits[i - 1] != '-' && (size - i) % 3 == 0)
+            words.text[at++] = ',';
+        words.text[at++] = digits[i];
+    }
+    return words;
+}
+
+struct words words_of_bytes(int64_t bytes)
+{
+    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
+    struct words words;
+    double value = (double)bytes;
+    size_t unit = 0;
+    for (; value >= 1024; unit++)
+        value /= 1024;
+    (void)snprintf(words.text, sizeof(words.text), "%.*f %s", unit > 0 && value < 100 ? 1 : 0,
+                   value, units[unit]);
+    return words;
+}
+
+struct words words_of_duration(int64_t ms)
+{
+    struct words words;
+    int64_t s = ms / 1000;
+    if (ms < 2000)
+        (void)snprintf(words.text, sizeof(words.text), "%" PRId64 " ms", ms);
+    else if (s < 120)
+        (void)snprintf(words.text, sizeof(words.text), "%" PRId64 " s", s);
+    else if (s < 2 * 3600)
+        (void)snprintf(words.text, sizeof(words.text), "%" PRId64 " min", s / 60);
+    else if (s < 2 * 86400)
+        (void)snprintf(words.text, sizeof(words.text), "%" PRId64 " h", s / 3600);
+    else
+        (void)snprintf(words.text, sizeof(words.text), "%" PRId64 " days", s / 86400);
+    return words;
+}
+
+struct words words_of_time(int64_t unix_ms)
+{
+    const int64_t year_10000_ms = INT64_C(253402300800000);
+    struct words words;
+    char iso[TIMEFMT_SIZE];
+    if (unix_ms < 0 || unix_ms >= year_10000_ms) /* clients choose the times of snapshots */
+        return words_of_count(unix_ms);
+    timefmt_iso_ms((uint64_t)unix_ms, iso);
+    (void)snprintf(words.text, sizeof(words.text), "%.10s %.8s", iso, iso + 11);
+    return words;
+}
+
+/* --- members of JSON --- */
+
+const struct json *html_member_at(const struct json *object, const char *path)
+{
+    struct str rest = str_from(path);
+    for (struct str key; str_split(&rest, '/', &key);)
+        object = json_get_str(object, key);
+    return object;
+}
+
+struct str html_text_at(const struct json *object, const char *path)
+{
+    struct str text = {"", 0};
+    (void)json_as_str(html_member_at(object, path), &text);
+    return text;
+}
+
+static bool as_number(const struct json *value, int64_t *out)
+{
+    struct str digits;
+    return json_as_i64(value, out) || (json_as_str(value, &digits) && str_to_i64(digits, out));
+}
+
+int64_t html_number_at(const struct json *object, const char *path)
+{
+    int64_t number = 0;
+    return as_number(html_member_at(object, path), &number) ? number : 0;
+}
+
+bool html_flag_at(const struct json *object, const char *path)
+{
+    bool flag = false;
+    (void)json_as_bool(html_member_at(object, path), &flag);
+    return flag;
+}
+
+/* --- values --- */
+
+static void write_cut(struct buf *out, struct str text)
+{
+    struct str shown = str_cut(text, TEXT_BYTES_MAX);
+    html(out, "%.*s%s", STR_ARG(shown), shown.size < text.size ? "…" : "");
+}
+
+static void write_json(struct buf *out, const struct json *value)
+{
+    struct arena arena;
+    struct buf text;
+    arena_init(&arena, allocator_heap(), (size_t)JSON_BYTES_MAX * 4);
+    buf_init(&text, &arena, JSON_BYTES_MAX);
+    json_write(&text, value);
+    write_cut(out, buf_view(&text));
+    arena_deinit(&arena);
+}
+
+/* An array of texts is written with commas; other arrays and objects as JSON. */
+static void write_plain(struct buf *out, const struct json *value)
+{
+    struct str text;
+    bool flag = false;
+    if (json_as_str(value, &text)) {
+        write_cut(out, text);
+    } else if (json_as_bool(value, &flag)) {
+        html(out, "%s", flag ? "yes" : "no");
+    } else if (json_is(value, JSON_ARRAY) && json_size(value) <= ITEMS_MAX &&
+               (json_size(value) == 0 || json_is(json_at(value, 0), JSON_STRING))) {
+        for (size_t i = 0; i < json_size(value); i++) {
+            html(out, "%s", i > 0 ? ", " : "");
+            if (json_as_str(json_at(value, i), &text))
+                write_cut(out, text);
+        }
+    } else {
+        write_json(out, value);
+    }
+}
+
+static bool is_among(struct str word, const char *list)
+{
+    struct str rest = str_from(list);
+    for (struct str one; str_split(&rest, ',', &one);)
+        if (str_eq(one, word))
+            return true;
+    return false;
+}
+
+void html_state(struct buf *out, struct str state)
+{
+    const char *tone = "plain";
+    if (is_among(state, "ok,up,running,done,grant,append,leader"))
+        tone = "good";
+    else if (is_among(state, "paused,delayed,due,behind,overwrite,delete,WARN"))
+        tone = "warn";
+    else if (is_among(state, "parked,blocked,stalled,denied,forbid,down,too old,disk full,ERROR"))
+        tone = "bad";
+    html(out, "<span class=\"state %s\">%.*s</span>", tone, STR_ARG(str_cut(state, 64)));
+}
+
+void html_value(struct buf *out, const struct json *value, enum html_form form)
+{
+    int64_t number = 0;
+    struct str text;
+    bool is_number = as_number(value, &number);
+    if (json_is_null(value) || (form == AS_TIME && is_number && number == 0)) /* 0: never */
+        return;
+    if (form == AS_STATE && json_as_str(value, &text)) {
+        html_state(out, text);
+    } else if (form == AS_COUNT && is_number) {
+        html(out, "%s", words_of_count(number).text);
+    } else if (form == AS_BYTES && is_number) {
+        html(out, "%s", words_of_bytes(number).text);
+    } else if (form == AS_DURATION && is_number) {
+        html(out, "%s", words_of_duration(number).text);
+    } else if (form == AS_TIME && is_number) {
+        html(out, "<span class=\"time\">%s</span>", words_of_time(number).text);
+    } else if (form == AS_CODE) {
+        html(out, "<code>");
+        write_plain(out, value);
+        html(out, "</code>");
+    } else {
+        write_plain(out, value);
+    }
+}
+
+/* --- lists of facts --- */
+
+void html_facts(struct buf *out, const char *style, const struct json *object,
+                const struct html_field *fields)
+{
+    size_t count = 0;
+    for (const struct html_field *field = fields; field->title != NULL; field++) {
+        const struct json *value = html_member_at(object, field->path);
+        if (json_is_null(value))
+            continue;
+        if (count++ == 0)
+            html(out, "<dl class=\"%s\">", style);
+        html(out, "<div><dt>%s</dt><dd>", field->title);
+        html_value(out, value, field->form);
+        html(out, "</dd></div>");
+    }
+    if (count > 0)
+        html(out, "</dl>\n");
+}
+
+void html_members(struct buf *out, const char *heading, const struct json *object)
+{
+    struct json_iter iter = json_iter(object);
+    const struct json *value;
+    struct str key;
+    if (json_size(object) == 0)
+        return;
+    html(out, "<h2>%s</h2><dl class=\"facts\">", heading);
+    for (size_t i = 0; i < MEMBERS_MAX && json_next(&iter, &key, &value); i++) {
+        html(out, "<div><dt>");
+        write_cut(out, key);
+        html(out, "</dt><dd>");
+        html_value(out, value, AS_CODE);
+        html(out, "</dd></div>");
+    }
+    html(out, "</dl>\n");
+    if (json_size(object) > MEMBERS_MAX)
+        html(out, "<p class=\"note\">These are the first %d of %zu. The command shows all.</p>",
+             MEMBERS_MAX, json_size(object));
+}
+
+/* --- tables --- */
+
+static const char *class_of(enum html_form form)
+{
+    return form == AS_COUNT || form == AS_BYTES || form == AS_DURATION ? "number" : "text";
+}
+
+/* A table may be wider than the screen. Its box takes the focus, so that keys can scroll it. */
+void html_row(struct html_table *table)
+{
+    struct buf *out = table->out;
+    if (table->rows++ > 0) {
+        html(out, "</tr>\n<tr>");
+        return;
+    }
+    html(out, "<div class=\"rows\" role=\"group\" tabindex=\"0\" aria-label=\"%s\">", table->label);
+    html(out, "<table><thead><tr>");
+    for (const struct html_field *field = table->fields; field->title != NULL; field++)
+        html(out, "<th scope=\"col\" class=\"%s\">%s</th>", class_of(field->form), field->title);
+    html(out, "</tr></thead><tbody>\n<tr>");
+}
+
+void html_cells(struct html_table *table, const struct json *row)
+{
+    for (const struct html_field *field = table->fields; field->title != NULL; field++) {
+        if (field->path == NULL)
+            continue;
+        html(table->out, "<td class=\"%s\">", class_of(field->form));
+        html_value(table->out, html_member_at(row, field->path), field->form);
+        html(table->out, "</td>");
+    }
+}
+
+void html_table_end(struct html_table *table, const char *if_empty)
+{
+    if (table->rows > 0)
+        html(table->out, "</tr></tbody></table></div>\n");
+    else
+        html(table->out, "<p class=\"note\">%s</p>\n", if_empty);
+}
+
+void html_list(struct html_table *table, const struct json *array, const char *if_empty)
+{
+    const struct json *row;
+    for (struct json_iter iter = json_iter(array); json_next(&iter, NULL, &row);) {
+        html_row(table);
+        html_cells(table, row);
+    }
+    html_table_end(table, if_empty);
+}

@@ -1,0 +1,233 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * page_pipelines.c - pipelines from Kafka into tables, and their lag.
+ */
+#include "server/api/console/chart.h"
+#include "server/api/console/pages.h"
+
+#include <inttypes.h>
+
+enum { BARS_MAX = 12, COMMANDS_MAX = 3, WAREHOUSES_SHOWN = 20, TOPIC_SHOWN = 26 };
+
+/* The largest lags, descending. */
+struct lags {
+    struct chart_bar bars[BARS_MAX];
+    size_t count;
+    size_t offered;
+};
+
+static void offer(struct lags *lags, struct chart_bar bar)
+{
+    size_t at = lags->count;
+    lags->offered++;
+    lags->count = (size_t)u64_min(lags->count + 1, BARS_MAX);
+    for (; at > 0 && lags->bars[at - 1].value < bar.value; at--)
+        if (at < BARS_MAX)
+            lags->bars[at] = lags->bars[at - 1];
+    if (at < BARS_MAX)
+        lags->bars[at] = bar;
+}
+
+static void write_lags(struct visit *visit, const struct lags *lags, const char *title)
+{
+    if (lags->count == 0)
+        return;
+    struct str summary =
+        lags->bars[0].value <= 0
+            ? STR("No message waits.")
+            : visit_printf(visit, "Most messages wait for %.*s: %s.", STR_ARG(lags->bars[0].label),
+                           words_of_count(lags->bars[0].value).text);
+    if (lags->offered > lags->count)
+        summary = visit_printf(visit, "%s These are the %zu largest of %zu.", summary.data,
+                               lags->count, lags->offered);
+    chart_bars(&visit->body, &(struct chart){title, summary, NULL, lags->bars, lags->count});
+}
+
+/* The metrics call a running pipeline with a problem so, too. */
+static struct str state_of(const struct json *pipeline)
+{
+    struct str state = html_text_at(pipeline, "state");
+    return str_is(state, "running") && html_text_at(pipeline, "problem").size > 0 ? STR("stalled")
+                                                                                  : state;
+}
+
+/* --- the list --- */
+
+static void write_list(struct visit *visit, struct str warehouse, const struct json *list,
+                       struct frame_range range)
+{
+    static const struct html_field fields[] = {{"Pipeline", NULL, AS_TEXT},
+                                               {"State", NULL, AS_TEXT},
+                                               {"Lag", "lag", AS_COUNT},
+                                               {"Messages/s", "messages-per-s", AS_COUNT},
+                                               {"Rows", "rows", AS_COUNT},
+                                               {"Rejected", "rejected", AS_COUNT},
+                                               {"Last commit", "last-commit-ms", AS_TIME},
+                                               {NULL}};
+    struct html_table table = {&visit->body, "Pipelines", fields};
+    struct lags lags = {.count = 0};
+    const struct json *pipeline;
+    size_t at = 0;
+    for (struct json_iter iter = json_iter(list); json_next(&iter, NULL, &pipeline); at++) {
+        struct str name = html_text_at(pipeline, "name");
+        offer(&lags, (struct chart_bar){name, html_number_at(pipeline, "lag"),
+                                        !str_is(state_of(pipeline), "running")});
+        if (at < range.from || at >= range.to)
+            continue;
+        html_row(&table);
+        html(table.out, "<td>");
+        frame_link(table.out, "pipeline", warehouse, name, name);
+        html(table.out, "</td><td>");
+        html_state(table.out, state_of(pipeline));
+        html(table.out, "</td>");
+        html_cells(&table, pipeline);
+    }
+    html_table_end(&table, "No pipelines.");
+    write_lags(visit, &lags, "Lag of pipelines, in messages");
+}
+
+/* With the parameter `warehouse` the page has only that one, and `after` counts its pipelines. */
+static void write_warehouse(struct visit *visit, struct str warehouse)
+{
+    bool is_alone = visit->query.warehouse.size > 0;
+    const struct json *list = json_get(
+        visit_get(visit, "/management/v1/warehouse/%s/pipelines", visit_encoded(visit, warehouse)),
+        "pipelines");
+    size_t total = json_size(list);
+    struct frame_range range = {0, (size_t)u64_min(total, PAGE_ROWS), total, PAGE_ROWS};
+    html(&visit->body, "<h2>Warehouse %.*s</h2>", STR_ARG(warehouse));
+    if (list == NULL) {
+        if (is_alone)
+            frame_fail(visit);
+        else
+            frame_lack(visit, "The pipelines");
+        return;
+    }
+    if (is_alone)
+        range = frame_range(visit, total, PAGE_ROWS);
+    write_list(visit, warehouse, list, range);
+    if (is_alone) {
+        frame_pager(visit, STR(""), range);
+    } else if (range.to < total) {
+        html(&visit->body, "<p>");
+        frame_link(&visit->body, "pipelines", warehouse, STR(""),
+                   visit_printf(visit, "All %zu pipelines", total));
+        html(&visit->body, "</p>");
+    }
+}
+
+void page_pipelines(struct visit *visit)
+{
+    visit->title = STR("Pipelines");
+    if (visit->query.warehouse.size > 0) {
+        frame_command(visit, "pipeline ls", visit->query.warehouse, STR(""));
+        write_warehouse(visit, visit->query.warehouse);
+        return;
+    }
+    const struct json *all = json_get(visit_get(visit, "/management/v1/warehouse"), "warehouses");
+    struct frame_range range = frame_range(visit, json_size(all), WAREHOUSES_SHOWN);
+    if (all == NULL)
+        frame_fail(visit);
+    else if (range.total == 0)
+        html(&visit->body, "<p class=\"note\">There is no warehouse that you may see.</p>");
+    for (size_t i = range.from; i < range.to; i++) {
+        struct str name = html_text_at(json_at(all, i), "name");
+        struct visit_scratch scratch;
+        if (i < range.from + COMMANDS_MAX)
+            frame_command(visit, "pipeline ls", name, STR(""));
+        visit_scratch_begin(visit, &scratch);
+        write_warehouse(visit, name);
+        visit_scratch_end(visit, &scratch);
+    }
+    frame_pager(visit, STR(""), range);
+}
+
+/* --- one pipeline --- */
+
+static void write_partitions(struct visit *visit, const struct json *partitions)
+{
+    static const struct html_field fields[] = {{"Topic", "topic", AS_TEXT},
+                                               {"Partition", "partition", AS_COUNT},
+                                               {"Next offset", "next", AS_COUNT},
+                                               {"End", "end", AS_COUNT},
+                                               {"Lag", "lag", AS_COUNT},
+                                               {"Behind by", "behind-ms", AS_DURATION},
+                                               {"Messages/s", "messages-per-s", AS_COUNT},
+                                               {NULL}};
+    struct html_table table = {&visit->body, "Partitions", fields};
+    struct frame_range range = frame_range(visit, json_size(partitions), PAGE_ROWS);
+    struct lags lags = {.count = 0};
+    const struct json *partition;
+    for (struct json_iter iter = json_iter(partitions); json_next(&iter, NULL, &partition);) {
+        struct str label = visit_printf(
+            visit, "%.*s-%" PRId64, STR_ARG(str_cut(html_text_at(partition, "topic"), TOPIC_SHOWN)),
+            html_number_at(partition, "partition"));
+        offer(&lags, (struct chart_bar){label, html_number_at(partition, "lag"), false});
+    }
+    html(table.out, "<h2>Partitions</h2>");
+    write_lags(visit, &lags, "Lag of partitions, in messages");
+    for (size_t i = range.from; i < range.to; i++) {
+        html_row(&table);
+        html_cells(&table, json_at(partitions, i));
+    }
+    html_table_end(&table, "No worker has reported a partition yet.");
+    frame_pager(visit, STR(""), range);
+}
+
+static void write_tasks(struct buf *out, const struct json *tasks)
+{
+    static const struct html_field fields[] = {{"Task", NULL, AS_TEXT},
+                                               {"State", "state", AS_STATE},
+                                               {"Worker", "worker", AS_TEXT},
+                                               {"Problem", "problem", AS_TEXT},
+                                               {"Last error", "last-error", AS_TEXT},
+                                               {NULL}};
+    struct html_table table = {out, "Tasks", fields};
+    const struct json *task;
+    html(out, "<h2>Tasks</h2>");
+    for (struct json_iter iter = json_iter(tasks); json_next(&iter, NULL, &task);) {
+        int64_t id = html_number_at(task, "task");
+        html_row(&table);
+        html(out, "<td><a href=\"/console/task?name=%" PRId64 "\">%" PRId64 "</a></td>", id, id);
+        html_cells(&table, task);
+    }
+    html_table_end(&table, "No tasks.");
+}
+
+void page_pipeline(struct visit *visit)
+{
+    static const struct html_field tiles[] = {
+        {"Lag", "lag", AS_COUNT},         {"Messages/s", "messages-per-s", AS_COUNT},
+        {"Rows", "rows", AS_COUNT},       {"Rejected", "rejected", AS_COUNT},
+        {"Commits", "commits", AS_COUNT}, {NULL}};
+    struct buf *out = &visit->body;
+    struct str warehouse = visit->query.warehouse;
+    const struct json *pipeline =
+        visit_get(visit, "/management/v1/warehouse/%s/pipelines/%s",
+                  visit_encoded(visit, warehouse), visit_encoded(visit, visit->query.name));
+    visit->title = visit->query.name;
+    frame_above(visit, "pipelines", STR(""), STR(""), STR("Pipelines"));
+    frame_above(visit, "pipelines", warehouse, STR(""), warehouse);
+    frame_command(visit, "pipeline get", warehouse, visit->query.name);
+    frame_command(visit, "pipeline lag", warehouse, visit->query.name);
+    if (pipeline == NULL) {
+        frame_fail(visit);
+        return;
+    }
+    struct str state = state_of(pipeline);
+    struct str why = html_text_at(pipeline, str_is(state, "blocked") ? "question/text" : "problem");
+    html(out, "<p class=\"alert %s\"><strong>The pipeline is %.*s%s</strong> %.*s</p>",
+         str_is(state, "running") ? "good" : (str_is(state, "paused") ? "warn" : "bad"),
+         STR_ARG(state), why.size > 0 ? ":" : ".", STR_ARG(why));
+    html_facts(out, "tiles", pipeline, tiles);
+    if (html_number_at(pipeline, "last-commit-ms") > 0)
+        html(out, "<p class=\"note\">The last commit was at %s. Its oldest message was %s old.</p>",
+             words_of_time(html_number_at(pipeline, "last-commit-ms")).text,
+             words_of_duration(html_number_at(pipeline, "freshness-ms")).text);
+    if (html_text_at(pipeline, "owner").size > 0)
+        html(out, "<p class=\"note\">It writes with the rights of %.*s.</p>",
+             STR_ARG(html_text_at(pipeline, "owner")));
+    write_partitions(visit, json_get(pipeline, "partitions"));
+    write_tasks(out, json_get(pipeline, "tasks"));
+    html_members(out, "Definition", json_get(pipeline, "definition"));
+}

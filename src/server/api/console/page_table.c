@@ -1,0 +1,217 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * page_table.c - a table: its growth, its snapshots, its branches and tags.
+ *
+ * All figures come from the summaries of snapshots, so these pages read no file.
+ */
+#include "server/api/console/chart.h"
+#include "server/api/console/pages.h"
+
+const struct json *page_item(const struct json *array, const char *key, int64_t id)
+{
+    const struct json *item;
+    int64_t found = 0;
+    for (struct json_iter iter = json_iter(array); json_next(&iter, NULL, &item);)
+        if (json_as_i64(json_get(item, key), &found) && found == id)
+            return item;
+    return NULL;
+}
+
+const struct json *page_current_snapshot(const struct json *metadata)
+{
+    int64_t id = 0;
+    if (!json_as_i64(json_get(metadata, "current-snapshot-id"), &id))
+        return NULL;
+    return page_item(json_get(metadata, "snapshots"), "snapshot-id", id);
+}
+
+void page_table_tabs(struct visit *visit)
+{
+    static const char *const tabs[][2] = {{"/console/table", "Overview"},
+                                          {"/console/table/schema", "Schema"},
+                                          {"/console/table/history", "History"},
+                                          {"/console/table/refs", "Branches and tags"},
+                                          {"/console/table/files", "Files and health"},
+                                          {"/console/grants", "Grants"}};
+    const char *warehouse = visit_encoded(visit, visit->query.warehouse);
+    const char *name = visit_encoded(visit, visit->query.name);
+    html(&visit->body, "<nav class=\"tabs\" aria-label=\"Table\">");
+    for (size_t i = 0; i < COUNTOF(tabs); i++)
+        html(&visit->body, "<a href=\"%s?warehouse=%s&amp;name=%s\" aria-current=\"%s\">%s</a>",
+             tabs[i][0], warehouse, name,
+             str_is(visit->exchange->path, tabs[i][0]) ? "page" : "false", tabs[i][1]);
+    html(&visit->body, "</nav>\n");
+}
+
+const struct json *page_table_open(struct visit *visit, bool with_history)
+{
+    const char *path = visit_object_path(visit, "/v1", "tables", &visit->name);
+    const struct json *loaded = with_history ? visit_get(visit, "%s", path) : NULL;
+    bool is_too_long = with_history && loaded == NULL && visit->refusal_code >= 500;
+    if (!with_history || is_too_long)
+        loaded = visit_get(visit, "%s?snapshots=refs", path);
+    frame_catalog_title(visit);
+    if (loaded == NULL) {
+        frame_fail(visit);
+        return NULL;
+    }
+    page_table_tabs(visit);
+    if (is_too_long)
+        html(&visit->body, "<p class=\"alert warn\">The history is too long for the console. This "
+                           "page has only the snapshots of branches and tags.</p>");
+    return json_get(loaded, "metadata");
+}
+
+/* The snapshots in the order of their commits. NULL: no memory. */
+static const struct json **snapshots_of(struct visit *visit, const struct json *metadata,
+                                        size_t *out_count)
+{
+    struct json_iter iter = json_iter(json_get(metadata, "snapshots"));
+    const struct json **all = ARENA_ARRAY(visit->arena, const struct json *, iter.left + 1);
+    *out_count = 0;
+    if (all == NULL)
+        visit->body.failed = STATUS_NOMEM;
+    while (all != NULL && json_next(&iter, NULL, &all[*out_count]))
+        ++*out_count;
+    return all;
+}
+
+/* --- overview --- */
+
+/* Keeps the current snapshot and its ancestors, at the end of the array. Returns the first. */
+static size_t keep_ancestors(const struct json **all, size_t count, const struct json *metadata)
+{
+    const struct json *wanted = json_get(metadata, "current-snapshot-id");
+    size_t first = count;
+    for (size_t i = count; i > 0 && wanted != NULL; i--) {
+        const struct json *snapshot = all[i - 1];
+        if (!json_equal(json_get(snapshot, "snapshot-id"), wanted))
+            continue;
+        all[--first] = snapshot;
+        wanted = json_get(snapshot, "parent-snapshot-id");
+    }
+    return first;
+}
+
+static void write_growth(struct visit *visit, const struct json *metadata)
+{
+    static const struct {
+        const char *title;
+        const char *path;
+        struct words (*words_of)(int64_t value);
+    } measures[] = {{"Rows", "summary/total-records", words_of_count},
+                    {"Size", "summary/total-files-size", words_of_bytes},
+                    {"Data files", "summary/total-data-files", words_of_count}};
+    size_t count = 0;
+    const struct json **all = snapshots_of(visit, metadata, &count);
+    struct chart_point *points = ARENA_ARRAY(visit->arena, struct chart_point, count + 1);
+    size_t first = keep_ancestors(all, count, metadata);
+    if (points == NULL || first == count)
+        return;
+    html(&visit->body, "<h2>Growth over %s snapshot%s</h2><div class=\"charts\">",
+         words_of_count((int64_t)(count - first)).text, plural((int64_t)(count - first)));
+    for (size_t m = 0; m < COUNTOF(measures); m++) {
+        size_t known = 0;
+        for (size_t i = first; i < count; i++)
+            if (html_member_at(all[i], measures[m].path) != NULL)
+                points[known++] = (struct chart_point){html_number_at(all[i], "timestamp-ms"),
+                                                       html_number_at(all[i], measures[m].path)};
+        if (known > 0)
+            chart_steps(&visit->body, measures[m].title, points, known, measures[m].words_of);
+    }
+    html(&visit->body, "</div>");
+}
+
+void page_table(struct visit *visit)
+{
+    static const struct html_field tiles[] = {
+        {"Rows", "summary/total-records", AS_COUNT},
+        {"Size", "summary/total-files-size", AS_BYTES},
+        {"Data files", "summary/total-data-files", AS_COUNT},
+        {"Delete files", "summary/total-delete-files", AS_COUNT},
+        {NULL}};
+    static const struct html_field facts[] = {{"Location", "location", AS_CODE},
+                                              {"Format version", "format-version", AS_TEXT},
+                                              {"Last change", "last-updated-ms", AS_TIME},
+                                              {"Current snapshot", "current-snapshot-id", AS_CODE},
+                                              {"UUID", "table-uuid", AS_CODE},
+                                              {NULL}};
+    const struct json *metadata = page_table_open(visit, true);
+    frame_command(visit, "table get", visit->query.warehouse, visit->query.name);
+    if (metadata == NULL)
+        return;
+    const struct json *current = page_current_snapshot(metadata);
+    if (current == NULL)
+        html(&visit->body, "<p class=\"note\">The table has no snapshot yet.</p>");
+    html_facts(&visit->body, "tiles", current, tiles);
+    write_growth(visit, metadata);
+    html(&visit->body, "<h2>Details</h2>");
+    html_facts(&visit->body, "facts", metadata, facts);
+    html_members(&visit->body, "Properties", json_get(metadata, "properties"));
+}
+
+/* --- history --- */
+
+void page_history(struct visit *visit)
+{
+    static const struct html_field fields[] = {
+        {"Time", "timestamp-ms", AS_TIME},
+        {"Operation", "summary/operation", AS_STATE},
+        {"Snapshot", "snapshot-id", AS_CODE},
+        {"Parent", "parent-snapshot-id", AS_CODE},
+        {"Added rows", "summary/added-records", AS_COUNT},
+        {"Removed rows", "summary/deleted-records", AS_COUNT},
+        {"Rows", "summary/total-records", AS_COUNT},
+        {"Files", "summary/total-data-files", AS_COUNT},
+        {"Size", "summary/total-files-size", AS_BYTES},
+        {NULL}};
+    struct html_table table = {&visit->body, "Snapshots, newest first", fields};
+    const struct json *metadata = page_table_open(visit, true);
+    size_t count = 0;
+    frame_command(visit, "table history", visit->query.warehouse, visit->query.name);
+    if (metadata == NULL)
+        return;
+    const struct json **all = snapshots_of(visit, metadata, &count);
+    struct frame_range range = frame_range(visit, count, PAGE_ROWS);
+    for (size_t i = range.from; i < range.to; i++) {
+        html_row(&table);
+        html_cells(&table, all[count - 1 - i]);
+    }
+    html_table_end(&table, "The table has no snapshot yet.");
+    frame_pager(visit, STR(""), range);
+}
+
+void page_refs(struct visit *visit)
+{
+    static const struct html_field fields[] = {
+        {"Name", NULL, AS_TEXT},
+        {"Time of its snapshot", NULL, AS_TEXT},
+        {"Type", "type", AS_STATE},
+        {"Snapshot", "snapshot-id", AS_CODE},
+        {"Ends after", "max-ref-age-ms", AS_DURATION},
+        {"Keeps snapshots for", "max-snapshot-age-ms", AS_DURATION},
+        {"Keeps at least", "min-snapshots-to-keep", AS_COUNT},
+        {NULL}};
+    struct html_table table = {&visit->body, "Branches and tags", fields};
+    const struct json *metadata = page_table_open(visit, false);
+    struct json_iter iter = json_iter(json_get(metadata, "refs"));
+    struct frame_range range = frame_range(visit, iter.left, PAGE_ROWS);
+    const struct json *ref;
+    struct str name;
+    frame_command(visit, "table refs", visit->query.warehouse, visit->query.name);
+    if (metadata == NULL)
+        return;
+    for (size_t i = 0; i < range.to && json_next(&iter, &name, &ref); i++) {
+        if (i < range.from)
+            continue;
+        const struct json *snapshot = page_item(json_get(metadata, "snapshots"), "snapshot-id",
+                                                html_number_at(ref, "snapshot-id"));
+        html_row(&table);
+        html(table.out, "<td><strong>%.*s</strong></td><td>", STR_ARG(name));
+        html_value(table.out, json_get(snapshot, "timestamp-ms"), AS_TIME);
+        html(table.out, "</td>");
+        html_cells(&table, ref);
+    }
+    html_table_end(&table, "The table has no branch and no tag yet.");
+    frame_pager(visit, STR(""), range);
+}

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * pages.h - the pages of the console. console.c has their addresses.
+ */
+#include "server/api/console/frame.h"
+
+/* page_cluster.c */
+void page_home(struct visit *visit);
+void page_cluster(struct visit *visit);
+/* page_catalog.c */
+void page_warehouses(struct visit *visit);
+void page_warehouse(struct visit *visit);
+void page_namespace(struct visit *visit);
+void page_view(struct visit *visit);
+/* page_table.c */
+void page_table(struct visit *visit);
+void page_history(struct visit *visit);
+void page_refs(struct visit *visit);
+void page_table_tabs(struct visit *visit);
+/* Title and tabs of a page about a table. Returns its metadata; NULL: the page has failed. */
+const struct json *page_table_open(struct visit *visit, bool with_history);
+const struct json *page_current_snapshot(const struct json *metadata); /* NULL: none */
+/* The item of an array whose member `key` is `id`; NULL: none. */
+const struct json *page_item(const struct json *array, const char *key, int64_t id);
+/* page_schema.c */
+void page_schema(struct visit *visit);
+void page_columns(struct visit *visit, const struct json *schema);
+/* page_files.c */
+void page_files(struct visit *visit);
+/* page_search.c */
+void page_search(struct visit *visit);
+/* page_jobs.c */
+void page_jobs(struct visit *visit);
+void page_job(struct visit *visit);
+void page_tasks(struct visit *visit);
+void page_task(struct visit *visit);
+/* page_pipelines.c */
+void page_pipelines(struct visit *visit);
+void page_pipeline(struct visit *visit);
+/* page_access.c */
+void page_grants(struct visit *visit);
+void page_audit(struct visit *visit);

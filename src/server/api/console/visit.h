@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * visit.h - one request for a page: its parameters, its questions to the API, and what it has
+ * written so far.
+ *
+ * A page runs on a thread of the console and may wait. It learns everything about the catalog from
+ * the API's own handlers, as the visitor. So it cannot show what the API would refuse.
+ */
+#include "io/net/http/http_local.h"
+#include "server/api/api.h"
+#include "server/api/console/html.h"
+#include "worker/name.h"
+
+enum { PAGE_ROWS = 50, VISIT_BYTES_MAX = 256 << 20 };
+
+/* The parameters of all pages and forms. Absent ones are empty. */
+struct visit_query {
+    struct str warehouse;
+    struct str name;  /* of a namespace, table or view as the command line has it; of a job, ... */
+    struct str kind;  /* narrows a page: a kind of object, or a state of tasks */
+    struct str q;     /* what is searched */
+    struct str after; /* where the page begins: a token of the API, or a number of rows */
+    struct str token; /* of the login, like `next` */
+    struct str next;
+};
+/* Reads a query or the body of a form. INVALID. */
+status visit_query_read(struct str text, struct arena *arena, struct diag *diag,
+                        struct visit_query *out);
+
+struct visit {
+    struct api *api;
+    struct http_local *local; /* the API, inside this process */
+    struct http_exchange *exchange;
+    struct arena *arena; /* until the page is written */
+    struct visit_query query;
+    struct name name;     /* query.name, if the page is about a namespace, table or view */
+    struct str user;      /* "user:etl"; empty: nobody */
+    bool has_session;     /* so the visitor can log out */
+    bool is_old;          /* no leader has confirmed that the state is the newest */
+    uint64_t deadline_ns; /* pages that ask many questions stop then */
+
+    int refusal_code; /* of the last question that failed: its HTTP status and message */
+    struct str refusal;
+
+    int code; /* of the answer */
+    struct str title;
+    struct buf path; /* markup: the links above the title */
+    struct buf commands;
+    struct buf body;
+    struct str location; /* not empty: the answer sends the browser there */
+    struct str cookie;   /* not empty: the value of Set-Cookie */
+};
+
+/* --- texts in the visit's arena; without memory they are empty and the page fails --- */
+
+TN_PRINTF(2, 3) struct str visit_printf(struct visit *visit, const char *format, ...);
+/* Percent-encoded, for a path or a query. */
+const char *visit_encoded(struct visit *visit, struct str text);
+/* A name as the command line has it. `levels` is an array of the API; `last` may be empty. */
+struct str visit_dotted(struct visit *visit, const struct json *levels, struct str last);
+/* The first levels of a name, as a path of the API has them. */
+const char *visit_levels(struct visit *visit, const struct name *name, size_t count);
+/* ROOT/WAREHOUSE/namespaces/LEVELS/KINDS/NAME of the table or view `name`. */
+const char *visit_object_path(struct visit *visit, const char *root, const char *kinds,
+                              const struct name *name);
+
+/* --- questions; NULL: refused, see `refusal`. Answers are in the visit's arena --- */
+
+TN_PRINTF(2, 3) const struct json *visit_get(struct visit *visit, const char *format, ...);
+/* Only for routes that read. */
+const struct json *visit_post(struct visit *visit, struct str target, struct str body);
+bool visit_is_late(const struct visit *visit);
+
+/* For answers that are needed only for a moment. Between the two calls the visit's arena is a
+ * scratch arena, which the second call frees. The markup that was written meanwhile stays. */
+struct visit_scratch {
+    struct arena arena;
+    struct arena *outer;
+};
+void visit_scratch_begin(struct visit *visit, struct visit_scratch *scratch);
+void visit_scratch_end(struct visit *visit, struct visit_scratch *scratch);

@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * manage_advice.c - which maintenance a table needs, by the rules of the maintenance thread.
+ */
+#include "io/object_store/profile.h"
+#include "server/api/manage/manage_internal.h"
+#include "server/background/maintenance.h"
+#include "table/iceberg/cost.h"
+
+/* Whether each request costs money: the store is a cloud's own, not one behind an endpoint. */
+static bool is_priced(const struct catalog_warehouse *warehouse)
+{
+    enum storage_kind kind = STORAGE_FILE;
+    return storage_kind_of(warehouse->location, &kind) && kind != STORAGE_FILE &&
+           json_is_null(json_get(warehouse->storage, "endpoint"));
+}
+
+static void write_worth(struct json_writer *w, const struct maintenance_advice *advice, bool priced)
+{
+    struct cost cost = cost_of_compaction(advice->files, advice->fewer, advice->work_bytes / 2);
+    jw_key(w, "saves");
+    jw_object(w);
+    jw_key(w, "requests-per-scan");
+    jw_u64(w, cost.scan_requests);
+    if (priced)
+        cost_write_dollars(w, "dollars-per-scan", cost.scan_saving);
+    jw_end(w);
+    jw_key(w, "costs");
+    jw_object(w);
+    jw_key(w, "bytes");
+    jw_u64(w, advice->work_bytes / 2);
+    jw_key(w, "cpu-seconds");
+    jw_u64(w, cost.cpu_seconds);
+    if (priced)
+        cost_write_dollars(w, "dollars", cost.cost);
+    jw_end(w);
+    if (priced) {
+        jw_key(w, "paid-after-scans");
+        jw_u64(w, cost.scans);
+    }
+}
+
+static void write_advice(struct json_writer *w, enum maintenance_kind kind,
+                         const struct maintenance_advice *advice, bool priced)
+{
+    jw_object(w);
+    jw_key(w, "kind");
+    jw_cstr(w, maintenance_kind_name(kind));
+    jw_key(w, "due");
+    jw_bool(w, advice->is_due);
+    jw_key(w, "why");
+    jw_str(w, advice->why);
+    if (advice->policy.size > 0) {
+        jw_key(w, "policy");
+        jw_str(w, advice->policy);
+    }
+    jw_key(w, "fewer-files");
+    jw_u64(w, advice->fewer);
+    jw_key(w, "work-bytes");
+    jw_u64(w, advice->work_bytes);
+    if (advice->files > 0 && advice->fewer > 0)
+        write_worth(w, advice, priced);
+    jw_end(w);
+}
+
+status manage__advice(struct manage_call *call)
+{
+    struct catalog_context context = {.view = &call->snapshot->reader,
+                                      .arena = call->exchange->arena,
+                                      .stamp = call->snapshot->meta.stamp,
+                                      .options = call->api->options,
+                                      .diag = &call->diag};
+    struct catalog_warehouse warehouse;
+    struct json_writer w;
+    struct maintenance_needs needs;
+    TRY(manage__warehouse(call, context.view, context.arena, &warehouse));
+    TRY(maintenance_find(&context, call->warehouse, &call->ident, &needs));
+    json_writer_init(&w, &call->answer);
+    jw_object(&w);
+    jw_key(&w, "enabled");
+    jw_bool(&w, !needs.is_off);
+    jw_key(&w, "advice");
+    jw_array(&w);
+    for (int kind = 0; kind < MAINTENANCE_KINDS; kind++)
+        write_advice(&w, (enum maintenance_kind)kind, &needs.advice[kind], is_priced(&warehouse));
+    jw_end(&w);
+    jw_end(&w);
+    return OK;
+}

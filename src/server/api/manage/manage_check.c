@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * manage_check.c - the privileges for the routes of the management API.
+ */
+#include "server/api/manage/manage_internal.h"
+
+static status find_warehouse(struct manage_call *call, struct access_object *out)
+{
+    struct catalog_context *context = &call->access->catalog;
+    struct catalog_warehouse *warehouse = ARENA_NEW(context->arena, struct catalog_warehouse);
+    if (warehouse == NULL)
+        return FAIL(&call->diag, NOMEM, "could not check a request: no memory");
+    TRY(manage__warehouse(call, context->view, context->arena, warehouse));
+    *out = access_warehouse_of(warehouse);
+    return OK;
+}
+
+/* A path may have the id of a hidden warehouse. The error must not tell its name. */
+static status as_in_path(struct manage_call *call, status result)
+{
+    if (result.code != STATUS_NO_SUCH_WAREHOUSE)
+        return result;
+    diag_reset(&call->diag);
+    return FAIL(&call->diag, NO_SUCH_WAREHOUSE, "Warehouse does not exist: %.*s",
+                STR_ARG(call->warehouse));
+}
+
+status manage__need(struct manage_call *call, enum access_kind kind,
+                    const struct catalog_ident *ident, uint32_t set)
+{
+    struct access_object warehouse;
+    struct access_object object;
+    if (!call->access->is_enforced)
+        return OK;
+    TRY(find_warehouse(call, &warehouse));
+    TRY(access_find(call->access, &warehouse, kind, ident, &object));
+    access_note(call->access, &object);
+    return as_in_path(call, access_need(call->access, &object, set));
+}
+
+status manage__as_owner(struct manage_call *call, const struct jobs_owner *owner,
+                        access_check *check, const void *user)
+{
+    struct access_context *access = call->access;
+    status result = access_as_owner(&access->catalog, owner, check, user);
+    access->owner = owner->user;
+    access->was_refused = access->is_enforced && result.code == STATUS_DENIED;
+    return result;
+}
+
+/* What the column `more` of a rule says, unless it needs the route's own parser. */
+static status check_more(struct manage_call *call)
+{
+    bool is_private = false;
+    switch ((int)call->route->rule) {
+    case RULE_WEBHOOK_CREATE:
+        (void)json_as_bool(json_get(call->body, "allow-private-endpoint"), &is_private);
+        return is_private ? access_need(call->access, ACCESS_THE_SERVER, PRIVILEGE_OWN) : OK;
+    case RULE_PIPELINE_CREATE:
+    case RULE_PIPELINE_REPLACE:
+        is_private = manage__pipeline_is_private(call);
+        return is_private ? access_need(call->access, ACCESS_THE_SERVER, PRIVILEGE_OWN) : OK;
+    case RULE_PIPELINE_REPORT: return access_need(call->access, ACCESS_THE_SERVER, PRIVILEGE_WORK);
+    default: return OK;
+    }
+}
+
+status manage__authorize(struct manage_call *call, struct access_context *access)
+{
+    enum access_kind kind = access->rule->object;
+    struct access_object warehouse = {.kind = ACCESS_WAREHOUSE};
+    call->access = access;
+    if (!access->is_enforced)
+        return OK;
+    access->detail = call->exchange->path;
+    if (kind != ACCESS_SERVER && kind != ACCESS_KINDS)
+        TRY(as_in_path(call, find_warehouse(call, &warehouse)));
+    TRY(as_in_path(call, access_check_rule(access, &warehouse, &call->ident)));
+    return check_more(call);
+}

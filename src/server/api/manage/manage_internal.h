@@ -1,0 +1,236 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * manage_internal.h - the state of one management call: route, [pool], read or change, answer. It
+ * is in the exchange's arena; the thread that has the call owns the arena.
+ */
+#include "server/api/events.h"
+#include "server/api/manage/manage.h"
+#include "server/api/pool_job.h"
+#include "server/api/reading.h"
+#include "server/api/writing.h"
+#include "state/access/owner.h"
+#include "state/access/tokens.h"
+#include "state/catalog/administration.h"
+#include "state/catalog/webhook.h"
+
+enum { MANAGE_ANSWER_MAX = 64 << 20 };
+struct manage_call;
+
+/* What a route does. A read or a check fills the answer; a change is evaluated on the core. */
+struct manage_route {
+    enum http_method method;
+    const char *path; /* behind its root; {w}, {ns}, {t}, {v} stand for segments */
+    enum access_rule_id rule;
+    /* Over a snapshot, on the loop thread. */
+    status (*read)(struct manage_call *call);
+    /* Over a snapshot, on a pool thread. */
+    status (*check)(struct manage_call *call);
+    /* Leader, loop thread, over a snapshot: the work for a change that the core thread must not do.
+     * May be NULL. */
+    status (*prepare)(struct manage_call *call);
+    /* Core thread: a change of the catalog, or of jobs. */
+    status (*change)(struct manage_call *call, struct catalog_context *context);
+    status (*change_jobs)(struct manage_call *call, struct jobs_context *context);
+    status (*change_streams)(struct manage_call *call, struct streams_context *context);
+    /* Core thread, with call->access: a change of tokens, roles or grants. */
+    status (*change_access)(struct manage_call *call);
+    struct command_operation operation; /* names the change in logs; calls one of the four above */
+};
+
+struct manage_call {
+    struct api *api;
+    struct http_exchange *exchange;
+    const struct manage_route *route;
+    struct str warehouse; /* as in the path: a name or an id */
+    struct catalog_ident ident;
+    const struct json *body; /* NULL: none */
+    bool force;
+    struct str policy_type; /* lists only policies of this type; empty: all */
+    struct str page_token;
+    uint64_t page_size;
+    struct api_read read;
+    struct kv_snapshot *snapshot;
+    struct access_context *access; /* of the read or change that runs */
+    struct access_context access_of_read;
+    bool is_unprepared; /* the request was refused, so `prepare` has not run */
+    struct access_new_token token;
+    uint64_t after;                /* of the audit log */
+    struct coord_fence lock_fence; /* header Tarn-Fence */
+    struct proposal proposal;
+    struct pool_job job;
+    struct catalog_warehouse_change wanted;
+    struct catalog_webhook webhook;
+    struct str secret_told; /* a webhook's new secret, for the answer */
+    struct str sealed;      /* the secrets of a pipeline */
+    struct event_wait news;
+    uint64_t wait_ms; /* a change that found nothing to do is tried again for so long */
+    uint32_t tries;
+    struct buf answer; /* JSON */
+    int http;
+    uint64_t session;
+    struct diag diag;
+    status result;
+};
+
+/* manage_route.c: whether a path belongs to the management API. */
+bool manage__is_path(struct str path);
+/* Reads route, names and query of the exchange. */
+status manage__parse(struct manage_call *call);
+
+/* manage_id.c: ids of answers, as UUIDs: 00000001-0000-8000-8000-00000000002a. */
+enum { MANAGE_ID_SIZE = 37 };
+void manage__id(uint32_t warehouse, uint64_t object, char out[MANAGE_ID_SIZE]);
+/* False: the text is not such an id. */
+bool manage__id_parse(struct str text, uint32_t *out_warehouse, uint64_t *out_object);
+/* The warehouse of the path, by name or id. NO_SUCH_WAREHOUSE. */
+status manage__warehouse(struct manage_call *call, struct kv_reader *view, struct arena *arena,
+                         struct catalog_warehouse *out);
+
+/* manage_check.c: checks the privileges of the caller by the route's rule. */
+status manage__authorize(struct manage_call *call, struct access_context *access);
+/* As access_as_owner, with the owner and a refusal in the audit record. */
+status manage__as_owner(struct manage_call *call, const struct jobs_owner *owner,
+                        access_check *check, const void *user);
+/* Checks a privilege on the warehouse of the path, or on a namespace or table in it. */
+status manage__need(struct manage_call *call, enum access_kind kind,
+                    const struct catalog_ident *ident, uint32_t set);
+
+/* manage_rights.c: whose jobs, tasks and workers are. All names in results are stored ones. */
+/* The name in the path, as it is stored for the caller's tenant. */
+status manage__stored_name(struct manage_call *call, struct jobs_context *context, struct str *out);
+/* The job or the task that the path names. NOT_FOUND also if the caller may not see it. */
+status manage__find_job(struct manage_call *call, struct jobs_context *context,
+                        struct jobs_definition *out);
+status manage__find_task(struct manage_call *call, struct jobs_context *context, uint64_t id,
+                         struct jobs_task *out);
+/* Checks what a client defines, makes the client its owner, and gives it the stored names. */
+status manage__adopt_job(struct manage_call *call, struct jobs_context *context,
+                         struct jobs_definition *definition);
+status manage__adopt_work(struct manage_call *call, struct jobs_context *context,
+                          struct jobs_work *work);
+status manage__adopt_worker(struct manage_call *call, struct jobs_context *context,
+                            struct jobs_worker *worker);
+/* Whether the caller may pause or drop the job. */
+status manage__check_keeper(struct manage_call *call, const struct jobs_definition *definition);
+/* Whether the caller and the owner may have the job, or the work, done. */
+status manage__check_job(struct manage_call *call, const struct jobs_definition *definition);
+status manage__check_work(struct manage_call *call, const struct jobs_work *work);
+/* The stored name of the worker in the path. */
+status manage__worker_name(struct manage_call *call, struct jobs_context *context, struct str *out);
+
+/* manage_access.c */
+status manage__access_status(struct manage_call *call);
+status manage__access_switch(struct manage_call *call);
+status manage__access_init(struct manage_call *call);
+status manage__logins(struct manage_call *call);
+status manage__whoami(struct manage_call *call);
+status manage__token_prepare(struct manage_call *call);
+status manage__token_create(struct manage_call *call);
+status manage__tokens(struct manage_call *call);
+status manage__token_revoke(struct manage_call *call);
+status manage__tenants(struct manage_call *call);
+status manage__roles(struct manage_call *call);
+status manage__access_change(struct manage_call *call);
+status manage__grants(struct manage_call *call);
+status manage__explain(struct manage_call *call);
+status manage__who_can(struct manage_call *call);
+status manage__audit(struct manage_call *call);
+
+/* manage_warehouse.c */
+status manage__info(struct manage_call *call);
+typedef void manage_warehouse_fn(struct json_writer *w, const struct catalog_warehouse *warehouse);
+/* Answers {name: [every warehouse as `row` writes it]}. */
+status manage__warehouses(struct manage_call *call, const char *name, manage_warehouse_fn *row);
+status manage__warehouse_list(struct manage_call *call);
+status manage__warehouse_show(struct manage_call *call);
+status manage__warehouse_prepare_create(struct manage_call *call);
+status manage__warehouse_prepare_update(struct manage_call *call);
+status manage__warehouse_change(struct manage_call *call, struct catalog_context *context);
+status manage__warehouse_drop(struct manage_call *call, struct streams_context *context);
+/* manage_polaris.c */
+status manage__polaris_list(struct manage_call *call);
+status manage__polaris_show(struct manage_call *call);
+status manage__polaris_prepare(struct manage_call *call);
+status manage__polaris_create(struct manage_call *call, struct catalog_context *context);
+/* manage_storage.c: merges the profile of a request into the present one (NULL: none), separates
+ * and seals its secrets, and stores it in call->wanted. */
+status manage__storage(struct manage_call *call, const struct catalog_warehouse *present,
+                       struct str location);
+/* manage_tabular.c */
+status manage__dropped_list(struct manage_call *call);
+status manage__undrop(struct manage_call *call, struct catalog_context *context);
+status manage__expire(struct manage_call *call, struct catalog_context *context);
+status manage__purges(struct manage_call *call);
+status manage__protection(struct manage_call *call);
+status manage__protect(struct manage_call *call, struct catalog_context *context);
+status manage__warehouse_protection(struct manage_call *call);
+status manage__warehouse_protect(struct manage_call *call, struct catalog_context *context);
+/* manage_jobs.c: jobs, tasks, workers and pools; {n} is in call->ident.name */
+status manage__jobs(struct manage_call *call);
+status manage__job(struct manage_call *call);
+status manage__job_define(struct manage_call *call, struct jobs_context *context);
+status manage__job_drop(struct manage_call *call, struct jobs_context *context);
+status manage__job_run(struct manage_call *call, struct jobs_context *context);
+status manage__job_pause(struct manage_call *call, struct jobs_context *context);
+status manage__job_resume(struct manage_call *call, struct jobs_context *context);
+status manage__tasks(struct manage_call *call);
+status manage__task(struct manage_call *call);
+status manage__task_logs(struct manage_call *call);
+status manage__task_say(struct manage_call *call, struct jobs_context *context);
+status manage__task_submit(struct manage_call *call, struct jobs_context *context);
+status manage__task_cancel(struct manage_call *call, struct jobs_context *context);
+status manage__task_forget(struct manage_call *call, struct jobs_context *context);
+status manage__task_retry(struct manage_call *call, struct jobs_context *context);
+status manage__task_checkpoint(struct manage_call *call, struct jobs_context *context);
+status manage__task_complete(struct manage_call *call, struct jobs_context *context);
+status manage__task_fail(struct manage_call *call, struct jobs_context *context);
+status manage__workers(struct manage_call *call);
+status manage__worker_register(struct manage_call *call, struct jobs_context *context);
+status manage__worker_heartbeat(struct manage_call *call, struct jobs_context *context);
+status manage__worker_claim(struct manage_call *call, struct jobs_context *context);
+status manage__pool(struct manage_call *call, struct jobs_context *context);
+status manage__weight(struct manage_call *call, struct jobs_context *context);
+/* manage_logs.c: stores the log lines of a task that a request has; `said` NULL: none. FENCED,
+ * NOT_FOUND. */
+status manage__say(struct jobs_context *context, uint64_t task, uint64_t fence,
+                   const struct json *said);
+/* The same for many tasks. Skips those that the worker does not have any more. */
+status manage__say_all(struct jobs_context *context, const struct json *logs);
+/* Writes the log lines of a task as an answer. */
+status manage__write_said(struct jobs_context *context, uint64_t task, struct buf *out);
+/* manage_webhook.c; {n} is in call->ident.name */
+status manage__webhooks(struct manage_call *call);
+status manage__webhook(struct manage_call *call);
+status manage__webhook_prepare(struct manage_call *call);
+status manage__webhook_create(struct manage_call *call, struct catalog_context *context);
+status manage__webhook_pause(struct manage_call *call, struct catalog_context *context);
+status manage__webhook_resume(struct manage_call *call, struct catalog_context *context);
+status manage__webhook_delete(struct manage_call *call, struct catalog_context *context);
+/* manage_pipeline.c; {n} is in call->ident.name */
+status manage__pipelines(struct manage_call *call);
+status manage__pipeline(struct manage_call *call);
+/* Whether the definition in the body names an address that is plainly not public. */
+bool manage__pipeline_is_private(const struct manage_call *call);
+status manage__pipeline_prepare(struct manage_call *call);
+status manage__pipeline_create(struct manage_call *call, struct streams_context *context);
+status manage__pipeline_replace(struct manage_call *call, struct streams_context *context);
+status manage__pipeline_delete(struct manage_call *call, struct streams_context *context);
+status manage__pipeline_pause(struct manage_call *call, struct streams_context *context);
+status manage__pipeline_resume(struct manage_call *call, struct streams_context *context);
+status manage__pipeline_rewind(struct manage_call *call, struct streams_context *context);
+status manage__pipeline_replay(struct manage_call *call, struct streams_context *context);
+status manage__pipeline_report(struct manage_call *call, struct streams_context *context);
+/* manage_policy.c; {n} is in call->ident.name */
+status manage__policies(struct manage_call *call);
+status manage__policy(struct manage_call *call);
+status manage__policy_create(struct manage_call *call, struct catalog_context *context);
+status manage__policy_update(struct manage_call *call, struct catalog_context *context);
+status manage__policy_drop(struct manage_call *call, struct catalog_context *context);
+status manage__policy_attach(struct manage_call *call, struct catalog_context *context);
+status manage__policy_detach(struct manage_call *call, struct catalog_context *context);
+status manage__policies_applicable(struct manage_call *call);
+/* manage_advice.c */
+status manage__advice(struct manage_call *call);
+/* manage_validate.c */
+status manage__validate(struct manage_call *call);

@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * manage_storage.c - the storage profile of a request. It is merged into the present one and
+ * checked, and its secrets are separated and sealed, before any part of it is written to the log.
+ *
+ * A member of "storage" replaces the present one with the same name, null removes it, and all
+ * others stay. So keys can be changed without repeating the rest.
+ */
+#include "io/object_store/amazon.h"
+#include "io/object_store/uri.h"
+#include "server/api/manage/manage_internal.h"
+#include "server/background/stores.h"
+
+enum { PROFILE_BYTES_MAX = 1 << 20 };
+
+static void write_members(struct json_writer *w, const struct json *from, const struct json *over)
+{
+    struct json_iter iter = json_iter(from);
+    struct str key;
+    const struct json *value;
+    while (json_next(&iter, &key, &value)) {
+        if (over == NULL || json_get_str(over, key) == NULL) {
+            jw_key_str(w, key);
+            jw_value(w, value);
+        }
+    }
+}
+
+static void write_given(struct json_writer *w, const struct json *given)
+{
+    struct json_iter iter = json_iter(given);
+    struct str key;
+    const struct json *value;
+    while (json_next(&iter, &key, &value)) {
+        if (json_is_null(value))
+            continue;
+        jw_key_str(w, key);
+        jw_value(w, value);
+    }
+}
+
+static bool names_secret(const struct json *given)
+{
+    struct json_iter iter = json_iter(given);
+    struct str key;
+    const struct json *value;
+    while (json_next(&iter, &key, &value))
+        if (storage_key_is_secret(key))
+            return true;
+    return false;
+}
+
+/* The present profile as one document, with its secrets. If these cannot be opened any more and the
+ * request has new ones, the old ones are left out. So a warehouse can be used again after its key
+ * was lost. */
+static status present_document(struct manage_call *call, const struct catalog_warehouse *present,
+                               const struct json *given, const struct json **out_public,
+                               const struct json **out_secret)
+{
+    struct arena *arena = call->exchange->arena;
+    struct json_limits limits = json_limits_document();
+    struct storage_profile profile;
+    struct diag why = {.count = 0};
+    struct buf secret;
+    *out_public = NULL;
+    *out_secret = NULL;
+    if (present == NULL || present->storage == NULL)
+        return OK;
+    *out_public = present->storage;
+    if (present->secret.size == 0)
+        return OK;
+    status opened = stores_profile(call->api->stores, present, arena, &why, &profile);
+    if (opened.code == STATUS_DENIED && names_secret(given))
+        return OK;
+    if (!is_ok(opened))
+        call->diag = why;
+    TRY(opened);
+    buf_init(&secret, arena, PROFILE_BYTES_MAX);
+    storage_profile_write(&profile, STORAGE_SECRET, &secret);
+    TRY(buf_finish(&secret, "a storage profile", &call->diag));
+    if (!is_ok(json_parse(arena, buf_view(&secret), &limits, NULL, out_secret)))
+        return FAIL(&call->diag, INTERNAL, "a storage profile could not be read again");
+    return OK;
+}
+
+static status merge(struct manage_call *call, const struct catalog_warehouse *present,
+                    const struct json *given, const struct json **out)
+{
+    struct json_limits limits = json_limits_document();
+    const struct json *public_part;
+    const struct json *secret_part;
+    struct json_writer w;
+    struct buf text;
+    TRY(present_document(call, present, given, &public_part, &secret_part));
+    buf_init(&text, call->exchange->arena, PROFILE_BYTES_MAX);
+    json_writer_init(&w, &text);
+    jw_object(&w);
+    write_members(&w, public_part, given);
+    write_members(&w, secret_part, given);
+    write_given(&w, given);
+    jw_end(&w);
+    TRY(buf_finish(&text, "a storage profile", &call->diag));
+    if (!is_ok(json_parse(call->exchange->arena, buf_view(&text), &limits, NULL, out)))
+        return FAIL(&call->diag, INVALID, "the storage profile cannot be read");
+    return OK;
+}
+
+static status part(struct manage_call *call, const struct storage_profile *profile,
+                   enum storage_part which, struct str *out)
+{
+    struct buf text;
+    buf_init(&text, call->exchange->arena, PROFILE_BYTES_MAX);
+    storage_profile_write(profile, which, &text);
+    TRY(buf_finish(&text, "a storage profile", &call->diag));
+    *out = buf_view(&text);
+    return OK;
+}
+
+static status seal(struct manage_call *call, struct str secret)
+{
+    struct arena *arena = call->exchange->arena;
+    struct str about = stores_about(arena, call->wanted.name);
+    call->wanted.secret = (struct str){"", 0};
+    if (str_is(secret, "{}"))
+        return OK;
+    if (about.data == NULL)
+        return FAIL(&call->diag, NOMEM, "could not seal a secret: memory is exhausted");
+    return seal_text(call->api->keys, call->api->env, arena, about, secret, &call->diag,
+                     &call->wanted.secret);
+}
+
+status manage__storage(struct manage_call *call, const struct catalog_warehouse *present,
+                       struct str location)
+{
+    const struct json *given = json_get(call->body, "storage");
+    const struct json *document = NULL;
+    struct storage_profile profile;
+    enum storage_kind kind = STORAGE_FILE;
+    struct str secret = {"", 0};
+    struct uri_root root = {.bucket = {"", 0}};
+    if (!json_is_null(given) && !json_is(given, JSON_OBJECT))
+        return FAIL(&call->diag, INVALID, "\"storage\" must be an object");
+    if (!storage_kind_of(location, &kind))
+        return FAIL(&call->diag, ILLEGAL_ARGUMENT,
+                    "the location must begin with file://, s3://, gs:// or abfss://");
+    TRY(merge(call, present, given, &document));
+    TRY(storage_profile_read_joined(kind, document, &call->diag, &profile));
+    TRY(storage_profile_check(&profile, &call->diag));
+    if (kind == STORAGE_S3) {
+        TRY(uri_root_parse(location, &call->diag, &root));
+        TRY(amazon_bucket_check(&profile, root.bucket, &call->diag));
+    }
+    TRY(part(call, &profile, STORAGE_PUBLIC, &call->wanted.storage));
+    TRY(part(call, &profile, STORAGE_SECRET, &secret));
+    call->wanted.has_storage = true;
+    call->wanted.expected_storage_version = present == NULL ? 0 : present->storage_version;
+    return seal(call, secret);
+}

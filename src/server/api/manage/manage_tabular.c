@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * manage_tabular.c - dropped tables and views, and protection against drops.
+ */
+#include "base/timefmt.h"
+#include "server/api/manage/manage_internal.h"
+#include "state/catalog/ident.h"
+
+enum { PAGE_MAX = 1000, TARGETS_MAX = 1000, PURGES_MAX = 1000 };
+
+/* --- dropped tables and views --- */
+
+static void write_time(struct json_writer *w, const char *key, uint64_t ms)
+{
+    char text[TIMEFMT_SIZE];
+    timefmt_iso_ms(ms, text);
+    jw_key(w, key);
+    jw_cstr(w, text);
+}
+
+static void write_id(struct json_writer *w, const char *key, uint32_t warehouse, uint64_t object)
+{
+    char id[MANAGE_ID_SIZE];
+    manage__id(warehouse, object, id);
+    jw_key(w, key);
+    jw_cstr(w, id);
+}
+
+static void write_dropped(struct json_writer *w, const struct catalog_dropped *dropped)
+{
+    jw_object(w);
+    write_id(w, "id", dropped->warehouse, dropped->id);
+    jw_key(w, "name");
+    jw_str(w, dropped->ident.name);
+    jw_key(w, "namespace");
+    catalog_levels_write(w, dropped->ident.levels, dropped->ident.level_count);
+    jw_key(w, "type");
+    jw_cstr(w, dropped->is_view ? "view" : "table");
+    write_id(w, "warehouse-id", dropped->warehouse, 0);
+    write_time(w, "deleted-at", dropped->dropped_ms);
+    write_time(w, "expiration-date", dropped->expires_ms);
+    jw_key(w, "purge");
+    jw_bool(w, dropped->purge);
+    jw_key(w, "expired-snapshots"); /* not the table itself, but the files of these */
+    jw_bool(w, dropped->is_snapshots);
+    jw_end(w);
+}
+
+status manage__dropped_list(struct manage_call *call)
+{
+    struct arena *arena = call->exchange->arena;
+    struct catalog_warehouse warehouse;
+    struct catalog_dropped *list = NULL;
+    struct json_writer w;
+    uint64_t after = 0;
+    size_t count = 0;
+    size_t max = call->page_size == 0 ? PAGE_MAX : (size_t)u64_min(call->page_size, PAGE_MAX);
+    if (call->page_token.size > 0 && !str_to_u64(call->page_token, &after))
+        return FAIL(&call->diag, INVALID, "the page token is not one of this listing");
+    TRY(manage__warehouse(call, &call->snapshot->reader, arena, &warehouse));
+    TRY(catalog_dropped_list(&call->snapshot->reader, arena, warehouse.id, after, max, &call->diag,
+                             &list, &count));
+    json_writer_init(&w, &call->answer);
+    jw_object(&w);
+    jw_key(&w, "tabulars");
+    jw_array(&w);
+    for (size_t i = 0; i < count; i++)
+        write_dropped(&w, &list[i]);
+    jw_end(&w);
+    jw_key(&w, "next-page-token");
+    if (count < max)
+        jw_null(&w);
+    else
+        jw_str(&w, arena_printf(arena, "%llu", (unsigned long long)list[count - 1].id));
+    jw_end(&w);
+    return OK;
+}
+
+/* The id of a target that lies in the warehouse. */
+static status target_id(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                        const struct json *target, uint64_t *out)
+{
+    struct str id = {"", 0};
+    uint32_t of = 0;
+    TRY(json_need_str(target, "id", "a target", context->diag, &id));
+    if (!manage__id_parse(id, &of, out) || of != warehouse->id)
+        return FAIL(context->diag, NOT_FOUND,
+                    "No dropped table or view of this warehouse has this id");
+    return OK;
+}
+
+/* The new name of a target, if it is to have one. */
+static status target_ident(struct catalog_context *context, const struct json *target,
+                           struct catalog_ident *out)
+{
+    struct catalog_ident ident = {.name = {"", 0}};
+    bool found = false;
+    TRY(json_opt_str(target, "name", "a target", context->diag, &ident.name, &found));
+    if (found)
+        TRY(catalog_levels_read(json_get(target, "namespace"), "a namespace", context->arena,
+                                context->diag, &ident));
+    *out = ident;
+    return OK;
+}
+
+/* The name belongs to a table or to a view. */
+static status restore_grants(struct access_context *access,
+                             const struct catalog_warehouse *warehouse,
+                             const struct catalog_ident *ident)
+{
+    struct access_object root = access_warehouse_of(warehouse);
+    struct access_object object;
+    TRY(access_find(access, &root, ACCESS_TABLE, ident, &object));
+    if (!object.exists)
+        TRY(access_find(access, &root, ACCESS_VIEW, ident, &object));
+    access_note(access, &object);
+    return access_moved(access, NULL, &object);
+}
+
+static status undrop_one(struct manage_call *call, struct catalog_context *context,
+                         const struct catalog_warehouse *warehouse, const struct json *target,
+                         struct json_writer *w)
+{
+    struct catalog_ident wanted;
+    struct catalog_ident now;
+    uint64_t id = 0;
+    TRY(target_id(context, warehouse, target, &id));
+    TRY(target_ident(context, target, &wanted));
+    TRY(catalog_undrop(context, warehouse->name, id, &wanted, &now));
+    TRY(restore_grants(call->access, warehouse, &now));
+    jw_object(w);
+    write_id(w, "id", warehouse->id, id);
+    catalog_ident_write(w, &now, "name");
+    jw_end(w);
+    return OK;
+}
+
+static status targets_of(struct manage_call *call, struct catalog_context *context,
+                         struct catalog_warehouse *out_warehouse, struct json_iter *out)
+{
+    const struct json *targets = NULL;
+    if (call->body == NULL)
+        return FAIL(context->diag, INVALID, "the request needs a JSON object as its body");
+    TRY(json_need_array(call->body, "targets", "the request", context->diag, &targets));
+    if (json_size(targets) > TARGETS_MAX)
+        return FAIL(context->diag, INVALID, "a request has at most %d targets", TARGETS_MAX);
+    *out = json_iter(targets);
+    return manage__warehouse(call, context->view, context->arena, out_warehouse);
+}
+
+/* Restores all targets or none. */
+status manage__undrop(struct manage_call *call, struct catalog_context *context)
+{
+    struct catalog_warehouse warehouse;
+    struct json_writer w;
+    struct json_iter iter;
+    const struct json *target;
+    TRY(targets_of(call, context, &warehouse, &iter));
+    json_writer_init(&w, &call->answer);
+    jw_object(&w);
+    jw_key(&w, "restored");
+    jw_array(&w);
+    while (json_next(&iter, NULL, &target))
+        TRY(undrop_one(call, context, &warehouse, target, &w));
+    jw_end(&w);
+    jw_end(&w);
+    return OK;
+}
+
+status manage__expire(struct manage_call *call, struct catalog_context *context)
+{
+    struct catalog_warehouse warehouse;
+    struct json_iter iter;
+    const struct json *target;
+    TRY(targets_of(call, context, &warehouse, &iter));
+    while (json_next(&iter, NULL, &target)) {
+        uint64_t id = 0;
+        TRY(target_id(context, &warehouse, target, &id));
+        TRY(catalog_dropped_expire(context, warehouse.name, id));
+    }
+    return OK;
+}
+
+/* --- what is being removed --- */
+
+status manage__purges(struct manage_call *call)
+{
+    struct catalog_warehouse warehouse;
+    struct catalog_drop_job *jobs = NULL;
+    struct json_writer w;
+    size_t count = 0;
+    struct arena *arena = call->exchange->arena;
+    TRY(manage__warehouse(call, &call->snapshot->reader, arena, &warehouse));
+    TRY(catalog_drop_progress(&call->snapshot->reader, arena, warehouse.id, PURGES_MAX, &call->diag,
+                              &jobs, &count));
+    json_writer_init(&w, &call->answer);
+    jw_object(&w);
+    jw_key(&w, "purges");
+    jw_array(&w);
+    for (size_t i = 0; i < count; i++) {
+        jw_object(&w);
+        write_id(&w, "id", warehouse.id, jobs[i].object_id);
+        jw_key(&w, "type");
+        jw_cstr(&w, jobs[i].is_view ? "view" : "table");
+        jw_key(&w, "purge");
+        jw_bool(&w, jobs[i].purge);
+        jw_key(&w, "step");
+        jw_cstr(&w, catalog_purge_step_name(jobs[i].progress.step));
+        jw_key(&w, "position");
+        jw_u64(&w, jobs[i].progress.position);
+        jw_key(&w, "removed-files");
+        jw_u64(&w, jobs[i].progress.removed);
+        jw_key(&w, "has-left-files");
+        jw_bool(&w, jobs[i].progress.kept);
+        jw_end(&w);
+    }
+    jw_end(&w);
+    jw_end(&w);
+    return OK;
+}
+
+/* --- protection --- */
+
+static enum catalog_object kind_of(const struct manage_call *call)
+{
+    enum access_kind kind = access_rule(call->route->rule)->object;
+    if (kind == ACCESS_NAMESPACE)
+        return CATALOG_OBJECT_NAMESPACE;
+    return kind == ACCESS_VIEW ? CATALOG_OBJECT_VIEW : CATALOG_OBJECT_TABLE;
+}
+
+static void write_protection(struct manage_call *call, bool is_protected)
+{
+    buf_printf(&call->answer, "{\"protected\":%s}", is_protected ? "true" : "false");
+}
+
+status manage__protection(struct manage_call *call)
+{
+    struct catalog_warehouse warehouse;
+    struct catalog_context context = {.view = &call->snapshot->reader,
+                                      .arena = call->exchange->arena,
+                                      .options = call->api->options,
+                                      .diag = &call->diag};
+    bool is_protected = false;
+    TRY(manage__warehouse(call, context.view, context.arena, &warehouse));
+    TRY(catalog_is_protected(&context, warehouse.name, kind_of(call), &call->ident, &is_protected));
+    write_protection(call, is_protected);
+    return OK;
+}
+
+status manage__protect(struct manage_call *call, struct catalog_context *context)
+{
+    struct catalog_warehouse warehouse;
+    bool found = false;
+    bool wanted = false;
+    TRY(json_opt_bool(call->body, "protected", "a protection", context->diag, &wanted, &found));
+    if (!found)
+        return FAIL(context->diag, INVALID, "the body needs \"protected\": true or false");
+    TRY(manage__warehouse(call, context->view, context->arena, &warehouse));
+    TRY(catalog_protect(context, warehouse.name, kind_of(call), &call->ident, wanted));
+    write_protection(call, wanted);
+    return OK;
+}

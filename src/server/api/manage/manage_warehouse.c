@@ -1,0 +1,340 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * manage_warehouse.c - warehouses over HTTP: shown, made, changed, dropped.
+ *
+ * A body has any of: name (create), location, publish ("sync", "async"), storage (members of a
+ * storage profile, secrets among them), delete-profile ({"type":"hard"} or {"type":"soft",
+ * "expiration-seconds":N}), protected, layout ("unique", "plain"), shared-locations.
+ *
+ * W1  A warehouse on the servers' disks must be below the warehouse root: clients that may make
+ *     warehouses must not reach other files of the servers.
+ */
+#include "io/object_store/profile.h"
+#include "server/api/manage/manage_internal.h"
+
+enum { UNDROP_SECONDS_MAX = 10 * 366 * 86400 };
+
+/* --- showing --- */
+
+static void write_delete_profile(struct json_writer *w, const struct catalog_warehouse *warehouse)
+{
+    jw_key(w, "delete-profile");
+    jw_object(w);
+    jw_key(w, "type");
+    jw_cstr(w, warehouse->undrop_ms > 0 ? "soft" : "hard");
+    if (warehouse->undrop_ms > 0) {
+        jw_key(w, "expiration-seconds");
+        jw_u64(w, warehouse->undrop_ms / 1000);
+    }
+    jw_end(w);
+}
+
+static void write_warehouse(struct json_writer *w, const struct catalog_warehouse *warehouse)
+{
+    char id[MANAGE_ID_SIZE];
+    enum storage_kind kind = STORAGE_FILE;
+    (void)storage_kind_of(warehouse->location, &kind);
+    manage__id(warehouse->id, 0, id);
+    jw_object(w);
+    jw_key(w, "id");
+    jw_cstr(w, id);
+    jw_key(w, "name");
+    jw_str(w, warehouse->name);
+    jw_key(w, "location");
+    jw_str(w, warehouse->location);
+    jw_key(w, "publish");
+    jw_cstr(w, warehouse->publish == PUBLISH_ASYNC ? "async" : "sync");
+    jw_key(w, "status");
+    jw_cstr(w, "active");
+    jw_key(w, "storage-type");
+    jw_cstr(w, storage_kind_name(kind));
+    jw_key(w, "storage");
+    if (warehouse->storage == NULL)
+        jw_null(w);
+    else
+        jw_value(w, warehouse->storage);
+    jw_key(w, "has-secret");
+    jw_bool(w, warehouse->secret.size > 0);
+    jw_key(w, "storage-version");
+    jw_u64(w, warehouse->storage_version);
+    write_delete_profile(w, warehouse);
+    jw_key(w, "protected");
+    jw_bool(w, warehouse->is_protected);
+    jw_key(w, "scan-planning");
+    jw_cstr(w, warehouse->plans_scans ? "server" : "client");
+    jw_key(w, "metadata-compression");
+    jw_cstr(w, warehouse->gzips_metadata ? "gzip" : "none");
+    jw_key(w, "layout");
+    jw_cstr(w, warehouse->layout == LAYOUT_PLAIN ? "plain" : "unique");
+    jw_key(w, "shared-locations");
+    jw_bool(w, warehouse->shares_locations);
+    jw_end(w);
+}
+
+status manage__warehouses(struct manage_call *call, const char *name, manage_warehouse_fn *row)
+{
+    struct catalog_warehouse *all = NULL;
+    struct json_writer w;
+    size_t count = 0;
+    TRY(catalog_warehouse_list(&call->snapshot->reader, call->exchange->arena, &call->diag, &all,
+                               &count));
+    json_writer_init(&w, &call->answer);
+    jw_object(&w);
+    jw_key(&w, name);
+    jw_array(&w);
+    for (size_t i = 0; i < count; i++) {
+        struct access_object warehouse = access_warehouse_of(&all[i]);
+        bool sees = false;
+        TRY(access_sees(call->access, &warehouse, &sees));
+        if (sees)
+            row(&w, &all[i]);
+    }
+    jw_end(&w);
+    jw_end(&w);
+    return OK;
+}
+
+status manage__warehouse_list(struct manage_call *call)
+{
+    return manage__warehouses(call, "warehouses", write_warehouse);
+}
+
+status manage__warehouse_show(struct manage_call *call)
+{
+    struct catalog_warehouse warehouse;
+    struct json_writer w;
+    TRY(manage__warehouse(call, &call->snapshot->reader, call->exchange->arena, &warehouse));
+    json_writer_init(&w, &call->answer);
+    write_warehouse(&w, &warehouse);
+    if (call->access->is_enforced && call->answer.size > 0) { /* for workers (remote_table.c) */
+        call->answer.size--;
+        buf_str(&call->answer, STR(",\"access-control\":true}"));
+    }
+    return OK;
+}
+
+status manage__info(struct manage_call *call)
+{
+    struct json_writer w;
+    json_writer_init(&w, &call->answer);
+    jw_object(&w);
+    jw_key(&w, "server");
+    jw_cstr(&w, "tarn");
+    jw_key(&w, "version");
+    jw_cstr(&w, TARN_VERSION);
+    jw_key(&w, "bootstrapped");
+    jw_bool(&w, true);
+    jw_key(&w, "default-warehouse");
+    jw_str(&w, call->api->options->default_warehouse);
+    jw_end(&w);
+    return OK;
+}
+
+/* --- bodies --- */
+
+static status read_publish(struct manage_call *call)
+{
+    struct catalog_warehouse_change *wanted = &call->wanted;
+    struct str publish = {"", 0};
+    TRY(json_opt_str(call->body, "publish", "a warehouse", &call->diag, &publish,
+                     &wanted->has_publish));
+    if (!wanted->has_publish)
+        return OK;
+    wanted->publish = str_is(publish, "async") ? PUBLISH_ASYNC : PUBLISH_SYNC;
+    if (wanted->publish == PUBLISH_SYNC && !str_is(publish, "sync"))
+        return FAIL(&call->diag, ILLEGAL_ARGUMENT, "publish must be \"sync\" or \"async\"");
+    return OK;
+}
+
+static status read_scan_planning(struct manage_call *call)
+{
+    struct catalog_warehouse_change *wanted = &call->wanted;
+    struct str mode = {"", 0};
+    TRY(json_opt_str(call->body, "scan-planning", "a warehouse", &call->diag, &mode,
+                     &wanted->has_plans_scans));
+    wanted->plans_scans = str_is(mode, "server");
+    if (wanted->has_plans_scans && !wanted->plans_scans && !str_is(mode, "client"))
+        return FAIL(&call->diag, ILLEGAL_ARGUMENT,
+                    "scan-planning must be \"client\" or \"server\"");
+    return OK;
+}
+
+static status read_metadata_compression(struct manage_call *call)
+{
+    struct catalog_warehouse_change *wanted = &call->wanted;
+    struct str codec = {"", 0};
+    TRY(json_opt_str(call->body, "metadata-compression", "a warehouse", &call->diag, &codec,
+                     &wanted->has_gzips_metadata));
+    wanted->gzips_metadata = str_is(codec, "gzip");
+    if (wanted->has_gzips_metadata && !wanted->gzips_metadata && !str_is(codec, "none"))
+        return FAIL(&call->diag, ILLEGAL_ARGUMENT,
+                    "metadata-compression must be \"gzip\" or \"none\"");
+    return OK;
+}
+
+static status read_layout(struct manage_call *call)
+{
+    struct catalog_warehouse_change *wanted = &call->wanted;
+    struct str layout = {"", 0};
+    TRY(json_opt_bool(call->body, "shared-locations", "a warehouse", &call->diag,
+                      &wanted->shares_locations, &wanted->has_shares_locations));
+    TRY(json_opt_str(call->body, "layout", "a warehouse", &call->diag, &layout,
+                     &wanted->has_layout));
+    if (!wanted->has_layout)
+        return OK;
+    wanted->layout = str_is(layout, "plain") ? LAYOUT_PLAIN : LAYOUT_UNIQUE;
+    if (wanted->layout == LAYOUT_UNIQUE && !str_is(layout, "unique"))
+        return FAIL(&call->diag, ILLEGAL_ARGUMENT, "layout must be \"unique\" or \"plain\"");
+    return OK;
+}
+
+static status read_delete_profile(struct manage_call *call)
+{
+    const struct json *profile = json_get(call->body, "delete-profile");
+    struct catalog_warehouse_change *wanted = &call->wanted;
+    struct str type = {"", 0};
+    int64_t seconds = 0;
+    if (json_is_null(profile))
+        return OK;
+    TRY(json_need_str(profile, "type", "a delete profile", &call->diag, &type));
+    if (str_is(type, "soft"))
+        TRY(json_need_i64(profile, "expiration-seconds", "a soft delete profile", &call->diag,
+                          &seconds));
+    else if (!str_is(type, "hard"))
+        return FAIL(&call->diag, ILLEGAL_ARGUMENT, "a delete profile is \"soft\" or \"hard\"");
+    if (seconds < 0 || seconds > UNDROP_SECONDS_MAX)
+        return FAIL(&call->diag, ILLEGAL_ARGUMENT, "expiration-seconds must be 0 to %d",
+                    UNDROP_SECONDS_MAX);
+    wanted->has_undrop = true;
+    wanted->undrop_ms = (uint64_t)seconds * 1000;
+    return OK;
+}
+
+static status read_common(struct manage_call *call)
+{
+    struct catalog_warehouse_change *wanted = &call->wanted;
+    bool found = false;
+    if (call->body == NULL)
+        return FAIL(&call->diag, INVALID, "the request needs a JSON object as its body");
+    TRY(json_opt_str(call->body, "location", "a warehouse", &call->diag, &wanted->location,
+                     &found));
+    TRY(json_opt_bool(call->body, "protected", "a warehouse", &call->diag, &wanted->is_protected,
+                      &wanted->has_protected));
+    TRY(read_publish(call));
+    TRY(read_scan_planning(call));
+    TRY(read_metadata_compression(call));
+    TRY(read_layout(call));
+    return read_delete_profile(call);
+}
+
+/* W1 */
+static status check_location(struct manage_call *call)
+{
+    enum storage_kind kind;
+    struct str canonical = {"", 0};
+    const struct str root = call->api->warehouse_root;
+    const struct catalog_warehouse within = {.name = STR("(root)"), .location = root};
+    if (!storage_kind_of(call->wanted.location, &kind))
+        return FAIL(&call->diag, ILLEGAL_ARGUMENT,
+                    "the location must begin with file://, s3://, gs:// or abfss://");
+    if (kind != STORAGE_FILE)
+        return OK;
+    if (is_ok(catalog_location_check(call->exchange->arena, &within, call->wanted.location,
+                                     "location", NULL, &canonical)) &&
+        canonical.size > root.size)
+        return OK;
+    return FAIL(&call->diag, ILLEGAL_ARGUMENT,
+                "a warehouse on the servers' disks must lie below %.*s; --warehouse-root sets "
+                "another folder, and --warehouse any",
+                STR_ARG(root));
+}
+
+static status read_name(struct manage_call *call)
+{
+    struct str name = {"", 0};
+    bool found = false;
+    TRY(json_opt_str(call->body, "name", "a warehouse", &call->diag, &name, &found));
+    if (!found)
+        TRY(json_need_str(call->body, "warehouse-name", "a warehouse", &call->diag, &name));
+    call->wanted.name = name;
+    return OK;
+}
+
+status manage__warehouse_prepare_create(struct manage_call *call)
+{
+    struct catalog_warehouse_change *wanted = &call->wanted;
+    wanted->location = (struct str){"", 0};
+    TRY(read_common(call));
+    TRY(read_name(call));
+    wanted->create = true;
+    if (wanted->location.size == 0)
+        wanted->location = arena_printf(call->exchange->arena, "%.*s/%.*s",
+                                        STR_ARG(call->api->warehouse_root), STR_ARG(wanted->name));
+    if (wanted->location.data == NULL)
+        return FAIL(&call->diag, NOMEM, "could not make a warehouse: memory is exhausted");
+    TRY(check_location(call));
+    call->http = 201;
+    return manage__storage(call, NULL, wanted->location);
+}
+
+status manage__warehouse_prepare_update(struct manage_call *call)
+{
+    struct catalog_warehouse_change *wanted = &call->wanted;
+    struct catalog_warehouse present;
+    wanted->location = (struct str){"", 0};
+    TRY(read_common(call));
+    TRY(manage__warehouse(call, &call->snapshot->reader, call->exchange->arena, &present));
+    wanted->name = arena_copy(call->exchange->arena, present.name);
+    if (wanted->name.data == NULL)
+        return FAIL(&call->diag, NOMEM, "could not change a warehouse: memory is exhausted");
+    if (wanted->location.size > 0)
+        TRY(check_location(call));
+    if (json_is_null(json_get(call->body, "storage")))
+        return OK;
+    return manage__storage(call, &present,
+                           wanted->location.size > 0 ? wanted->location : present.location);
+}
+
+/* --- changing --- */
+
+status manage__warehouse_change(struct manage_call *call, struct catalog_context *context)
+{
+    struct catalog_warehouse now;
+    struct json_writer w;
+    TRY(catalog_warehouse_change(context, &call->wanted, &now));
+    json_writer_init(&w, &call->answer);
+    write_warehouse(&w, &now);
+    return OK;
+}
+
+/* The rows of its pipelines go with all others, but their tasks would stay. */
+status manage__warehouse_drop(struct manage_call *call, struct streams_context *context)
+{
+    TRY(streams_stop_all(context));
+    return catalog_warehouse_drop(context->catalog, context->warehouse.name, call->force);
+}
+
+status manage__warehouse_protection(struct manage_call *call)
+{
+    struct catalog_warehouse warehouse;
+    TRY(manage__warehouse(call, &call->snapshot->reader, call->exchange->arena, &warehouse));
+    buf_printf(&call->answer, "{\"protected\":%s}", warehouse.is_protected ? "true" : "false");
+    return OK;
+}
+
+status manage__warehouse_protect(struct manage_call *call, struct catalog_context *context)
+{
+    struct catalog_warehouse warehouse;
+    struct catalog_warehouse now;
+    bool found = false;
+    bool wanted = false;
+    TRY(json_opt_bool(call->body, "protected", "a protection", context->diag, &wanted, &found));
+    if (!found)
+        return FAIL(context->diag, INVALID, "the body needs \"protected\": true or false");
+    TRY(manage__warehouse(call, context->view, context->arena, &warehouse));
+    const struct catalog_warehouse_change change = {
+        .name = warehouse.name, .has_protected = true, .is_protected = wanted};
+    TRY(catalog_warehouse_change(context, &change, &now));
+    buf_printf(&call->answer, "{\"protected\":%s}", now.is_protected ? "true" : "false");
+    return OK;
+}

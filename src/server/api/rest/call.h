@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * call.h - the state of one REST call: parse, evaluate, wait, answer. It is in the exchange's
+ * arena.
+ *
+ * Life: rest_handle (loop thread) -> [pool: read a file] -> evaluate (core thread, or loop thread
+ * for reads) -> [publisher: wait for metadata.json] -> [pool: credentials] -> answer (loop thread).
+ * The thread that has the call owns the arena.
+ */
+#include "server/api/api.h"
+#include "server/api/pool_job.h"
+#include "server/api/reading.h"
+#include "server/api/writing.h"
+#include "server/background/document.h"
+
+/* appends.c */
+struct append_verdict {
+    bool is_wanted; /* the evaluation has stopped for it */
+    unsigned checks;
+    struct buf appends; /* of struct access_append: those that were read */
+    bool is_append;
+    struct str defect;
+};
+
+struct api_call {
+    struct api *api;
+    struct http_exchange *exchange;
+    bool came_early; /* before the cluster's warehouses were there */
+    struct catalog_request request;
+    struct catalog_response response;
+    struct access_outcome access;
+    struct append_verdict verdict;
+    const struct json *sent; /* the body as the client sent it */
+    bool lacks_file; /* a registration whose file was not read, since the request was refused */
+    struct diag diag;
+    status result;
+    struct kv_snapshot *snapshot; /* the body is read from it */
+    struct api_read read;
+    struct proposal proposal;
+    struct publisher_wait wait;
+    struct event_wait news;
+    size_t awaited; /* number of versions of response.await whose files exist */
+    struct pool_job job;
+    status (*work)(struct api_call *call); /* of the job, and what follows it */
+    void (*work_done)(struct api_call *call);
+    struct http_body body;
+    const struct cached_body *cached; /* instead of response.json */
+    struct catalog_stream *stream;
+    struct document *document; /* the stream in the coding for the client */
+    struct gate *gate;         /* NULL: the answer waits for nothing */
+    struct http_response answer;
+    struct http_header headers[8];
+    struct prng prng;
+    struct rebase_slot *rebase;      /* rebase.c: an append that is tried again */
+    struct api_call *next_rebase;    /* the next call that waits for a slot */
+    char reserve[2 * DIAG_TEXT];     /* for an error body when the arena is exhausted */
+    struct command_fence task_fence; /* header Tarn-Task */
+    struct coord_fence lock_fence;   /* header Tarn-Fence */
+    unsigned delegation;             /* DELEGATE_: what the client wants for a table's files */
+    struct str if_none_match;        /* of a load with delegation: compared with the final ETag */
+    struct str cache_control;        /* empty: none */
+    bool matched;                    /* request.op is known */
+    uint64_t session;                /* index of the state in the answer; 0: nothing was read */
+    uint64_t evaluated_ns;           /* when the write was durable and applied */
+};
+
+/* rest.c: has the request evaluated, and answers. Any thread that owns the call. */
+void call__submit_write(struct api_call *call);
+
+/* request.c: body, headers and names into call->request. */
+status call__parse(struct api_call *call);
+/* answer.c: sends call->result and call->response. Loop thread; the call has been freed
+ * afterwards. */
+void call__answer(struct http_exchange *exchange);
+
+/* own_file.c: DENIED: access control holds, and the canonical file lies outside the folders that
+ * belong to the table alone. */
+status call__check_own_file(const struct api_call *call, const struct catalog_warehouse *warehouse,
+                            uint64_t table, struct str file, struct arena *arena,
+                            struct diag *diag);
+
+/* appends.c, while the request is evaluated: fails unless the manifests of access.appends were read
+ * and only add rows. */
+status call__judge_appends(struct api_call *call, struct access_context *access);
+
+/* The functions below block, so they run on a pool thread. */
+
+/* appends.c: reads the manifests of access.appends, and sets the verdict. */
+status call__check_appends(struct api_call *call);
+/* register.c: reads the metadata file named by the body into call->request.metadata_file. */
+status call__read_metadata_file(struct api_call *call);
+/* table_folder.c: makes the folder of a new table. */
+void call__make_folder(struct api_call *call);
+/* verify.c: NOT_FOUND: the metadata file of the loaded object does not exist. */
+status call__verify(struct api_call *call);
+/* plan.c: plans a scan of the table that the call found. */
+status call__plan(struct api_call *call);
+/* sign.c: signs a request to the table's files. */
+status call__sign(struct api_call *call);
+/* credentials.c: adds credentials, or settings for signed requests, to the answer. */
+status call__grant(struct api_call *call);
+
+enum { DELEGATE_VENDED = 1, DELEGATE_SIGNING = 2 };
+struct table_place {
+    struct catalog_warehouse warehouse;
+    struct str location; /* canonical, inside the warehouse */
+    bool is_shared;      /* files of other tables may be there: clients get no keys for it */
+    struct storage_profile profile; /* with its secrets */
+};
+/* credentials.c: checks response.table_location against the warehouse as it is now, and reads the
+ * storage profile. In the arena. */
+status call__open_table_place(struct api_call *call, struct table_place *out);
+
+/* credentials.c, without blocking: the modes of an X-Iceberg-Access-Delegation header. */
+unsigned call__delegation_parse(struct str header);
+/* Whether the answer needs credentials, or settings for signed requests. */
+bool call__wants_access(const struct api_call *call);
+/* To be called after call__grant: a change that has happened does not fail for its credentials. */
+void call__forgive_grant(struct api_call *call);
+/* Answers 304 to a load with delegation if its If-None-Match has the final ETag. */
+void call__match_etag(struct api_call *call);

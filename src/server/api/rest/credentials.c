@@ -1,0 +1,394 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * credentials.c - the part of an answer that gives access to a table's files: credentials, or
+ * settings with which this server signs the client's requests.
+ *
+ * Clients ask for it with X-Iceberg-Access-Delegation, or through .../credentials. Pool thread,
+ * after the catalog has answered and before the body is sent.
+ *
+ * K1  Credentials are made only for the location of a table that the catalog has accepted. It is
+ *     checked again here against the warehouse as it is now.
+ * K2  The ETag covers every byte that is added. So a client that gets 304 has an answer with the
+ *     same credentials, and never with expired ones.
+ * K3  If the request was a change, it has happened by now. So it does not fail if its answer cannot
+ *     have credentials.
+ * K4  Answers have only relative URLs, since clients send their token to the URLs in them.
+ * K5  Credentials allow no more than the caller's privileges on the table. Static keys open the
+ *     whole warehouse, so they need privileges on all of it.
+ */
+#include "io/net/digest.h"
+#include "io/object_store/uri.h"
+#include "server/api/rest/call.h"
+#include "server/api/rest/vend.h"
+
+#include <inttypes.h>
+
+enum { ACCESS_TEXT_MAX = 64 << 10, ETAG_DIGITS = 16 };
+
+unsigned call__delegation_parse(struct str header)
+{
+    unsigned modes = 0;
+    for (struct str part; header.size > 0 && str_split(&header, ',', &part);) {
+        while (part.size > 0 && part.data[0] == ' ')
+            part = str_from_pos(part, 1);
+        while (part.size > 0 && part.data[part.size - 1] == ' ')
+            part.size--;
+        if (str_eq_nocase(part, STR("vended-credentials")))
+            modes |= DELEGATE_VENDED;
+        if (str_eq_nocase(part, STR("remote-signing")))
+            modes |= DELEGATE_SIGNING;
+    }
+    return modes;
+}
+
+static bool is_staged(const struct api_call *call)
+{
+    return call->request.op == CATALOG_TABLE_CREATE && call->response.body == CATALOG_BODY_JSON;
+}
+
+bool call__wants_access(const struct api_call *call)
+{
+    enum storage_kind kind = STORAGE_FILE;
+    enum catalog_op op = call->request.op;
+    bool asks = op == CATALOG_TABLE_CREDENTIALS ||
+                (call->delegation != 0 && (op == CATALOG_TABLE_LOAD || op == CATALOG_TABLE_CREATE ||
+                                           op == CATALOG_TABLE_REGISTER));
+    return asks && is_ok(call->result) && (call->access.on_table & PRIVILEGE_READ) != 0 &&
+           call->response.body != CATALOG_BODY_NONE &&
+           storage_kind_of(call->response.table_location, &kind) &&
+           (op == CATALOG_TABLE_CREDENTIALS || kind != STORAGE_FILE);
+}
+
+/* --- the place --- */
+
+status call__open_table_place(struct api_call *call, struct table_place *out)
+{
+    struct arena *arena = call->exchange->arena;
+    struct table_place place;
+    struct kv_snapshot *own = NULL;
+    if (call->snapshot == NULL)
+        TRY(node_read(call->api->node, &call->diag, &own));
+    struct kv_snapshot *snapshot = own != NULL ? own : call->snapshot;
+    status result = catalog_warehouse_get(&snapshot->reader, arena, call->request.warehouse,
+                                          call->api->options, &call->diag, &place.warehouse);
+    if (is_ok(result))
+        result = catalog_location_check(arena, &place.warehouse, call->response.table_location,
+                                        "the table's location", &call->diag, &place.location);
+    struct catalog_context context = {.view = &snapshot->reader,
+                                      .arena = arena,
+                                      .diag = &call->diag,
+                                      .guard = call->request.guard};
+    if (is_ok(result))
+        result = catalog_location_is_shared(&context, &place.warehouse, place.location,
+                                            &place.is_shared);
+    /* The profile's texts may be rows of the snapshot. */
+    if (is_ok(result))
+        result =
+            stores_profile(call->api->stores, &place.warehouse, arena, &call->diag, &place.profile);
+    if (is_ok(result))
+        result = storage_profile_copy(&place.profile, arena, &call->diag, &place.profile);
+    kv_snapshot_close(own);
+    TRY(result);
+    place.is_shared |= str_eq(place.location, place.warehouse.location);
+    *out = place;
+    return OK;
+}
+
+/* --- text --- */
+
+/* v1/<warehouse>/namespaces/<levels>/tables/<name>/<last> (K4) */
+static struct str endpoint_of(struct api_call *call, const struct table_place *place,
+                              const char *last)
+{
+    struct buf buf;
+    const struct catalog_ident *ident = &call->request.ident;
+    struct str name = ident->name;
+    if (name.size == 0)
+        (void)json_as_str(json_get(call->request.body, "name"), &name);
+    buf_init(&buf, call->exchange->arena, ACCESS_TEXT_MAX);
+    buf_printf(&buf, "v1/%.*s/namespaces/", STR_ARG(place->warehouse.name));
+    for (size_t i = 0; i < ident->level_count; i++) {
+        if (i > 0)
+            buf_str(&buf, STR("%1F"));
+        uri_encode(&buf, ident->levels[i], false);
+    }
+    buf_str(&buf, STR("/tables/"));
+    uri_encode(&buf, name, false);
+    buf_printf(&buf, "/%s", last);
+    return buf.failed == STATUS_OK ? buf_view(&buf) : STR("");
+}
+
+static void member(struct json_writer *w, const char *key, struct str value)
+{
+    if (value.size == 0)
+        return;
+    jw_key(w, key);
+    jw_str(w, value);
+}
+
+static void write_address(struct json_writer *w, const struct storage_profile *profile)
+{
+    struct str region = profile->region.size > 0 ? profile->region : STR("us-east-1");
+    member(w, "client.region", region);
+    member(w, "s3.region", region);
+    member(w, "s3.endpoint", profile->endpoint);
+    if (profile->path_style)
+        member(w, "s3.path-style-access", STR("true"));
+}
+
+static void write_s3(struct json_writer *w, const struct table_place *place,
+                     const struct vend_credentials *keys, struct str expires, struct str endpoint)
+{
+    write_address(w, &place->profile);
+    member(w, "s3.access-key-id", keys->access_key_id);
+    member(w, "s3.secret-access-key", keys->secret_access_key);
+    member(w, "s3.session-token", keys->session_token);
+    member(w, "s3.session-token-expires-at-ms", expires);
+    /* Java's code that refreshes credentials needs a session token in the answer. */
+    if (keys->session_token.size > 0)
+        member(w, "client.refresh-credentials-endpoint", endpoint);
+}
+
+static void write_gcs(struct json_writer *w, const struct table_place *place,
+                      const struct vend_credentials *keys, struct str expires, struct str endpoint)
+{
+    member(w, "gcs.service.host", place->profile.endpoint);
+    member(w, "gcs.oauth2.token", keys->session_token);
+    member(w, "gcs.oauth2.token-expires-at", expires);
+    member(w, "gcs.oauth2.refresh-credentials-endpoint", endpoint);
+}
+
+/* Clients look for the account by its name or by its host. */
+static void write_adls(struct json_writer *w, struct arena *arena, const struct table_place *place,
+                       const struct vend_credentials *keys, struct str expires, struct str endpoint)
+{
+    struct diag ignored = {.count = 0};
+    struct uri_root root = {.bucket = {"", 0}};
+    (void)is_ok(uri_root_parse(place->location, &ignored, &root));
+    struct str rest = root.account;
+    struct str names[] = {root.account, {"", 0}};
+    (void)str_split(&rest, '.', &names[1]);
+    for (size_t i = 0; i < COUNTOF(names); i++) {
+        struct str token = arena_printf(arena, "adls.sas-token.%.*s", STR_ARG(names[i]));
+        struct str end =
+            arena_printf(arena, "adls.sas-token-expires-at-ms.%.*s", STR_ARG(names[i]));
+        if (token.data == NULL || end.data == NULL)
+            continue;
+        member(w, token.data, keys->session_token);
+        member(w, end.data, expires);
+    }
+    member(w, "adls.refresh-credentials-endpoint", endpoint);
+}
+
+static void write_keys(struct json_writer *w, struct api_call *call,
+                       const struct table_place *place, const struct vend_credentials *keys)
+{
+    struct arena *arena = call->exchange->arena;
+    struct str expires = arena_printf(arena, "%" PRIu64, keys->expires_ms);
+    struct str endpoint = endpoint_of(call, place, "credentials");
+    jw_object(w);
+    if (place->profile.kind == STORAGE_GCS)
+        write_gcs(w, place, keys, expires, endpoint);
+    else if (place->profile.kind == STORAGE_ADLS)
+        write_adls(w, arena, place, keys, expires, endpoint);
+    else
+        write_s3(w, place, keys, expires, endpoint);
+    jw_end(w);
+}
+
+static void write_storage_credentials(struct json_writer *w, struct api_call *call,
+                                      const struct table_place *place,
+                                      const struct vend_credentials *keys)
+{
+    jw_key(w, "storage-credentials");
+    jw_array(w);
+    if (keys != NULL) {
+        jw_object(w);
+        jw_key(w, "prefix");
+        jw_str(w, call->response.table_location);
+        jw_key(w, "config");
+        write_keys(w, call, place, keys);
+        jw_end(w);
+    }
+    jw_end(w);
+}
+
+/* The newest clients find the address themselves, older ones need these settings. */
+static void write_signing(struct json_writer *w, struct api_call *call,
+                          const struct table_place *place)
+{
+    struct str endpoint = endpoint_of(call, place, "sign");
+    jw_key(w, "config");
+    jw_object(w);
+    write_address(w, &place->profile);
+    member(w, "s3.remote-signing-enabled", STR("true"));
+    member(w, "s3.signer", STR("S3V4RestSigner"));
+    member(w, "s3.signer.endpoint", endpoint);
+    member(w, "signer.endpoint", endpoint);
+    jw_end(w);
+}
+
+/* --- granting --- */
+
+/* K5 */
+static enum access_privilege privilege_of(const struct api_call *call,
+                                          const struct table_place *place)
+{
+    uint32_t held = place->profile.read_only ? 0 : call->access.on_table;
+    if ((held & (PRIVILEGE_WRITE | PRIVILEGE_MAINTAIN)) != 0)
+        return ACCESS_WRITE;
+    return (held & PRIVILEGE_APPEND) != 0 ? ACCESS_APPEND : ACCESS_READ;
+}
+
+static status get_keys(struct api_call *call, const struct table_place *place,
+                       struct vend_credentials *out)
+{
+    struct env *env = call->api->env;
+    const struct vend_wanted wanted = {.profile = &place->profile,
+                                       .warehouse = place->warehouse.name,
+                                       .warehouse_id = place->warehouse.id,
+                                       .storage_version = place->warehouse.storage_version,
+                                       .location = place->location,
+                                       .privilege = privilege_of(call, place),
+                                       .is_brief = call->request.user.size > 0,
+                                       .now_ms = env->ops->wall_ns(env) / 1000000};
+    static const char *const names[] = {
+        [ACCESS_READ] = "read", [ACCESS_WRITE] = "write", [ACCESS_APPEND] = "append"};
+    TRY(vend_get(call->api->vend, &wanted, call->exchange->arena, &call->diag, out));
+    if (wanted.is_brief)
+        LOG(call->api->log, INFO, "access.credentials", "a client gets credentials for a table",
+            TEXT("user", call->request.user), TEXT("location", place->location),
+            CSTR("privilege", names[wanted.privilege]), U64("expires_ms", out->expires_ms),
+            TEXT("client", call->exchange->client_address));
+    return OK;
+}
+
+static bool gives_keys(const struct api_call *call, const struct table_place *place)
+{
+    return !place->is_shared && vend_can(&place->profile) &&
+           (place->profile.credentials != STORAGE_CREDENTIALS_STATIC ||
+            call->access.writes_warehouse); /* K5 */
+}
+
+/* Leaves *out empty if there is nothing to add. */
+static status write_access(struct api_call *call, const struct table_place *place, struct str *out)
+{
+    struct buf buf;
+    struct json_writer w;
+    struct vend_credentials keys;
+    bool may_sign = place->profile.remote_signing && !place->is_shared;
+    *out = STR("");
+    buf_init(&buf, call->exchange->arena, ACCESS_TEXT_MAX);
+    json_writer_init(&w, &buf);
+    jw_object(&w);
+    if ((call->delegation & DELEGATE_VENDED) != 0 && gives_keys(call, place)) {
+        TRY(get_keys(call, place, &keys));
+        jw_key(&w, "config");
+        write_keys(&w, call, place, &keys);
+        write_storage_credentials(&w, call, place, &keys);
+    } else if ((call->delegation & DELEGATE_SIGNING) != 0 && may_sign) {
+        write_signing(&w, call, place);
+    } else {
+        return OK;
+    }
+    jw_end(&w);
+    TRY(buf_finish(&buf, "credentials", &call->diag));
+    *out = str_slice(buf_view(&buf), 1, buf.size - 1); /* the members without the braces */
+    return OK;
+}
+
+/* K2 */
+static status add_to_etag(struct api_call *call)
+{
+    unsigned char hash[DIGEST_SHA256_SIZE];
+    struct str etag = call->response.etag;
+    struct arena *arena = call->exchange->arena;
+    if (etag.size < 2)
+        return OK;
+    TRY(digest_sha256(call->response.access, &call->diag, hash));
+    struct str hex = digest_hex(arena, hash, ETAG_DIGITS / 2);
+    struct str longer =
+        arena_printf(arena, "%.*s-%.*s\"", (int)etag.size - 1, etag.data, STR_ARG(hex));
+    if (hex.data == NULL || longer.data == NULL)
+        return FAIL(&call->diag, NOMEM, "could not build an ETag: no memory");
+    call->response.etag = longer;
+    return OK;
+}
+
+/* The answer for a staged table is complete already, with an empty "config" at its end. */
+static status add_to_staged(struct api_call *call)
+{
+    static const char tail[] = "\"config\":{}}";
+    struct str json = call->response.json;
+    if (call->response.access.size == 0 || !str_ends(json, str_from(tail)))
+        return OK;
+    call->response.json =
+        arena_printf(call->exchange->arena, "%.*s%.*s}", (int)(json.size - (sizeof(tail) - 1)),
+                     json.data, STR_ARG(call->response.access));
+    return call->response.json.data != NULL
+               ? OK
+               : FAIL(&call->diag, NOMEM, "could not add credentials: no memory");
+}
+
+static status add_access(struct api_call *call)
+{
+    struct table_place place;
+    TRY(call__open_table_place(call, &place));
+    TRY(write_access(call, &place, &call->response.access));
+    if (is_staged(call))
+        return add_to_staged(call);
+    return call->response.access.size > 0 ? add_to_etag(call) : OK;
+}
+
+/* --- GET .../credentials --- */
+
+static status answer_credentials(struct api_call *call)
+{
+    struct table_place place;
+    struct vend_credentials keys;
+    struct buf buf;
+    struct json_writer w;
+    TRY(call__open_table_place(call, &place));
+    bool gives = gives_keys(call, &place);
+    if (gives)
+        TRY(get_keys(call, &place, &keys));
+    buf_init(&buf, call->exchange->arena, ACCESS_TEXT_MAX);
+    json_writer_init(&w, &buf);
+    jw_object(&w);
+    write_storage_credentials(&w, call, &place, gives ? &keys : NULL);
+    jw_end(&w);
+    TRY(buf_finish(&buf, "credentials", &call->diag));
+    call->response.json = buf_view(&buf);
+    return OK;
+}
+
+status call__grant(struct api_call *call)
+{
+    bool refreshes = call->request.op == CATALOG_TABLE_CREDENTIALS;
+    return refreshes ? answer_credentials(call) : add_access(call);
+}
+
+/* K3 */
+void call__forgive_grant(struct api_call *call)
+{
+    bool changed = catalog_op_mutates(call->request.op) && !is_staged(call);
+    if (is_ok(call->result) || !changed)
+        return;
+    LOG(call->api->log, WARN, "credentials.failed",
+        "a table was created, but its answer has no credentials",
+        CSTR("why", diag_message(&call->diag, call->result.code)));
+    diag_reset(&call->diag);
+    call->result = OK;
+    call->response.access = STR("");
+}
+
+void call__match_etag(struct api_call *call)
+{
+    struct catalog_response *response = &call->response;
+    if (call->if_none_match.size == 0 || !is_ok(call->result) ||
+        call->request.op != CATALOG_TABLE_LOAD ||
+        !catalog_etag_matches(call->if_none_match, response->etag))
+        return;
+    response->http = 304;
+    response->body = CATALOG_BODY_NONE;
+}

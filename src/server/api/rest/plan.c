@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * plan.c - scan planning: the manifests of the table are read on a pool thread.
+ *
+ * The snapshot of the state stays open meanwhile. The table's writers choose where manifests are;
+ * only those inside the warehouse are read.
+ *
+ * Two things are kept in the cache: whole answers, since an answer depends only on the request and
+ * the table's version, and manifests, which are written once (docs/decisions/0010).
+ */
+#include "server/api/rest/call.h"
+#include "server/plan/scan.h"
+
+enum { PLAN_BYTES_MAX = 512 << 20 };
+enum kept { KEPT_ANSWER, KEPT_MANIFEST }; /* as LABEL_PLAN_KEPT */
+
+struct file_reader {
+    struct plan_reader reader;
+    struct api_call *call;
+    struct catalog_warehouse warehouse;
+    struct object_store *store;
+};
+
+static const struct cached_body *find_kept(struct api_call *call, enum kept kind,
+                                           struct hash128 key)
+{
+    const struct cached_body *found = body_cache_get(call->api->bodies, key);
+    metric_add(call->api->metrics, METRIC_PLAN_CACHE, metric_labels(kind, found == NULL, 0), 1);
+    return found;
+}
+
+static status read_file(struct plan_reader *self, struct str location, size_t size_max,
+                        struct arena *arena, struct diag *diag, struct str *out)
+{
+    struct file_reader *files = CONTAINER_OF(self, struct file_reader, reader);
+    struct body_cache *bodies = files->call->api->bodies;
+    struct str canonical;
+    TRY(catalog_location_check(arena, &files->warehouse, location, "manifest", diag, &canonical));
+    TRY(call__check_own_file(files->call, &files->warehouse, files->call->access.table_id,
+                             canonical, arena, diag));
+    struct hash128 key = hash128(canonical, files->warehouse.id);
+    const struct cached_body *kept = find_kept(files->call, KEPT_MANIFEST, key);
+    if (kept == NULL) {
+        TRY(files->store->ops->read(files->store, canonical, size_max, arena, diag, out));
+        body_cache_keep(bodies, key, *out);
+        return OK;
+    }
+    *out = arena_copy(arena, (struct str){kept->data, kept->size});
+    body_cache_release(bodies, kept);
+    return out->data == NULL ? FAIL(diag, NOMEM, "could not read a manifest: no memory") : OK;
+}
+
+static status open_reader(struct api_call *call, struct file_reader *files)
+{
+    files->reader.read = read_file;
+    files->call = call;
+    TRY(catalog_warehouse_get(&call->snapshot->reader, call->exchange->arena,
+                              call->request.warehouse, call->api->options, &call->diag,
+                              &files->warehouse));
+    return stores_get(call->api->stores, &files->warehouse, &call->diag, &files->store);
+}
+
+/* The key has everything that an answer depends on, so a cached answer is never out of date. */
+static struct hash128 answer_key(const struct api_call *call,
+                                 const struct catalog_scan_table *table)
+{
+    const uint64_t parts[] = {table->warehouse, table->object_id, table->version, call->request.op,
+                              call->request.user.size > 0};
+    struct str bytes = {(const char *)parts, sizeof(parts)};
+    return hash128(call->exchange->body, hash128(bytes, 0).low);
+}
+
+status call__plan(struct api_call *call)
+{
+    struct arena *arena = call->exchange->arena;
+    struct catalog_scan_table table;
+    struct file_reader files;
+    struct buf out;
+    TRY(open_reader(call, &files));
+    TRY(catalog_scan_open(&call->snapshot->reader, arena, call->response.warehouse,
+                          call->response.object_id, &call->diag, &table));
+    call->response.body = CATALOG_BODY_JSON;
+    struct hash128 key = answer_key(call, &table);
+    call->cached = find_kept(call, KEPT_ANSWER, key);
+    if (call->cached != NULL)
+        return OK;
+    struct plan_input input = {.table = &table,
+                               .reader = &files.reader,
+                               .limits = plan_limits_default(),
+                               .arena = arena,
+                               .diag = &call->diag};
+    buf_init(&out, arena, PLAN_BYTES_MAX);
+    if (call->request.op == CATALOG_TABLE_PLAN)
+        TRY(plan_scan_start(&input, call->request.body, &out));
+    else
+        TRY(plan_scan_tasks(&input, call->request.body, &out));
+    call->response.json = buf_view(&out);
+    body_cache_keep(call->api->bodies, key, call->response.json);
+    return OK;
+}

@@ -1,0 +1,443 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * rest.c - the path of a REST call through the threads (see call.h).
+ *
+ * The stages are chosen here, and the other files do the work of one stage each. Only rebase.c
+ * continues a call by itself: it has a write evaluated again.
+ */
+#include "server/api/rest/rest.h"
+
+#include "server/api/forward.h"
+#include "server/api/rest/call.h"
+#include "server/api/rest/gate.h"
+#include "server/api/rest/rebase.h"
+#include "server/background/maintenance.h"
+
+enum { HELD_MS_MAX = 10000 };
+
+static struct catalog_context context_of(struct api_call *call, struct kv_reader *view)
+{
+    return (struct catalog_context){.view = view,
+                                    .arena = call->exchange->arena,
+                                    .prng = &call->prng,
+                                    .options = call->api->options,
+                                    .diag = &call->diag};
+}
+
+/* --- work that blocks or takes long: on a pool thread --- */
+
+/* Jobs may wait long for the files of a warehouse, or for keys to them. Then they delay only jobs
+ * that wait for the same. */
+enum job_wait { JOB_NEVER_WAITS, JOB_WAITS_FOR_FILES, JOB_WAITS_FOR_KEYS };
+
+static uint64_t what_it_waits_for(const struct api_call *call, enum job_wait wait)
+{
+    struct str warehouse = call->request.warehouse;
+    if (warehouse.size == 0)
+        warehouse = call->api->options->default_warehouse;
+    return wait == JOB_NEVER_WAITS ? 0 : str_hash(warehouse) << 2 | wait;
+}
+
+static status job_run(struct pool_job *job)
+{
+    struct api_call *call = CONTAINER_OF(job, struct api_call, job);
+    return call->work(call);
+}
+
+static void job_done(struct pool_job *job, status result)
+{
+    struct api_call *call = CONTAINER_OF(job, struct api_call, job);
+    call->result = result;
+    call->work_done(call);
+}
+
+/* Runs `work`, and then `done` with call->result. `done` is also called if `work` cannot run; it
+ * may run on any thread. */
+static void run_on_pool(struct api_call *call, enum job_wait wait,
+                        status (*work)(struct api_call *call), void (*done)(struct api_call *call))
+{
+    call->work = work;
+    call->work_done = done;
+    call->job = (struct pool_job){.work = job_run,
+                                  .done = job_done,
+                                  .diag = &call->diag,
+                                  .scope = http_exchange_scope(call->exchange)};
+    status submitted =
+        pool_job_submit(call->api->pool, call->api->env, what_it_waits_for(call, wait), &call->job);
+    if (is_ok(submitted))
+        return;
+    call->result = submitted;
+    done(call);
+}
+
+/* --- the end: some answers need access to the table's files --- */
+
+static void answer_later(struct api_call *call)
+{
+    http_exchange_post(call->exchange, call__answer);
+}
+
+static void granted(struct api_call *call)
+{
+    call__forgive_grant(call);
+    answer_later(call);
+}
+
+static void finish(struct http_exchange *exchange)
+{
+    struct api_call *call = exchange->user;
+    if (call__wants_access(call))
+        run_on_pool(call, JOB_WAITS_FOR_KEYS, call__grant, granted);
+    else if (call->request.op == CATALOG_TABLE_SIGN && is_ok(call->result))
+        run_on_pool(call, JOB_NEVER_WAITS, call__sign, answer_later);
+    else
+        call__answer(exchange);
+}
+
+static void finish_later(struct api_call *call)
+{
+    http_exchange_post(call->exchange, finish);
+}
+
+/* --- reads: on the loop thread, over a snapshot --- */
+
+static void start_read(struct api_call *call);
+
+static void read_again(struct http_exchange *exchange)
+{
+    start_read(exchange->user);
+}
+
+/* A reader of the change feed that found no new events may wait for some. */
+static bool waits_for_news(struct api_call *call)
+{
+    uint64_t wait_ms = 0;
+    if (call->request.op != CATALOG_EVENTS || !is_ok(call->result) || !call->response.has_no_news ||
+        !json_as_u64(json_get(call->request.body, "wait-ms"), &wait_ms) || wait_ms == 0)
+        return false;
+    call->news.exchange = call->exchange;
+    call->exchange->tracing.waits = true;
+    call->news.again = read_again;
+    call->news.seen = call->session;
+    /* No snapshot stays open while the call waits. After event_waits_add another thread may have
+     * the call. */
+    struct kv_snapshot *snapshot = call->snapshot;
+    call->snapshot = NULL;
+    if (!event_waits_add(call->api->waits, &call->news, wait_ms)) {
+        call->snapshot = snapshot;
+        return false;
+    }
+    kv_snapshot_close(snapshot);
+    return true;
+}
+
+/* Checks the request in the call's snapshot. `access` must live while the request is evaluated. */
+static status check_read(struct api_call *call, struct access_context *access)
+{
+    TRY(checking_begin(&call->api->checking, call->exchange, call->snapshot,
+                       access_rule_of(call->request.op), &call->diag, access));
+    return access_check_request(access, &call->request, call->task_fence.task != 0, &call->access);
+}
+
+static status evaluate_read(struct api_call *call)
+{
+    struct access_context access;
+    struct catalog_context context = context_of(call, &call->snapshot->reader);
+    status result = check_read(call, &access);
+    checking_report_read(&call->api->checking, &access, result);
+    TRY(result);
+    if (call->access.for_user.size > 0)
+        LOG(call->api->log, INFO, "access.delegated",
+            "an engine reads on behalf of a view's author", TEXT("user", access.user),
+            TEXT("for", call->access.for_user), TEXT("path", call->exchange->path),
+            TEXT("client", call->exchange->client_address));
+    context.stamp = call->snapshot->meta.stamp;
+    return catalog_read(&context, &call->request, &call->response);
+}
+
+static void read_ready(struct http_exchange *exchange)
+{
+    struct api_call *call = exchange->user;
+    call->result = call->read.result;
+    call->snapshot = call->read.snapshot;
+    if (is_ok(call->result)) {
+        call->session = call->snapshot->meta.applied_index;
+        call->result = evaluate_read(call);
+    }
+    if (waits_for_news(call))
+        return;
+    bool loads = call->request.op == CATALOG_TABLE_LOAD || call->request.op == CATALOG_VIEW_LOAD;
+    bool plans = call->request.op == CATALOG_TABLE_PLAN || call->request.op == CATALOG_TABLE_TASKS;
+    if (call->api->verify_metadata_files && loads && is_ok(call->result) &&
+        call->response.metadata_location.size > 0)
+        run_on_pool(call, JOB_WAITS_FOR_FILES, call__verify, finish_later);
+    else if (plans && is_ok(call->result))
+        run_on_pool(call, JOB_WAITS_FOR_FILES, call__plan, finish_later);
+    else
+        finish(exchange);
+}
+
+/* Access to files is not given by an old state, which may have a grant that was revoked since. */
+static bool must_be_fresh(const struct api_call *call)
+{
+    enum catalog_op op = call->request.op;
+    return call->exchange->caller->proof != PROOF_NONE &&
+           (op == CATALOG_TABLE_CREDENTIALS || op == CATALOG_TABLE_SIGN ||
+            (op == CATALOG_TABLE_LOAD && call->delegation != 0));
+}
+
+static void start_read(struct api_call *call)
+{
+    call->read = (struct api_read){.exchange = call->exchange};
+    call->result = reading_parse(call->exchange, &call->diag, &call->read.read);
+    if (must_be_fresh(call))
+        call->read.read.consistency = NODE_LINEARIZABLE;
+    if (is_ok(call->result))
+        reading_start(call->api->node, call->exchange, &call->read, &call->diag, read_ready);
+    else
+        finish(call->exchange);
+}
+
+/* --- writes: evaluated on the leader's core thread --- */
+
+/* The leader carries out the request as the client sent it. With an idempotency key it may be sent
+ * there twice. */
+static void send_to_leader(struct http_exchange *exchange)
+{
+    const struct api_call *call = exchange->user;
+    forward_exchange(call->api->node, call->api->env, exchange, FORWARD_API,
+                     call->request.has_idempotency_key, NULL);
+}
+
+static status authorize_request(struct command *command, struct access_context *access)
+{
+    struct api_call *call = command->user;
+    TRY(access_check_request(access, &call->request, command->fence.task != 0, &call->access));
+    if (call->lacks_file && !call->request.hides_object)
+        return FAIL(&call->diag, UNAVAILABLE, "the grants have changed meanwhile; try again");
+    return call__judge_appends(call, access);
+}
+
+static status apply_request(struct command *command, struct command_context *context)
+{
+    struct api_call *call = command->user;
+    TRY(command_request(command, context, &call->request, &call->response));
+    return access_follow_request(&context->access, &call->response, &call->access);
+}
+
+static const struct command_operation operations[] = {
+#define CATALOG_OP(name, mutates, verb, path)                                                      \
+    [CATALOG_##name] = {#name, apply_request, authorize_request},
+#include "state/catalog/operations.def"
+#undef CATALOG_OP
+};
+
+static void await_next(struct api_call *call);
+
+static void file_ready(struct publisher_wait *wait, bool visible)
+{
+    struct api_call *call = CONTAINER_OF(wait, struct api_call, wait);
+    if (!visible)
+        LOG(call->api->log, WARN, "publish.late",
+            "answered before the metadata file existed; the commit is durable",
+            U64("object", wait->version.object_id), U64("version", wait->version.version));
+    /* If one file is late, the answer does not wait for the others. */
+    call->awaited = visible ? call->awaited + 1 : call->response.await_count;
+    await_next(call);
+}
+
+static void await_next(struct api_call *call)
+{
+    if (call->awaited == call->response.await_count) {
+        finish_later(call);
+        return;
+    }
+    /* All versions of a transaction share the deadline of the first. */
+    call->wait = (struct publisher_wait){.version = call->response.await[call->awaited],
+                                         .ready = file_ready,
+                                         .deadline_ns = call->wait.deadline_ns,
+                                         .scope = call->proposal.task.scope};
+    publisher_await(call->api->publisher, &call->wait);
+}
+
+static void make_folder(struct pool_task *job)
+{
+    struct api_call *call = CONTAINER_OF(job, struct api_call, job.task);
+    call__make_folder(call);
+    await_next(call);
+}
+
+/* Has no time limit in the queue, since the table exists already. */
+static status submit_make_folder(struct api_call *call)
+{
+    call->job.task.run = make_folder;
+    return pool_submit_waiting(call->api->pool, what_it_waits_for(call, JOB_WAITS_FOR_FILES),
+                               &call->job.task, &call->diag);
+}
+
+/* An answer with a long history takes as long as its file. So both are written at the same time. */
+static bool answers_early(struct api_call *call)
+{
+    enum { LONG_HISTORY = 200 };
+    if (call->request.op != CATALOG_TABLE_COMMIT || !is_ok(call->result) ||
+        call->response.await_count != 1 || call->response.snapshot_count < LONG_HISTORY ||
+        call->response.metadata_folder.size > 0 || !http_exchange_may_pause(call->exchange))
+        return false;
+    call->gate = gate_open(call->api, call->exchange, call->response.await);
+    if (call->gate == NULL)
+        return false;
+    finish_later(call); /* from here on another thread has the call */
+    return true;
+}
+
+static void write_again(struct http_exchange *exchange)
+{
+    struct api_call *call = exchange->user;
+    diag_reset(&call->diag);
+    call__submit_write(call);
+}
+
+/* While old files of a table are deleted, a commit to it waits (state/catalog/removal/hold.c). The
+ * table is released after one request to the storage. */
+static bool waits_for_release(struct api_call *call)
+{
+    if (call->result.code != STATUS_HELD)
+        return false;
+    call->news.exchange = call->exchange;
+    call->news.again = write_again;
+    call->news.seen = call->session;
+    return event_waits_add(call->api->held, &call->news, HELD_MS_MAX);
+}
+
+static void write_after_reading(struct api_call *call)
+{
+    if (is_ok(call->result)) {
+        call__submit_write(call);
+        return;
+    }
+    (void)rebase_takes(call); /* frees its slot if the call was tried again */
+    finish_later(call);
+}
+
+static bool reads_appends(struct api_call *call)
+{
+    if (!call->verdict.is_wanted || call->result.code != STATUS_UNAVAILABLE)
+        return false;
+    diag_reset(&call->diag);
+    run_on_pool(call, JOB_WAITS_FOR_FILES, call__check_appends, write_after_reading);
+    return true;
+}
+
+static void write_done(struct node_task *self, status result, struct kv_snapshot *snapshot)
+{
+    struct api_call *call = CONTAINER_OF(self, struct api_call, proposal.task);
+    call->result = result;
+    call->snapshot = snapshot;
+    call->session = self->index;
+    checking_report_write(&call->api->checking, call->proposal.command.was_refused, result);
+    if (reads_appends(call) || waits_for_release(call) || rebase_takes(call))
+        return;
+    if (result.code == STATUS_NOT_LEADER && forward_may(call->exchange)) {
+        http_exchange_post(call->exchange, send_to_leader);
+        return;
+    }
+    call->evaluated_ns = call->api->env->ops->monotonic_ns(call->api->env);
+    for (size_t i = 0; is_ok(result) && i < call->response.commit_count; i++)
+        maintenance_note(call->api->maintenance, &call->response.commits[i]);
+    if (!is_ok(result))
+        call->awaited = call->response.await_count = 0;
+    else if (call->response.await_count == 0)
+        publisher_trace(call->api->publisher, self);
+    if (answers_early(call))
+        return;
+    bool makes_folder = is_ok(result) && call->response.metadata_folder.size > 0;
+    if (!makes_folder || !is_ok(submit_make_folder(call)))
+        await_next(call);
+}
+
+void call__submit_write(struct api_call *call)
+{
+    call->proposal =
+        (struct proposal){.command = {.operation = &operations[call->request.op],
+                                      .user = call,
+                                      .options = call->api->options,
+                                      .fence = call->task_fence,
+                                      .lock = call->lock_fence},
+                          .task = writing_task(call->exchange, write_done, &call->diag)};
+    checking_sign(&call->api->checking, call->exchange, access_rule_of(call->request.op),
+                  &call->proposal.command);
+    call->response.follows = 0;
+    call->verdict.is_wanted = false;
+    /* After the submission the core thread has the call, and may answer it before node_submit
+     * returns. */
+    status submitted =
+        publisher_is_full(call->api->publisher, call->request.warehouse)
+            ? FAIL(&call->diag, EXHAUSTED,
+                   "the warehouse cannot take metadata files as fast as commits come; try again")
+            : node_submit(call->api->node, proposal_task(&call->proposal), &call->diag);
+    if (is_ok(submitted))
+        return;
+    call->result = submitted;
+    (void)rebase_takes(call); /* frees its slot if the call was tried again */
+    finish_later(call);
+}
+
+/* --- registering: a pool thread reads the file first --- */
+
+/* No file is read for a client that may not register it. The request is still evaluated, which
+ * refuses it and makes its audit record. */
+static void register_if_allowed(struct http_exchange *exchange)
+{
+    struct api_call *call = exchange->user;
+    struct access_context access;
+    call->result = call->read.result;
+    if (!is_ok(call->result)) {
+        finish(exchange);
+        return;
+    }
+    call->snapshot = call->read.snapshot;
+    call->lacks_file = !is_ok(check_read(call, &access)) || call->request.hides_object;
+    diag_reset(&call->diag);
+    kv_snapshot_close(call->snapshot);
+    call->snapshot = NULL;
+    if (call->lacks_file)
+        call__submit_write(call);
+    else
+        run_on_pool(call, JOB_WAITS_FOR_FILES, call__read_metadata_file, write_after_reading);
+}
+
+/* --- entry --- */
+
+static void start(struct api_call *call)
+{
+    enum catalog_op op = call->request.op;
+    bool mutates = catalog_op_mutates(op);
+    if (mutates && !node_is_leader(call->api->node) && forward_may(call->exchange))
+        send_to_leader(call->exchange);
+    else if (op == CATALOG_TABLE_REGISTER || op == CATALOG_VIEW_REGISTER)
+        reading_start(call->api->node, call->exchange, &call->read, &call->diag,
+                      register_if_allowed);
+    else if (mutates)
+        call__submit_write(call);
+    else
+        start_read(call);
+}
+
+void rest_handle(struct api *api, struct http_exchange *exchange)
+{
+    struct api_call *call = ARENA_NEW(exchange->arena, struct api_call);
+    if (call == NULL) {
+        http_respond_status(exchange, STATUS_NOMEM, NULL);
+        return;
+    }
+    call->api = api;
+    call->exchange = exchange;
+    call->came_early = !atomic_load(api->started);
+    exchange->user = call;
+    call->result = call__parse(call);
+    call->sent = call->request.body;
+    if (is_ok(call->result))
+        start(call);
+    else
+        call__answer(exchange);
+}

@@ -1,0 +1,283 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * vend.c - makes a policy, gets credentials for it from the token service, and caches them.
+ *
+ * V1  The key of cached credentials has everything that they were made for, and is compared byte by
+ *     byte. The hash only selects the slot.
+ * V2  Credentials are given out only in the first half of their time.
+ * V3  The service is called without the lock. Two threads may ask for the same credentials at once,
+ *     which does no harm.
+ */
+#include "server/api/rest/vend.h"
+
+#include "io/object_store/amazon.h"
+#include "io/object_store/gcs.h"
+#include "io/object_store/uri.h"
+
+#include <inttypes.h>
+#include <pthread.h>
+
+enum { SLOTS = 1024, HOUR_MS = 3600 * 1000 };
+
+/* STS gives no credentials for less than 15 minutes. */
+static uint32_t valid_s_of(const struct vend_wanted *wanted)
+{
+    return wanted->is_brief ? 900 : 3600;
+}
+
+struct slot {
+    char *key; /* NULL: empty; one block with the texts behind it */
+    size_t key_size;
+    struct vend_credentials credentials;
+    uint64_t stale_ms;
+};
+
+struct vend {
+    pthread_mutex_t lock;
+    struct slot slots[SLOTS];
+};
+
+status vend_open(struct diag *diag, struct vend **out)
+{
+    struct vend *vend = mem_zalloc(sizeof(*vend));
+    if (vend == NULL)
+        return FAIL(diag, NOMEM, "could not allocate the cache of credentials");
+    pthread_mutex_init(&vend->lock, NULL);
+    *out = vend;
+    return OK;
+}
+
+void vend_close(struct vend *vend)
+{
+    if (vend == NULL)
+        return;
+    for (size_t i = 0; i < SLOTS; i++)
+        mem_free(vend->slots[i].key);
+    pthread_mutex_destroy(&vend->lock);
+    mem_free(vend);
+}
+
+/* --- the cache --- */
+
+static struct str key_of(const struct vend_wanted *wanted, struct arena *arena)
+{
+    return arena_printf(arena, "%" PRIu32 "/%" PRIu64 "/%d/%d/%.*s/%.*s", wanted->warehouse_id,
+                        wanted->storage_version, (int)wanted->privilege, (int)wanted->is_brief,
+                        STR_ARG(wanted->warehouse), STR_ARG(wanted->location));
+}
+
+static struct slot *slot_of(struct vend *vend, struct str key)
+{
+    return &vend->slots[str_hash(key) % SLOTS];
+}
+
+static bool copy_out(const struct vend_credentials *from, struct arena *arena,
+                     struct vend_credentials *out)
+{
+    *out = (struct vend_credentials){arena_copy(arena, from->access_key_id),
+                                     arena_copy(arena, from->secret_access_key),
+                                     arena_copy(arena, from->session_token), from->expires_ms};
+    return out->access_key_id.data != NULL && out->secret_access_key.data != NULL &&
+           out->session_token.data != NULL;
+}
+
+static bool cached(struct vend *vend, struct str key, uint64_t now_ms, struct arena *arena,
+                   struct vend_credentials *out)
+{
+    struct vend_credentials found;
+    pthread_mutex_lock(&vend->lock);
+    const struct slot *slot = slot_of(vend, key);
+    bool fits = slot->key != NULL && str_eq((struct str){slot->key, slot->key_size}, key) &&
+                now_ms < slot->stale_ms && copy_out(&slot->credentials, arena, &found);
+    pthread_mutex_unlock(&vend->lock);
+    if (fits)
+        *out = found;
+    return fits;
+}
+
+static struct str put(char **at, struct str text)
+{
+    struct str kept = {*at, text.size};
+    memcpy(*at, text.data, text.size);
+    *at += text.size;
+    return kept;
+}
+
+/* Without memory the credentials are not cached, and the next request asks the service again. */
+static void keep(struct vend *vend, struct str key, uint64_t stale_ms,
+                 const struct vend_credentials *made)
+{
+    char *block = mem_alloc(key.size + made->access_key_id.size + made->secret_access_key.size +
+                            made->session_token.size + 1);
+    char *at = block;
+    if (block == NULL)
+        return;
+    struct slot slot = {.key = block, .key_size = key.size, .stale_ms = stale_ms};
+    (void)put(&at, key);
+    slot.credentials.access_key_id = put(&at, made->access_key_id);
+    slot.credentials.secret_access_key = put(&at, made->secret_access_key);
+    slot.credentials.session_token = put(&at, made->session_token);
+    slot.credentials.expires_ms = made->expires_ms;
+    pthread_mutex_lock(&vend->lock);
+    struct slot *to = slot_of(vend, key);
+    char *old = to->key;
+    *to = slot;
+    pthread_mutex_unlock(&vend->lock);
+    mem_free(old);
+}
+
+/* --- making them --- */
+
+/* "arn:aws:iam::123456789012:role/lake" has the account at its fifth place. */
+static struct str account_of(struct str arn)
+{
+    struct str part = {"", 0};
+    for (int i = 0; i < 5; i++)
+        if (!str_split(&arn, ':', &part))
+            return STR("");
+    return part;
+}
+
+/*
+ * A policy names a key by its ARN only. The id of a key is completed with the role's account and
+ * the bucket's region. An alias is refused, since only KMS knows its key.
+ * https://docs.aws.amazon.com/kms/latest/developerguide/cmks-in-iam-policies.html
+ */
+static status key_arn(const struct storage_profile *profile, struct str partition,
+                      struct arena *arena, struct diag *diag, struct str *out)
+{
+    struct str key = profile->kms_key_id;
+    struct str region = profile->region.size > 0 ? profile->region : STR("us-east-1");
+    struct str account = account_of(profile->role_arn);
+    bool is_arn = str_starts(key, STR("arn:"));
+    *out = key;
+    if (profile->sse != STORAGE_SSE_KMS || key.size == 0) {
+        *out = STR("");
+        return OK;
+    }
+    if (!amazon_serves(profile)) { /* of other servers' keys, only ARNs are in the policy */
+        *out = is_arn ? key : STR("");
+        return OK;
+    }
+    if (memmem(key.data, key.size, "alias/", 6) != NULL || (!is_arn && account.size == 0))
+        return FAIL(diag, DENIED,
+                    "no credentials can be made: kms-key-id must be the key's ARN "
+                    "(arn:aws:kms:REGION:ACCOUNT:key/ID), since policies take no %s",
+                    is_arn || account.size > 0 ? "alias" : "id");
+    if (!is_arn)
+        *out = arena_printf(arena, "arn:%.*s:kms:%.*s:%.*s:key/%.*s", STR_ARG(partition),
+                            STR_ARG(region), STR_ARG(account), STR_ARG(key));
+    return out->data != NULL ? OK : FAIL(diag, NOMEM, "could not make credentials: no memory");
+}
+
+static status assume(const struct vend_wanted *wanted, struct arena *arena, struct diag *diag,
+                     struct vend_credentials *out)
+{
+    const struct storage_profile *profile = wanted->profile;
+    struct uri_root root = {.bucket = {"", 0}};
+    struct str policy = {"", 0};
+    struct str session = {"", 0};
+    TRY(uri_root_parse(wanted->location, diag, &root));
+    /* Regions of other servers may have any name. Without a role these servers have the default
+     * partition. */
+    bool has_role = str_starts(profile->role_arn, STR("arn:"));
+    struct str partition = has_role || !amazon_serves(profile)
+                               ? access_partition_of(profile->role_arn)
+                               : amazon_partition(profile->region);
+    struct str key = {"", 0};
+    TRY(key_arn(profile, partition, arena, diag, &key));
+    const struct access_scope scope = {.partition = partition,
+                                       .bucket = root.bucket,
+                                       .prefix = root.prefix,
+                                       .kms_key = key,
+                                       .privilege = wanted->privilege};
+    TRY(access_policy_write(&scope, arena, diag, &policy));
+    TRY(access_session_name(wanted->warehouse, arena, diag, &session));
+    return sts_assume_role(profile, policy, session, valid_s_of(wanted), arena, diag, out);
+}
+
+/* Static keys do not expire, but the answer has a time: without one clients would choose their
+ * own. */
+static struct vend_credentials static_keys(const struct vend_wanted *wanted)
+{
+    const struct storage_profile *profile = wanted->profile;
+    return (struct vend_credentials){profile->access_key_id, profile->secret_access_key,
+                                     profile->session_token,
+                                     (wanted->now_ms / HOUR_MS + 2) * HOUR_MS};
+}
+
+static status downscope(const struct vend_wanted *wanted, struct arena *arena, struct diag *diag,
+                        struct vend_credentials *out)
+{
+    struct uri_root root = {.bucket = {"", 0}};
+    struct str boundary = {"", 0};
+    uint64_t valid_s = 0;
+    TRY(uri_root_parse(wanted->location, diag, &root));
+    const struct access_scope scope = {
+        .bucket = root.bucket, .prefix = root.prefix, .privilege = wanted->privilege};
+    TRY(access_boundary_write(&scope, arena, diag, &boundary));
+    TRY(gcs_downscope(wanted->profile, boundary, arena, diag, &out->session_token, &valid_s));
+    out->expires_ms = wanted->now_ms + valid_s * 1000;
+    return OK;
+}
+
+static status make(const struct vend_wanted *wanted, struct arena *arena, struct diag *diag,
+                   struct vend_credentials *out)
+{
+    uint64_t end_s = wanted->now_ms / 1000 + valid_s_of(wanted);
+    *out = (struct vend_credentials){{"", 0}, {"", 0}, {"", 0}, end_s * 1000};
+    switch (wanted->profile->credentials) {
+    case STORAGE_CREDENTIALS_STS: return assume(wanted, arena, diag, out);
+    case STORAGE_CREDENTIALS_DOWNSCOPE: return downscope(wanted, arena, diag, out);
+    case STORAGE_CREDENTIALS_SAS:
+        return sas_make(wanted->profile, wanted->location, wanted->privilege, end_s, arena, diag,
+                        &out->session_token);
+    case STORAGE_CREDENTIALS_STATIC:
+    case STORAGE_CREDENTIALS_NONE: break;
+    }
+    return FAIL(diag, NOT_IMPLEMENTED, "this warehouse gives out no credentials");
+}
+
+bool vend_can(const struct storage_profile *profile)
+{
+    return profile->credentials != STORAGE_CREDENTIALS_NONE &&
+           (profile->credentials != STORAGE_CREDENTIALS_STATIC || profile->kind == STORAGE_S3);
+}
+
+status vend_get(struct vend *vend, const struct vend_wanted *wanted, struct arena *arena,
+                struct diag *diag, struct vend_credentials *out)
+{
+    struct vend_credentials made;
+    if (vend_can(wanted->profile) && wanted->profile->credentials == STORAGE_CREDENTIALS_STATIC) {
+        *out = static_keys(wanted);
+        return OK;
+    }
+    struct str key = key_of(wanted, arena);
+    if (key.data == NULL)
+        return FAIL(diag, NOMEM, "could not make credentials: no memory");
+    if (cached(vend, key, wanted->now_ms, arena, out))
+        return OK;
+    TRY(make(wanted, arena, diag, &made));
+    if (made.expires_ms > wanted->now_ms)
+        keep(vend, key, wanted->now_ms + (made.expires_ms - wanted->now_ms) / 2, &made);
+    *out = made;
+    return OK;
+}
+
+struct storage_profile vend_as_client(const struct storage_profile *profile,
+                                      const struct vend_credentials *keys)
+{
+    struct storage_profile made = *profile;
+    const struct str none = STR("");
+    made.client_email = made.private_key = made.account_key = none;
+    made.access_key_id = keys->access_key_id;
+    made.secret_access_key = keys->secret_access_key;
+    made.tag_count = 0;
+    if (made.kind == STORAGE_S3)
+        made.session_token = keys->session_token;
+    if (made.kind == STORAGE_GCS)
+        made.access_token = keys->session_token;
+    if (made.kind == STORAGE_ADLS)
+        made.sas_token = keys->session_token;
+    return made;
+}

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * vend.h - credentials for one table: made by the warehouse's token service, and kept until half
+ * of their time is over. Any thread; the calls block.
+ */
+#include "io/object_store/profile.h"
+#include "state/access/policy.h"
+
+struct vend_credentials {
+    struct str access_key_id;
+    struct str secret_access_key;
+    struct str session_token; /* may be empty: static keys. Of Google and Azure the token alone */
+    uint64_t expires_ms;      /* unix time; for static keys an hour or two from now */
+};
+
+struct vend_wanted {
+    const struct storage_profile *profile;
+    struct str warehouse; /* its name */
+    uint32_t warehouse_id;
+    uint64_t storage_version; /* of the profile: credentials for another version are not used */
+    struct str location;      /* canonical, below the warehouse's: s3://bucket/db/table */
+    enum access_privilege privilege;
+    bool is_brief; /* they follow a grant, and must end soon after it */
+    uint64_t now_ms;
+};
+
+struct vend;
+status vend_open(struct diag *diag, struct vend **out); /* NOMEM */
+void vend_close(struct vend *vend);                     /* NULL is fine */
+/* Whether clients get credentials with this profile. */
+bool vend_can(const struct storage_profile *profile);
+/* In the arena. DENIED: the location cannot be bound, or the service refuses; UNAVAILABLE;
+ * NOT_IMPLEMENTED: this profile gives out no keys. */
+status vend_get(struct vend *vend, const struct vend_wanted *wanted, struct arena *arena,
+                struct diag *diag, struct vend_credentials *out);
+/* The profile of a client that uses these credentials: without the warehouse's own secrets, and
+ * without tags, which a client's policy does not allow. */
+struct storage_profile vend_as_client(const struct storage_profile *profile,
+                                      const struct vend_credentials *keys);
+
+/* sas.c: a query string that opens the folder until `expires_s`. ILLEGAL_ARGUMENT, DENIED,
+ * NOMEM. */
+status sas_make(const struct storage_profile *profile, struct str location,
+                enum access_privilege privilege, uint64_t expires_s, struct arena *arena,
+                struct diag *diag, struct str *out);
+/* sts.c: AssumeRole, with `policy` on top of the role's own. expires_ms as the service says. */
+status sts_assume_role(const struct storage_profile *profile, struct str policy,
+                       struct str session_name, uint32_t valid_s, struct arena *arena,
+                       struct diag *diag, struct vend_credentials *out);
+/* 2026-11-23T23:05:00Z, with or without a fraction, into unix milliseconds. */
+bool sts_time_parse(struct str text, uint64_t *out_ms);

@@ -1,0 +1,973 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * server.c - assembly: opens the parts of `tarn serve` in order and closes them in reverse.
+ *
+ * The order matters when closing: first no new requests (drain), then the background writers, then
+ * the node. So a running request always has all parts that it needs.
+ */
+#include "server/api/server.h"
+
+#include "io/env/wake.h"
+#include "io/net/digest.h"
+#include "io/net/log_sink.h"
+#include "io/net/process_metrics.h"
+#include "io/net/tracing/tracer.h"
+#include "replica/node/proposal.h"
+#include "server/api/admin/admin.h"
+#include "server/api/authenticate.h"
+#include "server/api/console/console.h"
+#include "server/api/debug/debug.h"
+#include "server/api/forward_server.h"
+#include "server/api/origin.h"
+#include "server/api/rest/rebase.h"
+#include "server/api/rest/vend.h"
+#include "server/api/server_internal.h"
+#include "server/background/maintenance.h"
+#include "server/background/removal/drop_queue.h"
+#include "server/background/scheduler.h"
+#include "server/background/webhook_sender.h"
+#include "state/jobs/jobs.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <time.h>
+#include <unistd.h>
+
+/* Most of the threads are reserves for stores that hang (io/net/pool.h): a warehouse gets 4. */
+enum { POOL_THREADS = 32, POOL_QUEUE_MAX = 1024 };
+enum { ADMIN_CONNECTIONS_MIN = 24, ADMIN_CONNECTIONS_MAX = 256, RESIGN_NS = 1000000000 };
+static const uint64_t ASKED_GAP_NS = UINT64_C(60000000000); /* load balancers ask more often */
+enum { TELL_TURN = 150 };                                   /* turns of at least 20 ms */
+static const uint64_t WAITS_TOLD_AFTER_NS = UINT64_C(3000000000);
+static const uint64_t ASKED_FOR_NS = UINT64_C(1000000000);
+enum { ASKED_TIMES = 4 };
+static const struct event_waits_limits news_limits = {.look_ms = 50, .waits_max = 256};
+static const struct event_waits_limits held_limits = {.look_ms = 10, .waits_max = SIZE_MAX};
+enum { WORKERS_ARENA_BYTES = 64 << 20 };
+
+struct server {
+    const struct server_config *config;
+    struct env *env;
+    struct log *log;
+    struct metrics *metrics;
+    struct tracer *tracer; /* NULL: no traces */
+    struct node *node;
+    struct stores *stores;
+    struct publisher *publisher;
+    struct webhook_sender *webhook_sender;
+    struct drop_queue *drop_queue;
+    struct scheduler *scheduler;
+    struct maintenance *maintenance;
+    struct pool *pool;
+    struct body_cache *bodies;
+    struct catalog_options catalog;
+    struct seal_keys keys;
+    struct arena texts; /* texts that live as long as the server */
+    struct api api;
+    struct admin admin;
+    struct origin_guard api_guard;
+    struct origin_guard plain_guard; /* for clients without TLS, beside a port with TLS */
+    struct origin_guard admin_guard;
+    struct origin_guard probes_guard;
+    struct origin_guard plain_probes_guard;
+    struct authenticator api_authenticator;
+    struct authenticator plain_authenticator;
+    struct authenticator admin_authenticator;
+    struct authenticator probes_authenticator;
+    struct rate_limit *rate;
+    struct rate_limit *tenant_rate;
+    struct tls_context *tls;
+    struct http_server *http;
+    struct http_server *admin_http;
+    struct forward_server *forwarding;
+    pthread_mutex_t forwarding_lock; /* for the pointer: requests may arrive during the close */
+    char api_address[SERVER_ADDRESS_SIZE];
+    pthread_t warehouses_thread;
+    pthread_mutex_t pause_lock; /* for that thread */
+    pthread_cond_t pause_wake;
+    bool has_warehouses_thread;
+    atomic_bool started;
+    atomic_bool draining;
+    uint64_t retired_ns;
+    char waits_for[sizeof(((struct node_status *)0)->waits_for)];
+    uint64_t waits_since_ns; /* 0: it has been logged */
+    /* A client that asks /readyz again and again is a load balancer. It must notice that this node
+     * stops. */
+    _Atomic uint64_t asked_first_ns;
+    _Atomic uint32_t asked_count; /* since then */
+    _Atomic uint64_t asked_last_ns;
+};
+
+/* --- warehouses --- */
+
+struct warehouse_wish {
+    struct arena *arena;
+    struct str name;
+    struct str location;
+    enum catalog_publish publish;
+};
+
+static status apply_warehouse(struct command *command, struct command_context *context)
+{
+    const struct warehouse_wish *wanted = command->user;
+    return catalog_warehouse_put(&context->catalog, wanted->name, wanted->location,
+                                 wanted->publish);
+}
+
+static const struct command_operation warehouse_put = {"WAREHOUSE_PUT", apply_warehouse};
+
+/* A path as an absolute file:// location; data == NULL: it could not be made. */
+static struct str location_of_path(const char *path, struct arena *arena)
+{
+    char *here = arena_alloc(arena, PATH_MAX);
+    if (path == NULL || here == NULL)
+        return (struct str){NULL, 0};
+    /* A location has no "..". Only the system knows where that leads, behind a link. */
+    const char *rest = NULL;
+    for (const char *at = path; (at = strstr(at, "..")) != NULL; at += 2)
+        if ((at == path || at[-1] == '/') && (at[2] == '/' || at[2] == '\0'))
+            rest = at + 2;
+    const char *up =
+        rest == NULL ? NULL : arena_printf(arena, "%.*s", (int)(rest - path), path).data;
+    if (up != NULL && realpath(up, here) != NULL)
+        return arena_printf(arena, "file://%s%s", here[1] == '\0' ? "" : here, rest);
+    if (getcwd(here, PATH_MAX) == NULL)
+        return (struct str){NULL, 0};
+    while (strncmp(path, "./", 2) == 0)
+        path += 2;
+    if (path[0] == '/')
+        return arena_printf(arena, "file://%s", path);
+    return arena_printf(arena, "file://%s/%s", here, path);
+}
+
+/* The default is in the data folder. */
+static struct str warehouse_location(const struct server *server,
+                                     const struct server_warehouse *warehouse, struct arena *arena)
+{
+    const char *location = warehouse->location;
+    if (location != NULL && strstr(location, ":/") != NULL)
+        return str_from(location);
+    if (location == NULL)
+        location =
+            arena_printf(arena, "%s/warehouse/%s", server->config->data_dir, warehouse->name).data;
+    return location_of_path(location, arena);
+}
+
+/* Whether the state has exactly this warehouse. Then nothing is written, so this works on a full
+ * disk. */
+static bool has_warehouse(struct server *server, const struct warehouse_wish *wanted)
+{
+    struct catalog_warehouse present;
+    struct kv_snapshot *snapshot;
+    if (!is_ok(node_read(server->node, NULL, &snapshot)))
+        return false;
+    bool same = is_ok(catalog_warehouse_get(&snapshot->reader, wanted->arena, wanted->name,
+                                            &server->catalog, NULL, &present)) &&
+                str_eq(present.location, wanted->location) && present.publish == wanted->publish;
+    kv_snapshot_close(snapshot);
+    return same;
+}
+
+/* Adds a remedy to the error if a folder was restored or moved: its tables still name the old
+ * place. */
+static void suggest_location(struct server *server, const struct warehouse_wish *wanted,
+                             struct diag *diag)
+{
+    struct catalog_warehouse present;
+    struct kv_snapshot *snapshot;
+    if (!is_ok(node_read(server->node, NULL, &snapshot)))
+        return;
+    if (is_ok(catalog_warehouse_get(&snapshot->reader, wanted->arena, wanted->name,
+                                    &server->catalog, NULL, &present)) &&
+        !str_eq(present.location, wanted->location))
+        (void)FAIL(diag, ILLEGAL_ARGUMENT,
+                   "--warehouse %.*s=%.*s leaves it where it is, with its tables",
+                   STR_ARG(present.name), STR_ARG(present.location));
+    kv_snapshot_close(snapshot);
+}
+
+static status put_warehouse(struct server *server, const struct server_warehouse *warehouse,
+                            struct diag *diag)
+{
+    struct arena arena;
+    struct warehouse_wish wanted = {
+        .arena = &arena, .name = str_from(warehouse->name), .publish = warehouse->publish};
+    const struct command command = {
+        .operation = &warehouse_put, .user = &wanted, .options = &server->catalog};
+    status result = OK;
+    arena_init(&arena, allocator_heap(), 1 << 20);
+    wanted.location = warehouse_location(server, warehouse, &arena);
+    if (wanted.location.data == NULL)
+        result = FAIL(diag, NOMEM, "could not make the location of a warehouse");
+    else if (!has_warehouse(server, &wanted))
+        result = proposal_run(server->node, &command, &arena, diag);
+    if (result.code == STATUS_ILLEGAL_ARGUMENT && diag != NULL)
+        suggest_location(server, &wanted, diag);
+    arena_deinit(&arena);
+    return result;
+}
+
+/* If the secrets of a warehouse cannot be opened, for example after a restore without their key,
+ * only its storage is closed. Its tables are served, and it can get new credentials, which is
+ * possible only while the node runs. */
+static status open_storage(struct server *server, const struct catalog_warehouse *warehouse,
+                           struct diag *diag)
+{
+    struct diag why = {.count = 0};
+    struct object_store *store;
+    status opened = stores_get(server->stores, warehouse, &why, &store);
+    if (opened.code == STATUS_DENIED && warehouse->secret.size > 0) {
+        LOG(server->log, WARN, "warehouse.storage.closed",
+            "the storage of a warehouse cannot be used; the catalog goes on without it",
+            TEXT("warehouse", warehouse->name), CSTR("why", diag_message(&why, opened.code)));
+        return OK;
+    }
+    if (!is_ok(opened) && diag != NULL)
+        *diag = why;
+    return opened;
+}
+
+static status open_warehouses(struct server *server, struct diag *diag)
+{
+    struct kv_snapshot *snapshot;
+    struct catalog_warehouse *all;
+    struct arena arena;
+    size_t count;
+    for (size_t i = 0; i < server->config->warehouse_count; i++)
+        TRY(put_warehouse(server, &server->config->warehouses[i], diag));
+    TRY(node_read(server->node, diag, &snapshot));
+    arena_init(&arena, allocator_heap(), 16 << 20);
+    status result = catalog_warehouse_list(&snapshot->reader, &arena, diag, &all, &count);
+    for (size_t i = 0; is_ok(result) && i < count; i++)
+        result = open_storage(server, &all[i], diag);
+    arena_deinit(&arena);
+    kv_snapshot_close(snapshot);
+    return result;
+}
+
+/* In a cluster the leader makes the warehouses, and each node waits until they exist. If no
+ * location is given, the first leader chooses it, since data folders differ. */
+static bool find_warehouse(struct server *server, const struct server_warehouse *warehouse,
+                           struct arena *arena, struct catalog_warehouse *out)
+{
+    struct kv_snapshot *snapshot;
+    if (!is_ok(node_read(server->node, NULL, &snapshot)))
+        return false;
+    bool exists = is_ok(catalog_warehouse_get(&snapshot->reader, arena, str_from(warehouse->name),
+                                              &server->catalog, NULL, out));
+    kv_snapshot_close(snapshot);
+    return exists;
+}
+
+/* Logs that a location has no effect: the warehouse is in another place, and this node may not move
+ * it. */
+static void tell_ignored(struct server *server, const struct server_warehouse *warehouse,
+                         const struct catalog_warehouse *present, struct arena *arena)
+{
+    struct str given = warehouse_location(server, warehouse, arena);
+    if (warehouse->location == NULL || given.data == NULL || str_eq(given, present->location))
+        return;
+    LOG(server->log, WARN, "warehouse.ignored",
+        "the warehouse has another location than in --warehouse, which is ignored",
+        TEXT("warehouse", present->name), TEXT("given", given), TEXT("lies", present->location));
+}
+
+static void tell_missing(struct server *server, const struct server_warehouse *warehouse,
+                         status put, const struct diag *diag)
+{
+    LOG(server->log, WARN, "warehouse.missing", "this node waits for a configured warehouse",
+        CSTR("warehouse", warehouse->name),
+        CSTR("why", is_ok(put) ? "the leader has not made it: give all nodes the same --warehouse, "
+                                 "or make it with `tarn warehouse create`"
+                               : diag_message(diag, put.code)));
+}
+
+/* Makes or changes a warehouse if this node leads. Returns whether it exists and nothing is left to
+ * do. */
+static bool settle_warehouse(struct server *server, const struct server_warehouse *warehouse,
+                             bool tells)
+{
+    struct catalog_warehouse present;
+    struct arena arena;
+    struct diag diag = {.count = 0};
+    status put = OK;
+    arena_init(&arena, allocator_heap(), 1 << 20);
+    bool exists = find_warehouse(server, warehouse, &arena, &present);
+    bool leads = node_is_leader(server->node);
+    bool is_settled = exists;
+    if (leads && (!exists || warehouse->location != NULL)) {
+        put = put_warehouse(server, warehouse, &diag);
+        /* Refused: the warehouse is not empty, and keeps its location. */
+        is_settled = is_ok(put) || (exists && put.code == STATUS_ILLEGAL_ARGUMENT);
+    }
+    if (is_settled && exists && (!leads || !is_ok(put)))
+        tell_ignored(server, warehouse, &present, &arena);
+    else if (!is_settled && tells)
+        tell_missing(server, warehouse, put, &diag);
+    arena_deinit(&arena);
+    return is_settled;
+}
+
+static void pause_a_moment(struct server *server)
+{
+    uint64_t at = server->env->ops->monotonic_ns(server->env) + UINT64_C(20000000);
+    pthread_mutex_lock(&server->pause_lock);
+    (void)wake_wait(&server->pause_wake, &server->pause_lock, at);
+    pthread_mutex_unlock(&server->pause_lock);
+}
+
+static void *warehouses_main(void *argument)
+{
+    struct server *server = argument;
+    const size_t count = server->config->warehouse_count;
+    const uint64_t all = UINT64_MAX >> (64 - count);
+    uint64_t settled = 0;
+    unsigned turns = 0;
+    while (!atomic_load(&server->draining) && settled != all) {
+        for (size_t i = 0; i < count; i++)
+            if ((settled >> i & 1) == 0 &&
+                settle_warehouse(server, &server->config->warehouses[i], turns == TELL_TURN))
+                settled |= UINT64_C(1) << i;
+        struct node_status node;
+        node_status(server->node, &node);
+        turns += node.is_ready ? 1 : 0;
+        if (settled != all)
+            pause_a_moment(server);
+    }
+    atomic_store(&server->started, true);
+    return NULL;
+}
+
+/* --- opening --- */
+
+static status open_metrics(struct server *server, struct diag *diag)
+{
+    TRY(metrics_create(diag, &server->metrics));
+    for (int op = 0; op < CATALOG_OP_COUNT; op++) {
+        enum catalog_op operation = (enum catalog_op)op;
+        struct str path = str_from(catalog_op_path(operation));
+        struct str name = str_from(catalog_op_name(operation));
+        server->api.route_labels[op] = metrics_label(server->metrics, LABEL_HTTP_ROUTE, path);
+        server->api.operation_labels[op] = metrics_label(server->metrics, LABEL_OPERATION, name);
+    }
+    metrics_on_write(server->metrics, process_metrics_refresh, NULL);
+    if (server->config->log_sink != NULL)
+        metrics_on_write(server->metrics, log_sink_refresh, server->config->log_sink);
+    metric_set(server->metrics, METRIC_DISK_RESERVE, metric_labels(0, 0, 0),
+               (int64_t)server->config->node.disk_reserve_bytes);
+    return OK;
+}
+
+/* The host names that a port accepts besides this machine's own; NULL: any. With TLS a browser
+ * checks the name by the certificate. */
+static const char *hosts_of(const struct server_config *config, const char *listen_host,
+                            bool with_tls)
+{
+    bool is_local = server_is_loopback(listen_host) && !config->insecure && !with_tls;
+    if (config->allowed_hosts != NULL)
+        return config->allowed_hosts;
+    return is_local ? "" : NULL;
+}
+
+/* A request of the admin port, on its only thread. Only requests for /readyz after the start count:
+ * scripts that wait for the start ask earlier, and are no load balancers. */
+static void on_admin(void *context, struct http_exchange *exchange)
+{
+    struct server *server = context;
+    uint64_t now_ns = server->env->ops->monotonic_ns(server->env);
+    if (str_is(exchange->path, "/readyz") && atomic_load(&server->started)) {
+        if (now_ns - atomic_load(&server->asked_last_ns) > ASKED_GAP_NS) {
+            atomic_store(&server->asked_first_ns, now_ns);
+            atomic_store(&server->asked_count, 0);
+        }
+        atomic_fetch_add(&server->asked_count, 1);
+        atomic_store(&server->asked_last_ns, now_ns);
+    }
+    admin_handle(&server->admin, exchange);
+}
+
+static bool has_balancer(struct server *server)
+{
+    uint64_t last_ns = atomic_load(&server->asked_last_ns);
+    return atomic_load(&server->asked_count) >= ASKED_TIMES &&
+           last_ns - atomic_load(&server->asked_first_ns) >= ASKED_FOR_NS &&
+           server->retired_ns - u64_min(last_ns, server->retired_ns) <= ASKED_GAP_NS;
+}
+
+static void refresh_expiry(struct metrics *metrics, void *tls)
+{
+    metric_set(metrics, METRIC_TLS_CERT_EXPIRY, metric_labels(TLS_API, 0, 0),
+               tls_context_expiry_s(tls));
+}
+
+static status open_tls(struct server *server, struct diag *diag)
+{
+    if (server->config->tls.cert == NULL)
+        return OK;
+    TRY(tls_context_open(&server->config->tls, TLS_API, server->log, diag, &server->tls));
+    metrics_on_write(server->metrics, refresh_expiry, server->tls);
+    return OK;
+}
+
+/* With --auth a certificate is one way among others to prove an identity. */
+static bool demands_certificate(const struct server_config *config)
+{
+    return config->tls.ca != NULL && !config->auth;
+}
+
+static void on_probe(void *context, struct http_exchange *exchange)
+{
+    struct diag diag = {.count = 0};
+    if (etcd_is_probe(exchange)) {
+        etcd_probe(context, exchange);
+        return;
+    }
+    status none = FAIL(&diag, NOT_FOUND, "this port has only /health /livez /readyz /metrics");
+    http_respond_status(exchange, none.code, &diag);
+}
+
+/* Without TLS clients are on the loopback, unless the network is trusted. */
+static void init_other_guards(struct server *server)
+{
+    const struct server_config *config = server->config;
+    server->plain_authenticator = server->api_authenticator;
+    server->plain_authenticator.needs_certificate = false;
+    server->plain_guard = (struct origin_guard){.handler = authenticate_handle,
+                                                .context = &server->plain_authenticator,
+                                                .hosts = hosts_of(config, "localhost", false)};
+    server->probes_authenticator =
+        (struct authenticator){.checking = &server->api.checking,
+                               .needs_certificate = demands_certificate(config),
+                               .handler = on_probe,
+                               .context = &server->api.etcd,
+                               .is_login = etcd_is_probe};
+    server->probes_guard = (struct origin_guard){.handler = authenticate_handle,
+                                                 .context = &server->probes_authenticator};
+    server->plain_probes_guard =
+        (struct origin_guard){.handler = on_probe, .context = &server->api.etcd};
+}
+
+/* A request passes the guard against web pages, then the authenticator. */
+static status init_guards(struct server *server, struct diag *diag)
+{
+    const struct server_config *config = server->config;
+    unsigned char secret[32];
+    server->env->ops->random(server->env, secret, sizeof(secret));
+    struct str token = digest_hex(&server->texts, secret, sizeof(secret));
+    if (token.data == NULL)
+        return FAIL(diag, NOMEM, "could not make the worker's token: no memory");
+    uint64_t seed = 0;
+    server->env->ops->random(server->env, &seed, sizeof(seed));
+    if (config->rate_max > 0)
+        TRY(rate_limit_open(config->rate_max, seed, diag, &server->rate));
+    if (config->tenant_rate_max > 0)
+        TRY(rate_limit_open(config->tenant_rate_max, seed, diag, &server->tenant_rate));
+    const struct authenticator both = {.checking = &server->api.checking,
+                                       .needs_certificate =
+                                           server__has_tls(config) && demands_certificate(config),
+                                       .certificates_name_users = config->certificates_name_users,
+                                       .is_demanded = config->auth};
+    server->api_authenticator = server->admin_authenticator = both;
+    server->api_authenticator.handler = api_handle;
+    server->api_authenticator.context = &server->api;
+    server->api_authenticator.is_login = api_is_login;
+    server->api_authenticator.rate = server->rate;
+    server->api_authenticator.tenant_rate = server->tenant_rate;
+    server->api_authenticator.worker_token = token;
+    server->admin_authenticator.handler = on_admin;
+    server->admin_authenticator.context = server;
+    server->admin_authenticator.is_probe = admin_is_probe;
+    server->admin_authenticator.is_login = console_is_login;
+    server->api_guard = (struct origin_guard){
+        .handler = authenticate_handle,
+        .context = &server->api_authenticator,
+        .hosts = hosts_of(config, config->listen_host, server__has_tls(config))};
+    server->admin_guard = (struct origin_guard){
+        .handler = authenticate_handle,
+        .context = &server->admin_authenticator,
+        .is_open = admin_is_probe,
+        .hosts = hosts_of(config, config->admin_host, server__has_tls(config))};
+    init_other_guards(server);
+    return OK;
+}
+
+static size_t list_listeners(struct server *server, const struct server_addresses *addresses,
+                             struct origin_guard *with_tls, struct origin_guard *plain,
+                             struct http_listener *out)
+{
+    for (size_t i = 0; i < addresses->count; i++) {
+        const struct server_address *address = &addresses->items[i];
+        ASSERT(!address->has_tls || server->tls != NULL);
+        out[i] = address->has_tls
+                     ? (struct http_listener){address->host, address->port, server->tls, with_tls}
+                     : (struct http_listener){address->host, address->port, NULL, plain};
+    }
+    return addresses->count;
+}
+
+/* File descriptors are reserved for the few connections of probes and scrapes
+ * (io/net/http/http_server.c). Browsers at the console need more, or they could lock probes out.
+ * The port takes more if the API's connections leave descriptors for them. */
+static uint32_t admin_connections(uint32_t api_connections)
+{
+    struct rlimit limit = {.rlim_max = 0};
+    (void)getrlimit(RLIMIT_NOFILE, &limit);
+    bool has_room =
+        u64_min(limit.rlim_max, 1 << 16) >= (uint64_t)api_connections + 4 * ADMIN_CONNECTIONS_MAX;
+    return (uint32_t)u64_min(api_connections,
+                             has_room ? ADMIN_CONNECTIONS_MAX : ADMIN_CONNECTIONS_MIN);
+}
+
+static status open_http(struct server *server, struct diag *diag)
+{
+    const struct server_config *config = server->config;
+    struct tls_context *tls = server__has_tls(config) ? server->tls : NULL;
+    struct http_listener also[HTTP_LISTENERS_MAX];
+    struct http_listener probes[HTTP_LISTENERS_MAX];
+    struct http_server_config api = {.host = config->listen_host,
+                                     .port = config->listen_port,
+                                     .threads = config->http_threads,
+                                     .limits = config->limits,
+                                     .tls = tls,
+                                     .others = also,
+                                     .streams_body = api_streams_body,
+                                     .tracer = server->tracer};
+    struct http_server_config admin = {.host = config->admin_host,
+                                       .port = config->admin_port,
+                                       .threads = 1,
+                                       .limits = config->limits,
+                                       .tls = tls,
+                                       .others = probes};
+    api.other_count = list_listeners(server, &config->also_listen, &server->api_guard,
+                                     &server->plain_guard, also);
+    admin.other_count = list_listeners(server, &config->probes, &server->probes_guard,
+                                       &server->plain_probes_guard, probes);
+    admin.limits.connections_max = admin_connections(config->limits.connections_max);
+    status result = http_server_open(&admin, origin_handle, &server->admin_guard, server->log, NULL,
+                                     diag, &server->admin_http);
+    const char *flag = config->probes.count == 0 ? "--admin" : "--listen-metrics-urls";
+    if (is_ok(result)) {
+        flag = "--listen";
+        result = http_server_open(&api, origin_handle, &server->api_guard, server->log,
+                                  server->metrics, diag, &server->http);
+    }
+    if (result.code == STATUS_IO)
+        (void)FAIL(diag, IO,
+                   "choose another address with %s, or stop the process that has it (ss -ltnp)",
+                   flag);
+    return result;
+}
+
+/* Sets the info metrics, which name the measured node. */
+static void name_node(struct server *server)
+{
+    struct node_status node;
+    char id[24];
+    node_status(server->node, &node);
+    (void)snprintf(id, sizeof(id), "%016" PRIx64, node.node_id);
+    uint32_t version = metrics_label(server->metrics, LABEL_VERSION, STR(TARN_VERSION));
+    uint32_t cluster = metrics_label(server->metrics, LABEL_CLUSTER, str_from(node.cluster_id));
+    uint32_t name = metrics_label(server->metrics, LABEL_NODE, str_from(id));
+    uint32_t commit = metrics_label(server->metrics, LABEL_COMMIT, STR("unknown"));
+    metric_set(server->metrics, METRIC_BUILD_INFO, metric_labels(version, commit, 0), 1);
+    metric_set(server->metrics, METRIC_NODE_INFO, metric_labels(cluster, name, 0), 1);
+}
+
+/* While the server is opening or closing, it carries out nothing: the sender looks for another
+ * leader. */
+static status on_forwarded(void *context, struct node *node, uint64_t from, uint64_t id,
+                           uint64_t deadline_ns, struct str bytes)
+{
+    struct server *server = context;
+    status result = {STATUS_NOT_LEADER};
+    pthread_mutex_lock(&server->forwarding_lock);
+    if (server->forwarding != NULL)
+        result = forward_serve(server->forwarding, node, from, id, deadline_ns, bytes);
+    pthread_mutex_unlock(&server->forwarding_lock);
+    return result;
+}
+
+static status open_admin(struct server *server, struct diag *diag)
+{
+    server->admin = (struct admin){.api = &server->api,
+                                   .metrics = server->metrics,
+                                   .started = &server->started,
+                                   .draining = &server->draining};
+    metrics_on_write(server->metrics, admin_refresh, &server->api);
+    name_node(server);
+    TRY(debug_open(&server->admin, server->config, diag, &server->admin.debug));
+    return console_open(&server->admin, api_handle, diag, &server->admin.console);
+}
+
+static status open_forwarding(struct server *server, struct diag *diag)
+{
+    struct forward_server *forwarding;
+    TRY(forward_server_open(
+        (struct forward_handler){authenticate_forwarded, &server->api_authenticator},
+        (struct forward_handler){authenticate_forwarded, &server->admin_authenticator},
+        server->tracer, server->metrics, diag, &forwarding));
+    pthread_mutex_lock(&server->forwarding_lock);
+    server->forwarding = forwarding;
+    pthread_mutex_unlock(&server->forwarding_lock);
+    return OK;
+}
+
+static void close_forwarding(struct server *server)
+{
+    pthread_mutex_lock(&server->forwarding_lock);
+    struct forward_server *forwarding = server->forwarding;
+    server->forwarding = NULL;
+    pthread_mutex_unlock(&server->forwarding_lock);
+    forward_server_close(forwarding);
+}
+
+/* --- secrets --- */
+
+/* In a cluster every node needs the same keys, so none makes its own. */
+static status open_keys(struct server *server, struct diag *diag)
+{
+    const struct server_config *config = server->config;
+    if (config->secrets_key_file != NULL)
+        return seal_keys_read(server->env, config->secrets_key_file, diag, &server->keys);
+    struct str path = arena_printf(&server->texts, "%s/secrets.key", config->data_dir);
+    if (path.data == NULL)
+        return FAIL(diag, NOMEM, "could not open the key of secrets");
+    return server__is_clustered(config)
+               ? OK
+               : seal_keys_read_or_make(server->env, path.data, diag, &server->keys);
+}
+
+/* After open_checking, which sets the options of the audit log. */
+static status open_scheduler(struct server *server, struct diag *diag)
+{
+    return scheduler_open(server->env, server->node, server->stores, &server->catalog,
+                          &server->api.checking.audit, server->log, server->metrics, diag,
+                          &server->scheduler);
+}
+
+/* A full disk must not keep the node from starting: `tarn auth init` can write the token too. */
+static status open_checking(struct server *server, struct diag *diag)
+{
+    struct checking *checking = &server->api.checking;
+    struct str path = arena_printf(&server->texts, "%s/bootstrap.token", server->config->data_dir);
+    if (path.data == NULL)
+        return FAIL(diag, NOMEM, "no memory for the path of bootstrap.token");
+    checking->node = server->node;
+    checking->env = server->env;
+    checking->log = server->log;
+    checking->metrics = server->metrics;
+    checking->pool = server->pool;
+    checking->options = &server->catalog;
+    checking->audit = (struct audit_options){server->config->audit_max, digest_sha256};
+    checking->folder_token = (struct folder_token){server->env, path.data};
+    checking_tend(checking);
+    if (!atomic_load(&checking->is_initialized))
+        (void)is_ok(folder_token_offer(&checking->folder_token, NULL));
+    return oidc_open(server->config->oidc, server->env, server->log, diag, &checking->oidc);
+}
+
+/* The folder for warehouses that are made over HTTP. */
+static status find_warehouse_root(struct server *server, struct diag *diag)
+{
+    const struct server_config *config = server->config;
+    const struct catalog_warehouse all = {.name = STR("(root)"), .location = STR("file://")};
+    const char *root = config->warehouse_root;
+    if (root == NULL)
+        root = arena_printf(&server->texts, "%s/warehouse", config->data_dir).data;
+    struct str location = location_of_path(root, &server->texts);
+    server->api.warehouse_root = (struct str){"", 0};
+    if (location.data == NULL)
+        return FAIL(diag, NOMEM, "could not make the location of the warehouse root");
+    /* Every name of a data folder is allowed. If it is no valid location, no such warehouse can be
+     * made. */
+    struct diag *told = config->warehouse_root == NULL ? NULL : diag;
+    status result = catalog_location_check(&server->texts, &all, location, "The warehouse root",
+                                           told, &server->api.warehouse_root);
+    return config->warehouse_root == NULL ? OK : result;
+}
+
+static status open_parts(struct server *server, struct diag *diag)
+{
+    const struct server_config *config = server->config;
+    struct node_options options = config->node;
+    TRY(server_config_check(config, diag));
+    options.data_dir = str_from(config->data_dir);
+    /* A message must have room for the largest request of a client, and for its answer. */
+    options.message_bytes_max =
+        u64_max(config->limits.body_bytes_max, FORWARDED_BYTES_MAX) + NODE_ENVELOPE_BYTES;
+    server__fill_peers(config, server->api_address, &options);
+    options.forwarded = on_forwarded;
+    options.forwarded_context = server;
+    /* With one loop thread all clients would wait, and tasks could not gather to share a write. */
+    options.run_single_task_inline = config->http_threads > 1;
+    server->catalog =
+        (struct catalog_options){.default_warehouse = str_from(config->default_warehouse),
+                                 .idempotency_lifetime_ms = config->idempotency_lifetime_ms,
+                                 .page_size_max = config->page_size_max,
+                                 .events_max = config->events_max,
+                                 .events_age_ms = config->events_age_ms};
+    TRY(open_metrics(server, diag));
+    TRY(tracer_open(&(struct tracer_identity){"tarn", config->node_name}, server->log,
+                    server->metrics, diag, &server->tracer));
+    options.tracer = server->tracer;
+    TRY(node_open(server->env, &options, server->log, server->metrics, diag, &server->node));
+    TRY(open_keys(server, diag));
+    TRY(find_warehouse_root(server, diag));
+    TRY(stores_create(diag, &server->stores));
+    stores_use_keys(server->stores, &server->keys);
+    stores_measure(server->stores, &(struct object_measures){server->metrics, server->tracer});
+    if (!server__is_clustered(config))
+        TRY(open_warehouses(server, diag));
+    TRY(body_cache_create(config->body_cache_bytes, diag, &server->bodies));
+    TRY(pool_open(POOL_THREADS, POOL_QUEUE_MAX, diag, &server->pool));
+    TRY(publisher_open(server->env, server->node, server->stores, &server->catalog, server->log,
+                       server->metrics, diag, &server->publisher));
+    publisher_share(server->publisher, server->bodies);
+    TRY(drop_queue_open(server->env, server->node, server->stores, &server->catalog, server->log,
+                        diag, &server->drop_queue));
+    drop_queue_limit(server->drop_queue, config->purge_rate);
+    TRY(webhook_sender_open(server->env, server->node, &server->catalog, &server->keys, server->log,
+                            server->metrics, diag, &server->webhook_sender));
+    if (!server->config->maintenance_off)
+        TRY(maintenance_open(server->env, server->node, &server->catalog, server->log, diag,
+                             &server->maintenance));
+    server->api.keys = &server->keys;
+    server->api.maintenance = server->maintenance;
+    server->api.node = server->node;
+    server->api.publisher = server->publisher;
+    server->api.stores = server->stores;
+    server->api.pool = server->pool;
+    server->api.bodies = server->bodies;
+    TRY(event_waits_open(server->env, server->node, &news_limits, diag, &server->api.waits));
+    TRY(event_waits_open(server->env, server->node, &held_limits, diag, &server->api.held));
+    TRY(vend_open(diag, &server->api.vend));
+    server->api.options = &server->catalog;
+    server->api.env = server->env;
+    server->api.data_dir = str_from(config->data_dir);
+    server->api.started = &server->started;
+    server->api.log = server->log;
+    server->api.metrics = server->metrics;
+    TRY(rebases_open(&server->api, diag, &server->api.rebases));
+    TRY(open_checking(server, diag));
+    TRY(open_scheduler(server, diag));
+    TRY(etcd_open(&server->api.etcd, &server->api.checking, &config->etcd, diag));
+    server->api.verify_metadata_files = config->verify_metadata_files;
+    TRY(init_guards(server, diag));
+    TRY(open_tls(server, diag));
+    TRY(open_admin(server, diag));
+    TRY(open_forwarding(server, diag));
+    return open_http(server, diag);
+}
+
+/* Writes under a temporary name first, so a program that waits for the file never reads half of
+ * it. */
+static status replace_file(struct env *env, const char *path, struct str text, struct arena *arena,
+                           struct diag *diag)
+{
+    struct env_file *file;
+    struct str temporary = arena_printf(arena, "%s.new", path);
+    if (temporary.data == NULL)
+        return FAIL(diag, NOMEM, "could not write %s: no memory", path);
+    TRY(env->ops->file_open(env, temporary.data, ENV_OPEN_CREATE | ENV_OPEN_WRITE, diag, &file));
+    status result = env->ops->file_truncate(env, file, 0, diag);
+    if (is_ok(result))
+        result = env->ops->file_write(env, file, 0, text.data, text.size, diag);
+    env->ops->file_close(env, file);
+    TRY(result);
+    return env->ops->rename(env, temporary.data, path, diag);
+}
+
+static status write_address_file(const struct server *server, struct diag *diag)
+{
+    const struct server_config *config = server->config;
+    struct arena arena;
+    if (config->address_file == NULL)
+        return OK;
+    arena_init(&arena, allocator_heap(), 1 << 16);
+    struct str text = arena_printf(
+        &arena, "{\"api\":\"%s://%s:%u\",\"admin\":\"%s://%s:%u\",\"pid\":%d}\n",
+        server_scheme(config), config->listen_host, server_port(server), server_scheme(config),
+        config->admin_host, server_admin_port(server), (int)getpid());
+    status result = text.data == NULL
+                        ? FAIL(diag, NOMEM, "could not write the address file: no memory")
+                        : replace_file(server->env, config->address_file, text, &arena, diag);
+    arena_deinit(&arena);
+    return result;
+}
+
+static void init_pause(struct server *server)
+{
+    pthread_mutex_init(&server->pause_lock, NULL);
+    wake_init(&server->pause_wake);
+}
+
+status server_open(const struct server_config *config, struct env *env, struct log *log,
+                   struct diag *diag, struct server **out)
+{
+    struct server *server = mem_zalloc(sizeof(*server));
+    if (server == NULL)
+        return FAIL(diag, NOMEM, "could not allocate the server");
+    server->config = config;
+    server->env = env;
+    server->log = log;
+    arena_init(&server->texts, allocator_heap(), 1 << 20);
+    pthread_mutex_init(&server->forwarding_lock, NULL);
+    init_pause(server);
+    status result = open_parts(server, diag);
+    if (is_ok(result))
+        result = write_address_file(server, diag);
+    if (!is_ok(result)) {
+        server_close(server);
+        return result;
+    }
+    if (!server__is_clustered(config)) {
+        atomic_store(&server->started, true);
+    } else if (pthread_create(&server->warehouses_thread, NULL, warehouses_main, server) != 0) {
+        server_close(server);
+        return FAIL(diag, NOMEM, "could not start a thread");
+    } else {
+        server->has_warehouses_thread = true;
+    }
+    *out = server;
+    return OK;
+}
+
+uint16_t server_port(const struct server *server)
+{
+    return http_server_port(server->http);
+}
+
+uint16_t server_admin_port(const struct server *server)
+{
+    return http_server_port(server->admin_http);
+}
+
+const char *server_worker_token(const struct server *server)
+{
+    return server->api_authenticator.worker_token.data;
+}
+
+bool server_has_failed(const struct server *server)
+{
+    struct node_status node;
+    node_status(server->node, &node);
+    return node.has_failed;
+}
+
+bool server_has_leader(const struct server *server)
+{
+    struct node_status node;
+    node_status(server->node, &node);
+    return atomic_load(&server->started) && node.leader_id != 0 && !node.is_joining;
+}
+
+void server_tend(struct server *server)
+{
+    struct node_status node;
+    uint64_t now_ns = server->env->ops->monotonic_ns(server->env);
+    checking_tend(&server->api.checking);
+    node_status(server->node, &node);
+    if (strcmp(node.waits_for, server->waits_for) != 0) {
+        memcpy(server->waits_for, node.waits_for, sizeof(server->waits_for));
+        server->waits_since_ns = now_ns;
+        return;
+    }
+    if (node.waits_for[0] == '\0' || server->waits_since_ns == 0 ||
+        now_ns - server->waits_since_ns < WAITS_TOLD_AFTER_NS)
+        return;
+    server->waits_since_ns = 0;
+    LOG(server->log, WARN, "cluster.waiting", "this node has no leader",
+        CSTR("why", node.waits_for));
+}
+
+bool server_lacks_worker(const struct server *server, struct str queue, struct str except)
+{
+    struct kv_snapshot *snapshot;
+    struct arena arena;
+    bool waits = false;
+    bool is_served = false;
+    if (!node_is_leader(server->node) || !is_ok(node_read(server->node, NULL, &snapshot)))
+        return false;
+    arena_init(&arena, allocator_heap(), WORKERS_ARENA_BYTES);
+    status looked = jobs_has_ready(&snapshot->reader, &arena, queue, NULL, &waits);
+    if (is_ok(looked) && waits)
+        looked = jobs_is_served(&snapshot->reader, &arena, queue, except, NULL, &is_served);
+    kv_snapshot_close(snapshot);
+    arena_deinit(&arena);
+    return is_ok(looked) && waits && !is_served;
+}
+
+void server_retire(struct server *server)
+{
+    if (atomic_exchange(&server->draining, true))
+        return;
+    server->retired_ns = server->env->ops->monotonic_ns(server->env);
+    if (server->http != NULL)
+        http_server_retire(server->http);
+}
+
+/* The load balancer sends requests until it has noticed that this node stops. */
+static void wait_for_balancer(struct server *server)
+{
+    uint64_t until_ns = server->retired_ns + server->config->drain_wait_ms * UINT64_C(1000000);
+    while (has_balancer(server) && server->env->ops->monotonic_ns(server->env) < until_ns &&
+           !server_has_failed(server))
+        pause_a_moment(server);
+}
+
+void server_close(struct server *server)
+{
+    struct diag diag = {0};
+    if (server == NULL)
+        return;
+    server_retire(server);
+    if (server->http != NULL)
+        wait_for_balancer(server);
+    /* Another node leads while this one finishes its requests. */
+    if (server->node != NULL)
+        node_resign(server->node, RESIGN_NS);
+    if (server->has_warehouses_thread)
+        pthread_join(server->warehouses_thread, NULL);
+    event_waits_release(server->api.waits);
+    if (server->http != NULL &&
+        !is_ok(http_server_drain(server->http, server->config->drain_timeout_ms, &diag)))
+        LOG(server->log, WARN, "drain.cut", "connections were cut at the end of the drain time",
+            CSTR("why", diag_message(&diag, STATUS_CANCELLED)));
+    /* Cuts connections and waits for answers, so the parts that make them must still be open. */
+    http_server_close(server->http);
+    http_server_close(server->admin_http);
+    close_forwarding(server);
+    console_close(server->admin.console);
+    debug_close(server->admin.debug);
+    event_waits_close(server->api.waits);
+    event_waits_close(server->api.held);
+    rebases_close(server->api.rebases);
+    maintenance_close(server->maintenance);
+    scheduler_close(server->scheduler);
+    webhook_sender_close(server->webhook_sender);
+    drop_queue_close(server->drop_queue);
+    publisher_close(server->publisher);
+    pool_close(server->pool);
+    body_cache_destroy(server->bodies);
+    vend_close(server->api.vend);
+    oidc_close(server->api.checking.oidc);
+    rate_limit_close(server->rate);
+    rate_limit_close(server->tenant_rate);
+    etcd_stop(&server->api.etcd);
+    node_close(server->node);
+    etcd_close(&server->api.etcd);
+    stores_destroy(server->stores);
+    tls_context_close(server->tls);
+    tracer_close(server->tracer);
+    metrics_destroy(server->metrics);
+    seal_keys_forget(&server->keys);
+    arena_deinit(&server->texts);
+    pthread_mutex_destroy(&server->forwarding_lock);
+    pthread_cond_destroy(&server->pause_wake);
+    pthread_mutex_destroy(&server->pause_lock);
+    mem_free(server);
+}

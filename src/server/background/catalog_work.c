@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * catalog_work.c - expire-snapshots and remove-orphans.
+ *
+ *   {"warehouse": "lake", "namespace": ["shop"], "table": "orders",
+ *    "older-than-ms": T, "keep": N, "max-ref-age-ms": MS, "grace-ms": MS, "dry-run": false}
+ *
+ *   {"warehouse": "lake", "namespace": ["shop"], "table": "orders",
+ *    "older-than-ms": T, "max-share": 20, "dry-run": false}
+ *
+ * Without a table the task is for all tables of the namespace and below it, or of the warehouse,
+ * and makes a task for each. Values that are not given come from the table's properties. Files are
+ * deleted after grace-ms, by default a day.
+ */
+#include "server/background/catalog_work.h"
+
+#include "base/property.h"
+#include "state/catalog/ident.h"
+#include "state/command/command.h"
+
+enum { SNAPSHOTS_MAX = 1000, TABLES_MAX = 200, ORPHAN_SHARE_DEFAULT = 20 };
+static const uint64_t grace_ms_default = UINT64_C(24) * 3600 * 1000;
+static const uint64_t orphan_age_ms_default = UINT64_C(3) * 24 * 3600 * 1000;
+
+/* Lists the next tables of the warehouse, and keeps those of the task's namespace. */
+static status list_tables(struct catalog_work *work, struct catalog_context *context)
+{
+    struct catalog_ident namespace = {.level_count = 0};
+    struct str after = {"", 0};
+    size_t count = 0;
+    (void)json_as_str(json_get(work->input, "after"), &after);
+    TRY(catalog_levels_read(json_get(work->input, "namespace"), "a namespace", work->arena,
+                            context->diag, &namespace));
+    TRY(catalog_tables_walk(context, work->warehouse, after, TABLES_MAX, &work->tables,
+                            &work->table_count, &work->after));
+    for (size_t i = 0; i < work->table_count; i++)
+        if (command_is_below(&work->tables[i], &namespace))
+            work->tables[count++] = work->tables[i];
+    work->table_count = count;
+    return OK;
+}
+
+/* Reads the input that both kinds have. *out_is_table is false if the task is for many tables. */
+static status prepare(struct catalog_work *work, struct catalog_context *context,
+                      bool *out_is_table)
+{
+    (void)json_as_str(json_get(work->input, "warehouse"), &work->warehouse);
+    work->dry_run = property_flag(work->input, "dry-run", false);
+    *out_is_table = json_get(work->input, "table") != NULL;
+    return *out_is_table ? catalog_ident_read(work->input, "table", "the task", work->arena,
+                                              context->diag, &work->ident)
+                         : list_tables(work, context);
+}
+
+static status expire_prepare(struct catalog_work *work, struct catalog_context *context)
+{
+    struct catalog_expiry_rules rules = {.keep = 0};
+    bool is_table = false;
+    work->grace_ms = grace_ms_default;
+    (void)json_as_u64(json_get(work->input, "grace-ms"), &work->grace_ms);
+    (void)json_as_u64(json_get(work->input, "older-than-ms"), &rules.older_than_ms);
+    (void)json_as_u64(json_get(work->input, "keep"), &rules.keep);
+    (void)json_as_u64(json_get(work->input, "max-ref-age-ms"), &rules.ref_age_ms);
+    TRY(prepare(work, context, &is_table));
+    return is_table ? catalog_expiry_find(context, work->warehouse, &work->ident, &rules,
+                                          SNAPSHOTS_MAX, &work->expiry)
+                    : OK;
+}
+
+/* Makes a task for each table of this part of the warehouse, and one for the next part. */
+static status make_task_per_table(const struct catalog_work *work, struct jobs_context *jobs,
+                                  struct buf *out)
+{
+    const struct jobs_work *whole = &work->task->work;
+    struct jobs_task made;
+    size_t count = 0;
+    for (size_t i = 0; i < work->table_count; i++) {
+        TRY(command_submit_part(jobs, whole, work->input, &work->tables[i], STR(""), &made));
+        count += made.id != 0 ? 1 : 0;
+    }
+    if (work->after.size > 0)
+        TRY(command_submit_part(jobs, whole, work->input, NULL, work->after, &made));
+    buf_printf(out, "{\"tables\":%zu}", count);
+    return OK;
+}
+
+static status expire_change(struct catalog_work *work, struct catalog_context *context,
+                            struct jobs_context *jobs, struct buf *out)
+{
+    const struct catalog_expiry *expiry = &work->expiry;
+    struct catalog_response response = {0};
+    if (work->tables != NULL)
+        return make_task_per_table(work, jobs, out);
+    if (!work->dry_run && expiry->snapshot_count + expiry->ref_count > 0)
+        TRY(catalog_expiry_commit(context, work->warehouse, &work->ident, expiry,
+                                  u64_max(work->grace_ms, 1), &response));
+    if (expiry->more && !work->dry_run)
+        TRY(jobs_again(jobs, work->task->id, work->task->fence));
+    buf_printf(out, "{\"removed-snapshots\":%zu,\"removed-refs\":%zu,\"kept-snapshots\":%llu}",
+               expiry->snapshot_count, expiry->ref_count, (unsigned long long)expiry->kept);
+    return OK;
+}
+
+/* --- remove-orphans --- */
+
+static status orphans_prepare(struct catalog_work *work, struct catalog_context *context)
+{
+    uint64_t now = (uint64_t)catalog_now_ms(context);
+    bool is_table = false;
+    work->rules = (struct orphan_rules){.older_than_ms = now - orphan_age_ms_default,
+                                        .share_max = ORPHAN_SHARE_DEFAULT};
+    (void)json_as_u64(json_get(work->input, "older-than-ms"), &work->rules.older_than_ms);
+    (void)json_as_u64(json_get(work->input, "max-share"), &work->rules.share_max);
+    TRY(prepare(work, context, &is_table));
+    work->rules.dry_run = work->dry_run;
+    if (!is_table)
+        return OK;
+    TRY(catalog_table_place(context, work->warehouse, &work->ident, &work->place));
+    if (work->place.may_delete)
+        return OK;
+    return FAIL(context->diag, ILLEGAL_ARGUMENT,
+                "Cannot remove orphan files: GC is disabled (deleting files may corrupt other "
+                "tables)");
+}
+
+static status orphans_act(struct catalog_work *work, struct diag *diag)
+{
+    struct orphan_job job = {.host = work->host,
+                             .warehouse = &work->place.warehouse,
+                             .folder = work->place.location,
+                             .table = work->place.table};
+    if (work->tables != NULL)
+        return OK;
+    TRY(stores_get(work->stores, &work->place.warehouse, diag, &job.store));
+    return orphan_files_remove(&job, &work->rules, work->arena, diag, &work->report);
+}
+
+static status orphans_change(struct catalog_work *work, struct catalog_context *context,
+                             struct jobs_context *jobs, struct buf *out)
+{
+    const struct orphan_report *report = &work->report;
+    struct json_writer w;
+    (void)context;
+    if (work->tables != NULL)
+        return make_task_per_table(work, jobs, out);
+    json_writer_init(&w, out);
+    jw_object(&w);
+    const struct {
+        const char *name;
+        uint64_t number;
+    } numbers[] = {{"listed-files", report->listed},
+                   {"young-files", report->young},
+                   {"orphan-files", report->orphans},
+                   {"orphan-bytes", report->bytes},
+                   {"removed-files", report->removed}};
+    for (size_t i = 0; i < COUNTOF(numbers); i++) {
+        jw_key(&w, numbers[i].name);
+        jw_u64(&w, numbers[i].number);
+    }
+    jw_key(&w, "examples");
+    jw_array(&w);
+    for (size_t i = 0; i < report->example_count; i++)
+        jw_str(&w, report->examples[i]);
+    jw_end(&w);
+    jw_end(&w);
+    return OK;
+}
+
+static const struct catalog_work_kind kinds[] = {
+    {"expire-snapshots", expire_prepare, NULL, expire_change},
+    {"remove-orphans", orphans_prepare, orphans_act, orphans_change}};
+
+const struct catalog_work_kind *catalog_work_find(struct str name)
+{
+    for (size_t i = 0; i < COUNTOF(kinds); i++)
+        if (str_is(name, kinds[i].name))
+            return &kinds[i];
+    return NULL;
+}

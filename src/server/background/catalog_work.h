@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * catalog_work.h - kinds of tasks that change the catalog (queue "catalog").
+ *
+ * Each kind has up to three parts. `prepare` reads the state. `act` reads and deletes files; it may
+ * take long, so no snapshot of the state is open. `change` runs on the core thread, in the log
+ * entry that ends the task.
+ */
+#include "server/background/removal/orphan_files.h"
+#include "server/background/stores.h"
+#include "state/catalog/administration.h"
+#include "state/jobs/jobs.h"
+
+struct catalog_work {
+    const struct jobs_task *task;
+    const struct json *input;
+    struct arena *arena;
+    struct str warehouse;
+    struct catalog_ident ident;
+    struct catalog_expiry expiry;
+    uint64_t grace_ms;
+    bool dry_run;                 /* only reports what would be done */
+    struct catalog_ident *tables; /* of a whole warehouse: each gets a task of its own */
+    size_t table_count;
+    struct purge_host *host;
+    struct stores *stores;
+    struct catalog_table_place place;
+    struct orphan_rules rules;
+    struct orphan_report report;
+    struct str after; /* where the next part of the warehouse begins; empty: at the end */
+};
+
+struct catalog_work_kind {
+    const char *name;
+    status (*prepare)(struct catalog_work *work, struct catalog_context *context);
+    status (*act)(struct catalog_work *work, struct diag *diag); /* may be NULL */
+    /* `out` is the task's result, a JSON object. */
+    status (*change)(struct catalog_work *work, struct catalog_context *context,
+                     struct jobs_context *jobs, struct buf *out);
+};
+/* NULL: there is no kind with that name. */
+const struct catalog_work_kind *catalog_work_find(struct str name);

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * maintenance.h - finds tables that need maintenance
+ * (state/catalog/maintenance/maintenance_rules.h). The leader checks a changed table after some
+ * seconds, and all others once a day. Work that is due becomes a task.
+ */
+#include "replica/node/node.h"
+#include "state/catalog/maintenance/maintenance_rules.h"
+
+struct maintenance;
+/* Starts the thread. The arguments must stay valid until maintenance_close. */
+status maintenance_open(struct env *env, struct node *node, const struct catalog_options *options,
+                        struct log *log, struct diag *diag, struct maintenance **out);
+/* NULL is fine. */
+void maintenance_close(struct maintenance *maintenance);
+/* catalog_maintenance_find, with the tasks of the context's view. */
+status maintenance_find(struct catalog_context *context, struct str warehouse,
+                        const struct catalog_ident *ident, struct maintenance_needs *out);
+/* The queue for tasks of a built-in kind; NULL: there is no such kind. */
+const char *maintenance_queue_of(struct str kind);
+/* Notes a commit that this node has made to the table. Any thread; takes a few nanoseconds if the
+ * table is noted already. NULL is fine. */
+void maintenance_note(struct maintenance *maintenance, const struct catalog_commit *commit);

@@ -1,0 +1,182 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * delete_batch.c - see delete_batch.h.
+ *
+ * X1  Tables are held for one request to the storage, and released after it, also if it fails.
+ * X2  If the process dies while it holds tables, the process that continues the job releases them.
+ *     Otherwise the hold ends after a time.
+ * X3  So a process that was suspended while it held tables deletes nothing when it continues: the
+ *     tables may have been released, and may name the files again. A request to the storage ends
+ *     long before the hold does.
+ */
+#include "server/background/removal/delete_batch.h"
+
+#include "io/env/env.h"
+#include "replica/node/proposal.h"
+
+#include <time.h>
+
+enum { NAMES_BYTES_MAX = 8 << 20, HOLD_TRIES = 400, HOLD_PAUSE_NS = 25000000 };
+static const uint64_t hold_ns = UINT64_C(60) * 1000000000; /* less than the 150 s in hold.c */
+
+void delete_batch_init(struct delete_batch *batch)
+{
+    batch->removed = 0;
+    batch->left = 0;
+    batch->count = 0;
+    arena_init(&batch->arena, allocator_heap(), NAMES_BYTES_MAX);
+}
+
+void delete_batch_deinit(struct delete_batch *batch)
+{
+    arena_deinit(&batch->arena);
+}
+
+status delete_batch_add(struct delete_batch *batch, struct str location)
+{
+    struct str copy = arena_copy(&batch->arena, location);
+    if (copy.data == NULL)
+        return FAIL(batch->diag, NOMEM, "could not delete files: no memory for their names");
+    batch->names[batch->count++] = copy;
+    return batch->count == DELETE_BATCH_FILES ? delete_batch_flush(batch) : OK;
+}
+
+/* Whether the next try would fail in the same way. */
+static bool is_final(status result)
+{
+    enum status_class class_ = status_class_of(result.code);
+    return class_ == CLASS_DENIED || class_ == CLASS_INVALID;
+}
+
+static status fail_with(struct delete_batch *batch, status result, const struct diag *diag)
+{
+    if (batch->diag != NULL)
+        *batch->diag = *diag;
+    return result;
+}
+
+/* The clock that also ends a hold. It goes on while the machine sleeps. */
+static uint64_t now_ns(void)
+{
+    return env_linux()->ops->wall_ns(env_linux());
+}
+
+/* X3 */
+static status check_time(const struct delete_batch *batch, uint64_t until_ns)
+{
+    if (now_ns() < until_ns)
+        return OK;
+    return FAIL(
+        batch->diag, UNAVAILABLE,
+        "could not delete files: too much time has passed since the needed files were listed");
+}
+
+/* Deletes the files one by one, since the storage refuses to delete some of them. Those are logged
+ * and left. */
+static status delete_each(struct delete_batch *batch, uint64_t until_ns)
+{
+    for (size_t i = 0; i < batch->count; i++) {
+        struct diag diag = {.count = 0};
+        TRY(check_time(batch, until_ns));
+        status result = batch->store->ops->remove(batch->store, batch->names[i], &diag);
+        if (!is_ok(result) && !is_final(result))
+            return fail_with(batch, result, &diag);
+        batch->removed += is_ok(result);
+        batch->left += !is_ok(result);
+        if (!is_ok(result) && batch->log != NULL)
+            LOG(batch->log, WARN, "purge.skipped",
+                "a file that no table needs could not be deleted",
+                TEXT("location", batch->names[i]), CSTR("why", diag_message(&diag, result.code)));
+    }
+    return OK;
+}
+
+static status delete_all(struct delete_batch *batch, uint64_t until_ns)
+{
+    struct object_store *store = batch->store;
+    size_t step = store->ops->removes_singly ? 1 : batch->count;
+    for (size_t i = 0; i < batch->count; i += step) {
+        struct diag diag = {.count = 0};
+        TRY(check_time(batch, until_ns));
+        status result = store->ops->remove_many(store, &batch->names[i], step, &diag);
+        if (!is_ok(result))
+            return is_final(result) ? delete_each(batch, until_ns)
+                                    : fail_with(batch, result, &diag);
+    }
+    batch->removed += batch->count;
+    return OK;
+}
+
+static status delete_unneeded(struct delete_batch *batch, uint64_t until_ns)
+{
+    size_t count = 0;
+    TRY(referenced_files_update(batch->referenced, batch->job, batch->job_stays));
+    if (batch->referenced->unsure)
+        return FAIL(batch->diag, UNAVAILABLE,
+                    "could not delete files: not all files that tables need are known. %.*s",
+                    STR_ARG(batch->referenced->why));
+    for (size_t i = 0; i < batch->count; i++)
+        if (!referenced_files_has(batch->referenced, batch->names[i]))
+            batch->names[count++] = batch->names[i];
+    batch->count = count;
+    return delete_all(batch, until_ns);
+}
+
+status delete_batch_flush(struct delete_batch *batch)
+{
+    struct purge_host *host = batch->host;
+    if (batch->count == 0)
+        return OK;
+    for (size_t i = 0; i < batch->count && host->go_on != NULL; i++)
+        if (!host->go_on(host))
+            return FAIL(batch->diag, CANCELLED, "the deletion was stopped; it will continue later");
+    uint64_t until_ns = now_ns() + (host->hold_ns == 0 ? hold_ns : host->hold_ns);
+    if (host->hold != NULL)
+        TRY(host->hold(host, batch->job, true, batch->diag));
+    status result = delete_unneeded(batch, until_ns);
+    batch->count = 0;
+    arena_reset(&batch->arena);
+    if (host->hold != NULL) { /* X1 */
+        status released = host->hold(host, batch->job, false, batch->diag);
+        result = is_ok(result) ? released : result;
+    }
+    return result;
+}
+
+/* --- on a node --- */
+
+static status apply_hold(struct command *command, struct command_context *context)
+{
+    return catalog_hold(&context->catalog, command->user);
+}
+
+static status apply_release(struct command *command, struct command_context *context)
+{
+    return catalog_release_hold(&context->catalog, command->user);
+}
+
+static const struct command_operation hold = {"FILES_HOLD", apply_hold};
+static const struct command_operation release_hold = {"FILES_RELEASE", apply_release};
+
+status delete_batch_hold_tables(struct node *node, const struct catalog_options *options,
+                                const struct catalog_drop_job *job, bool on, struct diag *diag)
+{
+    static const struct timespec pause = {.tv_nsec = HOLD_PAUSE_NS};
+    struct catalog_drop_job by = *job;
+    const struct command command = {
+        .operation = on ? &hold : &release_hold, .user = &by, .options = options};
+    status result = OK;
+    for (int i = 0; i < HOLD_TRIES; i++) {
+        struct arena arena;
+        struct diag story = {.count = 0};
+        arena_init(&arena, allocator_heap(), NAMES_BYTES_MAX);
+        result = proposal_run(node, &command, &arena, &story);
+        arena_deinit(&arena);
+        if (!is_ok(result) && diag != NULL)
+            *diag = story;
+        if (result.code != STATUS_HELD)
+            return result;
+        (void)clock_nanosleep(CLOCK_MONOTONIC, 0, &pause, NULL);
+    }
+    return result;
+}

@@ -1,0 +1,420 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * drop_queue.c - one thread that carries out drop jobs.
+ *
+ * For each job it waits until the outbox of the object is empty: the last metadata file must exist,
+ * since a dropped table can be registered again. With purge it deletes the files. Then it deletes
+ * the rows, a limited number with each log entry. Before the jobs, it makes the list of locations
+ * if an earlier version has not kept it (the list shows which tables share files). It makes jobs of
+ * dropped objects that can no longer be restored, and deletes the rows of removed warehouses.
+ *
+ * J1  No snapshot of the state is open while files are deleted, since the store could not reuse
+ *     space.
+ * J2  A node that does not lead any more stops deleting. The new leader's thread continues.
+ * J3  A failed job is tried again after a second, then after twice as long each time, up to a day.
+ *     The pause is at least ten times as long as the try, since a large table is read again from
+ *     the start. Jobs that wait do not take the place of others.
+ * J4  The thread keeps up with many clients that drop tables: small objects share a log entry, and
+ *     a round that has finished several jobs is followed by the next one at once.
+ */
+#include "server/background/removal/drop_queue.h"
+
+#include "io/env/background.h"
+#include "replica/node/proposal.h"
+#include "server/background/removal/delete_batch.h"
+#include "state/catalog/administration.h"
+#include "state/kv/keys.h"
+
+#include <inttypes.h>
+
+enum {
+    JOBS_MAX = 64,
+    WAITING_MAX = 4096,
+    ROWS_MAX = 2000,
+    GROUP_MAX = 8, /* objects that share a log entry and its ROWS_MAX */
+    EXPIRED_MAX = 500,
+    ARENA_MAX_BYTES = 256 << 20
+};
+static const uint64_t second_ns = UINT64_C(1000000000);
+static const uint64_t pause_ns_max = UINT64_C(86400) * 1000000000;
+
+struct waiting {
+    uint32_t warehouse;
+    uint64_t object_id;
+    uint64_t pause_ns;
+    uint64_t until_ns; /* of the monotonic clock */
+};
+
+struct drop_queue {
+    struct env *env;
+    struct node *node;
+    struct stores *stores;
+    const struct catalog_options *options;
+    struct log *log;
+    uint32_t purge_rate;   /* files in a second; 0: as many as it can */
+    uint64_t window_ns;    /* when the present second began */
+    uint32_t in_window;    /* files deleted in it, by all jobs */
+    size_t finished_count; /* jobs of this round */
+    struct background background;
+    size_t waiting_count;
+    struct waiting waiting[WAITING_MAX]; /* J3; used only by the thread */
+};
+
+static status propose(const struct drop_queue *queue, const struct command_operation *operation,
+                      void *user, struct diag *diag)
+{
+    const struct command command = {
+        .operation = operation, .user = user, .options = queue->options};
+    struct arena arena;
+    arena_init(&arena, allocator_heap(), ARENA_MAX_BYTES);
+    status result = proposal_run(queue->node, &command, &arena, diag);
+    arena_deinit(&arena);
+    return result;
+}
+
+struct step {
+    struct catalog_drop_job job;
+    bool done;
+};
+
+static status apply_step(struct command *command, struct command_context *context)
+{
+    struct step *step = command->user;
+    return catalog_drop_step(&context->catalog, &step->job, ROWS_MAX, &step->done);
+}
+
+static const struct command_operation drop_step = {"DROP_ROWS", apply_step};
+
+static status delete_rows(struct drop_queue *queue, const struct catalog_drop_job *job,
+                          struct diag *diag)
+{
+    struct step step = {.job = *job};
+    while (!step.done && !background_is_stopping(&queue->background))
+        TRY(propose(queue, &drop_step, &step, diag));
+    return OK;
+}
+
+/* --- files --- */
+
+struct purging {
+    struct purge_host host;
+    struct drop_queue *queue;
+};
+
+static status apply_advance(struct command *command, struct command_context *context)
+{
+    return catalog_drop_advance(&context->catalog, command->user);
+}
+
+static const struct command_operation drop_advance = {"DROP_ADVANCE", apply_advance};
+
+static status purge_snapshot(struct purge_host *self, struct diag *diag, struct kv_snapshot **out)
+{
+    const struct purging *purging = CONTAINER_OF(self, struct purging, host);
+    return node_read_own(purging->queue->node, diag, out);
+}
+
+static status purge_advance(struct purge_host *self, const struct catalog_drop_job *job,
+                            struct diag *diag)
+{
+    const struct purging *purging = CONTAINER_OF(self, struct purging, host);
+    struct catalog_drop_job known = *job;
+    return propose(purging->queue, &drop_advance, &known, diag);
+}
+
+/* J2. Also limits the number of files in each second. */
+static bool purge_go_on(struct purge_host *self)
+{
+    struct purging *purging = CONTAINER_OF(self, struct purging, host);
+    struct drop_queue *queue = purging->queue;
+    if (background_is_stopping(&queue->background) || !node_is_leader(queue->node))
+        return false;
+    uint64_t now = queue->env->ops->monotonic_ns(queue->env);
+    if (now - queue->window_ns >= second_ns) {
+        queue->window_ns = now;
+        queue->in_window = 0;
+    }
+    if (queue->purge_rate == 0 || queue->in_window++ < queue->purge_rate)
+        return true;
+    bool going = background_pause_until(&queue->background, queue->window_ns + second_ns);
+    queue->window_ns = queue->env->ops->monotonic_ns(queue->env);
+    queue->in_window = 1;
+    return going;
+}
+
+static status purge_hold(struct purge_host *self, const struct catalog_drop_job *job, bool on,
+                         struct diag *diag)
+{
+    const struct drop_queue *queue = CONTAINER_OF(self, struct purging, host)->queue;
+    return delete_batch_hold_tables(queue->node, queue->options, job, on, diag);
+}
+
+static status delete_files(struct drop_queue *queue, const struct catalog_drop_job *job,
+                           struct diag *diag)
+{
+    struct purging purging = {.host = {purge_snapshot, purge_advance, purge_go_on, purge_hold},
+                              .queue = queue};
+    struct object_store *store = NULL;
+    struct kv_snapshot *snapshot = NULL;
+    struct arena arena;
+    TRY(node_read_own(queue->node, diag, &snapshot));
+    arena_init(&arena, allocator_heap(), ARENA_MAX_BYTES);
+    status result =
+        stores_get_by_id(queue->stores, &snapshot->reader, &arena, job->warehouse, diag, &store);
+    arena_deinit(&arena);
+    kv_snapshot_close(snapshot); /* J1 */
+    return is_ok(result) ? purge_files(&purging.host, store, job, queue->log, diag) : result;
+}
+
+static status do_job(struct drop_queue *queue, const struct catalog_drop_job *job,
+                     struct diag *diag)
+{
+    if (job->purge)
+        TRY(delete_files(queue, job, diag));
+    else if (job->progress.removed > 0)
+        LOG(queue->log, INFO, "purge.ended",
+            "another table in the same place was dropped but keeps its files, so the rest stays",
+            U64("object", job->object_id), U64("files", job->progress.removed));
+    return delete_rows(queue, job, diag);
+}
+
+/* --- work before the jobs: some of it makes jobs --- */
+
+struct preparation {
+    uint32_t warehouse; /* 0: dropped objects that can no longer be restored */
+    bool claims;        /* the list of locations instead */
+    bool done;
+};
+
+static status apply_preparation(struct command *command, struct command_context *context)
+{
+    struct preparation *preparation = command->user;
+    size_t count = 0;
+    if (preparation->claims)
+        return catalog_claims_make(&context->catalog, ROWS_MAX, &preparation->done);
+    if (preparation->warehouse != 0)
+        return catalog_warehouse_delete_rows(&context->catalog, preparation->warehouse, ROWS_MAX,
+                                             &preparation->done);
+    TRY(catalog_dropped_make_jobs(&context->catalog, EXPIRED_MAX, &count));
+    preparation->done = count < EXPIRED_MAX;
+    return OK;
+}
+
+static const struct command_operation drop_prepare = {"DROP_SWEEP", apply_preparation};
+
+static status prepare(struct drop_queue *queue, bool claims, uint32_t warehouse, struct diag *diag)
+{
+    struct preparation wanted = {.claims = claims, .warehouse = warehouse};
+    while (!wanted.done && !background_is_stopping(&queue->background))
+        TRY(propose(queue, &drop_prepare, &wanted, diag));
+    return OK;
+}
+
+struct round {
+    struct catalog_drop_job *jobs;
+    uint32_t *gone;
+    size_t job_count;
+    size_t gone_count;
+    bool no_claims;
+    bool due;
+};
+
+/* J3: the list is divided among the warehouses, so each part needs room for all jobs that wait. */
+static status list_jobs(const struct drop_queue *queue, struct kv_reader *view, struct arena *arena,
+                        struct diag *diag, struct round *out)
+{
+    struct catalog_warehouse *all = NULL;
+    size_t count = 0;
+    if (queue->waiting_count > 0)
+        TRY(catalog_warehouse_list(view, arena, diag, &all, &count));
+    return catalog_drop_list(view, arena, JOBS_MAX + queue->waiting_count * count, diag, &out->jobs,
+                             &out->job_count);
+}
+
+/* Compares with the log's time. */
+static status read_state(struct drop_queue *queue, struct arena *arena, struct diag *diag,
+                         struct round *out)
+{
+    struct kv_snapshot *snapshot = NULL;
+    uint64_t now_ms = node_log_time_ms(queue->node);
+    status result = OK;
+    TRY(node_read_own(queue->node, diag, &snapshot));
+    struct kv_reader *view = &snapshot->reader;
+    TRY_OUT(result, catalog_claims_missing(view, arena, diag, &out->no_claims));
+    TRY_OUT(result, catalog_dropped_due(view, arena, now_ms, diag, &out->due));
+    TRY_OUT(result,
+            catalog_warehouse_list_removed(view, arena, diag, &out->gone, &out->gone_count));
+    TRY_OUT(result, list_jobs(queue, view, arena, diag, out));
+out:
+    kv_snapshot_close(snapshot);
+    return result;
+}
+
+static struct waiting *find_waiting(struct drop_queue *queue, const struct catalog_drop_job *job)
+{
+    for (size_t i = 0; i < queue->waiting_count; i++) {
+        struct waiting *each = &queue->waiting[i];
+        if (each->warehouse == job->warehouse && each->object_id == job->object_id)
+            return each;
+    }
+    return NULL;
+}
+
+/* Returns how long the job waits. If there is no room to note the job, it is tried again in the
+ * next round. */
+static uint64_t retry_later(struct drop_queue *queue, struct waiting *waiting,
+                            const struct catalog_drop_job *job, uint64_t began_ns)
+{
+    uint64_t now_ns = queue->env->ops->monotonic_ns(queue->env);
+    if (waiting == NULL && queue->waiting_count < WAITING_MAX) {
+        waiting = &queue->waiting[queue->waiting_count++];
+        *waiting = (struct waiting){.warehouse = job->warehouse, .object_id = job->object_id};
+    }
+    if (waiting == NULL)
+        return second_ns;
+    uint64_t wanted_ns = u64_max(waiting->pause_ns * 2, (now_ns - began_ns) * 10);
+    waiting->pause_ns = u64_min(u64_max(wanted_ns, second_ns), pause_ns_max);
+    waiting->until_ns = now_ns + waiting->pause_ns;
+    return waiting->pause_ns;
+}
+
+static void try_job(struct drop_queue *queue, const struct catalog_drop_job *job)
+{
+    struct waiting *waiting = find_waiting(queue, job);
+    uint64_t began_ns = queue->env->ops->monotonic_ns(queue->env);
+    struct diag diag = {0};
+    if (waiting != NULL && began_ns < waiting->until_ns)
+        return;
+    status outcome = do_job(queue, job, &diag);
+    if (outcome.code == STATUS_CANCELLED)
+        return;
+    queue->finished_count += is_ok(outcome) ? 1 : 0;
+    if (!is_ok(outcome))
+        LOG(queue->log, WARN, "drop.failed",
+            "files or rows of a dropped object could not be removed; trying again",
+            U64("object", job->object_id),
+            U64("again_s", retry_later(queue, waiting, job, began_ns) / second_ns),
+            CSTR("why", diag_message(&diag, outcome.code)));
+    else if (waiting != NULL)
+        *waiting = queue->waiting[--queue->waiting_count];
+}
+
+/* J4: jobs that have only rows to delete. */
+struct group {
+    struct step steps[GROUP_MAX];
+    size_t count;
+};
+
+static status apply_group(struct command *command, struct command_context *context)
+{
+    struct group *group = command->user;
+    for (struct step *step = group->steps; step < group->steps + group->count; step++)
+        TRY(catalog_drop_step(&context->catalog, &step->job, ROWS_MAX / GROUP_MAX, &step->done));
+    return OK;
+}
+
+static const struct command_operation drop_group = {"DROP_ROWS", apply_group};
+
+/* A large object goes on alone. After a failure all do, so that one cannot hold up the others. */
+static void try_group(struct drop_queue *queue, struct group *group)
+{
+    struct diag diag = {0};
+    bool is_applied = group->count > 1 && is_ok(propose(queue, &drop_group, group, &diag));
+    for (size_t i = 0; i < group->count; i++) {
+        if (is_applied && group->steps[i].done)
+            queue->finished_count++;
+        else
+            try_job(queue, &group->steps[i].job);
+    }
+    group->count = 0;
+}
+
+/* Keeps the order of the jobs. */
+static void try_jobs(struct drop_queue *queue, const struct round *round)
+{
+    struct group group = {.count = 0};
+    for (size_t i = 0; i < round->job_count && !background_is_stopping(&queue->background); i++) {
+        const struct catalog_drop_job *job = &round->jobs[i];
+        bool is_alone = job->purge || job->progress.removed > 0 || find_waiting(queue, job) != NULL;
+        if (!is_alone)
+            group.steps[group.count++] = (struct step){.job = *job};
+        if (is_alone || group.count == GROUP_MAX || i + 1 == round->job_count)
+            try_group(queue, &group);
+        if (is_alone)
+            try_job(queue, job);
+    }
+}
+
+static status run_round(struct drop_queue *queue)
+{
+    struct round round = {.due = false};
+    struct arena arena;
+    struct diag diag = {0};
+    arena_init(&arena, allocator_heap(), ARENA_MAX_BYTES);
+    status result = read_state(queue, &arena, &diag, &round);
+    if (is_ok(result) && round.no_claims)
+        result = prepare(queue, true, 0, &diag);
+    if (is_ok(result) && round.due)
+        result = prepare(queue, false, 0, &diag);
+    for (size_t i = 0; is_ok(result) && i < round.gone_count; i++)
+        result = prepare(queue, false, round.gone[i], &diag);
+    if (is_ok(result))
+        try_jobs(queue, &round);
+    arena_deinit(&arena);
+    return result;
+}
+
+static void *drop_queue_main(void *argument)
+{
+    struct drop_queue *queue = argument;
+    while (background_pause(&queue->background, queue->finished_count > 1 ? 0 : second_ns)) {
+        queue->finished_count = 0;
+        if (!node_is_leader(queue->node)) {
+            queue->waiting_count = 0;
+            continue; /* only the leader carries out drop jobs */
+        }
+        status result = run_round(queue);
+        if (!is_ok(result) && result.code != STATUS_UNAVAILABLE)
+            LOG(queue->log, WARN, "drop.round.failed",
+                "a round over the drop jobs failed; trying again",
+                CSTR("code", status_name(result.code)));
+    }
+    return NULL;
+}
+
+status drop_queue_open(struct env *env, struct node *node, struct stores *stores,
+                       const struct catalog_options *options, struct log *log, struct diag *diag,
+                       struct drop_queue **out)
+{
+    struct drop_queue *queue = mem_zalloc(sizeof(*queue));
+    if (queue == NULL)
+        return FAIL(diag, NOMEM, "could not start the removal of dropped objects");
+    queue->env = env;
+    queue->node = node;
+    queue->stores = stores;
+    queue->options = options;
+    queue->log = log;
+    status result = background_start(&queue->background, env, drop_queue_main, queue,
+                                     "the removal of dropped objects", diag);
+    if (!is_ok(result)) {
+        mem_free(queue);
+        return result;
+    }
+    *out = queue;
+    return OK;
+}
+
+void drop_queue_limit(struct drop_queue *queue, uint32_t files_per_second)
+{
+    pthread_mutex_lock(&queue->background.lock);
+    queue->purge_rate = files_per_second;
+    pthread_mutex_unlock(&queue->background.lock);
+}
+
+void drop_queue_close(struct drop_queue *queue)
+{
+    if (queue == NULL)
+        return;
+    background_close(&queue->background);
+    mem_free(queue);
+}

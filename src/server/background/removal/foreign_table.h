@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * foreign_table.h - metadata files of tables that the catalog does not have: a table that was
+ * dropped and kept its files, or one of another catalog. If a new table was made in the same place
+ * since, all these files look like its orphans.
+ */
+#include "io/object_store/object.h"
+#include "server/background/removal/name_set.h"
+#include "state/catalog/catalog.h"
+
+static inline bool is_metadata_file(struct str location)
+{
+    return str_ends(location, STR(".metadata.json")) ||
+           str_ends(location, STR(".metadata.json.gz"));
+}
+/* Whether the metadata file at `entry` is of a table whose uuid is not in `own`, and that can still
+ * be read: the manifest list of its current snapshot exists. */
+status foreign_table_is_readable(struct object_store *store,
+                                 const struct catalog_warehouse *warehouse,
+                                 const struct object_entry *entry, const struct name_set *own,
+                                 struct arena *arena, struct diag *diag, bool *out);

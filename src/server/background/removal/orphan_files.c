@@ -1,0 +1,207 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * orphan_files.c - lists the files that tables need, then the folder, and removes the difference.
+ *
+ * O1  A file is removed only if no snapshot of a table in this place leads to it, and if it is
+ *     older than any file of a writer that has not committed yet.
+ * O2  Names are compared in the catalog's spelling. If a listing spelled them differently, all
+ *     files would look like orphans. So the search first checks that some needed files are in the
+ *     listing.
+ * O3  The folder is read twice: once to count the orphans, and once to remove them. So memory does
+ *     not grow with the number of orphans.
+ * O4  Only files in the table's folders "data" and "metadata" are judged. Beside these there may be
+ *     other things, a view for example.
+ * O5  If a table in this place was dropped but kept its files, nothing is removed: for the table
+ *     that was made there since, they all look like orphans.
+ * O6  Some files are needed although no metadata names them (hadoop_files.h).
+ */
+#include "server/background/removal/orphan_files.h"
+
+#include "server/background/removal/delete_batch.h"
+#include "server/background/removal/foreign_table.h"
+#include "server/background/removal/hadoop_files.h"
+
+#include <inttypes.h>
+
+enum {
+    FEW = 10,
+    PATH_BYTES_KEPT = 1 << 14,
+    PAGE_ARENA_BYTES_MAX = 64 << 20,
+    METADATA_ARENA_BYTES_MAX = 1 << 30
+};
+
+struct search {
+    const struct orphan_job *job;
+    const struct orphan_rules *rules;
+    struct referenced_files referenced;
+    struct delete_batch batch;
+    struct hadoop_files hadoop;
+    struct arena *arena; /* for the report */
+    struct arena name;   /* for the present location */
+    struct diag *diag;
+    struct orphan_report report;
+    uint64_t recognised; /* files of referenced.known that are in the listing */
+};
+
+/* O4 */
+static bool is_ours(const struct search *search, struct str location)
+{
+    struct str rest = str_from_pos(location, search->job->folder.size);
+    return str_starts(rest, STR("/data/")) || str_starts(rest, STR("/metadata/"));
+}
+
+/* The file of a checksum is needed as long as the file that it belongs to. */
+static bool is_needed(struct search *search, struct str location)
+{
+    arena_rewind(&search->name, PATH_BYTES_KEPT);
+    struct str subject = hadoop_files_subject(location, &search->name);
+    return subject.data == NULL || referenced_files_has(&search->referenced, subject) ||
+           hadoop_files_has(&search->hadoop, str_from_pos(subject, search->job->folder.size + 1));
+}
+
+static bool is_orphan(struct search *search, const struct object_entry *entry)
+{
+    return is_ours(search, entry->location) && !is_needed(search, entry->location) &&
+           entry->modified_ms < search->rules->older_than_ms;
+}
+
+/* O5 */
+static status check_foreign_table(struct search *search, const struct object_entry *entry)
+{
+    struct arena arena;
+    bool lives = false;
+    if (!is_metadata_file(entry->location))
+        return OK;
+    arena_init(&arena, allocator_heap(), METADATA_ARENA_BYTES_MAX);
+    status result =
+        foreign_table_is_readable(search->job->store, search->job->warehouse, entry,
+                                  &search->referenced.tables, &arena, search->diag, &lives);
+    arena_deinit(&arena);
+    if (result.code == STATUS_NOT_FOUND) /* deleted meanwhile */
+        return OK;
+    TRY(result);
+    if (!lives)
+        return OK;
+    return FAIL(
+        search->diag, ILLEGAL_ARGUMENT,
+        "Nothing was removed: files of another table, which this catalog does not have, lie "
+        "there too. Register %.*s, or delete it if nobody needs that table any more",
+        STR_ARG(entry->location));
+}
+
+static status count_page(struct search *search, const struct object_page *page)
+{
+    struct orphan_report *report = &search->report;
+    for (size_t i = 0; i < page->count; i++) {
+        const struct object_entry *entry = &page->entries[i];
+        search->recognised += name_set_has(&search->referenced.known, entry->location);
+        report->listed++;
+        if (!referenced_files_has(&search->referenced, entry->location) &&
+            is_ours(search, entry->location))
+            TRY(check_foreign_table(search, entry)); /* a young file may be its only one */
+        if (!is_orphan(search, entry)) {
+            report->young += !is_needed(search, entry->location);
+            continue;
+        }
+        report->orphans++;
+        report->bytes += entry->bytes;
+        if (report->example_count < ORPHAN_EXAMPLES)
+            report->examples[report->example_count++] = arena_copy(search->arena, entry->location);
+    }
+    return OK;
+}
+
+static status remove_page(struct search *search, const struct object_page *page)
+{
+    for (size_t i = 0; i < page->count; i++)
+        if (is_orphan(search, &page->entries[i]))
+            TRY(delete_batch_add(&search->batch, page->entries[i].location));
+    return delete_batch_flush(&search->batch);
+}
+
+typedef status (*page_fn)(struct search *search, const struct object_page *page);
+
+static status each_page(struct search *search, page_fn each)
+{
+    struct object_store *store = search->job->store;
+    struct arena arena[2]; /* two, since the next page begins with a name in this one */
+    struct str from = {"", 0};
+    status result = OK;
+    arena_init(&arena[0], allocator_heap(), PAGE_ARENA_BYTES_MAX);
+    arena_init(&arena[1], allocator_heap(), PAGE_ARENA_BYTES_MAX);
+    for (size_t i = 0;; i = 1 - i) {
+        struct object_page page;
+        arena_reset(&arena[i]);
+        TRY_OUT(result,
+                store->ops->list(store, search->job->folder, from, &arena[i], search->diag, &page));
+        TRY_OUT(result, each(search, &page));
+        from = page.next;
+        if (from.size == 0)
+            break;
+    }
+out:
+    arena_deinit(&arena[1]);
+    arena_deinit(&arena[0]);
+    return result;
+}
+
+static status look_at_tables(struct search *search)
+{
+    TRY(referenced_files_update(&search->referenced, &search->job->table, true));
+    if (!search->referenced.unsure)
+        return OK;
+    return FAIL(search->diag, ILLEGAL_ARGUMENT,
+                "Nothing was removed: not all files that the tables there need are known. "
+                "%.*s",
+                STR_ARG(search->referenced.why));
+}
+
+static status check_counts(const struct search *search)
+{
+    const struct orphan_report *report = &search->report;
+    if (search->recognised != search->referenced.known.count) /* O2 */
+        return FAIL(search->diag, ILLEGAL_ARGUMENT,
+                    "Nothing was removed: of %zu files that the table needs only %" PRIu64
+                    " are in the listing of its folder. They are lost, or the storage names them "
+                    "differently",
+                    search->referenced.known.count, search->recognised);
+    if (search->rules->dry_run || report->orphans <= FEW ||
+        report->orphans * 100 <= report->listed * search->rules->share_max)
+        return OK;
+    return FAIL(search->diag, ILLEGAL_ARGUMENT,
+                "Nothing was removed: %" PRIu64 " of %" PRIu64
+                " files look like orphans, more than the %" PRIu64
+                " percent that one run may remove. List them with dry-run, then raise max-share",
+                report->orphans, report->listed, search->rules->share_max);
+}
+
+status orphan_files_remove(const struct orphan_job *job, const struct orphan_rules *rules,
+                           struct arena *arena, struct diag *diag, struct orphan_report *out)
+{
+    struct search search = {.job = job, .rules = rules, .arena = arena, .diag = diag};
+    referenced_files_init(&search.referenced, job->host, job->store, job->warehouse, diag);
+    search.referenced.folder = job->folder;
+    search.batch = (struct delete_batch){.host = job->host,
+                                         .store = job->store,
+                                         .job = &job->table,
+                                         .job_stays = true,
+                                         .referenced = &search.referenced,
+                                         .diag = diag};
+    delete_batch_init(&search.batch);
+    arena_init(&search.name, allocator_heap(), PAGE_ARENA_BYTES_MAX);
+    status result = look_at_tables(&search);
+    if (is_ok(result))
+        result = hadoop_files_read(job->store, job->folder, arena, diag, &search.hadoop);
+    if (is_ok(result))
+        result = each_page(&search, count_page);
+    if (is_ok(result))
+        result = check_counts(&search);
+    if (is_ok(result) && !rules->dry_run && search.report.orphans > 0)
+        result = each_page(&search, remove_page);
+    search.report.removed = search.batch.removed;
+    arena_deinit(&search.name);
+    delete_batch_deinit(&search.batch);
+    referenced_files_deinit(&search.referenced);
+    *out = search.report;
+    return result;
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * orphan_files.h - removes the files in a table's folder that no table needs, such as those of
+ * failed writers.
+ */
+#include "server/background/removal/purge_files.h"
+
+struct orphan_rules {
+    uint64_t older_than_ms; /* unix time; files of writers that still run are younger */
+    uint64_t share_max;     /* percent of the folder's files that one run may remove */
+    bool dry_run;
+};
+enum { ORPHAN_EXAMPLES = 20 };
+struct orphan_report {
+    uint64_t listed;
+    uint64_t young; /* no table needs them yet, but they are too young to be orphans */
+    uint64_t orphans;
+    uint64_t bytes;
+    uint64_t removed;
+    struct str examples[ORPHAN_EXAMPLES]; /* in the arena */
+    size_t example_count;
+};
+struct orphan_job {
+    struct purge_host *host;
+    struct object_store *store;
+    const struct catalog_warehouse *warehouse;
+    struct str folder; /* canonical */
+    struct catalog_drop_job table;
+};
+/* Removes nothing in case of doubt. ILLEGAL_ARGUMENT: a file of a table cannot be read, the listing
+ * spells names differently from the tables, or too many files would be removed. */
+status orphan_files_remove(const struct orphan_job *job, const struct orphan_rules *rules,
+                           struct arena *arena, struct diag *diag, struct orphan_report *out);

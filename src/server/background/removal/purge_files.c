@@ -1,0 +1,508 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * purge_files.c - deletes the files of one dropped table, in an order that a crash may interrupt
+ * anywhere.
+ *
+ * There are four passes over the files that the rows name: data and delete files; manifests;
+ * manifest lists; statistics and metadata files. The first three read the manifest lists again each
+ * time instead of remembering their content, so memory does not grow with the table.
+ *
+ * I1  A file is deleted only after all files that only it leads to. The newest metadata file is the
+ *     last. So if a pass has left a file, the try ends with this pass: the files that lead to the
+ *     left one must stay.
+ * I2  A file is deleted only if it is named by a file that was read to its end. A manifest is read
+ *     once completely before the first of its files is deleted. If a file cannot be read, it stays,
+ *     and so does every file that it may name, until another try can read it or finds that it does
+ *     not exist.
+ * I3  If a file does not exist, an earlier try has deleted it, and before that every file that it
+ *     led to. Each pass is durable before the next one begins, so a power failure cannot bring back
+ *     files that no file leads to.
+ * I4  The progress is stored in the state, after some names at a time and only when their deletion
+ *     is durable. Any node can continue the purge from there. If files were left, the next try
+ *     starts over.
+ * I5  A snapshot of the state is open while names are read from rows (referenced_files.c), never
+ *     while files are read.
+ * I6  A file that another table in the same place names, too, stays. If it is not certain which
+ *     files that table names, every file stays.
+ */
+#include "server/background/removal/purge_files.h"
+
+#include "server/background/removal/delete_batch.h"
+#include "server/background/removal/name_set.h"
+#include "server/background/removal/referenced_files.h"
+#include "state/access/access.h"
+
+enum {
+    FILE_BYTES_MAX = 256 << 20,
+    FILE_ARENA_BYTES_MAX = FILE_BYTES_MAX + (64 << 20),
+    ROW_ARENA_BYTES_MAX = 64 << 20,
+    SEEN_MAX = 1 << 20,
+    NAMES_AT_ONCE = 256
+};
+
+struct purge {
+    struct purge_host *host;
+    struct object_store *store;
+    struct kv_reader *view; /* while names are read */
+    const struct catalog_drop_job *job;
+    struct catalog_drop_job now; /* the job with its progress */
+    struct catalog_warehouse warehouse;
+    struct log *log;
+    struct diag *diag;
+    struct arena arena;             /* of the whole purge */
+    struct arena list_arena;        /* for the present manifest list */
+    struct arena manifest_arena;    /* for the present manifest */
+    struct arena name_arena;        /* for the present location */
+    struct name_set manifests;      /* of this pass; forgetting one only costs time */
+    struct name_set files;          /* likewise */
+    struct referenced_files shared; /* files that other tables in the same place name (I6) */
+    struct delete_batch batch;
+    uint64_t table;          /* whose expired snapshots are purged; 0: none */
+    bool has_access_control; /* it was set up; a node may enforce it while its switch is off */
+    uint64_t unread;         /* lists and manifests that another try may read */
+    uint64_t unclear;        /* those outside of the warehouse, and files with invalid names */
+};
+
+static void log_left(struct purge *purge, struct str location, const char *why)
+{
+    LOG(purge->log, WARN, "purge.skipped", "a file of a dropped table was not deleted",
+        U64("object", purge->job->object_id), TEXT("location", location), CSTR("why", why));
+}
+
+/* A full set is emptied first, so it never fails for lack of room. */
+static status add_seen(struct purge *purge, struct name_set *set, struct str name, bool *out_new)
+{
+    if (set->count == set->count_max)
+        name_set_clear(set);
+    return name_set_add(set, name, purge->diag, out_new);
+}
+
+/* Whether the next try would fail in the same way, because of the file or its name. */
+static bool is_final(status result)
+{
+    enum status_class class_ = status_class_of(result.code);
+    return class_ == CLASS_DENIED || class_ == CLASS_INVALID;
+}
+
+static void keep_diag(struct purge *purge, const struct diag *diag)
+{
+    if (purge->diag != NULL)
+        *purge->diag = *diag;
+}
+
+/* The store's name of a file, valid until the next call. ILLEGAL_ARGUMENT: the file cannot be in
+ * this warehouse. */
+static status find_in_store(struct purge *purge, struct str location, struct diag *diag,
+                            struct str *out)
+{
+    arena_reset(&purge->name_arena);
+    return catalog_file_check(&purge->name_arena, &purge->warehouse, location, "File", diag, out);
+}
+
+/* Leaves a file. The files that lead to it stay, too (I1). */
+static void keep(struct purge *purge, struct str location, const char *why, uint64_t *count)
+{
+    log_left(purge, location, why);
+    purge->now.progress.kept = true;
+    ++*count;
+}
+
+/* Manifests may name any file. Without this check a client that may drop one table could delete
+ * the files of all others. */
+static status is_foreign(struct purge *purge, struct str file, bool *out)
+{
+    struct kv_snapshot *snapshot = NULL;
+    *out = false;
+    if (!purge->has_access_control)
+        return OK;
+    TRY(purge->host->snapshot(purge->host, purge->diag, &snapshot));
+    struct catalog_context context = {
+        .view = &snapshot->reader, .arena = &purge->name_arena, .diag = purge->diag};
+    status result = catalog_file_is_foreign(&context, &purge->warehouse, purge->job->object_id,
+                                            purge->table, file, out);
+    kv_snapshot_close(snapshot);
+    return result;
+}
+
+static status remove_own(struct purge *purge, struct str location, struct str inside)
+{
+    bool stays = false;
+    if (referenced_files_has(&purge->shared, inside))
+        return OK;
+    TRY(is_foreign(purge, inside, &stays));
+    if (stays)
+        log_left(purge, location, "it lies outside the folders that belong to this table alone");
+    return stays ? OK : delete_batch_add(&purge->batch, inside);
+}
+
+static status remove_file(struct purge *purge, struct str location)
+{
+    struct diag diag = {.count = 0};
+    struct str inside;
+    status result = find_in_store(purge, location, &diag, &inside);
+    if (is_ok(result))
+        return remove_own(purge, location, inside);
+    if (!is_final(result)) {
+        keep_diag(purge, &diag);
+        return result;
+    }
+    if (catalog_file_is_elsewhere(&purge->name_arena, &purge->warehouse, location))
+        log_left(purge, location, diag_message(&diag, result.code));
+    else
+        keep(purge, location, diag_message(&diag, result.code), &purge->unclear);
+    return OK;
+}
+
+/* --- reading lists and manifests --- */
+
+/* Reads the whole file into `arena`. *out_found is false if the file does not exist or must
+ * stay. */
+static status read_file(struct purge *purge, struct arena *arena, struct str location,
+                        struct str *out, bool *out_found)
+{
+    struct diag diag = {.count = 0};
+    struct str inside;
+    *out_found = false;
+    arena_reset(arena);
+    status result = find_in_store(purge, location, &diag, &inside);
+    uint64_t *count = is_ok(result) ? &purge->unread : &purge->unclear;
+    if (is_ok(result))
+        result = purge->store->ops->read(purge->store, inside, FILE_BYTES_MAX, arena, &diag, out);
+    if (result.code == STATUS_NOT_FOUND)
+        return OK;
+    if (is_final(result)) {
+        keep(purge, location, diag_message(&diag, result.code), count);
+        return OK;
+    }
+    if (!is_ok(result)) {
+        keep_diag(purge, &diag);
+        return result;
+    }
+    *out_found = true;
+    return OK;
+}
+
+static status visit_nothing(void *context, struct str path)
+{
+    (void)context;
+    (void)path;
+    return OK;
+}
+
+static status walk_manifest(struct purge *purge, struct str bytes, struct diag *diag,
+                            referenced_files_visit *visit)
+{
+    return referenced_files_in_manifest(&purge->manifest_arena, bytes, false, visit, purge, diag);
+}
+
+static status walk_list(struct purge *purge, struct str bytes, struct diag *diag,
+                        referenced_files_visit *visit)
+{
+    return referenced_files_in_list(&purge->list_arena, bytes, visit, purge, diag);
+}
+
+typedef status (*walk_fn)(struct purge *purge, struct str bytes, struct diag *diag,
+                          referenced_files_visit *visit);
+
+/* Walks a file that is valid to its end, and leaves one that is not (I2). */
+static status walk_sound(struct purge *purge, struct str location, struct str bytes, walk_fn walk,
+                         referenced_files_visit *visit)
+{
+    struct diag diag = {.count = 0};
+    status sound = walk(purge, bytes, &diag, visit_nothing);
+    if (sound.code == STATUS_INVALID) {
+        keep(purge, location, diag_message(&diag, sound.code), &purge->unread);
+        return OK;
+    }
+    if (!is_ok(sound)) {
+        keep_diag(purge, &diag);
+        return sound;
+    }
+    return walk(purge, bytes, purge->diag, visit);
+}
+
+/* --- passes --- */
+
+static status remove_data_file(void *context, struct str path)
+{
+    struct purge *purge = context;
+    bool fresh = false;
+    TRY(add_seen(purge, &purge->files, path, &fresh));
+    return fresh ? remove_file(purge, path) : OK;
+}
+
+/* The first pass: the files that a manifest names. */
+static status remove_data_files(void *context, struct str manifest)
+{
+    struct purge *purge = context;
+    struct str bytes;
+    bool fresh = false;
+    bool found = false;
+    TRY(add_seen(purge, &purge->manifests, manifest, &fresh));
+    if (!fresh)
+        return OK;
+    TRY(read_file(purge, &purge->manifest_arena, manifest, &bytes, &found));
+    if (!found)
+        return OK;
+    return walk_sound(purge, manifest, bytes, walk_manifest, remove_data_file);
+}
+
+/* The second pass. */
+static status remove_manifest(void *context, struct str manifest)
+{
+    struct purge *purge = context;
+    bool fresh = false;
+    TRY(add_seen(purge, &purge->manifests, manifest, &fresh));
+    return fresh ? remove_file(purge, manifest) : OK;
+}
+
+/* Calls `visit` for each manifest of a list, or of a v1 snapshot. */
+static status visit_content(struct purge *purge, const struct catalog_file *file,
+                            referenced_files_visit *visit)
+{
+    struct str bytes;
+    bool found = false;
+    if (file->kind == CATALOG_FILE_MANIFEST)
+        return visit(purge, file->location);
+    TRY(read_file(purge, &purge->list_arena, file->location, &bytes, &found));
+    return found ? walk_sound(purge, file->location, bytes, walk_list, visit) : OK;
+}
+
+static status remove_named(struct purge *purge, const struct catalog_file *file)
+{
+    return file->kind == CATALOG_FILE_MANIFEST ? OK : remove_file(purge, file->location);
+}
+
+struct step {
+    enum catalog_files_which which;
+    /* for the content of the named files; NULL: the named files are deleted */
+    referenced_files_visit *visit;
+};
+
+/* By enum catalog_purge_step. */
+static const struct step steps[] = {
+    [CATALOG_PURGE_DATA] = {CATALOG_FILES_CONTENT, remove_data_files},
+    [CATALOG_PURGE_MANIFESTS] = {CATALOG_FILES_CONTENT, remove_manifest},
+    [CATALOG_PURGE_LISTS] = {CATALOG_FILES_CONTENT, NULL},
+    [CATALOG_PURGE_OTHER] = {CATALOG_FILES_OTHER, NULL},
+};
+
+static status do_names(struct purge *purge, const struct step *step,
+                       const struct catalog_file *names, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (i + 1 == count && purge->now.progress.step == CATALOG_PURGE_OTHER) {
+            /* I1: a request deletes its files in any order */
+            TRY(delete_batch_flush(&purge->batch));
+            if (purge->batch.left > 0 || purge->now.progress.kept)
+                return OK;
+        }
+        TRY(step->visit == NULL ? remove_named(purge, &names[i])
+                                : visit_content(purge, &names[i], step->visit));
+    }
+    return delete_batch_flush(&purge->batch);
+}
+
+/* Handles some names of a step, and stores the progress (I4). */
+static status run_some(struct purge *purge, const struct step *step, struct arena *arena,
+                       bool *out_end)
+{
+    struct catalog_purge_progress *progress = &purge->now.progress;
+    uint64_t removed_before = progress->removed;
+    size_t count = 0;
+    struct catalog_file *names = ARENA_ARRAY(arena, struct catalog_file, NAMES_AT_ONCE);
+    if (names == NULL)
+        return FAIL(purge->diag, NOMEM, "could not list the files of a table");
+    TRY(referenced_files_in_rows(purge->host, purge->job, step->which, progress->position,
+                                 NAMES_AT_ONCE, arena, purge->diag, names, &count));
+    TRY(do_names(purge, step, names, count));
+    progress->removed += purge->batch.removed;
+    progress->kept |= purge->batch.left > 0;
+    purge->batch.removed = 0;
+    if (progress->removed > removed_before)
+        TRY(purge->store->ops->sync(purge->store, NULL, 0, purge->diag)); /* I3 */
+    progress->position += count;
+    *out_end = count < NAMES_AT_ONCE;
+    if (*out_end && !progress->kept) {
+        progress->step++;
+        progress->position = 0;
+    }
+    return purge->host->advance(purge->host, &purge->now, purge->diag);
+}
+
+/* Ends the purge, and stores that, so that the next try does not check again. */
+static status refuse(struct purge *purge, const char *why)
+{
+    LOG(purge->log, WARN, "purge.refused", "the files of a dropped table stay",
+        U64("object", purge->job->object_id), CSTR("why", why));
+    purge->now.progress.step = CATALOG_PURGE_ROWS;
+    purge->now.progress.kept = true;
+    return purge->host->advance(purge->host, &purge->now, purge->diag);
+}
+
+/* Ends the try after a pass that has left files (I1). */
+static status end_early(struct purge *purge)
+{
+    uint64_t count = purge->unread + purge->batch.left;
+    if (count > 0)
+        return FAIL(purge->diag, UNAVAILABLE,
+                    "files that could not be read or deleted: %llu (see purge.skipped in the log); "
+                    "they stay, and so do the files that lead to them",
+                    (unsigned long long)count);
+    return refuse(purge, "some file names are invalid (see purge.skipped); the files that lead to "
+                         "them stay");
+}
+
+static status run_steps(struct purge *purge)
+{
+    struct arena arena;
+    status result = OK;
+    arena_init(&arena, allocator_heap(), ROW_ARENA_BYTES_MAX);
+    while (is_ok(result) && purge->now.progress.step < CATALOG_PURGE_ROWS) {
+        bool end = false;
+        arena_reset(&arena);
+        result = run_some(purge, &steps[purge->now.progress.step], &arena, &end);
+        if (end)
+            name_set_clear(&purge->manifests);
+        if (is_ok(result) && end && purge->now.progress.kept)
+            result = end_early(purge);
+    }
+    arena_deinit(&arena);
+    return result;
+}
+
+/* --- the whole --- */
+
+static status find_warehouse(struct purge *purge)
+{
+    struct catalog_warehouse *all = NULL;
+    size_t count = 0;
+    TRY(catalog_warehouse_list(purge->view, &purge->arena, purge->diag, &all, &count));
+    for (size_t i = 0; i < count; i++) {
+        if (all[i].id == purge->job->warehouse) {
+            purge->warehouse = all[i];
+            return OK;
+        }
+    }
+    return FAIL(purge->diag, NO_SUCH_WAREHOUSE, "the warehouse of a dropped table is gone");
+}
+
+/* Empty: the table's rows do not exist any more. */
+static status find_uuid(const struct purge *purge, struct arena *arena,
+                        const struct catalog_drop_job *job, struct str *out)
+{
+    uint64_t version = 0;
+    *out = (struct str){"", 0};
+    status result = catalog_files_version(purge->view, arena, job, NULL, &version, out);
+    return result.code == STATUS_NO_SUCH_TABLE ? OK : result;
+}
+
+/* Expired snapshots are an object of their own, with the uuid of their table. The table's owner may
+ * have forbidden since then that its files are deleted. */
+static status ask_table(struct purge *purge, struct arena *arena, bool *out_may_delete)
+{
+    struct catalog_drop_job *jobs = NULL;
+    struct str own = {"", 0};
+    struct str uuid = {"", 0};
+    size_t count = 0;
+    if (purge->job->is_view)
+        return OK;
+    TRY(find_uuid(purge, arena, purge->job, &own));
+    TRY(catalog_overlapping_tables(purge->view, arena, purge->job, purge->diag, &jobs, &count));
+    for (size_t i = 0; i < count && *out_may_delete; i++) {
+        TRY(find_uuid(purge, arena, &jobs[i], &uuid));
+        if (own.size == 0 || !str_eq(uuid, own))
+            continue;
+        TRY(catalog_files_may_delete(purge->view, arena, &jobs[i], purge->diag, out_may_delete));
+        /* A table is older than the objects with its expired snapshots. */
+        if (purge->table == 0 || jobs[i].object_id < purge->table)
+            purge->table = jobs[i].object_id;
+    }
+    return OK;
+}
+
+/* Finds out, before the first file is deleted, whether that is allowed. */
+static status look_around(struct purge *purge, bool *out_may_delete)
+{
+    struct kv_snapshot *snapshot = NULL;
+    status result = OK;
+    bool is_on = false;
+    TRY(purge->host->snapshot(purge->host, purge->diag, &snapshot));
+    purge->view = &snapshot->reader;
+    TRY_OUT(result, find_warehouse(purge));
+    TRY_OUT(result,
+            access_switch_read(purge->view, purge->diag, &is_on, &purge->has_access_control));
+    TRY_OUT(result, catalog_files_may_delete(purge->view, &purge->arena, purge->job, purge->diag,
+                                             out_may_delete));
+    if (*out_may_delete)
+        TRY_OUT(result, ask_table(purge, &purge->arena, out_may_delete));
+out:
+    purge->view = NULL;
+    kv_snapshot_close(snapshot);
+    return result;
+}
+
+/* I6 */
+static status wait_for_other_table(struct purge *purge)
+{
+    purge->now.progress.kept = true;
+    TRY(purge->host->advance(purge->host, &purge->now, purge->diag));
+    return FAIL(purge->diag, UNAVAILABLE,
+                "another table is in the same place, and not all of its files are known. %.*s",
+                STR_ARG(purge->shared.why));
+}
+
+static status run(struct purge *purge)
+{
+    bool may_delete = false;
+    if (purge->now.progress.step == CATALOG_PURGE_ROWS)
+        return OK;
+    if (purge->now.progress.kept) /* I4; the count starts over, too */
+        purge->now.progress = (struct catalog_purge_progress){.step = CATALOG_PURGE_DATA};
+    status looked = look_around(purge, &may_delete);
+    if (is_ok(looked) && may_delete)
+        looked = referenced_files_update(&purge->shared, purge->job, false);
+    if (looked.code == STATUS_ILLEGAL_ARGUMENT)
+        return refuse(purge, diag_message(purge->diag, looked.code));
+    TRY(looked);
+    if (!may_delete)
+        return refuse(purge, "its property gc.enabled is false");
+    if (purge->shared.unsure)
+        return wait_for_other_table(purge);
+    TRY(run_steps(purge));
+    if (!purge->now.progress.kept)
+        LOG(purge->log, INFO, "purge.done", "the files of a dropped table are deleted",
+            U64("object", purge->job->object_id), U64("files", purge->now.progress.removed));
+    return OK;
+}
+
+status purge_files(struct purge_host *host, struct object_store *store,
+                   const struct catalog_drop_job *job, struct log *log, struct diag *diag)
+{
+    struct purge purge = {
+        .host = host, .store = store, .job = job, .now = *job, .log = log, .diag = diag};
+    arena_init(&purge.arena, allocator_heap(), ROW_ARENA_BYTES_MAX);
+    arena_init(&purge.list_arena, allocator_heap(), FILE_ARENA_BYTES_MAX);
+    arena_init(&purge.manifest_arena, allocator_heap(), FILE_ARENA_BYTES_MAX);
+    arena_init(&purge.name_arena, allocator_heap(), ROW_ARENA_BYTES_MAX);
+    name_set_init(&purge.manifests, SEEN_MAX);
+    name_set_init(&purge.files, SEEN_MAX);
+    referenced_files_init(&purge.shared, host, store, &purge.warehouse, diag);
+    purge.batch = (struct delete_batch){.host = host,
+                                        .store = store,
+                                        .job = job,
+                                        .referenced = &purge.shared,
+                                        .log = log,
+                                        .diag = diag};
+    delete_batch_init(&purge.batch);
+    status result = run(&purge);
+    delete_batch_deinit(&purge.batch);
+    referenced_files_deinit(&purge.shared);
+    name_set_deinit(&purge.files);
+    name_set_deinit(&purge.manifests);
+    arena_deinit(&purge.name_arena);
+    arena_deinit(&purge.manifest_arena);
+    arena_deinit(&purge.list_arena);
+    arena_deinit(&purge.arena);
+    return result;
+}

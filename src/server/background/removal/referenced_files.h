@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * referenced_files.h - every file that some tables lead to: metadata, statistics, manifest lists,
+ * manifests, data and delete files of all their snapshots, by canonical name.
+ *
+ * Code that deletes files uses this first. If a file cannot be read to its end, the whole answer is
+ * unsure, and nothing may be deleted.
+ */
+#include "server/background/removal/name_set.h"
+#include "server/background/removal/purge_files.h"
+
+struct referenced_files {
+    struct purge_host *host;
+    struct object_store *store;
+    const struct catalog_warehouse *warehouse;
+    struct diag *diag;
+    struct arena arena;        /* for the present file */
+    struct arena list_arena;   /* for the present manifest list */
+    struct arena name_arena;   /* for the present location */
+    struct name_set manifests; /* that were read; forgetting one only costs time */
+    struct name_set files;
+    struct name_set tables; /* ids and versions of the tables that were read */
+    struct str folder;      /* `known` gets some files of this folder; empty: none */
+    struct name_set known;  /* the first few data files, manifests and lists in `folder` */
+    bool is_content;        /* data files, manifests and lists are being added */
+    bool unsure;
+    struct str why; /* why it is unsure; in `text` */
+    char text[512];
+};
+
+/* The arguments must stay valid until referenced_files_deinit. */
+void referenced_files_init(struct referenced_files *referenced, struct purge_host *host,
+                           struct object_store *store, const struct catalog_warehouse *warehouse,
+                           struct diag *diag);
+void referenced_files_deinit(struct referenced_files *referenced);
+/* Adds all files that the object leads to, unless the answer is unsure already. Blocks. */
+status referenced_files_add(struct referenced_files *referenced,
+                            const struct catalog_drop_job *object);
+/* Adds the files of every table that may share files with the object, and with `with_it` those of
+ * the object itself. Leaves out tables that have not changed since the last call. Blocks. */
+status referenced_files_update(struct referenced_files *referenced,
+                               const struct catalog_drop_job *object, bool with_it);
+/* `location` is canonical. */
+static inline bool referenced_files_has(const struct referenced_files *referenced,
+                                        struct str location)
+{
+    return name_set_has(&referenced->files, location);
+}
+
+typedef status referenced_files_visit(void *context, struct str path);
+/* Calls `visit` for each entry of a file. INVALID: the file is damaged somewhere. With `only_live`
+ * the entries of deleted files are left out: if such a file is still in use, another manifest names
+ * it. */
+status referenced_files_in_manifest(struct arena *arena, struct str bytes, bool only_live,
+                                    referenced_files_visit *visit, void *context,
+                                    struct diag *diag);
+status referenced_files_in_list(struct arena *arena, struct str bytes,
+                                referenced_files_visit *visit, void *context, struct diag *diag);
+/* Reads at most `max` names from the object's rows, beginning at `position`; copies in the arena. A
+ * snapshot of the state is open meanwhile. */
+status referenced_files_in_rows(struct purge_host *host, const struct catalog_drop_job *object,
+                                enum catalog_files_which which, uint64_t position, size_t max,
+                                struct arena *arena, struct diag *diag, struct catalog_file *names,
+                                size_t *out_count);

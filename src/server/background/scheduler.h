@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * scheduler.h - the leader's part of the scheduler: changes of jobs that are due by time, and the
+ * tasks of the queue "catalog", whose whole work is a change of the catalog.
+ */
+#include "replica/node/node.h"
+#include "server/background/stores.h"
+#include "state/access/audit.h"
+#include "state/catalog/catalog.h"
+
+struct scheduler;
+/* Starts the threads. The arguments must stay valid until scheduler_close. */
+status scheduler_open(struct env *env, struct node *node, struct stores *stores,
+                      const struct catalog_options *options, const struct audit_options *audit,
+                      struct log *log, struct metrics *metrics, struct diag *diag,
+                      struct scheduler **out);
+void scheduler_close(struct scheduler *scheduler);

@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * scheduler_streams.c - the leader's metrics of pipelines, and its log lines about those that stand
+ * still. Both are read from the state, so they are the same whichever request was the cause.
+ */
+#include "server/background/scheduler_internal.h"
+
+enum { PIPELINES_MAX = 1000, PIPELINE_ARENA_BYTES = 64 << 20 };
+static const uint64_t every_ns = UINT64_C(2000000000);
+static const enum metric_id gauges[] = {METRIC_PIPELINE_LAG,      METRIC_PIPELINE_ROWS,
+                                        METRIC_PIPELINE_REJECTED, METRIC_PIPELINE_BYTES,
+                                        METRIC_PIPELINE_COMMITS,  METRIC_PIPELINE_COMMIT_AGE,
+                                        METRIC_PIPELINE_STATE};
+
+struct seen {
+    struct str name; /* "warehouse/pipeline" */
+    struct streams_counts counts;
+    uint64_t lag, age_ms;
+    uint32_t state; /* a value of LABEL_PIPELINE_STATE */
+};
+
+struct pass {
+    struct scheduler *scheduler;
+    struct arena *arena;
+    uint64_t now_ms;
+    uint64_t logged_ms;
+    struct seen *seen;
+    size_t count;
+};
+
+void scheduler__forget_streams(struct scheduler *scheduler)
+{
+    if (scheduler->streams_ns == 0)
+        return;
+    scheduler->streams_ns = 0;
+    for (size_t i = 0; i < COUNTOF(gauges); i++)
+        metric_forget(scheduler->metrics, gauges[i]);
+}
+
+/* Called for all pipelines to reset their gauges, then to add to them. So pipelines without a label
+ * of their own are counted together. */
+static void set_metrics(struct metrics *metrics, const struct seen *seen, bool resets)
+{
+    uint32_t name = metrics_label(metrics, LABEL_PIPELINE, seen->name);
+    const uint64_t values[COUNTOF(gauges)] = {seen->lag,
+                                              seen->counts.rows,
+                                              seen->counts.rejected,
+                                              seen->counts.bytes,
+                                              seen->counts.commits,
+                                              seen->age_ms * 1000000,
+                                              1};
+    for (size_t i = 0; i < COUNTOF(gauges); i++) {
+        uint32_t state = gauges[i] == METRIC_PIPELINE_STATE ? seen->state : 0;
+        if (gauges[i] == METRIC_PIPELINE_COMMIT_AGE && seen->counts.commits == 0)
+            continue;
+        if (resets)
+            metric_set(metrics, gauges[i], metric_labels(name, state, 0), 0);
+        else
+            metric_gauge_add(metrics, gauges[i], metric_labels(name, state, 0), (int64_t)values[i]);
+    }
+}
+
+static void log_trouble(struct pass *pass, struct str name, const struct streams_pipeline *pipeline)
+{
+    struct scheduler *scheduler = pass->scheduler;
+    struct str why = STR("");
+    if (pipeline->trouble_ms <= scheduler->streams_logged_ms)
+        return;
+    pass->logged_ms = u64_max(pass->logged_ms, pipeline->trouble_ms);
+    for (size_t i = 0; i < pipeline->slots.count && why.size == 0; i++)
+        why = pipeline->slots.items[i].problem;
+    if (pipeline->question != STREAMS_NO_QUESTION)
+        LOG(scheduler->log, WARN, "pipeline.blocked",
+            "a pipeline waits for an answer: see `tarn pipeline get`", TEXT("pipeline", name),
+            TEXT("why", pipeline->question_text));
+    else if (why.size > 0)
+        LOG(scheduler->log, WARN, "pipeline.problem", "a pipeline is stalled, and tries again",
+            TEXT("pipeline", name), TEXT("why", why));
+}
+
+static status look_at(struct pass *pass, struct streams_context *context, struct str name)
+{
+    enum { STALLED = STREAMS_BLOCKED + 1 };
+    struct streams_pipeline pipeline;
+    struct streams_health health;
+    TRY(streams_get(context, name, &pipeline));
+    TRY(streams_health(context, &pipeline, pass->now_ms, &health));
+    name = arena_printf(pass->arena, "%.*s/%.*s", STR_ARG(context->warehouse.name), STR_ARG(name));
+    if (name.data == NULL)
+        return FAIL(context->catalog->diag, NOMEM, "could not look at a pipeline: no memory");
+    pass->seen[pass->count++] =
+        (struct seen){.name = name,
+                      .counts = pipeline.counts,
+                      .lag = health.lag,
+                      .age_ms = pass->now_ms - u64_min(pass->now_ms, pipeline.last_commit_ms),
+                      .state = health.problem.size > 0 ? STALLED : (uint32_t)health.state};
+    log_trouble(pass, name, &pipeline);
+    return OK;
+}
+
+static status look_in(struct pass *pass, struct kv_reader *view,
+                      const struct catalog_warehouse *warehouse, struct diag *diag)
+{
+    struct catalog_context catalog = {.view = view, .arena = pass->arena, .diag = diag};
+    struct jobs_context jobs = {.view = view, .diag = diag};
+    struct streams_context context = {&catalog, &jobs, *warehouse};
+    struct str *names;
+    size_t count;
+    TRY(streams_list(&context, &names, &count));
+    for (size_t i = 0; i < count && pass->count < PIPELINES_MAX; i++) {
+        struct arena arena;
+        arena_init(&arena, allocator_heap(), PIPELINE_ARENA_BYTES);
+        catalog.arena = jobs.arena = &arena;
+        status result = look_at(pass, &context, names[i]);
+        arena_deinit(&arena);
+        TRY(result);
+    }
+    return OK;
+}
+
+status scheduler__watch_streams(struct scheduler *scheduler, struct kv_snapshot *snapshot,
+                                struct arena *arena, struct diag *diag)
+{
+    uint64_t now_ns = scheduler->env->ops->monotonic_ns(scheduler->env);
+    struct pass pass = {.scheduler = scheduler,
+                        .arena = arena,
+                        .now_ms = node_log_time_ms(scheduler->node),
+                        .logged_ms = scheduler->streams_logged_ms};
+    struct catalog_warehouse *warehouses;
+    size_t count;
+    if (now_ns - scheduler->streams_ns < every_ns)
+        return OK;
+    scheduler->streams_ns = now_ns;
+    pass.seen = ARENA_ARRAY(arena, struct seen, PIPELINES_MAX);
+    if (pass.seen == NULL)
+        return FAIL(diag, NOMEM, "could not look at the pipelines: no memory");
+    TRY(catalog_warehouse_list(&snapshot->reader, arena, diag, &warehouses, &count));
+    for (size_t i = 0; i < count; i++)
+        TRY(look_in(&pass, &snapshot->reader, &warehouses[i], diag));
+    scheduler__forget_streams(scheduler);
+    for (size_t i = 0; i < 2 * pass.count; i++)
+        set_metrics(scheduler->metrics, &pass.seen[i % pass.count], i < pass.count);
+    scheduler->streams_ns = now_ns;
+    scheduler->streams_logged_ms = pass.logged_ms;
+    return OK;
+}

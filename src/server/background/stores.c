@@ -1,0 +1,198 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * stores.c - a list of the open stores, behind a lock. There is one for each warehouse, so a list
+ * is fast enough.
+ *
+ * If the location or storage profile of a warehouse changes, it gets a new store. The old one stays
+ * open until the end, since other threads may be using it.
+ */
+#include "server/background/stores.h"
+
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdlib.h>
+
+enum { PROFILE_BYTES_MAX = 4 << 20 };
+
+struct stores_entry {
+    struct stores_entry *next;
+    uint32_t warehouse;
+    uint64_t version;
+    char *location;
+    struct object_store *store;
+};
+
+struct stores {
+    pthread_mutex_t lock;
+    const struct seal_keys *keys; /* NULL: none */
+    struct object_measures measures;
+    struct stores_entry *entries; /* newest first */
+};
+
+status stores_create(struct diag *diag, struct stores **out)
+{
+    struct stores *stores = mem_zalloc(sizeof(*stores));
+    if (stores == NULL)
+        return FAIL(diag, NOMEM, "could not allocate the list of object stores");
+    pthread_mutex_init(&stores->lock, NULL);
+    *out = stores;
+    return OK;
+}
+
+void stores_destroy(struct stores *stores)
+{
+    if (stores == NULL)
+        return;
+    for (struct stores_entry *entry = stores->entries; entry != NULL;) {
+        struct stores_entry *next = entry->next;
+        object_store_close(entry->store);
+        mem_free(entry->location);
+        mem_free(entry);
+        entry = next;
+    }
+    pthread_mutex_destroy(&stores->lock);
+    mem_free(stores);
+}
+
+void stores_use_keys(struct stores *stores, const struct seal_keys *keys)
+{
+    stores->keys = keys;
+}
+
+void stores_measure(struct stores *stores, const struct object_measures *measures)
+{
+    stores->measures = *measures;
+}
+
+/* --- profiles --- */
+
+static const char *from_environment(void *context, const char *name)
+{
+    (void)context;
+    return getenv(name);
+}
+
+struct str stores_about(struct arena *arena, struct str warehouse)
+{
+    return arena_printf(arena, "warehouse/%.*s", STR_ARG(warehouse));
+}
+
+/* The secret part; NULL when the warehouse has none. */
+static status open_secret(const struct stores *stores, const struct catalog_warehouse *warehouse,
+                          struct arena *arena, struct diag *diag, const struct json **out)
+{
+    const struct seal_keys none = {.count = 0};
+    struct json_limits limits = json_limits_document();
+    struct str plain = {"", 0};
+    if (warehouse->secret.size == 0) {
+        *out = NULL;
+        return OK;
+    }
+    struct str about = stores_about(arena, warehouse->name);
+    if (about.data == NULL)
+        return FAIL(diag, NOMEM, "could not open a secret: memory is exhausted");
+    struct diag why = {.count = 0};
+    status opened = seal_open(stores->keys == NULL ? &none : stores->keys, arena, about,
+                              warehouse->secret, &why, &plain);
+    if (opened.code == STATUS_NOMEM)
+        return FAIL(diag, NOMEM, "could not open a secret: memory is exhausted");
+    if (!is_ok(opened))
+        return FAIL(diag, DENIED,
+                    "the credentials of warehouse %.*s cannot be used: %s; bring that key back, or "
+                    "give the credentials again with `tarn warehouse update`",
+                    STR_ARG(warehouse->name), diag_message(&why, opened.code));
+    /* No diag: the parser's message may quote the secret. */
+    if (!is_ok(json_parse(arena, plain, &limits, NULL, out)))
+        return FAIL(diag, CORRUPT, "the secret of warehouse %.*s is damaged",
+                    STR_ARG(warehouse->name));
+    return OK;
+}
+
+status stores_profile(const struct stores *stores, const struct catalog_warehouse *warehouse,
+                      struct arena *arena, struct diag *diag, struct storage_profile *out)
+{
+    const struct json *secret = NULL;
+    enum storage_kind kind = STORAGE_FILE;
+    if (!storage_kind_of(warehouse->location, &kind))
+        return FAIL(diag, NOT_IMPLEMENTED, "no store has the location of warehouse %.*s",
+                    STR_ARG(warehouse->name));
+    if (warehouse->storage == NULL)
+        return storage_profile_from_environment(kind, from_environment, NULL, arena, diag, out);
+    TRY(open_secret(stores, warehouse, arena, diag, &secret));
+    return storage_profile_read(kind, warehouse->storage, secret, diag, out);
+}
+
+/* --- stores --- */
+
+static status open_store(const struct stores *stores, const struct catalog_warehouse *warehouse,
+                         struct diag *diag, struct object_store **out)
+{
+    struct storage_profile profile;
+    struct arena arena;
+    arena_init(&arena, allocator_heap(), PROFILE_BYTES_MAX);
+    status result = stores_profile(stores, warehouse, &arena, diag, &profile);
+    if (is_ok(result))
+        result = object_store_open(warehouse->location, &profile, diag, out);
+    if (is_ok(result))
+        object_store_measure(out, &stores->measures);
+    arena_deinit(&arena);
+    return result;
+}
+
+static status open_entry(struct stores *stores, const struct catalog_warehouse *warehouse,
+                         struct diag *diag, struct object_store **out)
+{
+    struct stores_entry *entry = mem_zalloc(sizeof(*entry));
+    char *location = mem_zalloc(warehouse->location.size + 1);
+    status result = OK;
+    if (entry == NULL || location == NULL)
+        TRY_OUT(result, FAIL(diag, NOMEM, "could not open the store of warehouse %.*s",
+                             STR_ARG(warehouse->name)));
+    TRY_OUT(result, open_store(stores, warehouse, diag, &entry->store));
+    memcpy(location, warehouse->location.data, warehouse->location.size);
+    entry->location = location;
+    entry->warehouse = warehouse->id;
+    entry->version = warehouse->storage_version;
+    entry->next = stores->entries;
+    stores->entries = entry;
+    *out = entry->store;
+    return OK;
+out:
+    mem_free(entry);
+    mem_free(location);
+    return result;
+}
+
+status stores_get(struct stores *stores, const struct catalog_warehouse *warehouse,
+                  struct diag *diag, struct object_store **out)
+{
+    status result = OK;
+    struct object_store *found = NULL;
+    pthread_mutex_lock(&stores->lock);
+    for (struct stores_entry *entry = stores->entries; entry != NULL; entry = entry->next) {
+        bool same = entry->version == warehouse->storage_version &&
+                    str_is(warehouse->location, entry->location);
+        if (same && entry->warehouse == warehouse->id) {
+            found = entry->store;
+            break;
+        }
+    }
+    if (found == NULL)
+        result = open_entry(stores, warehouse, diag, &found);
+    pthread_mutex_unlock(&stores->lock);
+    if (is_ok(result))
+        *out = found;
+    return result;
+}
+
+status stores_get_by_id(struct stores *stores, struct kv_reader *view, struct arena *arena,
+                        uint32_t warehouse, struct diag *diag, struct object_store **out)
+{
+    struct catalog_warehouse *all;
+    size_t count;
+    TRY(catalog_warehouse_list(view, arena, diag, &all, &count));
+    for (size_t i = 0; i < count; i++)
+        if (all[i].id == warehouse)
+            return stores_get(stores, &all[i], diag, out);
+    return FAIL(diag, NO_SUCH_WAREHOUSE, "warehouse number %" PRIu32 " does not exist", warehouse);
+}

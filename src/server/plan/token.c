@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * token.c - writes and reads plan-tasks. A token has everything that a node needs to serve a page.
+ *
+ * Format: 16 hexadecimal digits, a dot, and base64url of a JSON object
+ *   {"v":1,"t":table uuid,"c":schema id,"s":snapshot id,"p":[manifest,block offset,record,row id],
+ *    "e":manifest (exclusive),"r":the PlanTableScanRequest}
+ * The digits are a checksum, not a secret. A token gives a client no more access than a plan
+ * request does, and its contents are checked like those of a request.
+ */
+#include "base/hash.h"
+#include "server/plan/scan_internal.h"
+
+#include <stdio.h>
+
+enum { VERSION = 1, SUM_DIGITS = 16, TOKEN_BYTES_MAX = 64 << 20 };
+static const char digits64[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+
+static void write_base64(struct str bytes, struct buf *out)
+{
+    for (size_t i = 0; i < bytes.size; i += 3) {
+        size_t left = bytes.size - i;
+        uint32_t group = (uint32_t)(unsigned char)bytes.data[i] << 16;
+        if (left > 1)
+            group |= (uint32_t)(unsigned char)bytes.data[i + 1] << 8;
+        if (left > 2)
+            group |= (unsigned char)bytes.data[i + 2];
+        for (size_t digit = 0; digit < (left > 2 ? 4 : left + 1); digit++)
+            buf_byte(out, digits64[group >> (18 - 6 * digit) & 63]);
+    }
+}
+
+static bool read_base64(struct arena *arena, struct str text, struct str *out)
+{
+    char *bytes = arena_alloc(arena, text.size + 1);
+    size_t size = 0;
+    uint32_t group = 0;
+    int bits = 0;
+    if (bytes == NULL)
+        return false;
+    for (size_t i = 0; i < text.size; i++) {
+        const char *digit = memchr(digits64, text.data[i], sizeof(digits64) - 1);
+        if (digit == NULL)
+            return false;
+        group = (group << 6 | (uint32_t)(digit - digits64)) & 0xffffff;
+        bits += 6;
+        if (bits >= 8) {
+            bits -= 8;
+            bytes[size++] = (char)(unsigned char)(group >> bits & 0xff);
+        }
+    }
+    *out = (struct str){bytes, size};
+    return true;
+}
+
+status plan__token_write(const struct plan_scan *scan, const struct plan_position *from,
+                         uint64_t to_manifest, struct buf *out)
+{
+    const struct plan_window *window = &scan->window;
+    struct arena *arena = scan->input->arena;
+    struct buf json;
+    struct json_writer w;
+    buf_init(&json, arena, TOKEN_BYTES_MAX);
+    json_writer_init(&w, &json);
+    jw_object(&w);
+    jw_key(&w, "v");
+    jw_i64(&w, VERSION);
+    jw_key(&w, "t");
+    jw_str(&w, scan->input->table->uuid);
+    jw_key(&w, "c");
+    jw_i64(&w, window->schema_id);
+    if (window->has_snapshot) {
+        jw_key(&w, "s");
+        jw_i64(&w, window->snapshot_id);
+    }
+    jw_key(&w, "p");
+    jw_array(&w);
+    jw_u64(&w, from->manifest);
+    jw_u64(&w, from->entry.block_offset);
+    jw_u64(&w, from->entry.record);
+    jw_i64(&w, from->next_row_id);
+    jw_end(&w);
+    jw_key(&w, "e");
+    jw_u64(&w, to_manifest);
+    jw_key(&w, "r");
+    jw_value(&w, window->request);
+    jw_end(&w);
+    TRY(buf_finish(&json, "a plan task", scan->input->diag));
+    uint64_t sum = hash128(buf_view(&json), VERSION).low;
+    buf_printf(out, "\"%016llx.", (unsigned long long)sum);
+    write_base64(buf_view(&json), out);
+    buf_byte(out, '"');
+    return OK;
+}
+
+static bool read_members(const struct plan_input *input, const struct json *json,
+                         struct plan_window *out)
+{
+    const struct json *position = json_get(json, "p");
+    struct str uuid;
+    int64_t version = 0;
+    out->has_snapshot = json_as_i64(json_get(json, "s"), &out->snapshot_id);
+    out->request = json_get(json, "r");
+    return json_as_i64(json_get(json, "v"), &version) && version == VERSION &&
+           json_as_str(json_get(json, "t"), &uuid) && str_eq(uuid, input->table->uuid) &&
+           json_as_i32(json_get(json, "c"), &out->schema_id) && out->schema_id >= 0 &&
+           json_as_u64(json_at(position, 0), &out->from.manifest) &&
+           json_as_u64(json_at(position, 1), &out->from.entry.block_offset) &&
+           json_as_u64(json_at(position, 2), &out->from.entry.record) &&
+           json_as_i64(json_at(position, 3), &out->from.next_row_id) &&
+           out->from.next_row_id >= 0 && json_as_u64(json_get(json, "e"), &out->to_manifest) &&
+           json_is(out->request, JSON_OBJECT);
+}
+
+status plan__token_read(const struct plan_input *input, struct str token, struct plan_window *out)
+{
+    struct json_limits limits = json_limits_document();
+    struct plan_window window = {.schema_id = -1};
+    const struct json *json = NULL;
+    struct str bytes = STR("");
+    char sum[SUM_DIGITS + 1];
+    bool good = token.size > SUM_DIGITS && token.data[SUM_DIGITS] == '.' &&
+                read_base64(input->arena, str_from_pos(token, SUM_DIGITS + 1), &bytes);
+    if (good) {
+        (void)snprintf(sum, sizeof(sum), "%016llx",
+                       (unsigned long long)hash128(bytes, VERSION).low);
+        good = str_starts(token, (struct str){sum, SUM_DIGITS}) &&
+               is_ok(json_parse(input->arena, bytes, &limits, NULL, &json)) &&
+               read_members(input, json, &window);
+    }
+    if (!good)
+        return FAIL(input->diag, NO_SUCH_PLAN_TASK, "Plan task does not exist for this table");
+    *out = window;
+    return OK;
+}

@@ -1,0 +1,368 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * decide.c - the decision: which privileges the caller has on an object.
+ *
+ * D1  Nothing is kept between requests. A decision reads one row for each subject and each object
+ *     on the path, but only where the subject has ever had a grant on that kind of object. So its
+ *     cost does not depend on the number of grants.
+ * D2  A forbid wins, wherever on the path it stands.
+ * D3  A hidden object and an absent one fail with the same status and text.
+ * D4  For the user of a tenant everything is forbidden in the warehouses of others.
+ * D5  Grants on keys must cover the whole range, alone or together. A forbid counts if it has one
+ *     key of it. The grant option needs one grant that covers the range.
+ * D6  A forbid that may apply does apply: that of a doubtful subject, and that for a network if the
+ *     client's address is unknown.
+ */
+#include "state/access/rows.h"
+
+struct walk {
+    const struct access_object *object;
+    access__decide_visit *visit;
+    void *user;
+    struct str subject;
+    bool is_doubtful;
+    bool is_for_sight;             /* a grant with a property counts as if the object had it */
+    const struct json *properties; /* of the object, when a condition has asked for them */
+};
+
+static status holds(struct access_context *access, struct walk *walk,
+                    const struct statement *statement, bool *out)
+{
+    const struct condition *condition = &statement->condition;
+    const struct access_object *object = walk->object;
+    struct str value = {"", 0};
+    *out = condition_admits(condition, access->now_ms, access->caller->address,
+                            statement->forbids); /* D6 */
+    if (!*out || condition->property.size == 0)
+        return OK;
+    bool is_view = object->kind == ACCESS_VIEW;
+    if (walk->properties == NULL && object->exists && (is_view || object->kind == ACCESS_TABLE))
+        TRY(catalog_properties(&access->catalog, object->warehouse->id,
+                               is_view ? CATALOG_OBJECT_VIEW : CATALOG_OBJECT_TABLE,
+                               object->path[object->depth - 1], &walk->properties));
+    *out = json_as_str(json_get_str(walk->properties, condition->property), &value) &&
+           str_eq(value, condition->value);
+    return OK;
+}
+
+/* Of the row's grants only the privileges in `reaching` count. */
+static status visit_row(struct access_context *access, struct walk *walk,
+                        const struct access_object *on, struct str value, uint32_t reaching)
+{
+    struct grant_row row;
+    struct statement statement;
+    TRY(access__grant_open(value, access->catalog.diag, &row));
+    while (access__grant_next(&row, &statement)) {
+        bool is_valid = false;
+        if (walk->is_doubtful && !statement.forbids) /* D6 */
+            continue;
+        statement.privileges &= statement.forbids ? (uint32_t)PRIVILEGES_ALL : reaching;
+        if (walk->is_for_sight && !statement.forbids)
+            statement.condition.property = STR("");
+        TRY(holds(access, walk, &statement, &is_valid));
+        if (is_valid && statement.privileges != 0)
+            walk->visit(walk->user, walk->subject, on, &statement);
+    }
+    return OK;
+}
+
+static status visit_keys(struct access_context *access, void *user, struct str name,
+                         struct str value)
+{
+    struct walk *walk = user;
+    struct access_object on;
+    TRY(access__keys_of_name(access, name, &on));
+    if (!access__keys_contain(&on, walk->object) && !access__keys_meet(&on, walk->object))
+        return OK;
+    return visit_row(access, walk, &on, value, PRIVILEGES_ALL);
+}
+
+static status visit_level(struct access_context *access, struct walk *walk,
+                          const struct access_object *on)
+{
+    uint32_t reaching = walk->object->kind == ACCESS_KEYS ? (uint32_t)ACCESS_REACHES_KEYS : ~0u;
+    struct key key = access__grant_key(on, STR(""));
+    size_t object_size = key.size;
+    for (size_t i = 0; i < access->subject_count + access->doubtful_count; i++) {
+        struct str value = {"", 0};
+        bool found = false;
+        if ((access->subjects[i].places & access__place(on->kind)) == 0)
+            continue;
+        walk->subject = access->subjects[i].name;
+        walk->is_doubtful = i >= access->subject_count;
+        if (on->kind == ACCESS_KEYS) {
+            key = access__grant_key(on, walk->subject);
+            TRY(access__each(access, &key, visit_keys, walk));
+            continue;
+        }
+        key.size = object_size;
+        key_bytes(&key, walk->subject);
+        TRY(kv_get(access->catalog.view, key_str(&key), access->catalog.diag, &value, &found));
+        if (found)
+            TRY(visit_row(access, walk, on, value, reaching));
+    }
+    return OK;
+}
+
+static status visit_tenant(struct access_context *access, struct walk *walk)
+{
+    struct access_object tenant = {.exists = false};
+    uint8_t places = 0;
+    for (size_t i = 0; i < access->subject_count + access->doubtful_count; i++)
+        places |= access->subjects[i].places;
+    if ((places & access__place(ACCESS_TENANT)) != 0)
+        TRY(access__tenant_of(access, walk->object, &tenant));
+    return tenant.exists ? visit_level(access, walk, &tenant) : OK;
+}
+
+static status walk_down(struct access_context *access, struct walk *walk)
+{
+    static const struct access_object all_keys = {.kind = ACCESS_KEYS};
+    const struct access_object *object = walk->object;
+    TRY(visit_level(access, walk, ACCESS_THE_SERVER));
+    TRY(visit_tenant(access, walk));
+    for (size_t depth = 1; depth <= object->depth; depth++) {
+        struct access_object on = access__above(object, depth);
+        TRY(visit_level(access, walk, &on));
+    }
+    return object->kind == ACCESS_KEYS ? visit_level(access, walk, &all_keys) : OK;
+}
+
+status access__decide_each(struct access_context *access, const struct access_object *object,
+                           access__decide_visit *visit, void *user)
+{
+    return walk_down(access, &(struct walk){.object = object, .visit = visit, .user = user});
+}
+
+static void look_for_stop(void *user, struct str subject, const struct access_object *on,
+                          const struct statement *statement)
+{
+    bool *is_stopped = user;
+    (void)subject, (void)on;
+    *is_stopped |=
+        statement->forbids && (statement->privileges & PRIVILEGES_STOP) == PRIVILEGES_STOP;
+}
+
+status access_is_stopped(struct access_context *access, bool *out)
+{
+    struct walk walk = {.object = ACCESS_THE_SERVER, .visit = look_for_stop, .user = out};
+    *out = false;
+    return visit_level(access, &walk, ACCESS_THE_SERVER);
+}
+
+/* D4 */
+static status is_walled_off(struct access_context *access, const struct access_object *object,
+                            bool *out)
+{
+    struct str own = access_tenant_in(access->user);
+    struct access_object tenant;
+    *out = false;
+    if (own.size == 0 || object->kind == ACCESS_SERVER || object->kind == ACCESS_KEYS)
+        return OK;
+    TRY(access__tenant_of(access, object, &tenant));
+    *out = !str_eq(own, tenant.ident.name);
+    return OK;
+}
+
+status access__is_managed(struct access_context *access, const struct access_object *object,
+                          bool *out)
+{
+    *out = false;
+    for (size_t depth = 2; depth < object->depth && !*out; depth++) {
+        struct access_object above = access__above(object, depth);
+        struct key key = access__grant_key(&above, STR(""));
+        TRY(access__exists(access, &key, out));
+    }
+    return OK;
+}
+
+struct sum {
+    uint32_t granted;
+    uint32_t passes;
+    uint32_t forbidden;
+    size_t own_depth; /* of the highest object that the caller owns */
+    const struct access_object *object;
+    struct buf pieces; /* of struct key_piece: grants on a part of the keys */
+};
+
+static void keep_piece(struct buf *pieces, const struct access_object *on, uint32_t privileges)
+{
+    const struct key_piece piece = {arena_copy(pieces->arena, on->ident.name),
+                                    arena_copy(pieces->arena, on->end),
+                                    privileges_included(privileges)};
+    if (piece.first.data == NULL || piece.end.data == NULL)
+        pieces->failed = STATUS_NOMEM;
+    buf_append(pieces, &piece, sizeof(piece));
+}
+
+/* D5 */
+static status join_pieces(struct sum *sum, struct diag *diag)
+{
+    struct key_piece *pieces = (void *)sum->pieces.data;
+    size_t count = sum->pieces.size / sizeof(*pieces);
+    TRY(buf_finish(&sum->pieces, "the grants on a range of keys", diag));
+    access__pieces_sort(pieces, count);
+    sum->granted |= access__pieces_cover(pieces, count, sum->object);
+    return OK;
+}
+
+static void add_up(void *user, struct str subject, const struct access_object *on,
+                   const struct statement *statement)
+{
+    struct sum *sum = user;
+    (void)subject;
+    if (statement->forbids) {
+        sum->forbidden |= statement->privileges;
+        return;
+    }
+    if (on->kind == ACCESS_KEYS && !access__keys_contain(on, sum->object)) {
+        keep_piece(&sum->pieces, on, statement->privileges);
+        return;
+    }
+    if ((statement->privileges & ~sum->granted & PRIVILEGE_OWN) != 0)
+        sum->own_depth = on->depth;
+    sum->granted |= statement->privileges;
+    sum->passes |= statement->has_option ? statement->privileges : 0;
+}
+
+status access_held(struct access_context *access, const struct access_object *object,
+                   struct access_held *out)
+{
+    struct sum sum = {.object = object};
+    bool is_managed = false;
+    bool is_foreign = false;
+    if (!access->is_enforced || access->is_unclaimed) {
+        *out = (struct access_held){.privileges = PRIVILEGES_ALL};
+        return OK;
+    }
+    if (access->caller->proof == PROOF_WORKER && object->kind != ACCESS_KEYS)
+        sum.granted = PRIVILEGE_MAINTAIN;
+    buf_init(&sum.pieces, access->catalog.arena, SIZE_MAX);
+    TRY(access__decide_each(access, object, add_up, &sum));
+    if (object->kind == ACCESS_KEYS)
+        TRY(join_pieces(&sum, access->catalog.diag));
+    TRY(is_walled_off(access, object, &is_foreign));
+    sum.forbidden |= is_foreign ? (uint32_t)PRIVILEGES_ALL : 0;
+    uint32_t forbidden = privileges_including(sum.forbidden); /* D2 */
+    /* A forbid that stops `write` leaves no way to change keys. */
+    forbidden |= (forbidden & PRIVILEGE_WRITE) != 0 ? (uint32_t)PRIVILEGE_MODIFY : 0;
+    uint32_t privileges = privileges_included(sum.granted) & ~forbidden;
+    if ((sum.granted & PRIVILEGE_GRANT) == 0) {
+        struct access_object owned = access__above(object, sum.own_depth);
+        TRY(access__is_managed(access, &owned, &is_managed));
+    }
+    privileges &= is_managed ? ~(uint32_t)PRIVILEGE_GRANT : ~0u;
+    *out =
+        (struct access_held){privileges, privileges_included(sum.passes) & privileges, forbidden};
+    return OK;
+}
+
+static status has_grant_inside(struct access_context *access, const struct access_object *object,
+                               bool *out)
+{
+    struct catalog_context *context = &access->catalog;
+    uint8_t inside =
+        access__place(ACCESS_NAMESPACE) | access__place(ACCESS_TABLE) | access__place(ACCESS_VIEW);
+    for (size_t i = 0; i < access->subject_count && !*out; i++) {
+        struct kv_cursor *cursor = NULL;
+        struct str ignored = {"", 0};
+        if ((access->subjects[i].places & inside) == 0)
+            continue;
+        struct key prefix = access__inside_key(object->warehouse->id, access->subjects[i].name,
+                                               object->path[object->depth - 1]);
+        TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag,
+                           &cursor));
+        status result = kv_next(cursor, context->diag, &ignored, &ignored, out);
+        kv_close(cursor);
+        TRY(result);
+    }
+    return OK;
+}
+
+static status sees_with(struct access_context *access, const struct access_object *object,
+                        const struct access_held *held, bool *out)
+{
+    bool is_leaf = object->kind == ACCESS_TABLE || object->kind == ACCESS_VIEW;
+    uint32_t blind = PRIVILEGE_WORK | PRIVILEGE_OPERATE | PRIVILEGE_DELEGATE | PRIVILEGE_MODIFY |
+                     (is_leaf ? PRIVILEGE_CREATE | PRIVILEGE_LOCATE | PRIVILEGE_AUDIT : 0);
+    bool is_public = object->kind == ACCESS_SERVER || object->kind == ACCESS_KEYS;
+    struct sum sum = {.granted = 0};
+    *out = object->exists && (is_public || (held->privileges & ~blind) != 0);
+    if (*out || !object->exists || is_leaf || object->warehouse == NULL ||
+        (held->forbidden & PRIVILEGE_DESCRIBE) != 0)
+        return OK;
+    TRY(has_grant_inside(access, object, out));
+    if (*out)
+        return OK;
+    /* A grant for tables with a property shows the way to them. */
+    TRY(walk_down(access, &(struct walk){object, add_up, &sum, .is_for_sight = true}));
+    *out = (privileges_included(sum.granted) & ~held->forbidden & ~blind) != 0;
+    return OK;
+}
+
+status access_sees(struct access_context *access, const struct access_object *object, bool *out)
+{
+    struct access_held held;
+    TRY(access_held(access, object, &held));
+    return sees_with(access, object, &held, out);
+}
+
+void access__reason(struct buf *buf, const struct access_context *access,
+                    const struct access_object *object, uint32_t set,
+                    const struct access_held *held)
+{
+    buf_printf(buf, "%.*s lacks the privilege ", STR_ARG(str_cut(access->user, 128)));
+    privileges_text(buf, set);
+    buf_str(buf, STR(" on "));
+    access__object_text(buf, object);
+    if ((set & held->forbidden) != 0)
+        buf_str(buf, STR(": it is forbidden"));
+    else if (set == PRIVILEGE_GRANT && (held->privileges & PRIVILEGE_OWN) != 0)
+        buf_str(buf, STR(": owners inside a managed namespace do not have it"));
+}
+
+/* D3 */
+static status hide(struct access_context *access, const struct access_object *object)
+{
+    struct access_object warehouse = object->depth > 0 ? access__above(object, 1) : *object;
+    bool sees_warehouse = false;
+    TRY(access_sees(access, &warehouse, &sees_warehouse));
+    access->was_refused = object->exists || !sees_warehouse;
+    return access__missing(access, sees_warehouse ? object : &warehouse);
+}
+
+status access_need(struct access_context *access, const struct access_object *object, uint32_t set)
+{
+    struct access_held held;
+    struct buf reason;
+    bool sees = false;
+    if (!access->is_enforced)
+        return OK;
+    TRY(access_held(access, object, &held));
+    TRY(sees_with(access, object, &held, &sees));
+    if (!sees)
+        return hide(access, object);
+    if (set == 0 || (held.privileges & set) != 0)
+        return OK;
+    access->was_refused = true;
+    buf_init(&reason, access->catalog.arena, SIZE_MAX);
+    access__reason(&reason, access, object, set, &held);
+    return access__tell_doubt(
+        access, FAIL(access->catalog.diag, DENIED, "%.*s", STR_ARG(buf_view(&reason))));
+}
+
+status access_check_rule(struct access_context *access, const struct access_object *warehouse,
+                         const struct catalog_ident *ident)
+{
+    const struct access_rule *rule = access->rule;
+    struct access_object object = *ACCESS_THE_SERVER;
+    ASSERT(rule->object != ACCESS_KEYS);
+    if (!access->is_enforced || rule->object == ACCESS_KINDS)
+        return OK;
+    if (rule->object == ACCESS_WAREHOUSE)
+        object = *warehouse;
+    else if (rule->object != ACCESS_SERVER)
+        TRY(access_find(access, warehouse, rule->object, ident, &object));
+    access_note(access, &object);
+    return access_need(access, &object, rule->needs);
+}

@@ -1,0 +1,258 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * policy.c - session policies for S3, and access boundaries for Google's storage.
+ *
+ * A1  '*', '?' and '$' in a name are written ${*}, ${?} and ${$}, which IAM reads as the plain
+ *     characters. A server that does not know this spelling matches fewer names with it, never
+ *     more.
+ * A2  A pattern ends in "/" and one wildcard, so it does not match a sibling folder whose name
+ *     begins with the same letters.
+ * A3  The text is ASCII without control characters: all other characters are \u-escaped or refused.
+ *     So STS accepts the text, and all parsers read it in the same way.
+ * A4  Each Allow names its resources. There is no policy without a prefix.
+ * A5  In a boundary a name is a string literal of the Common Expression Language. Quotes and
+ *     backslashes are escaped; no other character has a special meaning there.
+ */
+#include "state/access/policy.h"
+
+enum { KEY_SIZE_MAX = 1024, BOUNDARY_MAX = 16 << 10 };
+
+/* --- text --- */
+
+/* Reads one character of valid UTF-8 and returns its size. */
+static size_t decode(struct str text, size_t at, uint32_t *out)
+{
+    const unsigned char *byte = (const unsigned char *)text.data + at;
+    if (byte[0] < 0x80) {
+        *out = byte[0];
+        return 1;
+    }
+    size_t size = byte[0] < 0xe0 ? 2 : byte[0] < 0xf0 ? 3 : 4;
+    uint32_t code = byte[0] & (0xffu >> (size + 1));
+    for (size_t i = 1; i < size; i++)
+        code = code << 6 | (byte[i] & 0x3fu);
+    *out = code;
+    return size;
+}
+
+static void append_unit(struct buf *buf, uint32_t unit)
+{
+    buf_printf(buf, "\\u%04x", (unsigned)unit);
+}
+
+/* A1, A3. The text is valid UTF-8 without control characters. */
+static void append_literal(struct buf *buf, struct str text)
+{
+    for (size_t at = 0; at < text.size;) {
+        uint32_t code = 0;
+        at += decode(text, at, &code);
+        if (code == '*' || code == '?' || code == '$')
+            buf_printf(buf, "${%c}", (char)code);
+        else if (code == '"' || code == '\\')
+            buf_printf(buf, "\\%c", (char)code);
+        else if (code < 0x7f)
+            buf_byte(buf, (char)code);
+        else if (code < 0x10000)
+            append_unit(buf, code);
+        else {
+            append_unit(buf, 0xd800 + ((code - 0x10000) >> 10));
+            append_unit(buf, 0xdc00 + ((code - 0x10000) & 0x3ff));
+        }
+    }
+}
+
+/* --- what is refused --- */
+
+static bool is_bucket(struct str bucket)
+{
+    for (size_t i = 0; i < bucket.size; i++) {
+        char c = bucket.data[i];
+        bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+                     c == '-' || c == '.' || c == '_';
+        if (!plain)
+            return false;
+    }
+    return bucket.size > 0 && bucket.size <= 255;
+}
+
+static bool is_prefix(struct str prefix)
+{
+    struct str rest = prefix;
+    if (prefix.size == 0 || prefix.size > KEY_SIZE_MAX || !str_is_utf8(prefix))
+        return false;
+    for (size_t i = 0; i < prefix.size; i++) {
+        unsigned char c = (unsigned char)prefix.data[i];
+        if (c < 0x20 || c == 0x7f)
+            return false;
+    }
+    for (bool more = true; more;) {
+        ptrdiff_t slash = str_find(rest, '/');
+        struct str segment = slash < 0 ? rest : str_slice(rest, 0, (size_t)slash);
+        if (segment.size == 0 || str_is(segment, ".") || str_is(segment, ".."))
+            return false;
+        more = slash >= 0;
+        rest = str_from_pos(rest, more ? (size_t)slash + 1 : rest.size);
+    }
+    return true;
+}
+
+static bool is_arn_text(struct str text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        char c = text.data[i];
+        bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+                     c == '-' || c == ':' || c == '/' || c == '_';
+        if (!plain)
+            return false;
+    }
+    return true;
+}
+
+static bool is_partition(struct str text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        char c = text.data[i];
+        if (!((c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-'))
+            return false;
+    }
+    return text.size > 0 && text.size <= 32;
+}
+
+/* --- statements --- */
+
+static void append_bucket_arn(struct buf *buf, const struct access_scope *scope)
+{
+    buf_printf(buf, "\"arn:%.*s:s3:::%.*s", STR_ARG(scope->partition), STR_ARG(scope->bucket));
+}
+
+static void append_objects(struct buf *buf, const struct access_scope *scope)
+{
+    buf_str(buf, STR("{\"Effect\":\"Allow\",\"Action\":[\"s3:GetObject\",\"s3:GetObjectVersion\""));
+    if (scope->privilege != ACCESS_READ)
+        buf_printf(
+            buf, ",\"s3:PutObject\",%s\"s3:AbortMultipartUpload\",\"s3:ListMultipartUploadParts\"",
+            scope->privilege == ACCESS_WRITE ? "\"s3:DeleteObject\"," : "");
+    buf_str(buf, STR("],\"Resource\":"));
+    append_bucket_arn(buf, scope);
+    buf_byte(buf, '/');
+    append_literal(buf, scope->prefix);
+    buf_str(buf, STR("/*\"}"));
+}
+
+static void append_bucket(struct buf *buf, const struct access_scope *scope)
+{
+    buf_str(buf, STR(",{\"Effect\":\"Allow\",\"Action\":\"s3:ListBucket\",\"Resource\":"));
+    append_bucket_arn(buf, scope);
+    buf_str(buf, STR("\",\"Condition\":{\"StringLike\":{\"s3:prefix\":\""));
+    append_literal(buf, scope->prefix);
+    buf_str(buf, STR("/*\"}}},{\"Effect\":\"Allow\",\"Action\":\"s3:GetBucketLocation\","
+                     "\"Resource\":"));
+    append_bucket_arn(buf, scope);
+    buf_str(buf, STR("\"}"));
+}
+
+static void append_key(struct buf *buf, const struct access_scope *scope)
+{
+    if (scope->kms_key.size == 0)
+        return;
+    buf_str(buf, STR(",{\"Effect\":\"Allow\",\"Action\":[\"kms:Decrypt\""));
+    if (scope->privilege != ACCESS_READ)
+        buf_str(buf, STR(",\"kms:GenerateDataKey\""));
+    buf_printf(buf, "],\"Resource\":\"%.*s\"}", STR_ARG(scope->kms_key));
+}
+
+status access_policy_write(const struct access_scope *scope, struct arena *arena, struct diag *diag,
+                           struct str *out)
+{
+    struct buf buf;
+    if (!is_bucket(scope->bucket) || !is_prefix(scope->prefix))
+        return FAIL(diag, DENIED, "no credentials can be bound to this table's location");
+    if (!is_partition(scope->partition) || !is_arn_text(scope->kms_key))
+        return FAIL(diag, DENIED, "the role or the key of this warehouse is not an ARN");
+    buf_init(&buf, arena, ACCESS_POLICY_MAX);
+    buf_str(&buf, STR("{\"Version\":\"2012-10-17\",\"Statement\":["));
+    append_objects(&buf, scope);
+    append_bucket(&buf, scope);
+    append_key(&buf, scope);
+    buf_str(&buf, STR("]}"));
+    if (buf.failed == STATUS_TOO_LARGE)
+        return FAIL(diag, TOO_LARGE,
+                    "the table's location is too long for a session policy of %d characters",
+                    ACCESS_POLICY_MAX);
+    TRY(buf_finish(&buf, "a session policy", diag));
+    *out = buf_view(&buf);
+    return OK;
+}
+
+/* --- Google --- */
+
+/* A5. The expression is itself a string in JSON, so the backslashes are escaped a second time. */
+static void append_cel(struct buf *buf, struct str text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        char c = text.data[i];
+        if (c == '\\')
+            buf_str(buf, STR("\\\\\\\\"));
+        else if (c == '\'')
+            buf_str(buf, STR("\\\\'"));
+        else if (c == '"')
+            buf_str(buf, STR("\\\""));
+        else
+            buf_byte(buf, c);
+    }
+}
+
+status access_boundary_write(const struct access_scope *scope, struct arena *arena,
+                             struct diag *diag, struct str *out)
+{
+    struct buf buf;
+    static const char *const roles[] = {[ACCESS_READ] = "objectViewer",
+                                        [ACCESS_WRITE] = "objectUser",
+                                        [ACCESS_APPEND] =
+                                            "objectViewer\",\"inRole:roles/storage.objectCreator"};
+    const char *role = roles[scope->privilege];
+    if (!is_bucket(scope->bucket) || !is_prefix(scope->prefix))
+        return FAIL(diag, DENIED, "no credentials can be bound to this table's location");
+    buf_init(&buf, arena, BOUNDARY_MAX);
+    buf_printf(&buf,
+               "{\"accessBoundary\":{\"accessBoundaryRules\":[{\"availableResource\":"
+               "\"//storage.googleapis.com/projects/_/buckets/%.*s\",\"availablePermissions\":"
+               "[\"inRole:roles/storage.%s\"],\"availabilityCondition\":{\"expression\":"
+               "\"resource.name.startsWith('projects/_/buckets/%.*s/objects/",
+               STR_ARG(scope->bucket), role, STR_ARG(scope->bucket));
+    append_cel(&buf, scope->prefix);
+    buf_str(&buf, STR("/') || api.getAttribute('storage.googleapis.com/objectListPrefix', '')"
+                      ".startsWith('"));
+    append_cel(&buf, scope->prefix);
+    buf_str(&buf, STR("/')\"}}]}}"));
+    TRY(buf_finish(&buf, "an access boundary", diag));
+    *out = buf_view(&buf);
+    return OK;
+}
+
+status access_session_name(struct str warehouse, struct arena *arena, struct diag *diag,
+                           struct str *out)
+{
+    struct buf buf;
+    buf_init(&buf, arena, ACCESS_SESSION_NAME_MAX);
+    buf_str(&buf, STR("tarn-"));
+    for (size_t i = 0; i < warehouse.size && buf.size < ACCESS_SESSION_NAME_MAX; i++) {
+        char c = warehouse.data[i];
+        bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+                     c == '-' || c == '.' || c == '_';
+        buf_byte(&buf, plain ? c : '-');
+    }
+    TRY(buf_finish(&buf, "a session name", diag));
+    *out = buf_view(&buf);
+    return OK;
+}
+
+struct str access_partition_of(struct str role_arn)
+{
+    struct str rest = role_arn;
+    struct str part = {"", 0};
+    if (!str_starts(role_arn, STR("arn:")))
+        return STR("aws");
+    rest = str_from_pos(rest, 4);
+    return str_split(&rest, ':', &part) && is_partition(part) ? part : STR("aws");
+}

@@ -1,0 +1,426 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * claims.c - the owners of locations (claims.h).
+ *
+ * Row C <wh> l <path>: {"tables":[ids],"views":[ids],"graves":[ids],"leaving":[ids]}, and "path"
+ * when the key has only a hash of it. "graves" are objects with the expired snapshots of a table.
+ * "leaving" are objects whose files are being purged. Row C <wh> L <id> <path>: {"path":".."}, the
+ * same claim, to be found by its object. A path is the part of a canonical location after the
+ * location of the warehouse. A table may also have files in a folder outside of its location, and
+ * may share this folder with other tables. Then it has {"guests":[id]} at <path>//<id>, which is no
+ * valid location, and "guest":true in the second row.
+ *
+ * With access control, the first row gets "left":{"user":"..","goes":bool} when its table is
+ * dropped or staged: files may lie there that no table has. Only "user" may take the place again.
+ * With "goes" the mark is removed when the last purge there has deleted all its files. From version
+ * 4 on, "until" says how long credentials for the place may be valid. A mark that goes before that
+ * time stays with "empty":true, and means nothing afterwards.
+ *
+ * C1  An object that exists or can be restored has both rows for each location that it has or had.
+ * C2  The first row is deleted when the object is dropped for good. The second row is deleted with
+ *     the object's other rows, since the purge of its files needs the locations. During a purge the
+ *     object is in the list "leaving" of the first row. It overlaps no other object then. But if a
+ *     table there leaves the catalog and its files stay, the purge must be found and ended
+ *     (keep_files.c).
+ * C3  Objects whose location contains a path have their row at a beginning of this path. Objects
+ *     inside the path have their row behind it. So a search costs one read for each level and one
+ *     scan, however many tables there are.
+ * C4  So a table with files in a shared folder is found only by objects whose location contains the
+ *     folder, since these look for orphan files there. Tables that share a folder do not find each
+ *     other; there may be thousands.
+ */
+#include "state/catalog/claims_internal.h"
+#include "state/kv/cluster_version.h"
+
+static const uint64_t credentials_ms = 3600 * 1000; /* the longest life of credentials */
+
+struct key claims__key(uint32_t warehouse, struct str path)
+{
+    struct key key = key_in(warehouse, KEY_CLAIM);
+    key_name(&key, path);
+    return key;
+}
+
+struct key claims__own_key(uint32_t warehouse, uint64_t id, struct str path)
+{
+    struct key key = key_object(warehouse, KEY_CLAIM_OF, id);
+    key_name(&key, path);
+    return key;
+}
+
+status claims__path(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                    struct str location, struct str *out)
+{
+    struct str canonical;
+    TRY(catalog__location_check(context, warehouse, location, "The location", &canonical));
+    *out = str_from_pos(canonical, warehouse->location.size);
+    ASSERT(out->size == 0 || out->data[0] == '/'); /* C3 */
+    return OK;
+}
+
+/* Writes one list of a row without the object, or with the object at its end. */
+static void write_owners(struct json_writer *w, const char *name, const struct json *row,
+                         uint64_t id, bool with, size_t *count)
+{
+    struct json_iter iter = json_iter(json_get(row, name));
+    const struct json *item;
+    uint64_t other = 0;
+    jw_key(w, name);
+    jw_array(w);
+    while (json_next(&iter, NULL, &item)) {
+        if (!json_as_u64(item, &other) || other == id)
+            continue;
+        jw_u64(w, other);
+        ++*count;
+    }
+    if (with) {
+        jw_u64(w, id);
+        ++*count;
+    }
+    jw_end(w);
+}
+
+/* Writes a list that most rows do not have. */
+static void write_rare(struct json_writer *w, const char *name, const struct json *row, uint64_t id,
+                       bool with, size_t *count)
+{
+    if (with || json_get(row, name) != NULL)
+        write_owners(w, name, row, id, with, count);
+}
+
+/* The row of a location, or that of one guest of a folder. */
+struct claim {
+    struct str path;
+    struct key key;
+    const struct json *row;
+    struct claims_mark mark;
+};
+
+struct claims_mark claims__mark(const struct catalog_context *context, const struct json *row)
+{
+    const struct json *left = json_get(row, "left");
+    struct claims_mark mark = {.has_files = left != NULL && json_get(left, "empty") == NULL,
+                               .user = {"", 0}};
+    (void)json_as_str(json_get(left, "user"), &mark.user);
+    (void)json_as_bool(json_get(left, "goes"), &mark.goes);
+    (void)json_as_u64(json_get(left, "until"), &mark.until_ms);
+    if (mark.until_ms <= (uint64_t)catalog_now_ms(context))
+        mark.until_ms = 0;
+    return mark;
+}
+
+static status claim_read(struct catalog_context *context, uint32_t warehouse,
+                         struct claims_owner owner, struct str path, struct claim *out)
+{
+    if (owner.is_shared_folder)
+        path =
+            arena_printf(context->arena, "%.*s//%llu", STR_ARG(path), (unsigned long long)owner.id);
+    if (path.data == NULL)
+        return FAIL(context->diag, NOMEM, "could not claim a folder: no memory");
+    *out = (struct claim){.path = path, .key = claims__key(warehouse, path)};
+    TRY(rows__get(context, &out->key, &out->row));
+    out->mark = claims__mark(context, out->row);
+    return OK;
+}
+
+static void write_mark(struct json_writer *w, const struct claims_mark *mark)
+{
+    jw_key(w, "left");
+    jw_object(w);
+    if (mark->user.size > 0) {
+        jw_key(w, "user");
+        jw_str(w, mark->user);
+    }
+    jw_key(w, "goes");
+    jw_bool(w, mark->goes);
+    if (mark->until_ms != 0) {
+        jw_key(w, "until");
+        jw_u64(w, mark->until_ms);
+    }
+    if (!mark->has_files) {
+        jw_key(w, "empty");
+        jw_bool(w, true);
+    }
+    jw_end(w);
+}
+
+/* Writes the row with or without the object. A row without any object or mark is deleted.
+ * `was_purged`: the object's files are gone. */
+static status claim_write(struct catalog_context *context, const struct claim *claim,
+                          struct claims_owner owner, bool with, bool was_purged)
+{
+    const struct json *row = claim->row;
+    struct claims_mark mark = claim->mark;
+    struct buf text = rows__buf(context);
+    struct json_writer w;
+    size_t count = 0;
+    if (row == NULL && !with && !mark.has_files)
+        return OK;
+    json_writer_init(&w, &text);
+    jw_object(&w);
+    bool is_table =
+        !owner.is_view && !owner.is_expired && !owner.is_purging && !owner.is_shared_folder;
+    write_owners(&w, "tables", row, owner.id, with && is_table, &count);
+    write_owners(&w, "views", row, owner.id, with && owner.is_view, &count);
+    write_rare(&w, "graves", row, owner.id, with && owner.is_expired, &count);
+    write_rare(&w, "leaving", row, owner.id, with && owner.is_purging, &count);
+    write_rare(&w, "guests", row, owner.id, with && owner.is_shared_folder, &count);
+    mark.has_files &= !(was_purged && mark.goes && count == 0);
+    bool is_left = mark.has_files || mark.until_ms != 0;
+    if (is_left)
+        write_mark(&w, &mark);
+    if (claim->path.size > KEY_NAME_MAX) {
+        jw_key(&w, "path");
+        jw_str(&w, claim->path);
+    }
+    jw_end(&w);
+    ASSERT(count > 0 || !with);
+    return count > 0 || is_left ? rows__put(context, &claim->key, &text)
+                                : kv_delete(context->batch, key_str(&claim->key), context->diag);
+}
+
+static status change(struct catalog_context *context, uint32_t warehouse, struct claims_owner owner,
+                     struct str path, bool with)
+{
+    struct claim claim;
+    TRY(claim_read(context, warehouse, owner, path, &claim));
+    return claim_write(context, &claim, owner, with, false);
+}
+
+static status put_own(struct catalog_context *context, uint32_t warehouse,
+                      struct claims_owner owner, struct str path)
+{
+    struct key key = claims__own_key(warehouse, owner.id, path);
+    struct buf text = rows__buf(context);
+    struct json_writer w;
+    json_writer_init(&w, &text);
+    jw_object(&w);
+    jw_key(&w, "path");
+    jw_str(&w, path);
+    if (owner.is_shared_folder) {
+        jw_key(&w, "guest");
+        jw_bool(&w, true);
+    }
+    jw_end(&w);
+    return rows__put(context, &key, &text);
+}
+
+static status need_claims(struct catalog_context *context,
+                          const struct catalog_warehouse *warehouse)
+{
+    return warehouse->has_claims
+               ? OK
+               : FAIL(context->diag, UNAVAILABLE,
+                      "the list of locations is still being made after an upgrade; try again");
+}
+
+status claims__take(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                    struct claims_owner owner, struct str location)
+{
+    struct str path;
+    const char *why_not = NULL;
+    bool free = true;
+    TRY(claims__path(context, warehouse, location, &path));
+    TRY(need_claims(context, warehouse));
+    if (!warehouse->shares_locations)
+        TRY(claims__path_is_free(context, warehouse, owner, path, &free));
+    if (free)
+        TRY(claims__guard_location(context, warehouse, owner, path, context->guard.may_locate,
+                                   &why_not));
+    else
+        why_not = "another table lies there, in it or around it";
+    if (why_not != NULL)
+        return FAIL(context->diag, ILLEGAL_ARGUMENT, "The location %.*s is taken: %s",
+                    STR_ARG(str_cut(location, 200)), why_not);
+    struct claims_owner shared = {.id = owner.id, .is_shared_folder = true};
+    TRY(change(context, warehouse->id, shared, path, false)); /* if it shared this folder */
+    TRY(put_own(context, warehouse->id, owner, path));
+    return change(context, warehouse->id, owner, path, true);
+}
+
+status claims__take_folder(struct catalog_context *context,
+                           const struct catalog_warehouse *warehouse, struct claims_owner owner,
+                           struct str folder, const char *what)
+{
+    struct claims_search search = {.context = context,
+                                   .warehouse = warehouse->id,
+                                   .lists = CLAIMS_TABLES,
+                                   .self = owner.id,
+                                   .max = 1};
+    struct str path;
+    struct str ignored;
+    const char *why_not = NULL;
+    bool is_own = false;
+    TRY(claims__path(context, warehouse, folder, &path));
+    struct key own = claims__own_key(warehouse->id, owner.id, path);
+    TRY(kv_get(context->view, key_str(&own), context->diag, &ignored, &is_own));
+    if (!is_own)
+        TRY(claims__is_own(context, warehouse->id, owner.id, path, &is_own));
+    if (is_own)
+        return OK;
+    TRY(need_claims(context, warehouse));
+    if (!warehouse->shares_locations)
+        TRY(claims__look_up(&search, path));
+    if (search.count > 0)
+        why_not = "another table lies there or around it, and would take the files for its own";
+    else
+        TRY(claims__guard_folder(context, warehouse, owner.id, path, &why_not));
+    if (why_not != NULL)
+        return FAIL(context->diag, ILLEGAL_ARGUMENT, "%s cannot be %.*s: %s", what,
+                    STR_ARG(str_cut(folder, 200)), why_not);
+    owner.is_shared_folder = true;
+    TRY(put_own(context, warehouse->id, owner, path));
+    return change(context, warehouse->id, owner, path, true);
+}
+
+status claims__make(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                    struct claims_owner owner, struct str location, bool is_dropped)
+{
+    struct catalog_context own = *context;
+    struct diag ignored = {.count = 0};
+    struct str path;
+    bool is_own = false;
+    own.diag = &ignored;
+    if (!is_ok(claims__path(&own, warehouse, location, &path)))
+        return OK; /* an earlier version accepted it; clients get no keys for it */
+    if (owner.is_shared_folder)
+        TRY(claims__is_own(context, warehouse->id, owner.id, path, &is_own));
+    if (is_own)
+        return OK;
+    TRY(put_own(context, warehouse->id, owner, path));
+    return is_dropped && !owner.is_purging ? OK : change(context, warehouse->id, owner, path, true);
+}
+
+status claims__each(struct catalog_context *context, uint32_t warehouse, struct claims_owner owner,
+                    claims_visit visit, void *extra)
+{
+    struct key prefix = key_object(warehouse, KEY_CLAIM_OF, owner.id);
+    struct kv_cursor *cursor = NULL;
+    struct str key;
+    struct str value;
+    struct str path;
+    const struct json *row = NULL;
+    bool found = true;
+    status result = OK;
+    TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
+    for (;;) {
+        TRY_OUT(result, kv_next(cursor, context->diag, &key, &value, &found));
+        if (!found)
+            break;
+        TRY_OUT(result, rows__parse(context, value, &row));
+        TRY_OUT(result, rows__str(context, row, "path", &path));
+        owner.is_shared_folder = json_get(row, "guest") != NULL;
+        TRY_OUT(result, visit(context, warehouse, owner, path, extra));
+    }
+out:
+    kv_close(cursor);
+    return result;
+}
+
+static status release_one(struct catalog_context *context, uint32_t warehouse,
+                          struct claims_owner owner, struct str path, void *extra)
+{
+    (void)extra;
+    return change(context, warehouse, owner, path, owner.is_purging && !owner.is_shared_folder);
+}
+
+status claims__release(struct catalog_context *context, uint32_t warehouse,
+                       struct claims_owner owner)
+{
+    return claims__each(context, warehouse, owner, release_one, NULL);
+}
+
+static status leave_one(struct catalog_context *context, uint32_t warehouse,
+                        struct claims_owner owner, struct str path, void *extra)
+{
+    const struct claims_mark *new = extra;
+    struct claim claim;
+    TRY(claim_read(context, warehouse, owner, path, &claim));
+    claim.mark.goes = new->goes && (!claim.mark.has_files || claim.mark.goes);
+    claim.mark.has_files = true;
+    claim.mark.user = context->guard.may_write ? context->guard.user : STR("");
+    /* Credentials cover no shared folder, and no new table gets a place in a folder with a uuid. */
+    if (!owner.is_shared_folder && !claims__is_named_for_table(path))
+        claim.mark.until_ms = u64_max(claim.mark.until_ms, new->until_ms);
+    return claim_write(context, &claim, (struct claims_owner){.id = 0}, false, false);
+}
+
+/* Static keys open the whole warehouse, wherever a table lies. */
+static bool gives_credentials(const struct catalog_warehouse *warehouse)
+{
+    struct str kind;
+    return json_as_str(json_get(warehouse->storage, "credentials"), &kind) &&
+           !str_is(kind, "none") && !str_is(kind, "static");
+}
+
+/* As much of a mark as the cluster's version allows: an older program would drop the rest from the
+ * rows that it writes. Without `has_files` there is none to write. */
+static status new_mark(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                       bool goes, struct claims_mark *out)
+{
+    uint32_t version = 0;
+    if (context->guard.is_on)
+        TRY(cluster_version_read(context->view, context->diag, &version));
+    *out = (struct claims_mark){.has_files = version >= CLUSTER_VERSION_0_3, .goes = goes};
+    if (version >= CLUSTER_VERSION_0_3_1 && gives_credentials(warehouse))
+        out->until_ms = (uint64_t)catalog_now_ms(context) + credentials_ms;
+    return OK;
+}
+
+status claims__leave(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                     struct claims_owner owner)
+{
+    struct claims_mark mark;
+    TRY(new_mark(context, warehouse, owner.is_purging, &mark));
+    if (owner.is_view) /* no client gets credentials for it */
+        mark.until_ms = 0;
+    return mark.has_files ? claims__each(context, warehouse->id, owner, leave_one, &mark) : OK;
+}
+
+status claims__reserve(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                       struct str location)
+{
+    struct str path;
+    struct claims_mark mark;
+    TRY(new_mark(context, warehouse, true, &mark));
+    TRY(claims__path(context, warehouse, location, &path));
+    return mark.has_files
+               ? leave_one(context, warehouse->id, (struct claims_owner){.id = 0}, path, &mark)
+               : OK;
+}
+
+static status forget_one(struct catalog_context *context, uint32_t warehouse,
+                         struct claims_owner owner, struct str path, void *extra)
+{
+    const bool *was_purged = extra;
+    struct key key = claims__own_key(warehouse, owner.id, path);
+    struct claim claim;
+    TRY(claim_read(context, warehouse, owner, path, &claim));
+    claim.mark.goes &= *was_purged;
+    TRY(claim_write(context, &claim, owner, false, *was_purged));
+    return kv_delete(context->batch, key_str(&key), context->diag);
+}
+
+status claims__forget(struct catalog_context *context, uint32_t warehouse, uint64_t id,
+                      bool was_purged)
+{
+    return claims__each(context, warehouse, (struct claims_owner){.id = id}, forget_one,
+                        &was_purged);
+}
+
+static status copy_one(struct catalog_context *context, uint32_t warehouse,
+                       struct claims_owner owner, struct str path, void *extra)
+{
+    const struct claims_owner *expired = extra;
+    struct claims_owner copy = *expired;
+    copy.is_shared_folder = owner.is_shared_folder;
+    TRY(put_own(context, warehouse, copy, path));
+    return copy.is_shared_folder ? OK : change(context, warehouse, copy, path, true);
+}
+
+status claims__copy_to_expired(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                               uint64_t expired)
+{
+    struct claims_owner owner = {.id = expired, .is_expired = true};
+    return claims__each(context, warehouse, (struct claims_owner){.id = table}, copy_one, &owner);
+}

@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * claims.h - the owners of locations. A client that gets keys for a table gets them for all files
+ * below its location. So the location of a table must not overlap that of another table.
+ *
+ * A table keeps the locations that it had before, since its older files are there. A dropped table
+ * keeps its locations until it cannot be restored any more.
+ */
+#include "state/catalog/rows.h"
+
+struct claims_owner {
+    uint64_t id; /* 0: a table that is only staged */
+    bool is_view;
+    bool is_expired; /* expired snapshots of a table (table_expired.c); it blocks no location */
+    bool is_purging; /* its files are being purged */
+    /* of a folder outside of its location, which other tables may use, too */
+    bool is_shared_folder;
+};
+
+/*
+ * Gives the object a location, which it keeps until claims__release. ILLEGAL_ARGUMENT: the location
+ * overlaps that of another table, and the warehouse does not allow this. Locations of views may
+ * overlap. UNAVAILABLE: the claims of the warehouse are still being made.
+ */
+status claims__take(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                    struct claims_owner owner, struct str location);
+/*
+ * Claims a folder where a table puts files by its properties (write.data.path). Several tables may
+ * share such a folder, but not with access control. ILLEGAL_ARGUMENT: the folder is inside the
+ * location of another table, and the warehouse does not allow shared locations.
+ */
+status claims__take_folder(struct catalog_context *context,
+                           const struct catalog_warehouse *warehouse, struct claims_owner owner,
+                           struct str folder, const char *what);
+/* Whether claims__take would find no other object there. This ignores whether the warehouse allows
+ * shared locations. */
+status claims__is_free(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                       struct claims_owner owner, struct str location, bool *out);
+/* Replaces the folder of a new namespace with one beside it, if it lies at or in the location of a
+ * table, or of credentials for one. No table could be made there. */
+status claims__avoid_tables(struct catalog_context *context,
+                            const struct catalog_warehouse *warehouse, struct str *folder);
+/*
+ * paths.c: the location of a new object whose creator gives none. It follows the layout of the
+ * warehouse. It is below the location of the namespace, or else below that of the warehouse and the
+ * levels of the namespace.
+ */
+status catalog__default_location(struct catalog_context *context,
+                                 const struct catalog__place *place, struct claims_owner owner,
+                                 struct str uuid, struct str *out);
+/* The folder of a namespace without the property `location`. Names with other characters than
+ * letters and digits of ASCII may give the same one. */
+status catalog__namespace_folder(struct catalog_context *context,
+                                 const struct catalog_warehouse *warehouse,
+                                 const struct catalog_ident *ident, struct str *out);
+/* A folder that no other namespace gives. Where it differs from the above, it is stored as the
+ * `location` of a new namespace. */
+status catalog__namespace_own_folder(struct catalog_context *context,
+                                     const struct catalog_warehouse *warehouse,
+                                     const struct catalog_ident *ident, struct str *out);
+/* Makes the claim of an object that has none yet, even if other objects have the location. A
+ * dropped object gets only the row with the place of its files, unless it `is_purging`. */
+status claims__make(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                    struct claims_owner owner, struct str location, bool is_dropped);
+/* Gives the object `expired`, which has the expired snapshots of a table, all locations that the
+ * table has or had, since their files may be there. */
+status claims__copy_to_expired(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                               uint64_t expired);
+/* Other tables, and expired snapshots of tables, whose location overlaps one of the object, each
+ * once or more often; in the arena. ILLEGAL_ARGUMENT: the object has no location. */
+status claims__overlapping(struct catalog_context *context, uint32_t warehouse,
+                           struct claims_owner owner, struct claims_owner **out, size_t *out_count);
+/* Objects whose files are or will be purged, and whose location overlaps one of the object, each
+ * once or more often; in the arena. */
+status claims__purged(struct catalog_context *context, uint32_t warehouse,
+                      struct claims_owner owner, struct claims_owner **out, size_t *out_count);
+/* Gives up every location of the object. The rows stay that claims__overlapping needs, and for an
+ * owner that `is_purging` those that claims__purged needs. */
+status claims__release(struct catalog_context *context, uint32_t warehouse,
+                       struct claims_owner owner);
+/* Deletes the remaining rows. Call it when the object's last row is deleted. `was_purged`: all its
+ * files are deleted. */
+status claims__forget(struct catalog_context *context, uint32_t warehouse, uint64_t id,
+                      bool was_purged);
+/* With access control: marks the locations of a table or view that leaves the catalog, so that its
+ * files are not open to the next table there, nor that table to its credentials. */
+status claims__leave(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                     struct claims_owner owner);
+/* The same for a staged table. Its client gets credentials before the table exists. */
+status claims__reserve(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                       struct str location);

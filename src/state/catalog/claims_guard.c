@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * claims_guard.c - under access control a location belongs to one table, from its creation until
+ * its files are gone. Without access control every client may reach every file anyway.
+ *
+ * G1  No table lies at, in or around a folder of another table's write.*.path, and no two tables
+ *     share such a folder.
+ * G2  The files of a dropped table or view are open to no new table, unless its creator could write
+ *     to the dropped one or has `locate`.
+ * G3  A folder whose name ends with a uuid was named for its table, so the folders around it have
+ *     no files there. Otherwise one write.data.path above a namespace would stop all new tables.
+ * G4  tarn reads and deletes for a table only files that no other table can have written.
+ * G5  Nor does a new table lie where credentials for a dropped or staged table may still be valid.
+ *     G3 makes no exception here, since credentials open all that is below their folder.
+ */
+#include "state/catalog/claims_internal.h"
+#include "state/catalog/lookup.h"
+
+/* G3. The folder of a partition has a '=' in its name. */
+bool claims__is_named_for_table(struct str path)
+{
+    struct str name = str_from_pos(path, (size_t)(str_rfind(path, '/') + 1));
+    struct uuid ignored;
+    return name.size > UUID_TEXT_SIZE && str_find(name, '=') < 0 &&
+           uuid_parse(str_from_pos(name, name.size - UUID_TEXT_SIZE), &ignored);
+}
+
+static struct claims_search first_of(struct catalog_context *context, uint32_t warehouse,
+                                     uint64_t self, unsigned lists)
+{
+    return (struct claims_search){
+        .context = context, .warehouse = warehouse, .lists = lists, .self = self, .max = 1};
+}
+
+static status look_at_guests_above(struct claims_search *search, struct str path)
+{
+    for (size_t end = 0; end < path.size && search->count == 0; end++)
+        if (path.data[end] == '/')
+            TRY(claims__look_at_guests(search, str_slice(path, 0, end)));
+    return OK;
+}
+
+status claims__is_in_folder_of_other(struct catalog_context *context, uint32_t warehouse,
+                                     uint64_t id, struct str path, bool *out)
+{
+    struct claims_search search = first_of(context, warehouse, id, CLAIMS_GUESTS);
+    if (!claims__is_named_for_table(path))
+        TRY(look_at_guests_above(&search, path));
+    *out = search.count > 0;
+    return OK;
+}
+
+/* G2 */
+static status has_left_files(struct catalog_context *context, uint32_t warehouse, struct str path,
+                             bool *out)
+{
+    struct claims_search search = first_of(context, warehouse, 0, CLAIMS_LEFT);
+    if (claims__is_named_for_table(path)) {
+        TRY(claims__look_at(&search, path));
+    } else {
+        TRY(claims__look_up(&search, path));
+        TRY(look_at_guests_above(&search, path));
+    }
+    TRY(claims__look_down(&search, path));
+    *out = search.count > 0;
+    return OK;
+}
+
+/* G5 */
+static status is_open_to_others(struct catalog_context *context, uint32_t warehouse,
+                                struct str path, bool *out)
+{
+    struct claims_search search = first_of(context, warehouse, 0, CLAIMS_OPEN);
+    TRY(claims__look_up(&search, path));
+    TRY(claims__look_down(&search, path));
+    *out = search.count > 0;
+    return OK;
+}
+
+status claims__guard_location(struct catalog_context *context,
+                              const struct catalog_warehouse *warehouse, struct claims_owner owner,
+                              struct str path, bool may_locate, const char **out)
+{
+    bool found = false;
+    *out = NULL;
+    if (context->guard.user.size == 0)
+        return OK;
+    TRY(claims__is_own(context, warehouse->id, owner.id, path, &found));
+    if (found)
+        return OK;
+    if (!warehouse->shares_locations)
+        TRY(claims__is_in_folder_of_other(context, warehouse->id, owner.id, path, &found));
+    if (found)
+        *out = "it lies in a folder that another table names in a write.*.path property";
+    if (found || may_locate || owner.is_view) /* a view opens no file to its clients */
+        return OK;
+    TRY(has_left_files(context, warehouse->id, path, &found));
+    if (found) {
+        *out = "files of a dropped table or view, or of a staged table, may lie there, in it or "
+               "around it. If they are being purged, try again later. Else choose another "
+               "location, or ask for the privilege locate on the warehouse";
+        return OK;
+    }
+    TRY(is_open_to_others(context, warehouse->id, path, &found));
+    if (found)
+        *out = "credentials for a dropped or staged table may still open it, for an hour at most. "
+               "Choose another location, or try again later";
+    return OK;
+}
+
+status claims__guard_folder(struct catalog_context *context,
+                            const struct catalog_warehouse *warehouse, uint64_t id, struct str path,
+                            const char **out)
+{
+    struct claims_search search =
+        first_of(context, warehouse->id, id, CLAIMS_TABLES | CLAIMS_GUESTS);
+    *out = NULL;
+    if (context->guard.user.size == 0 || warehouse->shares_locations)
+        return OK;
+    TRY(claims__look_down(&search, path));
+    TRY(look_at_guests_above(&search, path));
+    if (search.count > 0)
+        *out = "another table has files there, in it or around it. With access control, each "
+               "table needs a folder of its own";
+    return OK;
+}
+
+/* G4. The nearest claim decides. Tables that were made without access control may break G1, so the
+ * folders above a table's own are searched, too. */
+status catalog_file_is_foreign(struct catalog_context *context,
+                               const struct catalog_warehouse *warehouse, uint64_t object,
+                               uint64_t table, struct str file, bool *out)
+{
+    struct claims_search search = first_of(context, warehouse->id, object, 0);
+    struct str path = str_from_pos(file, warehouse->location.size);
+    bool is_own = false;
+    search.table = table;
+    for (ptrdiff_t slash; search.count == 0 && (slash = str_rfind(path, '/')) >= 0;) {
+        struct str ignored = {"", 0};
+        path.size = (size_t)slash;
+        struct key key = claims__own_key(warehouse->id, object, path);
+        if (!is_own)
+            TRY(kv_get(context->view, key_str(&key), context->diag, &ignored, &is_own));
+        key = claims__own_key(warehouse->id, table, path);
+        if (!is_own && table != 0)
+            TRY(kv_get(context->view, key_str(&key), context->diag, &ignored, &is_own));
+        if (is_own && warehouse->shares_locations)
+            break;
+        search.lists = is_own ? CLAIMS_GUESTS : CLAIMS_GUESTS | CLAIMS_TABLES;
+        TRY(claims__look_at_guests(&search, path));
+        if (!is_own)
+            TRY(claims__look_at(&search, path));
+        else if (claims__is_named_for_table(path))
+            break;
+    }
+    *out = !is_own || search.count > 0;
+    return OK;
+}

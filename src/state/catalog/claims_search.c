@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * claims_search.c - finds the owners of a location, and of those in and around it (claims.c, C3).
+ */
+#include "state/catalog/claims_internal.h"
+
+static status keep(struct claims_search *search, struct claims_owner owner)
+{
+    if (search->count == search->capacity) {
+        size_t capacity = search->capacity == 0 ? 8 : search->capacity * 2;
+        struct claims_owner *grown =
+            ARENA_ARRAY(search->context->arena, struct claims_owner, capacity);
+        if (grown == NULL)
+            return FAIL(search->context->diag, NOMEM, "could not look for tables at a location");
+        if (search->count > 0)
+            memcpy(grown, search->found, search->count * sizeof(*grown));
+        search->found = grown;
+        search->capacity = capacity;
+    }
+    search->found[search->count++] = owner;
+    return OK;
+}
+
+static status look_at_list(struct claims_search *search, const struct json *list,
+                           struct claims_owner owner)
+{
+    struct json_iter iter = json_iter(list);
+    const struct json *item;
+    while (search->count < search->max && json_next(&iter, NULL, &item)) {
+        if (!json_as_u64(item, &owner.id))
+            return FAIL(search->context->diag, CORRUPT, "the row of a location is damaged");
+        if (owner.id != search->self && owner.id != search->table)
+            TRY(keep(search, owner));
+    }
+    return OK;
+}
+
+static status look_at_row(struct claims_search *search, const struct json *row)
+{
+    static const struct {
+        enum claims_list list;
+        const char *name;
+        struct claims_owner owner;
+    } lists[] = {{CLAIMS_TABLES, "tables", {.id = 0}},
+                 {CLAIMS_VIEWS, "views", {.is_view = true}},
+                 {CLAIMS_GUESTS, "guests", {.is_shared_folder = true}},
+                 {CLAIMS_GRAVES, "graves", {.is_expired = true}},
+                 {CLAIMS_LEAVING, "leaving", {.is_purging = true}}};
+    struct claims_mark mark = claims__mark(search->context, row);
+    for (size_t i = 0; i < COUNTOF(lists); i++)
+        if ((search->lists & lists[i].list) != 0)
+            TRY(look_at_list(search, json_get(row, lists[i].name), lists[i].owner));
+    unsigned marked = (mark.has_files ? CLAIMS_LEFT : 0) | (mark.until_ms != 0 ? CLAIMS_OPEN : 0);
+    if ((search->lists & marked) == 0 || str_eq(mark.user, search->context->guard.user))
+        return OK;
+    return keep(search, (struct claims_owner){.id = 0});
+}
+
+status claims__look_at(struct claims_search *search, struct str path)
+{
+    struct key key = claims__key(search->warehouse, path);
+    const struct json *row = NULL;
+    TRY(rows__get(search->context, &key, &row));
+    return look_at_row(search, row);
+}
+
+status claims__look_up(struct claims_search *search, struct str path)
+{
+    for (size_t end = 0; end <= path.size && search->count < search->max; end++)
+        if (end == path.size || path.data[end] == '/')
+            TRY(claims__look_at(search, str_slice(path, 0, end)));
+    return OK;
+}
+
+/* Looks at the rows whose paths begin with `path` and then `slashes`. A row's path is in its key,
+ * or in its value if the key is cut. */
+static status look_behind(struct claims_search *search, struct str path, struct str slashes)
+{
+    struct catalog_context *context = search->context;
+    struct key prefix = key_in(search->warehouse, KEY_CLAIM);
+    struct kv_cursor *cursor = NULL;
+    struct str key;
+    struct str value;
+    const struct json *row = NULL;
+    bool found = true;
+    status result = OK;
+    key_bytes(&prefix, str_slice(path, 0, u64_min(path.size, KEY_NAME_MAX)));
+    if (path.size + slashes.size <= KEY_NAME_MAX)
+        key_bytes(&prefix, slashes);
+    TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
+    while (search->count < search->max) {
+        TRY_OUT(result, kv_next(cursor, context->diag, &key, &value, &found));
+        if (!found)
+            break;
+        struct str at = str_from_pos(key, KEY_IN_SIZE);
+        TRY_OUT(result, rows__parse(context, value, &row));
+        (void)json_as_str(json_get(row, "path"), &at);
+        if (str_starts(at, path) && str_starts(str_from_pos(at, path.size), slashes))
+            TRY_OUT(result, look_at_row(search, row));
+    }
+out:
+    kv_close(cursor);
+    return result;
+}
+
+status claims__look_down(struct claims_search *search, struct str path)
+{
+    return look_behind(search, path, STR("/"));
+}
+
+status claims__look_at_guests(struct claims_search *search, struct str folder)
+{
+    return look_behind(search, folder, STR("//"));
+}
+
+static status look(struct claims_search *search, struct str path)
+{
+    TRY(claims__look_up(search, path));
+    return claims__look_down(search, path);
+}
+
+status claims__is_own(struct catalog_context *context, uint32_t warehouse, uint64_t id,
+                      struct str path, bool *out)
+{
+    *out = false;
+    for (size_t end = 0; end <= path.size && !*out; end++) {
+        const struct json *row = NULL;
+        if (end != path.size && path.data[end] != '/')
+            continue;
+        struct key key = claims__own_key(warehouse, id, str_slice(path, 0, end));
+        TRY(rows__get(context, &key, &row));
+        *out = row != NULL && json_get(row, "guest") == NULL;
+    }
+    return OK;
+}
+
+status claims__path_is_free(struct catalog_context *context,
+                            const struct catalog_warehouse *warehouse, struct claims_owner owner,
+                            struct str path, bool *out)
+{
+    struct claims_search search = {
+        .context = context,
+        .warehouse = warehouse->id,
+        .lists = owner.is_view ? CLAIMS_TABLES : CLAIMS_TABLES | CLAIMS_VIEWS | CLAIMS_GUESTS,
+        .self = owner.id,
+        .max = 1};
+    TRY(look(&search, path));
+    *out = search.count == 0;
+    return OK;
+}
+
+status claims__is_free(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                       struct claims_owner owner, struct str location, bool *out)
+{
+    struct str path;
+    const char *why_not = NULL;
+    TRY(claims__path(context, warehouse, location, &path));
+    TRY(claims__guard_location(context, warehouse, owner, path, false, &why_not));
+    *out = false;
+    return why_not != NULL ? OK : claims__path_is_free(context, warehouse, owner, path, out);
+}
+
+status claims__avoid_tables(struct catalog_context *context,
+                            const struct catalog_warehouse *warehouse, struct str *folder)
+{
+    struct claims_search search = {.context = context,
+                                   .warehouse = warehouse->id,
+                                   .lists = CLAIMS_TABLES | CLAIMS_VIEWS | CLAIMS_OPEN,
+                                   .max = 1};
+    const size_t root = warehouse->location.size;
+    char uuid[UUID_TEXT_SIZE];
+    size_t end = root;
+    while (!warehouse->shares_locations && search.count == 0 && end < folder->size)
+        if (++end == folder->size || folder->data[end] == '/')
+            TRY(claims__look_at(&search, str_slice(*folder, root, end)));
+    if (search.count == 0)
+        return OK;
+    uuid_format(uuid_v4(context->prng), uuid);
+    *folder = arena_printf(context->arena, "%.*s~%.*s~%.*s", STR_ARG(str_slice(*folder, 0, end)),
+                           UUID_TEXT_SIZE, uuid, STR_ARG(str_from_pos(*folder, end)));
+    return folder->data != NULL ? OK : FAIL(context->diag, NOMEM, "could not name a folder");
+}
+
+struct around {
+    struct claims_search search;
+    size_t paths; /* locations of the object that were searched */
+};
+
+static status look_at_location(struct catalog_context *context, uint32_t warehouse,
+                               struct claims_owner owner, struct str path, void *extra)
+{
+    struct around *around = extra;
+    (void)context;
+    (void)warehouse;
+    if (owner.is_shared_folder)
+        return OK;
+    around->paths++;
+    return look(&around->search, path);
+}
+
+static status look_around(struct catalog_context *context, uint32_t warehouse,
+                          struct claims_owner owner, unsigned lists, struct around *out)
+{
+    *out = (struct around){.search = {.context = context,
+                                      .warehouse = warehouse,
+                                      .lists = lists,
+                                      .self = owner.id,
+                                      .max = SIZE_MAX}};
+    return claims__each(context, warehouse, owner, look_at_location, out);
+}
+
+status claims__overlapping(struct catalog_context *context, uint32_t warehouse,
+                           struct claims_owner owner, struct claims_owner **out, size_t *out_count)
+{
+    struct around around;
+    TRY(look_around(context, warehouse, owner, CLAIMS_TABLES | CLAIMS_GUESTS | CLAIMS_GRAVES,
+                    &around));
+    if (around.paths == 0)
+        return FAIL(context->diag, ILLEGAL_ARGUMENT,
+                    "the location of its files is not known, so other tables may need them");
+    *out = around.search.found;
+    *out_count = around.search.count;
+    return OK;
+}
+
+status claims__purged(struct catalog_context *context, uint32_t warehouse,
+                      struct claims_owner owner, struct claims_owner **out, size_t *out_count)
+{
+    struct around around;
+    TRY(look_around(context, warehouse, owner, CLAIMS_GRAVES | CLAIMS_LEAVING, &around));
+    *out = around.search.found;
+    *out_count = around.search.count;
+    return OK;
+}
+
+status catalog_location_is_shared(struct catalog_context *context,
+                                  const struct catalog_warehouse *warehouse, struct str location,
+                                  bool *out)
+{
+    struct claims_search search = {
+        .context = context, .warehouse = warehouse->id, .lists = CLAIMS_TABLES, .max = SIZE_MAX};
+    struct str path;
+    *out = true;
+    if (warehouse->shares_locations || !warehouse->has_claims)
+        return OK;
+    TRY(claims__path(context, warehouse, location, &path));
+    TRY(look(&search, path));
+    for (size_t i = 1; i < search.count; i++) /* one table may have several locations */
+        if (search.found[i].id != search.found[0].id)
+            return OK;
+    *out = false;
+    if (context->guard.user.size == 0)
+        return OK;
+    uint64_t table = search.count > 0 ? search.found[0].id : 0;
+    return claims__is_in_folder_of_other(context, warehouse->id, table, path, out);
+}

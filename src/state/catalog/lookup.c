@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * lookup.c - see lookup.h.
+ */
+#include "state/catalog/lookup.h"
+
+#include "state/catalog/claims.h"
+#include "state/catalog/names.h"
+#include "state/catalog/table/table.h"
+
+status catalog_lookup(struct catalog_context *context, uint32_t warehouse, enum catalog_object kind,
+                      const struct catalog_ident *ident, uint64_t *out_ids, size_t *out_count)
+{
+    enum key_kind last = kind == CATALOG_OBJECT_VIEW ? KEY_VIEW_NAME : KEY_TABLE_NAME;
+    size_t wanted = ident->level_count + (kind == CATALOG_OBJECT_NAMESPACE ? 0 : 1);
+    uint64_t id = 0;
+    size_t count = 0;
+    TRY(names__ident_check(context, ident));
+    for (; count < wanted; count++) {
+        bool is_level = count < ident->level_count;
+        struct str name = is_level ? ident->levels[count] : ident->name;
+        struct key key = key_child(warehouse, is_level ? KEY_NAMESPACE : last, id, name);
+        const struct json *row = NULL;
+        TRY(names__row(context, &key, name, &row, &id));
+        if (row == NULL)
+            break;
+        out_ids[count] = id;
+    }
+    *out_count = count;
+    return OK;
+}
+
+status catalog_missing(struct catalog_context *context, enum catalog_object kind,
+                       const struct catalog_ident *ident)
+{
+    struct str dotted = {"", 0};
+    TRY(catalog__dotted(context, ident, &dotted));
+    if (kind == CATALOG_OBJECT_NAMESPACE)
+        return FAIL(context->diag, NO_SUCH_NAMESPACE, "Namespace does not exist: %.*s",
+                    STR_ARG(dotted));
+    return names__missing(
+        context, kind == CATALOG_OBJECT_VIEW ? CATALOG_VIEW_KIND : CATALOG_TABLE_KIND, dotted);
+}
+
+status catalog_namespace_of(struct catalog_context *context, uint32_t warehouse, uint64_t id,
+                            struct catalog_ident *out, bool *out_found)
+{
+    struct key key = key_object(warehouse, KEY_NAMESPACE_ID, id);
+    struct str row = {"", 0};
+    TRY(kv_get(context->view, key_str(&key), context->diag, &row, out_found));
+    return *out_found ? catalog__levels(context, warehouse, id, &out->levels, &out->level_count)
+                      : OK;
+}
+
+status catalog_ident_parse(struct catalog_context *context, const struct json *json,
+                           enum catalog_object kind, const char *what, struct catalog_ident *out)
+{
+    return kind == CATALOG_OBJECT_NAMESPACE ? catalog__namespace_parse(context, json, what, out)
+                                            : catalog__ident_parse(context, json, what, out);
+}
+
+status catalog_properties(struct catalog_context *context, uint32_t warehouse,
+                          enum catalog_object kind, uint64_t id, const struct json **out)
+{
+    struct key key = key_part(warehouse, kind == CATALOG_OBJECT_VIEW ? KEY_VIEW : KEY_TABLE, id,
+                              PART_PROPERTIES);
+    return rows__get(context, &key, out);
+}
+
+status catalog_keeps_ref(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                         struct str name, const struct json *update, bool *out)
+{
+    static const char *const retention[] = {"min-snapshots-to-keep", "max-snapshot-age-ms",
+                                            "max-ref-age-ms"};
+    struct key key = key_part(warehouse, KEY_TABLE, table, PART_REF);
+    const struct json *row = NULL;
+    struct str old_type = STR("branch");
+    struct str type = {"", 0};
+    key_name(&key, name);
+    TRY(rows__get(context, &key, &row));
+    (void)json_as_str(json_get(row, "type"), &old_type);
+    (void)json_as_str(json_get(update, "type"), &type);
+    bool keeps = str_is(old_type, "branch") && str_eq_nocase(type, old_type);
+    for (size_t i = 0; i < COUNTOF(retention); i++) {
+        int64_t old = 0;
+        int64_t wanted = 0;
+        (void)json_as_i64(json_get(row, retention[i]), &old);
+        (void)json_as_i64(json_get(update, retention[i]), &wanted);
+        keeps = keeps && old == wanted;
+    }
+    *out = keeps;
+    return OK;
+}
+
+bool catalog_asserts_create(const struct json *requirements)
+{
+    return table__asserts_create(requirements);
+}
+
+bool catalog_property_is_location(struct str name)
+{
+    return table__property_is_folder(name);
+}
+
+static bool is_inside(struct catalog_context *quiet, struct str location, struct str folder,
+                      bool may_equal)
+{
+    return folder.size > 0 && is_ok(catalog__location_canonical(quiet, folder, &folder)) &&
+           catalog__location_within(location, folder) && (may_equal || !str_eq(location, folder));
+}
+
+status catalog_is_in_folder(struct catalog_context *context,
+                            const struct catalog_warehouse *warehouse,
+                            const struct catalog_ident *ident, struct str location, bool may_equal,
+                            bool *out)
+{
+    struct catalog_context quiet = *context;
+    struct str folder = {"", 0};
+    struct str chosen = {"", 0};
+    quiet.diag = NULL;
+    TRY(catalog__namespace_own_folder(context, warehouse, ident, &folder));
+    /* A namespace that is being created has no property yet. */
+    if (is_ok(catalog__namespace_location(&quiet, warehouse, ident, &chosen)) && chosen.size == 0)
+        TRY(catalog__namespace_folder(context, warehouse, ident, &chosen));
+    *out = is_ok(catalog__location_canonical(&quiet, location, &location)) &&
+           (is_inside(&quiet, location, folder, may_equal) ||
+            is_inside(&quiet, location, chosen, may_equal));
+    return OK;
+}
+
+bool catalog_is_within(struct catalog_context *context, struct str location, struct str folder)
+{
+    struct catalog_context quiet = *context;
+    quiet.diag = NULL;
+    return is_ok(catalog__location_canonical(&quiet, location, &location)) &&
+           is_inside(&quiet, location, folder, true);
+}
+
+status catalog_table_location(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                              struct str *out)
+{
+    struct key key = key_part(warehouse, KEY_TABLE, table, PART_HEADER);
+    const struct json *header = NULL;
+    TRY(rows__get(context, &key, &header));
+    return rows__str(context, header, "location", out);
+}

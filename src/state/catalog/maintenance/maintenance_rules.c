@@ -1,0 +1,420 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * maintenance_rules.c - the rules of maintenance_rules.h over four rows: header, properties, newest
+ * snapshot, marks.
+ *
+ * The numbers are those that writers put into the summary of a snapshot. A rule whose number is
+ * missing asks for no task.
+ */
+#include "base/property.h"
+#include "state/catalog/maintenance/maintenance_rules_internal.h"
+#include "state/catalog/maintenance/policy.h"
+#include "state/catalog/operations.h"
+
+#include <inttypes.h>
+
+enum {
+    MANIFESTS_MORE = 100,
+    SNAPSHOTS_MANY = 500,
+    ROWS_SHARE = 10 /* a tenth of the rows is new: planners' estimates are wrong by as much */
+};
+static const uint64_t hour_ms = UINT64_C(3600) * 1000;
+static const uint64_t day_ms = UINT64_C(24) * 3600 * 1000;
+
+const char *maintenance_kind_name(enum maintenance_kind kind)
+{
+    static const char *const names[] = {
+        "compact",           "rewrite-manifests",  "expire-snapshots",
+        "expire-rows",       "move-storage-class", "remove-orphans",
+        "compute-statistics"};
+    return names[kind];
+}
+
+/* --- rows --- */
+
+static status read_row(struct check *check, enum key_part part, const struct json **out)
+{
+    struct catalog_context *context = check->context;
+    struct key key = key_part(check->out->warehouse, KEY_TABLE, check->out->table, part);
+    struct str row;
+    bool found = false;
+    *out = NULL;
+    TRY(kv_get(context->view, key_str(&key), context->diag, &row, &found));
+    return found ? table__fragment(context, row, out) : OK;
+}
+
+static status read_summary(struct check *check)
+{
+    struct catalog_context *context = check->context;
+    if (check->header.current_snapshot_id == TABLE_NO_SNAPSHOT)
+        return OK;
+    TRY(catalog_scan_open(context->view, context->arena, check->out->warehouse, check->out->table,
+                          context->diag, &check->rows));
+    TRY(catalog_scan_snapshot(&check->rows, check->header.current_snapshot_id, context->diag,
+                              &check->snapshot));
+    check->summary = json_get(check->snapshot, "summary");
+    return OK;
+}
+
+#define MARK(name, member) {name, offsetof(struct maintenance_marks, member)}
+static const struct {
+    const char *name;
+    size_t offset;
+} marks_row[] = {MARK("files", files),
+                 MARK("deletes", deletes),
+                 MARK("manifests", manifests),
+                 MARK("expired-ms", expired_ms),
+                 MARK("rows-ms", rows_ms),
+                 MARK("tiers-ms", tiers_ms),
+                 MARK("orphans-ms", orphans_ms),
+                 MARK("statistics-ms", statistics_ms),
+                 MARK("bytes", bytes),
+                 MARK("task", task),
+                 MARK("since-sequence-number", since.sequence_number),
+                 MARK("since-ms", since.ms),
+                 MARK("next-sequence-number", next.sequence_number),
+                 MARK("next-ms", next.ms),
+                 MARK("spent-bytes", spent_bytes),
+                 MARK("spent-ms", spent_ms),
+                 MARK("behind", is_behind),
+                 MARK("parked", parked)};
+enum { MARKS_BEFORE_VERSION_4 = 8 };
+
+static uint64_t *mark_at(struct maintenance_marks *marks, size_t i)
+{
+    return (uint64_t *)(void *)((char *)marks + marks_row[i].offset);
+}
+
+static void read_marks(struct check *check, const struct json *row)
+{
+    for (size_t i = 0; i < COUNTOF(marks_row); i++)
+        (void)json_as_u64(json_get(row, marks_row[i].name), mark_at(&check->marks, i));
+    check->out->marks = check->marks;
+}
+
+/* An age under one of its two names: in days, as in Polaris, or in milliseconds. */
+static bool read_age(const struct json *object, const char *days, const char *milliseconds,
+                     uint64_t *out_ms)
+{
+    uint64_t age = 0;
+    if (!maintenance__number(object, days, &age))
+        return maintenance__number(object, milliseconds, out_ms);
+    *out_ms = u64_min(age, UINT64_MAX / day_ms) * day_ms;
+    return true;
+}
+
+static status read_policies(struct check *check, uint64_t namespace_id)
+{
+    static const enum maintenance_kind kinds[] = {[POLICY_DATA_COMPACTION] = MAINTENANCE_COMPACT,
+                                                  [POLICY_METADATA_COMPACTION] =
+                                                      MAINTENANCE_MANIFESTS,
+                                                  [POLICY_SNAPSHOT_EXPIRY] = MAINTENANCE_EXPIRE,
+                                                  [POLICY_ORPHAN_REMOVAL] = MAINTENANCE_ORPHANS};
+    struct catalog_policy policies[POLICY_TYPES];
+    TRY(policy__of_table(check->context, check->out->warehouse, check->out->table, namespace_id,
+                         policies));
+    for (int type = 0; type < POLICY_TYPES; type++) {
+        struct policy_setting *setting = &check->settings[kinds[type]];
+        setting->is_there = policies[type].name.size > 0;
+        check->out->advice[kinds[type]].policy = policies[type].name;
+        check->out->advice[kinds[type]].owner = policies[type].owner;
+        if (!setting->is_there)
+            continue;
+        status read = policy__content(check->context, (enum policy_type)type,
+                                      policies[type].content, &setting->content);
+        if (read.code ==
+            STATUS_INVALID_POLICY) /* an earlier version accepted it; it does nothing now */
+            diag_reset(check->context->diag);
+        else
+            TRY(read);
+        (void)json_as_bool(json_get(setting->content, "enable"), &setting->enable);
+    }
+    return OK;
+}
+
+/* --- rules --- */
+
+static void check_manifests(struct check *check)
+{
+    uint64_t kept = 0;
+    uint64_t made = 0;
+    if (!maintenance__number(check->summary, "manifests-kept", &kept) ||
+        !maintenance__number(check->summary, "manifests-created", &made)) {
+        maintenance__advise(check, MAINTENANCE_MANIFESTS, false,
+                            STR("the newest snapshot reports no manifests"));
+        return;
+    }
+    bool is_due =
+        maintenance__is_allowed(check, MAINTENANCE_MANIFESTS) &&
+        maintenance__has_grown(kept + made,
+                               maintenance__threshold(check, MAINTENANCE_MANIFESTS, MANIFESTS_MORE),
+                               &check->out->marks.manifests);
+    check->out->advice[MAINTENANCE_MANIFESTS].files = kept + made;
+    check->out->advice[MAINTENANCE_MANIFESTS].fewer = u64_max(kept + made, 1) - 1;
+    maintenance__advise(check, MAINTENANCE_MANIFESTS, is_due,
+                        arena_printf(check->context->arena, "%" PRIu64 " manifests", kept + made));
+}
+
+/* When the oldest snapshot became current, by the snapshot log; 0: the log is empty. */
+static status oldest_ms(struct check *check, uint64_t *out)
+{
+    struct catalog_context *context = check->context;
+    struct key prefix = key_part(check->out->warehouse, KEY_TABLE, check->out->table, PART_LOG);
+    struct kv_cursor *cursor = NULL;
+    const struct json *entry = NULL;
+    struct str key;
+    struct str row;
+    bool found = false;
+    *out = 0;
+    TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
+    status result = kv_next(cursor, context->diag, &key, &row, &found);
+    if (is_ok(result) && found)
+        result = table__fragment(context, row, &entry);
+    if (is_ok(result))
+        (void)json_as_u64(json_get(entry, "timestamp-ms"), out);
+    kv_close(cursor);
+    return result;
+}
+
+/* Due once a day at most: snapshots become old with time, not with commits. */
+static status check_snapshots(struct check *check)
+{
+    struct catalog_context *context = check->context;
+    uint64_t now = (uint64_t)catalog_now_ms(context);
+    uint64_t count = check->header.snapshot_count;
+    uint64_t age = 5 * day_ms;
+    uint64_t first = 0;
+    (void)maintenance__number(check->properties, "history.expire.max-snapshot-age-ms", &age);
+    (void)read_age(json_get(check->settings[MAINTENANCE_EXPIRE].content, "config"),
+                   "max_snapshot_age_days", "max-snapshot-age-ms", &age);
+    age = u64_min(age, now);
+    TRY(oldest_ms(check, &first));
+    bool is_due = maintenance__is_allowed(check, MAINTENANCE_EXPIRE) &&
+                  count > maintenance__threshold(check, MAINTENANCE_EXPIRE, SNAPSHOTS_MANY) &&
+                  first != 0 && first + age < now && check->marks.expired_ms + day_ms < now &&
+                  property_flag(check->properties, "gc.enabled", true);
+    if (is_due)
+        check->out->marks.expired_ms = now;
+    check->out->advice[MAINTENANCE_EXPIRE].fewer = is_due ? count - 1 : 0;
+    maintenance__advise(
+        check, MAINTENANCE_EXPIRE, is_due,
+        arena_printf(context->arena, "%" PRIu64 " snapshots, the oldest of them %" PRIu64 " days",
+                     count, first == 0 || first > now ? 0 : (now - first) / day_ms));
+    return OK;
+}
+
+/* Due once a day, for tables whose properties ask for it. */
+static void check_daily(struct check *check, enum maintenance_kind kind, const char *property,
+                        bool is_wanted, uint64_t *mark)
+{
+    uint64_t now = (uint64_t)catalog_now_ms(check->context);
+    bool is_due = is_wanted && check->summary != NULL && *mark + day_ms < now;
+    if (is_due)
+        *mark = now;
+    maintenance__advise(check, kind, is_due,
+                        arena_printf(check->context->arena, "%s %s", property,
+                                     is_wanted ? "asks for it once a day" : "does not ask for it"));
+}
+
+static void check_age(struct check *check)
+{
+    struct maintenance_marks *marks = &check->out->marks;
+    struct str field = STR("");
+    (void)json_as_str(json_get(check->properties, "storage-tier.field"), &field);
+    check_daily(check, MAINTENANCE_ROWS, "data-expire.enabled",
+                property_flag(check->properties, "data-expire.enabled", false), &marks->rows_ms);
+    check_daily(check, MAINTENANCE_TIERS, "storage-tier.field", field.size > 0, &marks->tiers_ms);
+}
+
+/* Never due without a policy: only people know what else writes into these folders. */
+static void check_orphans(struct check *check)
+{
+    uint64_t now = (uint64_t)catalog_now_ms(check->context);
+    bool is_due = check->settings[MAINTENANCE_ORPHANS].enable && !check->out->is_off &&
+                  check->marks.orphans_ms + day_ms < now;
+    if (is_due)
+        check->out->marks.orphans_ms = now;
+    maintenance__advise(check, MAINTENANCE_ORPHANS, is_due,
+                        STR("once a day where a policy asks for it"));
+}
+
+/*
+ * Only for tables that have statistics: somebody has asked for them once, so they should stay
+ * correct. While rows are only added, each row is read once, however often this happens. Otherwise
+ * the whole table is read again, so as many rows must be new as the table has.
+ */
+static status check_statistics(struct check *check)
+{
+    struct arena *arena = check->context->arena;
+    uint64_t now = (uint64_t)catalog_now_ms(check->context);
+    struct maintenance_advice *advice = &check->out->advice[MAINTENANCE_STATISTICS];
+    struct maintenance_news news = {.has_statistics = false};
+    uint64_t bytes = 0;
+    if (check->summary != NULL)
+        TRY(maintenance__news(&check->rows, check->context->diag, &news));
+    if (!news.has_statistics) {
+        maintenance__advise(check, MAINTENANCE_STATISTICS, false,
+                            STR("the table has none: `tarn table analyze`"));
+        return OK;
+    }
+    uint64_t enough = news.only_added ? news.rows / ROWS_SHARE : news.rows;
+    uint64_t pause = news.only_added ? hour_ms : day_ms;
+    bool is_due = maintenance__is_allowed(check, MAINTENANCE_STATISTICS) && news.rows > 0 &&
+                  news.new_rows > 0 && news.new_rows >= enough &&
+                  check->marks.statistics_ms + pause < now;
+    if (is_due)
+        check->out->marks.statistics_ms = now;
+    (void)maintenance__number(check->summary, "total-files-size", &bytes);
+    if (news.only_added && news.new_rows < news.rows)
+        bytes = bytes / news.rows * news.new_rows;
+    advice->work_bytes = news.new_rows > 0 ? bytes : 0;
+    advice->options = STR("{\"refresh\":true}");
+    maintenance__advise(
+        check, MAINTENANCE_STATISTICS, is_due,
+        arena_printf(arena,
+                     "%" PRIu64 " rows have come since they were computed; the table has %" PRIu64,
+                     news.new_rows, news.rows));
+    return OK;
+}
+
+/* --- the options of a task, from its policy --- */
+
+static void write_number(struct json_writer *w, const char *name, uint64_t value)
+{
+    jw_key(w, name);
+    jw_u64(w, value);
+}
+
+static void write_older_than(const struct check *check, struct json_writer *w, uint64_t age_ms)
+{
+    uint64_t now = (uint64_t)catalog_now_ms(check->context);
+    write_number(w, "older-than-ms", now - u64_min(age_ms, now - 1));
+}
+
+static void write_expiry(const struct check *check, const struct json *config,
+                         struct json_writer *w)
+{
+    uint64_t value = 0;
+    if (read_age(config, "max_snapshot_age_days", "max-snapshot-age-ms", &value))
+        write_older_than(check, w, value);
+    if (maintenance__number(config, "min_snapshot_to_keep", &value) ||
+        maintenance__number(config, "min-snapshots-to-keep", &value))
+        write_number(w, "keep", value);
+    if (read_age(config, "max_ref_age_days", "max-ref-age-ms", &value))
+        write_number(w, "max-ref-age-ms", value);
+}
+
+static status write_options(struct check *check, enum maintenance_kind kind)
+{
+    static const char orphan_age[] = "max_orphan_file_age_in_days";
+    const struct json *content = check->settings[kind].content;
+    const struct json *config = json_get(content, "config");
+    struct buf options = rows__buf(check->context);
+    struct json_writer w;
+    uint64_t age = 0;
+    json_writer_init(&w, &options);
+    jw_object(&w);
+    if (kind == MAINTENANCE_EXPIRE)
+        write_expiry(check, config, &w);
+    if (kind == MAINTENANCE_ORPHANS &&
+        (read_age(content, orphan_age, "", &age) || read_age(config, orphan_age, "", &age)))
+        write_older_than(check, &w, age);
+    jw_end(&w);
+    check->out->advice[kind].options = buf_view(&options);
+    return buf_finish(&options, "the options of a task", check->context->diag);
+}
+
+/* --- the result --- */
+
+static status find_table(struct check *check, struct str warehouse,
+                         const struct catalog_ident *ident)
+{
+    struct catalog_context *context = check->context;
+    struct catalog_warehouse found;
+    struct catalog__place place;
+    TRY(catalog_warehouse_get(context->view, context->arena, warehouse, context->options,
+                              context->diag, &found));
+    TRY(names__object_find(context, &found, ident, CATALOG_TABLE_KIND, &place, &check->out->table));
+    check->out->warehouse = found.id;
+    TRY(read_policies(check, place.namespace_id));
+    return table__header_get(context->view, context->arena, found.id, check->out->table,
+                             context->diag, &check->header);
+}
+
+status catalog_maintenance_find(struct catalog_context *context, struct str warehouse,
+                                const struct catalog_ident *ident,
+                                maintenance_read_outcome read_outcome,
+                                struct maintenance_needs *out)
+{
+    struct check check = {.context = context, .read_outcome = read_outcome, .out = out};
+    const struct json *marks = NULL;
+    *out = (struct maintenance_needs){.warehouse = 0};
+    TRY(find_table(&check, warehouse, ident));
+    TRY(read_row(&check, PART_PROPERTIES, &check.properties));
+    TRY(read_row(&check, PART_MAINTENANCE, &marks));
+    TRY(read_summary(&check));
+    read_marks(&check, marks);
+    out->is_off = !property_flag(check.properties, "maintenance.enabled", true) ||
+                  property_is_encrypted(check.properties); /* workers have no keys */
+    TRY(maintenance__check_compaction(&check));
+    check_manifests(&check);
+    TRY(check_snapshots(&check));
+    check_age(&check);
+    check_orphans(&check);
+    TRY(check_statistics(&check));
+    for (int kind = 0; kind < MAINTENANCE_KINDS; kind++) {
+        ASSERT(out->advice[kind].why.data != NULL); /* every kind was checked */
+        if (out->advice[kind].is_due && check.settings[kind].is_there &&
+            kind != MAINTENANCE_COMPACT)
+            TRY(write_options(&check, (enum maintenance_kind)kind));
+    }
+    if (out->is_off) /* work that is skipped now is due when it is on again */
+        out->marks = check.marks;
+    out->has_new_marks = memcmp(&out->marks, &check.marks, sizeof check.marks) != 0;
+    return OK;
+}
+
+status catalog_maintenance_decide(struct catalog_context *context,
+                                  const struct maintenance_needs *needs)
+{
+    struct key key = key_part(needs->warehouse, KEY_TABLE, needs->table, PART_MAINTENANCE);
+    struct maintenance_marks marks = needs->marks;
+    struct buf row = rows__buf(context);
+    struct json_writer w;
+    json_writer_init(&w, &row);
+    jw_object(&w);
+    for (size_t i = 0; i < COUNTOF(marks_row); i++)
+        if (i < MARKS_BEFORE_VERSION_4 || (needs->has_budget && *mark_at(&marks, i) != 0))
+            write_number(&w, marks_row[i].name, *mark_at(&marks, i));
+    jw_end(&w);
+    return rows__put(context, &key, &row);
+}
+
+status catalog_maintenance_reopen(struct catalog_context *context, uint32_t warehouse,
+                                  uint64_t table, enum maintenance_kind kind)
+{
+    struct maintenance_needs needs = {.warehouse = warehouse, .table = table};
+    struct check check = {.context = context, .out = &needs};
+    const struct json *marks = NULL;
+    TRY(read_row(&check, PART_MAINTENANCE, &marks));
+    if (marks == NULL)
+        return OK;
+    read_marks(&check, marks);
+    needs.has_budget = true; /* only what the row has already is written */
+    if (kind == MAINTENANCE_COMPACT)
+        needs.marks.files = needs.marks.bytes = needs.marks.deletes = 0;
+    if (kind == MAINTENANCE_MANIFESTS)
+        needs.marks.manifests = 0;
+    return catalog_maintenance_decide(context, &needs);
+}
+
+status maintenance__copy(struct catalog_context *context, uint32_t warehouse, uint64_t from,
+                         uint64_t to)
+{
+    struct key old = key_part(warehouse, KEY_TABLE, from, PART_MAINTENANCE);
+    struct key new = key_part(warehouse, KEY_TABLE, to, PART_MAINTENANCE);
+    struct str row;
+    bool found = false;
+    TRY(kv_get(context->view, key_str(&old), context->diag, &row, &found));
+    return found ? kv_put(context->batch, key_str(&new), row, context->diag) : OK;
+}

@@ -1,0 +1,249 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * objects.c - operations on one table or view. They find the object by its name, call table_*.c or
+ * view_*.c for its rows, and keep its name row up to date.
+ *
+ * O1  A name row exists exactly while its object is in the catalog. It is written and deleted in
+ *     the batch that creates or drops the object.
+ * O2  Nothing is created under a name that a table or a view already has.
+ */
+#include "state/catalog/claims.h"
+#include "state/catalog/operations.h"
+
+static status ident_of_body(struct catalog_context *context, const struct catalog_request *request,
+                            const struct json *body, const char *what, struct catalog_ident *out)
+{
+    struct catalog_ident ident = request->ident;
+    TRY(json_need_str(body, "name", what, context->diag, &ident.name));
+    TRY(names__check(context, ident.name, "A table or view"));
+    if (ident.level_count == 0)
+        return FAIL(context->diag, INVALID, "cannot parse %s: no namespace", what);
+    *out = ident;
+    return OK;
+}
+
+/* --- tables --- */
+
+OPERATION(operation__table_create)
+{
+    const struct json *body = NULL;
+    struct catalog_ident ident;
+    struct catalog__place place;
+    uint64_t id = 0;
+    TRY(operation__body(context, request, &body));
+    TRY(ident_of_body(context, request, body, "a table request", &ident));
+    TRY(catalog__place_find(context, warehouse, &ident, &place));
+    TRY(catalog__name_must_be_free(context, &place, CATALOG_TABLE_KIND));
+    TRY(table__create(context, &place, body, out, &id));
+    if (id == 0) /* staged: nothing exists yet */
+        return OK;
+    return catalog__name_put(context, &place, CATALOG_TABLE_KIND, id);
+}
+
+/* Drops the rows of a table or view: at once, or after the undrop time. */
+static status drop_object(struct catalog_context *context, const struct catalog_request *request,
+                          const struct catalog__place *place, enum catalog__kind kind, uint64_t id)
+{
+    bool is_view = kind == CATALOG_VIEW_KIND;
+    TRY(protect__drop(context, place->warehouse.id, id, is_view ? "View" : "Table", place->dotted,
+                      request->force));
+    bool purges = !is_view && request->purge;
+    TRY(claims__leave(context, &place->warehouse,
+                      (struct claims_owner){id, is_view, .is_purging = purges}));
+    if (place->warehouse.undrop_ms > 0 && !request->force)
+        TRY(undrop__put(context, place, id, is_view, purges));
+    else if (is_view)
+        TRY(view__drop(context, place, id));
+    else
+        TRY(table__drop(context, place, id, request->purge));
+    return catalog__name_delete(context, place, kind);
+}
+
+/* The table that registerTable replaces; 0 when there is none. */
+static status overwritten(struct catalog_context *context, const struct catalog__place *place,
+                          bool overwrite, uint64_t *out_id)
+{
+    bool found = false;
+    uint64_t id = 0;
+    if (overwrite)
+        TRY(catalog__name_find(context, place, CATALOG_TABLE_KIND, &id, &found));
+    if (!found)
+        TRY(catalog__name_must_be_free(context, place, CATALOG_TABLE_KIND));
+    else
+        TRY(protect__drop(context, place->warehouse.id, id, "Table", place->dotted, false));
+    *out_id = found ? id : 0;
+    return OK;
+}
+
+OPERATION(operation__table_register)
+{
+    const struct json *body = NULL;
+    struct catalog_ident ident;
+    struct catalog__place place;
+    struct str location = {"", 0};
+    bool overwrite = false;
+    bool found = false;
+    uint64_t old_id = 0;
+    uint64_t id = 0;
+    TRY(operation__body(context, request, &body));
+    TRY(ident_of_body(context, request, body, "a register request", &ident));
+    TRY(json_need_str(body, "metadata-location", "a register request", context->diag, &location));
+    TRY(json_opt_bool(body, "overwrite", "a register request", context->diag, &overwrite, &found));
+    TRY(catalog__place_find(context, warehouse, &ident, &place));
+    TRY(overwritten(context, &place, overwrite, &old_id));
+    if (old_id != 0) {
+        TRY(table__lock_check_name(context, &place, old_id));
+        TRY(claims__leave(context, warehouse, (struct claims_owner){.id = old_id}));
+    }
+    TRY(catalog__location_check(context, warehouse, location, "The metadata location", &location));
+    TRY(table__register(context, &place, location, request->metadata_file, old_id, out, &id));
+    return catalog__name_put(context, &place, CATALOG_TABLE_KIND, id);
+}
+
+OPERATION(operation__table_load)
+{
+    struct catalog__place place;
+    uint64_t id = 0;
+    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_TABLE_KIND, &place, &id));
+    return table__load(context, request, &place, id, out);
+}
+
+OPERATION(operation__table_locate)
+{
+    struct catalog__place place;
+    uint64_t id = 0;
+    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_TABLE_KIND, &place, &id));
+    return table__locate(context, &place, id, out);
+}
+
+OPERATION(operation__table_commit)
+{
+    const struct json *body = NULL;
+    struct table__commit_request change = {.updates = NULL};
+    struct catalog__place place;
+    uint64_t id = 0;
+    uint64_t made = 0;
+    size_t mark = kv_batch_mark(context->batch);
+    struct catalog_commit *commit = ARENA_NEW(context->arena, struct catalog_commit);
+    if (commit == NULL)
+        return FAIL(context->diag, NOMEM, "could not read a commit: memory is exhausted");
+    TRY(operation__body(context, request, &body));
+    TRY(operation__changes(context, body, "a table commit", &change));
+    TRY(transaction__place(context, warehouse, &request->ident, change.requirements, &place, &id));
+    TRY(table__commit(context, &place, id, &change, 1, out, &made));
+    ASSERT(made != 0 && (id == 0 || made == id)); /* the name row stays valid */
+    *commit = (struct catalog_commit){warehouse->name, place.ident, made};
+    out->commits = commit;
+    out->commit_count = kv_batch_mark(context->batch) != mark;
+    return id != 0 ? OK : catalog__name_put(context, &place, CATALOG_TABLE_KIND, made);
+}
+
+OPERATION(operation__table_drop)
+{
+    struct catalog__place place;
+    uint64_t id = 0;
+    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_TABLE_KIND, &place, &id));
+    TRY(table__lock_check_name(context, &place, id));
+    TRY(drop_object(context, request, &place, CATALOG_TABLE_KIND, id));
+    out->http = 204;
+    return OK;
+}
+
+OPERATION(operation__table_exists)
+{
+    struct catalog__place place;
+    uint64_t id = 0;
+    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_TABLE_KIND, &place, &id));
+    out->http = 204;
+    return OK;
+}
+
+/*
+ * The answer is built from the rows before they become a drop job. Later log entries delete the
+ * rows, so the body is streamed from a snapshot of exactly this entry. Later commits do not find
+ * the name.
+ */
+OPERATION(operation__table_unregister)
+{
+    struct catalog__place place;
+    uint64_t id = 0;
+    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_TABLE_KIND, &place, &id));
+    TRY(table__lock_check_name(context, &place, id));
+    TRY(protect__drop(context, warehouse->id, id, "Table", place.dotted, request->force));
+    TRY(table__respond(context, &place, id, false, out));
+    TRY(claims__leave(context, warehouse, (struct claims_owner){.id = id}));
+    TRY(table__drop(context, &place, id, false));
+    return catalog__name_delete(context, &place, CATALOG_TABLE_KIND);
+}
+
+/* --- views --- */
+
+OPERATION(operation__view_create)
+{
+    const struct json *body = NULL;
+    struct catalog_ident ident;
+    struct catalog__place place;
+    uint64_t id = 0;
+    TRY(operation__body(context, request, &body));
+    TRY(ident_of_body(context, request, body, "a view request", &ident));
+    TRY(catalog__place_find(context, warehouse, &ident, &place));
+    TRY(catalog__name_must_be_free(context, &place, CATALOG_VIEW_KIND));
+    TRY(view__create(context, &place, body, out, &id));
+    return catalog__name_put(context, &place, CATALOG_VIEW_KIND, id);
+}
+
+OPERATION(operation__view_register)
+{
+    const struct json *body = NULL;
+    struct catalog_ident ident;
+    struct catalog__place place;
+    struct str location = {"", 0};
+    uint64_t id = 0;
+    TRY(operation__body(context, request, &body));
+    TRY(ident_of_body(context, request, body, "a register request", &ident));
+    TRY(json_need_str(body, "metadata-location", "a register request", context->diag, &location));
+    TRY(catalog__place_find(context, warehouse, &ident, &place));
+    TRY(catalog__name_must_be_free(context, &place, CATALOG_VIEW_KIND));
+    TRY(catalog__location_check(context, warehouse, location, "The metadata location", &location));
+    TRY(view__register(context, &place, location, request->metadata_file, out, &id));
+    return catalog__name_put(context, &place, CATALOG_VIEW_KIND, id);
+}
+
+OPERATION(operation__view_load)
+{
+    struct catalog__place place;
+    uint64_t id = 0;
+    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_VIEW_KIND, &place, &id));
+    return view__respond(context, &place, id, true, out);
+}
+
+OPERATION(operation__view_replace)
+{
+    const struct json *body = NULL;
+    struct table__commit_request change = {.updates = NULL};
+    struct catalog__place place;
+    uint64_t id = 0;
+    TRY(operation__body(context, request, &body));
+    TRY(operation__changes(context, body, "a view commit", &change));
+    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_VIEW_KIND, &place, &id));
+    return view__replace(context, &place, id, change.requirements, change.updates, out);
+}
+
+OPERATION(operation__view_drop)
+{
+    struct catalog__place place;
+    uint64_t id = 0;
+    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_VIEW_KIND, &place, &id));
+    TRY(drop_object(context, request, &place, CATALOG_VIEW_KIND, id));
+    out->http = 204;
+    return OK;
+}
+
+OPERATION(operation__view_exists)
+{
+    struct catalog__place place;
+    uint64_t id = 0;
+    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_VIEW_KIND, &place, &id));
+    out->http = 204;
+    return OK;
+}

@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * dropped_rows.c - the rows of dropped tables and views that can be restored for some time.
+ *
+ * Row d <id>: {"view":bool,"purge":bool,"namespace":[..],"name":"..","dropped-ms":n,
+ * "expires-ms":n[,"snapshots":true]}. Row D <expires-ms> <id>: {}.
+ *
+ * U1  Both rows of an object are written and deleted together. While they exist, the object has all
+ *     its rows, but no name and no drop job (row q). So nothing deletes its rows.
+ * U2  The name can be used again at once. The namespace is kept by name, not by id, so it may be
+ *     dropped and created again meanwhile.
+ * U3  An object of expired snapshots (table_expired.c) waits here, too. It never had a name and
+ *     gets none.
+ */
+#include "state/catalog/removal/dropped_rows.h"
+
+#include "state/catalog/ident.h"
+#include "state/catalog/rows.h"
+
+struct key dropped__key(uint32_t warehouse, uint64_t id)
+{
+    return key_object(warehouse, KEY_DROPPED, id);
+}
+
+static struct key expiry_key(uint32_t warehouse, uint64_t expires_ms, uint64_t id)
+{
+    struct key key = key_in(warehouse, KEY_DROPPED_EXPIRY);
+    key_u64(&key, expires_ms);
+    key_u64(&key, id);
+    return key;
+}
+
+/* --- the row --- */
+
+static void write_levels(struct json_writer *w, const void *at)
+{
+    const struct catalog_ident *ident = at;
+    catalog_levels_write(w, ident->levels, ident->level_count);
+}
+
+static status read_levels(const struct fields_reader *reader, const struct json *value, void *at)
+{
+    struct catalog_context context = {.arena = reader->arena, .diag = reader->diag};
+    return catalog__namespace_parse(&context, value, "a dropped object", at);
+}
+
+static const struct field_form levels_form = {.write = write_levels, .read = read_levels};
+
+#define ROW(name, kind, member)                                                                    \
+    FIELD(struct catalog_dropped, name, kind, member, FIELD_ALWAYS | FIELD_NEEDED)
+static const struct field row_items[] = {
+    ROW("view", FIELD_BOOL, is_view),
+    ROW("purge", FIELD_BOOL, purge),
+    FIELD_FORM(struct catalog_dropped, "namespace", ident, FIELD_ALWAYS | FIELD_NEEDED,
+               &levels_form),
+    ROW("name", FIELD_TEXT, ident.name),
+    ROW("dropped-ms", FIELD_U64, dropped_ms),
+    ROW("expires-ms", FIELD_U64, expires_ms),
+    FIELD(struct catalog_dropped, "snapshots", FIELD_BOOL, is_snapshots, 0)};
+static const struct fields row_fields = {row_items, COUNTOF(row_items), "a dropped object's row",
+                                         .row_status = STATUS_CORRUPT};
+
+status dropped__read(struct catalog_context *context, struct str value, struct catalog_dropped *out)
+{
+    const struct json *row = NULL;
+    TRY(rows__parse(context, value, &row));
+    return rows__read_struct(context, row, &row_fields, out);
+}
+
+/* --- writing and deleting --- */
+
+static status put(struct catalog_context *context, struct catalog_dropped *dropped,
+                  uint64_t keep_ms)
+{
+    dropped->dropped_ms = (uint64_t)catalog_now_ms(context);
+    dropped->expires_ms = dropped->dropped_ms + keep_ms;
+    struct key key = dropped__key(dropped->warehouse, dropped->id);
+    struct key expiry = expiry_key(dropped->warehouse, dropped->expires_ms, dropped->id);
+    TRY(rows__put_struct(context, &key, &row_fields, dropped));
+    return kv_put(context->batch, key_str(&expiry), STR("{}"), context->diag);
+}
+
+status undrop__put(struct catalog_context *context, const struct catalog__place *place, uint64_t id,
+                   bool is_view, bool purge)
+{
+    struct catalog_dropped dropped = {.warehouse = place->warehouse.id,
+                                      .id = id,
+                                      .is_view = is_view,
+                                      .purge = purge,
+                                      .ident = place->ident};
+    return put(context, &dropped, place->warehouse.undrop_ms);
+}
+
+status undrop__put_expired(struct catalog_context *context, const struct catalog__place *place,
+                           uint64_t id, uint64_t keep_ms)
+{
+    struct catalog_dropped dropped = {.warehouse = place->warehouse.id,
+                                      .id = id,
+                                      .purge = true,
+                                      .is_snapshots = true,
+                                      .ident = place->ident};
+    return put(context, &dropped, keep_ms);
+}
+
+status dropped__find(struct catalog_context *context, uint32_t warehouse, uint64_t id,
+                     struct catalog_dropped *out)
+{
+    struct catalog_dropped dropped = {.warehouse = warehouse, .id = id};
+    struct key key = dropped__key(warehouse, id);
+    struct str value;
+    bool found = false;
+    TRY(kv_get(context->view, key_str(&key), context->diag, &value, &found));
+    if (!found)
+        return FAIL(context->diag, NOT_FOUND,
+                    "No dropped table or view with this id can be restored");
+    TRY(dropped__read(context, value, &dropped));
+    *out = dropped;
+    return OK;
+}
+
+status dropped__forget(struct catalog_context *context, const struct catalog_dropped *dropped)
+{
+    struct key key = dropped__key(dropped->warehouse, dropped->id);
+    struct key expiry = expiry_key(dropped->warehouse, dropped->expires_ms, dropped->id);
+    TRY(kv_delete(context->batch, key_str(&key), context->diag));
+    return kv_delete(context->batch, key_str(&expiry), context->diag);
+}
+
+status undrop__keep_files(struct catalog_context *context, uint32_t warehouse, uint64_t id)
+{
+    struct catalog_dropped dropped = {.warehouse = warehouse, .id = id};
+    struct key key = dropped__key(warehouse, id);
+    struct str value;
+    bool found = false;
+    TRY(kv_get(context->view, key_str(&key), context->diag, &value, &found));
+    if (!found)
+        return OK;
+    TRY(dropped__read(context, value, &dropped));
+    dropped.purge = false;
+    return rows__put_struct(context, &key, &row_fields, &dropped);
+}

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * dropped_rows.h - reads and deletes the rows of one dropped object, for undrop.c.
+ */
+#include "state/catalog/administration.h"
+#include "state/catalog/catalog_internal.h"
+
+struct key dropped__key(uint32_t warehouse, uint64_t id);
+/* Reads the value of such a row. Warehouse and id are in its key. */
+status dropped__read(struct catalog_context *context, struct str value,
+                     struct catalog_dropped *out);
+/* NOT_FOUND */
+status dropped__find(struct catalog_context *context, uint32_t warehouse, uint64_t id,
+                     struct catalog_dropped *out);
+/* Deletes both rows. */
+status dropped__forget(struct catalog_context *context, const struct catalog_dropped *dropped);

@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * hold.c - while files are deleted, no table that may share them gets new ones.
+ *
+ * A purge knows to which files every snapshot leads. But a commit could add a file just before the
+ * purge deletes it. So the purge first holds the tables in question. Then it looks at the commits
+ * that were made meanwhile, deletes files, and releases the tables. A hold lasts about as long as
+ * one request to the storage. A commit during this time is refused with HELD, and the API tries it
+ * again.
+ *
+ * Row g: {"by":id,"until-ms":n,"newest":id,"tables":[..]}, one in a warehouse.
+ *
+ * L1  Only requests that can name files wait: new snapshots, statistics, registered tables.
+ *     Requests that take a table out of the catalog without deleting its files wait, too, since the
+ *     purge would not look at such a table any more.
+ * L2  If a purge dies while it holds tables, the hold ends when the purge is continued, or after
+ *     hold_ms. It is continued before all others (drop.c).
+ */
+#include "state/catalog/catalog_internal.h"
+#include "state/catalog/rows.h"
+
+static const uint64_t hold_ms = 150000; /* longer than any request to a storage takes */
+
+struct numbers {
+    uint64_t *items;
+    size_t count;
+};
+struct hold_row {
+    uint64_t by;
+    uint64_t until_ms;
+    uint64_t newest; /* the id of that moment; all tables with a later id are held */
+    struct numbers tables;
+};
+
+static void write_numbers(struct json_writer *w, const void *at)
+{
+    const struct numbers *numbers = at;
+    jw_array(w);
+    for (size_t i = 0; i < numbers->count; i++)
+        jw_u64(w, numbers->items[i]);
+    jw_end(w);
+}
+
+static status read_numbers(const struct fields_reader *reader, const struct json *value, void *at)
+{
+    struct numbers *numbers = at;
+    numbers->items = ARENA_ARRAY(reader->arena, uint64_t, json_size(value) + 1);
+    if (numbers->items == NULL)
+        return FAIL(reader->diag, NOMEM, "could not read which tables are held: no memory");
+    for (; numbers->count < json_size(value); numbers->count++)
+        if (!json_as_u64(json_at(value, numbers->count), &numbers->items[numbers->count]))
+            return fields_refuse(reader, "an array of numbers");
+    return OK;
+}
+
+static const struct field_form numbers_form = {.write = write_numbers, .read = read_numbers};
+
+#define ROW(name, member)                                                                          \
+    FIELD(struct hold_row, name, FIELD_U64, member, FIELD_ALWAYS | FIELD_NEEDED)
+static const struct field row_items[] = {
+    ROW("by", by), ROW("until-ms", until_ms), ROW("newest", newest),
+    FIELD_FORM(struct hold_row, "tables", tables, FIELD_ALWAYS, &numbers_form)};
+static const struct fields row_fields = {row_items, COUNTOF(row_items), "the row of held tables",
+                                         .row_status = STATUS_CORRUPT};
+
+/* All members are 0 when there is no row. */
+static status read_hold(struct catalog_context *context, uint32_t warehouse, struct hold_row *out)
+{
+    struct key key = key_in(warehouse, KEY_HOLD);
+    const struct json *json = NULL;
+    *out = (struct hold_row){.by = 0};
+    TRY(rows__get(context, &key, &json));
+    if (json != NULL)
+        TRY(rows__read_struct(context, json, &row_fields, out));
+    return OK;
+}
+
+static bool is_in_force(const struct catalog_context *context, const struct hold_row *row)
+{
+    return row->until_ms > (uint64_t)catalog_now_ms(context);
+}
+
+status hold__owner(struct catalog_context *context, uint32_t warehouse, uint64_t *out_id)
+{
+    struct hold_row row;
+    TRY(read_hold(context, warehouse, &row));
+    *out_id = row.by;
+    return OK;
+}
+
+status hold__check(struct catalog_context *context, uint32_t warehouse, uint64_t table)
+{
+    struct hold_row row;
+    TRY(read_hold(context, warehouse, &row));
+    if (!is_in_force(context, &row))
+        return OK;
+    bool is_held = table > row.newest;
+    for (size_t i = 0; i < row.tables.count && !is_held; i++)
+        is_held = row.tables.items[i] == table;
+    if (!is_held)
+        return OK;
+    return FAIL(context->diag, HELD,
+                "Old files of this table are being deleted; try again in a moment");
+}
+
+/* The table whose files are deleted, and the tables that may share them. */
+static status find_tables(struct catalog_context *context, const struct catalog_drop_job *by,
+                          struct numbers *out)
+{
+    struct catalog_drop_job *tables = NULL;
+    size_t count = 0;
+    TRY(catalog_overlapping_tables(context->view, context->arena, by, context->diag, &tables,
+                                   &count));
+    out->items = ARENA_ARRAY(context->arena, uint64_t, count + 1);
+    if (out->items == NULL)
+        return FAIL(context->diag, NOMEM, "could not hold tables: no memory");
+    out->items[out->count++] = by->object_id;
+    for (size_t i = 0; i < count; i++)
+        out->items[out->count++] = tables[i].object_id;
+    return OK;
+}
+
+status catalog_hold(struct catalog_context *context, const struct catalog_drop_job *by)
+{
+    struct key key = key_in(by->warehouse, KEY_HOLD);
+    struct hold_row before;
+    struct hold_row row = {.by = by->object_id};
+    context->view = kv_batch_reader(context->batch);
+    TRY(drop__may_delete(context, by));
+    TRY(read_hold(context, by->warehouse, &before));
+    TRY(catalog__next_id(context, by->warehouse, &row.newest));
+    if (row.newest <= by->object_id) /* the counter of ids is gone with the warehouse's rows */
+        return FAIL(context->diag, CANCELLED, "The warehouse of the table was dropped");
+    if (is_in_force(context, &before) && before.by != by->object_id) /* L2 */
+        return FAIL(context->diag, HELD, "files of another table are being deleted");
+    TRY(find_tables(context, by, &row.tables));
+    row.until_ms = (uint64_t)catalog_now_ms(context) + hold_ms;
+    return rows__put_struct(context, &key, &row_fields, &row);
+}
+
+status catalog_release_hold(struct catalog_context *context, const struct catalog_drop_job *by)
+{
+    struct key key = key_in(by->warehouse, KEY_HOLD);
+    struct hold_row row;
+    context->view = kv_batch_reader(context->batch);
+    TRY(read_hold(context, by->warehouse, &row));
+    return row.by == by->object_id ? kv_delete(context->batch, key_str(&key), context->diag) : OK;
+}

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * keep_files.c - tables that leave the catalog while their files stay.
+ *
+ * From then on nothing is purged at the locations of such a table. Most files of its expired
+ * snapshots are also files of the table as it is now, and no row will show which.
+ */
+#include "state/catalog/claims.h"
+
+/* Keeps the files of all objects that are being purged at the locations of the table. */
+static status keep_purged(struct catalog_context *context, uint32_t warehouse,
+                          struct claims_owner table)
+{
+    struct claims_owner *owners = NULL;
+    size_t count = 0;
+    TRY(claims__purged(context, warehouse, table, &owners, &count));
+    for (size_t i = 0; i < count; i++) {
+        if (owners[i].is_expired)
+            TRY(undrop__keep_files(context, warehouse, owners[i].id));
+        else
+            TRY(drop__keep_files(context, warehouse, owners[i].id));
+    }
+    return OK;
+}
+
+status drop__put_without_purge(struct catalog_context *context, uint32_t warehouse, uint64_t id)
+{
+    TRY(keep_purged(context, warehouse, (struct claims_owner){.id = id}));
+    return drop__put(context, warehouse, id, false, false);
+}
+
+status table__drop(struct catalog_context *context, const struct catalog__place *place, uint64_t id,
+                   bool purge)
+{
+    if (purge)
+        return drop__put(context, place->warehouse.id, id, false, true);
+    TRY(hold__check(context, place->warehouse.id, id));
+    return drop__put_without_purge(context, place->warehouse.id, id);
+}

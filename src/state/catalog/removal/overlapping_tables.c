@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * overlapping_tables.c - finds tables that may share files with a dropped table, by their
+ * locations.
+ *
+ * If a table was registered twice, or created in the folder of another one, both tables name the
+ * same files. If locations do not overlap, files are shared only when a client adds files of
+ * another table to its own. The client must then set gc.enabled=false.
+ */
+#include "state/catalog/administration.h"
+#include "state/catalog/claims.h"
+#include "state/catalog/names.h"
+#include "state/catalog/table/table.h"
+
+/* Whether the list already has the table. Each of its locations finds it once. */
+static bool is_listed(const struct catalog_drop_job *jobs, size_t count, uint64_t id)
+{
+    for (size_t i = 0; i < count; i++)
+        if (jobs[i].object_id == id)
+            return true;
+    return false;
+}
+
+status catalog_overlapping_tables(struct kv_reader *view, struct arena *arena,
+                                  const struct catalog_drop_job *job, struct diag *diag,
+                                  struct catalog_drop_job **out, size_t *out_count)
+{
+    struct catalog_context context = {.view = view, .arena = arena, .diag = diag};
+    struct claims_owner dropped = {job->object_id, job->is_view};
+    struct claims_owner *owners = NULL;
+    size_t owner_count = 0;
+    size_t count = 0;
+    if (!job->is_view)
+        TRY(claims__overlapping(&context, job->warehouse, dropped, &owners, &owner_count));
+    struct catalog_drop_job *jobs = ARENA_ARRAY(arena, struct catalog_drop_job, owner_count + 1);
+    if (jobs == NULL)
+        return FAIL(diag, NOMEM, "could not look for shared files: memory is exhausted");
+    for (size_t i = 0; i < owner_count; i++) {
+        ASSERT(owners[i].id != job->object_id); /* its own files would never be deleted */
+        if (!is_listed(jobs, count, owners[i].id))
+            jobs[count++] =
+                (struct catalog_drop_job){.warehouse = job->warehouse, .object_id = owners[i].id};
+    }
+    *out = jobs;
+    *out_count = count;
+    return OK;
+}
+
+status catalog_files_version(struct kv_reader *view, struct arena *arena,
+                             const struct catalog_drop_job *job, struct diag *diag,
+                             uint64_t *out_version, struct str *out_uuid)
+{
+    struct table_header header;
+    TRY(table__header_get(view, arena, job->warehouse, job->object_id, diag, &header));
+    *out_version = header.version;
+    *out_uuid = header.uuid;
+    return OK;
+}
+
+/* The canonical location of a table; the text itself when it has no such form. */
+static status location_of(struct catalog_context *context, uint32_t warehouse, uint64_t id,
+                          struct str *out)
+{
+    struct catalog_context own = *context;
+    struct diag ignored = {.count = 0};
+    struct table_header header;
+    TRY(table__header_get(own.view, own.arena, warehouse, id, own.diag, &header));
+    own.diag = &ignored;
+    if (!is_ok(catalog__location_canonical(&own, header.location, out)))
+        *out = header.location;
+    return OK;
+}
+
+status catalog_table_place(struct catalog_context *context, struct str warehouse,
+                           const struct catalog_ident *ident, struct catalog_table_place *out)
+{
+    struct catalog_table_place made = {.location = {"", 0}};
+    struct catalog_drop_job self = {.purge = false};
+    struct catalog__place place;
+    TRY(catalog_warehouse_get(context->view, context->arena, warehouse, context->options,
+                              context->diag, &made.warehouse));
+    TRY(names__object_find(context, &made.warehouse, ident, CATALOG_TABLE_KIND, &place,
+                           &self.object_id));
+    self.warehouse = made.warehouse.id;
+    if (!made.warehouse.has_claims)
+        return FAIL(context->diag, UNAVAILABLE,
+                    "which tables share files is not known yet after an upgrade; try again");
+    TRY(location_of(context, self.warehouse, self.object_id, &made.location));
+    TRY(catalog_files_may_delete(context->view, context->arena, &self, context->diag,
+                                 &made.may_delete));
+    made.table = self;
+    *out = made;
+    return OK;
+}

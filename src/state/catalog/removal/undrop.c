@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * undrop.c - lists dropped tables and views, restores them, and makes drop jobs of those whose time
+ * is over. Their rows: dropped_rows.c.
+ *
+ * The time is that of log entries. Whether an object can be restored is decided when an entry is
+ * evaluated, never by the clock of a node.
+ */
+#include "state/catalog/administration.h"
+#include "state/catalog/events.h"
+#include "state/catalog/removal/dropped_rows.h"
+
+static status read_list(struct catalog_context *context, struct kv_cursor *cursor,
+                        uint32_t warehouse, size_t max, struct catalog_dropped *list,
+                        size_t *out_count)
+{
+    struct str key;
+    struct str value;
+    bool found = true;
+    size_t count = 0;
+    while (count < max) {
+        TRY(kv_next(cursor, context->diag, &key, &value, &found));
+        if (!found)
+            break;
+        list[count] =
+            (struct catalog_dropped){.warehouse = warehouse, .id = key_read_u64(key, KEY_IN_SIZE)};
+        TRY(dropped__read(context, value, &list[count]));
+        count++;
+    }
+    *out_count = count;
+    return OK;
+}
+
+status catalog_dropped_list(struct kv_reader *view, struct arena *arena, uint32_t warehouse,
+                            uint64_t after, size_t max, struct diag *diag,
+                            struct catalog_dropped **out, size_t *out_count)
+{
+    struct catalog_context context = {.view = view, .arena = arena, .diag = diag};
+    struct key prefix = key_in(warehouse, KEY_DROPPED);
+    struct key from = dropped__key(warehouse, after + 1);
+    struct kv_cursor *cursor = NULL;
+    struct str end = {"", 0};
+    struct catalog_dropped *list = ARENA_ARRAY(arena, struct catalog_dropped, max + 1);
+    if (list == NULL)
+        return FAIL(diag, NOMEM, "could not list dropped objects: memory budget exhausted");
+    TRY(kv_prefix_end(arena, key_str(&prefix), diag, &end));
+    TRY(kv_scan(view, arena, key_str(&from), end, diag, &cursor));
+    status result = read_list(&context, cursor, warehouse, max, list, out_count);
+    kv_close(cursor);
+    TRY(result);
+    *out = list;
+    return OK;
+}
+
+/* --- one dropped object --- */
+
+status catalog_undrop(struct catalog_context *context, struct str warehouse, uint64_t id,
+                      const struct catalog_ident *ident, struct catalog_ident *out_ident)
+{
+    struct catalog_warehouse found;
+    struct catalog_dropped dropped;
+    struct catalog__place place;
+    context->view = kv_batch_reader(context->batch);
+    TRY(catalog_warehouse_get(context->view, context->arena, warehouse, context->options,
+                              context->diag, &found));
+    TRY(dropped__find(context, found.id, id, &dropped));
+    if (dropped.expires_ms <= (uint64_t)catalog_now_ms(context))
+        return FAIL(context->diag, NOT_FOUND, "The time in which this could be restored is over");
+    if (dropped.is_snapshots)
+        return FAIL(context->diag, ILLEGAL_ARGUMENT,
+                    "These are expired snapshots of a table, which cannot be restored");
+    struct catalog_ident wanted = ident->name.size > 0 ? *ident : dropped.ident;
+    enum catalog__kind kind = dropped.is_view ? CATALOG_VIEW_KIND : CATALOG_TABLE_KIND;
+    TRY(names__check(context, wanted.name, "A table or view"));
+    TRY(names__ident_check(context, &wanted));
+    if (wanted.level_count == 0)
+        return FAIL(context->diag, INVALID, "A table or view needs a namespace");
+    TRY(catalog__place_find(context, &found, &wanted, &place));
+    TRY(catalog__name_must_be_free(context, &place, kind));
+    TRY(catalog__name_put(context, &place, kind, id));
+    TRY(dropped__forget(context, &dropped));
+    TRY(events__undropped(context, &found, &wanted, dropped.is_view, id));
+    *out_ident = wanted;
+    return OK;
+}
+
+static status end(struct catalog_context *context, const struct catalog_dropped *dropped)
+{
+    TRY(dropped__forget(context, dropped));
+    if (!dropped->is_view && !dropped->purge && !dropped->is_snapshots)
+        return drop__put_without_purge(context, dropped->warehouse, dropped->id);
+    return drop__put(context, dropped->warehouse, dropped->id, dropped->is_view, dropped->purge);
+}
+
+status catalog_dropped_expire(struct catalog_context *context, struct str warehouse, uint64_t id)
+{
+    struct catalog_warehouse found;
+    struct catalog_dropped dropped;
+    context->view = kv_batch_reader(context->batch);
+    TRY(catalog_warehouse_get(context->view, context->arena, warehouse, context->options,
+                              context->diag, &found));
+    TRY(dropped__find(context, found.id, id, &dropped));
+    return end(context, &dropped);
+}
+
+/* --- objects whose time is over --- */
+
+/* Ids of objects of a warehouse whose time is over at `now_ms`. */
+static status due_in(struct catalog_context *context, uint32_t warehouse, uint64_t now_ms,
+                     size_t max, uint64_t *ids, size_t *out_count)
+{
+    struct key prefix = key_in(warehouse, KEY_DROPPED_EXPIRY);
+    struct kv_cursor *cursor = NULL;
+    struct str key;
+    struct str value;
+    bool found = true;
+    size_t count = 0;
+    status result = OK;
+    TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
+    while (count < max) {
+        TRY_OUT(result, kv_next(cursor, context->diag, &key, &value, &found));
+        if (!found || key_read_u64(key, KEY_IN_SIZE) > now_ms)
+            break;
+        ids[count++] = key_read_u64(key, KEY_IN_SIZE + 8);
+    }
+    *out_count = count;
+out:
+    kv_close(cursor);
+    return result;
+}
+
+status catalog_dropped_due(struct kv_reader *view, struct arena *arena, uint64_t now_ms,
+                           struct diag *diag, bool *out_due)
+{
+    struct catalog_context context = {.view = view, .arena = arena, .diag = diag};
+    struct catalog_warehouse *all = NULL;
+    size_t all_count = 0;
+    size_t count = 0;
+    uint64_t id = 0;
+    TRY(catalog_warehouse_list(view, arena, diag, &all, &all_count));
+    for (size_t i = 0; i < all_count && count == 0; i++)
+        TRY(due_in(&context, all[i].id, now_ms, 1, &id, &count));
+    *out_due = count > 0;
+    return OK;
+}
+
+static status end_those(struct catalog_context *context, uint32_t warehouse, const uint64_t *ids,
+                        size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        struct catalog_dropped dropped;
+        TRY(dropped__find(context, warehouse, ids[i], &dropped));
+        TRY(end(context, &dropped));
+    }
+    return OK;
+}
+
+status catalog_dropped_make_jobs(struct catalog_context *context, size_t max, size_t *out_count)
+{
+    struct catalog_warehouse *all = NULL;
+    size_t all_count = 0;
+    size_t done = 0;
+    uint64_t *ids = ARENA_ARRAY(context->arena, uint64_t, max + 1);
+    if (ids == NULL)
+        return FAIL(context->diag, NOMEM, "could not end dropped objects: memory is exhausted");
+    context->view = kv_batch_reader(context->batch);
+    TRY(catalog_warehouse_list(context->view, context->arena, context->diag, &all, &all_count));
+    for (size_t i = 0; i < all_count && done < max; i++) {
+        size_t count = 0;
+        TRY(due_in(context, all[i].id, (uint64_t)catalog_now_ms(context), max - done, ids, &count));
+        TRY(end_those(context, all[i].id, ids, count));
+        done += count;
+        ASSERT(done <= max);
+    }
+    *out_count = done;
+    return OK;
+}

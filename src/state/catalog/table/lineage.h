@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * lineage.h - reads the branch main of a table, one snapshot at a time.
+ */
+#include "state/catalog/catalog.h"
+
+enum { CATALOG_NO_SNAPSHOT = -1 };
+
+struct catalog_snapshot {
+    int64_t parent;   /* CATALOG_NO_SNAPSHOT */
+    uint64_t ordinal; /* a snapshot that was added later has a higher one */
+    bool is_replace;  /* it has the same rows as its parent */
+};
+
+/* The current snapshot, or CATALOG_NO_SNAPSHOT. `out_ref` may be NULL; it gets the members of the
+ * ref, or NULL. */
+status catalog_main_branch(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                           int64_t *out_snapshot, const struct json **out_ref);
+status catalog_snapshot_get(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                            int64_t id, struct catalog_snapshot *out, bool *out_found);

@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * table_scan.c - reads the rows of a table that planning a scan needs, one by one, and never the
+ * whole history.
+ *
+ * The operations of scan planning only find the table here. Their answers come from its manifests,
+ * which only a caller that may wait can read.
+ */
+#include "state/catalog/operations.h"
+#include "state/catalog/table/scan_rows.h"
+#include "state/catalog/table/table.h"
+
+status catalog_scan_open(struct kv_reader *view, struct arena *arena, uint32_t warehouse,
+                         uint64_t object_id, struct diag *diag, struct catalog_scan_table *out)
+{
+    struct table_header header;
+    TRY(table__header_get(view, arena, warehouse, object_id, diag, &header));
+    *out = (struct catalog_scan_table){.view = view,
+                                       .arena = arena,
+                                       .warehouse = warehouse,
+                                       .object_id = object_id,
+                                       .version = header.version,
+                                       .uuid = header.uuid,
+                                       .format_version = header.format_version,
+                                       .current_schema_id = header.current_schema_id,
+                                       .current_snapshot_id = header.current_snapshot_id,
+                                       .last_sequence_number = header.last_sequence_number,
+                                       .next_row_id = header.next_row_id};
+    return OK;
+}
+
+static struct key scan_key(const struct catalog_scan_table *table, enum key_part part)
+{
+    return key_part(table->warehouse, KEY_TABLE, table->object_id, part);
+}
+
+static status parse_row(const struct catalog_scan_table *table, struct str row, struct diag *diag,
+                        const struct json **out)
+{
+    struct json_limits limits = json_limits_document();
+    return json_parse(table->arena, row, &limits, diag, out);
+}
+
+static status get_row(const struct catalog_scan_table *table, const struct key *key,
+                      struct diag *diag, const struct json **out)
+{
+    struct str row;
+    bool found = false;
+    TRY(kv_get(table->view, key_str(key), diag, &row, &found));
+    *out = NULL;
+    return found ? parse_row(table, row, diag, out) : OK;
+}
+
+status catalog_scan_schema(const struct catalog_scan_table *table, int32_t schema_id,
+                           struct diag *diag, const struct json **out)
+{
+    struct key key = scan_key(table, PART_SCHEMA);
+    key_i32(&key, schema_id);
+    return get_row(table, &key, diag, out);
+}
+
+status catalog_scan_snapshot(const struct catalog_scan_table *table, int64_t snapshot_id,
+                             struct diag *diag, const struct json **out)
+{
+    struct key key = scan_key(table, PART_SNAPSHOT_ID);
+    struct str row;
+    bool found = false;
+    key_i64(&key, snapshot_id);
+    TRY(kv_get(table->view, key_str(&key), diag, &row, &found));
+    *out = NULL;
+    if (!found)
+        return OK;
+    key = scan_key(table, PART_SNAPSHOT);
+    key_u64(&key, table__index_decode(row).ordinal);
+    return get_row(table, &key, diag, out);
+}
+
+static status collect(const struct catalog_scan_table *table, struct kv_cursor *cursor,
+                      struct diag *diag, const struct json ***out, size_t *out_count)
+{
+    const struct json **items = NULL;
+    size_t count = 0;
+    size_t capacity = 0;
+    struct str key;
+    struct str row;
+    bool found = false;
+    TRY(kv_next(cursor, diag, &key, &row, &found));
+    while (found) {
+        items = table__grow(table->arena, (void *)items, count, &capacity, sizeof(*items));
+        if (items == NULL)
+            return FAIL(diag, NOMEM, "could not read a table: memory budget exhausted");
+        TRY(parse_row(table, row, diag, &items[count++]));
+        TRY(kv_next(cursor, diag, &key, &row, &found));
+    }
+    *out = items;
+    *out_count = count;
+    return OK;
+}
+
+static status all_rows(const struct catalog_scan_table *table, enum key_part part,
+                       struct diag *diag, const struct json ***out, size_t *out_count)
+{
+    struct key prefix = scan_key(table, part);
+    struct kv_cursor *cursor = NULL;
+    TRY(kv_scan_prefix(table->view, table->arena, key_str(&prefix), diag, &cursor));
+    status result = collect(table, cursor, diag, out, out_count);
+    kv_close(cursor);
+    return result;
+}
+
+status catalog_scan_schemas(const struct catalog_scan_table *table, struct diag *diag,
+                            const struct json ***out, size_t *out_count)
+{
+    return all_rows(table, PART_SCHEMA, diag, out, out_count);
+}
+
+status catalog_scan_specs(const struct catalog_scan_table *table, struct diag *diag,
+                          const struct json ***out, size_t *out_count)
+{
+    return all_rows(table, PART_SPEC, diag, out, out_count);
+}
+
+static status find_table(struct catalog_context *context, const struct catalog_request *request,
+                         const struct catalog_warehouse *warehouse, struct catalog_response *out)
+{
+    struct catalog__place place;
+    bool found = false;
+    uint64_t id = 0;
+    TRY(catalog__place_find(context, warehouse, &request->ident, &place));
+    TRY(catalog__name_find(context, &place, CATALOG_TABLE_KIND, &id, &found));
+    if (!found)
+        return FAIL(context->diag, NO_SUCH_TABLE, "Table does not exist: %.*s",
+                    STR_ARG(place.dotted));
+    out->http = 200;
+    out->warehouse = warehouse->id;
+    out->object_id = id;
+    return OK;
+}
+
+OPERATION(operation__table_plan)
+{
+    const struct json *body;
+    TRY(operation__body(context, request, &body));
+    return find_table(context, request, warehouse, out);
+}
+
+/* Plans are answered at once and not stored, so none can be fetched later. */
+OPERATION(operation__plan_fetch)
+{
+    struct catalog_response found = {0};
+    (void)out;
+    TRY(find_table(context, request, warehouse, &found));
+    return FAIL(context->diag, NO_SUCH_PLAN_ID, "Plan does not exist");
+}
+
+/* There is no plan to cancel, either. A client that closes its scan gets a success. */
+OPERATION(operation__plan_cancel)
+{
+    struct catalog_response found = {0};
+    TRY(find_table(context, request, warehouse, &found));
+    out->http = 204;
+    return OK;
+}

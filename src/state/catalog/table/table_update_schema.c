@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * table_update_schema.c - add-schema, set-current-schema, remove-schemas.
+ *
+ * The schema id and the last-column-id that a client sends are ignored. A schema that equals a
+ * stored one gets its id, any other gets the next id. last-column-id is the highest id that was
+ * ever used, and never falls.
+ */
+#include "state/catalog/table/table.h"
+
+/* Bytes of stored schemas that a commit may have parsed before it adds one more. Parsing so many
+ * takes about a second, in which no other commit can run. */
+enum { COMPARED_BYTES_MAX = 64 << 20 };
+
+/* What the search in the table's schemas finds for a new one. */
+struct schema_search {
+    const struct schema *wanted; /* NULL: only ids are compared */
+    bool found;
+    int32_t same_id;
+    int32_t next_id;
+};
+
+static status look_at_schema(struct schema_search *search, struct arena *arena, int32_t id,
+                             struct str row, struct diag *diag)
+{
+    struct json_limits limits = json_limits_document();
+    const struct json *json = NULL;
+    struct schema *schema = NULL;
+    if (id >= search->next_id)
+        search->next_id = id + 1;
+    if (search->wanted == NULL)
+        return OK;
+    arena_rewind(arena, 1 << 16);
+    TRY(json_parse(arena, row, &limits, diag, &json));
+    TRY(schema_parse(arena, json, diag, &schema));
+    search->found = schema_same(schema, search->wanted);
+    search->same_id = id;
+    return OK;
+}
+
+/* Only one schema at a time is in memory: a table may have thousands of them, each with thousands
+ * of columns. */
+static status search_schemas(struct table_edit *edit, struct schema_search *search)
+{
+    struct catalog_context *context = edit->context;
+    struct key prefix = table__key(edit, PART_SCHEMA);
+    struct kv_cursor *cursor = NULL;
+    struct arena arena;
+    struct str key;
+    struct str row;
+    bool more = true;
+    status result = OK;
+    /* Checked before the search, not during it: the search for one schema may read all schemas of
+     * the table. */
+    if (search->wanted != NULL && edit->compared_bytes > COMPARED_BYTES_MAX)
+        return FAIL(context->diag, ILLEGAL_ARGUMENT,
+                    "A commit adds too many schemas to a table that has so many: each is compared "
+                    "with all of them; add them in several commits");
+    TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
+    arena_init(&arena, allocator_heap(), 16 * (size_t)TABLE_VALUE_MAX);
+    while (!search->found) {
+        TRY_OUT(result, kv_next(cursor, context->diag, &key, &row, &more));
+        if (!more)
+            break;
+        TRY_OUT(result, look_at_schema(search, &arena, key_read_i32(key, KEY_PART_SIZE), row,
+                                       context->diag));
+        edit->compared_bytes += search->wanted != NULL ? row.size : 0;
+    }
+out:
+    arena_deinit(&arena);
+    kv_close(cursor);
+    return result;
+}
+
+static status store_schema(struct table_edit *edit, const struct schema *schema, int32_t id)
+{
+    struct key key = table__key_i32(edit, PART_SCHEMA, id);
+    struct buf text;
+    table__buf(edit, &text);
+    schema_write(schema, id, &text);
+    TRY(table__put_buf(edit, &key, &text));
+    edit->changed = true;
+    return table__items_add(edit, &edit->schemas, id, schema);
+}
+
+status table__schema_add(struct table_edit *edit, const struct schema *schema)
+{
+    int32_t highest = schema_highest_field_id(schema);
+    /* A schema with a new column equals none of the earlier ones. */
+    bool is_new = highest > edit->now.last_column_id;
+    struct schema_search search = {.wanted = is_new ? NULL : schema,
+                                   .next_id = edit->now.current_schema_id};
+    TRY(schema_validate(schema, edit->now.format_version, edit->context->diag));
+    TRY(search_schemas(edit, &search));
+    int32_t id = search.found ? search.same_id : (int32_t)i64_max(search.next_id, 0);
+    if (!search.found)
+        TRY(store_schema(edit, schema, id));
+    if (is_new) {
+        edit->now.last_column_id = highest;
+        edit->changed = true;
+    }
+    edit->has_last_schema = true;
+    edit->last_schema_id = id;
+    return OK;
+}
+
+status table__update_add_schema(struct table_edit *edit, const struct json *update)
+{
+    const struct json *json = NULL;
+    struct schema *schema = NULL;
+    TRY(json_need_object(update, "schema", "add-schema", edit->context->diag, &json));
+    TRY(schema_parse(edit->context->arena, json, edit->context->diag, &schema));
+    return table__schema_add(edit, schema);
+}
+
+status table__update_set_current_schema(struct table_edit *edit, const struct json *update)
+{
+    struct diag *diag = edit->context->diag;
+    int32_t id = 0;
+    TRY(json_need_i32(update, "schema-id", "set-current-schema", diag, &id));
+    if (id == -1) {
+        if (!edit->has_last_schema)
+            return FAIL(diag, ILLEGAL_ARGUMENT,
+                        "Cannot set last added schema: no schema has been added");
+        id = edit->last_schema_id;
+    }
+    if (id == edit->now.current_schema_id)
+        return OK;
+    const struct schema *schema = NULL;
+    TRY(table__schema_find(edit, id, &schema));
+    if (schema == NULL)
+        return FAIL(diag, ILLEGAL_ARGUMENT, "Cannot set current schema to unknown schema: %d", id);
+    edit->now.current_schema_id = id;
+    edit->bindings_changed = true;
+    edit->changed = true;
+    return OK;
+}
+
+static status remove_schema(struct table_edit *edit, int32_t id)
+{
+    struct key key = table__key_i32(edit, PART_SCHEMA, id);
+    struct str row;
+    bool found = false;
+    TRY(table__get(edit, &key, &row, &found));
+    if (!found)
+        return OK;
+    TRY(table__delete(edit, &key));
+    table__items_remove(&edit->schemas, id);
+    if (edit->has_last_schema && edit->last_schema_id == id)
+        edit->has_last_schema = false;
+    edit->changed = true;
+    return OK;
+}
+
+status table__update_remove_schemas(struct table_edit *edit, const struct json *update)
+{
+    struct diag *diag = edit->context->diag;
+    const struct json *ids = NULL;
+    TRY(json_need_array(update, "schema-ids", "remove-schemas", diag, &ids));
+    struct json_iter iter = json_iter(ids);
+    const struct json *value;
+    while (json_next(&iter, NULL, &value)) {
+        int32_t id = 0;
+        if (!json_as_i32(value, &id))
+            return FAIL(diag, INVALID, "remove-schemas: schema-ids must be integers");
+        if (id == edit->now.current_schema_id)
+            return FAIL(diag, ILLEGAL_ARGUMENT, "Cannot remove the current schema");
+        TRY(remove_schema(edit, id));
+    }
+    return OK;
+}
+
+status table__schema_to_bind(struct table_edit *edit, const char *what, const struct schema **out)
+{
+    const struct schema *schema = NULL;
+    TRY(table__schema_find(edit, edit->now.current_schema_id, &schema));
+    if (schema == NULL && edit->has_last_schema)
+        TRY(table__schema_find(edit, edit->last_schema_id, &schema));
+    if (schema == NULL)
+        return FAIL(edit->context->diag, ILLEGAL_ARGUMENT,
+                    "Cannot %s before a current schema is set", what);
+    *out = schema;
+    return OK;
+}

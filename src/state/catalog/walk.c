@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * walk.c - lists every table of a warehouse with its full name, some at a time.
+ *
+ * The position in the list is "<namespace id>/<name>". Ids never change and are never used twice.
+ * So a list that is continued later misses no table that existed all the time.
+ */
+#include "state/catalog/administration.h"
+#include "state/catalog/rows.h"
+
+#include <inttypes.h>
+
+struct walk {
+    struct catalog_context *context;
+    uint32_t warehouse;
+    uint64_t namespace_id; /* whose levels these are; 0: none yet */
+    const struct str *levels;
+    size_t level_count;
+};
+
+status catalog__levels(struct catalog_context *context, uint32_t warehouse, uint64_t namespace_id,
+                       const struct str **out, size_t *out_count)
+{
+    struct str upwards[CATALOG_NAMESPACE_LEVELS_MAX];
+    size_t count = 0;
+    for (uint64_t id = namespace_id; id != 0; count++) {
+        struct key key = key_object(warehouse, KEY_NAMESPACE_ID, id);
+        const struct json *row = NULL;
+        TRY(rows__get(context, &key, &row));
+        if (row == NULL || count == CATALOG_NAMESPACE_LEVELS_MAX)
+            return FAIL(context->diag, CORRUPT, "namespace %" PRIu64 " has no row", id);
+        TRY(rows__str(context, row, "name", &upwards[count]));
+        TRY(rows__u64(context, row, "parent", &id));
+    }
+    struct str *levels = ARENA_ARRAY(context->arena, struct str, count + 1);
+    if (levels == NULL)
+        return FAIL(context->diag, NOMEM, "could not name a namespace: memory budget exhausted");
+    for (size_t i = 0; i < count; i++)
+        levels[i] = upwards[count - 1 - i];
+    *out = levels;
+    *out_count = count;
+    return OK;
+}
+
+static status read_levels(struct walk *walk, uint64_t namespace_id)
+{
+    TRY(catalog__levels(walk->context, walk->warehouse, namespace_id, &walk->levels,
+                        &walk->level_count));
+    walk->namespace_id = namespace_id;
+    return OK;
+}
+
+static status take_row(struct walk *walk, struct str key, struct str value,
+                       struct catalog_ident *out)
+{
+    const struct json *row = NULL;
+    uint64_t namespace_id = key_read_u64(key, KEY_IN_SIZE);
+    if (namespace_id != walk->namespace_id)
+        TRY(read_levels(walk, namespace_id));
+    TRY(rows__parse(walk->context, value, &row));
+    out->levels = walk->levels;
+    out->level_count = walk->level_count;
+    return rows__str(walk->context, row, "name", &out->name);
+}
+
+static status first_key(struct walk *walk, struct str after, struct key *out)
+{
+    ptrdiff_t slash = str_find(after, '/');
+    uint64_t namespace_id = 0;
+    *out = key_in(walk->warehouse, KEY_TABLE_NAME);
+    if (after.size == 0)
+        return OK;
+    if (slash < 0 || !str_to_u64(str_slice(after, 0, (size_t)slash), &namespace_id))
+        return FAIL(walk->context->diag, INVALID, "\"%.*s\" is no place in a list of tables",
+                    STR_ARG(after));
+    *out = key_child(walk->warehouse, KEY_TABLE_NAME, namespace_id,
+                     str_from_pos(after, (size_t)slash + 1));
+    key_byte(out, 0); /* directly after it */
+    return OK;
+}
+
+static status take_rows(struct walk *walk, struct kv_cursor *cursor, size_t max,
+                        struct catalog_ident *tables, size_t *out_count)
+{
+    struct str key;
+    struct str value;
+    bool found = true;
+    for (*out_count = 0; *out_count < max; (*out_count)++) {
+        TRY(kv_next(cursor, walk->context->diag, &key, &value, &found));
+        if (!found)
+            break;
+        TRY(take_row(walk, key, value, &tables[*out_count]));
+    }
+    return OK;
+}
+
+status catalog_tables_walk(struct catalog_context *context, struct str warehouse, struct str after,
+                           size_t max, struct catalog_ident **out, size_t *out_count,
+                           struct str *out_after)
+{
+    struct catalog_warehouse found;
+    struct walk walk = {.context = context};
+    struct kv_cursor *cursor;
+    struct key from;
+    struct str end;
+    ASSERT(max > 0);
+    TRY(catalog_warehouse_get(context->view, context->arena, warehouse, context->options,
+                              context->diag, &found));
+    walk.warehouse = found.id;
+    struct key prefix = key_in(found.id, KEY_TABLE_NAME);
+    *out = ARENA_ARRAY(context->arena, struct catalog_ident, max + 1);
+    if (*out == NULL)
+        return FAIL(context->diag, NOMEM, "could not list tables: memory budget exhausted");
+    TRY(first_key(&walk, after, &from));
+    TRY(kv_prefix_end(context->arena, key_str(&prefix), context->diag, &end));
+    TRY(kv_scan(context->view, context->arena, key_str(&from), end, context->diag, &cursor));
+    status result = take_rows(&walk, cursor, max, *out, out_count);
+    kv_close(cursor);
+    TRY(result);
+    *out_after = (struct str){"", 0};
+    if (*out_count == max)
+        *out_after = arena_printf(context->arena, "%" PRIu64 "/%.*s", walk.namespace_id,
+                                  STR_ARG((*out)[max - 1].name));
+    return out_after->data == NULL ? FAIL(context->diag, NOMEM, "could not list tables: no memory")
+                                   : OK;
+}

@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * warehouse_change.c - operators create, change and remove warehouses (administration.h).
+ *
+ * Row M gone-warehouse/<id, ten digits>: {} while a removed warehouse still has rows.
+ *
+ * G1  The row of the warehouse itself is deleted first, and the mark is written in the same batch.
+ *     From then on nothing can be found in the warehouse, and its id is never used again
+ *     (warehouse.c W2).
+ * G2  Counters, idempotency records and, after a forced drop, rows of dropped tables may be left.
+ *     The mark is deleted in the step that finds no other row.
+ */
+#include "state/catalog/warehouse.h"
+
+enum { GONE_DIGITS = 10 };
+static const char gone_prefix[] = "gone-warehouse/";
+
+static status change_storage(struct catalog_context *context,
+                             const struct catalog_warehouse_change *change,
+                             struct catalog_warehouse *warehouse)
+{
+    if (!change->create && change->expected_storage_version != warehouse->storage_version)
+        return FAIL(context->diag, COMMIT_FAILED,
+                    "the storage of warehouse %.*s was changed meanwhile; look at it and try again",
+                    STR_ARG(warehouse->name));
+    warehouse->storage = NULL;
+    if (change->storage.size > 0)
+        TRY(rows__parse(context, change->storage, &warehouse->storage));
+    warehouse->secret = change->secret;
+    warehouse->storage_version += change->create ? 0 : 1;
+    return OK;
+}
+
+static status must_fit(struct catalog_context *context,
+                       const struct catalog_warehouse_change *change, bool found)
+{
+    if (change->create && found)
+        return FAIL(context->diag, ALREADY_EXISTS, "Warehouse already exists: %.*s",
+                    STR_ARG(change->name));
+    if (!change->create && !found)
+        return FAIL(context->diag, NO_SUCH_WAREHOUSE, "Warehouse does not exist: %.*s",
+                    STR_ARG(change->name));
+    return OK;
+}
+
+status catalog_warehouse_change(struct catalog_context *context,
+                                const struct catalog_warehouse_change *change,
+                                struct catalog_warehouse *out)
+{
+    struct catalog_warehouse warehouse = {.name = change->name};
+    bool found = false;
+    context->view = kv_batch_reader(context->batch);
+    TRY(warehouse__check_name(context, change->name));
+    TRY(warehouse__find(context, change->name, &warehouse, &found));
+    TRY(must_fit(context, change, found));
+    if (change->has_storage)
+        TRY(change_storage(context, change, &warehouse));
+    if (change->create || change->location.size > 0)
+        TRY(warehouse__move(context, &warehouse, change->location));
+    if (change->has_publish)
+        warehouse.publish = change->publish;
+    if (change->has_undrop)
+        warehouse.undrop_ms = change->undrop_ms;
+    if (change->has_protected)
+        warehouse.is_protected = change->is_protected;
+    if (change->has_plans_scans)
+        warehouse.plans_scans = change->plans_scans;
+    if (change->has_gzips_metadata)
+        warehouse.gzips_metadata = change->gzips_metadata;
+    if (change->has_layout)
+        warehouse.layout = change->layout;
+    if (change->has_shares_locations)
+        warehouse.shares_locations = change->shares_locations;
+    if (!found)
+        TRY(warehouse__begin(context, &warehouse));
+    TRY(warehouse__write(context, &warehouse));
+    *out = warehouse;
+    return OK;
+}
+
+/* --- dropping --- */
+
+static struct key gone_key(uint32_t id)
+{
+    char text[sizeof(gone_prefix) + GONE_DIGITS];
+    size_t size = sizeof(gone_prefix) - 1;
+    memcpy(text, gone_prefix, size);
+    for (size_t i = GONE_DIGITS; i > 0; i--, id /= 10)
+        text[size + i - 1] = (char)('0' + id % 10);
+    ASSERT(id == 0); /* all digits had room */
+    return key_cluster((struct str){text, size + GONE_DIGITS});
+}
+
+static status must_hold_nothing(struct catalog_context *context,
+                                const struct catalog_warehouse *warehouse, bool force)
+{
+    static const enum key_kind alive[] = {KEY_NAMESPACE, KEY_TABLE_NAME, KEY_VIEW_NAME};
+    const char *holds = NULL;
+    bool any = false;
+    TRY(warehouse__holds(context, warehouse->id, &holds));
+    for (size_t i = 0; force && !any && i < COUNTOF(alive); i++) {
+        struct key prefix = key_in(warehouse->id, alive[i]);
+        TRY(rows__any(context, &prefix, &any));
+    }
+    if (holds == NULL || (force && !any))
+        return OK;
+    return FAIL(context->diag, WAREHOUSE_NOT_EMPTY, "Warehouse %.*s is not empty: it has %s",
+                STR_ARG(warehouse->name), holds);
+}
+
+status catalog_warehouse_drop(struct catalog_context *context, struct str name, bool force)
+{
+    struct catalog_warehouse warehouse;
+    bool found = false;
+    context->view = kv_batch_reader(context->batch);
+    TRY(warehouse__check_name(context, name));
+    TRY(warehouse__find(context, name, &warehouse, &found));
+    if (!found)
+        return FAIL(context->diag, NO_SUCH_WAREHOUSE, "Warehouse does not exist: %.*s",
+                    STR_ARG(name));
+    if (warehouse.is_protected && !force)
+        return FAIL(context->diag, PROTECTED,
+                    "Warehouse %.*s is protected: take the protection away first", STR_ARG(name));
+    TRY(must_hold_nothing(context, &warehouse, force));
+    struct key row = key_warehouse(name);
+    struct key mark = gone_key(warehouse.id);
+    TRY(kv_delete(context->batch, key_str(&row), context->diag));
+    return kv_put(context->batch, key_str(&mark), STR("{}"), context->diag);
+}
+
+static status gone_read(struct catalog_context *context, struct kv_cursor *cursor, uint32_t *ids,
+                        size_t max, size_t *out_count)
+{
+    struct str key;
+    struct str value;
+    bool found = true;
+    size_t count = 0;
+    while (count < max) {
+        uint64_t id = 0;
+        TRY(kv_next(cursor, context->diag, &key, &value, &found));
+        if (!found)
+            break;
+        if (!str_to_u64(str_from_pos(key, 1 + sizeof(gone_prefix) - 1), &id) || id > UINT32_MAX)
+            return FAIL(context->diag, CORRUPT, "the mark of a removed warehouse is damaged");
+        ids[count++] = (uint32_t)id;
+    }
+    *out_count = count;
+    return OK;
+}
+
+status catalog_warehouse_list_removed(struct kv_reader *view, struct arena *arena,
+                                      struct diag *diag, uint32_t **out, size_t *out_count)
+{
+    enum { AT_ONCE = 64 };
+    struct catalog_context context = {.view = view, .arena = arena, .diag = diag};
+    struct key prefix = key_cluster(str_from(gone_prefix));
+    struct kv_cursor *cursor = NULL;
+    uint32_t *ids = ARENA_ARRAY(arena, uint32_t, AT_ONCE);
+    if (ids == NULL)
+        return FAIL(diag, NOMEM, "could not list removed warehouses: memory is exhausted");
+    TRY(kv_scan_prefix(view, arena, key_str(&prefix), diag, &cursor));
+    status result = gone_read(&context, cursor, ids, AT_ONCE, out_count);
+    kv_close(cursor);
+    TRY(result);
+    *out = ids;
+    return OK;
+}
+
+status catalog_warehouse_delete_rows(struct catalog_context *context, uint32_t warehouse,
+                                     size_t max_rows, bool *out_done)
+{
+    struct key prefix = {.size = 0};
+    struct key mark = gone_key(warehouse);
+    struct kv_cursor *cursor = NULL;
+    bool empty = false;
+    context->view = kv_batch_reader(context->batch);
+    key_byte(&prefix, 'C');
+    key_u32(&prefix, warehouse);
+    TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
+    status result = drop__delete_rows(context, cursor, max_rows, &empty);
+    kv_close(cursor);
+    TRY(result);
+    if (empty)
+        TRY(kv_delete(context->batch, key_str(&mark), context->diag));
+    *out_done = empty;
+    return OK;
+}

@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * owned.c - see owned.h.
+ *
+ * W1  A request under a task's fence is allowed only if the task's owner could have sent it.
+ * W2  The fence of a built-in kind is for the task's table alone, and only that of expire-rows lets
+ *     `maintain` remove rows. This also holds for tasks without an owner.
+ * W3  A request that was answered before is not checked again: its change has happened.
+ */
+#include "state/command/owned.h"
+
+#include "state/access/work.h"
+
+#include <inttypes.h>
+
+status command_check_owner(struct catalog_context *catalog, struct jobs_context *jobs,
+                           const struct jobs_task *task)
+{
+    struct streams_writer *writer = NULL;
+    if (task->work.owner.user.size == 0)
+        return OK;
+    if (!task->is_endless)
+        return access_as_owner(catalog, &task->work.owner, access_check_work, &task->work);
+    TRY(streams_writer_of(catalog, jobs, task->id, task->fence, &writer));
+    if (writer == NULL)
+        return OK;
+    const struct access_pipeline pipeline = {&writer->context.warehouse,
+                                             &writer->pipeline.definition};
+    return access_as_owner(catalog, &task->work.owner, access_check_pipeline, &pipeline);
+}
+
+status command_act_for_owner(struct command_context *context, const struct jobs_task *task)
+{
+    static const struct access_caller leader = {.proof = PROOF_WORKER};
+    struct access_context *access = &context->access;
+    struct access_object scope;
+    if (task->work.owner.user.size == 0)
+        return OK;
+    TRY(command_check_owner(&context->catalog, &context->jobs, task));
+    *access = (struct access_context){.catalog = context->catalog,
+                                      .caller = &leader,
+                                      .rule = access_rule(RULE_TASK_COMPLETE),
+                                      .is_enforced = true,
+                                      .owner = task->work.owner.user,
+                                      .effect = access_effect_of_work(&task->work)};
+    buf_init(&access->objects, context->catalog.arena, SIZE_MAX);
+    access->detail = arena_printf(context->catalog.arena, "task %" PRIu64, task->id);
+    TRY(access_work_scope(access, &task->work, &scope));
+    access_note(access, &scope);
+    return OK;
+}
+
+/* --- the guard of jobs --- */
+
+static status admits_worker(void *self, const struct jobs_task *task, bool *out)
+{
+    struct command_context *context = self;
+    return access_admits_task(&context->access, task, PRIVILEGE_MAINTAIN, out);
+}
+
+/* An engine that a worker has started sends the fence with its own token. */
+static status admits_engine(void *self, const struct jobs_task *task, bool *out)
+{
+    struct command_context *context = self;
+    return access_admits_task(&context->access, task, PRIVILEGE_MAINTAIN | PRIVILEGE_WRITE, out);
+}
+
+static status objects(void *self, const struct jobs_task *task, struct str *out_why)
+{
+    struct command_context *context = self;
+    struct catalog_context catalog = context->catalog;
+    struct diag why = {.count = 0};
+    catalog.diag = &why;
+    status result = command_check_owner(&catalog, &context->jobs, task);
+    if (is_ok(result))
+        return OK;
+    const char *text = diag_message(&why, result.code);
+    /* A row that cannot be read must not keep other tasks from their workers. */
+    if (result.code != STATUS_DENIED && result.code != STATUS_CORRUPT)
+        return diag_fail(context->catalog.diag, result.code, __FILE__, __LINE__, "%s", text);
+    *out_why = arena_copy(catalog.arena, str_from(text));
+    return out_why->data != NULL
+               ? OK
+               : FAIL(context->catalog.diag, NOMEM, "could not stop a task: no memory");
+}
+
+static status informs(void *self, const struct jobs_work *work, bool *out)
+{
+    struct command_context *context = self;
+    status result = access_as_owner(&context->catalog, &work->owner, access_check_sight, work);
+    *out = is_ok(result);
+    if (result.code != STATUS_DENIED)
+        return result;
+    diag_reset(context->catalog.diag);
+    return OK;
+}
+
+void owned__guard(const struct command *command, struct command_context *context)
+{
+    struct jobs_guard *guard = &context->jobs.guard;
+    *guard = (struct jobs_guard){.objects = objects, .informs = informs, .self = context};
+    if (!context->access.is_enforced)
+        return;
+    guard->user = context->access.user;
+    guard->admits = command->fence.task != 0 ? admits_engine : admits_worker;
+}
+
+/* --- requests under a fence --- */
+
+static status was_answered(struct command_context *context, const struct catalog_request *request,
+                           bool *out)
+{
+    struct catalog_context *catalog = &context->catalog;
+    struct catalog_warehouse warehouse;
+    *out = false;
+    if (!request->has_idempotency_key)
+        return OK;
+    TRY(catalog_warehouse_get(catalog->view, catalog->arena, request->warehouse, catalog->options,
+                              catalog->diag, &warehouse));
+    return catalog_was_answered(catalog, warehouse.id, request, out);
+}
+
+status owned__check_request(const struct command *command, struct command_context *context,
+                            const struct catalog_request *request)
+{
+    struct access_context *access = &context->access;
+    struct jobs_task task;
+    bool is_replay = false;
+    TRY(was_answered(context, request, &is_replay));
+    if (is_replay) /* W3 */
+        return OK;
+    TRY(jobs_get_own_task(&context->jobs, command->fence.task, &task));
+    if (task.state != JOBS_RUNNING || task.fence != command->fence.fence)
+        return OK; /* the fence refuses it */
+    access->owner = task.work.owner.user;
+    access->effect = access_effect_of_request(request);
+    if (access->is_enforced && access_work_is_builtin(task.work.kind) &&
+        !str_is(task.work.kind, "expire-rows"))
+        TRY(access_check_directly(access, request)); /* W2 */
+    status result =
+        task.is_endless ? OK : command_check_owner(&context->catalog, &context->jobs, &task);
+    if (is_ok(result)) /* W1 */
+        result =
+            access_as_owner(&context->catalog, &task.work.owner, access_check_directly, request);
+    access->was_refused = access->is_enforced && result.code == STATUS_DENIED;
+    return result;
+}
+
+/* W2 */
+status owned__check_commits(const struct command *command, struct command_context *context,
+                            const struct catalog_response *response)
+{
+    struct access_context *access = &context->access;
+    struct access_object scope;
+    struct jobs_task task;
+    if (!access->is_enforced || response->replayed || response->commit_count == 0)
+        return OK;
+    TRY(jobs_get_task(&context->jobs, command->fence.task, &task));
+    if (!access_work_is_builtin(task.work.kind))
+        return OK;
+    TRY(access_work_scope(access, &task.work, &scope));
+    for (size_t i = 0; i < response->commit_count; i++) {
+        const struct catalog_commit *commit = &response->commits[i];
+        if (scope.kind == ACCESS_TABLE && scope.exists &&
+            str_eq(commit->warehouse, scope.warehouse->name) &&
+            commit->object_id == scope.path[scope.depth - 1])
+            continue;
+        access->was_refused = true;
+        return FAIL(context->catalog.diag, DENIED,
+                    "the task %" PRIu64 " is not for the table %.*s: send the commit without its "
+                    "fence",
+                    task.id, STR_ARG(str_cut(commit->ident.name, 200)));
+    }
+    return OK;
+}

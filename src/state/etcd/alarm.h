@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * alarm.h - etcd's alarms. An operator raises one in the name of a member; it then holds for the
+ * whole key space until it is disarmed.
+ *
+ * NOSPACE refuses what makes the key space larger: puts, transactions with a put, and new leases.
+ * CORRUPT also refuses deletions, compactions and revocations. Reads, renewals and the expiry of
+ * leases go on under both.
+ */
+#include "state/etcd/coord.h"
+
+enum { COORD_ALARM_NONE, COORD_ALARM_NOSPACE, COORD_ALARM_CORRUPT }; /* types; also on disk */
+enum { COORD_ALARMS_MAX = 64 };
+
+struct coord_alarm {
+    uint64_t member_id;
+    int32_t type;
+};
+struct coord_alarms {
+    struct coord_alarm *items;
+    size_t count;
+};
+
+/* In the order in which they were raised. The array is in the arena, with room for `spare` more. */
+status coord_alarms_read(struct coord_context *context, size_t spare, struct coord_alarms *out);
+/* Raises or disarms an alarm of type NOSPACE or CORRUPT. INVALID: there are too many. */
+status coord_alarm_set(struct coord_context *context, struct coord_alarm alarm, bool is_raised,
+                       bool *out_was_raised);
+/* Its position in the list, or the list's count. */
+size_t coord_alarm_find(const struct coord_alarms *alarms, struct coord_alarm alarm);

@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * names.c - see names.h.
+ */
+#include "state/jobs/names.h"
+
+#include "state/jobs/jobs_internal.h"
+#include "state/kv/cluster_version.h"
+
+status jobs_has_owners(struct kv_reader *view, struct diag *diag, bool *out)
+{
+    return cluster_version_reached(view, CLUSTER_VERSION_0_3, diag, out);
+}
+
+/* --- into the state --- */
+
+static status join(struct jobs_context *context, struct str tenant, struct str *name)
+{
+    struct str joined = arena_printf(context->arena, "%.*s~%.*s", STR_ARG(tenant), STR_ARG(*name));
+    if (joined.data == NULL)
+        return FAIL(context->diag, NOMEM, "could not store a name: no memory");
+    *name = joined;
+    return OK;
+}
+
+status jobs_name_store(struct jobs_context *context, struct str tenant, struct str *name)
+{
+    if (tenant.size == 0 || name->size == 0)
+        return OK;
+    TRY(rows__check_name(*name, "a job, queue, pool or worker", context->diag));
+    return join(context, tenant, name);
+}
+
+static bool is_shared(struct str queue)
+{
+    return str_is(queue, "tables") || str_is(queue, "catalog") || str_is(queue, JOBS_STREAMS_QUEUE);
+}
+
+status jobs_queue_store(struct jobs_context *context, struct str tenant, struct str *queue)
+{
+    return is_shared(*queue) ? OK : jobs_name_store(context, tenant, queue);
+}
+
+status jobs_work_store(struct jobs_context *context, struct str tenant, struct jobs_work *work)
+{
+    for (size_t i = 0; i < work->uses.count; i++) {
+        TRY(rows__check_name(work->uses.items[i].pool, "a pool", context->diag));
+        TRY(jobs_name_store(context, tenant, &work->uses.items[i].pool));
+    }
+    /* With shares of its own choice a tenant could take the turns of others. */
+    if (tenant.size > 0 && is_shared(work->queue))
+        work->tenant = tenant;
+    TRY(jobs_name_store(context, tenant, &work->unique));
+    return jobs_queue_store(context, tenant, &work->queue);
+}
+
+status jobs_name_reserve(struct jobs_context *context, struct str *unique)
+{
+    bool may = false;
+    if (unique->data == NULL)
+        return FAIL(context->diag, NOMEM, "could not name a task: no memory");
+    TRY(jobs_has_owners(context->view, context->diag, &may));
+    return may ? join(context, STR(""), unique) : OK;
+}
+
+bool jobs_name_is_reserved(struct str unique)
+{
+    return unique.size > 0 && unique.data[0] == '~';
+}
+
+struct str jobs_name_tenant(struct str stored)
+{
+    ptrdiff_t mark = stored.size == 0 ? -1 : str_find(stored, '~');
+    return mark < 0 ? STR("") : str_slice(stored, 0, (size_t)mark);
+}
+
+/* --- out of it --- */
+
+static void show(struct str tenant, struct str *name)
+{
+    if (tenant.size > 0 && str_eq(jobs_name_tenant(*name), tenant))
+        *name = str_from_pos(*name, tenant.size + 1);
+}
+
+static void show_work(struct str tenant, struct jobs_work *work)
+{
+    if (jobs_name_is_reserved(work->unique))
+        work->unique = str_from_pos(work->unique, 1);
+    show(tenant, &work->unique);
+    show(tenant, &work->queue);
+    for (size_t i = 0; i < work->uses.count; i++)
+        show(tenant, &work->uses.items[i].pool);
+    work->owner.facts = STR("");
+}
+
+void jobs_task_show(struct str tenant, struct jobs_task *task)
+{
+    show_work(tenant, &task->work);
+    show(tenant, &task->definition);
+    show(tenant, &task->worker);
+    show(tenant, &task->blocked_by);
+}
+
+void jobs_definition_show(struct str tenant, struct jobs_definition *definition)
+{
+    show_work(tenant, &definition->work);
+    show(tenant, &definition->name);
+}
+
+void jobs_worker_show(struct str tenant, struct jobs_worker *worker)
+{
+    show(tenant, &worker->name);
+    for (size_t i = 0; i < worker->queue_count; i++)
+        show(tenant, &worker->queues[i]);
+}

@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * pipeline.c - what people do with a pipeline: make, change, pause, resume and delete it.
+ */
+#include "state/catalog/ident.h"
+#include "state/catalog/lookup.h"
+#include "state/pipelines/streams_internal.h"
+
+/* --- the definition --- */
+
+static status make_namespace(struct catalog_context *catalog, struct str warehouse,
+                             const struct str *levels, size_t count)
+{
+    struct catalog_request request = {.op = CATALOG_NAMESPACE_CREATE, .warehouse = warehouse};
+    struct json_limits limits = json_limits_request();
+    struct catalog_response response;
+    struct json_writer w;
+    struct buf body;
+    buf_init(&body, catalog->arena, PIPELINE_DEFINITION_MAX);
+    json_writer_init(&w, &body);
+    jw_object(&w);
+    jw_key(&w, "namespace");
+    catalog_levels_write(&w, levels, count);
+    jw_end(&w);
+    TRY(buf_finish(&body, "a namespace", catalog->diag));
+    TRY(json_parse(catalog->arena, buf_view(&body), &limits, catalog->diag, &request.body));
+    return catalog_mutate(catalog, &request, &response);
+}
+
+/* Workers may not make namespaces. The name of the table is checked on the way. */
+static status make_namespaces(struct streams_context *context,
+                              const struct pipeline_definition *definition)
+{
+    struct catalog_context *catalog = context->catalog;
+    struct catalog_ident ident = {.level_count = 0};
+    uint64_t ids[CATALOG_NAMESPACE_LEVELS_MAX + 1];
+    size_t found = 0;
+    TRY(catalog_levels_read(definition->namespace, "a namespace", catalog->arena, catalog->diag,
+                            &ident));
+    ident.name = definition->table;
+    TRY(catalog_lookup(catalog, context->warehouse.id, CATALOG_OBJECT_TABLE, &ident, ids, &found));
+    while (found < ident.level_count)
+        TRY(make_namespace(catalog, context->warehouse.name, ident.levels, ++found));
+    return OK;
+}
+
+static status take_definition(struct streams_context *context, const struct json *given,
+                              struct streams_pipeline *pipeline)
+{
+    static const char *const secret[] = {"secrets", NULL};
+    const struct catalog_context *catalog = context->catalog;
+    struct json_limits limits = json_limits_request();
+    struct json_writer w;
+    struct buf text;
+    TRY(pipeline_definition_read(given, catalog->arena, catalog->diag, &pipeline->definition));
+    buf_init(&text, catalog->arena, PIPELINE_DEFINITION_MAX);
+    json_writer_init(&w, &text);
+    jw_object(&w);
+    (void)jw_members(&w, given, secret);
+    jw_end(&w);
+    TRY(buf_finish(&text, "the definition of a pipeline", catalog->diag));
+    TRY(json_parse(catalog->arena, buf_view(&text), &limits, catalog->diag, &pipeline->json));
+    pipeline->name = pipeline->definition.name;
+    pipeline->owner = context->owner;
+    return make_namespaces(context, &pipeline->definition);
+}
+
+status streams_create(struct streams_context *context, const struct json *definition,
+                      struct str secrets)
+{
+    /* The index of the entry is unique in the cluster. */
+    struct streams_pipeline pipeline = {.id = context->jobs->index, .secrets = secrets};
+    struct diag *diag = context->catalog->diag;
+    struct str *names;
+    size_t count;
+    TRY(take_definition(context, definition, &pipeline));
+    TRY(streams_list(context, &names, &count));
+    for (size_t i = 0; i < count; i++)
+        if (str_eq(names[i], pipeline.name))
+            return FAIL(diag, ALREADY_EXISTS, "Pipeline already exists: %.*s",
+                        STR_ARG(pipeline.name));
+    if (count >= STREAMS_PIPELINES_MAX)
+        return FAIL(diag, ILLEGAL_ARGUMENT, "a warehouse has at most %d pipelines",
+                    STREAMS_PIPELINES_MAX);
+    TRY(streams__put_definition(context, &pipeline));
+    return streams__restart(context, &pipeline);
+}
+
+static bool names_topic(const struct pipeline_definition *definition, struct str topic)
+{
+    const struct json *item;
+    struct str name;
+    for (struct json_iter iter = json_iter(definition->topics); json_next(&iter, NULL, &item);)
+        if (json_as_str(item, &name) && str_eq(name, topic))
+            return true;
+    return false;
+}
+
+/* The offsets of other topics are kept for the day when they come back. Only workers match a
+ * pattern, so with a new pattern each partition waits for a report. */
+static status follow_topics(struct streams_context *context,
+                            const struct streams_pipeline *pipeline)
+{
+    struct streams_partition *partitions;
+    size_t count;
+    TRY(streams_partitions(context, pipeline, &partitions, &count));
+    for (size_t i = 0; i < count; i++) {
+        partitions[i].is_dormant = !names_topic(&pipeline->definition, partitions[i].topic);
+        TRY(streams__put_partition(context, pipeline, &partitions[i]));
+    }
+    return OK;
+}
+
+status streams_replace(struct streams_context *context, struct str name,
+                       const struct json *definition, const struct str *secrets)
+{
+    struct streams_pipeline pipeline;
+    TRY(streams_get(context, name, &pipeline));
+    const struct pipeline_definition before = pipeline.definition;
+    const struct pipeline_definition *now = &pipeline.definition;
+    TRY(take_definition(context, definition, &pipeline));
+    if (!str_eq(pipeline.name, name))
+        return FAIL(context->catalog->diag, INVALID,
+                    "a pipeline cannot get another name: \"name\" must be %.*s", STR_ARG(name));
+    if (secrets != NULL)
+        pipeline.secrets = *secrets;
+    if (!json_equal(before.namespace, now->namespace) || !str_eq(before.table, now->table)) {
+        TRY(history__clear(context, &pipeline)); /* P4 */
+        TRY(tables__forget(context, &pipeline));
+    }
+    if (now->topics != NULL || !str_eq(before.topic_pattern, now->topic_pattern))
+        TRY(follow_topics(context, &pipeline));
+    if (before.tasks != now->tasks)
+        TRY(spread__anew(context, &pipeline));
+    TRY(streams__put_definition(context, &pipeline));
+    return streams__restart(context, &pipeline);
+}
+
+status streams_delete(struct streams_context *context, struct str name)
+{
+    struct streams_pipeline pipeline;
+    TRY(streams_get(context, name, &pipeline));
+    TRY(streams__cancel_tasks(context, &pipeline));
+    return streams__delete(context, &pipeline);
+}
+
+/* --- pausing and resuming --- */
+
+status streams_pause(struct streams_context *context, struct str name)
+{
+    struct streams_pipeline pipeline;
+    TRY(streams_get(context, name, &pipeline));
+    pipeline.is_paused = true;
+    return streams__restart(context, &pipeline);
+}
+
+status streams_stop_all(struct streams_context *context)
+{
+    struct str *names;
+    size_t count;
+    TRY(streams_list(context, &names, &count));
+    for (size_t i = 0; i < count; i++)
+        TRY(streams_pause(context, names[i]));
+    return OK;
+}
+
+static bool is_in_question(const struct streams_pipeline *pipeline,
+                           const struct streams_partition *partition)
+{
+    if (pipeline->question == STREAMS_TRUNCATED)
+        return partition->is_in_question;
+    return pipeline->question != STREAMS_TOPIC_CHANGED ||
+           str_eq(partition->topic, pipeline->question_topic);
+}
+
+static status answer(struct streams_context *context, struct streams_pipeline *pipeline,
+                     struct str from)
+{
+    struct streams_partition *partitions;
+    size_t count;
+    TRY(streams_partitions(context, pipeline, &partitions, &count));
+    for (size_t i = 0; i < count; i++) {
+        struct streams_partition *partition = &partitions[i];
+        if (is_in_question(pipeline, partition)) {
+            partition->mark = STR("");
+            if (!str_is(from, "same"))
+                partition->next = str_is(from, "earliest") ? STREAMS_EARLIEST : STREAMS_LATEST;
+        }
+        partition->is_in_question = false;
+        TRY(streams__put_partition(context, pipeline, partition));
+    }
+    if (pipeline->question == STREAMS_CLUSTER_CHANGED)
+        pipeline->cluster_id = STR("");
+    if (pipeline->question == STREAMS_TABLE_CHANGED)
+        TRY(tables__forget(context, pipeline));
+    if (!str_is(from, "same") || pipeline->question == STREAMS_TABLE_CHANGED)
+        TRY(history__clear(context, pipeline)); /* P4 */
+    pipeline->question = STREAMS_NO_QUESTION;
+    pipeline->question_topic = pipeline->question_text = STR("");
+    return OK;
+}
+
+/* Another program has read on, and may have met partitions that the pipeline has not. */
+static status set_offsets(struct streams_context *context, struct streams_pipeline *pipeline,
+                          const struct json *offsets)
+{
+    struct diag *diag = context->catalog->diag;
+    struct streams_loads loads;
+    const struct json *item;
+    TRY(spread__loads(context, pipeline, &loads));
+    for (struct json_iter iter = json_iter(offsets); json_next(&iter, NULL, &item);) {
+        struct streams_partition partition;
+        bool found = false;
+        TRY(streams__partition(context, pipeline, item, &partition, &found));
+        if (!json_as_i64(json_get(item, "next"), &partition.next) || partition.next < 0)
+            return FAIL(diag, INVALID, "each of \"offsets\" needs an offset \"next\" from 0 on");
+        bool is_named = names_topic(&pipeline->definition, partition.topic);
+        if (!found && pipeline->definition.topics != NULL && !is_named)
+            return FAIL(diag, INVALID, "the pipeline does not read the topic %.*s",
+                        STR_ARG(partition.topic));
+        if (!found && pipeline->partition_count++ >= PIPELINE_PARTITIONS_MAX)
+            return FAIL(diag, INVALID, "a pipeline has at most %d partitions",
+                        PIPELINE_PARTITIONS_MAX);
+        if (!found) {
+            partition.slot = spread__place(&loads);
+            partition.is_dormant = true; /* until a report shows that it exists */
+        }
+        partition.mark = STR("");
+        partition.timestamp_ms = 0;
+        TRY(streams__put_partition(context, pipeline, &partition));
+    }
+    return history__clear(context, pipeline); /* P4 */
+}
+
+static status check_resume(const struct streams_pipeline *pipeline, struct str from,
+                           const struct json *offsets, struct diag *diag)
+{
+    bool is_blocked = pipeline->question != STREAMS_NO_QUESTION;
+    bool moves = str_is(from, "earliest") || str_is(from, "latest");
+    if (from.size > 0 && !moves && !str_is(from, "same"))
+        return FAIL(diag, INVALID, "\"from\" is earliest, latest or same");
+    if (is_blocked && from.size == 0 && offsets == NULL)
+        return FAIL(
+            diag, INVALID,
+            "the pipeline is blocked, so it needs \"from\" (earliest, latest or same): %.*s",
+            STR_ARG(pipeline->question_text));
+    if (!is_blocked && moves)
+        return FAIL(diag, INVALID,
+                    "\"from\" answers the question of a blocked pipeline, and this one has none: "
+                    "rewind it, or give \"offsets\"");
+    if (offsets != NULL && pipeline->slots.count > 0)
+        return FAIL(diag, COMMIT_FAILED,
+                    "the offsets of a running pipeline cannot be set: pause it first");
+    return OK;
+}
+
+status streams_resume(struct streams_context *context, struct str name, const struct json *request)
+{
+    struct diag *diag = context->catalog->diag;
+    struct streams_pipeline pipeline;
+    const struct json *offsets, *value;
+    struct str from = STR(""), key;
+    bool found;
+    TRY(streams_get(context, name, &pipeline));
+    for (struct json_iter iter = json_iter(request); json_next(&iter, &key, &value);)
+        if (!str_is(key, "from") && !str_is(key, "offsets"))
+            return FAIL(diag, INVALID, "a request to resume has only \"from\" and \"offsets\"");
+    if (request != NULL)
+        TRY(json_opt_str(request, "from", "the request", diag, &from, &found));
+    TRY(streams__list_of(context, request, "offsets", &offsets));
+    TRY(check_resume(&pipeline, from, offsets, diag));
+    if (pipeline.slots.count > 0)
+        return OK;
+    if (pipeline.question != STREAMS_NO_QUESTION)
+        TRY(answer(context, &pipeline, from.size > 0 ? from : STR("same")));
+    if (offsets != NULL)
+        TRY(set_offsets(context, &pipeline, offsets));
+    pipeline.is_paused = false;
+    return streams__restart(context, &pipeline);
+}
+
+status streams_replay(struct streams_context *context, struct str name)
+{
+    struct streams_pipeline pipeline;
+    TRY(streams_get(context, name, &pipeline));
+    pipeline.replay++;
+    return streams__put(context, &pipeline);
+}

@@ -1,0 +1,290 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * report.c - a worker tells what it has seen in Kafka, and learns which partitions are its own.
+ *
+ * What a report says about the partition of another slot is ignored: that slot may have committed
+ * since the worker has asked Kafka.
+ */
+#include "state/pipelines/streams_internal.h"
+
+#include <inttypes.h>
+
+enum { CLUSTER_ID_MAX = 255, TROUBLE_AGAIN_MS = 60000 };
+
+struct report {
+    struct streams_context *context;
+    struct streams_pipeline *pipeline;
+    const struct json *json;
+    uint32_t slot;
+    bool is_first; /* the pipeline had no partitions */
+    struct streams_loads loads;
+    /* The first reason to block the pipeline. */
+    enum streams_question question;
+    struct str topic, text;
+};
+
+static void ask(struct report *report, enum streams_question question, struct str topic,
+                struct str text)
+{
+    if (report->question != STREAMS_NO_QUESTION)
+        return;
+    report->question = question;
+    report->topic = topic;
+    report->text = text;
+}
+
+/* --- the cluster and its partitions --- */
+
+static status take_cluster(struct report *report)
+{
+    const struct catalog_context *catalog = report->context->catalog;
+    struct str *known = &report->pipeline->cluster_id;
+    struct str id = STR("");
+    bool found;
+    TRY(json_opt_str(report->json, "cluster-id", "a report", catalog->diag, &id, &found));
+    if (id.size > CLUSTER_ID_MAX)
+        return FAIL(catalog->diag, INVALID, "\"cluster-id\" has at most %d bytes", CLUSTER_ID_MAX);
+    if (known->size == 0)
+        *known = id;
+    if (id.size > 0 && !str_eq(id, *known))
+        ask(report, STREAMS_CLUSTER_CHANGED, STR(""),
+            arena_printf(catalog->arena,
+                         "the brokers belong to the Kafka cluster %.*s, and the offsets to %.*s",
+                         STR_ARG(id), STR_ARG(*known)));
+    return OK;
+}
+
+static status add_partition(struct report *report, const struct json *item, int64_t first,
+                            int64_t end, struct streams_partition *partition)
+{
+    struct streams_pipeline *pipeline = report->pipeline;
+    enum pipeline_start start = report->is_first ? pipeline->definition.start : PIPELINE_EARLIEST;
+    int64_t at_time = -1;
+    if (pipeline->partition_count++ >= PIPELINE_PARTITIONS_MAX)
+        return FAIL(report->context->catalog->diag, ILLEGAL_ARGUMENT,
+                    "a pipeline has at most %d partitions", PIPELINE_PARTITIONS_MAX);
+    if (start == PIPELINE_AT_TIME && !json_as_i64(json_get(item, "at-time"), &at_time))
+        return FAIL(report->context->catalog->diag, INVALID,
+                    "the pipeline starts at a time, so its first partitions need \"at-time\"");
+    /* Kafka answers -1 for a time after the last message. */
+    partition->next = start == PIPELINE_EARLIEST ? first
+                      : at_time < 0              ? end
+                                                 : i64_max(at_time, first);
+    partition->end = i64_max(end, partition->next);
+    partition->slot = spread__place(&report->loads);
+    partition->measured_ms = streams__now(report->context);
+    return OK;
+}
+
+static void compare(struct report *report, int64_t first, int64_t end,
+                    struct streams_partition *partition)
+{
+    struct arena *arena = report->context->catalog->arena;
+    partition->end = end;
+    if (partition->next < 0)
+        partition->next = partition->next == STREAMS_EARLIEST ? first : end;
+    partition->is_in_question = first > partition->next;
+    if (report->question != STREAMS_NO_QUESTION)
+        return;
+    if (partition->is_in_question)
+        ask(report, STREAMS_TRUNCATED, partition->topic,
+            arena_printf(arena,
+                         "Kafka has deleted messages that no table has: partition %" PRIu32
+                         " of %.*s begins at offset %" PRId64 ", and the pipeline is at %" PRId64,
+                         partition->partition, STR_ARG(partition->topic), first, partition->next));
+    else if (end < partition->next)
+        ask(report, STREAMS_TOPIC_CHANGED, partition->topic,
+            arena_printf(arena,
+                         "the topic %.*s was made anew or has lost its end: partition %" PRIu32
+                         " ends at offset %" PRId64 ", and the pipeline is at %" PRId64,
+                         STR_ARG(partition->topic), partition->partition, end, partition->next));
+}
+
+static status take_partition(struct report *report, const struct json *item)
+{
+    struct streams_partition partition;
+    int64_t first = -1, end = -1;
+    bool found = false;
+    TRY(streams__partition(report->context, report->pipeline, item, &partition, &found));
+    if (!json_as_i64(json_get(item, "first"), &first) ||
+        !json_as_i64(json_get(item, "end"), &end) || first < 0 || end < first)
+        return FAIL(report->context->catalog->diag, INVALID,
+                    "a reported partition needs offsets with 0 <= \"first\" <= \"end\"");
+    if (!found)
+        TRY(add_partition(report, item, first, end, &partition));
+    else if (partition.slot == report->slot)
+        compare(report, first, end, &partition);
+    partition.is_dormant = false;
+    return streams__put_partition(report->context, report->pipeline, &partition);
+}
+
+static status take_partitions(struct report *report)
+{
+    const struct json *list, *item;
+    TRY(streams__list_of(report->context, report->json, "partitions", &list));
+    if (json_size(list) == 0)
+        return OK;
+    report->is_first = report->pipeline->partition_count == 0;
+    TRY(spread__loads(report->context, report->pipeline, &report->loads));
+    for (struct json_iter iter = json_iter(list); json_next(&iter, NULL, &item);)
+        TRY(take_partition(report, item));
+    return OK;
+}
+
+/* --- what the worker itself has noticed --- */
+
+/* No numbers: all partitions of the topic. */
+static status mark_in_question(struct report *report, struct str topic, const struct json *numbers)
+{
+    bool is_named[PIPELINE_PARTITIONS_MAX] = {false};
+    struct streams_partition *partitions;
+    const struct json *item;
+    uint64_t number;
+    size_t count;
+    for (struct json_iter iter = json_iter(numbers); json_next(&iter, NULL, &item);)
+        if (json_as_u64(item, &number) && number < PIPELINE_PARTITIONS_MAX)
+            is_named[number] = true;
+    TRY(streams_partitions(report->context, report->pipeline, &partitions, &count));
+    for (size_t i = 0; i < count; i++) {
+        number = partitions[i].partition;
+        if (str_eq(partitions[i].topic, topic) &&
+            (json_size(numbers) == 0 || (number < PIPELINE_PARTITIONS_MAX && is_named[number]))) {
+            partitions[i].is_in_question = true;
+            TRY(streams__put_partition(report->context, report->pipeline, &partitions[i]));
+        }
+    }
+    return OK;
+}
+
+static status take_question(struct report *report)
+{
+    struct diag *diag = report->context->catalog->diag;
+    const struct json *json = json_get(report->json, "question"), *numbers;
+    struct str kind = STR(""), topic = STR(""), text = STR("");
+    enum streams_question question = STREAMS_TRUNCATED;
+    if (json_is_null(json))
+        return OK;
+    (void)json_as_str(json_get(json, "kind"), &kind);
+    (void)json_as_str(json_get(json, "topic"), &topic);
+    (void)json_as_str(json_get(json, "text"), &text);
+    while (question < STREAMS_TABLE_CHANGED && !str_is(kind, streams__question_name(question)))
+        question++;
+    if (question == STREAMS_TABLE_CHANGED)
+        return FAIL(diag, INVALID,
+                    "\"kind\" of a question is truncated, topic-changed or cluster-changed");
+    if (question == STREAMS_CLUSTER_CHANGED)
+        topic = STR("");
+    else if (!pipeline_is_topic(topic))
+        return FAIL(diag, INVALID, "the question needs the name of its \"topic\"");
+    TRY(streams__list_of(report->context, json, "partitions", &numbers));
+    ask(report, question, topic, text.size > 0 ? text : kind);
+    return report->question == STREAMS_TRUNCATED ? mark_in_question(report, topic, numbers) : OK;
+}
+
+static status take_problem(struct report *report)
+{
+    struct streams_pipeline *pipeline = report->pipeline;
+    struct str *known = &pipeline->slots.items[report->slot].problem;
+    uint64_t now_ms = streams__now(report->context);
+    struct str problem = STR("");
+    bool found;
+    TRY(json_opt_str(report->json, "problem", "a report", report->context->catalog->diag, &problem,
+                     &found));
+    if (!found && json_as_bool(json_get(report->json, "keeps-problem"), &found) && found)
+        return OK;
+    problem = str_cut(problem, STREAMS_TEXT_MAX);
+    /* The same cause may come with other words each time. */
+    if (problem.size > 0 && !str_eq(problem, *known) &&
+        (known->size == 0 || now_ms >= pipeline->trouble_ms + TROUBLE_AGAIN_MS))
+        pipeline->trouble_ms = now_ms;
+    *known = problem;
+    return OK;
+}
+
+static status take_all(struct report *report)
+{
+    struct str lost = STR("");
+    TRY(take_problem(report));
+    TRY(take_cluster(report));
+    if (report->question == STREAMS_NO_QUESTION)
+        TRY(take_question(report));
+    /* The offsets of another cluster or topic say nothing about ours. */
+    if (report->question == STREAMS_NO_QUESTION || report->question == STREAMS_TRUNCATED)
+        TRY(take_partitions(report));
+    if (report->slot == 0)
+        TRY(tables__check_some(report->context, report->pipeline, &lost));
+    if (lost.size > 0)
+        ask(report, STREAMS_TABLE_CHANGED, STR(""), lost);
+    if (report->question == STREAMS_NO_QUESTION)
+        return streams__put(report->context, report->pipeline);
+    return streams__block(report->context, report->pipeline, report->question, report->topic,
+                          report->text);
+}
+
+/* --- the answer --- */
+
+static void write_known(struct json_writer *w, const struct streams_partition *partitions,
+                        size_t count)
+{
+    jw_key(w, "known");
+    jw_array(w);
+    for (size_t i = 0; i < count;) {
+        struct str topic = partitions[i].topic;
+        jw_object(w);
+        jw_key(w, "topic");
+        jw_str(w, topic);
+        jw_key(w, "partitions");
+        jw_array(w);
+        for (; i < count && str_eq(partitions[i].topic, topic); i++)
+            jw_u64(w, partitions[i].partition);
+        jw_end(w);
+        jw_end(w);
+    }
+    jw_end(w);
+}
+
+/* After a report that has blocked the pipeline the slot has no partitions. */
+static status answer(const struct report *report, struct json_writer *w)
+{
+    const struct streams_pipeline *pipeline = report->pipeline;
+    bool runs = pipeline->slots.count > 0;
+    struct streams_partition *partitions;
+    size_t all, count = 0;
+    TRY(streams_partitions(report->context, pipeline, &partitions, &all));
+    for (size_t i = 0; i < all; i++)
+        if (!partitions[i].is_dormant)
+            partitions[count++] = partitions[i];
+    jw_key(w, "id");
+    jw_u64(w, pipeline->id);
+    jw_key(w, "replay");
+    jw_u64(w, runs && report->slot == 0 && pipeline->replay > pipeline->replayed ? pipeline->replay
+                                                                                 : 0);
+    write_known(w, partitions, count);
+    jw_key(w, "partitions");
+    jw_array(w);
+    for (size_t i = 0; i < count && runs; i++)
+        if (partitions[i].slot == report->slot)
+            fields_write(w, &history__offset_fields, &partitions[i]);
+    jw_end(w);
+    return OK;
+}
+
+status streams_report(struct streams_context *context, struct str name, const struct json *json,
+                      struct json_writer *w, struct streams_pipeline *out)
+{
+    struct report report = {.context = context, .pipeline = out, .json = json};
+    struct diag *diag = context->catalog->diag;
+    uint64_t task = 0, fence = 0;
+    if (!json_as_u64(json_get(json, "task"), &task) ||
+        !json_as_u64(json_get(json, "fence"), &fence))
+        return FAIL(diag, INVALID, "a report needs the numbers \"task\" and \"fence\"");
+    status found = streams_get(context, name, out);
+    if (found.code == STATUS_NOT_FOUND) {
+        diag_reset(diag);
+        return FAIL(diag, FENCED, "the pipeline does not exist any more. Stop working on it");
+    }
+    TRY(found);
+    TRY(streams__slot(context, out, task, fence, &report.slot));
+    TRY(take_all(&report));
+    return answer(&report, w);
+}

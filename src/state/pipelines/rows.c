@@ -1,0 +1,339 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * rows.c - the rows of pipelines and partitions, as JSON.
+ *
+ * A pipeline has two rows: its definition, which may be large, and its progress, which each commit
+ * writes.
+ */
+#include "state/pipelines/streams_internal.h"
+
+enum { ROW_BYTES_MAX = 16 << 20 };
+
+static const char *const questions[] = {"none", "truncated", "topic-changed", "cluster-changed",
+                                        "table-changed"};
+
+const char *streams__question_name(uint64_t question)
+{
+    return questions[question];
+}
+
+/* --- the fields --- */
+
+static const struct field slot_items[] = {
+    FIELD(struct streams_slot, "task", FIELD_U64, task, FIELD_NEEDED),
+    FIELD(struct streams_slot, "problem", FIELD_TEXT, problem, 0)};
+static const struct fields slot_fields = {slot_items, COUNTOF(slot_items), "a pipeline's task",
+                                          .row_status = STATUS_CORRUPT};
+
+static bool has_no_slots(const void *at)
+{
+    return ((const struct streams_slots *)at)->count == 0;
+}
+
+static void write_slots(struct json_writer *w, const void *at)
+{
+    const struct streams_slots *slots = at;
+    jw_array(w);
+    for (size_t i = 0; i < slots->count; i++)
+        fields_write(w, &slot_fields, &slots->items[i]);
+    jw_end(w);
+}
+
+static status read_slots(const struct fields_reader *reader, const struct json *value, void *at)
+{
+    struct streams_slots *slots = at;
+    const struct json *item;
+    if (!json_is(value, JSON_ARRAY) || json_size(value) > PIPELINE_TASKS_MAX)
+        return fields_refuse(reader, "an array of tasks");
+    for (struct json_iter iter = json_iter(value); json_next(&iter, NULL, &item);)
+        TRY(fields_read(item, &slot_fields, false, reader->arena, reader->diag,
+                        &slots->items[slots->count++]));
+    return OK;
+}
+
+static const struct field_form slots_form = {has_no_slots, write_slots, read_slots};
+
+#define PIPELINE(name, kind, member) FIELD(struct streams_pipeline, name, FIELD_##kind, member, 0)
+static const struct field definition_items[] = {
+    PIPELINE("name", TEXT, name),        PIPELINE("id", U64, id),
+    PIPELINE("definition", VALUE, json), PIPELINE("secrets", TEXT, secrets),
+    PIPELINE("owner", TEXT, owner.user), PIPELINE("owner-facts", JSON, owner.facts)};
+static const struct fields definition_fields = {definition_items, COUNTOF(definition_items),
+                                                "a pipeline", .json_size_max = JOBS_INPUT_MAX,
+                                                .row_status = STATUS_CORRUPT};
+
+static const struct field progress_items[] = {
+    FIELD_FORM(struct streams_pipeline, "slots", slots, 0, &slots_form),
+    PIPELINE("paused", BOOL, is_paused),
+    FIELD_CHOICE_OF(struct streams_pipeline, "question", question, 0, questions),
+    PIPELINE("question-topic", TEXT, question_topic),
+    PIPELINE("question-text", TEXT, question_text),
+    PIPELINE("trouble-ms", U64, trouble_ms),
+    PIPELINE("cluster-id", TEXT, cluster_id),
+    PIPELINE("partitions", U64, partition_count),
+    PIPELINE("tables", U64, table_count),
+    PIPELINE("commits", U64, counts.commits),
+    PIPELINE("messages", U64, counts.messages),
+    PIPELINE("rows", U64, counts.rows),
+    PIPELINE("rejected", U64, counts.rejected),
+    PIPELINE("bytes", U64, counts.bytes),
+    PIPELINE("last-commit-ms", U64, last_commit_ms),
+    PIPELINE("freshness-ms", U64, freshness_ms),
+    PIPELINE("replay", U64, replay),
+    PIPELINE("replayed", U64, replayed),
+    PIPELINE("history-first", U64, history_first),
+    PIPELINE("history-next", U64, history_next),
+    PIPELINE("history-bytes", U64, history_bytes),
+    PIPELINE("forgotten-ms", U64, forgotten_ms)};
+static const struct fields progress_fields = {
+    progress_items, COUNTOF(progress_items), "a pipeline's progress", .row_status = STATUS_CORRUPT};
+
+#define PARTITION(name, kind, member) FIELD(struct streams_partition, name, FIELD_##kind, member, 0)
+static const struct field partition_items[] = {PARTITION("topic", TEXT, topic),
+                                               PARTITION("partition", U32, partition),
+                                               PARTITION("slot", U32, slot),
+                                               PARTITION("next", I64, next),
+                                               PARTITION("end", I64, end),
+                                               PARTITION("mark", TEXT, mark),
+                                               PARTITION("timestamp-ms", I64, timestamp_ms),
+                                               PARTITION("bytes-per-s", U64, bytes_per_s),
+                                               PARTITION("messages-per-s", U64, messages_per_s),
+                                               PARTITION("measured-ms", U64, measured_ms),
+                                               PARTITION("has-rates", BOOL, has_rates),
+                                               PARTITION("in-question", BOOL, is_in_question),
+                                               PARTITION("dormant", BOOL, is_dormant)};
+static const struct fields partition_fields = {partition_items, COUNTOF(partition_items),
+                                               "a pipeline's partition",
+                                               .row_status = STATUS_CORRUPT};
+
+/* --- any row --- */
+
+struct key streams__key(const struct streams_context *context,
+                        const struct streams_pipeline *pipeline, enum key_kind kind)
+{
+    struct key key = key_in(context->warehouse.id, kind);
+    key_u64(&key, pipeline->id);
+    return key;
+}
+
+static status parse(struct streams_context *context, struct str row, const struct fields *fields,
+                    void *out)
+{
+    const struct catalog_context *catalog = context->catalog;
+    struct json_limits limits = json_limits_document();
+    const struct json *json = NULL;
+    status parsed = json_parse(catalog->arena, row, &limits, catalog->diag, &json);
+    if (parsed.code == STATUS_INVALID)
+        return FAIL(catalog->diag, CORRUPT, "the row of %s is damaged", fields->what);
+    TRY(parsed);
+    return fields_read(json, fields, false, catalog->arena, catalog->diag, out);
+}
+
+status streams__read(struct streams_context *context, const struct key *key,
+                     const struct fields *fields, void *out, bool *out_found)
+{
+    struct str row;
+    TRY(kv_get(context->catalog->view, key_str(key), context->catalog->diag, &row, out_found));
+    return *out_found ? parse(context, row, fields, out) : OK;
+}
+
+status streams__write(struct streams_context *context, const struct key *key,
+                      const struct fields *fields, const void *from)
+{
+    const struct catalog_context *catalog = context->catalog;
+    struct json_writer w;
+    struct str before;
+    struct buf row;
+    bool found = false;
+    buf_init(&row, catalog->arena, ROW_BYTES_MAX);
+    json_writer_init(&w, &row);
+    fields_write(&w, fields, from);
+    TRY(buf_finish(&row, fields->what, catalog->diag));
+    TRY(kv_get(catalog->view, key_str(key), catalog->diag, &before, &found));
+    if (found && str_eq(before, buf_view(&row)))
+        return OK;
+    return kv_put(catalog->batch, key_str(key), buf_view(&row), catalog->diag);
+}
+
+static status read_rows(struct streams_context *context, struct kv_cursor *cursor,
+                        const struct fields *fields, char *items, size_t size, size_t max,
+                        size_t *out_count)
+{
+    struct str key, row;
+    bool found = true;
+    for (*out_count = 0; *out_count < max; ++*out_count) {
+        TRY(kv_next(cursor, context->catalog->diag, &key, &row, &found));
+        if (!found)
+            break;
+        TRY(parse(context, row, fields, items + *out_count * size));
+    }
+    return OK;
+}
+
+status streams__read_all(struct streams_context *context, const struct key *prefix,
+                         const struct fields *fields, size_t size, size_t max, void **out,
+                         size_t *out_count)
+{
+    const struct catalog_context *catalog = context->catalog;
+    struct kv_cursor *cursor = NULL;
+    *out = arena_zalloc(catalog->arena, size * (max + 1));
+    if (*out == NULL)
+        return FAIL(catalog->diag, NOMEM, "could not read %s: no memory", fields->what);
+    TRY(kv_scan_prefix(catalog->view, catalog->arena, key_str(prefix), catalog->diag, &cursor));
+    status result = read_rows(context, cursor, fields, *out, size, max, out_count);
+    kv_close(cursor);
+    return result;
+}
+
+status streams__delete_all(struct streams_context *context, const struct key *prefix)
+{
+    const struct catalog_context *catalog = context->catalog;
+    struct kv_cursor *cursor = NULL;
+    struct str key, row;
+    status result =
+        kv_scan_prefix(catalog->view, catalog->arena, key_str(prefix), catalog->diag, &cursor);
+    for (bool found = true; is_ok(result) && found;) {
+        result = kv_next(cursor, catalog->diag, &key, &row, &found);
+        if (is_ok(result) && found)
+            result = kv_delete(catalog->batch, key, catalog->diag);
+    }
+    kv_close(cursor);
+    return result;
+}
+
+/* --- pipelines --- */
+
+static struct key name_key(const struct streams_context *context, struct str name)
+{
+    struct key key = key_in(context->warehouse.id, KEY_PIPELINE);
+    key_name(&key, name);
+    return key;
+}
+
+status streams_get(struct streams_context *context, struct str name, struct streams_pipeline *out)
+{
+    const struct catalog_context *catalog = context->catalog;
+    struct key key = name_key(context, name);
+    bool found = false;
+    *out = (struct streams_pipeline){.id = 0};
+    TRY(streams__read(context, &key, &definition_fields, out, &found));
+    if (!found)
+        return FAIL(catalog->diag, NOT_FOUND, "Pipeline does not exist: %.*s",
+                    STR_ARG(str_cut(name, PIPELINE_NAME_MAX)));
+    TRY(pipeline_definition_read(out->json, catalog->arena, catalog->diag, &out->definition));
+    key = streams__key(context, out, KEY_PIPELINE_PROGRESS);
+    TRY(streams__read(context, &key, &progress_fields, out, &found));
+    return found ? OK : FAIL(catalog->diag, CORRUPT, "the progress of a pipeline is missing");
+}
+
+status streams_list(struct streams_context *context, struct str **out, size_t *out_count)
+{
+    const struct catalog_context *catalog = context->catalog;
+    struct key prefix = key_in(context->warehouse.id, KEY_PIPELINE);
+    struct kv_cursor *cursor = NULL;
+    struct str key, row;
+    struct buf names;
+    buf_init(&names, catalog->arena, SIZE_MAX);
+    status result =
+        kv_scan_prefix(catalog->view, catalog->arena, key_str(&prefix), catalog->diag, &cursor);
+    for (bool found = true; is_ok(result) && found;) {
+        result = kv_next(cursor, catalog->diag, &key, &row, &found);
+        if (!is_ok(result) || !found)
+            break;
+        struct str name = arena_copy(catalog->arena, str_from_pos(key, prefix.size));
+        if (name.data == NULL)
+            result = FAIL(catalog->diag, NOMEM, "could not list pipelines: no memory");
+        buf_append(&names, &name, sizeof(name));
+    }
+    kv_close(cursor);
+    TRY(result);
+    *out = (void *)names.data;
+    *out_count = names.size / sizeof(**out);
+    return buf_finish(&names, "the names of pipelines", catalog->diag);
+}
+
+status streams__put_definition(struct streams_context *context,
+                               const struct streams_pipeline *pipeline)
+{
+    struct key key = name_key(context, pipeline->name);
+    return streams__write(context, &key, &definition_fields, pipeline);
+}
+
+status streams__put(struct streams_context *context, const struct streams_pipeline *pipeline)
+{
+    struct key key = streams__key(context, pipeline, KEY_PIPELINE_PROGRESS);
+    bool runs = !pipeline->is_paused && pipeline->question == STREAMS_NO_QUESTION;
+    ASSERT(runs == (pipeline->slots.count > 0)); /* P3 */
+    return streams__write(context, &key, &progress_fields, pipeline);
+}
+
+status streams__delete(struct streams_context *context, const struct streams_pipeline *pipeline)
+{
+    static const enum key_kind kinds[] = {KEY_PIPELINE_PROGRESS, KEY_PIPELINE_OFFSET,
+                                          KEY_PIPELINE_TABLE, KEY_PIPELINE_HISTORY};
+    for (size_t i = 0; i < COUNTOF(kinds); i++) {
+        struct key prefix = streams__key(context, pipeline, kinds[i]);
+        TRY(streams__delete_all(context, &prefix));
+    }
+    struct key key = name_key(context, pipeline->name);
+    return kv_delete(context->catalog->batch, key_str(&key), context->catalog->diag);
+}
+
+/* --- partitions --- */
+
+static struct key partition_key(const struct streams_context *context,
+                                const struct streams_pipeline *pipeline,
+                                const struct streams_partition *partition)
+{
+    struct key key = streams__key(context, pipeline, KEY_PIPELINE_OFFSET);
+    key_text(&key, partition->topic);
+    key_u32(&key, partition->partition);
+    return key;
+}
+
+status streams__partition(struct streams_context *context, const struct streams_pipeline *pipeline,
+                          const struct json *named, struct streams_partition *out, bool *out_found)
+{
+    int32_t number = -1;
+    *out = (struct streams_partition){.slot = 0};
+    if (!json_as_str(json_get(named, "topic"), &out->topic) || !pipeline_is_topic(out->topic) ||
+        !json_as_i32(json_get(named, "partition"), &number) || number < 0)
+        return FAIL(context->catalog->diag, INVALID,
+                    "a partition needs the name of its \"topic\" and its number \"partition\"");
+    out->partition = (uint32_t)number;
+    struct key key = partition_key(context, pipeline, out);
+    return streams__read(context, &key, &partition_fields, out, out_found);
+}
+
+status streams__put_partition(struct streams_context *context,
+                              const struct streams_pipeline *pipeline,
+                              const struct streams_partition *partition)
+{
+    struct key key = partition_key(context, pipeline, partition);
+    ASSERT(partition->next >= STREAMS_EARLIEST && partition->mark.size <= STREAMS_MARK_MAX);
+    return streams__write(context, &key, &partition_fields, partition);
+}
+
+status streams_partitions(struct streams_context *context, const struct streams_pipeline *pipeline,
+                          struct streams_partition **out, size_t *out_count)
+{
+    struct key prefix = streams__key(context, pipeline, KEY_PIPELINE_OFFSET);
+    void *items = NULL;
+    TRY(streams__read_all(context, &prefix, &partition_fields, sizeof(**out),
+                          (size_t)u64_min(pipeline->partition_count, PIPELINE_PARTITIONS_MAX),
+                          &items, out_count));
+    *out = items;
+    return OK;
+}
+
+status streams__list_of(struct streams_context *context, const struct json *object, const char *key,
+                        const struct json **out)
+{
+    *out = json_get(object, key);
+    if (json_is_null(*out))
+        *out = NULL;
+    else if (!json_is(*out, JSON_ARRAY) || json_size(*out) > PIPELINE_PARTITIONS_MAX)
+        return FAIL(context->catalog->diag, INVALID, "\"%s\" is an array of at most %d partitions",
+                    key, PIPELINE_PARTITIONS_MAX);
+    return OK;
+}

@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * streams.h - pipelines as pure functions over the replicated state.
+ *
+ * A pipeline moves the messages of Kafka's topics into tables. Its offsets are rows beside those of
+ * the tables, and all functions write to the caller's batch. So the log entry that makes a snapshot
+ * visible also moves the offsets. docs/streams-api.md has the JSON of requests and answers.
+ */
+#include "state/catalog/catalog.h"
+#include "state/jobs/jobs.h"
+#include "state/pipelines/definition.h"
+
+#define STREAMS_KIND "ingest" /* of a pipeline's tasks, which wait in JOBS_STREAMS_QUEUE */
+
+enum {
+    STREAMS_PIPELINES_MAX = 1000, /* of a warehouse */
+    STREAMS_MARK_MAX = 64,
+    STREAMS_TEXT_MAX = 500, /* of a problem or a question; longer ones are cut */
+    /* The history of a pipeline has at most so many commits, and so many bytes. */
+    STREAMS_HISTORY_MAX = 4096,
+    STREAMS_HISTORY_BYTES_MAX = 4 << 20,
+    /* Offsets that stand for one that the next report tells. */
+    STREAMS_EARLIEST = -2,
+    STREAMS_LATEST = -1
+};
+
+/* Both contexts have the same batch, memory and diag. For a read they have no batch. */
+struct streams_context {
+    struct catalog_context *catalog;
+    struct jobs_context *jobs;
+    struct catalog_warehouse warehouse;
+    struct jobs_owner owner; /* of the pipeline that is made or replaced */
+    /* Checks the commit with which a rewind rolls tables back. NULL: it is allowed. */
+    status (*check)(void *self, const struct catalog_request *request);
+    void *self;
+};
+
+/* Why a pipeline is blocked. Rows have the names of these. */
+enum streams_question {
+    STREAMS_NO_QUESTION,
+    STREAMS_TRUNCATED,
+    STREAMS_TOPIC_CHANGED,
+    STREAMS_CLUSTER_CHANGED,
+    STREAMS_TABLE_CHANGED
+};
+
+/* A slot is the place of one task. Each partition belongs to one slot. */
+struct streams_slots {
+    struct streams_slot {
+        uint64_t task;
+        struct str problem;
+    } items[PIPELINE_TASKS_MAX];
+    size_t count; /* 0 while the pipeline is paused or blocked */
+};
+
+struct streams_counts {
+    uint64_t commits, messages, rows, rejected, bytes;
+};
+
+/* Texts are in the arena. */
+struct streams_pipeline {
+    struct str name;
+    uint64_t id;
+    const struct json *json; /* the definition without its secrets */
+    struct pipeline_definition definition;
+    struct str secrets;      /* sealed; empty: none */
+    struct jobs_owner owner; /* its tasks have the same */
+
+    struct streams_slots slots;
+    bool is_paused;
+    uint64_t question; /* enum streams_question */
+    struct str question_topic, question_text;
+    uint64_t trouble_ms; /* when it last got a question or a problem */
+    struct str cluster_id;
+    uint64_t partition_count, table_count;
+    struct streams_counts counts;
+    uint64_t last_commit_ms;
+    uint64_t freshness_ms;     /* the age of the oldest message of the last commit, at that time */
+    uint64_t replay, replayed; /* the last replay that was asked for, and that was done */
+    /* The history has the commits with the numbers from `first` to before `next`. */
+    uint64_t history_first, history_next, history_bytes;
+    uint64_t forgotten_ms; /* the history begins at this time; 0: at the pipeline's start */
+};
+
+struct streams_partition {
+    struct str topic;
+    uint32_t partition;
+    uint32_t slot;
+    int64_t next; /* the first offset that no table has; or STREAMS_EARLIEST, STREAMS_LATEST */
+    int64_t end;  /* of the partition, as last reported */
+    struct str mark;
+    int64_t timestamp_ms; /* of the message before `next` */
+    uint64_t bytes_per_s, messages_per_s;
+    uint64_t measured_ms; /* when the time for the next rates began */
+    bool has_rates;
+    bool is_in_question;
+    bool is_dormant; /* the definition may not name its topic any more; a report ends this */
+};
+
+/* --- for people (pipeline.c, rewind.c). NOT_FOUND: there is no such pipeline. --- */
+
+/* Also makes the namespace. `secrets` are sealed; those in `definition` are not stored. */
+status streams_create(struct streams_context *context, const struct json *definition,
+                      struct str secrets);
+/* Keeps the offsets, and starts the tasks anew. `secrets` NULL: the stored ones stay. */
+status streams_replace(struct streams_context *context, struct str name,
+                       const struct json *definition, const struct str *secrets);
+status streams_delete(struct streams_context *context, struct str name);
+/* Cancels the tasks of all pipelines of a warehouse that is dropped. */
+status streams_stop_all(struct streams_context *context);
+status streams_pause(struct streams_context *context, struct str name);
+/* `request` may be NULL, unless the pipeline has a question. */
+status streams_resume(struct streams_context *context, struct str name, const struct json *request);
+status streams_replay(struct streams_context *context, struct str name);
+/* Undoes commits, in tables and offsets. COMMIT_FAILED: the message says why it cannot. */
+status streams_rewind(struct streams_context *context, struct str name, const struct json *request);
+
+/* --- reading (rows.c, show.c) --- */
+
+status streams_get(struct streams_context *context, struct str name, struct streams_pipeline *out);
+/* The names of all pipelines in their order, in the arena. */
+status streams_list(struct streams_context *context, struct str **out, size_t *out_count);
+/* Ordered by topic and number, in the arena. */
+status streams_partitions(struct streams_context *context, const struct streams_pipeline *pipeline,
+                          struct streams_partition **out, size_t *out_count);
+enum streams_state { STREAMS_RUNNING, STREAMS_PAUSED, STREAMS_BLOCKED };
+struct streams_health {
+    enum streams_state state;
+    struct str problem; /* why a running pipeline is stalled; empty: it does not */
+    uint64_t lag;       /* messages */
+    uint64_t bytes_per_s, messages_per_s;
+};
+status streams_health(struct streams_context *context, const struct streams_pipeline *pipeline,
+                      uint64_t now_ms, struct streams_health *out);
+/* Writes the pipeline for people: never with its secrets. */
+status streams_show(struct streams_context *context, struct str name, uint64_t now_ms,
+                    struct json_writer *w);
+
+/* --- for workers (report.c, commit.c) --- */
+
+/* Takes a report, and writes the members of its answer into an open object, all but "definition".
+ * Writes no row if the report has no news. FENCED. */
+status streams_report(struct streams_context *context, struct str name, const struct json *report,
+                      struct json_writer *w, struct streams_pipeline *out);
+
+/* A request with the fence of a pipeline's task. */
+struct streams_writer {
+    struct streams_context context;
+    struct streams_pipeline pipeline;
+    uint64_t task, fence;
+    bool has_blocked; /* the request has failed, but the batch has a question that must be kept */
+};
+/* Finds the pipeline of a task, whether its fence holds or not. *out is NULL for other tasks. */
+status streams_writer_of(struct catalog_context *catalog, struct jobs_context *jobs, uint64_t task,
+                         uint64_t fence, struct streams_writer **out);
+/* Whether this is one of the pipeline's tables. */
+bool streams_writer_has_table(const struct streams_writer *writer, struct str warehouse,
+                              const struct catalog_ident *table);
+/* Whether the request is a commit that moves offsets. */
+bool streams_is_commit(const struct catalog_request *request);
+/*
+ * As catalog_mutate. Only the pipeline's tables can be made and changed (DENIED), and the offsets
+ * move with them (FENCED). After a failure the batch has only what must be kept.
+ */
+status streams_mutate(struct streams_writer *writer, const struct catalog_request *request,
+                      struct catalog_response *out);

@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * tables.c - notices that somebody has dropped a pipeline's table, or rolled it back.
+ *
+ * The offsets say that the table has the messages before them. So for each table a row has the
+ * snapshot of the pipeline's last commit, which must stay an ancestor of the current one. The table
+ * of rejected messages is not watched: people may empty it as they like.
+ */
+#include "state/catalog/ident.h"
+#include "state/catalog/lookup.h"
+#include "state/pipelines/streams_internal.h"
+
+#include <inttypes.h>
+
+/* A report checks the first tables; each of the others is checked at its next commit. */
+enum { WATCHED_MAX = 4096, CHECKED_MAX = 64, ANCESTORS_MAX = 256 };
+
+#define CHANGE(name, kind, member) FIELD(struct streams_change, name, FIELD_##kind, member, 0)
+static const struct field change_items[] = {
+    CHANGE("table", TEXT, table), CHANGE("id", U64, id), CHANGE("parent", I64, parent),
+    CHANGE("snapshot", I64, snapshot), CHANGE("ordinal", U64, ordinal)};
+const struct fields tables__change_fields = {change_items, COUNTOF(change_items),
+                                             "a pipeline's table", .row_status = STATUS_CORRUPT};
+
+static struct key watch_key(const struct streams_context *context,
+                            const struct streams_pipeline *pipeline, struct str table)
+{
+    struct key key = streams__key(context, pipeline, KEY_PIPELINE_TABLE);
+    key_name(&key, table);
+    return key;
+}
+
+status tables__look(struct streams_context *context, const struct streams_pipeline *pipeline,
+                    struct streams_change *change)
+{
+    struct catalog_context *catalog = context->catalog;
+    uint32_t warehouse = context->warehouse.id;
+    struct catalog_ident ident = {.level_count = 0};
+    struct catalog_snapshot snapshot = {.ordinal = 0};
+    uint64_t ids[CATALOG_NAMESPACE_LEVELS_MAX + 1];
+    size_t count = 0;
+    bool found = false;
+    TRY(catalog_levels_read(pipeline->definition.namespace, "a namespace", catalog->arena,
+                            catalog->diag, &ident));
+    ident.name = change->table;
+    TRY(catalog_lookup(catalog, warehouse, CATALOG_OBJECT_TABLE, &ident, ids, &count));
+    change->id = count > ident.level_count ? ids[count - 1] : 0;
+    change->snapshot = CATALOG_NO_SNAPSHOT;
+    if (change->id != 0)
+        TRY(catalog_main_branch(catalog, warehouse, change->id, &change->snapshot, NULL));
+    if (change->snapshot != CATALOG_NO_SNAPSHOT)
+        TRY(catalog_snapshot_get(catalog, warehouse, change->id, change->snapshot, &snapshot,
+                                 &found));
+    change->ordinal = snapshot.ordinal;
+    return OK;
+}
+
+status tables__watch(struct streams_context *context, struct streams_pipeline *pipeline,
+                     const struct streams_change *change)
+{
+    const struct catalog_context *catalog = context->catalog;
+    struct key key = watch_key(context, pipeline, change->table);
+    struct str row;
+    bool found = false;
+    if (str_eq(change->table, pipeline->definition.rejected_table))
+        return OK;
+    TRY(kv_get(catalog->view, key_str(&key), catalog->diag, &row, &found));
+    if (change->snapshot == CATALOG_NO_SNAPSHOT) {
+        pipeline->table_count -= found ? 1 : 0;
+        return found ? kv_delete(catalog->batch, key_str(&key), catalog->diag) : OK;
+    }
+    if (!found && pipeline->table_count++ >= WATCHED_MAX)
+        return FAIL(catalog->diag, ILLEGAL_ARGUMENT, "a pipeline writes to at most %d tables",
+                    WATCHED_MAX);
+    return streams__write(context, &key, &tables__change_fields, change);
+}
+
+status tables__forget(struct streams_context *context, struct streams_pipeline *pipeline)
+{
+    struct key prefix = streams__key(context, pipeline, KEY_PIPELINE_TABLE);
+    pipeline->table_count = 0;
+    return streams__delete_all(context, &prefix);
+}
+
+/* Where the ancestors have expired, or are too many, the table counts as whole. */
+static status has_lost(struct streams_context *context, const struct streams_change *watched,
+                       int64_t at, bool *out)
+{
+    *out = false;
+    for (int i = 0; i < ANCESTORS_MAX && at != watched->snapshot && !*out; i++) {
+        struct catalog_snapshot snapshot = {.parent = CATALOG_NO_SNAPSHOT};
+        bool found = true;
+        if (at != CATALOG_NO_SNAPSHOT)
+            TRY(catalog_snapshot_get(context->catalog, context->warehouse.id, watched->id, at,
+                                     &snapshot, &found));
+        if (!found)
+            break;
+        *out = at == CATALOG_NO_SNAPSHOT || snapshot.ordinal < watched->ordinal;
+        at = snapshot.parent;
+    }
+    return OK;
+}
+
+static status check(struct streams_context *context, const struct streams_pipeline *pipeline,
+                    const struct streams_change *watched, struct str *out_text)
+{
+    struct arena *arena = context->catalog->arena;
+    struct streams_change now = {.table = watched->table};
+    bool is_lost = false;
+    TRY(tables__look(context, pipeline, &now));
+    if (now.id == watched->id)
+        TRY(has_lost(context, watched, now.snapshot, &is_lost));
+    if (now.id != watched->id)
+        *out_text = arena_printf(arena,
+                                 "the table %.*s was dropped or renamed, with the rows that the "
+                                 "pipeline has written",
+                                 STR_ARG(watched->table));
+    else if (is_lost)
+        *out_text = arena_printf(arena,
+                                 "the table %.*s was rolled back: its current snapshot %" PRId64
+                                 " lacks rows that the pipeline has written",
+                                 STR_ARG(watched->table), now.snapshot);
+    return out_text->data != NULL
+               ? OK
+               : FAIL(context->catalog->diag, NOMEM, "could not check a table: no memory");
+}
+
+status tables__check(struct streams_context *context, const struct streams_pipeline *pipeline,
+                     struct str table, struct str *out_text)
+{
+    struct key key = watch_key(context, pipeline, table);
+    struct streams_change watched = {.id = 0};
+    bool found = false;
+    *out_text = STR("");
+    TRY(streams__read(context, &key, &tables__change_fields, &watched, &found));
+    return found ? check(context, pipeline, &watched, out_text) : OK;
+}
+
+status tables__check_some(struct streams_context *context, const struct streams_pipeline *pipeline,
+                          struct str *out_text)
+{
+    struct key prefix = streams__key(context, pipeline, KEY_PIPELINE_TABLE);
+    void *rows = NULL;
+    size_t count = 0;
+    *out_text = STR("");
+    TRY(streams__read_all(context, &prefix, &tables__change_fields, sizeof(struct streams_change),
+                          CHECKED_MAX, &rows, &count));
+    const struct streams_change *watched = rows;
+    for (size_t i = 0; i < count && out_text->size == 0; i++)
+        TRY(check(context, pipeline, &watched[i], out_text));
+    return OK;
+}

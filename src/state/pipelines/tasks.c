@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * tasks.c - the tasks of a pipeline.
+ *
+ * A task belongs to a pipeline because a slot has its number, and never because of its kind or its
+ * input, which any client can choose.
+ */
+#include "state/pipelines/streams_internal.h"
+
+enum { INPUT_BYTES_MAX = 4096, TASK_CPU_MILLI = 1000 };
+
+status streams__cancel_tasks(struct streams_context *context, struct streams_pipeline *pipeline)
+{
+    for (size_t i = 0; i < pipeline->slots.count; i++)
+        TRY(jobs_cancel(context->jobs, pipeline->slots.items[i].task));
+    pipeline->slots.count = 0;
+    return OK;
+}
+
+static status add_task(struct streams_context *context, struct streams_pipeline *pipeline)
+{
+    struct jobs_task task;
+    struct json_writer w;
+    struct buf input;
+    buf_init(&input, context->jobs->arena, INPUT_BYTES_MAX);
+    json_writer_init(&w, &input);
+    jw_object(&w);
+    jw_key(&w, "warehouse");
+    jw_str(&w, context->warehouse.name);
+    jw_key(&w, "pipeline");
+    jw_str(&w, pipeline->name);
+    jw_key(&w, "slot");
+    jw_u64(&w, pipeline->slots.count);
+    jw_end(&w);
+    TRY(buf_finish(&input, "the input of a task", context->jobs->diag));
+    const struct jobs_work work = {.kind = STR(STREAMS_KIND),
+                                   .queue = STR(JOBS_STREAMS_QUEUE),
+                                   .input = buf_view(&input),
+                                   .band = JOBS_INGEST,
+                                   .owner = pipeline->owner,
+                                   .need.of[JOBS_CPU_MILLI] = TASK_CPU_MILLI};
+    TRY(jobs_submit_endless(context->jobs, &work, &task));
+    pipeline->slots.items[pipeline->slots.count++] = (struct streams_slot){.task = task.id};
+    return OK;
+}
+
+status streams__restart(struct streams_context *context, struct streams_pipeline *pipeline)
+{
+    bool runs = !pipeline->is_paused && pipeline->question == STREAMS_NO_QUESTION;
+    TRY(streams__cancel_tasks(context, pipeline));
+    while (runs && pipeline->slots.count < pipeline->definition.tasks)
+        TRY(add_task(context, pipeline));
+    return streams__put(context, pipeline);
+}
+
+status streams__block(struct streams_context *context, struct streams_pipeline *pipeline,
+                      enum streams_question question, struct str topic, struct str text)
+{
+    if (text.data == NULL)
+        return FAIL(context->catalog->diag, NOMEM, "could not block a pipeline: no memory");
+    pipeline->question = question;
+    pipeline->question_topic = topic;
+    pipeline->question_text = str_cut(text, STREAMS_TEXT_MAX);
+    pipeline->trouble_ms = streams__now(context);
+    return streams__restart(context, pipeline);
+}
+
+status streams__slot(struct streams_context *context, const struct streams_pipeline *pipeline,
+                     uint64_t task, uint64_t fence, uint32_t *out)
+{
+    for (uint32_t i = 0; i < pipeline->slots.count; i++)
+        if (pipeline->slots.items[i].task == task) {
+            *out = i;
+            return jobs_check(context->jobs, task, fence);
+        }
+    return FAIL(context->catalog->diag, FENCED,
+                "the task is not one of the pipeline %.*s, which %s: nothing was done for it. Stop "
+                "working on it",
+                STR_ARG(pipeline->name),
+                pipeline->question != STREAMS_NO_QUESTION ? "is blocked"
+                : pipeline->is_paused                     ? "is paused"
+                                                          : "has other tasks");
+}

@@ -1,0 +1,445 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * replace.c - see replace.h.
+ *
+ * There are three steps. First, data manifests with removed files are rewritten, without the
+ * deleted entries of older snapshots. Second, new files get manifests of their own. Third, delete
+ * manifests are filtered. This step comes last because it needs the age of the oldest live data: a
+ * delete file that is older applies to no data. Nor does an equality delete of the same age, since
+ * it applies to older data only.
+ */
+#include "table/iceberg/replace.h"
+
+#include <stdlib.h>
+
+enum { MANIFEST_TARGET_BYTES = 8 << 20, NOT_KNOWN = -1 };
+static const size_t SCRATCH_BYTES_MAX = (size_t)4 << 30;
+
+/* --- a set of paths --- */
+
+struct paths {
+    const struct replace_file *files;
+    size_t count;
+    uint32_t *slots; /* a file's number + 1; 0: free. A power of two of them, half empty. */
+    size_t slot_count;
+    bool *found;
+    size_t found_count;
+    bool *differs;      /* the table has this path from another snapshot than requested */
+    bool has_twice;     /* some path occurs twice: every manifest has to be searched */
+    int64_t *sequences; /* ascending; none when one is unknown */
+    size_t sequence_count;
+};
+
+static int by_number(const void *left, const void *right)
+{
+    int64_t a = *(const int64_t *)left;
+    int64_t b = *(const int64_t *)right;
+    return (a > b) - (a < b);
+}
+
+static size_t slot_of(const struct paths *paths, struct str path)
+{
+    size_t slot = (size_t)str_hash(path) & (paths->slot_count - 1);
+    while (paths->slots[slot] != 0 && !str_eq(paths->files[paths->slots[slot] - 1].path, path))
+        slot = (slot + 1) & (paths->slot_count - 1);
+    return slot;
+}
+
+static status paths_init(struct paths *paths, const struct replace_file *files, size_t count,
+                         struct arena *arena, struct diag *diag)
+{
+    *paths = (struct paths){.files = files, .count = count, .slot_count = 16};
+    if (count > UINT32_MAX / 4)
+        return FAIL(diag, TOO_LARGE, "cannot replace %zu files at once", count);
+    while (paths->slot_count < count * 2)
+        paths->slot_count *= 2;
+    paths->slots = ARENA_ARRAY(arena, uint32_t, paths->slot_count);
+    paths->found = ARENA_ARRAY(arena, bool, count);
+    paths->differs = ARENA_ARRAY(arena, bool, count);
+    paths->sequences = ARENA_ARRAY(arena, int64_t, count);
+    if (paths->slots == NULL || paths->found == NULL || paths->differs == NULL ||
+        paths->sequences == NULL)
+        return FAIL(diag, NOMEM, "could not replace files: memory budget exhausted");
+    bool all_known = true;
+    for (size_t i = 0; i < count; i++) {
+        size_t slot = slot_of(paths, files[i].path);
+        if (paths->slots[slot] != 0) { /* both the table and the request have this path twice */
+            paths->found[i] = paths->has_twice = true;
+            paths->found_count++;
+        } else {
+            paths->slots[slot] = (uint32_t)i + 1;
+        }
+        paths->sequences[i] = files[i].sequence_number;
+        all_known &= files[i].sequence_number != NOT_KNOWN;
+    }
+    paths->sequence_count = all_known ? count : 0;
+    if (paths->sequence_count > 0)
+        qsort(paths->sequences, count, sizeof(*paths->sequences), by_number);
+    return OK;
+}
+
+/* The file's number, or `count`. */
+static size_t paths_find(const struct paths *paths, struct str path)
+{
+    uint32_t number = paths->slots[slot_of(paths, path)];
+    return number == 0 ? paths->count : number - 1;
+}
+
+/* Whether a manifest may have one of the files, judged by their sequence numbers. */
+static bool paths_may_be_in(const struct paths *paths, const struct manifest_file *line)
+{
+    size_t from = 0;
+    size_t to = paths->sequence_count;
+    if (paths->found_count == paths->count && !paths->has_twice)
+        return false;
+    if (paths->sequence_count == 0)
+        return true;
+    while (from < to) {
+        size_t middle = from + (to - from) / 2;
+        if (paths->sequences[middle] < line->min_sequence_number)
+            from = middle + 1;
+        else
+            to = middle;
+    }
+    return from < paths->sequence_count && paths->sequences[from] <= line->sequence_number;
+}
+
+/* --- a running replacement --- */
+
+struct run {
+    const struct replace *request;
+    struct lake_reader *reader;
+    struct diag *diag;
+    struct snapshot_writer writer;
+    struct paths removed, removed_deletes;
+    int64_t oldest_data; /* the lowest sequence number of live data */
+    /* Collects the entries of manifests that have lost all their files, in one manifest. NULL:
+     * none yet. */
+    struct manifest_writer *emptied;
+    int32_t emptied_spec;
+    struct arena bytes; /* of the current manifest */
+    struct arena entry; /* of the current entry */
+};
+
+typedef bool run_removes(struct run *run, const struct data_entry *entry);
+
+static bool is_data_removed(struct run *run, const struct data_entry *entry)
+{
+    size_t number = paths_find(&run->removed, entry->file.path);
+    if (number == run->removed.count)
+        return false;
+    int64_t wanted = run->removed.files[number].snapshot_id;
+    run->removed.differs[number] |= wanted != 0 && wanted != entry->snapshot_id;
+    run->removed.found_count += !run->removed.found[number];
+    run->removed.found[number] = true;
+    return true;
+}
+
+static bool is_delete_removed(struct run *run, const struct data_entry *entry)
+{
+    const struct data_file *file = &entry->file;
+    struct str target = data_path_named(file);
+    bool is_by_key = file->content == MANIFEST_FILE_EQUALITY_DELETES;
+    if (entry->sequence_number < run->oldest_data + is_by_key)
+        return true;
+    if (file->content == MANIFEST_FILE_POSITION_DELETES && target.data != NULL &&
+        paths_find(&run->removed, target) < run->removed.count)
+        return true;
+    return !file->has_content_offset &&
+           paths_find(&run->removed_deletes, file->path) < run->removed_deletes.count;
+}
+
+struct filter {
+    run_removes *removes;
+    struct manifest_writer *manifest;
+    int64_t removed, kept;
+};
+
+static status count_entry(struct run *run, struct data_entry *entry, void *context)
+{
+    struct filter *filter = context;
+    bool removes = filter->removes(run, entry);
+    filter->removed += removes;
+    filter->kept += !removes;
+    return OK;
+}
+
+/* Called for each live entry. The next entry reuses the entry's arena. */
+typedef status run_visit(struct run *run, struct data_entry *entry, void *context);
+
+static status each_entry(struct run *run, const struct manifest_file *line, struct str bytes,
+                         run_visit *visit, void *context)
+{
+    enum { ENTRY_BYTES_KEPT = 1 << 20 };
+    struct data_reader *entries = NULL;
+    struct data_entry entry;
+    bool found = true;
+    status result = data_reader_open(&run->bytes, bytes, line, run->diag, &entries);
+    if (is_ok(result) && visit == count_entry && line->content == MANIFEST_DATA)
+        data_reader_skip_metrics(entries);
+    while (is_ok(result) && found) {
+        arena_rewind(&run->entry, ENTRY_BYTES_KEPT);
+        result = data_reader_next(entries, &run->entry, run->diag, &entry, &found);
+        if (is_ok(result) && found && entry.status_of != MANIFEST_DELETED)
+            result = visit(run, &entry, context);
+    }
+    data_reader_close(entries);
+    return result;
+}
+
+static status write_entry(struct run *run, struct data_entry *entry, void *context)
+{
+    struct filter *filter = context;
+    bool removes = filter->removes(run, entry);
+    filter->removed += removes;
+    filter->kept += !removes;
+    entry->status_of = removes ? MANIFEST_DELETED : MANIFEST_EXISTING;
+    if (removes) {
+        entry->snapshot_id = run->request->base.snapshot_id;
+        snapshot_writer_count(&run->writer, &entry->file, false);
+    }
+    return manifest_writer_add(filter->manifest, entry, run->diag);
+}
+
+static status end_emptied(struct run *run)
+{
+    struct manifest_writer *manifest = run->emptied;
+    run->emptied = NULL;
+    return manifest == NULL ? OK : snapshot_writer_end(&run->writer, manifest, run->diag);
+}
+
+static status begin_emptied(struct run *run, const struct manifest_file *line)
+{
+    if (run->emptied != NULL && run->emptied_spec == line->spec_id &&
+        manifest_writer_size(run->emptied) < MANIFEST_TARGET_BYTES)
+        return OK;
+    TRY(end_emptied(run));
+    run->emptied_spec = line->spec_id;
+    return snapshot_writer_begin(&run->writer, line->spec_id, line->content, run->diag,
+                                 &run->emptied);
+}
+
+static status write_again(struct run *run, const struct manifest_file *line, struct str bytes,
+                          run_removes *removes, bool is_emptied)
+{
+    struct filter filter = {.removes = removes};
+    if (is_emptied)
+        TRY(begin_emptied(run, line));
+    else
+        TRY(snapshot_writer_begin(&run->writer, line->spec_id, line->content, run->diag,
+                                  &filter.manifest));
+    if (is_emptied)
+        filter.manifest = run->emptied;
+    TRY(each_entry(run, line, bytes, write_entry, &filter));
+    if (filter.removed + filter.kept != line->added_files + line->existing_files)
+        return FAIL(run->diag, INVALID,
+                    "a manifest has %lld files, its list counts %lld; nothing was changed: %.*s",
+                    (long long)(filter.removed + filter.kept),
+                    (long long)(line->added_files + line->existing_files), STR_ARG(line->path));
+    run->writer.manifests_replaced++;
+    return is_emptied ? OK : snapshot_writer_end(&run->writer, filter.manifest, run->diag);
+}
+
+/* Rewrites a manifest if files are removed from it, else keeps it. Manifests without live files
+ * are dropped by the callers: they only record changes, which their own snapshots have, too. */
+static status filter_manifest(struct run *run, const struct manifest_file *line,
+                              run_removes *removes)
+{
+    struct filter filter = {.removes = removes};
+    struct str bytes;
+    arena_rewind(&run->bytes, 0);
+    TRY(snapshot_read_manifest(run->reader, line, &run->bytes, run->diag, &bytes));
+    TRY(each_entry(run, line, bytes, count_entry, &filter));
+    return filter.removed > 0 ? write_again(run, line, bytes, removes, filter.kept == 0)
+                              : snapshot_writer_keep(&run->writer, line, run->diag);
+}
+
+static bool has_live_files(const struct manifest_file *line)
+{
+    return line->added_files + line->existing_files > 0;
+}
+
+static status filter_data(struct run *run, const struct manifest_file *lines, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (lines[i].content != MANIFEST_DATA || !has_live_files(&lines[i]))
+            continue;
+        if (paths_may_be_in(&run->removed, &lines[i]))
+            TRY(filter_manifest(run, &lines[i], is_data_removed));
+        else
+            TRY(snapshot_writer_keep(&run->writer, &lines[i], run->diag));
+    }
+    return end_emptied(run);
+}
+
+/* --- new files --- */
+
+static bool belong_together(const struct data_file *a, const struct data_file *b)
+{
+    return a->spec_id == b->spec_id &&
+           (a->content == MANIFEST_FILE_DATA) == (b->content == MANIFEST_FILE_DATA);
+}
+
+static status add_entry(struct run *run, struct manifest_writer *manifest,
+                        const struct data_entry *from)
+{
+    struct data_entry entry = *from;
+    entry.status_of = MANIFEST_ADDED;
+    entry.snapshot_id = run->request->base.snapshot_id;
+    entry.file_sequence_number = DATA_INHERITS;
+    entry.file.has_first_row_id = false; /* the commit assigns new row ids */
+    snapshot_writer_count(&run->writer, &entry.file, true);
+    return manifest_writer_add(manifest, &entry, run->diag);
+}
+
+/* Adds all files that go into the same manifests as the first one. */
+static status add_alike(struct run *run, size_t first, bool *done)
+{
+    const struct data_entry *added = run->request->added;
+    const struct data_file *like = &added[first].file;
+    enum manifest_content content =
+        like->content == MANIFEST_FILE_DATA ? MANIFEST_DATA : MANIFEST_DELETES;
+    struct manifest_writer *manifest = NULL;
+    for (size_t i = first; i < run->request->added_count; i++) {
+        if (done[i] || !belong_together(&added[i].file, like))
+            continue;
+        if (manifest != NULL && manifest_writer_size(manifest) >= MANIFEST_TARGET_BYTES) {
+            TRY(snapshot_writer_end(&run->writer, manifest, run->diag));
+            manifest = NULL;
+        }
+        if (manifest == NULL)
+            TRY(snapshot_writer_begin(&run->writer, like->spec_id, content, run->diag, &manifest));
+        TRY(add_entry(run, manifest, &added[i]));
+        done[i] = true;
+    }
+    return snapshot_writer_end(&run->writer, manifest, run->diag);
+}
+
+static status add_files(struct run *run, struct arena *arena)
+{
+    size_t count = run->request->added_count;
+    bool *done = ARENA_ARRAY(arena, bool, count);
+    if (done == NULL)
+        return FAIL(run->diag, NOMEM, "could not replace files: memory budget exhausted");
+    for (size_t i = 0; i < count; i++)
+        if (!done[i])
+            TRY(add_alike(run, i, done));
+    return OK;
+}
+
+/* --- all of it --- */
+
+static status filter_deletes(struct run *run, const struct manifest_file *lines, size_t count)
+{
+    run->oldest_data = snapshot_writer_oldest_data(&run->writer);
+    for (size_t i = 0; i < count; i++)
+        if (lines[i].content == MANIFEST_DELETES && has_live_files(&lines[i]))
+            TRY(filter_manifest(run, &lines[i], is_delete_removed));
+    return end_emptied(run);
+}
+
+static status collect_missing(struct run *run, struct arena *arena, struct replaced *out)
+{
+    const struct paths *removed = &run->removed;
+    out->gone = ARENA_ARRAY(arena, const struct replace_file *, removed->count);
+    if (out->gone == NULL)
+        return FAIL(run->diag, NOMEM, "could not replace files: memory budget exhausted");
+    for (size_t i = 0; i < removed->count; i++)
+        if (!removed->found[i] || removed->differs[i])
+            out->gone[out->gone_count++] = &removed->files[i];
+    return OK;
+}
+
+static status replace_all(struct run *run, struct arena *arena, struct replaced *out)
+{
+    const struct replace *request = run->request;
+    struct manifest_file *lines = NULL;
+    size_t count = 0;
+    TRY(snapshot_writer_init(&run->writer, &request->base, arena, run->diag));
+    TRY(paths_init(&run->removed, request->removed, request->removed_count, arena, run->diag));
+    TRY(paths_init(&run->removed_deletes, request->removed_deletes, request->removed_delete_count,
+                   arena, run->diag));
+    TRY(snapshot_read_lines(run->reader, request->base.parent, arena, run->diag, &lines, &count));
+    TRY(filter_data(run, lines, count));
+    TRY(collect_missing(run, arena, out));
+    if (out->gone_count > 0)
+        return OK;
+    TRY(add_files(run, arena));
+    TRY(filter_deletes(run, lines, count));
+    out->removed_delete_files = run->writer.removed.position_files + run->writer.removed.vectors +
+                                run->writer.removed.equality_files;
+    return snapshot_writer_finish(&run->writer, request->operation, request->properties,
+                                  request->property_count, run->diag, &out->made);
+}
+
+status replace_files(const struct replace *request, struct lake_reader *reader, struct arena *arena,
+                     struct diag *diag, struct replaced *out)
+{
+    struct run run = {.request = request, .reader = reader, .diag = diag};
+    *out = (struct replaced){.gone_count = 0};
+    arena_init(&run.bytes, arena->allocator, SCRATCH_BYTES_MAX);
+    arena_init(&run.entry, arena->allocator, SCRATCH_BYTES_MAX);
+    status result = replace_all(&run, arena, out);
+    arena_deinit(&run.bytes);
+    arena_deinit(&run.entry);
+    return result;
+}
+
+/* --- deletes that came late --- */
+
+static bool may_be_for(const struct paths *paths, const struct data_file *file)
+{
+    const struct data_metric *bounds = data_paths_named(file);
+    struct str target = data_path_named(file);
+    if (target.data != NULL)
+        return paths_find(paths, target) < paths->count;
+    if (bounds == NULL)
+        return true;
+    for (size_t i = 0; i < paths->count; i++)
+        if (str_cmp(paths->files[i].path, bounds->lower) >= 0 &&
+            str_cmp(paths->files[i].path, bounds->upper) <= 0)
+            return true;
+    return false;
+}
+
+struct late {
+    const struct paths *paths;
+    int64_t since;
+    struct buf found;
+};
+
+static status take_late(void *context, const struct data_entry *entry, struct diag *diag)
+{
+    struct late *late = context;
+    struct data_entry taken = *entry;
+    (void)diag;
+    if (entry->status_of == MANIFEST_DELETED || entry->sequence_number <= late->since ||
+        entry->file.content != MANIFEST_FILE_POSITION_DELETES ||
+        !may_be_for(late->paths, &entry->file))
+        return OK;
+    taken.file.referenced_data_file = data_path_named(&entry->file);
+    buf_append(&late->found, &taken, sizeof(taken));
+    return OK;
+}
+
+status replace_late_deletes(const struct json *snapshot, const struct replace_file *files,
+                            size_t file_count, int64_t since, struct lake_reader *reader,
+                            struct arena *arena, struct diag *diag, struct data_entry **out,
+                            size_t *out_count)
+{
+    struct manifest_file *lines = NULL;
+    struct paths paths;
+    struct late late = {.paths = &paths, .since = since};
+    size_t count = 0;
+    buf_init(&late.found, arena, SCRATCH_BYTES_MAX);
+    TRY(paths_init(&paths, files, file_count, arena, diag));
+    TRY(snapshot_read_lines(reader, snapshot, arena, diag, &lines, &count));
+    for (size_t i = 0; i < count; i++)
+        if (lines[i].content == MANIFEST_DELETES && lines[i].sequence_number > since &&
+            has_live_files(&lines[i]))
+            TRY(snapshot_visit_manifest(reader, &lines[i], true, take_late, &late, arena, diag));
+    TRY(buf_finish(&late.found, "the late deletes of a table", diag));
+    *out = (void *)late.found.data;
+    *out_count = late.found.size / sizeof(struct data_entry);
+    return OK;
+}

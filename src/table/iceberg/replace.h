@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * replace.h - a snapshot that replaces data files by others, or removes them. Compactions commit
+ * such snapshots.
+ *
+ * Only manifests with removed files are rewritten. After a commit conflict the caller repeats the
+ * request on the new state of the table. The data files that it wrote stay valid.
+ */
+#include "table/iceberg/snapshot_write.h"
+
+struct replace_file {
+    struct str path;
+    /* Of the file's data, as in its manifest entry; -1: unknown, which makes the search longer. */
+    int64_t sequence_number;
+    /* The snapshot that added the file. When the table has the same path from another snapshot,
+     * the file counts as gone. 0: every entry with this path is removed. */
+    int64_t snapshot_id;
+};
+struct replace {
+    struct snapshot_base base;
+    const char *operation;              /* "replace"; "delete" or "overwrite" when rows changed */
+    const struct replace_file *removed; /* data files */
+    size_t removed_count;
+    /* Data files and delete files. Only the file and the sequence number of an entry are used.
+     * DATA_INHERITS: the new snapshot's number. Rewritten rows must keep the sequence number of
+     * the snapshot that they were read from, so that later deletes still apply to them. */
+    const struct data_entry *added;
+    size_t added_count;
+    /* Delete files to remove, if the table has them. Three kinds are removed without being named
+     * here: deletes that apply to removed data files only, deletes older than all data, and
+     * deletion vectors. */
+    const struct replace_file *removed_deletes;
+    size_t removed_delete_count;
+    const struct snapshot_property *properties; /* for the summary */
+    size_t property_count;
+};
+struct replaced {
+    /* Files of `removed` that the table does not have (any more). If there are any, no other
+     * field is set. */
+    const struct replace_file **gone;
+    size_t gone_count;
+    int64_t removed_delete_files;
+    struct snapshot_made made;
+};
+/* All results live in the arena. INVALID, UNSUPPORTED, NOMEM, and the failures of the reader. */
+status replace_files(const struct replace *request, struct lake_reader *reader, struct arena *arena,
+                     struct diag *diag, struct replaced *out);
+
+/*
+ * Finds the deletes that other writers committed during a rewrite: the snapshot's files with
+ * position deletes that are newer than `since` and may apply to one of `files`. A file with
+ * `referenced_data_file` applies to that data file alone. Other delete files have to be read to
+ * find out. Equality deletes apply to the rewritten rows without being moved.
+ */
+status replace_late_deletes(const struct json *snapshot, const struct replace_file *files,
+                            size_t file_count, int64_t since, struct lake_reader *reader,
+                            struct arena *arena, struct diag *diag, struct data_entry **out,
+                            size_t *out_count);

@@ -1,0 +1,668 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * snapshot_write.c - see snapshot_write.h.
+ *
+ * Row ids (version 3): a data manifest without a first row id gets the table's next one. It uses as
+ * many ids as it has live rows, as in the Java library. A rewritten manifest has all ids in its
+ * entries and uses no new ones.
+ */
+#include "table/iceberg/snapshot_write.h"
+
+#include "base/hash.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { FILE_BYTES_MAX = 1 << 30, JSON_BYTES_MAX = 16 << 20, NOT_COUNTED = -1 };
+static const size_t SCRATCH_BYTES_MAX = (size_t)4 << 30;
+
+static status find_folder(struct snapshot_writer *writer, struct diag *diag)
+{
+    const struct json *metadata = writer->base.metadata;
+    struct str folder;
+    struct str location;
+    if (!json_as_str(json_get(json_get(metadata, "properties"), "write.metadata.path"), &folder)) {
+        TRY(json_need_str(metadata, "location", "table metadata", diag, &location));
+        folder = arena_printf(writer->arena, "%.*s/metadata", STR_ARG(location));
+    }
+    while (folder.size > 0 && folder.data[folder.size - 1] == '/')
+        folder.size--;
+    writer->folder = folder;
+    return folder.data != NULL
+               ? OK
+               : FAIL(diag, NOMEM, "could not write a snapshot: memory budget exhausted");
+}
+
+status snapshot_writer_init(struct snapshot_writer *writer, const struct snapshot_base *base,
+                            struct arena *arena, struct diag *diag)
+{
+    const struct json *metadata = base->metadata;
+    struct buf *const arrays[] = {&writer->files, &writer->made, &writer->kept, &writer->specs,
+                                  &writer->partitions};
+    int64_t last_sequence = 0;
+    bool found = false;
+    *writer = (struct snapshot_writer){.base = *base, .arena = arena};
+    for (size_t i = 0; i < COUNTOF(arrays); i++)
+        buf_init(arrays[i], arena, FILE_BYTES_MAX);
+    TRY(json_need_i32(metadata, "format-version", "table metadata", diag, &writer->format_version));
+    if (writer->format_version < 1 || writer->format_version > 3)
+        return FAIL(diag, UNSUPPORTED,
+                    "cannot write snapshots of format version %d: versions 1 to 3 are known",
+                    writer->format_version);
+    if (json_size(json_get(metadata, "encryption-keys")) > 0)
+        return FAIL(diag, UNSUPPORTED, "cannot write snapshots of encrypted tables");
+    TRY(json_opt_i64(metadata, "last-sequence-number", "table metadata", diag, &last_sequence,
+                     &found));
+    if (writer->format_version >= 3)
+        TRY(json_need_i64(metadata, "next-row-id", "table metadata", diag, &writer->first_row_id));
+    writer->sequence_number = writer->format_version == 1 ? 0 : last_sequence + 1;
+    return find_folder(writer, diag);
+}
+
+/* --- manifests --- */
+
+status snapshot_writer_spec(struct snapshot_writer *writer, int32_t spec_id, struct diag *diag,
+                            struct manifest_spec **out)
+{
+    for (size_t i = 0; i < BUF_COUNT(writer->specs, struct manifest_spec *); i++) {
+        *out = BUF_ITEMS(writer->specs, struct manifest_spec *)[i];
+        if ((*out)->id == spec_id)
+            return OK;
+    }
+    TRY(manifest_spec_make(writer->arena, writer->base.metadata, spec_id, diag, out));
+    buf_append(&writer->specs, (const void *)out, sizeof(*out));
+    return buf_finish(&writer->specs, "the partition specs of a table", diag);
+}
+
+/* Sync markers only need to differ between files. */
+static void make_sync(const struct snapshot_writer *writer, size_t number, unsigned char out[16])
+{
+    memcpy(out, writer->base.uuid.bytes, 16);
+    for (size_t i = 0; i < sizeof(number); i++)
+        out[i] ^= (unsigned char)(number >> (8 * i));
+}
+
+status snapshot_writer_begin(struct snapshot_writer *writer, int32_t spec_id,
+                             enum manifest_content content, struct diag *diag,
+                             struct manifest_writer **out)
+{
+    struct manifest_spec *spec;
+    TRY(snapshot_writer_spec(writer, spec_id, diag, &spec));
+    struct manifest_head head = {.spec = spec,
+                                 .format_version = writer->format_version,
+                                 .content = content,
+                                 .snapshot_id = writer->base.snapshot_id,
+                                 .sequence_number = writer->sequence_number};
+    make_sync(writer, BUF_COUNT(writer->files, struct lake_file) + 1, head.sync);
+    return manifest_writer_open(writer->arena, &head, diag, out);
+}
+
+static struct str file_name(const struct snapshot_writer *writer, const char *form, int64_t number)
+{
+    char uuid[UUID_TEXT_SIZE];
+    uuid_format(writer->base.uuid, uuid);
+    if (form != NULL)
+        return arena_printf(writer->arena, "%.*s/%s-%lld-1-%.*s.avro", STR_ARG(writer->folder),
+                            form, (long long)number, UUID_TEXT_SIZE, uuid);
+    return arena_printf(writer->arena, "%.*s/%.*s-m%lld.avro", STR_ARG(writer->folder),
+                        UUID_TEXT_SIZE, uuid, (long long)number);
+}
+
+static status add_file(struct snapshot_writer *writer, const struct lake_file *file,
+                       struct diag *diag)
+{
+    if (file->location.data == NULL)
+        return FAIL(diag, NOMEM, "could not write a snapshot: memory budget exhausted");
+    buf_append(&writer->files, file, sizeof(*file));
+    return buf_finish(&writer->files, "the files of a snapshot", diag);
+}
+
+status snapshot_writer_end(struct snapshot_writer *writer, struct manifest_writer *manifest,
+                           struct diag *diag)
+{
+    struct manifest_file line;
+    struct lake_file file;
+    TRY(manifest_writer_finish(manifest, diag, &file.bytes, &line));
+    file.location = file_name(writer, NULL, (int64_t)BUF_COUNT(writer->files, struct lake_file));
+    TRY(add_file(writer, &file, diag));
+    line.path = file.location;
+    buf_append(&writer->made, &line, sizeof(line));
+    return buf_finish(&writer->made, "the manifests of a snapshot", diag);
+}
+
+static status copy_line(struct arena *arena, const struct manifest_file *line, struct diag *diag,
+                        struct manifest_file *out)
+{
+    *out = *line;
+    out->path = arena_copy(arena, line->path);
+    out->partitions.bytes = arena_copy(arena, line->partitions.bytes);
+    if (out->path.data == NULL || out->partitions.bytes.data == NULL)
+        return FAIL(diag, NOMEM, "could not read a manifest list: memory budget exhausted");
+    return OK;
+}
+
+status snapshot_writer_keep(struct snapshot_writer *writer, const struct manifest_file *line,
+                            struct diag *diag)
+{
+    struct manifest_file kept;
+    TRY(copy_line(writer->arena, line, diag, &kept));
+    buf_append(&writer->kept, &kept, sizeof(kept));
+    return buf_finish(&writer->kept, "the manifests of a snapshot", diag);
+}
+
+status snapshot_writer_adopt(struct snapshot_writer *writer, const struct manifest_file *line,
+                             struct diag *diag)
+{
+    struct manifest_file made;
+    ASSERT(line->added_files == 0);
+    TRY(copy_line(writer->arena, line, diag, &made));
+    made.snapshot_id = writer->base.snapshot_id;
+    made.sequence_number = writer->sequence_number;
+    buf_append(&writer->made, &made, sizeof(made));
+    return buf_finish(&writer->made, "the manifests of a snapshot", diag);
+}
+
+static int64_t oldest_of(const struct buf *lines, int64_t oldest)
+{
+    for (size_t i = 0; i < BUF_COUNT(*lines, struct manifest_file); i++) {
+        const struct manifest_file *line = &BUF_ITEMS(*lines, struct manifest_file)[i];
+        if (line->content == MANIFEST_DATA && line->min_sequence_number < oldest)
+            oldest = line->min_sequence_number;
+    }
+    return oldest;
+}
+
+int64_t snapshot_writer_oldest_data(const struct snapshot_writer *writer)
+{
+    return oldest_of(&writer->made, oldest_of(&writer->kept, writer->sequence_number));
+}
+
+/* --- the summary --- */
+
+static void note_partition(struct snapshot_writer *writer, const struct data_file *file)
+{
+    uint64_t all = (uint64_t)(uint32_t)file->spec_id;
+    for (size_t i = 0; i < file->partition_count; i++) {
+        const struct avro_datum *value = &file->partition[i];
+        const struct {
+            int64_t kind, number;
+            double real;
+        } fixed = {value->kind, value->i64, value->f64};
+        all = hash128((struct str){(const char *)&fixed, sizeof(fixed)}, all).low;
+        all = hash128(value->bytes, all).low;
+    }
+    buf_append(&writer->partitions, &all, sizeof(all));
+}
+
+void snapshot_writer_count(struct snapshot_writer *writer, const struct data_file *file,
+                           bool is_added)
+{
+    struct snapshot_counts *counts = is_added ? &writer->added : &writer->removed;
+    counts->size_bytes += file->has_content_size ? file->content_size_bytes : file->size_bytes;
+    note_partition(writer, file);
+    switch (file->content) {
+    case MANIFEST_FILE_DATA:
+        counts->data_files++;
+        counts->records += file->record_count;
+        return;
+    case MANIFEST_FILE_POSITION_DELETES:
+        if (file->has_content_offset)
+            counts->vectors++;
+        else
+            counts->position_files++;
+        counts->position_deletes += file->record_count;
+        return;
+    case MANIFEST_FILE_EQUALITY_DELETES:
+        counts->equality_files++;
+        counts->equality_deletes += file->record_count;
+        return;
+    }
+}
+
+static void put_number(struct json_writer *json, const char *key, int64_t value)
+{
+    char text[24];
+    int size = snprintf(text, sizeof(text), "%lld", (long long)value);
+    jw_key(json, key);
+    jw_str(json, (struct str){text, (size_t)size});
+}
+
+static void put_counts(struct json_writer *json, const struct snapshot_counts *counts, bool added)
+{
+    const struct {
+        const char *added, *removed;
+        int64_t value;
+    } rows[] = {
+        {"added-data-files", "deleted-data-files", counts->data_files},
+        {"added-equality-delete-files", "removed-equality-delete-files", counts->equality_files},
+        {"added-position-delete-files", "removed-position-delete-files", counts->position_files},
+        {"added-dvs", "removed-dvs", counts->vectors},
+        {"added-delete-files", "removed-delete-files",
+         counts->equality_files + counts->position_files + counts->vectors},
+        {"added-records", "deleted-records", counts->records},
+        {"added-files-size", "removed-files-size", counts->size_bytes},
+        {"added-position-deletes", "removed-position-deletes", counts->position_deletes},
+        {"added-equality-deletes", "removed-equality-deletes", counts->equality_deletes},
+    };
+    for (size_t i = 0; i < COUNTOF(rows); i++)
+        if (rows[i].value > 0)
+            put_number(json, added ? rows[i].added : rows[i].removed, rows[i].value);
+}
+
+/* Adds the change to the parent's total. A total that the parent lacks is left out. */
+static void put_total(struct json_writer *json, const struct json *parent, const char *key,
+                      int64_t change)
+{
+    const struct json *summary = json_get(parent, "summary");
+    struct str text = STR("0");
+    int64_t before = 0;
+    if (parent != NULL && !json_as_str(json_get(summary, key), &text))
+        return;
+    if (str_to_i64(text, &before) && before + change >= 0)
+        put_number(json, key, before + change);
+}
+
+static void put_totals(const struct snapshot_writer *writer, struct json_writer *json)
+{
+    const struct json *parent = writer->base.parent;
+    const struct snapshot_counts *added = &writer->added;
+    const struct snapshot_counts *removed = &writer->removed;
+    put_total(json, parent, "total-records", added->records - removed->records);
+    put_total(json, parent, "total-files-size", added->size_bytes - removed->size_bytes);
+    put_total(json, parent, "total-data-files", added->data_files - removed->data_files);
+    put_total(json, parent, "total-delete-files",
+              added->equality_files + added->position_files + added->vectors -
+                  removed->equality_files - removed->position_files - removed->vectors);
+    put_total(json, parent, "total-position-deletes",
+              added->position_deletes - removed->position_deletes);
+    put_total(json, parent, "total-equality-deletes",
+              added->equality_deletes - removed->equality_deletes);
+}
+
+static int by_value(const void *left, const void *right)
+{
+    uint64_t a = *(const uint64_t *)left;
+    uint64_t b = *(const uint64_t *)right;
+    return (a > b) - (a < b);
+}
+
+static int64_t count_partitions(struct snapshot_writer *writer)
+{
+    uint64_t *all = BUF_ITEMS(writer->partitions, uint64_t);
+    size_t count = BUF_COUNT(writer->partitions, uint64_t);
+    int64_t different = count > 0;
+    if (count > 0)
+        qsort(all, count, sizeof(*all), by_value);
+    for (size_t i = 1; i < count; i++)
+        different += all[i] != all[i - 1];
+    return different;
+}
+
+/* Streaming jobs store their progress in the summary. They read it from the newest snapshot that
+ * has it. This snapshot may become the only one left, so it copies the parent's progress.
+ * Without it the jobs would write their data twice. */
+static void put_progress(const struct snapshot_writer *writer, struct json_writer *json)
+{
+    static const char *const writers[] = {"flink.", "kafka.connect.", "redpanda.",
+                                          "spark.sql.streaming."};
+    struct json_iter iter = json_iter(json_get(writer->base.parent, "summary"));
+    const struct json *value;
+    struct str key;
+    while (json_next(&iter, &key, &value))
+        for (size_t i = 0; i < COUNTOF(writers); i++)
+            if (str_starts(key, str_from(writers[i]))) {
+                jw_key_str(json, key);
+                jw_value(json, value);
+            }
+}
+
+static void put_data_since(const struct snapshot_writer *writer, struct json_writer *json)
+{
+    const struct json *parent = writer->base.parent;
+    const struct json *summary = json_get(parent, "summary");
+    struct str since = STR("");
+    struct str operation = STR("");
+    int64_t at_ms = 0;
+    (void)json_as_str(json_get(summary, "operation"), &operation);
+    if (json_as_str(json_get(summary, SNAPSHOT_DATA_SINCE), &since)) {
+        jw_key(json, SNAPSHOT_DATA_SINCE);
+        jw_str(json, since);
+    } else if (!str_is(operation, "replace") &&
+               json_as_i64(json_get(parent, "timestamp-ms"), &at_ms)) {
+        put_number(json, SNAPSHOT_DATA_SINCE, at_ms);
+    }
+}
+
+static void put_summary(struct snapshot_writer *writer, const char *operation,
+                        const struct snapshot_property *properties, size_t property_count,
+                        struct json_writer *json)
+{
+    jw_key(json, "summary");
+    jw_object(json);
+    jw_key(json, "operation");
+    jw_cstr(json, operation);
+    for (size_t i = 0; i < property_count; i++) {
+        jw_key_str(json, properties[i].key);
+        jw_str(json, properties[i].value);
+    }
+    put_progress(writer, json);
+    if (strcmp(operation, "replace") == 0)
+        put_data_since(writer, json);
+    put_number(json, "manifests-created", (int64_t)BUF_COUNT(writer->made, struct manifest_file));
+    put_number(json, "manifests-kept", (int64_t)BUF_COUNT(writer->kept, struct manifest_file));
+    put_number(json, "manifests-replaced", writer->manifests_replaced);
+    if (writer->entries_processed > 0)
+        put_number(json, "entries-processed", writer->entries_processed);
+    put_counts(json, &writer->added, true);
+    put_counts(json, &writer->removed, false);
+    put_number(json, "changed-partition-count", count_partitions(writer));
+    put_totals(writer, json);
+    jw_end(json);
+}
+
+/* --- the list --- */
+
+static status add_lines(struct snapshot_writer *writer, struct manifest_list_writer *list,
+                        const struct buf *lines, int64_t *next_row_id, struct diag *diag)
+{
+    for (size_t i = 0; i < BUF_COUNT(*lines, struct manifest_file); i++) {
+        struct manifest_file line = BUF_ITEMS(*lines, struct manifest_file)[i];
+        if (writer->format_version >= 3 && line.content == MANIFEST_DATA &&
+            !line.has_first_row_id) {
+            line.has_first_row_id = true;
+            line.first_row_id = *next_row_id;
+            *next_row_id += line.added_rows + line.existing_rows;
+        }
+        TRY(manifest_list_add(list, &line, diag));
+    }
+    return OK;
+}
+
+static status write_list(struct snapshot_writer *writer, struct diag *diag,
+                         struct str *out_location, int64_t *out_rows)
+{
+    struct manifest_list_head head = {.format_version = writer->format_version,
+                                      .snapshot_id = writer->base.snapshot_id,
+                                      .sequence_number = writer->sequence_number,
+                                      .first_row_id = writer->first_row_id};
+    struct manifest_list_writer list;
+    struct lake_file file;
+    int64_t next_row_id = writer->first_row_id;
+    bool found = false;
+    TRY(json_opt_i64(writer->base.parent, "snapshot-id", "snapshot", diag, &head.parent_id,
+                     &found));
+    head.has_parent = found;
+    make_sync(writer, 0, head.sync);
+    manifest_list_begin(&list, writer->arena, FILE_BYTES_MAX, &head);
+    TRY(add_lines(writer, &list, &writer->made, &next_row_id, diag));
+    TRY(add_lines(writer, &list, &writer->kept, &next_row_id, diag));
+    TRY(manifest_list_finish(&list, diag, &file.bytes));
+    file.location = file_name(writer, "snap", writer->base.snapshot_id);
+    *out_location = file.location;
+    *out_rows = next_row_id - writer->first_row_id;
+    return add_file(writer, &file, diag);
+}
+
+status snapshot_writer_finish(struct snapshot_writer *writer, const char *operation,
+                              const struct snapshot_property *properties, size_t property_count,
+                              struct diag *diag, struct snapshot_made *out)
+{
+    const struct json *metadata = writer->base.metadata;
+    struct json_writer json;
+    struct str location;
+    struct buf text;
+    int64_t rows = 0;
+    int64_t schema_id = 0;
+    int64_t updated_ms = 0;
+    bool found = false;
+    TRY(buf_finish(&writer->partitions, "the changed partitions of a snapshot", diag));
+    TRY(write_list(writer, diag, &location, &rows));
+    TRY(json_need_i64(metadata, "current-schema-id", "table metadata", diag, &schema_id));
+    TRY(json_opt_i64(metadata, "last-updated-ms", "table metadata", diag, &updated_ms, &found));
+    buf_init(&text, writer->arena, JSON_BYTES_MAX);
+    json_writer_init(&json, &text);
+    jw_object(&json);
+    jw_key(&json, "snapshot-id");
+    jw_i64(&json, writer->base.snapshot_id);
+    if (writer->base.parent != NULL) {
+        jw_key(&json, "parent-snapshot-id");
+        jw_value(&json, json_get(writer->base.parent, "snapshot-id"));
+    }
+    if (writer->format_version >= 2) {
+        jw_key(&json, "sequence-number");
+        jw_i64(&json, writer->sequence_number);
+    }
+    jw_key(&json, "timestamp-ms");
+    jw_i64(&json, i64_max(writer->base.now_ms, updated_ms));
+    jw_key(&json, "manifest-list");
+    jw_str(&json, location);
+    put_summary(writer, operation, properties, property_count, &json);
+    jw_key(&json, "schema-id");
+    jw_i64(&json, schema_id);
+    if (writer->format_version >= 3) {
+        jw_key(&json, "first-row-id");
+        jw_i64(&json, writer->first_row_id);
+        jw_key(&json, "added-rows");
+        jw_i64(&json, rows);
+    }
+    jw_end(&json);
+    *out = (struct snapshot_made){.json = buf_view(&text),
+                                  .files = BUF_ITEMS(writer->files, struct lake_file),
+                                  .file_count = BUF_COUNT(writer->files, struct lake_file)};
+    return buf_finish(&text, "a snapshot", diag);
+}
+
+/* Writes the branch as it was, with the new snapshot. */
+static void put_ref(struct json_writer *json, const struct snapshot_base *base, struct str ref)
+{
+    static const char *const replaced[] = {"snapshot-id", NULL};
+    const struct json *before = json_get_str(json_get(base->metadata, "refs"), ref);
+    jw_object(json);
+    jw_key(json, "action");
+    jw_cstr(json, "set-snapshot-ref");
+    jw_key(json, "ref-name");
+    jw_str(json, ref);
+    jw_key(json, "snapshot-id");
+    jw_i64(json, base->snapshot_id);
+    if (before == NULL) {
+        jw_key(json, "type");
+        jw_cstr(json, "branch");
+    }
+    (void)jw_members(json, before, replaced);
+    jw_end(json);
+}
+
+static void put_requirement(struct json_writer *json, const char *type)
+{
+    jw_object(json);
+    jw_key(json, "type");
+    jw_cstr(json, type);
+}
+
+status snapshot_commit_body(const struct snapshot_base *base, struct str snapshot_json,
+                            struct str ref, struct arena *arena, struct diag *diag, struct str *out)
+{
+    struct json_writer json;
+    struct buf text;
+    buf_init(&text, arena, JSON_BYTES_MAX);
+    json_writer_init(&json, &text);
+    jw_object(&json);
+    jw_key(&json, "requirements");
+    jw_array(&json);
+    put_requirement(&json, "assert-table-uuid");
+    jw_key(&json, "uuid");
+    jw_value(&json, json_get(base->metadata, "table-uuid"));
+    jw_end(&json);
+    put_requirement(&json, "assert-ref-snapshot-id");
+    jw_key(&json, "ref");
+    jw_str(&json, ref);
+    jw_key(&json, "snapshot-id");
+    if (base->parent == NULL)
+        jw_null(&json);
+    else
+        jw_value(&json, json_get(base->parent, "snapshot-id"));
+    jw_end(&json);
+    jw_end(&json);
+    jw_key(&json, "updates");
+    jw_array(&json);
+    jw_object(&json);
+    jw_key(&json, "action");
+    jw_cstr(&json, "add-snapshot");
+    jw_key(&json, "snapshot");
+    jw_raw(&json, snapshot_json);
+    jw_end(&json);
+    put_ref(&json, base, ref);
+    jw_end(&json);
+    jw_end(&json);
+    *out = buf_view(&text);
+    return buf_finish(&text, "a commit", diag);
+}
+
+/* --- reading --- */
+
+static bool is_counted(const struct manifest_file *line)
+{
+    return line->added_files >= 0 && line->existing_files >= 0 && line->deleted_files >= 0 &&
+           line->added_rows >= 0 && line->existing_rows >= 0 && line->deleted_rows >= 0;
+}
+
+static status count_entry(void *context, const struct data_entry *entry, struct diag *diag)
+{
+    struct manifest_file *line = context;
+    int64_t *const files[] = {[MANIFEST_ADDED] = &line->added_files,
+                              [MANIFEST_EXISTING] = &line->existing_files,
+                              [MANIFEST_DELETED] = &line->deleted_files};
+    int64_t *const rows[] = {[MANIFEST_ADDED] = &line->added_rows,
+                             [MANIFEST_EXISTING] = &line->existing_rows,
+                             [MANIFEST_DELETED] = &line->deleted_rows};
+    (void)diag;
+    ++*files[entry->status_of];
+    *rows[entry->status_of] += entry->file.record_count;
+    return OK;
+}
+
+/* In version 1 the list may lack the number of files in a manifest. */
+static status count_files(struct lake_reader *reader, struct manifest_file *line,
+                          struct allocator *allocator, struct diag *diag)
+{
+    struct arena arena;
+    line->added_files = line->existing_files = line->deleted_files = 0;
+    line->added_rows = line->existing_rows = line->deleted_rows = 0;
+    arena_init(&arena, allocator, SCRATCH_BYTES_MAX);
+    const struct manifest_file as_listed = *line;
+    status result =
+        snapshot_visit_manifest(reader, &as_listed, false, count_entry, line, &arena, diag);
+    arena_deinit(&arena);
+    return result;
+}
+
+static status keep_line(struct lake_reader *reader, const struct manifest_file *line,
+                        struct arena *arena, struct diag *diag, struct buf *lines)
+{
+    struct manifest_file kept;
+    if (line->is_encrypted)
+        return FAIL(diag, UNSUPPORTED, "cannot read the manifests of encrypted tables");
+    TRY(copy_line(arena, line, diag, &kept));
+    if (!is_counted(&kept))
+        TRY(count_files(reader, &kept, arena->allocator, diag));
+    buf_append(lines, &kept, sizeof(kept));
+    return OK;
+}
+
+static status read_list(struct lake_reader *reader, struct str location, struct arena *arena,
+                        struct diag *diag, struct buf *lines)
+{
+    struct manifest_list *list = NULL;
+    struct manifest_file line;
+    struct str bytes;
+    bool found = true;
+    TRY(reader->read(reader, location, FILE_BYTES_MAX, arena, diag, &bytes));
+    TRY(manifest_list_open(arena, bytes, diag, &list));
+    status result = manifest_list_next(list, diag, &line, &found);
+    while (is_ok(result) && found) {
+        result = keep_line(reader, &line, arena, diag, lines);
+        if (is_ok(result))
+            result = manifest_list_next(list, diag, &line, &found);
+    }
+    manifest_list_close(list);
+    return result;
+}
+
+/* A snapshot of version 1 may name its manifests directly, without a list. */
+static status read_named(struct lake_reader *reader, const struct json *snapshot,
+                         struct arena *arena, struct diag *diag, struct buf *lines)
+{
+    struct json_iter iter = json_iter(json_get(snapshot, "manifests"));
+    const struct json *item;
+    int64_t id = 0;
+    TRY(json_need_i64(snapshot, "snapshot-id", "snapshot", diag, &id));
+    while (json_next(&iter, NULL, &item)) {
+        struct manifest_file line = {.snapshot_id = id, .added_files = NOT_COUNTED};
+        struct manifest *manifest = NULL;
+        struct str bytes;
+        if (!json_as_str(item, &line.path))
+            return FAIL(diag, INVALID, "a snapshot names a manifest without a path");
+        TRY(snapshot_read_manifest(reader, &line, arena, diag, &bytes));
+        line.length_bytes = (int64_t)bytes.size;
+        TRY(manifest_open(arena, bytes, diag, &manifest));
+        status result = manifest_own_spec(manifest, diag, &line.spec_id);
+        manifest_close(manifest);
+        TRY(result);
+        TRY(keep_line(reader, &line, arena, diag, lines));
+    }
+    return OK;
+}
+
+status snapshot_read_lines(struct lake_reader *reader, const struct json *snapshot,
+                           struct arena *arena, struct diag *diag, struct manifest_file **out,
+                           size_t *out_count)
+{
+    struct str location;
+    struct buf lines;
+    *out = NULL;
+    *out_count = 0;
+    if (snapshot == NULL)
+        return OK;
+    buf_init(&lines, arena, FILE_BYTES_MAX);
+    if (json_as_str(json_get(snapshot, "manifest-list"), &location))
+        TRY(read_list(reader, location, arena, diag, &lines));
+    else
+        TRY(read_named(reader, snapshot, arena, diag, &lines));
+    *out = BUF_ITEMS(lines, struct manifest_file);
+    *out_count = BUF_COUNT(lines, struct manifest_file);
+    return buf_finish(&lines, "the lines of a manifest list", diag);
+}
+
+status snapshot_read_manifest(struct lake_reader *reader, const struct manifest_file *line,
+                              struct arena *arena, struct diag *diag, struct str *out)
+{
+    return reader->read(reader, line->path, FILE_BYTES_MAX, arena, diag, out);
+}
+
+static status visit_entries(struct data_reader *entries, snapshot_visit *visit, void *context,
+                            struct arena *arena, struct diag *diag)
+{
+    for (;;) {
+        struct data_entry entry;
+        bool found = false;
+        TRY(data_reader_next(entries, arena, diag, &entry, &found));
+        if (!found)
+            return OK;
+        TRY(visit(context, &entry, diag));
+    }
+}
+
+status snapshot_visit_manifest(struct lake_reader *reader, const struct manifest_file *line,
+                               bool with_metrics, snapshot_visit *visit, void *context,
+                               struct arena *arena, struct diag *diag)
+{
+    struct data_reader *entries = NULL;
+    struct str bytes;
+    TRY(snapshot_read_manifest(reader, line, arena, diag, &bytes));
+    TRY(data_reader_open(arena, bytes, line, diag, &entries));
+    if (!with_metrics)
+        data_reader_skip_metrics(entries);
+    status result = visit_entries(entries, visit, context, arena, diag);
+    data_reader_close(entries);
+    return result;
+}

@@ -1,0 +1,329 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * rows_grow.c - changes a copy of a schema so that a row may fit.
+ *
+ * Whether the row then fits is not decided here, but by rows_shred.c.
+ *
+ * I1  A field that the table has changes only as Iceberg allows: it is promoted or made optional.
+ * I2  No two fields have full names that differ only by case. Spark could not tell them apart.
+ * I3  A new struct, list or map has a primitive field below it.
+ */
+#include "table/writer/rows_internal.h"
+
+enum { FIELD_ID_MAX = INT32_MAX - 1000 }; /* the last ids are reserved */
+
+struct grower {
+    struct rows_schema *schema;
+    struct arena *scratch;
+    struct diag *diag;
+};
+
+static status no_memory(struct diag *diag)
+{
+    return FAIL(diag, NOMEM, "could not change the schema of a table: out of memory");
+}
+
+/* --- names --- */
+
+/* Takes a character, as a small letter if it is a Latin, Greek or Cyrillic one. */
+static uint32_t take_small(struct str *text)
+{
+    const unsigned char *at = (const unsigned char *)text->data;
+    bool has_two = at[0] >= 0xc2 && at[0] < 0xe0 && text->size > 1;
+    uint32_t c = has_two ? (at[0] & 0x1fU) << 6 | (at[1] & 0x3fU) : at[0];
+    *text = str_from_pos(*text, has_two ? 2 : 1);
+    if (!has_two)
+        return c >= 'A' && c <= 'Z' ? c + 32 : c < 0x80 ? c : c << 16;
+    if ((c >= 0xc0 && c <= 0xde && c != 0xd7) || (c >= 0x391 && c <= 0x3ab) ||
+        (c >= 0x410 && c <= 0x42f))
+        return c + 32;
+    if ((c >= 0x100 && c <= 0x137) || (c >= 0x14a && c <= 0x177))
+        return c | 1;
+    if ((c >= 0x139 && c <= 0x148) || (c >= 0x179 && c <= 0x17e))
+        return c + c % 2;
+    return c >= 0x400 && c <= 0x40f ? c + 80 : c;
+}
+
+static bool is_alike(struct str a, struct str b)
+{
+    if (a.size != b.size)
+        return false;
+    while (a.size > 0 && b.size > 0)
+        if (take_small(&a) != take_small(&b))
+            return false;
+    return a.size == b.size;
+}
+
+/* Finds a field with this full name in any case, other than `but`. */
+static const struct rows_node *find_alike(const struct rows_node *node, struct str full_name,
+                                          const struct rows_node *but)
+{
+    if (node != but && node->parent != NULL && is_alike(node->full_name, full_name))
+        return node;
+    const struct rows_node *found = NULL;
+    for (uint32_t i = 0; i < node->child_count && found == NULL; i++)
+        found = find_alike(node->children[i], full_name, but);
+    return found;
+}
+
+bool rows__has_name(const struct rows_node *node, struct str full_name)
+{
+    return find_alike(node, full_name, NULL) != NULL;
+}
+
+/* Engines cannot read a table with a column that is named like a metadata column of Iceberg, or
+ * like a partition field. */
+static bool is_reserved(const struct rows_schema *schema, struct str full_name)
+{
+    static const char *const names[] = {"_file",     "_pos",    "_deleted",
+                                        "_spec_id",  "_row_id", "_last_updated_sequence_number",
+                                        "_partition"};
+    struct json_iter specs = json_iter(schema->specs);
+    const struct json *spec, *field;
+    struct str name;
+    for (size_t i = 0; i < COUNTOF(names); i++)
+        if (str_is(full_name, names[i]))
+            return true;
+    while (json_next(&specs, NULL, &spec)) {
+        struct json_iter fields = json_iter(json_get(spec, "fields"));
+        while (json_next(&fields, NULL, &field))
+            if (json_as_str(json_get(field, "name"), &name) && str_eq(name, full_name))
+                return true;
+    }
+    return false;
+}
+
+static status check_new(const struct grower *g, const struct rows_node *node)
+{
+    struct str name = str_cut(node->full_name, ROWS_NAME_MAX);
+    if (node->name.size == 0 || node->name.size > ROWS_NAME_MAX)
+        return FAIL(g->diag, INVALID, "cannot add the field \"%.*s\": a name has 1 to %d bytes",
+                    STR_ARG(name), ROWS_NAME_MAX);
+    if (g->schema->column_count > ROWS_COLUMNS_MAX || node->id > FIELD_ID_MAX)
+        return FAIL(g->diag, INVALID, "cannot add the field %.*s: a table grows to %d columns",
+                    STR_ARG(name), ROWS_COLUMNS_MAX);
+    if (node->depth > ROWS_DEPTH_MAX)
+        return FAIL(g->diag, INVALID, "cannot add the field %.*s: it is more than %d levels deep",
+                    STR_ARG(name), ROWS_DEPTH_MAX);
+    const struct rows_node *other = find_alike(g->schema->root, node->full_name, node);
+    if (other != NULL)
+        return FAIL(g->diag, INVALID,
+                    "cannot add the field %.*s: engines could not tell it from the field %.*s",
+                    STR_ARG(name), STR_ARG(str_cut(other->full_name, ROWS_NAME_MAX)));
+    if (is_reserved(g->schema, node->full_name))
+        return FAIL(g->diag, INVALID,
+                    "cannot add the field %.*s: a partition field or a metadata column of Iceberg "
+                    "has this name",
+                    STR_ARG(name));
+    return OK;
+}
+
+/* After INVALID the caller cuts the node off, or gives the whole copy up. */
+static status add(const struct grower *g, struct rows_node *parent, struct str name,
+                  struct lake_type type, struct rows_node **out)
+{
+    *out = rows__node_add(g->schema, parent, name, type);
+    return *out == NULL ? no_memory(g->diag) : check_new(g, *out);
+}
+
+static void set_type(const struct grower *g, struct rows_node *node, struct lake_type type)
+{
+    node->type = type;
+    node->type_text = STR("");
+    g->schema->is_changed = true;
+}
+
+/* --- by a type --- */
+
+static bool read_type(const struct grower *g, const struct json *json, struct lake_type *out)
+{
+    struct str text = STR("");
+    if (!json_as_str(json, &text)) {
+        (void)json_as_str(json_get(json, "type"), &text);
+        *out = lake_type_simple(str_is(text, "list")  ? SCHEMA_LIST
+                                : str_is(text, "map") ? SCHEMA_MAP
+                                                      : SCHEMA_STRUCT);
+        return true;
+    }
+    if (!rows__type_read(text, out))
+        return false;
+    if (g->schema->format_version < 3 && out->kind == SCHEMA_TIMESTAMP_NS)
+        out->kind = SCHEMA_TIMESTAMP;
+    if (g->schema->format_version < 3 && out->kind == SCHEMA_TIMESTAMPTZ_NS)
+        out->kind = SCHEMA_TIMESTAMPTZ;
+    return true;
+}
+
+static bool is_promotion(struct lake_type from, struct lake_type to)
+{
+    if (from.kind == SCHEMA_DECIMAL)
+        return to.kind == SCHEMA_DECIMAL && to.scale == from.scale && to.precision > from.precision;
+    return (from.kind == SCHEMA_INT && to.kind == SCHEMA_LONG) ||
+           (from.kind == SCHEMA_FLOAT && to.kind == SCHEMA_DOUBLE);
+}
+
+static bool is_whole(const struct rows_node *node)
+{
+    if (node->type.kind == SCHEMA_MAP)
+        return node->child_count == 2 && !rows__is_nested(node->children[0]);
+    return !rows__is_nested(node) || node->child_count > 0;
+}
+
+static bool merge_children(const struct grower *g, struct rows_node *node, const struct json *json);
+
+/* False: there is no memory. */
+static bool merge(const struct grower *g, struct rows_node *parent, struct str name,
+                  const struct json *json)
+{
+    struct rows_node *node = rows__node_child(parent, name);
+    struct lake_type type;
+    if (!read_type(g, json, &type))
+        return true;
+    if (node != NULL) {
+        if (is_promotion(node->type, type) && !node->keeps_type)
+            set_type(g, node, type);
+        return node->type.kind != type.kind || merge_children(g, node, json);
+    }
+    status added = add(g, parent, name, type, &node);
+    if (node == NULL || (is_ok(added) && !merge_children(g, node, json)))
+        return false;
+    node->is_required = parent->type.kind == SCHEMA_MAP && node->position == 0;
+    if (is_ok(added) && is_whole(node))
+        g->schema->is_changed = true;
+    else
+        rows__node_cut(g->schema, parent, node->position);
+    return true;
+}
+
+static bool merge_children(const struct grower *g, struct rows_node *node, const struct json *json)
+{
+    struct json_iter fields = json_iter(json_get(json, "fields"));
+    const struct json *field;
+    struct str name;
+    if (node->type.kind == SCHEMA_LIST)
+        return merge(g, node, STR("element"), json_get(json, "element"));
+    /* The key of a map never changes. */
+    if (node->type.kind == SCHEMA_MAP)
+        return (node->child_count > 0 || merge(g, node, STR("key"), json_get(json, "key"))) &&
+               merge(g, node, STR("value"), json_get(json, "value"));
+    while (node->type.kind == SCHEMA_STRUCT && json_next(&fields, NULL, &field))
+        if (json_as_str(json_get(field, "name"), &name) &&
+            !merge(g, node, name, json_get(field, "type")))
+            return false;
+    return true;
+}
+
+status rows__grow_by_type(struct rows_schema *schema, const struct json *type, struct diag *diag)
+{
+    const struct grower g = {.schema = schema};
+    return merge_children(&g, schema->root, type) ? OK : no_memory(diag);
+}
+
+/* --- by values --- */
+
+static void make_optional(const struct grower *g, struct rows_node *node)
+{
+    if (!node->is_required || node->stays_required)
+        return;
+    node->is_required = false;
+    g->schema->is_changed = true;
+}
+
+static status grow(const struct grower *g, struct rows_node *node, const struct json_item *item);
+
+static status grow_child(const struct grower *g, struct rows_node *parent, struct str name,
+                         const struct json_item *item)
+{
+    struct rows_node *node = rows__node_child(parent, name);
+    if (node == NULL) {
+        if (!rows__has_type(item))
+            return OK;
+        TRY(add(g, parent, name, rows__guess(item), &node));
+        node->is_guessed = g->schema->is_changed = true;
+    }
+    return node->is_extra ? OK : grow(g, node, item);
+}
+
+static status grow_parts(const struct grower *g, struct rows_node *node,
+                         const struct json_item *item)
+{
+    struct json_iter iter = json_iter(item->value);
+    struct json_item part;
+    for (uint32_t i = 0; node->type.kind == SCHEMA_STRUCT && i < node->child_count; i++) {
+        struct rows_node *child = node->children[i];
+        if (child->is_required && !child->has_default && !child->is_extra &&
+            json_get_str(item->value, child->name) == NULL)
+            make_optional(g, child);
+    }
+    while (json_next_item(&iter, &part))
+        TRY(grow_child(g, node,
+                       node->type.kind == SCHEMA_STRUCT ? part.key
+                       : node->type.kind == SCHEMA_LIST ? STR("element")
+                                                        : STR("value"),
+                       &part));
+    return OK;
+}
+
+static bool fits(const struct grower *g, struct lake_type type, const struct json_item *item)
+{
+    struct lake_value value;
+    if (type.kind >= SCHEMA_STRUCT)
+        return item->kind == (type.kind == SCHEMA_LIST ? JSON_ARRAY : JSON_OBJECT);
+    return rows__convert(&type, item, g->scratch, &value);
+}
+
+static status grow(const struct grower *g, struct rows_node *node, const struct json_item *item)
+{
+    struct lake_type wider;
+    if (item->kind == JSON_NULL) {
+        make_optional(g, node);
+    } else if (fits(g, node->type, item)) {
+        if (node->is_guessed && node->before == NULL && item->kind == JSON_INT)
+            node->is_inexact |= !rows__fits_double(item->i64);
+        return rows__is_nested(node) ? grow_parts(g, node, item) : OK;
+    } else if (!node->keeps_type && rows__widen(node->type, item, g->scratch, &wider)) {
+        set_type(g, node, wider);
+    } else if (node->is_guessed && node->type.kind == SCHEMA_LONG &&
+               rows__guess(item).kind == SCHEMA_DECIMAL) {
+        set_type(g, node, rows__guess(item));
+    } else if (node->is_guessed && node->type.kind == SCHEMA_LONG && !node->is_inexact &&
+               fits(g, lake_type_simple(SCHEMA_DOUBLE), item)) {
+        set_type(g, node, lake_type_simple(SCHEMA_DOUBLE));
+    } else if (node->is_guessed && node->before == NULL) {
+        /* This row's own values contradict each other, as in [1, "a"]. A string takes them all. */
+        rows__node_cut(g->schema, node, 0);
+        g->schema->column_count += rows__is_nested(node);
+        set_type(g, node, lake_type_simple(SCHEMA_STRING));
+        return check_new(g, node);
+    }
+    return OK;
+}
+
+status rows__grow_by_extras(struct rows_schema *schema, const struct rows_input *input,
+                            struct diag *diag)
+{
+    const struct grower g = {.schema = schema, .diag = diag};
+    for (size_t i = 0; i < input->extra_count; i++) {
+        struct rows_node *node = rows__node_child(schema->root, input->extras[i].name);
+        if (node != NULL)
+            continue;
+        TRY(add(&g, schema->root, input->extras[i].name, input->extras[i].type, &node));
+        schema->is_changed = true;
+    }
+    return OK;
+}
+
+status rows__grow_by_row(struct rows_schema *schema, const struct rows_input *input,
+                         struct arena *scratch, struct diag *diag)
+{
+    const struct grower g = {.schema = schema, .scratch = scratch, .diag = diag};
+    struct json_item row = json_item_of(input->row);
+    for (size_t i = 0; i < input->extra_count; i++) {
+        struct rows_node *node = rows__node_child(schema->root, input->extras[i].name);
+        ASSERT(node != NULL); /* rows__grow_by_extras has added it */
+        struct json_item item = rows__extra_item(&input->extras[i], node->type, scratch);
+        node->is_extra = true;
+        TRY(grow(&g, node, &item));
+    }
+    return grow_parts(&g, schema->root, &row);
+}

@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * debezium.c - reads a change event that is decoded already.
+ *
+ * Format: https://debezium.io/documentation/reference/stable/connectors/postgresql.html
+ */
+#include "worker/decode/debezium.h"
+
+/* PostgreSQL does not log a large value that an update leaves as it is. Debezium puts this in its
+ * place: as text, as bytes, as an array of its bytes, or as the UUID that is named by it. */
+#define PLACEHOLDER "__debezium_unavailable_value"
+static const char *const placeholders[] = {
+    PLACEHOLDER, "X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ==",
+    "5f5f646562657a69756d5f756e617661696c61626c655f76616c7565",
+    "{\"" PLACEHOLDER "\":\"" PLACEHOLDER "\"}", "b68a35a7-17ad-35b3-af2a-ae46edb4545a"};
+
+static const struct json *object_or_null(const struct json *value)
+{
+    return json_is(value, JSON_OBJECT) ? value : NULL;
+}
+
+status debezium_read(const struct json *event, struct diag *diag, struct debezium_change *out)
+{
+    struct str op;
+    if (!json_as_str(json_get(event, "op"), &op))
+        return FAIL(diag, INVALID,
+                    "the message has no \"op\", so it is not a change event of Debezium");
+    if (str_is(op, "t"))
+        return FAIL(diag, INVALID,
+                    "the source table was truncated; that is not applied, so its earlier rows are "
+                    "still in the table");
+    if (str_is(op, "m"))
+        return FAIL(diag, INVALID, "the event is a message in the database's log, and has no row");
+    if (!str_is(op, "c") && !str_is(op, "r") && !str_is(op, "u") && !str_is(op, "d"))
+        return FAIL(diag, INVALID, "the event has the unknown \"op\" \"%.*s\"",
+                    STR_ARG(str_cut(op, 20)));
+    const struct json *after = str_is(op, "d") ? NULL : object_or_null(json_get(event, "after"));
+    if (after == NULL && !str_is(op, "d"))
+        return FAIL(diag, INVALID, "\"after\" of the event is not a row");
+    *out = (struct debezium_change){op.data[0], object_or_null(json_get(event, "before")), after};
+    return OK;
+}
+
+status debezium_check_key(const struct debezium_change *change, const struct json *key,
+                          struct diag *diag)
+{
+    const struct json *column;
+    for (struct json_iter iter = json_iter(key); json_next(&iter, NULL, &column);) {
+        struct str name = STR("");
+        (void)json_as_str(column, &name);
+        const struct json *before = json_get_str(change->before, name);
+        if (!json_is_null(before) && !json_equal(before, json_get_str(change->after, name)))
+            return FAIL(diag, INVALID,
+                        "the update changes \"%.*s\", a column of the key, so the old row would "
+                        "stay; use the primary key of the source table as the key",
+                        STR_ARG(str_cut(name, 200)));
+    }
+    return OK;
+}
+
+static bool is_placeholder_text(const struct json *value)
+{
+    struct str text;
+    if (!json_as_str(value, &text) || text.size < sizeof(PLACEHOLDER) - 1)
+        return false;
+    for (size_t i = 0; i < COUNTOF(placeholders); i++)
+        if (str_is(text, placeholders[i]))
+            return true;
+    return false;
+}
+
+static bool is_placeholder(const struct json *value)
+{
+    struct json_iter iter = json_iter(value);
+    const struct json *item = value;
+    int64_t byte;
+    if (iter.left <= 1) {
+        (void)json_next(&iter, NULL, &item); /* of an array or a map */
+        return is_placeholder_text(item);
+    }
+    if (iter.left != sizeof(PLACEHOLDER) - 1)
+        return false;
+    for (size_t i = 0; json_next(&iter, NULL, &item); i++)
+        if (!json_as_i64(item, &byte) || byte != PLACEHOLDER[i])
+            return false;
+    return true;
+}
+
+static bool has_placeholder(const struct json *row)
+{
+    const struct json *value;
+    for (struct json_iter iter = json_iter(row); json_next(&iter, NULL, &value);)
+        if (is_placeholder(value))
+            return true;
+    return false;
+}
+
+status debezium_row(const struct debezium_change *change, struct row_text *text,
+                    struct arena *arena, const struct json **out)
+{
+    const struct json *value;
+    struct str name;
+    if (!has_placeholder(change->after)) {
+        *out = change->after;
+        return OK;
+    }
+    buf_byte(&text->out, '{');
+    for (struct json_iter iter = json_iter(change->after); json_next(&iter, &name, &value);) {
+        if (is_placeholder(value)) {
+            TRY(row_spend(text, json_size(change->before) / 16));
+            value = json_get_str(change->before, name);
+            if (json_is_null(value) || is_placeholder(value))
+                return FAIL(text->diag, INVALID,
+                            "the event lacks the value of \"%.*s\" (" PLACEHOLDER
+                            "); set REPLICA IDENTITY FULL on the source table",
+                            STR_ARG(str_cut(name, 200)));
+        }
+        row_field(text, name);
+        json_write(&text->out, value);
+    }
+    buf_byte(&text->out, '}');
+    return row_finish(text, arena, out);
+}

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * debezium.h - what a change event of Debezium says about a row. All failures are INVALID or NOMEM.
+ */
+#include "worker/decode/row_text.h"
+
+struct debezium_change {
+    char op;                   /* c, r, u or d */
+    const struct json *before; /* an object or NULL */
+    const struct json *after;  /* an object; NULL for d */
+};
+/* INVALID: it is no change of one row. */
+status debezium_read(const struct json *event, struct diag *diag, struct debezium_change *out);
+/* Refuses an update that changes a column of `key`, since the old row would stay. */
+status debezium_check_key(const struct debezium_change *change, const struct json *key,
+                          struct diag *diag);
+/* The row after the change. A value that the database did not send is taken from the row before.
+ * INVALID: it is not there either. */
+status debezium_row(const struct debezium_change *change, struct row_text *text,
+                    struct arena *arena, const struct json **out);

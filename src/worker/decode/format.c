@@ -1,0 +1,391 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * format.c - from a message to a record: chooses the decoder, and applies keys and change events.
+ *
+ * Confluent's header is a zero byte and the id of a schema, in four big-endian bytes. No JSON text
+ * begins with a zero byte.
+ */
+#include "worker/decode/format.h"
+
+#include "worker/decode/debezium.h"
+#include "worker/decode/decoders.h"
+#include "worker/decode/schemas.h"
+
+enum {
+    HEADER_SIZE = 5,
+    SCRATCH_BYTES_MAX = 1 << 30, /* the limits of a row keep it below this */
+    SCRATCH_KEPT_BYTES = 1 << 20
+};
+
+struct format_decoder {
+    const struct pipeline_definition *definition;
+    const struct json *fixed_type; /* of csv and bytes */
+    struct arena scratch;          /* for one message */
+    struct schemas schemas;
+};
+
+/* One call of format_decode. */
+struct call {
+    struct format_decoder *decoder;
+    struct arena *arena;
+    struct diag *diag;
+};
+/* A key or a value. Without a schema it is JSON as it was sent. */
+struct decoded {
+    const struct json *json;
+    struct known_schema *schema;
+    struct shape *shape;
+};
+
+/* --- the decoder --- */
+
+static status make_fixed_type(struct format_decoder *d, struct diag *diag)
+{
+    struct shape_maker maker = {.arena = &d->scratch, .diag = diag};
+    struct shape text = {.kind = SHAPE_STRING};
+    struct shape row = {.kind = d->definition->format == PIPELINE_CSV ? SHAPE_STRUCT : SHAPE_BYTES};
+    struct json_iter iter = json_iter(d->definition->csv_columns);
+    const struct json *column;
+    struct buf type;
+    while (json_next(&iter, NULL, &column)) {
+        struct shape_part part = {.name = STR(""), .shape = &text};
+        (void)json_as_str(column, &part.name);
+        TRY(shape_add(&maker, &row, part));
+    }
+    buf_init(&type, &d->scratch, ROW_BYTES_MAX);
+    TRY(shape_write_type(&row, diag, &type));
+    return schemas_keep(&d->schemas, buf_view(&type), diag, &d->fixed_type);
+}
+
+status format_create_with(struct allocator *allocator, const struct pipeline_definition *definition,
+                          struct format_registry *registry, struct diag *diag,
+                          struct format_decoder **out)
+{
+    enum pipeline_format format = definition->format;
+    if ((format == PIPELINE_AVRO || format == PIPELINE_PROTOBUF) && registry == NULL)
+        return FAIL(diag, INVALID, "cannot decode Avro or Protobuf without a schema registry");
+    struct format_decoder *d = mem_zalloc(sizeof(*d));
+    if (d == NULL)
+        return FAIL(diag, NOMEM, "could not allocate a decoder");
+    d->definition = definition;
+    arena_init(&d->scratch, allocator, SCRATCH_BYTES_MAX);
+    schemas_init(&d->schemas, registry, &d->scratch);
+    status result =
+        format == PIPELINE_CSV || format == PIPELINE_BYTES ? make_fixed_type(d, diag) : OK;
+    if (is_ok(result))
+        *out = d;
+    else
+        format_destroy(d);
+    return result;
+}
+
+status format_create(const struct pipeline_definition *definition, struct format_registry *registry,
+                     struct diag *diag, struct format_decoder **out)
+{
+    return format_create_with(allocator_heap(), definition, registry, diag, out);
+}
+
+void format_destroy(struct format_decoder *decoder)
+{
+    if (decoder == NULL)
+        return;
+    schemas_deinit(&decoder->schemas);
+    arena_deinit(&decoder->scratch);
+    mem_free(decoder);
+}
+
+/* --- keys and values --- */
+
+static struct row_text new_text(const struct call *c)
+{
+    struct row_text text;
+    row_init(&text, &c->decoder->scratch, c->diag);
+    return text;
+}
+
+static bool has_header(struct str bytes)
+{
+    return bytes.size >= HEADER_SIZE && bytes.data[0] == 0;
+}
+
+/* Writes the value of `out->shape`, from `payload` or else from `bytes`, as a row. */
+static status decode_shaped(const struct call *c, struct str bytes, const struct json *payload,
+                            struct decoded *out)
+{
+    struct row_text text = new_text(c);
+    bool is_row = shape_is_row(out->shape);
+    if (!is_row)
+        buf_str(&text.out, STR("{\"value\":"));
+    if (payload != NULL)
+        TRY(connect_row(&text, out->shape, payload));
+    else if (out->schema->language == LANGUAGE_AVRO)
+        TRY(avro_row(&text, out->shape, bytes));
+    else
+        TRY(proto_row(&text, out->shape, bytes));
+    if (!is_row)
+        buf_byte(&text.out, '}');
+    return row_finish(&text, c->arena, &out->json);
+}
+
+/* A row of the user's own may have these two names, so the schema must look like Connect's. */
+static status open_envelope(const struct call *c, struct decoded *out)
+{
+    const struct json *schema = json_get(out->json, "schema");
+    const struct json *payload = json_get(out->json, "payload");
+    if (schema == NULL || payload == NULL)
+        return OK;
+    bool is_connects = json_is(json_get(schema, "type"), JSON_STRING) &&
+                       (json_is(json_get(schema, "optional"), JSON_BOOL) ||
+                        json_get(json_at(json_get(schema, "fields"), 0), "field") != NULL);
+    if (!is_connects && !json_is_null(schema))
+        return OK;
+    out->json = payload;
+    if (!is_connects || json_is_null(payload))
+        return OK;
+    TRY(schemas_of_connect(&c->decoder->schemas, schema, c->diag, &out->schema));
+    out->shape = out->schema->shape;
+    return decode_shaped(c, STR(""), payload, out);
+}
+
+static status decode_json(const struct call *c, struct str bytes, struct decoded *out)
+{
+    if (has_header(bytes))
+        bytes = str_from_pos(bytes, HEADER_SIZE);
+    TRY(row_parse(bytes, c->arena, c->diag, &out->json));
+    return json_size(out->json) == 2 ? open_envelope(c, out) : OK;
+}
+
+/* The registry, not the definition, says in which language a schema is. */
+static status decode_registered(const struct call *c, struct str bytes, struct decoded *out)
+{
+    struct cursor at = cursor_of(bytes);
+    struct known_schema *schema = NULL;
+    if (!has_header(bytes))
+        return FAIL(c->diag, INVALID,
+                    "the message does not begin with a zero byte and the id of a schema");
+    (void)cursor_u8(&at);
+    TRY(schemas_by_id(&c->decoder->schemas, __builtin_bswap32(cursor_u32le(&at)), c->diag,
+                      &schema));
+    if (schema->language == LANGUAGE_JSON)
+        return decode_json(c, bytes, out);
+    out->schema = schema;
+    out->shape = schema->shape;
+    if (schema->language == LANGUAGE_PROTOBUF)
+        TRY(proto_choose(schema->shape, &at, c->diag, &out->shape));
+    /* The type says best what is wrong with a schema, so it is made first. */
+    const struct json *type;
+    TRY(schemas_type(&c->decoder->schemas, schema, out->shape, c->diag, &type));
+    return decode_shaped(c, cursor_bytes(&at, cursor_left(&at)), NULL, out);
+}
+
+static bool is_registered(const struct call *c, struct str bytes)
+{
+    return c->decoder->schemas.registry != NULL && has_header(bytes);
+}
+
+static status decode_csv(const struct call *c, const struct json *columns, struct str line,
+                         struct decoded *out)
+{
+    struct row_text text = new_text(c);
+    TRY(csv_row(&text, columns, c->decoder->definition->csv_delimiter, line));
+    return row_finish(&text, c->arena, &out->json);
+}
+
+static status decode_bytes(const struct call *c, struct str bytes, struct decoded *out)
+{
+    static const struct shape binary = {.kind = SHAPE_BYTES};
+    struct row_text text = new_text(c);
+    buf_str(&text.out, STR("{\"value\":"));
+    TRY(row_bytes(&text, &binary, bytes));
+    buf_byte(&text.out, '}');
+    return row_finish(&text, c->arena, &out->json);
+}
+
+static status decode_value(const struct call *c, struct str bytes, struct decoded *out)
+{
+    const struct pipeline_definition *definition = c->decoder->definition;
+    switch (definition->format) {
+    case PIPELINE_JSON: break;
+    case PIPELINE_CSV: return decode_csv(c, definition->csv_columns, bytes, out);
+    case PIPELINE_BYTES: return decode_bytes(c, bytes, out);
+    case PIPELINE_AVRO:
+    case PIPELINE_PROTOBUF: return decode_registered(c, bytes, out);
+    case PIPELINE_DEBEZIUM:
+        if (is_registered(c, bytes))
+            return decode_registered(c, bytes, out);
+        if (has_header(bytes) && !str_starts(str_from_pos(bytes, HEADER_SIZE), STR("{")))
+            return FAIL(c->diag, INVALID,
+                        "the message has the id of a schema, but the pipeline has no \"registry\"");
+    }
+    return decode_json(c, bytes, out);
+}
+
+static status type_of(const struct call *c, const struct decoded *decoded, const struct json **out)
+{
+    *out = c->decoder->fixed_type;
+    if (decoded->shape == NULL)
+        return OK;
+    return schemas_type(&c->decoder->schemas, decoded->schema, decoded->shape, c->diag, out);
+}
+
+/* --- deleting by the key of a message --- */
+
+/* The row of a key that is one value: `value`, or else the text `plain`. */
+static status single_key(const struct call *c, const struct json *value, struct str plain,
+                         struct decoded *out)
+{
+    const struct json *columns = c->decoder->definition->key;
+    struct row_text text = new_text(c);
+    struct str name;
+    if (json_size(columns) != 1 || !json_as_str(json_at(columns, 0), &name))
+        return FAIL(c->diag, INVALID, "the key of the message is one value, not the key's columns");
+    buf_byte(&text.out, '{');
+    row_field(&text, name);
+    if (value != NULL)
+        json_write(&text.out, value);
+    else
+        TRY(row_string(&text, plain));
+    buf_byte(&text.out, '}');
+    *out = (struct decoded){0};
+    return row_finish(&text, c->arena, &out->json);
+}
+
+static status decode_key(const struct call *c, struct str key, struct decoded *out)
+{
+    const struct pipeline_definition *definition = c->decoder->definition;
+    bool is_json = definition->format == PIPELINE_JSON || definition->format == PIPELINE_DEBEZIUM;
+    size_t column_count = json_size(definition->key);
+    struct str start = str_trim(has_header(key) ? str_from_pos(key, HEADER_SIZE) : key);
+    if (key.data == NULL)
+        return FAIL(c->diag, INVALID, "the message deletes a row, but has no key");
+    if (definition->format == PIPELINE_BYTES)
+        return decode_bytes(c, key, out);
+    if (definition->format == PIPELINE_CSV && column_count > 1)
+        return decode_csv(c, definition->key, key, out);
+    if (is_registered(c, key))
+        TRY(decode_registered(c, key, out));
+    else if (is_json && (str_starts(start, STR("{")) || str_starts(start, STR("\""))))
+        TRY(decode_json(c, key, out));
+    else
+        return single_key(c, NULL, key, out);
+    if (out->shape != NULL && !shape_is_row(out->shape))
+        return single_key(c, json_get(out->json, "value"), key, out);
+    return json_is(out->json, JSON_OBJECT) ? OK : single_key(c, out->json, key, out);
+}
+
+static status delete_by_key(const struct call *c, struct str key, struct format_record *out)
+{
+    struct decoded decoded = {0};
+    TRY(decode_key(c, key, &decoded));
+    out->action = FORMAT_DELETE;
+    out->row = decoded.json;
+    return type_of(c, &decoded, &out->type);
+}
+
+/* --- change events --- */
+
+static status read_key_names(const struct call *c, struct str key, const struct json **out)
+{
+    struct row_text text = new_text(c);
+    struct decoded decoded = {0};
+    const struct json *value;
+    struct str name;
+    status result = decode_key(c, key, &decoded);
+    if (!is_ok(result) && result.code != STATUS_INVALID)
+        return result;
+    if (!is_ok(result) || json_size(decoded.json) == 0 ||
+        json_size(decoded.json) > PIPELINE_KEY_MAX) {
+        if (c->diag != NULL)
+            diag_reset(c->diag);
+        return FAIL(c->diag, INVALID,
+                    "the key of the message is not a struct of 1 to %d columns that can be "
+                    "decoded; name the columns in \"key\" of the pipeline",
+                    PIPELINE_KEY_MAX);
+    }
+    buf_byte(&text.out, '[');
+    for (struct json_iter iter = json_iter(decoded.json); json_next(&iter, &name, &value);) {
+        row_comma(&text);
+        json_write_string(&text.out, name);
+    }
+    buf_byte(&text.out, ']');
+    TRY(row_spend(&text, 0));
+    TRY(schemas_keep(&c->decoder->schemas, buf_view(&text.out), c->diag, out));
+    return *out != NULL ? OK : row_finish(&text, c->arena, out);
+}
+
+/* The type of "before" or "after". */
+static status type_of_member(const struct call *c, const struct decoded *event, const char *name,
+                             const struct json **out)
+{
+    const struct shape *shape = event->shape != NULL ? shape_core(event->shape) : NULL;
+    for (size_t i = 0; shape != NULL && i < shape->part_count; i++)
+        if (str_is(shape->parts[i].name, name) && shape_is_row(shape->parts[i].shape))
+            return schemas_type(&c->decoder->schemas, event->schema, shape->parts[i].shape, c->diag,
+                                out);
+    return OK;
+}
+
+static status apply_event(const struct call *c, struct str key, const struct decoded *event,
+                          struct format_record *out)
+{
+    const struct json *named_key = c->decoder->definition->key;
+    struct row_text text = new_text(c);
+    struct debezium_change change;
+    TRY(debezium_read(event->json, c->diag, &change));
+    TRY(type_of_member(c, event, change.op == 'd' ? "before" : "after", &out->type));
+    if (named_key == NULL && key.data != NULL)
+        TRY(read_key_names(c, key, &out->key));
+    if (named_key == NULL && key.data == NULL && (change.op == 'u' || change.op == 'd'))
+        return FAIL(c->diag, INVALID,
+                    "the event changes a row, but has no key; give the source table a primary key, "
+                    "or name the columns in \"key\" of the pipeline");
+    if (change.op == 'd' && change.before == NULL)
+        return delete_by_key(c, key, out);
+    if (change.op == 'd') {
+        out->action = FORMAT_DELETE;
+        out->row = change.before;
+        return OK;
+    }
+    TRY(debezium_check_key(&change, named_key != NULL ? named_key : out->key, c->diag));
+    return debezium_row(&change, &text, c->arena, &out->row);
+}
+
+/* --- a message --- */
+
+static status decode(const struct call *c, struct str key, struct str value,
+                     struct format_record *out)
+{
+    const struct pipeline_definition *definition = c->decoder->definition;
+    struct decoded decoded = {0};
+    if (value.size > ROW_BYTES_MAX || key.size > ROW_BYTES_MAX)
+        return FAIL(c->diag, INVALID, "the message has more than %d bytes", ROW_BYTES_MAX);
+    if (value.data != NULL)
+        TRY(decode_value(c, value, &decoded));
+    if (LIKELY(json_is(decoded.json, JSON_OBJECT))) {
+        if (definition->format == PIPELINE_DEBEZIUM)
+            return apply_event(c, key, &decoded, out);
+        out->row = decoded.json;
+        return type_of(c, &decoded, &out->type);
+    }
+    if (!json_is_null(decoded.json))
+        return FAIL(c->diag, INVALID, "the message is a JSON %s, not an object",
+                    json_kind_name(json_kind_of(decoded.json)));
+    /* Debezium's tombstone follows an event that has deleted the row. */
+    if (definition->key != NULL && definition->format != PIPELINE_DEBEZIUM)
+        return delete_by_key(c, key, out);
+    out->action = FORMAT_SKIP;
+    return OK;
+}
+
+status format_decode(struct format_decoder *decoder, struct str key, struct str value,
+                     struct arena *arena, struct diag *diag, struct format_record *out)
+{
+    const struct call call = {decoder, arena, diag};
+    struct format_record record = {.action = FORMAT_ROW};
+    status result = decode(&call, key, value, &record);
+    if (decoder->scratch.chunks != NULL)
+        arena_rewind(&decoder->scratch, SCRATCH_KEPT_BYTES);
+    if (is_ok(result))
+        *out = record;
+    return result;
+}

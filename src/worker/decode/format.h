@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * format.h - decodes the messages of a topic into rows, which are JSON objects.
+ *
+ * Values that JSON lacks have the forms that table/writer/rows.h reads: dates, times and timestamps
+ * are ISO 8601 text, decimals and UUIDs are text, binary values are base64, and a float without a
+ * JSON number is "NaN", "Infinity" or "-Infinity". A map is an object, whose keys are the text of
+ * the map's keys.
+ */
+#include "state/pipelines/definition.h"
+
+/* A schema registry with Confluent's API. */
+struct format_registry {
+    /* GET of a path, as "/schemas/ids/7". NOT_FOUND: the registry has answered so. UNAVAILABLE,
+     * DENIED: there is no answer about the schema. */
+    status (*get)(struct format_registry *self, struct str path, struct arena *arena,
+                  struct diag *diag, struct str *out_body);
+};
+
+enum format_action {
+    FORMAT_ROW,    /* the row is added; with a key it replaces the row of that key */
+    FORMAT_DELETE, /* the row of this key is deleted; `row` has at least the key's columns */
+    FORMAT_SKIP    /* the message says nothing about rows */
+};
+struct format_record {
+    enum format_action action;
+    const struct json *row;  /* in the arena of format_decode */
+    const struct json *type; /* as rows_input.type; lives as long as the decoder; may be NULL */
+    const struct json *key;  /* names of the key's columns, if the message tells them; or NULL */
+};
+
+struct format_decoder;
+/* Both arguments must outlive the decoder. `registry` is NULL if the definition names none. */
+status format_create(const struct pipeline_definition *definition, struct format_registry *registry,
+                     struct diag *diag, struct format_decoder **out);
+/* The same, with the allocator that schemas and the work on a message take their memory from. */
+status format_create_with(struct allocator *allocator, const struct pipeline_definition *definition,
+                          struct format_registry *registry, struct diag *diag,
+                          struct format_decoder **out);
+void format_destroy(struct format_decoder *decoder); /* may be NULL */
+/*
+ * Decodes one message. data == NULL: the key or the value is null. A null value is a DELETE if the
+ * definition has a key, and is skipped otherwise. INVALID: this message cannot be understood, and
+ * the diag says why. Any other failure is not the message's fault, so it must be tried again.
+ */
+status format_decode(struct format_decoder *decoder, struct str key, struct str value,
+                     struct arena *arena, struct diag *diag, struct format_record *out);

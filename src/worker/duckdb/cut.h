@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * cut.h - splits and joins consecutive Parquet files into files of the target size, between row
+ * groups.
+ */
+#include "worker/duckdb/engine.h"
+
+struct cut {
+    const char *const *paths; /* files that the library has just written; they are used up */
+    size_t path_count;        /* at least one */
+    const char *folder;
+    uint64_t target_size_bytes;
+    bool drops_last; /* the outputs lack the last column, which must have a simple type */
+};
+/* Needs free disk space for one output. */
+status cut_files(const struct cut *cut, struct arena *arena, struct diag *diag,
+                 struct engine_result *out);

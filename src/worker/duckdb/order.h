@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * order.h - writes the order of the new files' rows as an ORDER BY on the columns of scan.h.
+ */
+#include "worker/duckdb/scan.h"
+
+enum { CURVE_COLUMNS_MAX = 8 };
+
+/* Boundaries that divide the values of each curve column into cells with equally many rows. */
+struct order_curve {
+    size_t columns;
+    size_t cells;       /* for each column; there is one boundary less */
+    unsigned cell_bits; /* cells <= 1 << cell_bits */
+    struct str *bounds; /* [column * (cells - 1) + i], ascending; keys in the library's form */
+};
+
+/*
+ * Writes nothing for ENGINE_ORDER_KEPT. The statement must name its scan `scan`. Equal rows stay in
+ * the order of the inputs, so the same call always gives the same order. For a curve, reads all
+ * values of its columns first, and stores the curve in `engine` for the functions of statements.
+ */
+status order_write(struct engine *engine, const struct engine_rewrite *rewrite,
+                   const struct scan *scan, struct arena *arena, struct diag *diag,
+                   struct buf *sql);
+/* Returns the cell of a column's key. */
+uint32_t order_cell(const struct order_curve *curve, size_t column, struct str key);
+/* Returns the position of a point on the Hilbert curve. `cells` are overwritten. */
+uint64_t order_hilbert(uint32_t *cells, size_t columns, unsigned bits);

@@ -1,0 +1,432 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * rewrite.c - writes the inputs' live rows to files of the target size.
+ *
+ * Invariants:
+ *  1. One statement writes one file, which is cut between row groups afterwards. If the library
+ *     splits files itself, its threads write rows in any order. Rows that keep their order are
+ *     written by a statement for each thread (slices.h).
+ *  2. The number of written rows must equal the number of live input rows. Otherwise the rewrite
+ *     fails.
+ *  3. The result only names files of a complete rewrite, never those that a failure left.
+ */
+#include "io/env/early_sync.h"
+#include "worker/duckdb/cut.h"
+#include "worker/duckdb/inputs.h"
+#include "worker/duckdb/moves.h"
+#include "worker/duckdb/order.h"
+#include "worker/duckdb/parting.h"
+#include "worker/duckdb/slices.h"
+#include "worker/duckdb/sql.h"
+
+enum {
+    SQL_BYTES_MAX = 64 << 20,
+    ROW_GROUP_BYTES = 128 << 20, /* Iceberg's write.parquet.row-group-size-bytes */
+    VECTOR_ROWS = 2048,          /* a row group has a multiple of so many rows */
+    ROW_GROUP_ROWS_MIN = 8 * VECTOR_ROWS,
+    DICTIONARY_BYTES = 2 << 20, /* write.parquet.dict-size-bytes */
+    DICTIONARY_BYTES_MAX = 1 << 30,
+    VALUE_BYTES = 16,   /* approximate size of a value in a dictionary */
+    VALUE_REPEATS = 10, /* with fewer repetitions on average, a dictionary is not worth its time */
+    ZSTD_LEVEL = 1,
+    ZSTD_LEVEL_MAX = 22
+};
+
+struct job {
+    struct engine *engine;
+    const struct engine_rewrite *rewrite;
+    struct arena *arena;
+    struct diag *diag;
+    struct inputs inputs;
+    struct scan scan;
+    struct engine_origin *origins;
+    struct str codec;
+    uint64_t row_group_rows;
+    struct engine_output *outputs; /* shared with the result */
+    size_t output_capacity;
+};
+
+/* --- options of the new files --- */
+
+static status choose_codec(struct job *job)
+{
+    static const char *const known[] = {"zstd", "snappy", "gzip", "lz4", "brotli", "uncompressed"};
+    struct str codec = job->rewrite->codec;
+    if (codec.data == NULL)
+        codec = STR("zstd");
+    for (size_t i = 0; i < COUNTOF(known); i++) {
+        if (str_eq_nocase(codec, str_from(known[i]))) {
+            job->codec = str_from(known[i]);
+            return OK;
+        }
+    }
+    return FAIL(job->diag, UNSUPPORTED, "DuckDB cannot write Parquet with the codec %.*s",
+                STR_ARG(codec));
+}
+
+/* Estimates a row's size in the library's memory from the uncompressed size of the largest
+ * inputs. */
+static status row_memory(struct job *job, uint64_t *out)
+{
+    struct buf sql;
+    buf_init(&sql, job->arena, SQL_BYTES_MAX);
+    buf_str(&sql, STR("SELECT (sum(row_group_bytes) / greatest(sum(row_group_num_rows), 1))::BIGINT"
+                      " FROM parquet_metadata("));
+    const struct file *largest = &job->inputs.files.files[0];
+    for (size_t i = 1; i < job->inputs.files.count; i++)
+        largest = job->inputs.files.files[i].size_bytes > largest->size_bytes
+                      ? &job->inputs.files.files[i]
+                      : largest;
+    sql_text(&sql, largest->input->path);
+    buf_str(&sql, STR(") WHERE column_id = 0"));
+    struct engine_rows rows;
+    bool found;
+    TRY(engine__query(job->engine, &sql, job->diag, &rows));
+    status result = engine__next(&rows, job->diag, &found);
+    int64_t unpacked = is_ok(result) && found ? engine__i64(&rows, 0) : 0;
+    engine__close(&rows);
+    /* Text with a dictionary in Parquet still takes 16 bytes in each row. */
+    *out = (uint64_t)i64_max(unpacked, 1) + 16 * job->inputs.table.child_count;
+    return result;
+}
+
+static uint64_t target_bytes(const struct engine_rewrite *rewrite)
+{
+    return u64_max(rewrite->target_size_bytes, ENGINE_TARGET_BYTES_MIN);
+}
+
+/* Chooses the number of rows in a row group. The group should have the requested size in the
+ * file, but each thread must be able to hold two groups in memory. */
+static status choose_row_group(struct job *job)
+{
+    uint64_t wanted = job->rewrite->row_group_bytes, rows = 0, bytes = 0, row_bytes;
+    wanted = u64_min(wanted == 0 ? ROW_GROUP_BYTES : wanted, target_bytes(job->rewrite));
+    for (size_t i = 0; i < job->inputs.files.count; i++) {
+        rows += job->inputs.files.files[i].rows;
+        bytes += job->inputs.files.files[i].size_bytes;
+    }
+    TRY(row_memory(job, &row_bytes));
+    uint64_t by_size = wanted / u64_max(bytes / u64_max(rows, 1), 1);
+    uint64_t by_memory =
+        job->engine->memory_bytes / (4 * (uint64_t)job->engine->threads) / row_bytes;
+    uint64_t vectors = u64_min(by_size, by_memory) / VECTOR_ROWS;
+    job->row_group_rows = u64_max(vectors, 1) * VECTOR_ROWS;
+    return OK;
+}
+
+/* Whether each row needs its identity, in a column that the outputs do not get. */
+static bool traces_moves(const struct engine_rewrite *rewrite)
+{
+    return rewrite->moves != NULL &&
+           (rewrite->order != ENGINE_ORDER_KEPT || rewrite->parting != NULL);
+}
+
+static void write_names(struct job *job, struct buf *sql)
+{
+    size_t count = job->inputs.table.child_count;
+    for (size_t i = 0; i < count; i++) {
+        buf_printf(sql, "%so%zu AS ", i == 0 ? "" : ",", i);
+        sql_name(sql, job->inputs.table.children[i].name);
+    }
+    if (job->rewrite->lineage)
+        buf_printf(sql, ",o%zu AS _row_id,o%zu AS _last_updated_sequence_number", count, count + 1);
+    if (traces_moves(job->rewrite))
+        buf_printf(sql, ",o%zu AS _tarn_row", scan_identity(&job->scan));
+}
+
+/* The library searches for equal values until there are too many distinct ones. With its own
+ * limits this takes a third of a rewrite's time. */
+static void write_dictionary(const struct job *job, struct buf *sql)
+{
+    uint64_t bytes = job->rewrite->dictionary_bytes;
+    bytes = bytes == 0 ? DICTIONARY_BYTES : u64_min(bytes, DICTIONARY_BYTES_MAX);
+    uint64_t values = u64_min(bytes / VALUE_BYTES, job->row_group_rows / VALUE_REPEATS);
+    buf_printf(sql, ", DICTIONARY_SIZE_LIMIT %llu, STRING_DICTIONARY_PAGE_SIZE_LIMIT %llu",
+               (unsigned long long)u64_max(values, 1), (unsigned long long)bytes);
+}
+
+static void write_options(struct job *job, struct buf *sql)
+{
+    int32_t level = job->rewrite->codec_level;
+    buf_printf(
+        sql, " (FORMAT parquet, COMPRESSION '%.*s', ROW_GROUP_SIZE %llu, WRITE_BLOOM_FILTER false",
+        STR_ARG(job->codec), (unsigned long long)job->row_group_rows);
+    if (str_is(job->codec, "zstd"))
+        buf_printf(sql, ", COMPRESSION_LEVEL %d",
+                   level < 1 || level > ZSTD_LEVEL_MAX ? ZSTD_LEVEL : level);
+    write_dictionary(job, sql);
+    buf_str(sql, STR(", FIELD_IDS {"));
+    project_ids(&job->inputs.table, sql);
+    if (job->rewrite->lineage)
+        buf_printf(sql, ",_row_id:%d,_last_updated_sequence_number:%d", SCAN_ROW_ID,
+                   SCAN_LAST_UPDATED);
+    buf_str(sql, STR("})"));
+}
+
+/* --- where rows go --- */
+
+/* Counts the deleted rows. Deletes may name rows that the file does not have. */
+static uint64_t count_dropped(const struct engine_source *source, uint64_t rows)
+{
+    uint64_t count = 0, first, last;
+    if (source->dropped == NULL)
+        return 0;
+    struct positions_cursor cursor = positions_from(source->dropped, 0);
+    while (positions_next(&cursor, &first, &last) && first < rows)
+        count += u64_min(last, rows - 1) - first + 1;
+    return count;
+}
+
+/* Returns the expected number of rows in the outputs. */
+static status find_origins(struct job *job, uint64_t *out_rows)
+{
+    job->origins = ARENA_ARRAY(job->arena, struct engine_origin, job->inputs.files.count);
+    if (job->origins == NULL)
+        return FAIL(job->diag, NOMEM, "out of memory");
+    *out_rows = 0;
+    for (size_t i = 0; i < job->inputs.files.count; i++) {
+        const struct file *file = &job->inputs.files.files[i];
+        job->origins[file->input - job->rewrite->inputs] = (struct engine_origin){
+            .first_row = *out_rows, .dropped = job->inputs.sources[i].dropped};
+        *out_rows += file->rows - count_dropped(&job->inputs.sources[i], file->rows);
+    }
+    return OK;
+}
+
+/* --- all rows --- */
+
+static status write_source(struct job *job, size_t place, struct buf *sql)
+{
+    if (job->rewrite->parting != NULL) {
+        parting_write(place, sql);
+        return OK;
+    }
+    buf_byte(sql, '(');
+    TRY(scan_write(&job->scan, job->arena, job->diag, sql));
+    buf_byte(sql, ')');
+    return OK;
+}
+
+/* Writes all rows of a partition to one file, with one statement. Returns their number. */
+static status write_rows(struct job *job, size_t place, struct str path, uint64_t *out)
+{
+    struct buf sql;
+    buf_init(&sql, job->arena, SQL_BYTES_MAX);
+    buf_str(&sql, STR("COPY (SELECT "));
+    write_names(job, &sql);
+    buf_str(&sql, STR(" FROM "));
+    TRY(write_source(job, place, &sql));
+    buf_str(&sql, STR(" AS scan"));
+    TRY(order_write(job->engine, job->rewrite, &job->scan, job->arena, job->diag, &sql));
+    buf_str(&sql, STR(") TO "));
+    sql_text(&sql, path);
+    write_options(job, &sql);
+
+    struct engine_rows rows;
+    bool found;
+    TRY(engine__query(job->engine, &sql, job->diag, &rows));
+    status result = engine__next(&rows, job->diag, &found);
+    *out = is_ok(result) && found ? (uint64_t)engine__i64(&rows, 0) : 0;
+    engine__close(&rows);
+    return result;
+}
+
+/* The size of rows in memory is an estimate. If it was too low, smaller row groups are tried. */
+static status write_within_memory(struct job *job, size_t place, struct str path, uint64_t *out)
+{
+    for (;;) {
+        status result = write_rows(job, place, path, out);
+        if (result.code != STATUS_NOMEM || job->row_group_rows <= ROW_GROUP_ROWS_MIN)
+            return result;
+        job->row_group_rows = u64_max(job->row_group_rows / 4 / VECTOR_ROWS, 1) * VECTOR_ROWS;
+        diag_reset(job->diag);
+    }
+}
+
+/* --- by many threads --- */
+
+/* The files that statements wrote, before they are cut. */
+struct written {
+    struct job *job;
+    size_t count; /* of files */
+    const char *paths[SLICES_MAX];
+    uint64_t rows[SLICES_MAX];
+    struct slice slices[SLICES_MAX]; /* set if there are two files or more */
+};
+
+/* Makes a slice for each thread, if each slice is large enough for several row groups. */
+static size_t choose_slices(const struct job *job, struct slice *out)
+{
+    const struct files *files = &job->inputs.files;
+    size_t count = u64_min(job->engine->threads, SLICES_MAX);
+    uint64_t rows = 0;
+    for (size_t i = 0; i < files->count; i++)
+        rows += files->files[i].rows;
+    bool fits = count > 1 && job->rewrite->order == ENGINE_ORDER_KEPT &&
+                job->rewrite->parting == NULL && rows / count / 2 >= job->row_group_rows;
+    return fits && slices_choose(files, count, out) ? count : 1;
+}
+
+static status write_slice(void *context, size_t index, struct engine *engine, struct diag *diag)
+{
+    struct written *written = context;
+    const struct slice *slice = &written->slices[index];
+    struct job job = *written->job;
+    struct files files = {job.inputs.files.files + slice->first, slice->count};
+    struct arena arena;
+    arena_init(&arena, allocator_heap(), engine->memory_bytes);
+    job.engine = engine;
+    job.arena = &arena;
+    job.diag = diag;
+    job.scan.files = &files;
+    job.scan.sources += slice->first;
+    job.scan.first_number = slice->first;
+    /* The last row group should be as large as the others. */
+    uint64_t groups = slice->rows / job.row_group_rows + 1;
+    uint64_t vectors = slice->rows / groups / VECTOR_ROWS + 1;
+    job.row_group_rows = u64_min(vectors * VECTOR_ROWS, job.row_group_rows);
+    status result =
+        write_within_memory(&job, 0, str_from(written->paths[index]), &written->rows[index]);
+    arena_deinit(&arena);
+    return result;
+}
+
+/* Writes all rows of a partition to consecutive files, none of which is empty. */
+static status write_files(struct job *job, size_t place, const char *folder, struct written *out)
+{
+    struct env *env = env_linux();
+    size_t count = choose_slices(job, out->slices);
+    for (size_t i = 0; i < count; i++) {
+        out->paths[i] = arena_printf(job->arena, "%s/all-%zu.parquet", folder, i).data;
+        if (out->paths[i] == NULL)
+            return FAIL(job->diag, NOMEM, "out of memory");
+    }
+    struct early_sync early;
+    if (job->rewrite->syncs_early)
+        early_sync_start(&early, out->paths, count);
+    status result = count == 1
+                        ? write_within_memory(job, place, str_from(out->paths[0]), &out->rows[0])
+                        : slices_run(job->engine, count, write_slice, out, job->diag);
+    if (job->rewrite->syncs_early)
+        early_sync_stop(&early);
+    TRY(result);
+    for (size_t i = 0; i < count; i++) {
+        if (out->rows[i] > 0)
+            out->paths[out->count++] = out->paths[i];
+        else
+            TRY(env->ops->unlink(env, out->paths[i], job->diag));
+    }
+    return OK;
+}
+
+/* Writes the outputs of one partition. Their first row is row `first`, counted through all
+ * outputs. */
+static status write_place(struct job *job, size_t place, uint64_t first, struct engine_result *out)
+{
+    const struct engine_rewrite *rewrite = job->rewrite;
+    struct env *env = env_linux();
+    struct written written = {.job = job};
+    struct str folder = arena_printf(job->arena, "%s/%zu", rewrite->folder, place);
+    if (folder.data == NULL)
+        return FAIL(job->diag, NOMEM, "out of memory");
+    TRY(env->ops->mkdir(env, folder.data, job->diag));
+    TRY(write_files(job, place, folder.data, &written));
+    if (written.count == 0)
+        return OK;
+    if (traces_moves(rewrite))
+        TRY(moves_write(job->engine, rewrite, &job->scan, str_from(written.paths[0]), first,
+                        job->arena, job->diag));
+    struct cut cut = {.paths = written.paths,
+                      .path_count = written.count,
+                      .folder = folder.data,
+                      .target_size_bytes = target_bytes(rewrite),
+                      .drops_last = traces_moves(rewrite)};
+    return cut_files(&cut, job->arena, job->diag, out);
+}
+
+/* Copies the outputs of a partition, whose own memory is freed afterwards. */
+static status add_outputs(struct job *job, size_t place, const struct engine_result *made,
+                          struct engine_result *out)
+{
+    size_t count = out->output_count + made->output_count;
+    if (count > job->output_capacity) {
+        struct engine_output *grown = ARENA_ARRAY(job->arena, struct engine_output, count * 2);
+        if (grown == NULL)
+            return FAIL(job->diag, NOMEM, "out of memory");
+        if (out->output_count > 0)
+            memcpy(grown, job->outputs, out->output_count * sizeof *grown);
+        out->outputs = job->outputs = grown;
+        job->output_capacity = count * 2;
+    }
+    for (size_t i = 0; i < made->output_count; i++) {
+        struct engine_output output = made->outputs[i];
+        output.path = arena_copy(job->arena, output.path);
+        output.place = place;
+        if (output.path.data == NULL)
+            return FAIL(job->diag, NOMEM, "out of memory");
+        job->outputs[out->output_count++] = output;
+    }
+    out->rows += made->rows;
+    return OK;
+}
+
+static status add_place(struct job *job, size_t place, struct engine_result *out)
+{
+    struct arena *arena = job->arena;
+    struct engine_result made = {0};
+    struct arena scratch;
+    arena_init(&scratch, allocator_heap(), job->engine->memory_bytes);
+    job->arena = &scratch;
+    status result = write_place(job, place, out->rows, &made);
+    job->arena = arena;
+    if (is_ok(result))
+        result = add_outputs(job, place, &made, out);
+    arena_deinit(&scratch);
+    return result;
+}
+
+static status write_outputs(struct job *job, struct engine_result *out)
+{
+    const struct engine_parting *parting = job->rewrite->parting;
+    uint64_t expected;
+    size_t places = 1;
+    TRY(find_origins(job, &expected));
+    TRY(choose_row_group(job));
+    if (parting != NULL)
+        TRY(parting_begin(job->engine, parting, &job->scan, job->inputs.sources, job->arena,
+                          job->diag, &places));
+    for (size_t place = 0; place < places; place++)
+        TRY(add_place(job, place, out));
+    if (out->rows != expected)
+        return FAIL(job->diag, INTERNAL, "the inputs have %llu live rows, the outputs %llu",
+                    (unsigned long long)expected, (unsigned long long)out->rows);
+    return OK;
+}
+
+status engine_rewrite(struct engine *engine, const struct engine_rewrite *rewrite,
+                      struct arena *arena, struct diag *diag, struct engine_result *out)
+{
+    struct job job = {.engine = engine, .rewrite = rewrite, .arena = arena, .diag = diag};
+    *out = (struct engine_result){0};
+    if (rewrite->input_count == 0)
+        return OK;
+    TRY(choose_codec(&job));
+    TRY(inputs_open(engine, rewrite, arena, diag, &job.inputs));
+    bool is_kept = rewrite->order == ENGINE_ORDER_KEPT && rewrite->parting == NULL;
+    job.scan = (struct scan){.table = &job.inputs.table,
+                             .files = &job.inputs.files,
+                             .sources = job.inputs.sources,
+                             .lineage = rewrite->lineage,
+                             .row_bits = is_kept ? 0 : scan_row_bits(&job.inputs.files)};
+    struct engine_result written = {0};
+    status result = write_outputs(&job, &written);
+    if (rewrite->parting != NULL)
+        parting_end(engine);
+    inputs_close(engine);
+    engine->curve = NULL;
+    TRY(result);
+    if (is_kept)
+        written.origins = job.origins;
+    *out = written;
+    return OK;
+}

@@ -1,0 +1,566 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * streams_test.c - stories of pipelines over a store in memory. JSON is written with ' for ".
+ */
+#include "jobs_fixture.h"
+#include "state/catalog/lookup.h"
+#include "state/catalog/table/lineage.h"
+#include "state/command/command.h"
+
+#include <inttypes.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+struct scene {
+    struct jobs_fixture jobs;
+    struct catalog_options options;
+    struct prng prng;
+    size_t rows; /* of the last entry */
+    const struct json *answer;
+    struct command_fence fences[2]; /* by slot */
+    int snapshots;
+};
+
+enum what {
+    LAKE,
+    CREATE,
+    REPLACE,
+    DELETE,
+    PAUSE,
+    RESUME,
+    REWIND,
+    REPLAY,
+    REPORT,
+    SHOW,
+    TABLE,
+    COMMIT
+};
+struct asked {
+    struct scene *scene;
+    enum what what;
+    const struct json *body;
+    struct catalog_response response;
+};
+
+#define SOURCE "'name':'p','brokers':'b','namespace':['a'],'table':'t',"
+#define TOPIC SOURCE "'topics':['c']"
+#define PART(number, first, end)                                                                   \
+    "{'topic':'c','partition':" #number ",'first':" #first ",'end':" #end "}"
+#define DONE(call) assert_string_equal(said(scene, call), "")
+#define REFUSED(call, text) assert_non_null(strstr(said(scene, call), text))
+
+static const struct str namespace[] = {{"a", 1}};
+
+static const char *said(struct scene *scene, status result)
+{
+    return is_ok(result) ? "" : diag_message(&scene->jobs.diag, result.code);
+}
+
+static const struct json *parse(struct scene *scene, struct str text)
+{
+    struct json_limits limits = json_limits_request();
+    const struct json *json = NULL;
+    assert_true(is_ok(json_parse(&scene->jobs.arena, text, &limits, NULL, &json)));
+    return json;
+}
+
+static status answer(struct asked *asked, struct streams_context *context)
+{
+    struct streams_pipeline pipeline;
+    struct json_writer w;
+    struct buf text;
+    buf_init(&text, &asked->scene->jobs.arena, SIZE_MAX);
+    json_writer_init(&w, &text);
+    if (asked->what == SHOW) {
+        TRY(streams_show(context, STR("p"), asked->scene->jobs.now_ms, &w));
+    } else {
+        jw_object(&w);
+        TRY(streams_report(context, STR("p"), asked->body, &w, &pipeline));
+        jw_end(&w);
+    }
+    asked->scene->answer = parse(asked->scene, buf_view(&text));
+    return OK;
+}
+
+static status apply(struct command *command, struct command_context *all)
+{
+    struct asked *asked = command->user;
+    struct catalog_context *catalog = &all->catalog;
+    struct streams_context context = {.catalog = catalog, .jobs = &all->jobs};
+    struct catalog_request request = {.op = CATALOG_TRANSACTION_COMMIT, .body = asked->body};
+    if (asked->what == LAKE)
+        return catalog_warehouse_put(catalog, STR("lake"), STR("file:///lake"), PUBLISH_ASYNC);
+    TRY(catalog_warehouse_get(catalog->view, catalog->arena, STR(""), catalog->options,
+                              catalog->diag, &context.warehouse));
+    switch ((int)asked->what) {
+    case CREATE: return streams_create(&context, asked->body, STR(""));
+    case REPLACE: return streams_replace(&context, STR("p"), asked->body, NULL);
+    case DELETE: return streams_delete(&context, STR("p"));
+    case PAUSE: return streams_pause(&context, STR("p"));
+    case RESUME: return streams_resume(&context, STR("p"), asked->body);
+    case REWIND: return streams_rewind(&context, STR("p"), asked->body);
+    case REPLAY: return streams_replay(&context, STR("p"));
+    case TABLE:
+        request.op = CATALOG_TABLE_CREATE;
+        request.ident = (struct catalog_ident){namespace, 1, STR("")};
+        return command_request(command, all, &request, &asked->response);
+    case COMMIT: return command_request(command, all, &request, &asked->response);
+    default: return answer(asked, &context);
+    }
+}
+
+/* One log entry. `slot` -1: without a fence. */
+TN_PRINTF(4, 5)
+static status ask(struct scene *scene, enum what what, int slot, const char *format, ...)
+{
+    static const struct command_operation operation = {"TEST", apply};
+    char text[4096];
+    va_list arguments;
+    va_start(arguments, format);
+    assert_true((size_t)vsnprintf(text, sizeof(text), format, arguments) < sizeof(text));
+    va_end(arguments);
+    for (char *at = text; (at = strchr(at, '\'')) != NULL;)
+        *at = '"';
+    struct asked asked = {scene, what, parse(scene, str_from(text)), {.http = 0}};
+    struct command command = {.operation = &operation, .user = &asked, .options = &scene->options};
+    struct jobs_context context = fixture_begin(&scene->jobs);
+    const struct command_entry entry = {context.batch, context.arena, &scene->prng, context.stamp,
+                                        context.index};
+    if (slot >= 0)
+        command.fence = scene->fences[slot];
+    status result = command_evaluate(&command, &entry, context.diag);
+    scene->rows = kv_batch_count(context.batch);
+    assert_true(is_ok(fixture_end(&scene->jobs, &context, OK)));
+    return result;
+}
+
+/* A member of the pipeline, or that member of each partition, as "5 0". */
+static const char *shown(struct scene *scene, const char *list, const char *key)
+{
+    const struct json *item;
+    struct buf text;
+    DONE(ask(scene, SHOW, -1, "{}"));
+    buf_init(&text, &scene->jobs.arena, SIZE_MAX);
+    if (list == NULL)
+        json_write(&text, json_get(scene->answer, key));
+    for (struct json_iter iter = json_iter(list == NULL ? NULL : json_get(scene->answer, list));
+         json_next(&iter, NULL, &item);) {
+        json_write(&text, json_get(item, key));
+        buf_str(&text, iter.left > 0 ? STR(" ") : STR(""));
+    }
+    buf_byte(&text, '\0');
+    return text.data;
+}
+#define OFFSETS(wanted) assert_string_equal(shown(scene, "partitions", "next"), wanted)
+#define SLOTS(wanted) assert_string_equal(shown(scene, "partitions", "task"), wanted)
+#define MEMBER(key, wanted) assert_string_equal(shown(scene, NULL, key), wanted)
+
+/* A new worker takes all tasks. */
+static void work(struct scene *scene)
+{
+    uint64_t session = fixture_register(
+        &scene->jobs, "w", "\"queues\":[\"streams\"],\"capacity\":{\"cpu-milli\":9000}");
+    (void)fixture_claim(&scene->jobs, "w", session, 9);
+    DONE(ask(scene, SHOW, -1, "{}"));
+    const struct json *tasks = json_get(scene->answer, "tasks");
+    for (size_t i = 0; i < json_size(tasks); i++) {
+        assert_true(json_as_u64(json_get(json_at(tasks, i), "task"), &scene->fences[i].task));
+        scene->fences[i].fence = fixture_task(&scene->jobs, scene->fences[i].task).fence;
+    }
+}
+
+static status report(struct scene *scene, int slot, const char *partitions)
+{
+    return ask(scene, REPORT, -1, "{'task':%" PRIu64 ",'fence':%" PRIu64 ",'partitions':[%s]}",
+               scene->fences[slot].task, scene->fences[slot].fence, partitions);
+}
+
+static int head(struct scene *scene, const char *table)
+{
+    const struct catalog_ident ident = {namespace, 1, str_from(table)};
+    struct jobs_context jobs = fixture_begin(&scene->jobs);
+    struct catalog_context context = {.view = jobs.view, .arena = jobs.arena};
+    uint64_t ids[CATALOG_NAMESPACE_LEVELS_MAX + 1];
+    size_t count = 0;
+    int64_t id = 0;
+    assert_true(is_ok(catalog_lookup(&context, 1, CATALOG_OBJECT_TABLE, &ident, ids, &count)));
+    assert_int_equal(count, 2);
+    assert_true(is_ok(catalog_main_branch(&context, 1, ids[1], &id, NULL)));
+    assert_true(is_ok(fixture_end(&scene->jobs, &jobs, OK)));
+    return (int)id;
+}
+
+static const char *change(struct scene *scene, const char *table, const char *updates)
+{
+    return arena_printf(&scene->jobs.arena,
+                        "{'identifier':{'namespace':['a'],'name':'%s'},'requirements':[],"
+                        "'updates':[%s]}",
+                        table, updates)
+        .data;
+}
+
+/* Snapshots have the ids 1, 2, ... */
+static const char *snapshot(struct scene *scene, const char *table, const char *operation)
+{
+    struct arena *arena = &scene->jobs.arena;
+    int id = ++scene->snapshots, parent = head(scene, table);
+    return change(
+        scene, table,
+        arena_printf(arena,
+                     "{'action':'add-snapshot','snapshot':{%s'snapshot-id':%d,'sequence-number':%d,"
+                     "'timestamp-ms':%" PRIu64 ",'manifest-list':'file:///lake/l','summary':"
+                     "{'operation':'%s'}}},{'action':'set-snapshot-ref','ref-name':'main',"
+                     "'type':'branch','snapshot-id':%d,'min-snapshots-to-keep':7}",
+                     parent < 0 ? "" : arena_printf(arena, "'parent-snapshot-id':%d,", parent).data,
+                     id, id, scene->jobs.now_ms, operation, id)
+            .data);
+}
+
+static status move(struct scene *scene, int slot, const char *changes, int partition, int from,
+                   int next)
+{
+    return ask(scene, COMMIT, slot,
+               "{'table-changes':[%s],'pipeline':{'name':'p','rows':%d,'offsets':[{'topic':'c',"
+               "'partition':%d,'from':%d,'next':%d,'bytes':%d}]}}",
+               changes, next - from, partition, from, next, (next - from) * 1000);
+}
+
+static void commit(struct scene *scene, int from, int next)
+{
+    DONE(move(scene, 0, snapshot(scene, "t", "append"), 0, from, next));
+}
+
+static void by_another(struct scene *scene, const char *changes)
+{
+    DONE(ask(scene, COMMIT, -1, "{'table-changes':[%s]}", changes));
+}
+
+static void start(struct scene *scene, const char *definition, const char *partitions)
+{
+    DONE(ask(scene, CREATE, -1, "{%s}", definition));
+    work(scene);
+    DONE(report(scene, 0, partitions));
+    for (int i = 0; i < 2; i++)
+        DONE(ask(scene, TABLE, 0,
+                 "{'name':'%s','schema':{'type':'struct','fields':[{'id':1,'name':'id',"
+                 "'type':'long','required':true}]}}",
+                 i == 0 ? "t" : "p_rejected"));
+}
+
+static int setup(void **state)
+{
+    static struct scene one; /* at a time */
+    struct scene *scene = *state = &one;
+    one = (struct scene){.options = {.default_warehouse = STR("lake")}};
+    prng_init(&scene->prng, 1);
+    fixture_open(&scene->jobs);
+    DONE(ask(scene, LAKE, -1, "{}"));
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    struct scene *scene = *state;
+    fixture_check(&scene->jobs);
+    fixture_close(&scene->jobs);
+    return 0;
+}
+
+/* --- reports --- */
+
+static void a_report_without_news_writes_nothing(void **state)
+{
+    struct scene *scene = *state;
+    start(scene, TOPIC, PART(0, 3, 9));
+    scene->jobs.now_ms += 1000;
+    DONE(report(scene, 0, PART(0, 3, 9)));
+    assert_int_equal(scene->rows, 0);
+    DONE(report(scene, 0, PART(0, 3, 10)));
+    assert_int_equal(scene->rows, 1);
+    REFUSED(report(scene, 0, PART(0, 3, 2)), "<= \"end\"");
+    REFUSED(report(scene, 0, PART(-1, 0, 0)), "its number");
+}
+
+static void only_the_first_partitions_follow_the_start(void **state)
+{
+    struct scene *scene = *state;
+    start(scene, TOPIC ",'start':'latest'", PART(0, 3, 9));
+    DONE(report(scene, 0, PART(1, 4, 9)));
+    OFFSETS("9 4");
+    DONE(ask(scene, DELETE, -1, "{}"));
+    DONE(ask(scene, CREATE, -1, "{" TOPIC ",'start':'2026-01-31T12:00:00Z'}"));
+    work(scene);
+    REFUSED(report(scene, 0, PART(0, 3, 9)), "at-time");
+    DONE(report(scene, 0,
+                "{'topic':'c','partition':0,'first':3,'end':9,'at-time':5},"
+                "{'topic':'c','partition':1,'first':3,'end':9,'at-time':-1}"));
+    OFFSETS("5 9");
+}
+
+static void a_new_topic_is_a_question_for_all_its_partitions(void **state)
+{
+    struct scene *scene = *state;
+    start(scene, TOPIC ",'tasks':2", PART(0, 3, 9) "," PART(1, 4, 9));
+    DONE(report(scene, 0, PART(1, 0, 0))); /* of the other slot, so it may be old */
+    MEMBER("state", "\"running\"");
+    DONE(report(scene, 1, PART(1, 0, 2)));
+    MEMBER("state", "\"blocked\"");
+    REFUSED(report(scene, 0, ""), "is blocked");
+    DONE(ask(scene, RESUME, -1, "{'from':'latest'}"));
+    OFFSETS("-1 -1");
+    work(scene);
+    REFUSED(move(scene, 0, "", 0, 0, 1), "is at -1");
+    DONE(report(scene, 0, PART(0, 0, 7)));
+    OFFSETS("7 -1");
+    REFUSED(ask(scene, RESUME, -1, "{'from':'earliest'}"), "has none");
+}
+
+static void other_topics_keep_their_offsets(void **state)
+{
+    struct scene *scene = *state;
+    start(scene, TOPIC, PART(0, 3, 9));
+    DONE(ask(scene, REPLACE, -1, "{" SOURCE "'topics':['d']}"));
+    work(scene);
+    DONE(report(scene, 0, ""));
+    assert_int_equal(json_size(json_get(scene->answer, "partitions")), 0);
+    MEMBER("lag", "0");
+    DONE(ask(scene, REPLACE, -1, "{" SOURCE "'topic-pattern':'c.*'}"));
+    work(scene);
+    DONE(report(scene, 0, PART(0, 0, 9)));
+    OFFSETS("3");
+    MEMBER("lag", "6");
+}
+
+/* --- spreading --- */
+
+static void a_heavy_slot_gives_a_partition_away(void **state)
+{
+    struct scene *scene = *state;
+    start(scene, TOPIC ",'tasks':2",
+          PART(0, 0, 0) "," PART(1, 0, 0) "," PART(2, 0, 0) "," PART(3, 0, 0));
+    SLOTS("0 1 0 1");
+    REFUSED(move(scene, 1, "", 0, 0, 100), "does not belong");
+    scene->jobs.now_ms += 1000;
+    DONE(move(scene, 0, "", 0, 0, 100));
+    SLOTS("0 1 0 1"); /* to move the only busy one evens nothing */
+    DONE(move(scene, 0, "", 2, 0, 90));
+    SLOTS("0 1 1 1");
+    REFUSED(move(scene, 0, "", 2, 90, 91), "does not belong");
+    DONE(move(scene, 1, "", 2, 90, 91));
+    DONE(ask(scene, REPLACE, -1, "{" TOPIC "}"));
+    SLOTS("0 0 0 0");
+    DONE(ask(scene, REPLACE, -1, "{" TOPIC ",'tasks':2}"));
+    SLOTS("0 1 1 1");
+}
+
+/* --- rewinds --- */
+
+static void a_rewind_takes_all_tables_back_and_replays_too(void **state)
+{
+    struct scene *scene = *state;
+    start(scene, TOPIC, PART(0, 0, 99));
+    commit(scene, 0, 10);
+    uint64_t then_ms = scene->jobs.now_ms;
+    scene->jobs.now_ms += 1000;
+    DONE(move(scene, 0, snapshot(scene, "p_rejected", "append"), 0, 10, 20));
+    DONE(ask(scene, REPLAY, -1, "{}"));
+    MEMBER("replay-wanted", "true");
+    const char *first = snapshot(scene, "t", "append");
+    DONE(ask(scene, COMMIT, 0, "{'table-changes':[%s,%s],'pipeline':{'name':'p','replayed':1}}",
+             first, snapshot(scene, "p_rejected", "delete")));
+    MEMBER("replay-wanted", "false");
+    DONE(ask(scene, REWIND, -1, "{'to-snapshot':2}"));
+    assert_true(head(scene, "t") == 1 && head(scene, "p_rejected") == 2);
+    OFFSETS("20");
+    DONE(ask(scene, REWIND, -1, "{'to-time-ms':%" PRIu64 "}", then_ms + 500));
+    assert_true(head(scene, "t") == 1 && head(scene, "p_rejected") == -1);
+    OFFSETS("10");
+    MEMBER("rows", "10");
+    REFUSED(move(scene, 0, "", 0, 10, 11), "other tasks");
+    REFUSED(ask(scene, REWIND, -1, "{'to-snapshot':3}"), "no commit");
+    REFUSED(ask(scene, REWIND, -1, "{'to-snapshot':1,'to-start':true}"), "one of");
+    OFFSETS("10");
+}
+
+static void a_rewind_loses_no_rows_of_others(void **state)
+{
+    struct scene *scene = *state;
+    start(scene, TOPIC, PART(0, 0, 99));
+    commit(scene, 0, 10);
+    by_another(scene, snapshot(scene, "t", "append"));
+    commit(scene, 10, 20);
+    by_another(scene, snapshot(scene, "t", "replace"));
+    REFUSED(ask(scene, REWIND, -1, "{'to-snapshot':1}"), "snapshot 2 of another writer");
+    assert_int_equal(scene->rows, 0);
+    DONE(ask(scene, REWIND, -1, "{'to-snapshot':2}"));
+    assert_int_equal(head(scene, "t"), 2);
+    OFFSETS("10");
+    DONE(ask(scene, REWIND, -1, "{'to-snapshot':1,'force':true}"));
+    assert_int_equal(head(scene, "t"), 1);
+}
+
+static void a_rewind_needs_its_snapshot(void **state)
+{
+    struct scene *scene = *state;
+    start(scene, TOPIC, PART(0, 0, 99));
+    commit(scene, 0, 10);
+    commit(scene, 10, 20);
+    by_another(scene, change(scene, "t", "{'action':'remove-snapshots','snapshot-ids':[1]}"));
+    REFUSED(ask(scene, REWIND, -1, "{'to-snapshot':1,'force':true}"), "has expired");
+    DONE(ask(scene, REWIND, -1, "{'to-start':true}"));
+    assert_int_equal(head(scene, "t"), -1);
+    OFFSETS("0");
+}
+
+static void the_history_is_bounded(void **state)
+{
+    struct scene *scene = *state;
+    uint64_t then_ms = 0;
+    start(scene, TOPIC, PART(0, 0, 99));
+    for (int i = 0; i <= STREAMS_HISTORY_MAX; i++) {
+        scene->jobs.now_ms += 10;
+        then_ms = i == STREAMS_HISTORY_MAX - 2 ? scene->jobs.now_ms + 5 : then_ms;
+        DONE(move(scene, 0, "", 0, i, i + 1));
+        fixture_forget(&scene->jobs);
+    }
+    MEMBER("history", "4096");
+    REFUSED(ask(scene, REWIND, -1, "{'to-start':true}"), "history begins");
+    DONE(ask(scene, REWIND, -1, "{'to-time-ms':%" PRIu64 "}", then_ms));
+    OFFSETS("4095");
+}
+
+static void offsets_by_hand_end_the_history(void **state)
+{
+    struct scene *scene = *state;
+    const char *offsets =
+        "{'topic':'c','partition':0,'next':50},{'topic':'c','partition':1,'next':7}";
+    start(scene, TOPIC, PART(0, 0, 99));
+    commit(scene, 0, 10);
+    REFUSED(ask(scene, RESUME, -1, "{'offsets':[%s]}", offsets), "pause it first");
+    DONE(ask(scene, PAUSE, -1, "{}"));
+    REFUSED(ask(scene, RESUME, -1, "{'offsets':[{'topic':'d','partition':0,'next':1}]}"),
+            "topic d");
+    DONE(ask(scene, RESUME, -1, "{'offsets':[%s]}", offsets));
+    OFFSETS("50 7");
+    REFUSED(ask(scene, REWIND, -1, "{'to-start':true}"), "history begins");
+}
+
+static void a_rollback_is_no_silent_gap(void **state)
+{
+    struct scene *scene = *state;
+    start(scene, TOPIC, PART(0, 0, 99));
+    commit(scene, 0, 10);
+    commit(scene, 10, 20);
+    commit(scene, 20, 30);
+    by_another(scene, snapshot(scene, "t", "replace"));
+    DONE(report(scene, 0, ""));
+    MEMBER("state", "\"running\"");
+    by_another(scene, change(scene, "t",
+                             "{'action':'set-snapshot-ref','ref-name':'main',"
+                             "'type':'branch','snapshot-id':1}"));
+    by_another(scene, snapshot(scene, "t", "replace"));
+    DONE(report(scene, 0, ""));
+    MEMBER("state", "\"blocked\"");
+    REFUSED(ask(scene, REWIND, -1, "{'to-snapshot':2}"), "rolled the table t back");
+    DONE(ask(scene, REWIND, -1, "{'to-snapshot':1}"));
+    OFFSETS("10");
+    work(scene);
+    commit(scene, 10, 15);
+}
+
+/* --- tasks --- */
+
+static void its_task_is_never_parked(void **state)
+{
+    struct scene *scene = *state;
+    start(scene, TOPIC, "");
+    uint64_t id = scene->fences[0].task;
+    for (int i = 0; i < 2 * JOBS_ATTEMPTS_DEFAULT; i++) {
+        DONE(fixture_fail(&scene->jobs, id, JOBS_PERMANENT));
+        assert_int_equal(fixture_task(&scene->jobs, id).state, JOBS_DELAYED);
+        scene->jobs.now_ms += 10001;
+        fixture_tick(&scene->jobs);
+        work(scene);
+        scene->jobs.now_ms += 3001;
+        fixture_tick(&scene->jobs);
+        assert_int_equal(fixture_task(&scene->jobs, id).state, JOBS_READY);
+        work(scene);
+    }
+    DONE(fixture_complete(&scene->jobs, id, scene->fences[0].fence));
+    assert_int_equal(fixture_task(&scene->jobs, id).state, JOBS_DELAYED);
+}
+
+static void a_new_leader_waits_for_one_short_lease(void **state)
+{
+    struct scene *scene = *state;
+    start(scene, TOPIC, "");
+    scene->jobs.now_ms += 60000;
+    for (uint64_t led_ms = 2999; led_ms <= 3000; led_ms++) {
+        struct jobs_context context = fixture_begin(&scene->jobs);
+        bool more;
+        context.led_ms = led_ms;
+        DONE(fixture_end(&scene->jobs, &context, jobs_tick(&context, true, &more)));
+        assert_int_equal(fixture_task(&scene->jobs, scene->fences[0].task).state,
+                         led_ms < 3000 ? JOBS_RUNNING : JOBS_READY);
+    }
+}
+
+static void pipelines_leave_room_for_other_queues(void **state)
+{
+    struct scene *scene = *state;
+    DONE(ask(scene, CREATE, -1, "{" TOPIC ",'tasks':3}"));
+    uint64_t session = fixture_register(&scene->jobs, "w",
+                                        "\"queues\":[\"tables\",\"streams\"],"
+                                        "\"capacity\":{\"cpu-milli\":3000}");
+    assert_string_equal(fixture_claim(&scene->jobs, "w", session, 9), "1 2");
+    fixture_submit(&scene->jobs, "{\"kind\":\"x\",\"queue\":\"tables\"}");
+    assert_string_equal(fixture_claim(&scene->jobs, "w", session, 9), "4");
+}
+
+static void a_deleted_pipeline_leaves_no_rows(void **state)
+{
+    struct scene *scene = *state;
+    start(scene, TOPIC, PART(0, 0, 99));
+    commit(scene, 0, 10);
+    DONE(ask(scene, DELETE, -1, "{}"));
+    REFUSED(move(scene, 0, "", 0, 10, 11), "fence");
+    struct jobs_context context = fixture_begin(&scene->jobs);
+    for (const char *kind = "PSOIU"; *kind != '\0'; kind++) {
+        const char prefix[] = {'C', 0, 0, 0, 1, *kind};
+        struct kv_cursor *cursor = NULL;
+        struct str key, value;
+        bool found = true;
+        DONE(kv_scan_prefix(context.view, context.arena, (struct str){prefix, sizeof(prefix)}, NULL,
+                            &cursor));
+        DONE(kv_next(cursor, NULL, &key, &value, &found));
+        kv_close(cursor);
+        assert_false(found);
+    }
+    DONE(fixture_end(&scene->jobs, &context, OK));
+    assert_int_equal(head(scene, "t"), 1);
+}
+
+#define STORY(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {STORY(a_report_without_news_writes_nothing),
+                                       STORY(only_the_first_partitions_follow_the_start),
+                                       STORY(a_new_topic_is_a_question_for_all_its_partitions),
+                                       STORY(other_topics_keep_their_offsets),
+                                       STORY(a_heavy_slot_gives_a_partition_away),
+                                       STORY(a_rewind_takes_all_tables_back_and_replays_too),
+                                       STORY(a_rewind_loses_no_rows_of_others),
+                                       STORY(a_rewind_needs_its_snapshot),
+                                       STORY(the_history_is_bounded),
+                                       STORY(offsets_by_hand_end_the_history),
+                                       STORY(a_rollback_is_no_silent_gap),
+                                       STORY(its_task_is_never_parked),
+                                       STORY(a_new_leader_waits_for_one_short_lease),
+                                       STORY(pipelines_leave_room_for_other_queues),
+                                       STORY(a_deleted_pipeline_leaves_no_rows)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

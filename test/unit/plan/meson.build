@@ -1,6 +1,0 @@
-test('plan-project', executable('plan_project_test', 'project_test.c',
-    dependencies: [plan_dep, cmocka_dep]),
-  suite: 'unit/plan', timeout: 120)
-test('plan-where', executable('plan_where_test', 'where_test.c',
-    dependencies: [plan_dep, cmocka_dep]),
-  suite: 'unit/plan')

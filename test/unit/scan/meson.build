@@ -1,0 +1,6 @@
+test('plan-project', executable('plan_project_test', 'project_test.c',
+    dependencies: [scan_dep, cmocka_dep]),
+  suite: 'unit/scan', timeout: 120)
+test('plan-where', executable('plan_where_test', 'where_test.c',
+    dependencies: [scan_dep, cmocka_dep]),
+  suite: 'unit/scan')

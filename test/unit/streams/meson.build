@@ -1,3 +1,0 @@
-test('streams', executable('streams_test', 'streams_test.c',
-    dependencies: [command_dep, jobs_fixture_dep, cmocka_dep]),
-  suite: 'unit/streams', timeout: 180)
