@@ -3,7 +3,7 @@
  * jwt_fuzz.c - the input as a token, as a setting, and as four lines: a header, claims, a key set
  * and a signature. The lines are encoded here, so that a change of the input is a change of JSON.
  */
-#include "io/net/digest.h"
+#include "base/base64.h"
 #include "server/auth/jwks.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -58,8 +58,8 @@ static void read_lines(struct str input, struct arena *arena)
     if (is_ok(json_parse(arena, lines[2], &limits, NULL, &document)) &&
         is_ok(jwks_create(document, NULL, &keys)))
         ASSERT(jwks_count(keys) <= JWKS_KEYS_MAX);
-    struct str header = digest_base64url(arena, lines[0].data, lines[0].size);
-    struct str claims = digest_base64url(arena, lines[1].data, lines[1].size);
+    struct str header = base64url_encode(arena, lines[0].data, lines[0].size);
+    struct str claims = base64url_encode(arena, lines[1].data, lines[1].size);
     read_token(
         arena_printf(arena, "%.*s.%.*s.%.*s", STR_ARG(header), STR_ARG(claims), STR_ARG(lines[3])),
         keys, arena);

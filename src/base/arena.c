@@ -87,7 +87,7 @@ static size_t chunk_size_for(const struct arena *arena, size_t need)
     return size < need + header_size ? need + header_size : size;
 }
 
-static bool arena_grow(struct arena *arena, size_t need)
+static bool add_chunk(struct arena *arena, size_t need)
 {
     size_t size = chunk_size_for(arena, need);
     if (arena->used_bytes + size > arena->budget_bytes)
@@ -108,12 +108,12 @@ void *arena_alloc(struct arena *arena, size_t size)
     if (size > SIZE_MAX / 4)
         return NULL;
     size_t need = (size + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
-    if ((size_t)(arena->end - arena->next) < need && !arena_grow(arena, need))
+    if ((size_t)(arena->end - arena->next) < need && !add_chunk(arena, need))
         return NULL;
     ASSERT((size_t)(arena->end - arena->next) >= need);
     if (need == 0)
         return arena->next != NULL ? arena->next
-                                   : (arena_grow(arena, ALIGNMENT) ? arena->next : NULL);
+                                   : (add_chunk(arena, ALIGNMENT) ? arena->next : NULL);
     void *memory = arena->next;
     arena->next += need;
     ASAN_UNPOISON_MEMORY_REGION(memory, size);
@@ -153,4 +153,23 @@ struct str arena_printf(struct arena *arena, const char *format, ...)
     (void)vsnprintf(data, (size_t)size + 1, format, args);
     va_end(args);
     return (struct str){data, (size_t)size};
+}
+
+bool arena_grow(struct arena *arena, void *items, size_t item_bytes, size_t count, size_t *capacity)
+{
+    ASSERT(count <= *capacity);
+    if (count < *capacity)
+        return true;
+    size_t wanted = u64_max(*capacity * 2, 8);
+    char *grown = arena_alloc(arena, wanted * item_bytes);
+    const void *old;
+    if (grown == NULL)
+        return false;
+    memcpy((void *)&old, items, sizeof(old));
+    if (count > 0)
+        memcpy(grown, old, count * item_bytes);
+    memset(grown + count * item_bytes, 0, (wanted - count) * item_bytes);
+    memcpy(items, (void *)&grown, sizeof(grown));
+    *capacity = wanted;
+    return true;
 }

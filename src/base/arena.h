@@ -34,6 +34,16 @@ void *arena_zalloc(struct arena *arena, size_t size);
 struct str arena_copy(struct arena *arena, struct str s);
 TN_PRINTF(2, 3) struct str arena_printf(struct arena *arena, const char *format, ...);
 
+/*
+ * Makes room for one more item in an array of `count` items. A full array moves to one of twice the
+ * size, zeroed after its items; the old one stays in the arena. `items` is the address of the
+ * array's pointer. False: out of memory, and nothing has changed.
+ */
+TN_MUST_USE bool arena_grow(struct arena *arena, void *items, size_t item_bytes, size_t count,
+                            size_t *capacity);
+#define ARENA_GROW(arena, items, count, capacity)                                                  \
+    arena_grow((arena), (void *)&(items), sizeof(*(items)), (count), &(capacity))
+
 /* Typed allocations. NULL: out of memory. */
 #define ARENA_NEW(arena, type) ((type *)arena_zalloc((arena), sizeof(type)))
 #define ARENA_ARRAY(arena, type, n) ((type *)arena_zalloc((arena), sizeof(type) * (size_t)(n)))

@@ -51,3 +51,9 @@ static inline int64_t i64_max(int64_t a, int64_t b)
 {
     return a > b ? a : b;
 }
+
+/* Rounds down, also below zero. divisor > 0. */
+static inline int64_t i64_floor_div(int64_t value, int64_t divisor)
+{
+    return value / divisor - (value % divisor < 0);
+}

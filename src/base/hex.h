@@ -3,7 +3,7 @@
 /*
  * hex.h - hexadecimal digits.
  */
-#include "base/str.h"
+#include "base/buf.h"
 
 /* The value of a digit, small or capital; -1: not a digit. */
 static inline int hex_digit(char c)
@@ -28,3 +28,9 @@ static inline bool hex_id_read(struct str text, uint64_t *out)
     *out = value;
     return text.size > 0 && text.size <= 16;
 }
+
+/* Two small digits for each byte. `out` has room for them, and gets no NUL. */
+void hex_write(char *out, const void *data, size_t size);
+void hex_append(struct buf *buf, const void *data, size_t size);
+/* In the arena, with a NUL at the end; data == NULL: no memory. */
+struct str hex_encode(struct arena *arena, const void *data, size_t size);

@@ -12,6 +12,8 @@
  */
 #include "base/metric.h"
 
+#include "base/hex.h"
+
 #include <stdatomic.h>
 
 enum { LABELS_PER_METRIC = 3, VALUE_SIZE_MAX = 128 };
@@ -454,20 +456,12 @@ static void write_series(const struct series *series, const char *suffix, const 
     buf_str(buf, separator == ',' ? STR("} ") : STR(" "));
 }
 
-static void write_hex(struct buf *buf, const uint8_t *bytes, size_t size)
-{
-    for (size_t i = 0; i < size; i++) {
-        buf_byte(buf, "0123456789abcdef"[bytes[i] >> 4]);
-        buf_byte(buf, "0123456789abcdef"[bytes[i] & 15]);
-    }
-}
-
 static void write_exemplar(const struct metric_exemplar *exemplar, struct buf *buf)
 {
     buf_str(buf, STR(" # {trace_id=\""));
-    write_hex(buf, exemplar->trace_id, sizeof(exemplar->trace_id));
+    hex_append(buf, exemplar->trace_id, sizeof(exemplar->trace_id));
     buf_str(buf, STR("\",span_id=\""));
-    write_hex(buf, exemplar->span_id, sizeof(exemplar->span_id));
+    hex_append(buf, exemplar->span_id, sizeof(exemplar->span_id));
     buf_str(buf, STR("\"} "));
     write_seconds(buf, exemplar->ns);
     buf_byte(buf, ' ');

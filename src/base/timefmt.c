@@ -1,35 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * timefmt.c - proleptic Gregorian calendar from days since 1970 (Hinnant's civil_from_days).
+ * timefmt.c - see timefmt.h.
  */
 #include "base/timefmt.h"
 
+#include "base/calendar.h"
+
 #include <stdio.h>
-
-struct timefmt_date timefmt_date_of(uint64_t day_number)
-{
-    uint64_t days = day_number + 719468;
-    uint64_t era = days / 146097;
-    uint64_t day_of_era = days - era * 146097;
-    uint64_t year_of_era =
-        (day_of_era - day_of_era / 1460 + day_of_era / 36524 - day_of_era / 146096) / 365;
-    uint64_t day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    uint64_t shifted = (5 * day_of_year + 2) / 153;
-    uint32_t month = (uint32_t)(shifted < 10 ? shifted + 3 : shifted - 9);
-    return (struct timefmt_date){(uint32_t)(year_of_era + era * 400 + (month <= 2 ? 1 : 0)), month,
-                                 (uint32_t)(day_of_year - (153 * shifted + 2) / 5 + 1)};
-}
-
-uint64_t timefmt_day_of(struct timefmt_date date)
-{
-    uint64_t year = date.year - (date.month <= 2 ? 1 : 0);
-    uint64_t era = year / 400;
-    uint64_t year_of_era = year - era * 400;
-    uint64_t shifted = date.month > 2 ? date.month - 3 : date.month + 9;
-    uint64_t day_of_year = (153 * shifted + 2) / 5 + date.day - 1;
-    return era * 146097 + year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year -
-           719468;
-}
 
 /* --- reading --- */
 
@@ -68,7 +45,9 @@ static bool read_month(struct str text, size_t at, uint32_t *out)
 
 bool timefmt_read(struct str text, uint64_t *out_unix_ms)
 {
-    struct timefmt_date date = {0};
+    struct {
+        uint32_t year, month, day;
+    } date = {0};
     uint64_t seconds = 0;
     bool is_http = str_ends(text, STR(" GMT")); /* Mon, 23 Nov 2026 14:59:28 GMT */
     bool reads = is_http ? read_digits(text, 5, 2, &date.day) && read_month(text, 8, &date.month) &&
@@ -79,7 +58,9 @@ bool timefmt_read(struct str text, uint64_t *out_unix_ms)
     if (!reads || date.year < 1970 || date.month < 1 || date.month > 12 || date.day < 1 ||
         date.day > 31)
         return false;
-    *out_unix_ms = (timefmt_day_of(date) * 86400 + seconds) * 1000;
+    int64_t days =
+        calendar_days_of((struct calendar_date){date.year, (int)date.month, (int)date.day});
+    *out_unix_ms = ((uint64_t)days * 86400 + seconds) * 1000;
     return true;
 }
 
@@ -88,9 +69,10 @@ bool timefmt_read(struct str text, uint64_t *out_unix_ms)
 /* "2026-11-23T14:59:28". The remainders show the compiler the largest length. */
 static void put_seconds(uint64_t unix_s, char *out, size_t size)
 {
-    struct timefmt_date date = timefmt_date_of(unix_s / 86400);
-    (void)snprintf(out, size, "%04u-%02u-%02uT%02u:%02u:%02u", date.year % 10000, date.month % 100,
-                   date.day % 100, (unsigned)(unix_s / 3600 % 24), (unsigned)(unix_s / 60 % 60),
+    struct calendar_date date = calendar_date_of((int64_t)(unix_s / 86400));
+    (void)snprintf(out, size, "%04u-%02u-%02uT%02u:%02u:%02u", (unsigned)date.year % 10000,
+                   (unsigned)date.month % 100, (unsigned)date.day % 100,
+                   (unsigned)(unix_s / 3600 % 24), (unsigned)(unix_s / 60 % 60),
                    (unsigned)(unix_s % 60));
 }
 

@@ -6,14 +6,6 @@
 #include "base/str.h"
 
 enum { TIMEFMT_SIZE = 40 };
-struct timefmt_date {
-    uint32_t year;
-    uint32_t month; /* 1 to 12 */
-    uint32_t day;
-};
-/* The date of a day, counted from 1970-01-01, and back. */
-struct timefmt_date timefmt_date_of(uint64_t day_number);
-uint64_t timefmt_day_of(struct timefmt_date date);
 /* Reads the two forms that object stores use: 2026-11-23T14:59:28[.123]Z and Mon, 23 Nov 2026
  * 14:59:28 GMT. False: the text has another form. */
 bool timefmt_read(struct str text, uint64_t *out_unix_ms);

@@ -8,7 +8,7 @@
 #include "base/zone.h"
 
 #include "base/buf.h"
-#include "base/timefmt.h"
+#include "base/calendar.h"
 
 static const int64_t day_s = 86400;
 
@@ -127,9 +127,10 @@ static status read_rule(struct str rule, struct diag *diag, struct zone *zone)
 static int64_t local_s(const struct yearly *yearly, uint32_t year)
 {
     bool is_last = yearly->month == 12;
-    uint64_t first = timefmt_day_of((struct timefmt_date){year, yearly->month, 1});
-    uint64_t next = timefmt_day_of(
-        (struct timefmt_date){is_last ? year + 1 : year, is_last ? 1 : yearly->month + 1, 1});
+    int month = (int)yearly->month;
+    uint64_t first = (uint64_t)calendar_days_of((struct calendar_date){year, month, 1});
+    uint64_t next = (uint64_t)calendar_days_of(
+        (struct calendar_date){is_last ? year + 1 : year, is_last ? 1 : month + 1, 1});
     uint64_t weekday = (first + 4) % 7; /* 1970 began on a Thursday */
     uint64_t day = first + (yearly->day + 7 - weekday) % 7 + 7 * (yearly->week - 1);
     return (int64_t)(day >= next ? day - 7 : day) * day_s + yearly->time_s;
@@ -151,7 +152,7 @@ static struct zone_span span_of_rule(const struct zone *zone, int64_t unix_s)
 {
     struct zone_span span = {INT64_MIN, INT64_MAX, zone->normal_s, zone->normal_s};
     uint64_t day = unix_s < 400 * day_s ? 400 : (uint64_t)(unix_s / day_s);
-    uint32_t year = timefmt_date_of(day).year;
+    uint32_t year = (uint32_t)calendar_date_of((int64_t)day).year;
     for (uint32_t i = year - 1; zone->has_summer && i <= year + 1; i++) {
         consider(&span, unix_s, local_s(&zone->begins, i) - zone->normal_s, zone->summer_s,
                  zone->normal_s);

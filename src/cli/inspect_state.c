@@ -2,6 +2,7 @@
 /*
  * inspect_state.c - tarn inspect state: rows counted by kind, or those of one table as JSON lines.
  */
+#include "base/hex.h"
 #include "cli/args.h"
 #include "cli/client.h"
 #include "cli/inspect.h"
@@ -140,12 +141,6 @@ static status find_table(struct cli *cli, struct kv_reader *reader, const struct
     return OK;
 }
 
-static void write_hex(struct buf *out, struct str bytes)
-{
-    for (size_t i = 0; i < bytes.size; i++)
-        buf_printf(out, "%02x", (unsigned)(unsigned char)bytes.data[i]);
-}
-
 /* A value is JSON, or bytes that are shown in hexadecimal. */
 static void print_row(struct cli *cli, struct arena *scratch, struct str key, struct str value)
 {
@@ -158,7 +153,8 @@ static void print_row(struct cli *cli, struct arena *scratch, struct str key, st
     struct json_writer w;
     buf_init(&line, scratch, SIZE_MAX);
     buf_init(&hex, scratch, SIZE_MAX);
-    write_hex(&hex, str_from_pos(key, KEY_PART_SIZE));
+    struct str rest = str_from_pos(key, KEY_PART_SIZE);
+    hex_append(&hex, rest.data, rest.size);
     json_writer_init(&w, &line);
     jw_object(&w);
     jw_key(&w, "part");
@@ -170,7 +166,7 @@ static void print_row(struct cli *cli, struct arena *scratch, struct str key, st
         jw_value(&w, json);
     } else {
         buf_clear(&hex);
-        write_hex(&hex, value);
+        hex_append(&hex, value.data, value.size);
         jw_key(&w, "bytes");
         jw_str(&w, buf_view(&hex));
     }

@@ -163,17 +163,10 @@ void table_init(struct print_table *table, struct cli *cli, const char *const *t
 
 void table_row(struct print_table *table, const struct str *cells)
 {
-    if (table->rows == table->capacity) {
-        size_t capacity = table->capacity == 0 ? 64 : table->capacity * 2;
-        struct str *grown = ARENA_ARRAY(table->cli->arena, struct str, capacity * table->columns);
-        if (grown == NULL) {
-            table->out_of_memory = true;
-            return;
-        }
-        if (table->rows > 0)
-            memcpy(grown, table->cells, table->rows * table->columns * sizeof *grown);
-        table->cells = grown;
-        table->capacity = capacity;
+    if (!arena_grow(table->cli->arena, (void *)&table->cells, table->columns * sizeof *cells,
+                    table->rows, &table->capacity)) {
+        table->out_of_memory = true;
+        return;
     }
     memcpy(table->cells + table->rows * table->columns, cells, table->columns * sizeof *cells);
     table->rows++;

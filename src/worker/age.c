@@ -7,6 +7,7 @@
  */
 #include "worker/age.h"
 
+#include "base/calendar.h"
 #include "table/schema/schema.h"
 
 static const int64_t day_ms = 86400000;
@@ -82,21 +83,14 @@ status age_open(struct arena *arena, const struct json *metadata, struct str col
 
 static int64_t days_until_year(int64_t year)
 {
-    int64_t before = year - 1;
-    return 365 * (year - 1970) + (lake_floor_div(before, 4) - 492) -
-           (lake_floor_div(before, 100) - 19) + (lake_floor_div(before, 400) - 4);
+    return calendar_days_of((struct calendar_date){year, 1, 1});
 }
 
 /* Months count from January 1970. */
 static int64_t days_until_month(int64_t month)
 {
-    static const int lengths[] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
-    int64_t year = 1970 + lake_floor_div(month, 12);
-    int64_t days = days_until_year(year);
-    bool is_leap = days_until_year(year + 1) - days == 366;
-    for (int i = 0; i < (int)(month - (year - 1970) * 12); i++)
-        days += lengths[i] + (i == 1 && is_leap ? 1 : 0);
-    return days;
+    int64_t years = i64_floor_div(month, 12);
+    return calendar_days_of((struct calendar_date){1970 + years, (int)(month - years * 12) + 1, 1});
 }
 
 /* The first millisecond after the unit with this number. A unit in the far future, such as the
@@ -118,8 +112,8 @@ static int64_t end_of_value(const struct age *age, int64_t value)
     if (type == SCHEMA_LONG)
         return end_of_unit(value, age->in_seconds ? 1000 : 1);
     if (type == SCHEMA_TIMESTAMP_NS || type == SCHEMA_TIMESTAMPTZ_NS)
-        return lake_floor_div(value, 1000000) + 1;
-    return lake_floor_div(value, 1000) + 1;
+        return i64_floor_div(value, 1000000) + 1;
+    return i64_floor_div(value, 1000) + 1;
 }
 
 static int64_t end_of_partition(const struct age *age, const struct age_part *part, int64_t value)

@@ -130,16 +130,8 @@ static status read_base(struct expiry *expiry, struct diag *diag, bool *out_know
 
 static status take(struct expiry *expiry, const struct data_entry *entry, struct diag *diag)
 {
-    if (expiry->file_count == expiry->file_room) {
-        size_t room = expiry->file_room == 0 ? 256 : expiry->file_room * 2;
-        struct replace_file *grown = ARENA_ARRAY(&expiry->arena, struct replace_file, room);
-        if (grown == NULL)
-            return FAIL(diag, NOMEM, "could not list expired files: no memory");
-        if (expiry->file_count > 0)
-            memcpy(grown, expiry->files, expiry->file_count * sizeof(*grown));
-        expiry->files = grown;
-        expiry->file_room = room;
-    }
+    if (!ARENA_GROW(&expiry->arena, expiry->files, expiry->file_count, expiry->file_room))
+        return FAIL(diag, NOMEM, "could not list expired files: no memory");
     struct str path = arena_copy(&expiry->arena, entry->file.path);
     if (path.data == NULL)
         return FAIL(diag, NOMEM, "could not list expired files: no memory");

@@ -34,13 +34,13 @@ def ordered(text: str) -> Number:
 def versions() -> list[tuple[int, str, int]]:
     """Number, release and wire version of each cluster version."""
     return [(int(number), release, int(wire)) for number, release, wire in re.findall(
-        r'^CLUSTER_VERSION\(\w+, (\d+), "([\d.]+)", (\d+),', source("src/kv/cluster_version.def"),
-        re.M)]
+        r'^CLUSTER_VERSION\(\w+, (\d+), "([\d.]+)", (\d+),',
+        source("src/state/kv/cluster_version.def"), re.M)]
 
 
 def stored_forms() -> list[str]:
     """One line for each, without the words that explain it."""
-    keys = source("src/kv/keys.h")
+    keys = source("src/state/kv/keys.h")
     found = {f"cluster version {number}" for number, _, _ in versions()}
     found |= {f"key {name} {letter}" for name, letter in re.findall(r"(\w+) = '(.)'", keys)}
     found |= {f"key {letters}" for letters in re.findall(r"^ \*   (E \w)\b", keys, re.M)}
@@ -70,7 +70,7 @@ def wrong_forms(number: str, forms: set[str], kept: dict[str, set[str]]) -> list
         has_gate = any(line.startswith("cluster version") for line in changed)
         if changed and (ordered(number) <= ordered(release) or not has_gate):
             wrong.append(f"the stored forms differ from those of {release}: {changed}. Add a row "
-                         "to src/kv/cluster_version.def, and raise the number in meson.build")
+                         "to src/state/kv/cluster_version.def, and raise the number in meson.build")
     return wrong
 
 
@@ -79,7 +79,7 @@ def check() -> str:
     number, forms = release_number(), set(stored_forms())
     kept = {path.parent.name: set(path.read_text(encoding="utf-8").splitlines())
             for path in HERE.glob(f"*/{RECORD}")}
-    wire_max = int(re.findall(r"WIRE_VERSION_MAX = (\d+)", source("src/node/wire.h"))[0])
+    wire_max = int(re.findall(r"WIRE_VERSION_MAX = (\d+)", source("src/replica/node/wire.h"))[0])
     wrong = wrong_numbers(number, versions(), wire_max) + wrong_forms(number, forms, kept)
     if versions()[-1][1] not in kept:
         wrong.append(f"release {versions()[-1][1]} has no folders: run test/released/make")

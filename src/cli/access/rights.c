@@ -11,16 +11,8 @@
 status rights_add(struct rights *rights, struct arena *arena, const struct change *fact,
                   struct diag *diag)
 {
-    if (rights->count == rights->capacity) {
-        size_t capacity = rights->capacity == 0 ? 64 : rights->capacity * 2;
-        struct change *grown = ARENA_ARRAY(arena, struct change, capacity);
-        if (grown == NULL)
-            return FAIL(diag, NOMEM, "the grants do not fit into memory");
-        if (rights->count > 0)
-            memcpy(grown, rights->facts, rights->count * sizeof *grown);
-        rights->facts = grown;
-        rights->capacity = capacity;
-    }
+    if (!ARENA_GROW(arena, rights->facts, rights->count, rights->capacity))
+        return FAIL(diag, NOMEM, "the grants do not fit into memory");
     rights->facts[rights->count++] = *fact;
     return OK;
 }

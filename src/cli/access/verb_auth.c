@@ -6,13 +6,13 @@
  * bootstrap.token there. The node writes it while there is no administrator. Later this command
  * writes it, and the node accepts it once.
  */
+#include "base/hex.h"
 #include "cli/access/bearer.h"
 #include "cli/access/destination.h"
 #include "cli/access/login.h"
 #include "cli/args.h"
 #include "cli/client.h"
 #include "cli/machine.h"
-#include "io/net/digest.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -43,7 +43,7 @@ static status write_recovery(struct cli *cli, const char *path, const struct sta
 {
     unsigned char bytes[RANDOM_BYTES];
     cli->env->ops->random(cli->env, bytes, sizeof bytes);
-    struct str hex = digest_hex(cli->arena, bytes, sizeof bytes);
+    struct str hex = hex_encode(cli->arena, bytes, sizeof bytes);
     struct str token = arena_printf(cli->arena, RECOVERY "%.*s", STR_ARG(hex));
     if (hex.data == NULL || token.data == NULL)
         return FAIL(diag, NOMEM, "could not make a token: memory is exhausted");

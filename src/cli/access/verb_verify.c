@@ -3,6 +3,7 @@
  * verb_verify.c - tarn audit verify: checks the hash chain of docs/audit.md, on a server or in a
  * file. The first record that is kept cannot be compared with the one before it.
  */
+#include "base/hex.h"
 #include "cli/access/records.h"
 #include "cli/args.h"
 #include "cli/machine.h"
@@ -45,7 +46,7 @@ static struct str own_hash(struct arena *arena, struct str line)
     if (line.size < TAIL_SIZE ||
         !is_ok(digest_sha256(str_slice(line, 0, line.size - TAIL_SIZE), NULL, digest)))
         return STR("");
-    struct str hash = digest_hex(arena, digest, sizeof digest);
+    struct str hash = hex_encode(arena, digest, sizeof digest);
     struct str tail = arena_printf(arena, HASH_KEY "%.*s\"}", STR_ARG(hash));
     return tail.size == TAIL_SIZE && str_ends(line, tail) ? hash : STR("");
 }

@@ -5,6 +5,7 @@
  */
 #include "cli/etcd/etcd_source.h"
 
+#include "base/base64.h"
 #include "cli/access/bearer.h"
 #include "cli/args.h"
 #include "cli/client.h"
@@ -95,8 +96,7 @@ static status take_line(struct download *download)
     const struct json *result = json_get(parse(&download->scratch, line), "result");
     if (result == NULL)
         return refused(download, line);
-    TRY(digest_base64_decode(&download->scratch, reply_text(result, "blob"), download->diag,
-                             &blob));
+    TRY(base64_decode(&download->scratch, reply_text(result, "blob"), download->diag, &blob));
     download->bytes += blob.size;
     if (download->bytes > snapshot_bytes_max)
         return FAIL(download->diag, TOO_LARGE, "the snapshot is larger than 256 GiB");

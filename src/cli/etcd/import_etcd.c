@@ -8,10 +8,10 @@
  */
 #include "cli/etcd/import_etcd.h"
 
+#include "base/base64.h"
 #include "cli/args.h"
 #include "cli/client.h"
 #include "cli/etcd/etcd_source.h"
-#include "io/net/digest.h"
 #include "io/net/http/grpc.h"
 #include "io/net/http/http_client.h"
 #include "server/api/etcd/transfer/etcd_file.h"
@@ -219,7 +219,7 @@ static status add_user(struct etcd_file_auth_visitor *self, const struct etcd_fi
     bool is_there = false;
     bool is_granted = false;
     if (!user->options.no_password && user->bcrypt.size > 0) {
-        request.hashed = digest_base64(import->cli->arena, user->bcrypt.data, user->bcrypt.size);
+        request.hashed = base64_encode(import->cli->arena, user->bcrypt.data, user->bcrypt.size);
         if (request.hashed.data == NULL)
             return FAIL(import->diag, NOMEM, "memory is exhausted");
     }

@@ -13,9 +13,9 @@
  * N2  Of the others, a file is the newest when every other one is surely older (is_behind). When
  *     that is not certain, the import of this table fails and names both files.
  */
+#include "base/gzip.h"
 #include "base/uuid.h"
 #include "cli/import/import.h"
-#include "io/object_store/gunzip.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -91,16 +91,8 @@ static status add_version(struct search *search, struct str name, struct diag *d
     struct version version = {.number = 0};
     if (!import_metadata_version(name, &version.is_hadoop, &version.number))
         return OK;
-    if (search->count == search->capacity) {
-        size_t capacity = search->capacity == 0 ? 64 : search->capacity * 2;
-        struct version *bigger = ARENA_ARRAY(&search->arena, struct version, capacity);
-        if (bigger == NULL)
-            return FAIL(diag, NOMEM, "could not list metadata files: memory is exhausted");
-        if (search->count > 0)
-            memcpy(bigger, search->versions, search->count * sizeof(version));
-        search->versions = bigger;
-        search->capacity = capacity;
-    }
+    if (!ARENA_GROW(&search->arena, search->versions, search->count, search->capacity))
+        return FAIL(diag, NOMEM, "could not list metadata files: memory is exhausted");
     version.name = arena_copy(&search->arena, name);
     if (version.name.data == NULL)
         return FAIL(diag, NOMEM, "could not list metadata files: memory is exhausted");

@@ -15,17 +15,9 @@
 static status grow(struct arena *arena, void **array, size_t *capacity, size_t count, size_t size,
                    struct diag *diag)
 {
-    if (count < *capacity)
-        return OK;
-    size_t wanted = *capacity == 0 ? 64 : *capacity * 2;
-    void *bigger = arena_zalloc(arena, wanted * size);
-    if (bigger == NULL)
-        return FAIL(diag, NOMEM, "could not plan the import: memory is exhausted");
-    if (count > 0)
-        memcpy(bigger, *array, count * size);
-    *array = bigger;
-    *capacity = wanted;
-    return OK;
+    return arena_grow(arena, (void *)array, size, count, capacity)
+               ? OK
+               : FAIL(diag, NOMEM, "could not plan the import: memory is exhausted");
 }
 
 static struct str name_text(struct arena *arena, const struct name *name)

@@ -4,8 +4,8 @@
  */
 #include "io/kafka/unpack.h"
 
+#include "base/snappy.h"
 #include "io/kafka/wire.h"
-#include "table/avro/snappy.h"
 
 #include <isa-l/igzip_lib.h>
 #include <lz4frame.h>

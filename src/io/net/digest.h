@@ -29,13 +29,3 @@ status digest_scrypt(struct str password, struct str salt, unsigned cost, struct
                      unsigned char out[DIGEST_SHA256_SIZE]);
 /* Its time does not depend on where the two differ. */
 bool digest_secrets_equal(struct str a, struct str b);
-
-/* Lower case, in the arena; data == NULL: no memory. */
-struct str digest_hex(struct arena *arena, const void *data, size_t size);
-/* RFC 4648 section 4, with padding. */
-struct str digest_base64(struct arena *arena, const void *data, size_t size);
-/* RFC 4648 section 5, without padding (RFC 7515). */
-struct str digest_base64url(struct arena *arena, const void *data, size_t size);
-/* With or without padding; white space is refused. INVALID, NOMEM. */
-status digest_base64_decode(struct arena *arena, struct str text, struct diag *diag,
-                            struct str *out);

@@ -10,6 +10,7 @@
  */
 #include "io/net/seal.h"
 
+#include "base/base64.h"
 #include "base/hex.h"
 #include "io/net/digest.h"
 
@@ -46,7 +47,7 @@ static status read_key(struct arena *arena, struct str line, size_t number, stru
         return FAIL(diag, INVALID, "the key file has more than %d keys", SEAL_KEYS_MAX);
     unsigned char *bytes = keys->keys[keys->count].bytes;
     if (!read_hex(line, bytes)) {
-        if (!is_ok(digest_base64_decode(arena, line, NULL, &raw)) || raw.size != SEAL_KEY_SIZE)
+        if (!is_ok(base64_decode(arena, line, NULL, &raw)) || raw.size != SEAL_KEY_SIZE)
             return FAIL(diag, INVALID,
                         "line %zu of the key file is no key: 64 hexadecimal digits, or base64 of "
                         "32 bytes",
@@ -182,7 +183,7 @@ status seal_text(const struct seal_keys *keys, struct env *env, struct arena *ar
     if (!run_cipher(true, keys->keys[0].bytes, data, head, about, plain, data + NONCE_SIZE,
                     data + NONCE_SIZE + plain.size))
         return FAIL(diag, NOMEM, "could not seal a secret: memory is exhausted");
-    struct str text = digest_base64(arena, data, size);
+    struct str text = base64_encode(arena, data, size);
     struct str sealed = arena_printf(arena, "%.*s%.*s", STR_ARG(head), STR_ARG(text));
     if (text.data == NULL || sealed.data == NULL)
         return FAIL(diag, NOMEM, "could not seal a secret: memory is exhausted");
@@ -213,7 +214,7 @@ status seal_open(const struct seal_keys *keys, struct arena *arena, struct str a
                     "a secret cannot be opened: it was sealed with the key %.*s, which is not in "
                     "this node's --secrets-key-file",
                     STR_ARG(id));
-    TRY(digest_base64_decode(arena, str_from_pos(sealed, HEAD_SIZE), diag, &data));
+    TRY(base64_decode(arena, str_from_pos(sealed, HEAD_SIZE), diag, &data));
     if (data.size < NONCE_SIZE + TAG_SIZE)
         return FAIL(diag, DENIED, "a secret cannot be opened: it is cut off");
     size_t size = data.size - NONCE_SIZE - TAG_SIZE;

@@ -9,6 +9,7 @@
  */
 #include "io/net/tls_cert.h"
 
+#include "base/hex.h"
 #include "io/env/env.h"
 
 #include <arpa/inet.h>
@@ -328,20 +329,6 @@ out:
 
 /* --- reading --- */
 
-static struct str hex(struct arena *arena, const unsigned char *bytes, size_t size)
-{
-    static const char digits[] = "0123456789abcdef";
-    char *out = arena_alloc(arena, 2 * size + 1);
-    if (out == NULL)
-        return STR("");
-    for (size_t i = 0; i < size; i++) {
-        out[2 * i] = digits[bytes[i] >> 4];
-        out[2 * i + 1] = digits[bytes[i] & 15];
-    }
-    out[2 * size] = 0;
-    return (struct str){out, 2 * size};
-}
-
 static struct str printed_name(struct arena *arena, const X509_NAME *name)
 {
     struct str text = STR("");
@@ -409,8 +396,9 @@ static void describe(struct arena *arena, X509 *certificate, struct tls_cert_fac
     *out = (struct tls_cert_facts){
         .subject = printed_name(arena, X509_get_subject_name(certificate)),
         .issuer = printed_name(arena, X509_get_issuer_name(certificate)),
-        .serial = hex(arena, ASN1_STRING_get0_data(serial), (size_t)ASN1_STRING_length(serial)),
-        .fingerprint = hex(arena, digest, digest_size),
+        .serial =
+            hex_encode(arena, ASN1_STRING_get0_data(serial), (size_t)ASN1_STRING_length(serial)),
+        .fingerprint = hex_encode(arena, digest, digest_size),
         .key = printed_key(arena, certificate),
         .names = printed_alternatives(arena, certificate),
         .not_before_s = unix_of(X509_get0_notBefore(certificate)),

@@ -6,7 +6,7 @@
  */
 #include "io/net/trace.h"
 
-static const char hex_digits[] = "0123456789abcdef";
+#include "base/hex.h"
 
 static int hex_value(char c)
 {
@@ -27,14 +27,6 @@ static bool hex_decode(struct str text, uint8_t *out)
         out[i / 2] = (uint8_t)(high << 4 | low);
     }
     return true;
-}
-
-static void hex_encode(const uint8_t *bytes, size_t size, char *out)
-{
-    for (size_t i = 0; i < size; i++) {
-        out[2 * i] = hex_digits[bytes[i] >> 4];
-        out[2 * i + 1] = hex_digits[bytes[i] & 15];
-    }
 }
 
 static bool is_zero(const uint8_t *bytes, size_t size)
@@ -80,15 +72,15 @@ struct trace_context trace_new(struct prng *prng)
 
 void trace_format_id(const struct trace_context *trace, char out[TRACE_ID_TEXT_SIZE])
 {
-    hex_encode(trace->trace_id, sizeof(trace->trace_id), out);
+    hex_write(out, trace->trace_id, sizeof(trace->trace_id));
 }
 
 void trace_format_parent(const struct trace_context *trace, char out[TRACE_PARENT_TEXT_SIZE])
 {
     memcpy(out, "00-", 3);
-    hex_encode(trace->trace_id, sizeof(trace->trace_id), out + 3);
+    hex_write(out + 3, trace->trace_id, sizeof(trace->trace_id));
     out[35] = '-';
-    hex_encode(trace->span_id, sizeof(trace->span_id), out + 36);
+    hex_write(out + 36, trace->span_id, sizeof(trace->span_id));
     out[52] = '-';
-    hex_encode(&trace->flags, 1, out + 53);
+    hex_write(out + 53, &trace->flags, 1);
 }

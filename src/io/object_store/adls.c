@@ -8,7 +8,7 @@
  * A2  Each operation has its own arena, which is freed at its end. Results are in the caller's
  *     arena.
  */
-#include "io/net/digest.h"
+#include "base/base64.h"
 #include "io/object_store/adls_internal.h"
 #include "io/object_store/parts.h"
 
@@ -221,7 +221,7 @@ static status open_into(struct adls_store *store, struct str root,
         store->profile.sas_token = str_from_pos(store->profile.sas_token, 1);
     store->key = STR("");
     if (profile->account_key.size > 0 &&
-        !is_ok(digest_base64_decode(&store->arena, profile->account_key, NULL, &store->key)))
+        !is_ok(base64_decode(&store->arena, profile->account_key, NULL, &store->key)))
         return FAIL(diag, ILLEGAL_ARGUMENT, "account-key is not in base64");
     struct transport_config config = {.allow_private = profile->allow_private_endpoint,
                                       .timeout_ms = store->tuning.timeout_ms,

@@ -7,6 +7,8 @@
  * K1  The signature covers the path as it is sent, the decoded query, and the headers in the order
  *     of their names.
  */
+#include "base/base64.h"
+#include "base/percent.h"
 #include "io/net/digest.h"
 #include "io/object_store/adls_internal.h"
 
@@ -67,7 +69,7 @@ static void append_resource(struct buf *text, const struct adls_store *store,
     for (struct str part; str_split(&rest, '&', &part);) {
         ptrdiff_t equals = str_find(part, '=');
         ASSERT(equals > 0);
-        struct str value = uri_decode(text->arena, str_from_pos(part, (size_t)equals + 1));
+        struct str value = percent_decode(text->arena, str_from_pos(part, (size_t)equals + 1));
         buf_printf(text, "\n%.*s:", (int)equals, part.data);
         buf_str(text, value.data == NULL ? STR("") : value);
     }
@@ -108,7 +110,7 @@ static status sign(const struct adls_store *store, struct adls_call *call, struc
     append_resource(&text, store, call, path);
     TRY(buf_finish(&text, "the text to sign", diag));
     TRY(digest_hmac_sha256(store->key, buf_view(&text), diag, mac));
-    struct str signature = digest_base64(arena, mac, sizeof(mac));
+    struct str signature = base64_encode(arena, mac, sizeof(mac));
     struct str value =
         arena_printf(arena, "SharedKey %.*s:%.*s", STR_ARG(store->account), STR_ARG(signature));
     if (signature.data == NULL || value.data == NULL)
@@ -126,7 +128,7 @@ static status build_path(const struct adls_store *store, const struct adls_call 
     buf_str(&buf, store->parts.bucket);
     if (call->key.size > 0)
         buf_byte(&buf, '/');
-    uri_encode(&buf, call->key, true);
+    percent_encode(&buf, call->key, true);
     TRY(buf_finish(&buf, "the path of a request", diag));
     *out = buf_view(&buf);
     return OK;

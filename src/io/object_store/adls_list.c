@@ -3,6 +3,7 @@
  * adls_list.c - lists objects by prefix. An account with real folders lists these, too; they are
  * not objects and are left out. A page begins at the service's own marker.
  */
+#include "base/percent.h"
 #include "base/timefmt.h"
 #include "io/object_store/adls_internal.h"
 #include "io/object_store/xml.h"
@@ -17,13 +18,13 @@ static status list_query(struct str key, struct str from, struct arena *arena, s
     buf_str(&query, STR("comp=list"));
     if (from.size > 0) {
         buf_str(&query, STR("&marker="));
-        uri_encode(&query, from, false);
+        percent_encode(&query, from, false);
     }
     buf_printf(&query, "&maxresults=%d&prefix=", OBJECT_PAGE_MAX);
-    uri_encode(&query, key, false);
+    percent_encode(&query, key, false);
     if (key.size > 0)
         /* excludes siblings that begin with the same letters */
-        uri_encode(&query, STR("/"), false);
+        percent_encode(&query, STR("/"), false);
     buf_str(&query, STR("&restype=container"));
     TRY(buf_finish(&query, "the query of a listing", diag));
     *out = buf_view(&query);

@@ -11,6 +11,7 @@
  *     own, and the list of one upload never includes blocks of another. Of two uploads, the one
  *     whose list comes last finds its blocks removed and begins again.
  */
+#include "base/base64.h"
 #include "io/net/digest.h"
 #include "io/object_store/adls_internal.h"
 #include "io/object_store/parts.h"
@@ -40,7 +41,7 @@ static status add_md5(struct upload *upload, struct adls_call *call, struct aren
     unsigned char md5[DIGEST_MD5_SIZE];
     TRY(digest_md5(call->body, diag, md5));
     TRY(parts_sent_add(&upload->sent, md5, call->body.size, diag));
-    struct str text = digest_base64(arena, md5, sizeof(md5));
+    struct str text = base64_encode(arena, md5, sizeof(md5));
     if (text.data == NULL)
         return FAIL(diag, NOMEM, "could not upload: no memory");
     adls_call__header(call, STR("content-md5"), text);

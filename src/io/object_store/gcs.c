@@ -11,6 +11,8 @@
  */
 #include "io/object_store/gcs.h"
 
+#include "base/base64.h"
+#include "base/percent.h"
 #include "io/net/digest.h"
 #include "io/object_store/s3_internal.h"
 
@@ -120,13 +122,13 @@ static status assertion(const struct gcs_tokens *tokens, uint64_t now_s, struct 
     struct str signature = {"", 0};
     if (header.data == NULL || claims.data == NULL)
         return FAIL(diag, NOMEM, "could not ask for a token: no memory");
-    header = digest_base64url(arena, header.data, header.size);
-    claims = digest_base64url(arena, claims.data, claims.size);
+    header = base64url_encode(arena, header.data, header.size);
+    claims = base64url_encode(arena, claims.data, claims.size);
     struct str text = arena_printf(arena, "%.*s.%.*s", STR_ARG(header), STR_ARG(claims));
     if (header.data == NULL || claims.data == NULL || text.data == NULL)
         return FAIL(diag, NOMEM, "could not ask for a token: no memory");
     TRY(digest_rsa_sha256(tokens->profile->private_key, text, arena, diag, &signature));
-    signature = digest_base64url(arena, signature.data, signature.size);
+    signature = base64url_encode(arena, signature.data, signature.size);
     *out = arena_printf(arena,
                         "grant_type=urn%%3Aietf%%3Aparams%%3Aoauth%%3Agrant-type%%3Ajwt-bearer"
                         "&assertion=%.*s.%.*s",
@@ -233,16 +235,16 @@ static status exchange_form(struct str subject, struct str boundary, struct aren
     struct buf options;
     struct buf form;
     buf_init(&options, arena, ANSWER_MAX);
-    uri_encode(&options, boundary, false);
+    percent_encode(&options, boundary, false);
     TRY(buf_finish(&options, "an access boundary", diag));
     buf_init(&form, arena, 4 * ANSWER_MAX);
     buf_str(&form, STR("grant_type=urn%3Aietf%3Aparams%3Aoauth%3Agrant-type%3Atoken-exchange"
                        "&subject_token_type=urn%3Aietf%3Aparams%3Aoauth%3Atoken-type%3Aaccess_token"
                        "&requested_token_type="
                        "urn%3Aietf%3Aparams%3Aoauth%3Atoken-type%3Aaccess_token&subject_token="));
-    uri_encode(&form, subject, false);
+    percent_encode(&form, subject, false);
     buf_str(&form, STR("&options="));
-    uri_encode(&form, buf_view(&options), false);
+    percent_encode(&form, buf_view(&options), false);
     TRY(buf_finish(&form, "a request for a token", diag));
     *out = buf_view(&form);
     return OK;

@@ -12,6 +12,7 @@
  *     them.
  */
 #include "base/json.h"
+#include "base/percent.h"
 #include "io/object_store/s3_internal.h"
 
 enum { ARENA_BYTES = 8 << 20, ANSWER_MAX = 256 << 10, STEPS_MAX = 500 };
@@ -59,7 +60,7 @@ static status set_paths(struct rewrite *rewrite, struct arena *arena, struct dia
     buf_str(&buf, STR("/storage/v1"));
     size_t before = buf.size;
     buf_printf(&buf, "/b/%.*s/o/", STR_ARG(rewrite->store->parts.bucket));
-    uri_encode(&buf, key, false);
+    percent_encode(&buf, key, false);
     TRY(buf_finish(&buf, "the path of a request", diag));
     rewrite->path = buf_view(&buf);
     rewrite->to = str_from_pos(rewrite->path, before);
@@ -123,7 +124,7 @@ static status step(struct rewrite *rewrite, struct str *token, struct arena *are
                STR_ARG(rewrite->generation), STR_ARG(rewrite->generation));
     if (token->size > 0) {
         buf_str(&query, STR("&rewriteToken="));
-        uri_encode(&query, *token, false);
+        percent_encode(&query, *token, false);
     }
     TRY(buf_finish(&query, "the query of a request", diag));
     if (call.path.data == NULL)

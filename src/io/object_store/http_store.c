@@ -8,9 +8,9 @@
  */
 #include "io/object_store/http_store.h"
 
+#include "base/hex.h"
 #include "base/timefmt.h"
 #include "io/env/env.h"
-#include "io/net/digest.h"
 #include "io/object_store/xml.h"
 
 #include <inttypes.h>
@@ -136,7 +136,7 @@ struct str http_store_nonce(struct arena *arena)
 {
     unsigned char bytes[NONCE_BYTES];
     env_linux()->ops->random(env_linux(), bytes, sizeof(bytes));
-    return digest_hex(arena, bytes, sizeof(bytes));
+    return hex_encode(arena, bytes, sizeof(bytes));
 }
 
 static status make_room(struct http_store_piece *piece, size_t *capacity, size_t max,

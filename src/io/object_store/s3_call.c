@@ -6,6 +6,8 @@
  * C1  The same encoded path and query go into the URL and into the signature.
  * C2  Every attempt gets a new signature, because signatures and tokens expire.
  */
+#include "base/hex.h"
+#include "base/percent.h"
 #include "io/net/digest.h"
 #include "io/object_store/amazon.h"
 #include "io/object_store/s3_internal.h"
@@ -54,7 +56,7 @@ static status build_path(const struct s3_store *store, const struct s3_call *cal
     buf_str(&buf, store->bucket_path);
     if (call->key.size > 0 || store->bucket_path.size == 0)
         buf_byte(&buf, '/');
-    uri_encode(&buf, call->key, true);
+    percent_encode(&buf, call->key, true);
     TRY(buf_finish(&buf, "the path of a request", diag));
     *out = buf_view(&buf);
     return OK;
@@ -111,7 +113,7 @@ static status authorize(struct s3_store *store, struct s3_call *call, struct str
     }
     sigv4_date(now_s, date);
     TRY(digest_sha256(call->body, diag, hash));
-    struct str hex = digest_hex(arena, hash, sizeof(hash));
+    struct str hex = hex_encode(arena, hash, sizeof(hash));
     struct sigv4_key key = {.dialect = store->is_google ? SIGV4_GOOGLE : SIGV4_AWS,
                             .access_key_id = store->profile.access_key_id,
                             .secret_access_key = store->profile.secret_access_key,

@@ -10,6 +10,7 @@
  *     one, which have the same bytes. An object that is deleted meanwhile may exist again
  *     afterwards. The caller must check that, or leave it to the search for orphans.
  */
+#include "base/percent.h"
 #include "io/object_store/parts.h"
 #include "io/object_store/s3_internal.h"
 #include "io/object_store/xml.h"
@@ -21,9 +22,9 @@ struct str s3__copy_source(const struct s3_store *store, struct str key, struct 
     struct buf buf;
     buf_init(&buf, arena, S3_URL_MAX);
     buf_byte(&buf, '/');
-    uri_encode(&buf, store->parts.bucket, true);
+    percent_encode(&buf, store->parts.bucket, true);
     buf_byte(&buf, '/');
-    uri_encode(&buf, key, true);
+    percent_encode(&buf, key, true);
     return buf.failed == STATUS_OK ? buf_view(&buf) : (struct str){NULL, 0};
 }
 

@@ -3,7 +3,8 @@
  * s3_headers.c - what every request that writes an object says of it: encryption, storage class,
  * tags, and the text of a checksum.
  */
-#include "io/net/digest.h"
+#include "base/base64.h"
+#include "base/percent.h"
 #include "io/object_store/s3_internal.h"
 
 static struct str encoded_tags(const struct s3_store *store, struct arena *arena)
@@ -14,9 +15,9 @@ static struct str encoded_tags(const struct s3_store *store, struct arena *arena
     for (size_t i = 0; i < store->profile.tag_count; i++) {
         if (i > 0)
             buf_byte(&buf, '&');
-        uri_encode(&buf, store->profile.tags[i].key, false);
+        percent_encode(&buf, store->profile.tags[i].key, false);
         buf_byte(&buf, '=');
-        uri_encode(&buf, store->profile.tags[i].value, false);
+        percent_encode(&buf, store->profile.tags[i].value, false);
     }
     return buf.failed == STATUS_OK ? buf_view(&buf) : (struct str){NULL, 0};
 }
@@ -48,5 +49,5 @@ struct str s3__crc_text(uint32_t crc, struct arena *arena)
 {
     unsigned char big_endian[4] = {(unsigned char)(crc >> 24), (unsigned char)(crc >> 16),
                                    (unsigned char)(crc >> 8), (unsigned char)crc};
-    return digest_base64(arena, big_endian, sizeof(big_endian));
+    return base64_encode(arena, big_endian, sizeof(big_endian));
 }

@@ -9,6 +9,8 @@
  *     every byte: a space is a '+'. A server that uses the encoding states that in its answer;
  *     other servers send the keys unchanged.
  */
+#include "base/base64.h"
+#include "base/percent.h"
 #include "base/timefmt.h"
 #include "io/net/digest.h"
 #include "io/object_store/s3_internal.h"
@@ -26,14 +28,14 @@ static status list_query(const struct s3_store *store, struct str key, struct st
     struct buf query;
     buf_init(&query, arena, S3_URL_MAX);
     buf_printf(&query, "encoding-type=url&list-type=2&max-keys=%d&prefix=", OBJECT_PAGE_MAX);
-    uri_encode(&query, key, false);
+    percent_encode(&query, key, false);
     if (key.size > 0)
-        uri_encode(&query, STR("/"), false); /* L1 */
+        percent_encode(&query, STR("/"), false); /* L1 */
     if (from.size > 0) {
         struct str after = {"", 0};
         TRY(s3__key(store, from, diag, &after));
         buf_str(&query, STR("&start-after="));
-        uri_encode(&query, after, false);
+        percent_encode(&query, after, false);
     }
     TRY(buf_finish(&query, "the query of a listing", diag));
     *out = buf_view(&query);
@@ -70,7 +72,7 @@ static status read_entry(const struct s3_store *store, struct xml *xml, bool is_
         depth--;
         if (is_key)
             entry.location =
-                location_of(store, is_encoded ? uri_decode_form(arena, text) : text, arena);
+                location_of(store, is_encoded ? percent_decode_form(arena, text) : text, arena);
         else if (is_time ? !timefmt_read(text, &entry.modified_ms)
                          : !str_to_u64(text, &entry.bytes))
             return FAIL(diag, UNAVAILABLE, "a listing has a size or a time that cannot be read");
@@ -198,7 +200,7 @@ static status remove_some(struct s3_store *store, const struct str *locations, s
     TRY(remove_body(store, locations, count, arena, diag, &call.body));
     TRY(digest_md5(call.body, diag, md5));
     s3_call__header(&call, STR("content-type"), STR("application/xml"));
-    s3_call__header(&call, STR("content-md5"), digest_base64(arena, md5, sizeof(md5)));
+    s3_call__header(&call, STR("content-md5"), base64_encode(arena, md5, sizeof(md5)));
     TRY(s3__call(store, &call, arena, diag, &answer));
     if (answer.status_code != 200)
         return http_store_fail(&store->profile, &answer, "remove objects below", store->root, arena,

@@ -12,6 +12,8 @@
  * P3  An upload cannot be completed when another write to the same name was faster (409). It fails
  *     with UNAVAILABLE, and a caller that still has the bytes begins a new upload.
  */
+#include "base/base64.h"
+#include "base/percent.h"
 #include "io/net/digest.h"
 #include "io/object_store/s3_internal.h"
 #include "io/object_store/xml.h"
@@ -50,7 +52,7 @@ status s3_upload__begin(struct s3_upload *upload, struct diag *diag)
     if (answer.status_code != 200 || text.size == 0)
         return failed(upload, &answer, arena, diag);
     buf_init(&id, arena, S3_URL_MAX);
-    uri_encode(&id, text, false);
+    percent_encode(&id, text, false);
     TRY(buf_finish(&id, "an upload's id", diag));
     upload->id = buf_view(&id);
     return OK;
@@ -90,7 +92,7 @@ status s3_upload__part(struct s3_upload *upload, struct str body, struct diag *d
     struct s3_call call = {.body = body};
     TRY(digest_md5(body, diag, md5));
     arena_init(&arena, allocator_heap(), PART_ARENA_BYTES);
-    s3_call__header(&call, STR("content-md5"), digest_base64(&arena, md5, sizeof(md5)));
+    s3_call__header(&call, STR("content-md5"), base64_encode(&arena, md5, sizeof(md5)));
     status result = send_part(upload, &call, &arena, diag);
     if (is_ok(result))
         result = parts_sent_add(&upload->sent, md5, body.size, diag);

@@ -12,8 +12,10 @@
 #include "io/object_store/sigv4.h"
 
 #include "base/buf.h"
+#include "base/calendar.h"
+#include "base/hex.h"
+#include "base/percent.h"
 #include "io/net/digest.h"
-#include "io/object_store/uri.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -42,20 +44,14 @@ static int header_cmp(const void *a, const void *b)
     return order != 0 ? order : (left->place > right->place) - (left->place < right->place);
 }
 
-/* days -> y/m/d; https://howardhinnant.github.io/date_algorithms.html */
 void sigv4_date(uint64_t unix_s, char out[SIGV4_DATE_SIZE])
 {
-    uint64_t days = unix_s / 86400 + 719468;
+    struct calendar_date date = calendar_date_of((int64_t)(unix_s / 86400));
     unsigned second = (unsigned)(unix_s % 86400);
-    unsigned era_day = (unsigned)(days % 146097);
-    unsigned year_of_era = (era_day - era_day / 1460 + era_day / 36524 - era_day / 146096) / 365;
-    unsigned day = era_day - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    unsigned shifted = (5 * day + 2) / 153;
-    unsigned month = shifted < 10 ? shifted + 3 : shifted - 9;
-    unsigned year = (unsigned)(days / 146097) * 400 + year_of_era + (month <= 2 ? 1 : 0);
-    int size = snprintf(out, SIGV4_DATE_SIZE, "%04u%02u%02uT%02u%02u%02uZ", year % 10000,
-                        month % 100, (day - (153 * shifted + 2) / 5 + 1) % 100, second / 3600 % 100,
-                        second / 60 % 60, second % 60);
+    int size =
+        snprintf(out, SIGV4_DATE_SIZE, "%04u%02u%02uT%02u%02u%02uZ", (unsigned)date.year % 10000,
+                 (unsigned)date.month % 100, (unsigned)date.day % 100, second / 3600 % 100,
+                 second / 60 % 60, second % 60);
     ASSERT(size == SIGV4_DATE_SIZE - 1);
 }
 
@@ -63,10 +59,10 @@ static struct str encoded_again(struct arena *arena, struct str text, bool path,
 {
     struct buf buf;
     buf_init(&buf, arena, TEXT_SIZE_MAX);
-    struct str decoded = plus ? uri_decode_form(arena, text) : uri_decode(arena, text);
+    struct str decoded = plus ? percent_decode_form(arena, text) : percent_decode(arena, text);
     if (decoded.data == NULL)
         return decoded;
-    uri_encode(&buf, decoded, path);
+    percent_encode(&buf, decoded, path);
     return buf.failed == STATUS_OK ? buf_view(&buf) : (struct str){NULL, 0};
 }
 
@@ -227,7 +223,7 @@ static status signature_of(const struct sigv4_key *key, struct str canonical, co
     unsigned char hash[DIGEST_SHA256_SIZE];
     unsigned char secret[DIGEST_SHA256_SIZE];
     TRY(digest_sha256(canonical, diag, hash));
-    struct str hex = digest_hex(arena, hash, sizeof(hash));
+    struct str hex = hex_encode(arena, hash, sizeof(hash));
     struct str scope = scope_of(key, date, arena);
     struct str text = arena_printf(arena, "%s\n%s\n%.*s\n%.*s", algorithm(key), date,
                                    STR_ARG(scope), STR_ARG(hex));
@@ -235,7 +231,7 @@ static status signature_of(const struct sigv4_key *key, struct str canonical, co
         return FAIL(diag, NOMEM, "could not sign: no memory");
     TRY(derive(key, date, arena, diag, secret));
     TRY(digest_hmac_sha256((struct str){(const char *)secret, sizeof(secret)}, text, diag, hash));
-    *out = digest_hex(arena, hash, sizeof(hash));
+    *out = hex_encode(arena, hash, sizeof(hash));
     if (out->data == NULL)
         return FAIL(diag, NOMEM, "could not sign: no memory");
     return OK;
@@ -276,7 +272,7 @@ static void append_parameter(struct buf *buf, const char *prefix, const char *na
     if (buf->size > 0)
         buf_byte(buf, '&');
     buf_printf(buf, "%s-%s=", prefix, name);
-    uri_encode(buf, value, false);
+    percent_encode(buf, value, false);
 }
 
 status sigv4_presigned_query(const struct sigv4_key *key, const struct sigv4_request *request,

@@ -1,66 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * uri.c - percent-encoding, and the keys of locations.
+ * uri.c - the keys of locations.
  *
  * A key has the same bytes as the location: a '%' in a location is a '%' in the key, and becomes
  * %25 in a request. Nothing is decoded, so no byte can become a separator.
  */
 #include "io/object_store/uri.h"
 
-#include "base/hex.h"
-
 enum { KEY_SIZE_MAX = 1024 }; /* S3's, GCS's and Azure's own limit */
-
-static bool is_unreserved(char c)
-{
-    return (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' ||
-           c == '_' || c == '.' || c == '~';
-}
-
-void uri_encode(struct buf *buf, struct str text, bool path)
-{
-    static const char digits[] = "0123456789ABCDEF";
-    for (size_t i = 0; i < text.size; i++) {
-        unsigned char c = (unsigned char)text.data[i];
-        if (is_unreserved(text.data[i]) || (path && c == '/')) {
-            buf_byte(buf, text.data[i]);
-            continue;
-        }
-        buf_byte(buf, '%');
-        buf_byte(buf, digits[c >> 4]);
-        buf_byte(buf, digits[c & 15]);
-    }
-}
-
-static struct str decode(struct arena *arena, struct str text, char plus)
-{
-    char *out = arena_alloc(arena, text.size + 1);
-    size_t size = 0;
-    if (out == NULL)
-        return (struct str){NULL, 0};
-    for (size_t i = 0; i < text.size; i++) {
-        bool escape = text.data[i] == '%' && text.size - i > 2 &&
-                      hex_digit(text.data[i + 1]) >= 0 && hex_digit(text.data[i + 2]) >= 0;
-        if (!escape) {
-            out[size++] = text.data[i] == '+' ? plus : text.data[i];
-            continue;
-        }
-        out[size++] =
-            (char)(unsigned char)(hex_digit(text.data[i + 1]) * 16 + hex_digit(text.data[i + 2]));
-        i += 2;
-    }
-    return (struct str){out, size};
-}
-
-struct str uri_decode(struct arena *arena, struct str text)
-{
-    return decode(arena, text, '+');
-}
-
-struct str uri_decode_form(struct arena *arena, struct str text)
-{
-    return decode(arena, text, ' ');
-}
 
 /* The text after "scheme://"; empty when there is no scheme. */
 static struct str after_scheme(struct str location)

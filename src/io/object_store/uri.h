@@ -1,17 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * uri.h - percent-encoding as SigV4 needs it, and the object's key for a location.
+ * uri.h - the object's key for a location.
  */
 #include "base/buf.h"
-
-/* Appends every byte but A-Z a-z 0-9 - _ . ~ as %XX; '/' stays when `path`. */
-void uri_encode(struct buf *buf, struct str text, bool path);
-/* "+" stays a plus, and a '%' without two digits after it stays a '%'. In the arena; data == NULL:
- * no memory. */
-struct str uri_decode(struct arena *arena, struct str text);
-/* The same, but "+" is a space, as in forms. */
-struct str uri_decode_form(struct arena *arena, struct str text);
 
 /* The parts of a root location: s3://bucket/prefix, abfss://container@account.host/prefix. */
 struct uri_root {

@@ -13,6 +13,7 @@
  * ring is only evidence: a slot that does not verify proves nothing (compare "Protocol-Aware
  * Recovery for Consensus-Based Storage", FAST'18).
  */
+#include "base/hex.h"
 #include "replica/storage/wal_internal.h"
 
 #include <stdio.h>
@@ -51,30 +52,10 @@ void wal__segment_name(uint64_t id, char out[32])
     (void)snprintf(out, 32, "%016llx.seg", (unsigned long long)id);
 }
 
-static bool hex_digit(char c, uint64_t *out)
-{
-    if (c >= '0' && c <= '9')
-        *out = (uint64_t)(c - '0');
-    else if (c >= 'a' && c <= 'f')
-        *out = (uint64_t)(c - 'a') + 10;
-    else
-        return false;
-    return true;
-}
-
 bool wal__segment_id(struct str name, uint64_t *out)
 {
-    if (name.size != 20 || !str_ends(name, STR(".seg")))
-        return false;
-    uint64_t id = 0;
-    for (size_t i = 0; i < 16; i++) {
-        uint64_t digit;
-        if (!hex_digit(name.data[i], &digit))
-            return false;
-        id = id << 4 | digit;
-    }
-    *out = id;
-    return true;
+    return name.size == 20 && str_ends(name, STR(".seg")) &&
+           hex_id_read(str_slice(name, 0, 16), out);
 }
 
 status wal__read_exact(struct wal *wal, struct env_file *file, const char *what, uint64_t offset,

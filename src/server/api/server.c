@@ -7,6 +7,7 @@
  */
 #include "server/api/server.h"
 
+#include "base/hex.h"
 #include "io/env/wake.h"
 #include "io/net/digest.h"
 #include "io/net/log_sink.h"
@@ -457,7 +458,7 @@ static status init_guards(struct server *server, struct diag *diag)
     const struct server_config *config = server->config;
     unsigned char secret[32];
     server->env->ops->random(server->env, secret, sizeof(secret));
-    struct str token = digest_hex(&server->texts, secret, sizeof(secret));
+    struct str token = hex_encode(&server->texts, secret, sizeof(secret));
     if (token.data == NULL)
         return FAIL(diag, NOMEM, "could not make the worker's token: no memory");
     uint64_t seed = 0;

@@ -7,6 +7,8 @@
  */
 #include "server/auth/credentials.h"
 
+#include "base/base64.h"
+#include "base/hex.h"
 #include "io/net/digest.h"
 
 enum { SECRET_BYTES = 32 };
@@ -25,7 +27,7 @@ static bool take_scheme(struct str *header, struct str scheme)
 static void read_basic(struct str encoded, struct arena *arena, struct credentials *out)
 {
     struct str pair = {"", 0};
-    if (!is_ok(digest_base64_decode(arena, encoded, NULL, &pair)))
+    if (!is_ok(base64_decode(arena, encoded, NULL, &pair)))
         return;
     ptrdiff_t colon = str_rfind(pair, ':');
     out->user = str_slice(pair, 0, colon < 0 ? 0 : (size_t)colon);
@@ -110,7 +112,7 @@ status credentials_show_token(const struct credentials *credentials, struct aren
 static status token_of(enum credentials_form form, const unsigned char secret[SECRET_BYTES],
                        struct arena *arena, struct diag *diag, struct access_new_token *out)
 {
-    struct str digits = digest_hex(arena, secret, SECRET_BYTES);
+    struct str digits = hex_encode(arena, secret, SECRET_BYTES);
     out->text = digits.data == NULL
                     ? digits
                     : arena_printf(arena, "%s%.*s", prefixes[form], STR_ARG(digits));

@@ -4,7 +4,7 @@
  */
 #include "server/auth/jwks.h"
 
-#include "io/net/digest.h"
+#include "base/base64.h"
 
 enum { SET_BYTES_MAX = 4 << 20 };
 
@@ -68,8 +68,8 @@ static status read_key(const struct json *jwk, struct arena *arena, struct key *
     if (!is_for_signatures(jwk) || !read_type(jwk, &key->type))
         return FAIL(NULL, INVALID, "the key is of no use for tokens");
     bool is_rsa = key->type == SIGNATURE_RSA;
-    TRY(digest_base64_decode(arena, text_of(jwk, is_rsa ? "n" : "x"), NULL, &first));
-    TRY(digest_base64_decode(arena, text_of(jwk, is_rsa ? "e" : "y"), NULL, &second));
+    TRY(base64_decode(arena, text_of(jwk, is_rsa ? "n" : "x"), NULL, &first));
+    TRY(base64_decode(arena, text_of(jwk, is_rsa ? "e" : "y"), NULL, &second));
     key->id = arena_copy(arena, text_of(jwk, "kid"));
     key->algorithm = arena_copy(arena, text_of(jwk, "alg"));
     if (key->id.data == NULL || key->algorithm.data == NULL)

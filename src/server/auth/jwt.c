@@ -8,7 +8,7 @@
  */
 #include "server/auth/jwt.h"
 
-#include "io/net/digest.h"
+#include "base/base64.h"
 
 enum { KEY_ID_MAX = 512 };
 
@@ -54,7 +54,7 @@ static status read_object(struct str text, const char *part, struct arena *arena
                           const struct json **out)
 {
     struct json_limits limits = json_limits_request();
-    status result = digest_base64_decode(arena, text, NULL, &text);
+    status result = base64_decode(arena, text, NULL, &text);
     if (is_ok(result))
         result = json_parse(arena, text, &limits, NULL, out);
     if (!is_ok(result) || !json_is(*out, JSON_OBJECT))
@@ -98,7 +98,7 @@ status jwt_parse(struct str token, struct arena *arena, struct diag *diag, struc
     TRY(read_object(parts[0], "header", arena, diag, &header));
     TRY(read_header(header, diag, &jwt));
     TRY(read_object(parts[1], "payload", arena, diag, &jwt.claims));
-    status decoded = digest_base64_decode(arena, parts[2], NULL, &jwt.signature);
+    status decoded = base64_decode(arena, parts[2], NULL, &jwt.signature);
     if (!is_ok(decoded))
         return malformed(decoded, "signature", diag);
     if (!json_as_str(json_get(jwt.claims, "iss"), &jwt.issuer))

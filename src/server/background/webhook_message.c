@@ -7,6 +7,7 @@
  * as the feed has them. The id is made of warehouse, position and time, so a message that is sent
  * again has the same id.
  */
+#include "base/base64.h"
 #include "base/timefmt.h"
 #include "io/net/digest.h"
 #include "server/background/webhook_sender_internal.h"
@@ -31,7 +32,7 @@ status webhook_sender_secret(struct str text, struct arena *arena, struct diag *
     const struct str head = STR("whsec_");
     struct str bytes = {"", 0};
     bool is_one = str_starts(text, head) &&
-                  is_ok(digest_base64_decode(arena, str_from_pos(text, head.size), NULL, &bytes)) &&
+                  is_ok(base64_decode(arena, str_from_pos(text, head.size), NULL, &bytes)) &&
                   bytes.size >= SECRET_MIN;
     if (!is_one)
         return FAIL(diag, ILLEGAL_ARGUMENT,
@@ -113,7 +114,7 @@ static status sign(const struct webhook_sender_message *message, struct str secr
     buf_str(&text, message->body);
     TRY(buf_finish(&text, "a text to sign", diag));
     TRY(digest_hmac_sha256(secret, buf_view(&text), diag, mac));
-    struct str code = digest_base64(arena, mac, sizeof(mac));
+    struct str code = base64_encode(arena, mac, sizeof(mac));
     *out = arena_printf(arena, "v1,%.*s", STR_ARG(code));
     return out->data != NULL && code.data != NULL
                ? OK

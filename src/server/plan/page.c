@@ -53,16 +53,8 @@ static status mark(struct plan_scan *scan, struct scan_delete *file)
 {
     if (file->page_index != 0)
         return OK;
-    if (scan->marked_count == scan->marked_capacity) {
-        size_t capacity = scan->marked_capacity * 2 + FIRST_DELETES;
-        struct scan_delete **grown = ARENA_ARRAY(&scan->work, struct scan_delete *, capacity);
-        if (grown == NULL)
-            return plan__exhausted(scan);
-        if (scan->marked_count > 0)
-            memcpy(grown, scan->marked, scan->marked_count * sizeof(*grown));
-        scan->marked = grown;
-        scan->marked_capacity = capacity;
-    }
+    if (!ARENA_GROW(&scan->work, scan->marked, scan->marked_count, scan->marked_capacity))
+        return plan__exhausted(scan);
     scan->marked[scan->marked_count++] = file;
     file->page_index = (uint32_t)scan->marked_count;
     return OK;

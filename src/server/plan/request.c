@@ -22,16 +22,8 @@ static status need_snapshot(struct plan_scan *scan, int64_t id, const struct jso
 
 static status add_snapshot(struct plan_scan *scan, int64_t id, size_t *capacity)
 {
-    if (scan->snapshot_count == *capacity) {
-        size_t wanted = *capacity * 2 + 8;
-        int64_t *grown = ARENA_ARRAY(&scan->work, int64_t, wanted);
-        if (grown == NULL)
-            return plan__exhausted(scan);
-        if (scan->snapshot_count > 0)
-            memcpy(grown, scan->snapshots, scan->snapshot_count * sizeof(*grown));
-        scan->snapshots = grown;
-        *capacity = wanted;
-    }
+    if (!ARENA_GROW(&scan->work, scan->snapshots, scan->snapshot_count, *capacity))
+        return plan__exhausted(scan);
     scan->snapshots[scan->snapshot_count++] = id;
     return OK;
 }

@@ -8,50 +8,13 @@
  * The digits are a checksum, not a secret. A token gives a client no more access than a plan
  * request does, and its contents are checked like those of a request.
  */
+#include "base/base64.h"
 #include "base/hash.h"
 #include "server/plan/scan_internal.h"
 
 #include <stdio.h>
 
 enum { VERSION = 1, SUM_DIGITS = 16, TOKEN_BYTES_MAX = 64 << 20 };
-static const char digits64[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-
-static void write_base64(struct str bytes, struct buf *out)
-{
-    for (size_t i = 0; i < bytes.size; i += 3) {
-        size_t left = bytes.size - i;
-        uint32_t group = (uint32_t)(unsigned char)bytes.data[i] << 16;
-        if (left > 1)
-            group |= (uint32_t)(unsigned char)bytes.data[i + 1] << 8;
-        if (left > 2)
-            group |= (unsigned char)bytes.data[i + 2];
-        for (size_t digit = 0; digit < (left > 2 ? 4 : left + 1); digit++)
-            buf_byte(out, digits64[group >> (18 - 6 * digit) & 63]);
-    }
-}
-
-static bool read_base64(struct arena *arena, struct str text, struct str *out)
-{
-    char *bytes = arena_alloc(arena, text.size + 1);
-    size_t size = 0;
-    uint32_t group = 0;
-    int bits = 0;
-    if (bytes == NULL)
-        return false;
-    for (size_t i = 0; i < text.size; i++) {
-        const char *digit = memchr(digits64, text.data[i], sizeof(digits64) - 1);
-        if (digit == NULL)
-            return false;
-        group = (group << 6 | (uint32_t)(digit - digits64)) & 0xffffff;
-        bits += 6;
-        if (bits >= 8) {
-            bits -= 8;
-            bytes[size++] = (char)(unsigned char)(group >> bits & 0xff);
-        }
-    }
-    *out = (struct str){bytes, size};
-    return true;
-}
 
 status plan__token_write(const struct plan_scan *scan, const struct plan_position *from,
                          uint64_t to_manifest, struct buf *out)
@@ -87,9 +50,10 @@ status plan__token_write(const struct plan_scan *scan, const struct plan_positio
     jw_end(&w);
     TRY(buf_finish(&json, "a plan task", scan->input->diag));
     uint64_t sum = hash128(buf_view(&json), VERSION).low;
-    buf_printf(out, "\"%016llx.", (unsigned long long)sum);
-    write_base64(buf_view(&json), out);
-    buf_byte(out, '"');
+    struct str text = base64url_encode(arena, json.data, json.size);
+    if (text.data == NULL)
+        return plan__exhausted(scan);
+    buf_printf(out, "\"%016llx.%.*s\"", (unsigned long long)sum, STR_ARG(text));
     return OK;
 }
 
@@ -119,8 +83,9 @@ status plan__token_read(const struct plan_input *input, struct str token, struct
     const struct json *json = NULL;
     struct str bytes = STR("");
     char sum[SUM_DIGITS + 1];
-    bool good = token.size > SUM_DIGITS && token.data[SUM_DIGITS] == '.' &&
-                read_base64(input->arena, str_from_pos(token, SUM_DIGITS + 1), &bytes);
+    bool good =
+        token.size > SUM_DIGITS && token.data[SUM_DIGITS] == '.' &&
+        is_ok(base64_decode(input->arena, str_from_pos(token, SUM_DIGITS + 1), NULL, &bytes));
     if (good) {
         (void)snprintf(sum, sizeof(sum), "%016llx",
                        (unsigned long long)hash128(bytes, VERSION).low);

@@ -5,7 +5,7 @@
  */
 #include "server/recorder/tar.h"
 
-#include "io/object_store/gunzip.h"
+#include "base/gzip.h"
 
 #include <inttypes.h>
 #include <stdio.h>

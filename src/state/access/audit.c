@@ -10,6 +10,7 @@
  */
 #include "state/access/audit.h"
 
+#include "base/hex.h"
 #include "base/timefmt.h"
 #include "state/access/rows.h"
 
@@ -99,14 +100,10 @@ static status write_subject_matter(struct json_writer *w, struct access_context 
 static status seal(struct access_context *access, const struct audit_options *options,
                    struct buf *record, struct head *head)
 {
-    static const char digits[] = "0123456789abcdef";
     unsigned char hash[ACCESS_HASH_SIZE];
     TRY(buf_finish(record, "an audit record", access->catalog.diag));
     TRY(options->sha256(buf_view(record), access->catalog.diag, hash));
-    for (size_t i = 0; i < ACCESS_HASH_SIZE; i++) {
-        head->hash[2 * i] = digits[hash[i] >> 4];
-        head->hash[2 * i + 1] = digits[hash[i] & 15];
-    }
+    hex_write(head->hash, hash, ACCESS_HASH_SIZE);
     buf_str(record, STR(",\"hash\":\""));
     buf_append(record, head->hash, HEX_SIZE);
     buf_str(record, STR("\"}"));

@@ -8,7 +8,7 @@
  * K1  A set of keys has one name, in rows and in JSON: the first of the three forms that fits. So a
  *     revocation finds the grant, and `tarn access diff` can compare texts.
  */
-#include "base/hex.h"
+#include "base/percent.h"
 #include "state/access/rows.h"
 
 #include <stdlib.h>
@@ -177,7 +177,7 @@ static void escape(struct buf *out, struct str key, bool is_first)
         unsigned char c = (unsigned char)key.data[i];
         bool splits = is_first && c == '.' && (i + 1 == key.size || key.data[i + 1] == '.');
         if (c <= ' ' || c >= 0x7f || c == '%' || splits)
-            buf_printf(out, "%%%02X", c);
+            percent_escape(out, (char)c);
         else
             buf_byte(out, (char)c);
     }
@@ -185,20 +185,9 @@ static void escape(struct buf *out, struct str key, bool is_first)
 
 static status unescape(struct access_context *access, struct str text, struct str *out)
 {
-    struct buf key;
-    buf_init(&key, access->catalog.arena, SIZE_MAX);
-    for (size_t i = 0; i < text.size; i++) {
-        char c = text.data[i];
-        if (c == '%' && i + 2 < text.size && hex_digit(text.data[i + 1]) >= 0 &&
-            hex_digit(text.data[i + 2]) >= 0) {
-            c = (char)(hex_digit(text.data[i + 1]) * 16 + hex_digit(text.data[i + 2]));
-            i += 2;
-        }
-        buf_byte(&key, c);
-    }
-    TRY(buf_finish(&key, "a key", access->catalog.diag));
-    *out = buf_view(&key);
-    return OK;
+    *out = percent_decode(access->catalog.arena, text);
+    return out->data == NULL ? FAIL(access->catalog.diag, NOMEM, "could not read a key: no memory")
+                             : OK;
 }
 
 static struct str name_of(struct arena *arena, const struct access_object *keys)

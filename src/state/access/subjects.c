@@ -83,16 +83,8 @@ static status add(struct access_context *access, struct str name, size_t *capaci
     if (access->subject_count == SUBJECTS_MAX) /* S1 */
         return FAIL(access->catalog.diag, DENIED, "a user can have at most %d groups and roles",
                     SUBJECTS_MAX);
-    if (access->subject_count == *capacity) {
-        *capacity = *capacity * 2 + 8;
-        struct access_subject *grown =
-            arena_alloc(access->catalog.arena, *capacity * sizeof(*grown));
-        if (grown == NULL)
-            return FAIL(access->catalog.diag, NOMEM, "could not find a user's roles: no memory");
-        if (access->subject_count > 0)
-            memcpy(grown, access->subjects, access->subject_count * sizeof(*grown));
-        access->subjects = grown;
-    }
+    if (!ARENA_GROW(access->catalog.arena, access->subjects, access->subject_count, *capacity))
+        return FAIL(access->catalog.diag, NOMEM, "could not find a user's roles: no memory");
     access->subjects[access->subject_count++] = (struct access_subject){.name = name};
     return OK;
 }

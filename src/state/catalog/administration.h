@@ -65,7 +65,6 @@ status catalog_claims_make(struct catalog_context *context, size_t max, bool *ou
 
 /* --- protection (protect.c) --- */
 
-enum catalog_object { CATALOG_OBJECT_NAMESPACE, CATALOG_OBJECT_TABLE, CATALOG_OBJECT_VIEW };
 /* Protects a namespace, table or view, or ends its protection. NO_SUCH_...: it does not exist. */
 status catalog_protect(struct catalog_context *context, struct str warehouse,
                        enum catalog_object kind, const struct catalog_ident *ident,
@@ -78,7 +77,7 @@ status catalog_is_protected(struct catalog_context *context, struct str warehous
 struct catalog_dropped {
     uint32_t warehouse;
     uint64_t id;
-    bool is_view;
+    enum catalog_object kind;
     bool is_snapshots; /* true: expired snapshots of the table that `ident` names */
     bool purge;        /* its files are deleted when its time is over */
     struct catalog_ident ident;

@@ -14,6 +14,7 @@
 #include "base/hash.h"
 #include "base/json.h"
 #include "base/uuid.h"
+#include "state/catalog/kind.h"
 #include "state/kv/kv.h"
 
 /* Every operation of the REST protocol that this catalog knows. */
@@ -132,7 +133,7 @@ struct catalog_version {
     uint32_t warehouse;
     uint64_t object_id;
     uint64_t version;
-    bool is_view;
+    enum catalog_object kind;
 };
 
 /* A table that a commit has changed. Its names are in the arena, or belong to the request. */
@@ -351,7 +352,7 @@ const char *catalog_purge_step_name(enum catalog_purge_step step);
 struct catalog_drop_job {
     uint32_t warehouse;
     uint64_t object_id;
-    bool is_view;
+    enum catalog_object kind;
     bool purge;
     struct catalog_purge_progress progress;
 };

@@ -15,8 +15,6 @@ enum { CATALOG_DEFINITION_UPDATES_MAX = 1000 };
 
 /* --- names.c, namespace.c: names to ids --- */
 
-enum catalog__kind { CATALOG_TABLE_KIND, CATALOG_VIEW_KIND };
-
 /* The place of an object that exists or will be created. `dotted` is "ns1.ns2.name" for
  * messages. */
 struct catalog__place {
@@ -39,14 +37,14 @@ status catalog__place_find(struct catalog_context *context,
                            const struct catalog_warehouse *warehouse,
                            const struct catalog_ident *ident, struct catalog__place *out);
 status catalog__name_find(struct catalog_context *context, const struct catalog__place *place,
-                          enum catalog__kind kind, uint64_t *out_id, bool *out_found);
+                          enum catalog_object kind, uint64_t *out_id, bool *out_found);
 /* ALREADY_EXISTS with the texts of Iceberg's own catalogs when a table or a view has this name. */
 status catalog__name_must_be_free(struct catalog_context *context,
-                                  const struct catalog__place *place, enum catalog__kind wanted);
+                                  const struct catalog__place *place, enum catalog_object wanted);
 status catalog__name_put(struct catalog_context *context, const struct catalog__place *place,
-                         enum catalog__kind kind, uint64_t id);
+                         enum catalog_object kind, uint64_t id);
 status catalog__name_delete(struct catalog_context *context, const struct catalog__place *place,
-                            enum catalog__kind kind);
+                            enum catalog_object kind);
 /* Ids of namespaces, tables and views come from one counter per warehouse and are never reused. */
 status catalog__next_id(struct catalog_context *context, uint32_t warehouse, uint64_t *out_id);
 /* walk.c: the levels of a namespace by its id, in the arena. */
@@ -153,8 +151,8 @@ status view__drop(struct catalog_context *context, const struct catalog__place *
 
 /* Makes a drop job of the object. This writes one row now. Its other rows are deleted in the
  * background. */
-status drop__put(struct catalog_context *context, uint32_t warehouse, uint64_t id, bool is_view,
-                 bool purge);
+status drop__put(struct catalog_context *context, uint32_t warehouse, uint64_t id,
+                 enum catalog_object kind, bool purge);
 /* Keeps the files of an object that has a drop job. Does nothing if there is no job. */
 status drop__keep_files(struct catalog_context *context, uint32_t warehouse, uint64_t id);
 /* CANCELLED: since the job was read, it was decided to keep its files. */
@@ -174,7 +172,7 @@ status drop__put_without_purge(struct catalog_context *context, uint32_t warehou
 /* Keeps all rows of the object for the undrop time of the warehouse. Then it becomes a drop job.
  * The caller deletes the name row. */
 status undrop__put(struct catalog_context *context, const struct catalog__place *place, uint64_t id,
-                   bool is_view, bool purge);
+                   enum catalog_object kind, bool purge);
 /* The same for an object that has expired snapshots. It is purged after keep_ms. */
 status undrop__put_expired(struct catalog_context *context, const struct catalog__place *place,
                            uint64_t id, uint64_t keep_ms);

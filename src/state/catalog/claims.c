@@ -158,10 +158,10 @@ static status claim_write(struct catalog_context *context, const struct claim *c
         return OK;
     json_writer_init(&w, &text);
     jw_object(&w);
-    bool is_table =
-        !owner.is_view && !owner.is_expired && !owner.is_purging && !owner.is_shared_folder;
+    bool is_table = owner.kind == CATALOG_OBJECT_TABLE && !owner.is_expired && !owner.is_purging &&
+                    !owner.is_shared_folder;
     write_owners(&w, "tables", row, owner.id, with && is_table, &count);
-    write_owners(&w, "views", row, owner.id, with && owner.is_view, &count);
+    write_owners(&w, "views", row, owner.id, with && owner.kind == CATALOG_OBJECT_VIEW, &count);
     write_rare(&w, "graves", row, owner.id, with && owner.is_expired, &count);
     write_rare(&w, "leaving", row, owner.id, with && owner.is_purging, &count);
     write_rare(&w, "guests", row, owner.id, with && owner.is_shared_folder, &count);
@@ -372,7 +372,7 @@ status claims__leave(struct catalog_context *context, const struct catalog_wareh
 {
     struct claims_mark mark;
     TRY(new_mark(context, warehouse, owner.is_purging, &mark));
-    if (owner.is_view) /* no client gets credentials for it */
+    if (owner.kind == CATALOG_OBJECT_VIEW) /* no client gets credentials for it */
         mark.until_ms = 0;
     return mark.has_files ? claims__each(context, warehouse->id, owner, leave_one, &mark) : OK;
 }

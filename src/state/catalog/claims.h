@@ -11,7 +11,7 @@
 
 struct claims_owner {
     uint64_t id; /* 0: a table that is only staged */
-    bool is_view;
+    enum catalog_object kind;
     bool is_expired; /* expired snapshots of a table (table_expired.c); it blocks no location */
     bool is_purging; /* its files are being purged */
     /* of a folder outside of its location, which other tables may use, too */

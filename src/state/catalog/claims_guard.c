@@ -92,7 +92,8 @@ status claims__guard_location(struct catalog_context *context,
         TRY(claims__is_in_folder_of_other(context, warehouse->id, owner.id, path, &found));
     if (found)
         *out = "it lies in a folder that another table names in a write.*.path property";
-    if (found || may_locate || owner.is_view) /* a view opens no file to its clients */
+    if (found || may_locate ||
+        owner.kind == CATALOG_OBJECT_VIEW) /* a view opens no file to its clients */
         return OK;
     TRY(has_left_files(context, warehouse->id, path, &found));
     if (found) {

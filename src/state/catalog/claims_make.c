@@ -69,7 +69,7 @@ static status make_one(struct catalog_context *context, const struct catalog_war
                        struct claims_owner owner)
 {
     struct key header =
-        key_part(warehouse->id, owner.is_view ? KEY_VIEW : KEY_TABLE, owner.id, PART_HEADER);
+        key_part(warehouse->id, catalog_kind_of(owner.kind)->rows, owner.id, PART_HEADER);
     struct key job = key_object(warehouse->id, KEY_PURGE, owner.id);
     const struct json *row = NULL;
     const struct json *dropped = NULL;
@@ -81,7 +81,9 @@ static status make_one(struct catalog_context *context, const struct catalog_war
     TRY(rows__get(context, &job, &dropped));
     (void)json_as_bool(json_get(dropped, "purge"), &owner.is_purging);
     TRY(claims__make(context, warehouse, owner, location, dropped != NULL));
-    return owner.is_view || dropped != NULL ? OK : claim_folders(context, warehouse, owner);
+    return owner.kind == CATALOG_OBJECT_VIEW || dropped != NULL
+               ? OK
+               : claim_folders(context, warehouse, owner);
 }
 
 static status finish(struct catalog_context *context, struct catalog_warehouse *warehouse,
@@ -104,8 +106,9 @@ static status make_some(struct catalog_context *context, struct catalog_warehous
         bool found = false;
         TRY(next_id(context, warehouse->id, kind, progress.after, &progress.after, &found));
         if (found)
-            TRY(make_one(context, warehouse,
-                         (struct claims_owner){progress.after, progress.views}));
+            TRY(make_one(
+                context, warehouse,
+                (struct claims_owner){progress.after, catalog_kind_from_flag(progress.views)}));
         else if (progress.views)
             return finish(context, warehouse, &key);
         else

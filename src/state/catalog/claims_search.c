@@ -6,17 +6,8 @@
 
 static status keep(struct claims_search *search, struct claims_owner owner)
 {
-    if (search->count == search->capacity) {
-        size_t capacity = search->capacity == 0 ? 8 : search->capacity * 2;
-        struct claims_owner *grown =
-            ARENA_ARRAY(search->context->arena, struct claims_owner, capacity);
-        if (grown == NULL)
-            return FAIL(search->context->diag, NOMEM, "could not look for tables at a location");
-        if (search->count > 0)
-            memcpy(grown, search->found, search->count * sizeof(*grown));
-        search->found = grown;
-        search->capacity = capacity;
-    }
+    if (!ARENA_GROW(search->context->arena, search->found, search->count, search->capacity))
+        return FAIL(search->context->diag, NOMEM, "could not look for tables at a location");
     search->found[search->count++] = owner;
     return OK;
 }
@@ -42,7 +33,7 @@ static status look_at_row(struct claims_search *search, const struct json *row)
         const char *name;
         struct claims_owner owner;
     } lists[] = {{CLAIMS_TABLES, "tables", {.id = 0}},
-                 {CLAIMS_VIEWS, "views", {.is_view = true}},
+                 {CLAIMS_VIEWS, "views", {.kind = CATALOG_OBJECT_VIEW}},
                  {CLAIMS_GUESTS, "guests", {.is_shared_folder = true}},
                  {CLAIMS_GRAVES, "graves", {.is_expired = true}},
                  {CLAIMS_LEAVING, "leaving", {.is_purging = true}}};
@@ -138,12 +129,13 @@ status claims__path_is_free(struct catalog_context *context,
                             const struct catalog_warehouse *warehouse, struct claims_owner owner,
                             struct str path, bool *out)
 {
-    struct claims_search search = {
-        .context = context,
-        .warehouse = warehouse->id,
-        .lists = owner.is_view ? CLAIMS_TABLES : CLAIMS_TABLES | CLAIMS_VIEWS | CLAIMS_GUESTS,
-        .self = owner.id,
-        .max = 1};
+    struct claims_search search = {.context = context,
+                                   .warehouse = warehouse->id,
+                                   .lists = owner.kind == CATALOG_OBJECT_VIEW
+                                                ? CLAIMS_TABLES
+                                                : CLAIMS_TABLES | CLAIMS_VIEWS | CLAIMS_GUESTS,
+                                   .self = owner.id,
+                                   .max = 1};
     TRY(look(&search, path));
     *out = search.count == 0;
     return OK;

@@ -174,13 +174,14 @@ static void updates_member(struct record *record, const struct json *updates)
     jw_raw(&record->w, buf_view(&text));
 }
 
-static status header_of(struct catalog_context *context, uint32_t warehouse, bool is_view,
-                        uint64_t id, struct str *out_uuid, struct str *out_location)
+static status header_of(struct catalog_context *context, uint32_t warehouse,
+                        enum catalog_object kind, uint64_t id, struct str *out_uuid,
+                        struct str *out_location)
 {
-    struct key key = key_part(warehouse, is_view ? KEY_VIEW : KEY_TABLE, id, PART_HEADER);
+    struct key key = key_part(warehouse, catalog_kind_of(kind)->rows, id, PART_HEADER);
     const struct json *header = NULL;
     TRY(rows__get(context, &key, &header));
-    (void)json_as_str(json_get(header, is_view ? "view-uuid" : "table-uuid"), out_uuid);
+    (void)json_as_str(json_get(header, catalog_kind_of(kind)->uuid_name), out_uuid);
     (void)json_as_str(json_get(header, "metadata-location"), out_location);
     return OK;
 }
@@ -188,17 +189,15 @@ static status header_of(struct catalog_context *context, uint32_t warehouse, boo
 status events__look(struct catalog_context *context, const struct catalog_request *request,
                     const struct catalog_warehouse *warehouse, struct events_subject *out)
 {
-    bool is_view = request->op == CATALOG_VIEW_DROP;
+    enum catalog_object kind = catalog_kind_from_flag(request->op == CATALOG_VIEW_DROP);
     struct catalog__place place;
     struct str location = {"", 0};
     uint64_t id = 0;
-    if (request->op != CATALOG_TABLE_DROP && !is_view)
+    if (request->op != CATALOG_TABLE_DROP && kind == CATALOG_OBJECT_TABLE)
         return OK;
-    status found =
-        names__object_find(context, warehouse, &request->ident,
-                           is_view ? CATALOG_VIEW_KIND : CATALOG_TABLE_KIND, &place, &id);
+    status found = names__object_find(context, warehouse, &request->ident, kind, &place, &id);
     if (is_ok(found))
-        return header_of(context, warehouse->id, is_view, id, &out->uuid, &location);
+        return header_of(context, warehouse->id, kind, id, &out->uuid, &location);
     if (status_class_of(found.code) != CLASS_NOT_FOUND)
         return found;
     diag_reset(context->diag);
@@ -229,23 +228,25 @@ static status write_namespace_drop(struct record *record, const char *type)
 }
 
 /* Tables carry their uuid through the answer; a view's header is read. */
-static status object_members(struct record *record, const struct catalog_ident *ident, bool is_view)
+static status object_members(struct record *record, const struct catalog_ident *ident,
+                             enum catalog_object kind)
 {
     const struct catalog_response *response = record->response;
     struct str uuid = response->object_uuid;
     struct str location = response->metadata_location;
     if (uuid.size == 0)
-        TRY(header_of(record->context, record->warehouse->id, is_view, response->object_id, &uuid,
+        TRY(header_of(record->context, record->warehouse->id, kind, response->object_id, &uuid,
                       &location));
     ident_member(record, "identifier", ident);
-    text_member(record, is_view ? "view-uuid" : "table-uuid", uuid);
+    text_member(record, catalog_kind_of(kind)->uuid_name, uuid);
     text_member(record, "metadata-location", location);
     return OK;
 }
 
-static bool is_view_operation(const char *type)
+static enum catalog_object kind_of_operation(const char *type)
 {
-    return memmem(type, strlen(type), "view", 4) != NULL;
+    return memmem(type, strlen(type), "view", 4) != NULL ? CATALOG_OBJECT_VIEW
+                                                         : CATALOG_OBJECT_TABLE;
 }
 
 /* create, register: the name is in the body. */
@@ -255,7 +256,7 @@ static status write_made(struct record *record, const char *type)
     bool overwrite = false;
     (void)json_as_str(json_get(record->request->body, "name"), &ident.name);
     begin(record, type);
-    TRY(object_members(record, &ident, is_view_operation(type)));
+    TRY(object_members(record, &ident, kind_of_operation(type)));
     if (json_as_bool(json_get(record->request->body, "overwrite"), &overwrite) && overwrite) {
         jw_key(&record->w, "overwrite");
         jw_bool(&record->w, true);
@@ -279,9 +280,10 @@ static bool asserts_create(const struct json *requirements)
 static status write_commit(struct record *record, const char *type)
 {
     const struct json *body = record->request->body;
-    bool creates = !is_view_operation(type) && asserts_create(json_get(body, "requirements"));
+    bool creates = kind_of_operation(type) == CATALOG_OBJECT_TABLE &&
+                   asserts_create(json_get(body, "requirements"));
     begin(record, creates ? "create-table" : type);
-    TRY(object_members(record, &record->request->ident, is_view_operation(type)));
+    TRY(object_members(record, &record->request->ident, kind_of_operation(type)));
     updates_member(record, json_get(body, "updates"));
     jw_end(&record->w);
     return OK;
@@ -289,13 +291,13 @@ static status write_commit(struct record *record, const char *type)
 
 static status write_drop(struct record *record, const char *type)
 {
-    bool is_view = is_view_operation(type);
+    enum catalog_object kind = kind_of_operation(type);
     bool unregisters = record->request->op == CATALOG_TABLE_UNREGISTER;
     struct str uuid = unregisters ? record->response->object_uuid : record->subject->uuid;
     begin(record, type);
     ident_member(record, "identifier", &record->request->ident);
-    text_member(record, is_view ? "view-uuid" : "table-uuid", uuid);
-    if (!is_view) {
+    text_member(record, catalog_kind_of(kind)->uuid_name, uuid);
+    if (kind == CATALOG_OBJECT_TABLE) {
         jw_key(&record->w, "purge");
         jw_bool(&record->w, record->request->purge);
     }
@@ -310,7 +312,7 @@ static status write_drop(struct record *record, const char *type)
 static status write_rename(struct record *record, const char *type)
 {
     static const char what[] = "a rename";
-    bool is_view = is_view_operation(type);
+    enum catalog_object kind = kind_of_operation(type);
     const struct json *body = record->request->body;
     struct catalog_ident from;
     struct catalog_ident to;
@@ -320,13 +322,12 @@ static status write_rename(struct record *record, const char *type)
     uint64_t id = 0;
     TRY(catalog__ident_parse(record->context, json_get(body, "source"), what, &from));
     TRY(catalog__ident_parse(record->context, json_get(body, "destination"), what, &to));
-    TRY(names__object_find(record->context, record->warehouse, &to,
-                           is_view ? CATALOG_VIEW_KIND : CATALOG_TABLE_KIND, &place, &id));
-    TRY(header_of(record->context, record->warehouse->id, is_view, id, &uuid, &location));
+    TRY(names__object_find(record->context, record->warehouse, &to, kind, &place, &id));
+    TRY(header_of(record->context, record->warehouse->id, kind, id, &uuid, &location));
     begin(record, type);
     ident_member(record, "source", &from);
     ident_member(record, "destination", &to);
-    text_member(record, is_view ? "view-uuid" : "table-uuid", uuid);
+    text_member(record, catalog_kind_of(kind)->uuid_name, uuid);
     jw_end(&record->w);
     return OK;
 }
@@ -381,7 +382,7 @@ static status link_change(struct record *record, struct change *change, struct c
     struct changed wanted = {.id = 0};
     TRY(catalog__ident_parse(record->context, json_get(change->json, "identifier"),
                              "a table change", &ident));
-    TRY(names__object_find(record->context, record->warehouse, &ident, CATALOG_TABLE_KIND, &place,
+    TRY(names__object_find(record->context, record->warehouse, &ident, CATALOG_OBJECT_TABLE, &place,
                            &wanted.id));
     struct changed *table =
         count == 0 ? NULL : bsearch(&wanted, list, count, sizeof(wanted), by_id);
@@ -498,7 +499,7 @@ static status row_end(struct record *record, const struct buf *row)
 }
 
 status events__undropped(struct catalog_context *context, const struct catalog_warehouse *warehouse,
-                         const struct catalog_ident *ident, bool is_view, uint64_t id)
+                         const struct catalog_ident *ident, enum catalog_object kind, uint64_t id)
 {
     struct buf row = rows__buf(context);
     struct catalog_response response = {.object_id = id};
@@ -506,8 +507,8 @@ status events__undropped(struct catalog_context *context, const struct catalog_w
     if (!events__are_kept(context))
         return OK;
     row_begin(&record, &row);
-    begin(&record, is_view ? "x-undrop-view" : "x-undrop-table");
-    TRY(object_members(&record, ident, is_view));
+    begin(&record, kind == CATALOG_OBJECT_VIEW ? "x-undrop-view" : "x-undrop-table");
+    TRY(object_members(&record, ident, kind));
     jw_end(&record.w);
     return row_end(&record, &row);
 }

@@ -30,7 +30,7 @@ status events__record(struct catalog_context *context, const struct catalog_requ
                       const struct catalog_response *response);
 /* Records that a dropped object has a name again. No request of the REST protocol does this. */
 status events__undropped(struct catalog_context *context, const struct catalog_warehouse *warehouse,
-                         const struct catalog_ident *ident, bool is_view, uint64_t id);
+                         const struct catalog_ident *ident, enum catalog_object kind, uint64_t id);
 
 /* The positions that are kept: first..last; last < first: none. */
 struct events_range {

@@ -23,6 +23,7 @@
  */
 #include "state/catalog/idempotency.h"
 
+#include "base/hex.h"
 #include "state/catalog/lookup.h"
 
 enum { REMOVED_MAX = 4, GRACE_MS = 5 * 60 * 1000, FINGERPRINT_TEXT = 2 * CATALOG_FINGERPRINT_SIZE };
@@ -50,11 +51,7 @@ static struct key expiry_key(uint32_t warehouse, uint64_t expires_ms, const stru
 static struct str fingerprint_text(const struct catalog_request *request,
                                    char out[FINGERPRINT_TEXT])
 {
-    static const char hex[] = "0123456789abcdef";
-    for (size_t i = 0; i < CATALOG_FINGERPRINT_SIZE; i++) {
-        out[2 * i] = hex[request->fingerprint[i] >> 4];
-        out[2 * i + 1] = hex[request->fingerprint[i] & 15];
-    }
+    hex_write(out, request->fingerprint, CATALOG_FINGERPRINT_SIZE);
     return (struct str){out, FINGERPRINT_TEXT};
 }
 
@@ -68,7 +65,7 @@ static void await_write(struct json_writer *w, const struct catalog_response *re
         jw_array(w);
         jw_u64(w, response->await[i].object_id);
         jw_u64(w, response->await[i].version);
-        jw_bool(w, response->await[i].is_view);
+        jw_bool(w, response->await[i].kind == CATALOG_OBJECT_VIEW);
         jw_end(w);
     }
     jw_end(w);
@@ -212,10 +209,10 @@ status idempotency__record_failure(struct catalog_context *context,
 
 /* --- replaying --- */
 
-static status object_exists(struct catalog_context *context, uint32_t warehouse, bool is_view,
-                            uint64_t id, bool *out)
+static status object_exists(struct catalog_context *context, uint32_t warehouse,
+                            enum catalog_object kind, uint64_t id, bool *out)
 {
-    struct key header = key_part(warehouse, is_view ? KEY_VIEW : KEY_TABLE, id, PART_HEADER);
+    struct key header = key_part(warehouse, catalog_kind_of(kind)->rows, id, PART_HEADER);
     struct key dropped = key_object(warehouse, KEY_PURGE, id);
     struct key restorable = key_object(warehouse, KEY_DROPPED, id);
     struct str value = {"", 0};
@@ -252,7 +249,7 @@ static status gone_replay(struct catalog_context *context, const struct json *re
 static status object_replay(struct catalog_context *context,
                             const struct catalog_warehouse *warehouse,
                             const struct catalog_request *request, const struct json *record,
-                            bool is_view, struct catalog_response *out)
+                            enum catalog_object kind, struct catalog_response *out)
 {
     uint64_t id = 0;
     bool exists = false;
@@ -260,11 +257,11 @@ static status object_replay(struct catalog_context *context,
     struct catalog__place place = {.warehouse = *warehouse, .ident = request->ident};
     TRY(rows__u64(context, record, "id", &id));
     (void)json_as_bool(json_get(record, "with-config"), &with_config);
-    TRY(object_exists(context, warehouse->id, is_view, id, &exists));
+    TRY(object_exists(context, warehouse->id, kind, id, &exists));
     if (!exists || request->hides_object)
         return gone_replay(context, record, out);
     TRY(catalog__dotted(context, &request->ident, &place.dotted));
-    if (is_view)
+    if (kind == CATALOG_OBJECT_VIEW)
         return view__respond(context, &place, id, with_config, out);
     return table__respond(context, &place, id, with_config, out);
 }
@@ -299,11 +296,12 @@ static status await_replay(struct catalog_context *context,
     while (json_next(&iter, NULL, &item)) {
         struct catalog_version *version = &list[count];
         struct str value = {"", 0};
-        bool pending = false;
+        bool pending = false, flag = false;
         version->warehouse = warehouse->id;
         (void)json_as_u64(json_at(item, 0), &version->object_id);
         (void)json_as_u64(json_at(item, 1), &version->version);
-        (void)json_as_bool(json_at(item, 2), &version->is_view);
+        (void)json_as_bool(json_at(item, 2), &flag);
+        version->kind = catalog_kind_from_flag(flag);
         struct key key = key_outbox(warehouse->id, version->object_id, version->version);
         TRY(kv_get(context->view, key_str(&key), context->diag, &value, &pending));
         count += pending ? 1 : 0;
@@ -326,7 +324,8 @@ static status answer_replay(struct catalog_context *context,
     if (str_is(body, "json"))
         TRY(json_replay(context, record, &made));
     if (str_is(body, "table") || str_is(body, "view"))
-        TRY(object_replay(context, warehouse, request, record, str_is(body, "view"), &made));
+        TRY(object_replay(context, warehouse, request, record,
+                          catalog_kind_from_flag(str_is(body, "view")), &made));
     TRY(await_replay(context, warehouse, record, &made));
     made.http = (int)http;
     made.replayed = true;

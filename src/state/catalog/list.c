@@ -13,6 +13,7 @@
  *
  * Token: base64url of {version u8 = 1, kind u8, warehouse u32le, parent u64le, name, crc32c u32le}.
  */
+#include "base/base64.h"
 #include "base/crc32c.h"
 #include "state/catalog/operations.h"
 
@@ -24,42 +25,6 @@ enum {
     TOKEN_SIZE_MAX = TOKEN_HEAD_SIZE + TOKEN_NAME_MAX + TOKEN_CHECK_SIZE,
     TOKEN_TEXT_MAX = (TOKEN_SIZE_MAX + 2) / 3 * 4
 };
-
-static const char base64url[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-
-static void base64url_append(struct buf *out, struct str bytes)
-{
-    for (size_t i = 0; i < bytes.size; i += 3) {
-        uint32_t group = 0;
-        size_t have = bytes.size - i < 3 ? bytes.size - i : 3;
-        for (size_t j = 0; j < 3; j++)
-            group = group << 8 | (j < have ? (unsigned char)bytes.data[i + j] : 0u);
-        for (size_t j = 0; j <= have; j++)
-            buf_byte(out, base64url[group >> (18 - 6 * j) & 63]);
-    }
-}
-
-/* Refuses padding, characters of other alphabets, and bits that no encoder sets. */
-static bool base64url_decode(struct str text, struct buf *out)
-{
-    for (size_t i = 0; i < text.size; i += 4) {
-        uint32_t group = 0;
-        size_t have = text.size - i < 4 ? text.size - i : 4;
-        if (have == 1)
-            return false;
-        for (size_t j = 0; j < have; j++) {
-            const char *at = text.data[i + j] == 0 ? NULL : strchr(base64url, text.data[i + j]);
-            if (at == NULL)
-                return false;
-            group |= (uint32_t)(at - base64url) << (18 - 6 * j);
-        }
-        if (have < 4 && (group << (8 * have)) != 0)
-            return false;
-        for (size_t j = 0; j + 1 < have; j++)
-            buf_byte(out, (char)(unsigned char)(group >> (16 - 8 * j)));
-    }
-    return true;
-}
 
 struct listing {
     enum key_kind kind;
@@ -80,17 +45,15 @@ static status token_make(struct catalog_context *context, const struct listing *
                          struct str name, struct str *out)
 {
     struct buf bytes;
-    struct buf text;
     buf_init(&bytes, context->arena, TOKEN_SIZE_MAX);
-    buf_init(&text, context->arena, TOKEN_TEXT_MAX);
     token_head(&bytes, listing);
     buf_str(&bytes, name);
     buf_u32le(&bytes, crc32c(0, buf_view(&bytes)));
     TRY(buf_finish(&bytes, "a page token", context->diag));
-    base64url_append(&text, buf_view(&bytes));
-    TRY(buf_finish(&text, "a page token", context->diag));
-    *out = buf_view(&text);
-    return OK;
+    *out = base64url_encode(context->arena, bytes.data, bytes.size);
+    return out->data == NULL
+               ? FAIL(context->diag, NOMEM, "could not make a page token: memory is exhausted")
+               : OK;
 }
 
 static bool token_is_of(struct str bytes, struct str head)
@@ -105,18 +68,21 @@ static bool token_is_of(struct str bytes, struct str head)
 static status token_read(struct catalog_context *context, const struct listing *listing,
                          struct str token, struct str *out_name)
 {
-    struct buf bytes;
+    struct str bytes = STR("");
     struct buf head;
-    buf_init(&bytes, context->arena, TOKEN_SIZE_MAX);
     buf_init(&head, context->arena, TOKEN_HEAD_SIZE);
     token_head(&head, listing);
-    bool valid = token.size <= TOKEN_TEXT_MAX && base64url_decode(token, &bytes);
-    if (valid && (bytes.failed == STATUS_NOMEM || head.failed == STATUS_NOMEM))
+    status decoded =
+        token.size > TOKEN_TEXT_MAX ? OK : base64_decode(context->arena, token, NULL, &bytes);
+    /* Only the spelling that token_make gives is a token. */
+    struct str again = base64url_encode(context->arena, bytes.data, bytes.size);
+    if (decoded.code == STATUS_NOMEM || again.data == NULL || head.failed == STATUS_NOMEM)
         return FAIL(context->diag, NOMEM, "could not read a page token: memory is exhausted");
-    if (!valid || bytes.failed != STATUS_OK || !token_is_of(buf_view(&bytes), buf_view(&head)))
+    if (!str_eq(again, token) || bytes.size > TOKEN_SIZE_MAX ||
+        !token_is_of(bytes, buf_view(&head)))
         return FAIL(context->diag, INVALID,
                     "The page token is not one of this listing; start again with an empty one");
-    *out_name = str_slice(buf_view(&bytes), TOKEN_HEAD_SIZE, bytes.size - TOKEN_CHECK_SIZE);
+    *out_name = str_slice(bytes, TOKEN_HEAD_SIZE, bytes.size - TOKEN_CHECK_SIZE);
     return OK;
 }
 

@@ -15,7 +15,7 @@
  * L4  A file location has no authority: /x, file:/x and file:///x are one; file://host/x is
  *     refused, since a reader may take "host" for a folder or for a machine.
  */
-#include "base/hex.h"
+#include "base/percent.h"
 #include "state/catalog/catalog_internal.h"
 
 enum {
@@ -44,24 +44,6 @@ static const struct scheme schemes[] = {
 static char lower(char c)
 {
     return (char)(c >= 'A' && c <= 'Z' ? c | 0x20 : c);
-}
-
-/* Decodes valid escapes in place. Others stay as they are. Returns the new size. */
-static size_t percent_decode(char *data, size_t size)
-{
-    size_t to = 0;
-    for (size_t i = 0; i < size; i++) {
-        bool escape = data[i] == '%' && size - i > 2 && hex_digit(data[i + 1]) >= 0 &&
-                      hex_digit(data[i + 2]) >= 0;
-        if (escape) {
-            data[to++] =
-                (char)(unsigned char)(hex_digit(data[i + 1]) * 16 + hex_digit(data[i + 2]));
-            i += 2;
-        } else {
-            data[to++] = data[i];
-        }
-    }
-    return to;
 }
 
 static const char *bytes_defect(struct str segment)
@@ -109,7 +91,7 @@ static const char *segment_defect(struct str segment, bool of_file)
     memcpy(decoded, segment.data, segment.size);
     size_t size = segment.size;
     for (int round = 0; defect == NULL; round++) {
-        size_t shorter = percent_decode(decoded, size);
+        size_t shorter = percent_decode_in_place(decoded, size);
         if (shorter == size)
             return NULL;
         size = shorter;

@@ -38,8 +38,7 @@ status catalog_missing(struct catalog_context *context, enum catalog_object kind
     if (kind == CATALOG_OBJECT_NAMESPACE)
         return FAIL(context->diag, NO_SUCH_NAMESPACE, "Namespace does not exist: %.*s",
                     STR_ARG(dotted));
-    return names__missing(
-        context, kind == CATALOG_OBJECT_VIEW ? CATALOG_VIEW_KIND : CATALOG_TABLE_KIND, dotted);
+    return names__missing(context, kind, dotted);
 }
 
 status catalog_namespace_of(struct catalog_context *context, uint32_t warehouse, uint64_t id,
@@ -62,8 +61,7 @@ status catalog_ident_parse(struct catalog_context *context, const struct json *j
 status catalog_properties(struct catalog_context *context, uint32_t warehouse,
                           enum catalog_object kind, uint64_t id, const struct json **out)
 {
-    struct key key = key_part(warehouse, kind == CATALOG_OBJECT_VIEW ? KEY_VIEW : KEY_TABLE, id,
-                              PART_PROPERTIES);
+    struct key key = key_part(warehouse, catalog_kind_of(kind)->rows, id, PART_PROPERTIES);
     return rows__get(context, &key, out);
 }
 

@@ -59,7 +59,7 @@ OPERATION(operation__table_metrics)
     if (str_is(type, "commit-report"))
         TRY(members_check(context, body, "a commit report", commit_members,
                           COUNTOF(commit_members)));
-    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_TABLE_KIND, &place, &id));
+    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_OBJECT_TABLE, &place, &id));
     out->http = 204;
     return OK;
 }

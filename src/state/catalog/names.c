@@ -108,11 +108,6 @@ status catalog__dotted(struct catalog_context *context, const struct catalog_ide
 
 /* --- rows of names --- */
 
-static enum key_kind row_kind(enum catalog__kind kind)
-{
-    return kind == CATALOG_TABLE_KIND ? KEY_TABLE_NAME : KEY_VIEW_NAME;
-}
-
 status names__row(struct catalog_context *context, const struct key *key, struct str name,
                   const struct json **out, uint64_t *out_id)
 {
@@ -182,10 +177,10 @@ status catalog__place_find(struct catalog_context *context,
 }
 
 status catalog__name_find(struct catalog_context *context, const struct catalog__place *place,
-                          enum catalog__kind kind, uint64_t *out_id, bool *out_found)
+                          enum catalog_object kind, uint64_t *out_id, bool *out_found)
 {
-    struct key key =
-        key_child(place->warehouse.id, row_kind(kind), place->namespace_id, place->ident.name);
+    struct key key = key_child(place->warehouse.id, catalog_kind_of(kind)->names,
+                               place->namespace_id, place->ident.name);
     const struct json *row = NULL;
     TRY(names__row(context, &key, place->ident.name, &row, out_id));
     *out_found = row != NULL;
@@ -193,22 +188,22 @@ status catalog__name_find(struct catalog_context *context, const struct catalog_
 }
 
 status catalog__name_must_be_free(struct catalog_context *context,
-                                  const struct catalog__place *place, enum catalog__kind wanted)
+                                  const struct catalog__place *place, enum catalog_object wanted)
 {
     uint64_t id = 0;
     bool is_table = false;
     bool is_view = false;
-    TRY(catalog__name_find(context, place, CATALOG_TABLE_KIND, &id, &is_table));
-    TRY(catalog__name_find(context, place, CATALOG_VIEW_KIND, &id, &is_view));
+    TRY(catalog__name_find(context, place, CATALOG_OBJECT_TABLE, &id, &is_table));
+    TRY(catalog__name_find(context, place, CATALOG_OBJECT_VIEW, &id, &is_view));
     if (!is_table && !is_view)
         return OK;
-    bool same = is_table == (wanted == CATALOG_TABLE_KIND);
+    bool same = is_table == (wanted == CATALOG_OBJECT_TABLE);
     return FAIL(context->diag, ALREADY_EXISTS, "%s%s already exists: %.*s",
                 is_table ? "Table" : "View", same ? "" : " with same name", STR_ARG(place->dotted));
 }
 
 status catalog__name_put(struct catalog_context *context, const struct catalog__place *place,
-                         enum catalog__kind kind, uint64_t id)
+                         enum catalog_object kind, uint64_t id)
 {
     ASSERT(id != 0);
     struct buf buf = rows__buf(context);
@@ -220,16 +215,16 @@ status catalog__name_put(struct catalog_context *context, const struct catalog__
     jw_key(&w, "name");
     jw_str(&w, place->ident.name);
     jw_end(&w);
-    struct key key =
-        key_child(place->warehouse.id, row_kind(kind), place->namespace_id, place->ident.name);
+    struct key key = key_child(place->warehouse.id, catalog_kind_of(kind)->names,
+                               place->namespace_id, place->ident.name);
     return rows__put(context, &key, &buf);
 }
 
 status catalog__name_delete(struct catalog_context *context, const struct catalog__place *place,
-                            enum catalog__kind kind)
+                            enum catalog_object kind)
 {
-    struct key key =
-        key_child(place->warehouse.id, row_kind(kind), place->namespace_id, place->ident.name);
+    struct key key = key_child(place->warehouse.id, catalog_kind_of(kind)->names,
+                               place->namespace_id, place->ident.name);
     return kv_delete(context->batch, key_str(&key), context->diag);
 }
 
@@ -241,16 +236,16 @@ status catalog__next_id(struct catalog_context *context, uint32_t warehouse, uin
 
 /* --- objects that must be there --- */
 
-status names__missing(struct catalog_context *context, enum catalog__kind kind, struct str dotted)
+status names__missing(struct catalog_context *context, enum catalog_object kind, struct str dotted)
 {
-    if (kind == CATALOG_VIEW_KIND)
+    if (kind == CATALOG_OBJECT_VIEW)
         return FAIL(context->diag, NO_SUCH_VIEW, "View does not exist: %.*s", STR_ARG(dotted));
     return FAIL(context->diag, NO_SUCH_TABLE, "Table does not exist: %.*s", STR_ARG(dotted));
 }
 
 status names__object_find(struct catalog_context *context,
                           const struct catalog_warehouse *warehouse,
-                          const struct catalog_ident *ident, enum catalog__kind kind,
+                          const struct catalog_ident *ident, enum catalog_object kind,
                           struct catalog__place *out_place, uint64_t *out_id)
 {
     struct catalog__place place;

@@ -19,12 +19,12 @@ status names__namespace_row(struct catalog_context *context, uint32_t warehouse,
                             uint64_t *out_id, uint64_t *out_parent);
 
 /* "Table does not exist: a.b" or "View does not exist: a.b". */
-status names__missing(struct catalog_context *context, enum catalog__kind kind, struct str dotted);
+status names__missing(struct catalog_context *context, enum catalog_object kind, struct str dotted);
 /*
  * Finds an object that must exist. A missing namespace is reported as a missing object: Java's
  * dropTable and tableExists handle NoSuchTableException, but not NoSuchNamespaceException.
  */
 status names__object_find(struct catalog_context *context,
                           const struct catalog_warehouse *warehouse,
-                          const struct catalog_ident *ident, enum catalog__kind kind,
+                          const struct catalog_ident *ident, enum catalog_object kind,
                           struct catalog__place *out_place, uint64_t *out_id);

@@ -33,26 +33,25 @@ OPERATION(operation__table_create)
     TRY(operation__body(context, request, &body));
     TRY(ident_of_body(context, request, body, "a table request", &ident));
     TRY(catalog__place_find(context, warehouse, &ident, &place));
-    TRY(catalog__name_must_be_free(context, &place, CATALOG_TABLE_KIND));
+    TRY(catalog__name_must_be_free(context, &place, CATALOG_OBJECT_TABLE));
     TRY(table__create(context, &place, body, out, &id));
     if (id == 0) /* staged: nothing exists yet */
         return OK;
-    return catalog__name_put(context, &place, CATALOG_TABLE_KIND, id);
+    return catalog__name_put(context, &place, CATALOG_OBJECT_TABLE, id);
 }
 
 /* Drops the rows of a table or view: at once, or after the undrop time. */
 static status drop_object(struct catalog_context *context, const struct catalog_request *request,
-                          const struct catalog__place *place, enum catalog__kind kind, uint64_t id)
+                          const struct catalog__place *place, enum catalog_object kind, uint64_t id)
 {
-    bool is_view = kind == CATALOG_VIEW_KIND;
-    TRY(protect__drop(context, place->warehouse.id, id, is_view ? "View" : "Table", place->dotted,
+    TRY(protect__drop(context, place->warehouse.id, id, catalog_kind_of(kind)->title, place->dotted,
                       request->force));
-    bool purges = !is_view && request->purge;
+    bool purges = kind == CATALOG_OBJECT_TABLE && request->purge;
     TRY(claims__leave(context, &place->warehouse,
-                      (struct claims_owner){id, is_view, .is_purging = purges}));
+                      (struct claims_owner){id, kind, .is_purging = purges}));
     if (place->warehouse.undrop_ms > 0 && !request->force)
-        TRY(undrop__put(context, place, id, is_view, purges));
-    else if (is_view)
+        TRY(undrop__put(context, place, id, kind, purges));
+    else if (kind == CATALOG_OBJECT_VIEW)
         TRY(view__drop(context, place, id));
     else
         TRY(table__drop(context, place, id, request->purge));
@@ -66,9 +65,9 @@ static status overwritten(struct catalog_context *context, const struct catalog_
     bool found = false;
     uint64_t id = 0;
     if (overwrite)
-        TRY(catalog__name_find(context, place, CATALOG_TABLE_KIND, &id, &found));
+        TRY(catalog__name_find(context, place, CATALOG_OBJECT_TABLE, &id, &found));
     if (!found)
-        TRY(catalog__name_must_be_free(context, place, CATALOG_TABLE_KIND));
+        TRY(catalog__name_must_be_free(context, place, CATALOG_OBJECT_TABLE));
     else
         TRY(protect__drop(context, place->warehouse.id, id, "Table", place->dotted, false));
     *out_id = found ? id : 0;
@@ -97,14 +96,14 @@ OPERATION(operation__table_register)
     }
     TRY(catalog__location_check(context, warehouse, location, "The metadata location", &location));
     TRY(table__register(context, &place, location, request->metadata_file, old_id, out, &id));
-    return catalog__name_put(context, &place, CATALOG_TABLE_KIND, id);
+    return catalog__name_put(context, &place, CATALOG_OBJECT_TABLE, id);
 }
 
 OPERATION(operation__table_load)
 {
     struct catalog__place place;
     uint64_t id = 0;
-    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_TABLE_KIND, &place, &id));
+    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_OBJECT_TABLE, &place, &id));
     return table__load(context, request, &place, id, out);
 }
 
@@ -112,7 +111,7 @@ OPERATION(operation__table_locate)
 {
     struct catalog__place place;
     uint64_t id = 0;
-    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_TABLE_KIND, &place, &id));
+    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_OBJECT_TABLE, &place, &id));
     return table__locate(context, &place, id, out);
 }
 
@@ -135,16 +134,16 @@ OPERATION(operation__table_commit)
     *commit = (struct catalog_commit){warehouse->name, place.ident, made};
     out->commits = commit;
     out->commit_count = kv_batch_mark(context->batch) != mark;
-    return id != 0 ? OK : catalog__name_put(context, &place, CATALOG_TABLE_KIND, made);
+    return id != 0 ? OK : catalog__name_put(context, &place, CATALOG_OBJECT_TABLE, made);
 }
 
 OPERATION(operation__table_drop)
 {
     struct catalog__place place;
     uint64_t id = 0;
-    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_TABLE_KIND, &place, &id));
+    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_OBJECT_TABLE, &place, &id));
     TRY(table__lock_check_name(context, &place, id));
-    TRY(drop_object(context, request, &place, CATALOG_TABLE_KIND, id));
+    TRY(drop_object(context, request, &place, CATALOG_OBJECT_TABLE, id));
     out->http = 204;
     return OK;
 }
@@ -153,7 +152,7 @@ OPERATION(operation__table_exists)
 {
     struct catalog__place place;
     uint64_t id = 0;
-    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_TABLE_KIND, &place, &id));
+    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_OBJECT_TABLE, &place, &id));
     out->http = 204;
     return OK;
 }
@@ -167,13 +166,13 @@ OPERATION(operation__table_unregister)
 {
     struct catalog__place place;
     uint64_t id = 0;
-    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_TABLE_KIND, &place, &id));
+    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_OBJECT_TABLE, &place, &id));
     TRY(table__lock_check_name(context, &place, id));
     TRY(protect__drop(context, warehouse->id, id, "Table", place.dotted, request->force));
     TRY(table__respond(context, &place, id, false, out));
     TRY(claims__leave(context, warehouse, (struct claims_owner){.id = id}));
     TRY(table__drop(context, &place, id, false));
-    return catalog__name_delete(context, &place, CATALOG_TABLE_KIND);
+    return catalog__name_delete(context, &place, CATALOG_OBJECT_TABLE);
 }
 
 /* --- views --- */
@@ -187,9 +186,9 @@ OPERATION(operation__view_create)
     TRY(operation__body(context, request, &body));
     TRY(ident_of_body(context, request, body, "a view request", &ident));
     TRY(catalog__place_find(context, warehouse, &ident, &place));
-    TRY(catalog__name_must_be_free(context, &place, CATALOG_VIEW_KIND));
+    TRY(catalog__name_must_be_free(context, &place, CATALOG_OBJECT_VIEW));
     TRY(view__create(context, &place, body, out, &id));
-    return catalog__name_put(context, &place, CATALOG_VIEW_KIND, id);
+    return catalog__name_put(context, &place, CATALOG_OBJECT_VIEW, id);
 }
 
 OPERATION(operation__view_register)
@@ -203,17 +202,17 @@ OPERATION(operation__view_register)
     TRY(ident_of_body(context, request, body, "a register request", &ident));
     TRY(json_need_str(body, "metadata-location", "a register request", context->diag, &location));
     TRY(catalog__place_find(context, warehouse, &ident, &place));
-    TRY(catalog__name_must_be_free(context, &place, CATALOG_VIEW_KIND));
+    TRY(catalog__name_must_be_free(context, &place, CATALOG_OBJECT_VIEW));
     TRY(catalog__location_check(context, warehouse, location, "The metadata location", &location));
     TRY(view__register(context, &place, location, request->metadata_file, out, &id));
-    return catalog__name_put(context, &place, CATALOG_VIEW_KIND, id);
+    return catalog__name_put(context, &place, CATALOG_OBJECT_VIEW, id);
 }
 
 OPERATION(operation__view_load)
 {
     struct catalog__place place;
     uint64_t id = 0;
-    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_VIEW_KIND, &place, &id));
+    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_OBJECT_VIEW, &place, &id));
     return view__respond(context, &place, id, true, out);
 }
 
@@ -225,7 +224,7 @@ OPERATION(operation__view_replace)
     uint64_t id = 0;
     TRY(operation__body(context, request, &body));
     TRY(operation__changes(context, body, "a view commit", &change));
-    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_VIEW_KIND, &place, &id));
+    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_OBJECT_VIEW, &place, &id));
     return view__replace(context, &place, id, change.requirements, change.updates, out);
 }
 
@@ -233,8 +232,8 @@ OPERATION(operation__view_drop)
 {
     struct catalog__place place;
     uint64_t id = 0;
-    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_VIEW_KIND, &place, &id));
-    TRY(drop_object(context, request, &place, CATALOG_VIEW_KIND, id));
+    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_OBJECT_VIEW, &place, &id));
+    TRY(drop_object(context, request, &place, CATALOG_OBJECT_VIEW, id));
     out->http = 204;
     return OK;
 }
@@ -243,7 +242,7 @@ OPERATION(operation__view_exists)
 {
     struct catalog__place place;
     uint64_t id = 0;
-    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_VIEW_KIND, &place, &id));
+    TRY(names__object_find(context, warehouse, &request->ident, CATALOG_OBJECT_VIEW, &place, &id));
     out->http = 204;
     return OK;
 }

@@ -52,7 +52,7 @@ status outbox__put(struct catalog_context *context, const struct catalog_warehou
     jw_key(&writer, "gzip");
     jw_bool(&writer, gzip);
     jw_key(&writer, "view");
-    jw_bool(&writer, version->is_view);
+    jw_bool(&writer, version->kind == CATALOG_OBJECT_VIEW);
     jw_key(&writer, "delete");
     jw_array(&writer);
     for (size_t i = 0; i < delete_count; i++)
@@ -135,7 +135,7 @@ struct undo_row {
 
 static enum key_kind object_kind(const struct catalog_version *version)
 {
-    return version->is_view ? KEY_VIEW : KEY_TABLE;
+    return catalog_kind_of(version->kind)->rows;
 }
 
 static status read_undo_row(struct arena *arena, struct str key, struct str value,
@@ -246,9 +246,11 @@ static status read_job(struct catalog_context *context, struct str key, struct s
     TRY(rows__parse(context, value, &json));
     TRY(rows__str(context, json, "metadata-location", &job.metadata_location));
     job.metadata_location = file_location(context, job.metadata_location);
+    bool flag = false;
     if (!json_as_bool(json_get(json, "gzip"), &job.gzip) ||
-        !json_as_bool(json_get(json, "view"), &job.version.is_view))
+        !json_as_bool(json_get(json, "view"), &flag))
         return FAIL(context->diag, CORRUPT, "an outbox row lacks its flags");
+    job.version.kind = catalog_kind_from_flag(flag);
     TRY(read_delete_list(context, json_get(json, "delete"), &job));
     job.version.warehouse = key_read_u32(key, 1);
     job.version.object_id = key_read_u64(key, KEY_IN_SIZE);

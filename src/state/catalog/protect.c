@@ -21,9 +21,7 @@ static status object_id(struct catalog_context *context, const struct catalog_wa
         return FAIL(context->diag, INVALID, "The request names no namespace");
     if (kind == CATALOG_OBJECT_NAMESPACE)
         return catalog__namespace_find(context, warehouse->id, ident, out_id);
-    enum catalog__kind named =
-        kind == CATALOG_OBJECT_TABLE ? CATALOG_TABLE_KIND : CATALOG_VIEW_KIND;
-    return names__object_find(context, warehouse, ident, named, &place, out_id);
+    return names__object_find(context, warehouse, ident, kind, &place, out_id);
 }
 
 static status find(struct catalog_context *context, struct str warehouse, enum catalog_object kind,

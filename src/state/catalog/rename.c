@@ -16,9 +16,9 @@ static status must_be_free(struct catalog_context *context, const struct catalog
                            const struct catalog__place *destination)
 {
     static const struct {
-        enum catalog__kind kind;
+        enum catalog_object kind;
         const char *text;
-    } kinds[] = {{CATALOG_VIEW_KIND, "View"}, {CATALOG_TABLE_KIND, "Table"}};
+    } kinds[] = {{CATALOG_OBJECT_VIEW, "View"}, {CATALOG_OBJECT_TABLE, "Table"}};
     for (size_t i = 0; i < COUNTOF(kinds); i++) {
         uint64_t id = 0;
         bool found = false;
@@ -32,7 +32,7 @@ static status must_be_free(struct catalog_context *context, const struct catalog
 }
 
 static status object_rename(struct catalog_context *context, const struct catalog_request *request,
-                            const struct catalog_warehouse *warehouse, enum catalog__kind kind,
+                            const struct catalog_warehouse *warehouse, enum catalog_object kind,
                             struct catalog_response *out)
 {
     const struct json *body = NULL;
@@ -49,7 +49,7 @@ static status object_rename(struct catalog_context *context, const struct catalo
     out->http = 204;
     if (same_place(&source, &destination))
         return OK;
-    if (kind == CATALOG_TABLE_KIND)
+    if (kind == CATALOG_OBJECT_TABLE)
         TRY(table__lock_check_name(context, &source, id));
     TRY(must_be_free(context, &source, &destination));
     TRY(catalog__name_delete(context, &source, kind));
@@ -58,10 +58,10 @@ static status object_rename(struct catalog_context *context, const struct catalo
 
 OPERATION(operation__table_rename)
 {
-    return object_rename(context, request, warehouse, CATALOG_TABLE_KIND, out);
+    return object_rename(context, request, warehouse, CATALOG_OBJECT_TABLE, out);
 }
 
 OPERATION(operation__view_rename)
 {
-    return object_rename(context, request, warehouse, CATALOG_VIEW_KIND, out);
+    return object_rename(context, request, warehouse, CATALOG_OBJECT_VIEW, out);
 }

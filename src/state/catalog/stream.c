@@ -322,10 +322,10 @@ static status plan_view(struct stream_plan *plan)
     return stream_end(plan);
 }
 
-static status open_plan(struct catalog_stream *stream, bool is_view, struct diag *diag)
+static status open_plan(struct catalog_stream *stream, enum catalog_object kind, struct diag *diag)
 {
     stream->plan.diag = diag;
-    TRY(is_view ? plan_view(&stream->plan) : table__plan(&stream->plan));
+    TRY(kind == CATALOG_OBJECT_VIEW ? plan_view(&stream->plan) : table__plan(&stream->plan));
     ASSERT(stream->plan.count > 0);
     return OK;
 }
@@ -358,7 +358,7 @@ static status check_version(struct kv_reader *reader, struct arena *arena,
                             const struct catalog_version *version, struct diag *diag)
 {
     struct table_header header;
-    if (version->is_view)
+    if (version->kind == CATALOG_OBJECT_VIEW)
         return OK;
     TRY(table__header_get(reader, arena, version->warehouse, version->object_id, diag, &header));
     if (header.version == version->version)
@@ -381,7 +381,7 @@ status catalog_publish_open(struct kv_reader *reader, struct arena *arena,
                                         .arena = arena,
                                         .warehouse = version->warehouse,
                                         .object_id = version->object_id};
-    TRY(open_plan(stream, version->is_view, diag));
+    TRY(open_plan(stream, version->kind, diag));
     *out = stream;
     return OK;
 }

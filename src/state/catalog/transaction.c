@@ -25,14 +25,15 @@ status transaction__place(struct catalog_context *context,
                           struct catalog__place *out_place, uint64_t *out_id)
 {
     if (!table__asserts_create(requirements))
-        return names__object_find(context, warehouse, ident, CATALOG_TABLE_KIND, out_place, out_id);
+        return names__object_find(context, warehouse, ident, CATALOG_OBJECT_TABLE, out_place,
+                                  out_id);
     struct catalog__place place;
     uint64_t id = 0;
     bool found = false;
     TRY(catalog__place_find(context, warehouse, ident, &place));
-    TRY(catalog__name_find(context, &place, CATALOG_TABLE_KIND, &id, &found));
+    TRY(catalog__name_find(context, &place, CATALOG_OBJECT_TABLE, &id, &found));
     if (!found)
-        TRY(catalog__name_must_be_free(context, &place, CATALOG_TABLE_KIND));
+        TRY(catalog__name_must_be_free(context, &place, CATALOG_OBJECT_TABLE));
     *out_place = place;
     *out_id = found ? id : 0;
     return OK;
@@ -80,7 +81,7 @@ static status change_place(struct catalog_context *context,
         struct str dotted = {"", 0};
         diag_reset(context->diag);
         TRY(catalog__dotted(context, ident, &dotted));
-        return names__missing(context, CATALOG_TABLE_KIND, dotted);
+        return names__missing(context, CATALOG_OBJECT_TABLE, dotted);
     }
     change->id = 0;
     change->missing = true;
@@ -162,7 +163,7 @@ static status table_commit(struct catalog_context *context, const struct table_c
                            struct effects *effects)
 {
     if (changes[0].missing)
-        return names__missing(context, CATALOG_TABLE_KIND, changes[0].place.dotted);
+        return names__missing(context, CATALOG_OBJECT_TABLE, changes[0].place.dotted);
     struct catalog_response made = {0};
     size_t mark = kv_batch_mark(context->batch);
     uint64_t id = 0;
@@ -171,7 +172,7 @@ static status table_commit(struct catalog_context *context, const struct table_c
     if (!is_ok(committed))
         return name_table(context, committed, changes[0].place.dotted);
     if (changes[0].id == 0)
-        TRY(catalog__name_put(context, &changes[0].place, CATALOG_TABLE_KIND, id));
+        TRY(catalog__name_put(context, &changes[0].place, CATALOG_OBJECT_TABLE, id));
     ASSERT(made.await_count <= count);
     if (made.await_count > 0)
         memcpy(effects->await + effects->await_count, made.await,

@@ -108,16 +108,8 @@ static status rows_read(struct catalog_context *context, struct kv_cursor *curso
         TRY(kv_next(cursor, context->diag, &key, &value, &found));
         if (!found)
             break;
-        if (count == capacity) {
-            capacity = capacity == 0 ? 8 : capacity * 2;
-            struct catalog_warehouse *grown =
-                ARENA_ARRAY(context->arena, struct catalog_warehouse, capacity);
-            if (grown == NULL)
-                return FAIL(context->diag, NOMEM, "could not list warehouses: memory is exhausted");
-            if (count > 0)
-                memcpy(grown, list, count * sizeof(*list));
-            list = grown;
-        }
+        if (!ARENA_GROW(context->arena, list, count, capacity))
+            return FAIL(context->diag, NOMEM, "could not list warehouses: memory is exhausted");
         const struct json *row = NULL;
         TRY(rows__parse(context, value, &row));
         TRY(row_read(context, row, &list[count]));

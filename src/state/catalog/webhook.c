@@ -138,17 +138,9 @@ static status write_progress(struct catalog_context *context, const struct catal
 static status grow(struct catalog_context *context, struct catalog_webhook **list, size_t count,
                    size_t *capacity)
 {
-    if (count < *capacity)
-        return OK;
-    size_t wanted = *capacity == 0 ? WEBHOOKS_MAX : *capacity * 2;
-    struct catalog_webhook *grown = ARENA_ARRAY(context->arena, struct catalog_webhook, wanted);
-    if (grown == NULL)
-        return FAIL(context->diag, NOMEM, "could not list webhooks: memory is exhausted");
-    if (count > 0)
-        memcpy(grown, *list, count * sizeof(*grown));
-    *list = grown;
-    *capacity = wanted;
-    return OK;
+    return ARENA_GROW(context->arena, *list, count, *capacity)
+               ? OK
+               : FAIL(context->diag, NOMEM, "could not list webhooks: memory is exhausted");
 }
 
 static status list_one(struct catalog_context *context, const struct catalog_warehouse *warehouse,

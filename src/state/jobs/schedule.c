@@ -11,7 +11,7 @@
  * time. As in cron, a schedule for every hour ("*" or "* /2" there) ignores this: it follows the
  * hours that pass.
  */
-#include "base/timefmt.h"
+#include "base/calendar.h"
 #include "state/jobs/jobs_internal.h"
 
 static const uint64_t minute_ms = 60000;
@@ -111,10 +111,10 @@ static bool has_bit(const struct cron *cron, int field, uint64_t value)
 
 static bool is_day(const struct cron *cron, uint64_t day_number)
 {
-    struct timefmt_date date = timefmt_date_of(day_number);
-    bool by_day = has_bit(cron, DAY, date.day);
+    struct calendar_date date = calendar_date_of((int64_t)day_number);
+    bool by_day = has_bit(cron, DAY, (uint64_t)date.day);
     bool by_weekday = has_bit(cron, WEEKDAY, (day_number + 4) % 7);
-    if (!has_bit(cron, MONTH, date.month))
+    if (!has_bit(cron, MONTH, (uint64_t)date.month))
         return false;
     if (cron->is_restricted[DAY] && cron->is_restricted[WEEKDAY])
         return by_day || by_weekday;

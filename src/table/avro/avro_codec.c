@@ -9,9 +9,9 @@
  * leave most of the checksum at its end, so a few surplus bytes are allowed. snappy is one raw
  * block and the CRC-32 of what it holds, big-endian; zstandard is any number of frames.
  */
+#include "base/snappy.h"
 #include "table/avro/avro_internal.h"
 #include "table/avro/avro_write.h"
-#include "table/avro/snappy.h"
 
 #include <isa-l/crc.h>
 #include <isa-l/igzip_lib.h>

@@ -294,7 +294,7 @@ static status parse(struct parser *parser, const struct json *json, struct str s
 }
 
 status avro_schema_parse(struct arena *arena, struct str json, struct diag *diag,
-                          const struct avro_type **out)
+                         const struct avro_type **out)
 {
     struct parser parser = {.arena = arena, .diag = diag};
     struct json_limits limits = json_limits_document();

@@ -7,7 +7,6 @@
  */
 #include "table/iceberg/manifest_write.h"
 
-
 enum { SUMMARIES_BYTES_MAX = 64 << 20 };
 
 /* A line for each field. */

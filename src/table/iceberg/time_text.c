@@ -1,42 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * time_text.c - dates, times and timestamps between ISO 8601 and counts from 1970-01-01.
- *
- * The calendar is the proleptic Gregorian one; days are found by counting 400-year eras of 146097
- * days from March, so that the leap day is the last of its year.
  */
+#include "base/calendar.h"
 #include "table/iceberg/value.h"
 
-enum { SECONDS_PER_DAY = 86400, DAYS_TO_1970 = 719468, DAYS_PER_ERA = 146097 };
-
-int64_t lake_floor_div(int64_t value, int64_t divisor)
-{
-    int64_t quotient = value / divisor;
-    return value % divisor < 0 ? quotient - 1 : quotient;
-}
-
-static int64_t days_of(int64_t year, int64_t month, int64_t day)
-{
-    year -= month <= 2;
-    int64_t era = lake_floor_div(year, 400);
-    int64_t of_era = year - era * 400;
-    int64_t of_year = (153 * (month + (month > 2 ? -3 : 9)) + 2) / 5 + day - 1;
-    return era * DAYS_PER_ERA + of_era * 365 + of_era / 4 - of_era / 100 + of_year - DAYS_TO_1970;
-}
-
-struct lake_civil lake_civil_of(int64_t days)
-{
-    days += DAYS_TO_1970;
-    int64_t era = lake_floor_div(days, DAYS_PER_ERA);
-    int64_t of_era = days - era * DAYS_PER_ERA;
-    int64_t year = (of_era - of_era / 1460 + of_era / 36524 - of_era / 146096) / 365;
-    int64_t of_year = of_era - (365 * year + year / 4 - year / 100);
-    int64_t shifted = (5 * of_year + 2) / 153;
-    int64_t month = shifted < 10 ? shifted + 3 : shifted - 9;
-    return (struct lake_civil){.year = year + era * 400 + (month <= 2),
-                               .month = (int)month,
-                               .day = (int)(of_year - (153 * shifted + 2) / 5 + 1)};
-}
+enum { SECONDS_PER_DAY = 86400 };
 
 /* Exactly `digits` digits. */
 static bool take_number(struct str *text, size_t digits, int64_t *out)
@@ -76,8 +45,9 @@ static bool take_date(struct str *text, int64_t *out_days)
     if (digits < 4 || digits > 7 || !take_number(text, digits, &year) || !take_char(text, '-') ||
         !take_number(text, 2, &month) || !take_char(text, '-') || !take_number(text, 2, &day))
         return false;
-    int64_t days = days_of(negative ? -year : year, month, day);
-    struct lake_civil back = lake_civil_of(days);
+    int64_t days =
+        calendar_days_of((struct calendar_date){negative ? -year : year, (int)month, (int)day});
+    struct calendar_date back = calendar_date_of(days);
     if (month < 1 || month > 12 || back.month != month || back.day != day)
         return false;
     *out_days = days;
@@ -186,7 +156,7 @@ bool lake_timestamp_parse(struct str text, int64_t per_second, bool has_zone, in
 
 void lake_date_write(int64_t days, struct buf *out)
 {
-    struct lake_civil civil = lake_civil_of(days);
+    struct calendar_date civil = calendar_date_of(days);
     bool negative = civil.year < 0;
     buf_printf(out, "%s%04lld-%02d-%02d", negative ? "-" : "",
                (long long)(negative ? -civil.year : civil.year), civil.month, civil.day);
@@ -203,7 +173,7 @@ void lake_timestamp_write(int64_t value, int64_t per_second, bool has_zone, stru
 {
     int64_t per_day = SECONDS_PER_DAY * per_second;
     int64_t of_day = value % per_day;
-    lake_date_write(lake_floor_div(value, per_day), out);
+    lake_date_write(i64_floor_div(value, per_day), out);
     buf_byte(out, 'T');
     lake_time_write(of_day < 0 ? of_day + per_day : of_day, per_second, out);
     if (has_zone)

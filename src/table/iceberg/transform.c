@@ -4,6 +4,8 @@
  */
 #include "table/iceberg/transform.h"
 
+#include "base/calendar.h"
+
 enum { HOURS_PER_DAY = 24 };
 
 static bool read_width(struct str text, const char *word, uint32_t *out)
@@ -127,7 +129,7 @@ static uint32_t hash_value(struct lake_type source, const struct lake_value *val
     /* Nanoseconds go to the bucket of their microsecond. So a value keeps its bucket when its
      * column is promoted from microseconds. */
     bool nanos = per_second_of(source.kind) == 1000000000;
-    uint64_t number = (uint64_t)(nanos ? lake_floor_div(value->i64, 1000) : value->i64);
+    uint64_t number = (uint64_t)(nanos ? i64_floor_div(value->i64, 1000) : value->i64);
     for (size_t i = 0; i < 8; i++)
         bytes[i] = (unsigned char)(number >> (8 * i));
     return lake_murmur3((struct str){(const char *)bytes, 8});
@@ -177,7 +179,7 @@ static bool truncate(struct lake_type source, uint32_t width, const struct lake_
 
 static int64_t date_part(enum lake_transform_kind kind, int64_t days)
 {
-    struct lake_civil civil = lake_civil_of(days);
+    struct calendar_date civil = calendar_date_of(days);
     if (kind == LAKE_DAY)
         return days;
     return kind == LAKE_YEAR ? civil.year - 1970 : (civil.year - 1970) * 12 + civil.month - 1;
@@ -191,8 +193,8 @@ static bool apply_time(enum lake_transform_kind kind, struct lake_type source, i
         *out = date_part(kind, value);
         return true;
     }
-    int64_t hours = lake_floor_div(value, per_second * 3600);
-    *out = kind == LAKE_HOUR ? hours : date_part(kind, lake_floor_div(hours, HOURS_PER_DAY));
+    int64_t hours = i64_floor_div(value, per_second * 3600);
+    *out = kind == LAKE_HOUR ? hours : date_part(kind, i64_floor_div(hours, HOURS_PER_DAY));
     return true;
 }
 

@@ -244,7 +244,7 @@ static bool parse_moment(struct lake_type type, struct str text, int64_t *out,
     if (!lake_timestamp_parse(text, MICROS, has_zone, &micros))
         return false;
     if (type.kind == SCHEMA_DATE)
-        *out = lake_floor_div(micros, DAY_MICROS);
+        *out = i64_floor_div(micros, DAY_MICROS);
     else
         *out_fit = scale_micros(type, micros, out);
     return true;

@@ -87,9 +87,3 @@ bool lake_timestamp_parse(struct str text, int64_t per_second, bool has_zone, in
 void lake_date_write(int64_t days, struct buf *out);
 void lake_time_write(int64_t value, int64_t per_second, struct buf *out);
 void lake_timestamp_write(int64_t value, int64_t per_second, bool has_zone, struct buf *out);
-int64_t lake_floor_div(int64_t value, int64_t divisor); /* divisor > 0 */
-struct lake_civil {
-    int64_t year;
-    int month, day;
-};
-struct lake_civil lake_civil_of(int64_t days);

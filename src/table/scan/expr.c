@@ -205,17 +205,9 @@ static status add_predicate(struct scan_binder *binder, const struct scan_predic
         return FAIL(binder->diag, ILLEGAL_ARGUMENT,
                     "A filter has more than %d predicates; \"in\" takes any number of values",
                     SCAN_PREDICATES_MAX);
-    if (binder->predicate_count == binder->predicate_capacity) {
-        size_t capacity = binder->predicate_capacity * 2 + 8;
-        struct scan_predicate **grown =
-            ARENA_ARRAY(binder->arena, struct scan_predicate *, capacity);
-        if (grown == NULL)
-            return exhausted(binder);
-        if (binder->predicate_count > 0)
-            memcpy(grown, binder->predicates, binder->predicate_count * sizeof(*grown));
-        binder->predicates = grown;
-        binder->predicate_capacity = capacity;
-    }
+    if (!ARENA_GROW(binder->arena, binder->predicates, binder->predicate_count,
+                    binder->predicate_capacity))
+        return exhausted(binder);
     struct scan_predicate *predicate = ARENA_NEW(binder->arena, struct scan_predicate);
     struct scan_expr *expr = ARENA_NEW(binder->arena, struct scan_expr);
     if (predicate == NULL || expr == NULL)

@@ -78,16 +78,8 @@ static status parse_type_head(const struct parser *p, const struct json *json,
 static status push_field(const struct parser *p, struct schema_field field)
 {
     struct schema *schema = p->schema;
-    if (schema->count == schema->capacity) {
-        size_t capacity = schema->capacity == 0 ? 16 : schema->capacity * 2;
-        struct schema_field *grown = ARENA_ARRAY(p->arena, struct schema_field, capacity);
-        if (grown == NULL)
-            return FAIL(p->diag, NOMEM, "could not hold %zu schema fields", capacity);
-        if (schema->count > 0)
-            memcpy(grown, schema->fields, schema->count * sizeof(*grown));
-        schema->fields = grown;
-        schema->capacity = capacity;
-    }
+    if (!ARENA_GROW(p->arena, schema->fields, schema->count, schema->capacity))
+        return FAIL(p->diag, NOMEM, "could not hold more than %zu schema fields", schema->count);
     schema->fields[schema->count++] = field;
     return OK;
 }

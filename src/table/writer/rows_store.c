@@ -7,6 +7,7 @@
  * I3  Sort keys compare as bytes the way their rows do.
  */
 #include "base/hash.h"
+#include "base/percent.h"
 #include "table/writer/rows_internal.h"
 
 enum {
@@ -114,7 +115,7 @@ static void write_escaped(struct str text, struct buf *out)
         else if (c == ' ')
             buf_byte(out, '+');
         else
-            buf_printf(out, "%%%02X", c);
+            percent_escape(out, (char)c);
     }
 }
 
@@ -131,11 +132,11 @@ static struct str human_text(const struct rows_term *term, struct arena *arena)
     if (kind == LAKE_YEAR) {
         buf_printf(&text, "%04lld", 1970 + value);
     } else if (kind == LAKE_MONTH) {
-        long long years = lake_floor_div(value, 12);
+        long long years = i64_floor_div(value, 12);
         buf_printf(&text, "%04lld-%02lld", 1970 + years, value - 12 * years + 1);
     } else if (kind == LAKE_HOUR) {
-        lake_date_write(lake_floor_div(value, 24), &text);
-        buf_printf(&text, "-%02lld", value - 24 * lake_floor_div(value, 24));
+        lake_date_write(i64_floor_div(value, 24), &text);
+        buf_printf(&text, "-%02lld", value - 24 * i64_floor_div(value, 24));
     } else {
         lake_value_write(term->type, &term->value, &text);
     }

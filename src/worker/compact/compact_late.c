@@ -67,8 +67,8 @@ static status take_live(void *context, const struct data_entry *entry, struct di
     out->has_new_keys |= is_new && entry->file.content == MANIFEST_FILE_EQUALITY_DELETES;
     struct compact_delete live = place_of(entry);
     live.path = arena_copy(look->arena, live.path);
-    if (live.path.data == NULL || !compact_grow(look->arena, (void **)&out->deletes, sizeof live,
-                                                out->delete_count, &look->capacity))
+    if (live.path.data == NULL || !arena_grow(look->arena, (void **)&out->deletes, sizeof live,
+                                              out->delete_count, &look->capacity))
         return FAIL(diag, NOMEM, "no memory to look at delete files");
     out->deletes[out->delete_count++] = live;
     return OK;

@@ -40,8 +40,8 @@ static status refuse(struct compact_job *job, const struct compact_source *sourc
 {
     struct arena *arena = job->task->arena;
     struct compact_refused refused = {source->path, arena_copy(arena, str_from(why))};
-    if (refused.why.data == NULL || !compact_grow(arena, (void **)&job->refused, sizeof refused,
-                                                  job->refused_count, &job->refused_room))
+    if (refused.why.data == NULL || !arena_grow(arena, (void **)&job->refused, sizeof refused,
+                                                job->refused_count, &job->refused_room))
         return FAIL(diag, NOMEM, "no memory to tell which files stay as they are");
     job->refused[job->refused_count++] = refused;
     if (job->refused_count <= COMPACT_REFUSED_SHOWN)

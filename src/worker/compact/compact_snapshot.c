@@ -47,22 +47,6 @@ static status exhausted(const struct reader *reader)
                 "more");
 }
 
-bool compact_grow(struct arena *arena, void **items, size_t item_bytes, size_t count,
-                  size_t *capacity)
-{
-    if (count < *capacity)
-        return true;
-    size_t wanted = *capacity * 2 + FIRST_FILES;
-    void *grown = arena_alloc(arena, wanted * item_bytes);
-    if (grown == NULL)
-        return false;
-    if (count > 0)
-        memcpy(grown, *items, count * item_bytes);
-    *items = grown;
-    *capacity = wanted;
-    return true;
-}
-
 /* --- schemas and specs --- */
 
 static status read_schemas(struct reader *reader, const struct schema ***out, size_t *out_count)
@@ -189,8 +173,8 @@ static status keep_manifest(struct reader *reader, const struct manifest_file *f
     }
     struct str path = arena_copy(reader->arena, file->path);
     if (path.data == NULL ||
-        !compact_grow(reader->arena, (void **)&reader->manifests, sizeof(*reader->manifests),
-                      reader->manifest_count, &reader->manifest_capacity))
+        !arena_grow(reader->arena, (void **)&reader->manifests, sizeof(*reader->manifests),
+                    reader->manifest_count, &reader->manifest_capacity))
         return exhausted(reader);
     struct manifest_file *kept = &reader->manifests[reader->manifest_count++];
     *kept = *file;
@@ -230,8 +214,8 @@ static status take_delete(struct reader *reader, const struct scan_spec *spec,
 {
     struct compact_snapshot *out = reader->out;
     struct compact_applied *slot = ARENA_NEW(reader->arena, struct compact_applied);
-    if (slot == NULL || !compact_grow(reader->arena, (void **)&out->deletes, sizeof(*out->deletes),
-                                      out->delete_count, &reader->delete_capacity))
+    if (slot == NULL || !arena_grow(reader->arena, (void **)&out->deletes, sizeof(*out->deletes),
+                                    out->delete_count, &reader->delete_capacity))
         return exhausted(reader);
     slot->entry = *kept;
     slot->is_in_changed_partition =
@@ -324,8 +308,8 @@ static status take_data(struct reader *reader, const struct scan_spec *spec,
                                     .is_parquet = str_eq_nocase(entry->format, STR("parquet"))};
     TRY(find_deletes(reader, spec, entry, &source));
     if (source.path.data == NULL ||
-        !compact_grow(reader->arena, (void **)&out->files, sizeof(*out->files), out->file_count,
-                      &reader->file_capacity))
+        !arena_grow(reader->arena, (void **)&out->files, sizeof(*out->files), out->file_count,
+                    &reader->file_capacity))
         return exhausted(reader);
     out->files[out->file_count++] = source;
     out->total_bytes += entry->size_bytes;

@@ -72,7 +72,3 @@ status compact_snapshot_read(const struct remote_table *table, const struct json
                              struct compact_changes *changes, uint32_t threads,
                              struct compact_cache *cache, struct arena *arena, struct diag *diag,
                              struct compact_snapshot *out);
-/* Makes room for one more element of an array in an arena. The old array stays there, so all copies
- * together take twice the space of the last one. */
-bool compact_grow(struct arena *arena, void **items, size_t item_bytes, size_t count,
-                  size_t *capacity);

@@ -8,7 +8,7 @@
  *
  * Types: https://debezium.io/documentation/reference/stable/connectors/postgresql.html
  */
-#include "io/net/digest.h"
+#include "base/base64.h"
 #include "worker/decode/decoders.h"
 
 static const struct {
@@ -132,7 +132,7 @@ static status write_unscaled(struct row_text *row, const struct json *value, int
     struct str text, bytes;
     if (!json_as_str(value, &text))
         return refuse_kind(row);
-    status result = digest_base64_decode(row->out.arena, text, NULL, &bytes);
+    status result = base64_decode(row->out.arena, text, NULL, &bytes);
     if (result.code == STATUS_NOMEM)
         return FAIL(row->diag, NOMEM, "could not allocate a row");
     return is_ok(result) ? row_decimal(row, bytes, scale)

@@ -6,7 +6,7 @@
  * registry turns it into text, but Apicurio returns it as it came. A descriptor is a Protobuf
  * message, so it is decoded as any other, and then printed for the parser.
  */
-#include "io/net/digest.h"
+#include "base/base64.h"
 #include "worker/decode/decoders.h"
 
 /* What is needed of google/protobuf/descriptor.proto. The symbols are the words of the text. A
@@ -93,7 +93,7 @@ status proto_text(struct str schema, struct arena *arena, struct diag *diag, str
     struct row_text row;
     struct str bytes;
     struct buf text;
-    status result = digest_base64_decode(arena, schema, NULL, &bytes);
+    status result = base64_decode(arena, schema, NULL, &bytes);
     if (result.code == STATUS_NOMEM)
         return FAIL(diag, NOMEM, "could not allocate a schema");
     if (!is_ok(result)) { /* no declaration is valid base64 */

@@ -4,8 +4,8 @@
  */
 #include "worker/decode/row_text.h"
 
+#include "base/base64.h"
 #include "base/uuid.h"
-#include "io/net/digest.h"
 #include "table/iceberg/value.h"
 
 #include <math.h>
@@ -291,7 +291,7 @@ status row_bytes(struct row_text *row, const struct shape *shape, struct str byt
         uuid_format(uuid, text);
         return row_string(row, (struct str){text, sizeof(text)});
     }
-    struct str text = digest_base64(row->out.arena, bytes.data, bytes.size);
+    struct str text = base64_encode(row->out.arena, bytes.data, bytes.size);
     if (text.data == NULL)
         return FAIL(row->diag, NOMEM, "could not allocate a row");
     buf_byte(&row->out, '"');

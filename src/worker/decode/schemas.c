@@ -8,7 +8,7 @@
  */
 #include "worker/decode/schemas.h"
 
-#include "io/object_store/uri.h"
+#include "base/percent.h"
 #include "worker/decode/decoders.h"
 
 /* The limits of texts and shapes keep a schema below this. */
@@ -76,7 +76,7 @@ static status fetch_reference(struct fetching *f, struct str from, const struct 
         return refuse_answer(f, from);
     buf_init(&path, &f->schema->arena, 4 * SUBJECT_MAX);
     buf_str(&path, STR("/subjects/"));
-    uri_encode(&path, subject, false);
+    percent_encode(&path, subject, false);
     /* Old messages need a version even after somebody has deleted it. */
     buf_printf(&path, "/versions/%d?deleted=true", version);
     TRY(buf_finish(&path, "the path of a schema", f->diag));

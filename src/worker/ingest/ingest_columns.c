@@ -3,7 +3,7 @@
  * ingest_columns.c - the parts of a message as columns: `_kafka_offset` and the like, and the
  * columns of the rejected table.
  */
-#include "io/net/digest.h"
+#include "base/base64.h"
 #include "worker/ingest/ingest_internal.h"
 
 /* Bytes that are no UTF-8 are written in base64, under another key. */
@@ -15,7 +15,7 @@ static void write_bytes(struct json_writer *w, const char *key, const char *othe
     if (bytes.data == NULL)
         jw_null(w);
     else
-        jw_str(w, is_text ? bytes : digest_base64(arena, bytes.data, bytes.size));
+        jw_str(w, is_text ? bytes : base64_encode(arena, bytes.data, bytes.size));
 }
 
 /* [{"key": "trace", "value": "a1"}]: Kafka's headers have an order, and may repeat a key. */

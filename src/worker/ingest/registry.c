@@ -11,9 +11,9 @@
  */
 #include "worker/ingest/registry.h"
 
+#include "base/base64.h"
 #include "base/hash.h"
 #include "io/env/env.h"
-#include "io/net/digest.h"
 #include "io/net/http/http_client.h"
 
 enum {
@@ -46,7 +46,7 @@ static status authorization_of(const struct pipeline_definition *definition, str
         (int)definition->registry_password.size,
         definition->registry_password.size > 0 ? definition->registry_password.data : "");
     if (text.data != NULL)
-        text = digest_base64(arena, text.data, text.size);
+        text = base64_encode(arena, text.data, text.size);
     if (text.data != NULL)
         text = arena_printf(arena, "Basic %.*s", STR_ARG(text));
     if (text.data == NULL)

@@ -6,7 +6,6 @@
 #include "server/api/rest/vend.h"
 
 #include "fake_http.h"
-#include "io/object_store/uri.h"
 #include "server/api/rest/sign_check.h"
 
 #include <setjmp.h>

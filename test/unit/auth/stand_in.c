@@ -4,7 +4,7 @@
  */
 #include "stand_in.h"
 
-#include "io/net/digest.h"
+#include "base/base64.h"
 
 #include <openssl/core_names.h>
 #include <openssl/ec.h>
@@ -146,7 +146,7 @@ int32_t stand_in_ask(struct stand_in *s, struct str token)
 
 static const char *encode(struct stand_in *s, const void *data, size_t size)
 {
-    return arena_copy(&s->arena, digest_base64url(&s->arena, data, size)).data;
+    return arena_copy(&s->arena, base64url_encode(&s->arena, data, size)).data;
 }
 
 static const char *number(struct stand_in *s, EVP_PKEY *key, const char *name)

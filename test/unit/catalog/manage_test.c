@@ -250,7 +250,7 @@ static void a_dropped_table_comes_back(void **state)
     EXPECT(f, "TABLE_DROP a/t purge", "204");
     EXPECT_BEGINS(f, "TABLE_LOAD a/t", "404 NoSuchTable");
     assert_int_equal(dropped(f, &list), 1);
-    assert_true(list[0].purge && !list[0].is_view);
+    assert_true(list[0].purge && list[0].kind == CATALOG_OBJECT_TABLE);
     assert_true(str_is(list[0].ident.name, "t"));
     assert_int_equal(list[0].expires_ms - list[0].dropped_ms, HOUR_MS);
     assert_int_equal(count_rows(f, KEY_PURGE), 0);
@@ -279,7 +279,7 @@ static void the_name_is_free_at_once(void **state)
     assert_non_null(strstr(undrop(f, list[0].id, "again"), "404 NotFoundException"));
     EXPECT(f, "VIEW_DROP a/t", "204");
     assert_int_equal(dropped(f, &list), 1);
-    assert_true(list[0].is_view);
+    assert_true(list[0].kind == CATALOG_OBJECT_VIEW);
     EXPECT(f, "TABLE_DROP a/old", "204");
     EXPECT(f, "NAMESPACE_DROP a", "204");
     assert_non_null(strstr(undrop(f, list[0].id, NULL), "404 NoSuchNamespaceException"));

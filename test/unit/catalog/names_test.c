@@ -78,27 +78,27 @@ static void name_rows_of_one_place(void **state)
                                    .ident = {&level, 1, STR("t")},
                                    .dotted = STR("a.t")};
     struct catalog_context *context = &scene.context;
-    assert_true(is_ok(catalog__name_must_be_free(context, &place, CATALOG_TABLE_KIND)));
-    assert_true(is_ok(catalog__name_put(context, &place, CATALOG_TABLE_KIND, 9)));
-    assert_true(is_ok(catalog__name_find(context, &place, CATALOG_TABLE_KIND, &id, &found)));
+    assert_true(is_ok(catalog__name_must_be_free(context, &place, CATALOG_OBJECT_TABLE)));
+    assert_true(is_ok(catalog__name_put(context, &place, CATALOG_OBJECT_TABLE, 9)));
+    assert_true(is_ok(catalog__name_find(context, &place, CATALOG_OBJECT_TABLE, &id, &found)));
     assert_true(found && id == 9);
-    assert_true(is_ok(catalog__name_find(context, &place, CATALOG_VIEW_KIND, &id, &found)));
+    assert_true(is_ok(catalog__name_find(context, &place, CATALOG_OBJECT_VIEW, &id, &found)));
     assert_false(found);
-    assert_int_equal(catalog__name_must_be_free(context, &place, CATALOG_TABLE_KIND).code,
+    assert_int_equal(catalog__name_must_be_free(context, &place, CATALOG_OBJECT_TABLE).code,
                      STATUS_ALREADY_EXISTS);
     assert_string_equal(scene.diag.frames[0].text, "Table already exists: a.t");
     diag_reset(&scene.diag);
-    assert_int_equal(catalog__name_must_be_free(context, &place, CATALOG_VIEW_KIND).code,
+    assert_int_equal(catalog__name_must_be_free(context, &place, CATALOG_OBJECT_VIEW).code,
                      STATUS_ALREADY_EXISTS);
     assert_string_equal(scene.diag.frames[0].text, "Table with same name already exists: a.t");
     diag_reset(&scene.diag);
-    assert_true(is_ok(catalog__name_delete(context, &place, CATALOG_TABLE_KIND)));
-    assert_true(is_ok(catalog__name_put(context, &place, CATALOG_VIEW_KIND, 10)));
-    assert_int_equal(catalog__name_must_be_free(context, &place, CATALOG_TABLE_KIND).code,
+    assert_true(is_ok(catalog__name_delete(context, &place, CATALOG_OBJECT_TABLE)));
+    assert_true(is_ok(catalog__name_put(context, &place, CATALOG_OBJECT_VIEW, 10)));
+    assert_int_equal(catalog__name_must_be_free(context, &place, CATALOG_OBJECT_TABLE).code,
                      STATUS_ALREADY_EXISTS);
     assert_string_equal(scene.diag.frames[0].text, "View with same name already exists: a.t");
     diag_reset(&scene.diag);
-    assert_int_equal(catalog__name_must_be_free(context, &place, CATALOG_VIEW_KIND).code,
+    assert_int_equal(catalog__name_must_be_free(context, &place, CATALOG_OBJECT_VIEW).code,
                      STATUS_ALREADY_EXISTS);
     assert_string_equal(scene.diag.frames[0].text, "View already exists: a.t");
     arena_deinit(&scene.arena);
@@ -119,11 +119,11 @@ static void a_row_of_another_name_is_not_used(void **state)
     assert_true(is_ok(kv_put(scene.context.batch, key_str(&key),
                              STR("{\"id\":3,\"name\":\"other\"}"), &scene.diag)));
     assert_int_equal(
-        catalog__name_find(&scene.context, &place, CATALOG_TABLE_KIND, &id, &found).code,
+        catalog__name_find(&scene.context, &place, CATALOG_OBJECT_TABLE, &id, &found).code,
         STATUS_INVALID);
     assert_true(is_ok(kv_put(scene.context.batch, key_str(&key), STR("{\"id\":3"), &scene.diag)));
     assert_int_equal(
-        catalog__name_find(&scene.context, &place, CATALOG_TABLE_KIND, &id, &found).code,
+        catalog__name_find(&scene.context, &place, CATALOG_OBJECT_TABLE, &id, &found).code,
         STATUS_CORRUPT);
     arena_deinit(&scene.arena);
 }

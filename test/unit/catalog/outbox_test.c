@@ -444,7 +444,7 @@ static void drops_wait_for_the_outbox_and_go_in_steps(void **state)
     publish_all(&f);
     assert_int_equal(drop_jobs(&f, &step.job), 1);
     assert_true(step.job.purge);
-    assert_false(step.job.is_view);
+    assert_false(step.job.kind == CATALOG_OBJECT_VIEW);
     for (; !step.done; steps++)
         table_change(&f, drop_step, &step);
     assert_true(steps > 2);

@@ -212,7 +212,7 @@ static void test_create(void **state)
     assert_int_equal(world.response.object_id, world.id);
     assert_true(world.response.with_config);
     assert_int_equal(world.response.await_count, 1);
-    assert_true(world.response.await[0].is_view);
+    assert_true(world.response.await[0].kind == CATALOG_OBJECT_VIEW);
     assert_true(
         str_starts(world.response.metadata_location, STR("file:///lake/ns/v/metadata/00000-")));
     assert_true(str_ends(world.response.metadata_location, STR(".gz.metadata.json")));
@@ -694,7 +694,7 @@ static void test_older_versions_can_be_read_until_they_are_published(void **stat
     }
     for (size_t i = 0; i < VERSIONS; i++) {
         const struct catalog_version version = {
-            .warehouse = 1, .object_id = world.id, .version = i, .is_view = true};
+            .warehouse = 1, .object_id = world.id, .version = i, .kind = CATALOG_OBJECT_VIEW};
         struct kv_reader *at;
         leaf_assert_ok(&world.leaf, outbox__reader_at(world.context.view, &world.leaf.arena,
                                                       &version, &world.leaf.diag, &at));

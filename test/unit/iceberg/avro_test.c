@@ -5,8 +5,8 @@
  */
 #include "table/avro/avro.h"
 
+#include "base/snappy.h"
 #include "lake_support.h"
-#include "table/avro/snappy.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

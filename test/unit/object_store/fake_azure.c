@@ -6,7 +6,6 @@
 #include "fake_azure.h"
 
 #include "base/buf.h"
-#include "io/object_store/uri.h"
 
 #include <stdio.h>
 #include <stdlib.h>

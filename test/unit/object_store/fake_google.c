@@ -11,10 +11,10 @@
  */
 #include "fake_google.h"
 
+#include "base/base64.h"
 #include "base/crc32c.h"
 #include "base/json.h"
-#include "io/net/digest.h"
-#include "io/object_store/uri.h"
+#include "base/percent.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -167,7 +167,7 @@ static struct str headers_of(struct request *request, const struct object *objec
     uint32_t crc = crc32c(0, bytes);
     unsigned char big_endian[4] = {(unsigned char)(crc >> 24), (unsigned char)(crc >> 16),
                                    (unsigned char)(crc >> 8), (unsigned char)crc};
-    struct str text = digest_base64(&request->arena, big_endian, sizeof(big_endian));
+    struct str text = base64_encode(&request->arena, big_endian, sizeof(big_endian));
     return arena_printf(&request->arena,
                         "x-goog-generation: %llu\r\nx-goog-hash: crc32c=%s\r\n"
                         "x-goog-storage-class: %s\r\nx-goog-meta-tarn-upload: %s\r\n",
@@ -325,7 +325,7 @@ static struct answer on_json(struct request *request)
     struct str rest = slash < 0 ? STR("") : str_from_pos(key, (size_t)slash);
     key = slash < 0 ? key : str_slice(key, 0, (size_t)slash);
     struct str to = arena_printf(&request->arena, "/rewriteTo/b/bucket/o/%.*s", STR_ARG(key));
-    struct object *object = find(fake_of(request), uri_decode(&request->arena, key));
+    struct object *object = find(fake_of(request), percent_decode(&request->arena, key));
     if (!str_starts(request->path, begin) || (rest.size > 0 && !str_eq(rest, to)))
         return refuse(request, 400, "invalid");
     if (object == NULL)
@@ -363,7 +363,7 @@ static struct answer on_token(struct request *request)
     struct str text = {"", 0};
     struct str rest = request->body;
     if (!str_split(&rest, '.', &part) || !str_split(&rest, '.', &part) ||
-        !is_ok(digest_base64_decode(&request->arena, part, NULL, &text)) ||
+        !is_ok(base64_decode(&request->arena, part, NULL, &text)) ||
         !is_ok(json_parse(&request->arena, text, &limits, NULL, &claims)) ||
         !json_as_str(json_get(claims, "scope"), &scope))
         return refuse_token(request, "invalid_grant");
@@ -386,7 +386,7 @@ static struct answer on_exchange(struct request *request)
     struct str expression = {"", 0};
     request->query = request->body; /* a form */
     struct str scope = scope_of(request, fake_parameter(request, "subject_token"));
-    struct str options = uri_decode(&request->arena, fake_parameter(request, "options"));
+    struct str options = percent_decode(&request->arena, fake_parameter(request, "options"));
     if (!str_ends(scope, STR("/auth/cloud-platform")))
         return refuse_token(request, "invalid_scope");
     if (!is_ok(json_parse(&request->arena, options, &limits, NULL, &boundary)))

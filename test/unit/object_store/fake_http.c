@@ -5,7 +5,7 @@
 #include "fake_http.h"
 
 #include "base/buf.h"
-#include "io/object_store/uri.h"
+#include "base/percent.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -33,8 +33,9 @@ struct str fake_parameter(struct request *request, const char *name)
         ptrdiff_t equals = str_find(part, '=');
         struct str key = equals < 0 ? part : str_slice(part, 0, (size_t)equals);
         if (str_is(key, name))
-            return equals < 0 ? STR("")
-                              : uri_decode(&request->arena, str_from_pos(part, (size_t)equals + 1));
+            return equals < 0
+                       ? STR("")
+                       : percent_decode(&request->arena, str_from_pos(part, (size_t)equals + 1));
     }
     return (struct str){NULL, 0};
 }
@@ -137,7 +138,7 @@ static bool read_request(int fd, struct request *request)
         if (!read_more(fd, &buf))
             return false;
     request->body = str_slice(buf_view(&buf), head_size, head_size + length);
-    struct str path = uri_decode(&request->arena, request->path);
+    struct str path = percent_decode(&request->arena, request->path);
     request->key = str_starts(path, STR("/bucket/")) ? str_from_pos(path, 8) : STR("");
     return true;
 }

@@ -6,9 +6,10 @@
 #include "fake_s3.h"
 
 #include "base/buf.h"
+#include "base/hex.h"
+#include "base/percent.h"
 #include "fake_http.h"
 #include "io/net/digest.h"
-#include "io/object_store/uri.h"
 #include "io/object_store/xml.h"
 
 #include <stdio.h>
@@ -67,7 +68,7 @@ static bool payload_is_right(struct request *request)
     struct str told = fake_header(request, "x-amz-content-sha256");
     if (!is_ok(digest_sha256(request->body, NULL, hash)))
         return false;
-    return str_eq(told, digest_hex(&request->arena, hash, sizeof(hash)));
+    return str_eq(told, hex_encode(&request->arena, hash, sizeof(hash)));
 }
 
 static bool is_signed(struct request *request)
@@ -226,7 +227,7 @@ static bool take_copy(struct request *request, struct answer *out_error)
         *out_error = error(request, 400, "InvalidArgument");
         return false;
     }
-    source = uri_decode(&request->arena, source);
+    source = percent_decode(&request->arena, source);
     ASSERT(str_starts(source, STR("/bucket/")));
     const struct object *object = find(fake_of(request), str_from_pos(source, 8));
     if (object == NULL) {
@@ -257,7 +258,7 @@ static struct answer put_object(struct request *request)
     if (request->is_copy)
         return xml(request, STR("<CopyObjectResult><ETag>&quot;c&quot;</ETag></CopyObjectResult>"));
     ASSERT(is_ok(digest_md5(request->body, NULL, md5)));
-    struct str hex = digest_hex(&request->arena, md5, sizeof(md5));
+    struct str hex = hex_encode(&request->arena, md5, sizeof(md5));
     return (struct answer){.code = 200,
                            .headers = arena_printf(&request->arena, "ETag: \"%s\"\r\n", hex.data),
                            .body = STR("")};
@@ -340,7 +341,7 @@ static struct answer get_object(struct request *request)
     struct answer answer = {.code = 200, .told_size = object->size};
     answer.body = arena_copy(&request->arena, (struct str){object->data, object->size});
     ASSERT(is_ok(digest_md5(answer.body, NULL, md5)));
-    struct str hex = digest_hex(&request->arena, md5, sizeof(md5));
+    struct str hex = hex_encode(&request->arena, md5, sizeof(md5));
     answer.headers = arena_printf(&request->arena, "ETag: \"%s\"\r\n", hex.data);
     if (object->mark[0] != '\0')
         answer.headers = arena_printf(&request->arena, "%sx-amz-meta-tarn-upload: %s\r\n",
@@ -374,7 +375,7 @@ static void write_key(struct request *request, struct buf *body, struct str key)
         return;
     }
     buf_init(&encoded, &request->arena, 4096);
-    uri_encode(&encoded, key, true);
+    percent_encode(&encoded, key, true);
     for (struct str rest = buf_view(&encoded); rest.size > 0;) {
         bool is_space = str_starts(rest, STR("%20"));
         buf_byte(body, is_space ? '+' : rest.data[0]);

@@ -5,10 +5,10 @@
  */
 #include "io/object_store/gcs.h"
 
+#include "base/base64.h"
+#include "base/percent.h"
 #include "fake_google.h"
-#include "io/net/digest.h"
 #include "io/object_store/http_store.h"
-#include "io/object_store/uri.h"
 
 #include <openssl/evp.h>
 #include <openssl/pem.h>
@@ -97,7 +97,7 @@ static struct str pattern(struct fixture *f, size_t size)
 static struct str decoded(struct fixture *f, struct str text)
 {
     struct str out = {"", 0};
-    assert_true(is_ok(digest_base64_decode(&f->arena, text, &f->diag, &out)));
+    assert_true(is_ok(base64_decode(&f->arena, text, &f->diag, &out)));
     return out;
 }
 
@@ -172,11 +172,11 @@ static void a_token_is_downscoped(void **state)
         "subject_token=tok-1"};
     for (size_t i = 0; i < COUNTOF(wanted); i++) {
         assert_true(str_split(&body, '&', &pair));
-        assert_true(str_is(uri_decode(&f->arena, pair), wanted[i]));
+        assert_true(str_is(percent_decode(&f->arena, pair), wanted[i]));
     }
     assert_true(str_starts(body, STR("options=")) && str_find(body, '&') < 0);
-    struct str options = uri_decode(&f->arena, str_from_pos(body, 8));
-    assert_true(str_eq(uri_decode(&f->arena, options), boundary));
+    struct str options = percent_decode(&f->arena, str_from_pos(body, 8));
+    assert_true(str_eq(percent_decode(&f->arena, options), boundary));
     struct str long_name = pattern(f, 2049);
     assert_int_equal(gcs_downscope(&f->profile, boundary_of(f, long_name.data), &f->arena, &f->diag,
                                    &token, &valid_s)

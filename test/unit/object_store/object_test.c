@@ -5,8 +5,8 @@
  */
 #include "io/object_store/object.h"
 
+#include "base/gzip.h"
 #include "base/prng.h"
-#include "io/object_store/gunzip.h"
 
 #include <dirent.h>
 #include <fcntl.h>

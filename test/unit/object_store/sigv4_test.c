@@ -8,6 +8,7 @@
 #include "io/object_store/sigv4.h"
 
 #include "base/buf.h"
+#include "base/percent.h"
 #include "base/prng.h"
 #include "io/object_store/uri.h"
 
@@ -191,8 +192,8 @@ static void any_bytes_survive_encoding(void **state)
         for (size_t i = 0; i < size; i++)
             bytes[i] = (char)(unsigned char)prng_below(&prng, 256);
         buf_init(&buf, &f->arena, 1024);
-        uri_encode(&buf, (struct str){bytes, size}, prng_chance(&prng, 1, 2));
-        struct str back = uri_decode(&f->arena, buf_view(&buf));
+        percent_encode(&buf, (struct str){bytes, size}, prng_chance(&prng, 1, 2));
+        struct str back = percent_decode(&f->arena, buf_view(&buf));
         assert_true(str_eq(back, (struct str){bytes, size}));
     }
 }

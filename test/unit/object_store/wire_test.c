@@ -2,7 +2,9 @@
 /*
  * wire_test.c - the small things under the stores: addresses, XML, digests.
  */
+#include "base/base64.h"
 #include "base/buf.h"
+#include "base/hex.h"
 #include "base/prng.h"
 #include "io/net/address.h"
 #include "io/net/digest.h"
@@ -152,15 +154,15 @@ static void digests_are_the_published_ones(void **state)
     struct fixture *f = *state;
     unsigned char out[DIGEST_SHA256_SIZE];
     assert_true(is_ok(digest_sha256(STR("abc"), &f->diag, out)));
-    assert_true(str_is(digest_hex(&f->arena, out, DIGEST_SHA256_SIZE),
+    assert_true(str_is(hex_encode(&f->arena, out, DIGEST_SHA256_SIZE),
                        "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"));
     assert_true(is_ok(digest_md5(STR("abc"), &f->diag, out)));
     assert_true(
-        str_is(digest_hex(&f->arena, out, DIGEST_MD5_SIZE), "900150983cd24fb0d6963f7d28e17f72"));
+        str_is(hex_encode(&f->arena, out, DIGEST_MD5_SIZE), "900150983cd24fb0d6963f7d28e17f72"));
     /* RFC 4231, test case 2 */
     assert_true(
         is_ok(digest_hmac_sha256(STR("Jefe"), STR("what do ya want for nothing?"), &f->diag, out)));
-    assert_true(str_is(digest_hex(&f->arena, out, DIGEST_SHA256_SIZE),
+    assert_true(str_is(hex_encode(&f->arena, out, DIGEST_SHA256_SIZE),
                        "5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843"));
     struct str signature = {"", 0};
     assert_int_equal(
@@ -181,20 +183,16 @@ static void base64_goes_both_ways(void **state)
     struct str back = {"", 0};
     for (size_t i = 0; i < COUNTOF(rows); i++) {
         struct str plain = str_from(rows[i][0]);
-        assert_true(str_is(digest_base64(&f->arena, plain.data, plain.size), rows[i][1]));
-        assert_true(str_is(digest_base64url(&f->arena, plain.data, plain.size), rows[i][2]));
+        assert_true(str_is(base64_encode(&f->arena, plain.data, plain.size), rows[i][1]));
+        assert_true(str_is(base64url_encode(&f->arena, plain.data, plain.size), rows[i][2]));
         for (int k = 1; k < 3; k++) {
-            assert_true(
-                is_ok(digest_base64_decode(&f->arena, str_from(rows[i][k]), &f->diag, &back)));
+            assert_true(is_ok(base64_decode(&f->arena, str_from(rows[i][k]), &f->diag, &back)));
             assert_true(str_eq(back, plain));
         }
     }
-    assert_int_equal(digest_base64_decode(&f->arena, STR("Zg=x"), &f->diag, &back).code,
-                     STATUS_INVALID);
-    assert_int_equal(digest_base64_decode(&f->arena, STR("Zm9vZ"), &f->diag, &back).code,
-                     STATUS_INVALID);
-    assert_int_equal(digest_base64_decode(&f->arena, STR("Z\n=="), &f->diag, &back).code,
-                     STATUS_INVALID);
+    assert_int_equal(base64_decode(&f->arena, STR("Zg=x"), &f->diag, &back).code, STATUS_INVALID);
+    assert_int_equal(base64_decode(&f->arena, STR("Zm9vZ"), &f->diag, &back).code, STATUS_INVALID);
+    assert_int_equal(base64_decode(&f->arena, STR("Z\n=="), &f->diag, &back).code, STATUS_INVALID);
 }
 
 int main(void)

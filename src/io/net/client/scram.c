@@ -4,6 +4,7 @@
  */
 #include "io/net/client/scram.h"
 
+#include "base/base64.h"
 #include "io/net/digest.h"
 
 #include <openssl/crypto.h>
@@ -78,7 +79,7 @@ static status prove(struct scram *scram, struct str challenge, struct arena *are
     uint64_t iterations;
     if (challenge.size > TEXT_MAX || !take_attribute(&rest, STR("r="), &nonce) ||
         !str_starts(nonce, str_from(scram->nonce)) || !take_attribute(&rest, STR("s="), &salt) ||
-        !is_ok(digest_base64_decode(arena, salt, NULL, &salt)) ||
+        !is_ok(base64_decode(arena, salt, NULL, &salt)) ||
         !take_attribute(&rest, STR("i="), &count) || !str_to_u64(count, &iterations))
         return FAIL(diag, INVALID, "the server's SCRAM challenge is not valid");
     if (iterations < ITERATIONS_MIN || iterations > ITERATIONS_MAX)
@@ -90,7 +91,7 @@ static status prove(struct scram *scram, struct str challenge, struct arena *are
     TRY(buf_finish(&dialogue, "a SCRAM message", diag));
     struct str proof = {NULL, 0};
     if (derive(scram, salt, (int)iterations, buf_view(&dialogue), keys))
-        proof = digest_base64(arena, keys->proof, hash_size(scram));
+        proof = base64_encode(arena, keys->proof, hash_size(scram));
     if (proof.data == NULL)
         return FAIL(diag, NOMEM, "could not compute a SCRAM proof: no memory");
     buf_printf(out, "c=biws,r=%.*s,p=%.*s", STR_ARG(nonce), STR_ARG(proof));
@@ -115,7 +116,7 @@ status scram_verify(const struct scram *scram, struct str outcome, struct diag *
     struct arena arena;
     arena_init(&arena, allocator_heap(), ARENA_BYTES);
     bool is_right = take_attribute(&outcome, STR("v="), &signature) &&
-                    is_ok(digest_base64_decode(&arena, signature, NULL, &signature)) &&
+                    is_ok(base64_decode(&arena, signature, NULL, &signature)) &&
                     digest_secrets_equal(signature, wanted);
     arena_deinit(&arena);
     return is_right ? OK : FAIL(diag, DENIED, "the server does not know the password");

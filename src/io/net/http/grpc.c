@@ -10,7 +10,7 @@
  */
 #include "io/net/http/grpc.h"
 
-#include "base/hex.h"
+#include "base/percent.h"
 #include "io/net/http/http_live.h"
 
 #include <uv.h>
@@ -223,23 +223,17 @@ void grpc_respond(struct http_exchange *exchange, struct buf *message)
 }
 
 /* Printable ASCII stays, the rest and '%' become %XX. A text beyond the limit is cut. */
-static struct str percent_encode(struct arena *arena, struct str text)
+static struct str encode_message(struct arena *arena, struct str text)
 {
-    static const char digits[] = "0123456789ABCDEF";
-    size_t size = u64_min(text.size, MESSAGE_TEXT_MAX);
-    char *out = arena_alloc(arena, 3 * size + 1);
-    size_t at = 0;
-    for (size_t i = 0; out != NULL && i < size; i++) {
-        unsigned char c = (unsigned char)text.data[i];
-        if (c >= ' ' && c <= '~' && c != '%') {
-            out[at++] = (char)c;
-            continue;
-        }
-        out[at++] = '%';
-        out[at++] = digits[c >> 4];
-        out[at++] = digits[c & 15];
+    struct buf out;
+    buf_init(&out, arena, 3 * MESSAGE_TEXT_MAX);
+    for (size_t i = 0; i < u64_min(text.size, MESSAGE_TEXT_MAX); i++) {
+        if (text.data[i] >= ' ' && text.data[i] <= '~' && text.data[i] != '%')
+            buf_byte(&out, text.data[i]);
+        else
+            percent_escape(&out, text.data[i]);
     }
-    return (struct str){out == NULL ? "" : out, at};
+    return buf_view(&out);
 }
 
 void grpc_respond_error(struct http_exchange *exchange, enum grpc_code code, struct str message)
@@ -248,7 +242,7 @@ void grpc_respond_error(struct http_exchange *exchange, enum grpc_code code, str
     COUNT(exchange, handled[code], 1);
     const struct http_header headers[] = {
         {STR("grpc-status"), str_from(code_texts[code])},
-        {STR("grpc-message"), percent_encode(exchange->arena, message)},
+        {STR("grpc-message"), encode_message(exchange->arena, message)},
         {STR("grpc-accept-encoding"), STR("identity")}};
     const struct http_response response = {
         .status_code = 200,
@@ -262,7 +256,7 @@ void grpc_end(struct http_exchange *exchange, enum grpc_code code, struct str me
 {
     const struct http_header fields[] = {
         {STR("grpc-status"), str_from(code_texts[code])},
-        {STR("grpc-message"), percent_encode(exchange->arena, message)}};
+        {STR("grpc-message"), encode_message(exchange->arena, message)}};
     size_t count = code == GRPC_OK ? 1 : 2;
     struct http_response response = {.status_code = 200, .content_type = STR("application/grpc")};
     if (http_live_is_open(exchange->live)) {
@@ -274,20 +268,6 @@ void grpc_end(struct http_exchange *exchange, enum grpc_code code, struct str me
     }
     COUNT(exchange, handled[code], 1);
     http_live_end(exchange->live, &response);
-}
-
-static struct str percent_decode(struct arena *arena, struct str text)
-{
-    char *out = arena_alloc(arena, text.size + 1);
-    size_t at = 0;
-    for (size_t i = 0; out != NULL && i < text.size; i++) {
-        bool is_code = text.data[i] == '%' && i + 2 < text.size &&
-                       hex_digit(text.data[i + 1]) >= 0 && hex_digit(text.data[i + 2]) >= 0;
-        out[at++] = is_code ? (char)(hex_digit(text.data[i + 1]) << 4 | hex_digit(text.data[i + 2]))
-                            : text.data[i];
-        i += is_code ? 2 : 0;
-    }
-    return (struct str){out == NULL ? "" : out, at};
 }
 
 enum grpc_code grpc_outcome(const struct http_response *response, struct arena *arena,

@@ -4,6 +4,8 @@
  */
 #include "io/net/tracing/tracing_config.h"
 
+#include "base/percent.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -83,32 +85,14 @@ static const char *path(const struct reader *reader, const char *name)
 
 /* --- lists of pairs: a=1,b=x%20y --- */
 
-static int hex_digit(char c)
-{
-    int lower = c | 0x20;
-    return c >= '0' && c <= '9' ? c - '0' : lower >= 'a' && lower <= 'f' ? lower - 'a' + 10 : -1;
-}
-
 /* False also for control characters, which could end a header. */
 static bool decode(struct arena *arena, struct str text, struct str *out)
 {
-    char *plain = arena_alloc(arena, text.size + 1);
-    size_t size = 0;
-    for (size_t i = 0; plain != NULL && i < text.size; i++) {
-        char c = text.data[i];
-        if (c == '%') {
-            if (text.size - i < 3 || hex_digit(text.data[i + 1]) < 0 ||
-                hex_digit(text.data[i + 2]) < 0)
-                return false;
-            c = (char)(hex_digit(text.data[i + 1]) * 16 + hex_digit(text.data[i + 2]));
-            i += 2;
-        }
-        if ((unsigned char)c < ' ' || c == 0x7f)
+    *out = percent_decode(arena, text);
+    for (size_t i = 0; i < out->size; i++)
+        if ((unsigned char)out->data[i] < ' ' || out->data[i] == 0x7f)
             return false;
-        plain[size++] = c;
-    }
-    *out = (struct str){plain, size};
-    return plain != NULL && str_is_utf8(*out);
+    return out->data != NULL && percent_is_whole(text) && str_is_utf8(*out);
 }
 
 static bool is_name(struct str name)

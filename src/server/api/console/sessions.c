@@ -4,6 +4,7 @@
  */
 #include "server/api/console/sessions.h"
 
+#include "base/hex.h"
 #include "io/net/digest.h"
 
 #include <pthread.h>
@@ -88,8 +89,8 @@ status sessions_begin(struct sessions *sessions, const struct access_caller *cal
         made.end_ms = u64_min(made.end_ms, caller->expires_ms);
     sessions->env->ops->random(sessions->env, random, sizeof(random));
     arena_init(&made.arena, allocator_heap(), SESSION_BYTES_MAX);
-    struct str secret = digest_hex(arena, random, sizeof(random));
-    made.secret = digest_hex(&made.arena, random, sizeof(random));
+    struct str secret = hex_encode(arena, random, sizeof(random));
+    made.secret = hex_encode(&made.arena, random, sizeof(random));
     made.user = arena_copy(&made.arena, user);
     made.caller = access_caller_copy(caller, &made.arena);
     if (secret.data == NULL || made.secret.data == NULL || made.user.data == NULL ||

@@ -4,8 +4,8 @@
  */
 #include "server/api/manage/manage_registry.h"
 
+#include "base/percent.h"
 #include "base/redact.h"
-#include "io/object_store/uri.h"
 
 struct login {
     struct str url; /* without the other two */
@@ -35,8 +35,8 @@ static status take_login(struct manage_call *call, struct str url, struct login 
         return OK;
     *out = (struct login){arena_printf(arena, "%.*s%.*s", STR_ARG(scheme),
                                        STR_ARG(str_from_pos(rest, (size_t)at + 1))),
-                          uri_decode(arena, str_slice(rest, 0, (size_t)colon)),
-                          uri_decode(arena, str_slice(rest, (size_t)colon + 1, (size_t)at))};
+                          percent_decode(arena, str_slice(rest, 0, (size_t)colon)),
+                          percent_decode(arena, str_slice(rest, (size_t)colon + 1, (size_t)at))};
     if (out->url.data == NULL || out->user.data == NULL || out->password.data == NULL ||
         !str_is_utf8(out->user) || !str_is_utf8(out->password))
         return FAIL(&call->diag, INVALID, "the user or the password in \"registry\" is malformed");

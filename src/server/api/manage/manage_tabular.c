@@ -35,7 +35,7 @@ static void write_dropped(struct json_writer *w, const struct catalog_dropped *d
     jw_key(w, "namespace");
     catalog_levels_write(w, dropped->ident.levels, dropped->ident.level_count);
     jw_key(w, "type");
-    jw_cstr(w, dropped->is_view ? "view" : "table");
+    jw_cstr(w, catalog_kind_of(dropped->kind)->name);
     write_id(w, "warehouse-id", dropped->warehouse, 0);
     write_time(w, "deleted-at", dropped->dropped_ms);
     write_time(w, "expiration-date", dropped->expires_ms);
@@ -201,7 +201,7 @@ status manage__purges(struct manage_call *call)
         jw_object(&w);
         write_id(&w, "id", warehouse.id, jobs[i].object_id);
         jw_key(&w, "type");
-        jw_cstr(&w, jobs[i].is_view ? "view" : "table");
+        jw_cstr(&w, catalog_kind_of(jobs[i].kind)->name);
         jw_key(&w, "purge");
         jw_bool(&w, jobs[i].purge);
         jw_key(&w, "step");

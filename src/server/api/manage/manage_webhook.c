@@ -7,8 +7,8 @@
  * and returns it once), filter (operation-types, object-types, catalog-objects-by-name and -by-id,
  * as in an events request), allow-private-endpoint.
  */
+#include "base/base64.h"
 #include "base/redact.h"
-#include "io/net/digest.h"
 #include "io/object_store/profile.h"
 #include "server/api/manage/manage_internal.h"
 #include "server/background/webhook_sender.h"
@@ -126,7 +126,7 @@ static status choose_secret(struct manage_call *call, struct str *out)
     if (given)
         return webhook_sender_secret(*out, arena, &call->diag, &ignored);
     call->api->env->ops->random(call->api->env, bytes, sizeof(bytes));
-    struct str text = digest_base64(arena, bytes, sizeof(bytes));
+    struct str text = base64_encode(arena, bytes, sizeof(bytes));
     *out = arena_printf(arena, "whsec_%.*s", STR_ARG(text));
     if (text.data == NULL || out->data == NULL)
         return FAIL(&call->diag, NOMEM, "could not make a secret: no memory");

@@ -16,6 +16,8 @@
  * K5  Credentials allow no more than the caller's privileges on the table. Static keys open the
  *     whole warehouse, so they need privileges on all of it.
  */
+#include "base/hex.h"
+#include "base/percent.h"
 #include "io/net/digest.h"
 #include "io/object_store/uri.h"
 #include "server/api/rest/call.h"
@@ -110,10 +112,10 @@ static struct str endpoint_of(struct api_call *call, const struct table_place *p
     for (size_t i = 0; i < ident->level_count; i++) {
         if (i > 0)
             buf_str(&buf, STR("%1F"));
-        uri_encode(&buf, ident->levels[i], false);
+        percent_encode(&buf, ident->levels[i], false);
     }
     buf_str(&buf, STR("/tables/"));
-    uri_encode(&buf, name, false);
+    percent_encode(&buf, name, false);
     buf_printf(&buf, "/%s", last);
     return buf.failed == STATUS_OK ? buf_view(&buf) : STR("");
 }
@@ -306,7 +308,7 @@ static status add_to_etag(struct api_call *call)
     if (etag.size < 2)
         return OK;
     TRY(digest_sha256(call->response.access, &call->diag, hash));
-    struct str hex = digest_hex(arena, hash, ETAG_DIGITS / 2);
+    struct str hex = hex_encode(arena, hash, ETAG_DIGITS / 2);
     struct str longer =
         arena_printf(arena, "%.*s-%.*s\"", (int)etag.size - 1, etag.data, STR_ARG(hex));
     if (hex.data == NULL || longer.data == NULL)

@@ -5,7 +5,7 @@
  * Runs on a pool thread, before the request is evaluated: evaluation must not block. The location
  * is checked against the warehouse before anything is opened.
  */
-#include "io/object_store/gunzip.h"
+#include "base/gzip.h"
 #include "server/api/rest/call.h"
 
 /* Twice the size of a log entry. A larger file could not be registered. */

@@ -7,7 +7,7 @@
  */
 #include "server/api/rest/route.h"
 
-#include "base/hex.h"
+#include "base/percent.h"
 
 enum { SEGMENTS_MAX = 12, VERBS_SIZE_MAX = 128, VIEWS_MAX = 10 };
 
@@ -18,26 +18,12 @@ struct segments {
 
 status api_decode(struct arena *arena, struct str raw, struct diag *diag, struct str *out)
 {
-    char *data = arena_alloc(arena, raw.size + 1);
-    size_t size = 0;
-    if (data == NULL)
+    if (!percent_is_whole(raw))
+        return FAIL(diag, INVALID, "malformed percent-encoding in the URL");
+    *out = percent_decode_form(arena, raw);
+    if (out->data == NULL)
         return FAIL(diag, NOMEM, "the request's memory is exhausted");
-    for (size_t i = 0; i < raw.size; i++) {
-        char c = raw.data[i] == '+' ? ' ' : raw.data[i];
-        if (c == '%') {
-            bool whole = raw.size - i > 2;
-            int high = whole ? hex_digit(raw.data[i + 1]) : -1;
-            int low = whole ? hex_digit(raw.data[i + 2]) : -1;
-            if (high < 0 || low < 0)
-                return FAIL(diag, INVALID, "malformed percent-encoding in the URL");
-            c = (char)(unsigned char)(high * 16 + low);
-            i += 2;
-        }
-        data[size++] = c;
-    }
-    data[size] = '\0';
-    *out = (struct str){data, size};
-    if (memchr(data, '\0', size) != NULL || !str_is_utf8(*out))
+    if (str_find(*out, '\0') >= 0 || !str_is_utf8(*out))
         return FAIL(diag, INVALID, "a name in the URL is not valid UTF-8");
     return OK;
 }

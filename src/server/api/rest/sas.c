@@ -6,6 +6,8 @@
  * A signature for a folder (sr=d, with its depth) needs an account with a hierarchical namespace.
  * For other accounts Azure refuses requests with such a signature.
  */
+#include "base/base64.h"
+#include "base/percent.h"
 #include "base/timefmt.h"
 #include "io/net/digest.h"
 #include "io/object_store/uri.h"
@@ -60,14 +62,14 @@ static status sign(const struct storage_profile *profile, const struct scope *sc
     unsigned char mac[DIGEST_SHA256_SIZE];
     struct str key = {"", 0};
     struct buf text;
-    TRY(digest_base64_decode(arena, profile->account_key, diag, &key));
+    TRY(base64_decode(arena, profile->account_key, diag, &key));
     buf_init(&text, arena, TEXT_MAX);
     buf_printf(&text, "%.*s\n\n%s\n/blob/%.*s/%.*s/%.*s\n\n\n\n%s\nd\n\n\n\n\n\n\n",
                STR_ARG(scope->permissions), scope->expires, STR_ARG(scope->account),
                STR_ARG(scope->container), STR_ARG(scope->folder), version);
     TRY(buf_finish(&text, "a text to sign", diag));
     TRY(digest_hmac_sha256(key, buf_view(&text), diag, mac));
-    *out = digest_base64(arena, mac, sizeof(mac));
+    *out = base64_encode(arena, mac, sizeof(mac));
     return out->data != NULL ? OK : FAIL(diag, NOMEM, "could not sign: no memory");
 }
 
@@ -85,9 +87,9 @@ status sas_make(const struct storage_profile *profile, struct str location,
     buf_init(&query, arena, TEXT_MAX);
     buf_printf(&query, "sv=%s&sr=d&sdd=%u&sp=%.*s&se=", version, scope.depth,
                STR_ARG(scope.permissions));
-    uri_encode(&query, str_from(scope.expires), false);
+    percent_encode(&query, str_from(scope.expires), false);
     buf_str(&query, STR("&sig="));
-    uri_encode(&query, signature, false);
+    percent_encode(&query, signature, false);
     TRY(buf_finish(&query, "a shared access signature", diag));
     *out = buf_view(&query);
     return OK;

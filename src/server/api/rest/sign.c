@@ -9,6 +9,7 @@
  * For a client that may only append, the signature of a write also covers `If-None-Match: *`. So
  * the store refuses the request if the file exists, and also if the client leaves the header out.
  */
+#include "base/hex.h"
 #include "io/net/digest.h"
 #include "server/api/rest/call.h"
 #include "server/api/rest/sign_check.h"
@@ -109,7 +110,7 @@ static status choose_hash(struct signing *signing)
         return OK;
     }
     TRY(digest_sha256(signing->wanted.body, &call->diag, hash));
-    signing->payload_hash = digest_hex(call->exchange->arena, hash, sizeof(hash));
+    signing->payload_hash = hex_encode(call->exchange->arena, hash, sizeof(hash));
     if (signing->payload_hash.data == NULL)
         return no_memory(call);
     if (said.size > 0 && !str_eq_nocase(said, signing->payload_hash))

@@ -14,6 +14,7 @@
  */
 #include "server/api/rest/sign_check.h"
 
+#include "base/percent.h"
 #include "io/object_store/amazon.h"
 #include "io/object_store/uri.h"
 #include "io/object_store/xml.h"
@@ -117,7 +118,7 @@ static bool has_odd_bytes(struct str key)
 /* G2, for a key or, in a listing, the beginning of keys. */
 static bool is_inside(const struct sign_place *place, struct str key, struct arena *arena)
 {
-    struct str again = uri_decode(arena, key);
+    struct str again = percent_decode(arena, key);
     return again.data != NULL && str_starts(key, place->prefix) && key.size > place->prefix.size &&
            key.data[place->prefix.size] == '/' && !has_odd_bytes(key) && !has_dots(key) &&
            !has_dots(again);
@@ -204,7 +205,7 @@ static status split_uri(const struct sign_place *place, struct str uri, struct d
 static status find_key(const struct sign_place *place, struct arena *arena, struct diag *diag,
                        struct target *target)
 {
-    struct str path = uri_decode(arena, str_from_pos(target->path, 1));
+    struct str path = percent_decode(arena, str_from_pos(target->path, 1));
     if (path.data == NULL)
         return FAIL(diag, NOMEM, "could not sign: no memory");
     if (is_one_of(place->scheme, target->host, place->bucket_hosts, place->bucket_host_count)) {
@@ -248,8 +249,9 @@ static status read_query(struct str query, struct arena *arena, struct diag *dia
         ptrdiff_t equals = str_find(part, '=');
         /* In a query a plus is a space, for S3 and for the signature. */
         struct parameter read = {
-            uri_decode_form(arena, equals < 0 ? part : str_slice(part, 0, (size_t)equals)),
-            uri_decode_form(arena, equals < 0 ? STR("") : str_from_pos(part, (size_t)equals + 1))};
+            percent_decode_form(arena, equals < 0 ? part : str_slice(part, 0, (size_t)equals)),
+            percent_decode_form(arena,
+                                equals < 0 ? STR("") : str_from_pos(part, (size_t)equals + 1))};
         if (read.name.data == NULL || read.value.data == NULL)
             return FAIL(diag, NOMEM, "could not sign: no memory");
         if (out->count == PARAMETERS_MAX)
@@ -408,7 +410,7 @@ static bool starts_nocase(struct str text, struct str prefix)
 /* "/bucket/key" or "bucket/key", encoded. */
 static bool is_source_inside(const struct sign_place *place, struct str value, struct arena *arena)
 {
-    struct str source = uri_decode(arena, value);
+    struct str source = percent_decode(arena, value);
     if (source.data == NULL || str_find(source, '?') >= 0)
         return false;
     if (str_starts(source, STR("/")))

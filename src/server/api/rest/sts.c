@@ -5,49 +5,17 @@
  *
  * A successful answer has secrets, so no part of it gets into a message.
  */
+#include "base/hex.h"
+#include "base/percent.h"
+#include "base/timefmt.h"
 #include "io/net/digest.h"
 #include "io/object_store/amazon.h"
 #include "io/object_store/http_store.h"
 #include "io/object_store/sigv4.h"
-#include "io/object_store/uri.h"
 #include "io/object_store/xml.h"
 #include "server/api/rest/vend.h"
 
 enum { FORM_MAX = 16 << 10, ANSWER_MAX = 64 << 10, ATTEMPTS = 3, PATIENCE_MS = 15000 };
-
-/* --- time --- */
-
-static bool digits(struct str text, size_t at, size_t count, uint64_t *out)
-{
-    return at + count <= text.size && str_to_u64(str_slice(text, at, at + count), out);
-}
-
-/* https://howardhinnant.github.io/date_algorithms.html */
-static uint64_t days_of(uint64_t year, uint64_t month, uint64_t day)
-{
-    uint64_t shifted = month <= 2 ? year - 1 : year;
-    uint64_t era = shifted / 400;
-    uint64_t year_of_era = shifted % 400;
-    uint64_t day_of_year = (153 * (month > 2 ? month - 3 : month + 9) + 2) / 5 + day - 1;
-    uint64_t day_of_era = year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year;
-    return era * 146097 + day_of_era - 719468;
-}
-
-bool sts_time_parse(struct str text, uint64_t *out_ms)
-{
-    uint64_t part[6];
-    static const size_t at[] = {0, 5, 8, 11, 14, 17};
-    for (size_t i = 0; i < COUNTOF(part); i++)
-        if (!digits(text, at[i], i == 0 ? 4 : 2, &part[i]))
-            return false;
-    bool formed = text.data[4] == '-' && text.data[7] == '-' && text.data[10] == 'T' &&
-                  text.data[13] == ':' && text.data[16] == ':' && str_ends(text, STR("Z"));
-    if (!formed || part[0] < 1970 || part[1] < 1 || part[1] > 12 || part[2] < 1 || part[2] > 31)
-        return false;
-    uint64_t seconds = part[3] * 3600 + part[4] * 60 + part[5];
-    *out_ms = (days_of(part[0], part[1], part[2]) * 86400 + seconds) * 1000;
-    return true;
-}
 
 /* --- the request --- */
 
@@ -56,7 +24,7 @@ static void add_field(struct buf *form, const char *name, struct str value)
     if (value.size == 0)
         return;
     buf_printf(form, "%s%s=", form->size == 0 ? "" : "&", name);
-    uri_encode(form, value, false);
+    percent_encode(form, value, false);
 }
 
 struct call {
@@ -107,7 +75,7 @@ static status authorize(const struct call *call, const char *date, uint64_t now_
     unsigned char hash[DIGEST_SHA256_SIZE];
     const struct storage_profile *profile = call->profile;
     TRY(digest_sha256(call->form, diag, hash));
-    struct str hex = digest_hex(arena, hash, sizeof(hash));
+    struct str hex = hex_encode(arena, hash, sizeof(hash));
     if (hex.data == NULL)
         return no_memory(diag);
     bool tls = str_starts(call->endpoint, STR("https://"));
@@ -212,7 +180,7 @@ static status read_answer(const struct transport_answer *answer, struct arena *a
     struct str expires = xml_find(answer->body, "Expiration", arena);
     bool whole = read.access_key_id.size > 0 && read.secret_access_key.size > 0 &&
                  read.session_token.size > 0;
-    if (!whole || !sts_time_parse(expires, &read.expires_ms))
+    if (!whole || !timefmt_read(expires, &read.expires_ms))
         return FAIL(diag, UNAVAILABLE, "the token service's answer cannot be read");
     *out = read;
     return OK;

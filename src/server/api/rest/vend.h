@@ -48,5 +48,3 @@ status sas_make(const struct storage_profile *profile, struct str location,
 status sts_assume_role(const struct storage_profile *profile, struct str policy,
                        struct str session_name, uint32_t valid_s, struct arena *arena,
                        struct diag *diag, struct vend_credentials *out);
-/* 2026-11-23T23:05:00Z, with or without a fraction, into unix milliseconds. */
-bool sts_time_parse(struct str text, uint64_t *out_ms);

@@ -5,8 +5,8 @@
  */
 #include "server/background/removal/foreign_table.h"
 
+#include "base/gzip.h"
 #include "base/json.h"
-#include "io/object_store/gunzip.h"
 
 enum { BEGINNING_BYTES = 1024, FILE_BYTES_MAX = 256 << 20 };
 

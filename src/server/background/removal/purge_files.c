@@ -405,7 +405,7 @@ static status ask_table(struct purge *purge, struct arena *arena, bool *out_may_
     struct str own = {"", 0};
     struct str uuid = {"", 0};
     size_t count = 0;
-    if (purge->job->is_view)
+    if (purge->job->kind == CATALOG_OBJECT_VIEW)
         return OK;
     TRY(find_uuid(purge, arena, purge->job, &own));
     TRY(catalog_overlapping_tables(purge->view, arena, purge->job, purge->diag, &jobs, &count));

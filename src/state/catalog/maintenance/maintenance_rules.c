@@ -334,7 +334,8 @@ static status find_table(struct check *check, struct str warehouse,
     struct catalog__place place;
     TRY(catalog_warehouse_get(context->view, context->arena, warehouse, context->options,
                               context->diag, &found));
-    TRY(names__object_find(context, &found, ident, CATALOG_TABLE_KIND, &place, &check->out->table));
+    TRY(names__object_find(context, &found, ident, CATALOG_OBJECT_TABLE, &place,
+                           &check->out->table));
     check->out->warehouse = found.id;
     TRY(read_policies(check, place.namespace_id));
     return table__header_get(context->view, context->arena, found.id, check->out->table,

@@ -248,11 +248,11 @@ static status find_object(struct catalog_context *context, const struct home *ho
 {
     struct catalog__place place;
     status found =
-        names__object_find(context, &home->warehouse, ident, CATALOG_TABLE_KIND, &place, out);
+        names__object_find(context, &home->warehouse, ident, CATALOG_OBJECT_TABLE, &place, out);
     if (status_class_of(found.code) != CLASS_NOT_FOUND)
         return found;
     diag_reset(context->diag);
-    return names__object_find(context, &home->warehouse, ident, CATALOG_VIEW_KIND, &place, out);
+    return names__object_find(context, &home->warehouse, ident, CATALOG_OBJECT_VIEW, &place, out);
 }
 
 static status find_target(struct catalog_context *context, struct str warehouse,

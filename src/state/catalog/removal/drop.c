@@ -26,12 +26,13 @@ struct drop_row {
 
 #define ROW(name, kind, member, flags)                                                             \
     FIELD(struct drop_row, name, kind, member, FIELD_ALWAYS | (flags))
-static const struct field row_items[] = {ROW("view", FIELD_BOOL, job.is_view, FIELD_NEEDED),
-                                         ROW("purge", FIELD_BOOL, job.purge, FIELD_NEEDED),
-                                         ROW("step", FIELD_U64, step, 0),
-                                         ROW("position", FIELD_U64, job.progress.position, 0),
-                                         ROW("removed", FIELD_U64, job.progress.removed, 0),
-                                         ROW("kept", FIELD_BOOL, job.progress.kept, 0)};
+static const struct field row_items[] = {
+    FIELD_FORM(struct drop_row, "view", job.kind, FIELD_ALWAYS | FIELD_NEEDED, &catalog_kind_flag),
+    ROW("purge", FIELD_BOOL, job.purge, FIELD_NEEDED),
+    ROW("step", FIELD_U64, step, 0),
+    ROW("position", FIELD_U64, job.progress.position, 0),
+    ROW("removed", FIELD_U64, job.progress.removed, 0),
+    ROW("kept", FIELD_BOOL, job.progress.kept, 0)};
 static const struct fields row_fields = {row_items, COUNTOF(row_items), "a drop job's row",
                                          .row_status = STATUS_CORRUPT};
 
@@ -80,12 +81,12 @@ status drop__keep_files(struct catalog_context *context, uint32_t warehouse, uin
     return found ? put_job(context, &job) : OK;
 }
 
-status drop__put(struct catalog_context *context, uint32_t warehouse, uint64_t id, bool is_view,
-                 bool purge)
+status drop__put(struct catalog_context *context, uint32_t warehouse, uint64_t id,
+                 enum catalog_object kind, bool purge)
 {
-    struct claims_owner owner = {id, is_view, .is_purging = purge};
+    struct claims_owner owner = {id, kind, .is_purging = purge};
     struct catalog_drop_job job = {
-        .warehouse = warehouse, .object_id = id, .is_view = is_view, .purge = purge};
+        .warehouse = warehouse, .object_id = id, .kind = kind, .purge = purge};
     TRY(claims__release(context, warehouse, owner));
     return put_job(context, &job);
 }
@@ -233,10 +234,10 @@ status catalog_drop_step(struct catalog_context *context, const struct catalog_d
     if (pending)
         return FAIL(own.diag, UNAVAILABLE, "could not remove object %llu: it is still published",
                     (unsigned long long)job->object_id);
-    TRY(delete_kind(&own, job, job->is_view ? KEY_VIEW : KEY_TABLE, max_rows, &empty));
+    TRY(delete_kind(&own, job, catalog_kind_of(job->kind)->rows, max_rows, &empty));
     if (empty)
         TRY(delete_kind(&own, job, KEY_GRANTS, max_rows, &empty));
-    if (empty && job->is_view)
+    if (empty && job->kind == CATALOG_OBJECT_VIEW)
         TRY(delete_kind(&own, job, KEY_AUTHOR, 2, &empty));
     struct key key = drop_key(job->warehouse, job->object_id);
     if (empty) {

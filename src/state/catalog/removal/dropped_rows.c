@@ -49,7 +49,8 @@ static const struct field_form levels_form = {.write = write_levels, .read = rea
 #define ROW(name, kind, member)                                                                    \
     FIELD(struct catalog_dropped, name, kind, member, FIELD_ALWAYS | FIELD_NEEDED)
 static const struct field row_items[] = {
-    ROW("view", FIELD_BOOL, is_view),
+    FIELD_FORM(struct catalog_dropped, "view", kind, FIELD_ALWAYS | FIELD_NEEDED,
+               &catalog_kind_flag),
     ROW("purge", FIELD_BOOL, purge),
     FIELD_FORM(struct catalog_dropped, "namespace", ident, FIELD_ALWAYS | FIELD_NEEDED,
                &levels_form),
@@ -81,11 +82,11 @@ static status put(struct catalog_context *context, struct catalog_dropped *dropp
 }
 
 status undrop__put(struct catalog_context *context, const struct catalog__place *place, uint64_t id,
-                   bool is_view, bool purge)
+                   enum catalog_object kind, bool purge)
 {
     struct catalog_dropped dropped = {.warehouse = place->warehouse.id,
                                       .id = id,
-                                      .is_view = is_view,
+                                      .kind = kind,
                                       .purge = purge,
                                       .ident = place->ident};
     return put(context, &dropped, place->warehouse.undrop_ms);

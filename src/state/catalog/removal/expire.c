@@ -108,7 +108,7 @@ static status open_choice(struct choice *choice, struct str warehouse,
     uint64_t id = 0;
     TRY(catalog_warehouse_get(context->view, context->arena, warehouse, context->options,
                               context->diag, &found));
-    TRY(names__object_find(context, &found, ident, CATALOG_TABLE_KIND, &place, &id));
+    TRY(names__object_find(context, &found, ident, CATALOG_OBJECT_TABLE, &place, &id));
     TRY(table__header_get(context->view, context->arena, found.id, id, context->diag,
                           &choice->header));
     TRY(read_properties(choice, found.id, id));

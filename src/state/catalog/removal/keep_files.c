@@ -26,14 +26,14 @@ static status keep_purged(struct catalog_context *context, uint32_t warehouse,
 status drop__put_without_purge(struct catalog_context *context, uint32_t warehouse, uint64_t id)
 {
     TRY(keep_purged(context, warehouse, (struct claims_owner){.id = id}));
-    return drop__put(context, warehouse, id, false, false);
+    return drop__put(context, warehouse, id, CATALOG_OBJECT_TABLE, false);
 }
 
 status table__drop(struct catalog_context *context, const struct catalog__place *place, uint64_t id,
                    bool purge)
 {
     if (purge)
-        return drop__put(context, place->warehouse.id, id, false, true);
+        return drop__put(context, place->warehouse.id, id, CATALOG_OBJECT_TABLE, true);
     TRY(hold__check(context, place->warehouse.id, id));
     return drop__put_without_purge(context, place->warehouse.id, id);
 }

@@ -26,11 +26,11 @@ status catalog_overlapping_tables(struct kv_reader *view, struct arena *arena,
                                   struct catalog_drop_job **out, size_t *out_count)
 {
     struct catalog_context context = {.view = view, .arena = arena, .diag = diag};
-    struct claims_owner dropped = {job->object_id, job->is_view};
+    struct claims_owner dropped = {job->object_id, job->kind};
     struct claims_owner *owners = NULL;
     size_t owner_count = 0;
     size_t count = 0;
-    if (!job->is_view)
+    if (job->kind == CATALOG_OBJECT_TABLE)
         TRY(claims__overlapping(&context, job->warehouse, dropped, &owners, &owner_count));
     struct catalog_drop_job *jobs = ARENA_ARRAY(arena, struct catalog_drop_job, owner_count + 1);
     if (jobs == NULL)
@@ -79,7 +79,7 @@ status catalog_table_place(struct catalog_context *context, struct str warehouse
     struct catalog__place place;
     TRY(catalog_warehouse_get(context->view, context->arena, warehouse, context->options,
                               context->diag, &made.warehouse));
-    TRY(names__object_find(context, &made.warehouse, ident, CATALOG_TABLE_KIND, &place,
+    TRY(names__object_find(context, &made.warehouse, ident, CATALOG_OBJECT_TABLE, &place,
                            &self.object_id));
     self.warehouse = made.warehouse.id;
     if (!made.warehouse.has_claims)

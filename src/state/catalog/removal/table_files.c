@@ -41,7 +41,7 @@ struct catalog_files {
 
 static enum key_kind files_kind(const struct catalog_drop_job *job)
 {
-    return job->is_view ? KEY_VIEW : KEY_TABLE;
+    return catalog_kind_of(job->kind)->rows;
 }
 
 status catalog_files_open(struct kv_reader *view, struct arena *arena,

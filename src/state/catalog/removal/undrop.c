@@ -70,7 +70,7 @@ status catalog_undrop(struct catalog_context *context, struct str warehouse, uin
         return FAIL(context->diag, ILLEGAL_ARGUMENT,
                     "These are expired snapshots of a table, which cannot be restored");
     struct catalog_ident wanted = ident->name.size > 0 ? *ident : dropped.ident;
-    enum catalog__kind kind = dropped.is_view ? CATALOG_VIEW_KIND : CATALOG_TABLE_KIND;
+    enum catalog_object kind = dropped.kind;
     TRY(names__check(context, wanted.name, "A table or view"));
     TRY(names__ident_check(context, &wanted));
     if (wanted.level_count == 0)
@@ -79,7 +79,7 @@ status catalog_undrop(struct catalog_context *context, struct str warehouse, uin
     TRY(catalog__name_must_be_free(context, &place, kind));
     TRY(catalog__name_put(context, &place, kind, id));
     TRY(dropped__forget(context, &dropped));
-    TRY(events__undropped(context, &found, &wanted, dropped.is_view, id));
+    TRY(events__undropped(context, &found, &wanted, dropped.kind, id));
     *out_ident = wanted;
     return OK;
 }
@@ -87,9 +87,9 @@ status catalog_undrop(struct catalog_context *context, struct str warehouse, uin
 static status end(struct catalog_context *context, const struct catalog_dropped *dropped)
 {
     TRY(dropped__forget(context, dropped));
-    if (!dropped->is_view && !dropped->purge && !dropped->is_snapshots)
+    if (dropped->kind == CATALOG_OBJECT_TABLE && !dropped->purge && !dropped->is_snapshots)
         return drop__put_without_purge(context, dropped->warehouse, dropped->id);
-    return drop__put(context, dropped->warehouse, dropped->id, dropped->is_view, dropped->purge);
+    return drop__put(context, dropped->warehouse, dropped->id, dropped->kind, dropped->purge);
 }
 
 status catalog_dropped_expire(struct catalog_context *context, struct str warehouse, uint64_t id)

@@ -111,7 +111,7 @@ static status find_table(struct catalog_context *context, const struct catalog_r
         TRY(catalog__ident_parse(context, json_get(out->change, "identifier"), "a table change",
                                  &ident));
     out->warehouse = warehouse->id;
-    return names__object_find(context, warehouse, &ident, CATALOG_TABLE_KIND, &place,
+    return names__object_find(context, warehouse, &ident, CATALOG_OBJECT_TABLE, &place,
                               &out->object_id);
 }
 

@@ -104,17 +104,7 @@ status table__put_buf(struct table_edit *edit, const struct key *key, const stru
 
 void *table__grow(struct arena *arena, void *items, size_t count, size_t *capacity, size_t size)
 {
-    ASSERT(count <= *capacity);
-    if (count < *capacity)
-        return items;
-    size_t wanted = *capacity == 0 ? 8 : *capacity * 2;
-    char *grown = arena_alloc(arena, wanted * size);
-    if (grown == NULL)
-        return NULL;
-    if (count > 0)
-        memcpy(grown, items, count * size);
-    *capacity = wanted;
-    return grown;
+    return arena_grow(arena, (void *)&items, size, count, capacity) ? items : NULL;
 }
 
 /* --- the index of snapshots --- */

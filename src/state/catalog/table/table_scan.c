@@ -127,7 +127,7 @@ static status find_table(struct catalog_context *context, const struct catalog_r
     bool found = false;
     uint64_t id = 0;
     TRY(catalog__place_find(context, warehouse, &request->ident, &place));
-    TRY(catalog__name_find(context, &place, CATALOG_TABLE_KIND, &id, &found));
+    TRY(catalog__name_find(context, &place, CATALOG_OBJECT_TABLE, &id, &found));
     if (!found)
         return FAIL(context->diag, NO_SUCH_TABLE, "Table does not exist: %.*s",
                     STR_ARG(place.dotted));

@@ -38,7 +38,7 @@ static status commit_version(struct view__edit *edit, uint64_t id, struct catalo
     const struct catalog_version version = {.warehouse = warehouse->id,
                                             .object_id = id,
                                             .version = view->header.version,
-                                            .is_view = true};
+                                            .kind = CATALOG_OBJECT_VIEW};
     return outbox__put(context, warehouse, &version, view->header.metadata_location, gzip, NULL, 0,
                        out);
 }
@@ -51,7 +51,8 @@ static status create_location(struct view__edit *edit, const struct json *body)
     bool found;
     TRY(json_opt_str(body, "location", "create view request", edit->view->diag, &location, &found));
     if (!found || location.size == 0)
-        TRY(catalog__default_location(edit->context, edit->place, (struct claims_owner){0, true},
+        TRY(catalog__default_location(edit->context, edit->place,
+                                      (struct claims_owner){0, CATALOG_OBJECT_VIEW},
                                       edit->view->header.uuid, &location));
     return view__edit_location(edit, location);
 }
@@ -135,5 +136,5 @@ status view__respond(struct catalog_context *context, const struct catalog__plac
 
 status view__drop(struct catalog_context *context, const struct catalog__place *place, uint64_t id)
 {
-    return drop__put(context, place->warehouse.id, id, true, false);
+    return drop__put(context, place->warehouse.id, id, CATALOG_OBJECT_VIEW, false);
 }

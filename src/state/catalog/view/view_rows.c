@@ -15,16 +15,8 @@ void view__init(struct view *view, struct arena *arena, struct diag *diag)
 /* Room for one more element at the end; NULL when memory is exhausted. */
 static void *list_push(struct arena *arena, struct view__list *list, size_t item_size)
 {
-    if (list->count == list->capacity) {
-        size_t capacity = list->capacity == 0 ? 8 : list->capacity * 2;
-        char *items = arena_zalloc(arena, capacity * item_size);
-        if (items == NULL)
-            return NULL;
-        if (list->count > 0)
-            memcpy(items, list->items, list->count * item_size);
-        list->items = items;
-        list->capacity = capacity;
-    }
+    if (!arena_grow(arena, (void *)&list->items, item_size, list->count, &list->capacity))
+        return NULL;
     return (char *)list->items + list->count++ * item_size;
 }
 

@@ -111,7 +111,8 @@ status view__store(const struct view__edit *edit, uint64_t id, uint64_t undo_ver
                              .id = id,
                              .undo_version = undo_version};
     if (edit->moved)
-        TRY(claims__take(edit->context, &edit->place->warehouse, (struct claims_owner){id, true},
+        TRY(claims__take(edit->context, &edit->place->warehouse,
+                         (struct claims_owner){id, CATALOG_OBJECT_VIEW},
                          edit->view->header.location));
     TRY(store_header(&w));
     TRY(store_properties(&w));

@@ -15,6 +15,7 @@
  */
 #include "server/api/etcd/users/etcd_password.h"
 
+#include "base/base64.h"
 #include "io/net/bcrypt.h"
 #include "io/net/digest.h"
 #include "server/api/authenticate.h"
@@ -321,7 +322,7 @@ static status take_bcrypt(struct etcd_call *call, char *salt, struct etcd_hashin
     struct str decoded = {"", 0};
     struct str setting = {"", 0};
     if (request->password.size > 0 || request->hashed.size != BCRYPT_IN_BASE64_SIZE ||
-        !is_ok(digest_base64_decode(call->exchange->arena, request->hashed, NULL, &decoded)) ||
+        !is_ok(base64_decode(call->exchange->arena, request->hashed, NULL, &decoded)) ||
         !bcrypt_split(decoded, &setting, &hashing->digest))
         return FAIL(&call->diag, INVALID,
                     "a hashed password must come alone, and be bcrypt in base64 with a cost of at "

@@ -2,8 +2,8 @@
 /*
  * etcd_json.c - decodes and encodes a message as JSON, by its table (see etcd_wire.h).
  */
+#include "base/base64.h"
 #include "base/json.h"
-#include "io/net/digest.h"
 #include "server/api/etcd/wire/etcd_wire.h"
 
 /* --- decoding --- */
@@ -55,12 +55,7 @@ static bool is_named(const char *name, struct str key)
 static bool read_bytes(const struct decoder *decoder, const struct json *value, struct str *out)
 {
     struct str text;
-    char *plain = json_as_str(value, &text) ? arena_alloc(decoder->arena, text.size + 1) : NULL;
-    if (plain == NULL)
-        return false;
-    for (size_t i = 0; i < text.size; i++) /* the alphabet for URLs is allowed too */
-        plain[i] = (char)(text.data[i] == '-' ? '+' : text.data[i] == '_' ? '/' : text.data[i]);
-    return is_ok(digest_base64_decode(decoder->arena, (struct str){plain, text.size}, NULL, out));
+    return json_as_str(value, &text) && is_ok(base64_decode(decoder->arena, text, NULL, out));
 }
 
 static bool read_signed(const struct json *value, int64_t least, int64_t most, int64_t *out)
@@ -190,7 +185,7 @@ status wire_json_decode(const struct wire_message *message, struct str text, str
 
 static void write_bytes(struct buf *out, struct str bytes)
 {
-    struct str text = digest_base64(out->arena, bytes.data, bytes.size);
+    struct str text = base64_encode(out->arena, bytes.data, bytes.size);
     if (text.data == NULL)
         out->failed = STATUS_NOMEM;
     buf_byte(out, '"');

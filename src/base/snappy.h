@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * snappy.h - reads one raw snappy block (no frames), as Avro stores it.
+ * snappy.h - reads one raw snappy block (no frames), as Avro and Kafka store it.
  *
  * Format: https://github.com/google/snappy/blob/main/format_description.txt
  */

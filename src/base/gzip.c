@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * gunzip.c - RFC 1952 through zlib, with bounded growth: a small file must not become gigabytes.
+ * gzip.c - RFC 1952 through zlib, with bounded growth: a small file must not become gigabytes.
  */
-#include "io/object_store/gunzip.h"
+#include "base/gzip.h"
 
 #include "base/buf.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * gunzip.h - decompresses whole objects that are compressed with gzip.
+ * gzip.h - decompresses whole objects that are compressed with gzip.
  */
 #include "base/arena.h"
 

@@ -8,7 +8,7 @@
  *
  * I1  written <= size before and after each element; a copy reads only bytes written before.
  */
-#include "table/avro/snappy.h"
+#include "base/snappy.h"
 
 struct snappy {
     struct cursor at;
