@@ -4,6 +4,7 @@
  * have the taken rows, and a grown or planned schema is valid. A line "=TYPE" gives the type of the
  * rows after it. A batch that gets rows as text where it can makes the same files.
  */
+#include "../test/support/parsed_table.h"
 #include "base/hash.h"
 #include "table/writer/rows.h"
 
@@ -70,7 +71,7 @@ static uint64_t write_rows(struct arena *arena, const struct rows_input *rows,
         "\"fields\":[%s]}],\"default-sort-order-id\":1,\"sort-orders\":[{\"order-id\":1,"
         "\"fields\":[%s]}]}",
         table == 0 ? "" : fields, table == 1 ? parts : "", table == 2 ? sorts : "");
-    struct rows_options options = {.metadata = parse(arena, metadata, false),
+    struct rows_options options = {.metadata = parsed_table(arena, parse(arena, metadata, false)),
                                    .evolves = table != 1,
                                    .key = parse(arena, STR("[\"a\",\"d\"]"), false),
                                    .file_bytes = 300,

@@ -21,7 +21,7 @@ struct lake {
     struct bench *bench;
     struct arena arena;
     struct diag diag;
-    const struct json *metadata;
+    const struct table *metadata;
     struct snapshot_made made;
     uint64_t files; /* of each manifest */
 };
@@ -176,7 +176,9 @@ static status rewrite(struct lake *lake, struct diag *diag)
 static status run_once(struct lake *lake, struct diag *diag)
 {
     struct json_limits limits = json_limits_document();
-    TRY(json_parse(&lake->arena, str_from(metadata_text), &limits, diag, &lake->metadata));
+    const struct json *metadata;
+    TRY(json_parse(&lake->arena, str_from(metadata_text), &limits, diag, &metadata));
+    TRY(table_parse(metadata, &lake->arena, diag, &lake->metadata));
     TRY(write_manifests(lake, diag));
     TRY(read_manifests(lake, true, diag));
     TRY(read_manifests(lake, false, diag));

@@ -20,19 +20,6 @@ static bool holds_time(enum schema_type type)
            type == SCHEMA_TIMESTAMP_NS || type == SCHEMA_TIMESTAMPTZ_NS || type == SCHEMA_LONG;
 }
 
-static const struct json *current_schema(const struct json *metadata)
-{
-    struct json_iter iter = json_iter(json_get(metadata, "schemas"));
-    const struct json *schema;
-    int64_t wanted = 0;
-    int64_t id = 0;
-    (void)json_as_i64(json_get(metadata, "current-schema-id"), &wanted);
-    while (json_next(&iter, NULL, &schema))
-        if (json_as_i64(json_get(schema, "schema-id"), &id) && id == wanted)
-            return schema;
-    return json_get(metadata, "schema");
-}
-
 static bool keeps_order(struct str transform)
 {
     static const char *const names[] = {"identity", "hour", "day", "month", "year"};
@@ -43,18 +30,16 @@ static bool keeps_order(struct str transform)
     return false;
 }
 
-static status add_spec(struct age *age, struct arena *arena, const struct json *metadata,
-                       const struct json *json, struct diag *diag)
+static status add_spec(struct age *age, struct arena *arena, const struct table *table,
+                       const struct spec *spec, struct diag *diag)
 {
-    struct spec *spec = NULL;
     struct manifest_spec *typed = NULL;
-    TRY(spec_parse(arena, json, diag, &spec));
     for (size_t i = 0; i < spec->field_count; i++) {
         const struct spec_field *field = &spec->fields[i];
         if (field->source_id != age->column || !keeps_order(field->transform) ||
             age->part_count == AGE_SPECS_MAX)
             continue;
-        TRY(manifest_spec_make(arena, metadata, spec->id, diag, &typed));
+        TRY(manifest_spec_make(arena, table, spec->id, diag, &typed));
         age->parts[age->part_count++] =
             (struct age_part){spec->id, i, field->transform, typed->parts[i].type};
         return OK;
@@ -62,20 +47,16 @@ static status add_spec(struct age *age, struct arena *arena, const struct json *
     return OK;
 }
 
-status age_open(struct arena *arena, const struct json *metadata, struct str column,
+status age_open(struct arena *arena, const struct table *table, struct str column,
                 struct diag *diag, struct age *out)
 {
-    struct json_iter iter = json_iter(json_get(metadata, "partition-specs"));
-    const struct json *spec;
-    struct schema *schema = NULL;
-    TRY(schema_parse(arena, current_schema(metadata), diag, &schema));
-    const struct schema_field *field = schema_field_by_name(schema, column);
+    const struct schema_field *field = schema_field_by_name(table->schema, column);
     if (field == NULL || !holds_time(field->type))
         return FAIL(diag, ILLEGAL_ARGUMENT, "the table has no column %.*s that holds a time",
                     STR_ARG(column));
     *out = (struct age){.column = field->id, .type = lake_type_of(field)};
-    while (json_next(&iter, NULL, &spec))
-        TRY(add_spec(out, arena, metadata, spec, diag));
+    for (size_t i = 0; i < table->spec_count; i++)
+        TRY(add_spec(out, arena, table, &table->specs[i], diag));
     return OK;
 }
 

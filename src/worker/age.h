@@ -7,6 +7,7 @@
  */
 #include "table/iceberg/data_file.h"
 #include "table/iceberg/manifest_spec.h"
+#include "table/iceberg/table.h"
 
 enum { AGE_SPECS_MAX = 64 };
 struct age_part {
@@ -24,7 +25,7 @@ struct age {
 };
 /* ILLEGAL_ARGUMENT: the current schema has no such column, or the column holds no time. All results
  * live in the arena. */
-status age_open(struct arena *arena, const struct json *metadata, struct str column,
+status age_open(struct arena *arena, const struct table *table, struct str column,
                 struct diag *diag, struct age *out);
 /* Sets *out_ms (ms since 1970) to a time later than that of every row in the file. False: no such
  * time is known, and some rows may have a null. `whole_partitions`: only the partition value

@@ -22,7 +22,6 @@ struct run {
     struct arena *arena;
     struct diag *diag;
     struct snapshot_base base;
-    const struct json *schema; /* the current one */
     struct lake_file data;
 };
 
@@ -56,7 +55,7 @@ static status misfit(const struct run *run, const struct json *field, const char
 static status choose_columns(const struct run *run, struct str *out)
 {
     const struct json_limits limits = json_limits_document();
-    const struct json *fields = json_get(run->schema, "fields");
+    const struct json *fields = json_get(run->table->metadata->schema_json, "fields");
     const struct json *wanted, *item;
     struct buf text;
     TRY(json_parse(run->arena, run->append->columns, &limits, run->diag, &wanted));
@@ -83,11 +82,12 @@ static status choose_columns(const struct run *run, struct str *out)
 /* Any spec without fields will do: a table keeps its earlier specs. */
 static status choose_spec(const struct run *run, int32_t *out)
 {
-    struct json_iter iter = json_iter(json_get(run->table->metadata, "partition-specs"));
-    const struct json *spec;
-    while (json_next(&iter, NULL, &spec))
-        if (json_size(json_get(spec, "fields")) == 0)
-            return json_need_i32(spec, "spec-id", "a partition spec", run->diag, out);
+    const struct table *table = run->table->metadata;
+    for (size_t i = 0; i < table->spec_count; i++) {
+        *out = table->specs[i].id;
+        if (table->specs[i].field_count == 0)
+            return OK;
+    }
     return FAIL(run->diag, UNSUPPORTED, "cannot append to the table: it is partitioned");
 }
 
@@ -153,24 +153,18 @@ static status encode(struct run *run)
 /* Names the file, and takes its metrics. */
 static status describe(struct run *run, struct data_file *file)
 {
-    const struct json *properties = json_get(run->table->metadata, "properties");
-    struct str folder = arena_printf(run->arena, "%.*s/data", STR_ARG(run->table->location));
+    const struct table *table = run->table->metadata;
     char uuid[UUID_TEXT_SIZE];
     struct parquet_file footer;
     struct metrics_plan plan;
-    struct schema *schema;
-    (void)json_as_str(json_get(properties, "write.data.path"), &folder);
-    while (str_ends(folder, STR("/")))
-        folder.size--;
     uuid_format(run->base.uuid, uuid);
-    file->path = run->data.location =
-        arena_printf(run->arena, "%.*s/%.*s.parquet", STR_ARG(folder), UUID_TEXT_SIZE, uuid);
-    if (folder.data == NULL || file->path.data == NULL)
+    struct str name = arena_printf(run->arena, "%.*s.parquet", UUID_TEXT_SIZE, uuid);
+    file->path = run->data.location = table_new_file(table, STR(""), name, run->arena);
+    if (file->path.data == NULL)
         return no_memory(run);
     TRY(parquet_open(run->arena, run->data.bytes, (int64_t)run->data.bytes.size, run->diag,
                      &footer));
-    TRY(schema_parse(run->arena, run->schema, run->diag, &schema));
-    TRY(metrics_plan_create(run->arena, schema, properties, NULL, run->diag, &plan));
+    TRY(metrics_plan_create(run->arena, table->schema, table->properties, NULL, run->diag, &plan));
     return parquet_metrics(run->arena, &footer, &plan, run->diag, file);
 }
 
@@ -267,9 +261,7 @@ status remote_append_rows(struct env *env, struct remote *remote, const struct r
                       .append = append,
                       .arena = arena,
                       .diag = diag,
-                      .base = remote_snapshot_base(env, table),
-                      .schema = find(json_get(table->metadata, "schemas"), "schema-id",
-                                     json_get(table->metadata, "current-schema-id"))};
+                      .base = remote_snapshot_base(env, table)};
     struct data_file file = {.content = MANIFEST_FILE_DATA};
     struct snapshot_made made;
     ASSERT(append->rows.size > 0 && append->property_count > 0);

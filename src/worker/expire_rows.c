@@ -45,7 +45,7 @@ static struct str option(const struct expiry *expiry, const char *name)
 {
     struct str value = STR("");
     if (!json_as_str(json_get(expiry->task->input, name), &value))
-        (void)json_as_str(json_get(json_get(expiry->table.metadata, "properties"), name), &value);
+        (void)json_as_str(json_get(expiry->table.metadata->properties, name), &value);
     return value;
 }
 
@@ -83,35 +83,28 @@ static status read_rules(struct expiry *expiry, struct diag *diag)
 /* --- the last commit that brought data (Y1) --- */
 
 /* Walks back to the first snapshot that tells when data was added; false: it has expired. */
-static bool find_base(struct expiry *expiry, const struct json *metadata)
+static bool find_base(struct expiry *expiry, const struct table *history)
 {
-    size_t count = json_size(json_get(metadata, "snapshots"));
-    int64_t id = -1;
-    (void)json_as_i64(json_get(metadata, "current-snapshot-id"), &id);
-    for (size_t i = 0; i <= count; i++) {
-        const struct json *snapshot = remote_find_snapshot(metadata, id);
-        const struct json *summary = json_get(snapshot, "summary");
-        struct str text = STR("");
+    const struct table_snapshot *snapshot = history->current;
+    for (size_t i = 0; i < history->snapshot_count && snapshot != NULL; i++) {
+        struct str text;
         uint64_t base = 0;
-        if (snapshot == NULL)
-            return i == 0; /* an empty table has nothing to remove */
-        (void)json_as_i64(json_get(snapshot, "timestamp-ms"), &expiry->base_ms);
-        if (json_as_str(json_get(summary, SNAPSHOT_DATA_SINCE), &text) && str_to_u64(text, &base)) {
+        expiry->base_ms = snapshot->timestamp_ms;
+        if (json_as_str(json_get(snapshot->summary, SNAPSHOT_DATA_SINCE), &text) &&
+            str_to_u64(text, &base)) {
             expiry->base_ms = (int64_t)base;
             return true;
         }
-        (void)json_as_str(json_get(summary, "operation"), &text);
-        if (!str_is(text, "replace"))
+        if (!str_is(snapshot->operation, "replace"))
             return true;
-        if (!json_as_i64(json_get(snapshot, "parent-snapshot-id"), &id))
-            return false;
+        snapshot = table_find_snapshot(history, snapshot->parent_id);
     }
-    return false;
+    return history->current == NULL; /* an empty table has nothing to remove */
 }
 
 static status read_base(struct expiry *expiry, struct diag *diag, bool *out_known)
 {
-    const struct json *metadata;
+    const struct table *metadata;
     int64_t now_ms = (int64_t)(expiry->task->env->ops->wall_ns(expiry->task->env) / 1000000);
     expiry->base_ms = now_ms;
     *out_known = true;
@@ -171,8 +164,8 @@ static status find_files(struct expiry *expiry, struct diag *diag)
     struct remote_reader reader = remote_reader(&expiry->table);
     struct manifest_file *lines = NULL;
     size_t count = 0;
-    TRY(snapshot_read_lines(&reader.base, remote_table_snapshot(&expiry->table), &expiry->arena,
-                            diag, &lines, &count));
+    TRY(snapshot_read_lines(&reader.base, table_current_json(expiry->table.metadata),
+                            &expiry->arena, diag, &lines, &count));
     for (size_t i = 0; i < count; i++) {
         TRY(worker_task_check(expiry->task, diag));
         if (lines[i].content == MANIFEST_DATA)
@@ -243,7 +236,7 @@ static status attempt(struct expiry *expiry, struct diag *diag)
                    "added it have expired; the next commit of data will tell\"}");
         return OK;
     }
-    if (remote_table_snapshot(&expiry->table) != NULL)
+    if (expiry->table.metadata->current != NULL)
         TRY(find_files(expiry, diag));
     worker_task_log(expiry->task, LOG_INFO,
                     "%zu files with %" PRIu64 " rows have expired, %" PRIu64 " have not",

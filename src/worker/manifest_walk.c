@@ -56,15 +56,16 @@ size_t manifest_walk_begin(struct manifest_walk *walk, struct worker_task *task,
                            const struct remote_table *table, struct manifest_file *lines,
                            size_t count, const struct json **out_state)
 {
-    const struct json *snapshot = remote_table_snapshot(table);
+    const struct table_snapshot *snapshot = table->metadata->current;
     const struct json *checkpoint = task->checkpoint;
     int64_t number = number_of(checkpoint, "sequence-number");
     struct str path;
     size_t done = 0;
+    ASSERT(snapshot != NULL);
     *walk = (struct manifest_walk){.task = task,
-                                   .snapshot_id = number_of(snapshot, "snapshot-id"),
-                                   .sequence_number = number_of(snapshot, "sequence-number")};
-    (void)json_as_str(json_get(table->metadata, "table-uuid"), &walk->table_uuid);
+                                   .table_uuid = table->metadata->uuid,
+                                   .snapshot_id = snapshot->id,
+                                   .sequence_number = snapshot->sequence_number};
     *out_state = NULL;
     if (count > 0)
         qsort(lines, count, sizeof(*lines), by_place);

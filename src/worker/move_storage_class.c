@@ -243,7 +243,7 @@ static void take_over(struct mover *mover, const struct json *state)
 
 static status move_all(struct mover *mover, struct diag *diag)
 {
-    const struct json *snapshot = remote_table_snapshot(&mover->table);
+    const struct json *snapshot = table_current_json(mover->table.metadata);
     const struct json *state = NULL;
     struct manifest_walk walk;
     struct remote_reader reader = remote_reader(&mover->table);
@@ -308,7 +308,7 @@ static status run(struct mover *mover, struct diag *diag)
         buf_printf(&task->result, "{\"skipped\":\"storage-tier.field is not set\"}");
         return OK;
     }
-    if (remote_table_snapshot(&mover->table) != NULL)
+    if (mover->table.metadata->current != NULL)
         TRY(move_all(mover, diag));
     for (enum tier tier = TIER_WARM; tier < TIER_COUNT; tier++)
         worker_task_log(task, LOG_INFO, "%" PRIu64 " files, %" PRIu64 " bytes, %s %s",

@@ -223,6 +223,14 @@ static status get_table(struct remote *remote, struct arena *arena, struct diag 
     return out->http == 200 ? OK : remote_refused(out, "GET", path, diag);
 }
 
+static status read_metadata(const struct remote_reply *reply, struct arena *arena,
+                            struct diag *diag, const struct table **out)
+{
+    const struct json *metadata;
+    TRY(json_need_object(reply->json, "metadata", "the table", diag, &metadata));
+    return table_parse(metadata, arena, diag, out);
+}
+
 status remote_table_load(struct remote *remote, struct arena *arena, struct diag *diag,
                          struct remote_table *table)
 {
@@ -235,9 +243,9 @@ status remote_table_load(struct remote *remote, struct arena *arena, struct diag
         return FAIL(diag, NOMEM, "could not load a table: no memory");
     TRY(remote_use(remote, arena, warehouse.size > 0 ? warehouse.data : NULL, diag));
     TRY(get_table(remote, arena, diag, table, &reply));
-    TRY(json_need_object(reply.json, "metadata", "the table", diag, &table->metadata));
-    TRY(json_need_str(table->metadata, "location", "the table", diag, &table->location));
-    if (property_is_encrypted(json_get(table->metadata, "properties")))
+    TRY(read_metadata(&reply, arena, diag, &table->metadata));
+    table->location = table->metadata->location;
+    if (property_is_encrypted(table->metadata->properties))
         return FAIL(diag, UNSUPPORTED,
                     "the table is encrypted (" PROPERTY_ENCRYPTION_KEY "), and tarn has no keys to "
                     "read or write its files. Use an engine that has them");
@@ -266,7 +274,7 @@ static bool is_in_folder(const struct catalog_warehouse *warehouse, struct arena
 static bool is_own(const struct remote_table *table, const struct catalog_warehouse *warehouse,
                    struct arena *arena, struct str file)
 {
-    struct json_iter iter = json_iter(json_get(table->metadata, "properties"));
+    struct json_iter iter = json_iter(table->metadata->properties);
     const struct json *value = NULL;
     struct str name = {"", 0};
     struct str folder = {"", 0};
@@ -298,37 +306,15 @@ void remote_table_close(struct remote_table *table)
 
 /* --- snapshots --- */
 
-static int64_t number_of(const struct json *object, const char *key)
-{
-    int64_t number = -1;
-    (void)json_as_i64(json_get(object, key), &number);
-    return number;
-}
-
-const struct json *remote_find_snapshot(const struct json *metadata, int64_t id)
-{
-    struct json_iter iter = json_iter(json_get(metadata, "snapshots"));
-    const struct json *snapshot;
-    while (id >= 0 && json_next(&iter, NULL, &snapshot))
-        if (number_of(snapshot, "snapshot-id") == id)
-            return snapshot;
-    return NULL;
-}
-
-const struct json *remote_table_snapshot(const struct remote_table *table)
-{
-    return remote_find_snapshot(table->metadata, number_of(table->metadata, "current-snapshot-id"));
-}
-
 status remote_table_history(struct remote *remote, const struct remote_table *table,
-                            struct arena *arena, struct diag *diag, const struct json **out)
+                            struct arena *arena, struct diag *diag, const struct table **out)
 {
     struct remote_reply reply;
     struct str path = remote_object_path(remote, arena, &table->name, "tables");
     TRY(remote_call(remote, "GET", path, STR(""), arena, diag, &reply));
     if (reply.http != 200)
         return remote_refused(&reply, "GET", path, diag);
-    return json_need_object(reply.json, "metadata", "the table", diag, out);
+    return read_metadata(&reply, arena, diag, out);
 }
 
 /* The table was loaded with few of its snapshots. They are enough when other writers have committed
@@ -337,18 +323,18 @@ status remote_table_comes_from(struct remote *remote, const struct remote_table 
                                int64_t ancestor, int64_t sequence_number, struct arena *arena,
                                struct diag *diag, bool *out)
 {
-    const struct json *snapshot = remote_table_snapshot(table);
-    const struct json *metadata;
-    *out = ancestor >= 0 && (number_of(snapshot, "snapshot-id") == ancestor ||
-                             number_of(snapshot, "parent-snapshot-id") == ancestor);
-    if (*out || ancestor < 0)
+    const struct table_snapshot *snapshot = table->metadata->current;
+    const struct table *history;
+    *out = ancestor != -1 && snapshot != NULL &&
+           (snapshot->id == ancestor || snapshot->parent_id == ancestor);
+    if (*out || ancestor == -1)
         return OK;
-    TRY(remote_table_history(remote, table, arena, diag, &metadata));
-    for (size_t left = json_size(json_get(metadata, "snapshots"));
-         left > 0 && !*out && number_of(snapshot, "sequence-number") > sequence_number; left--) {
-        int64_t id = number_of(snapshot, "parent-snapshot-id");
-        *out = id == ancestor;
-        snapshot = remote_find_snapshot(metadata, id);
+    TRY(remote_table_history(remote, table, arena, diag, &history));
+    for (size_t left = history->snapshot_count;
+         left > 0 && !*out && snapshot != NULL && snapshot->sequence_number > sequence_number;
+         left--) {
+        *out = snapshot->parent_id == ancestor;
+        snapshot = table_find_snapshot(history, snapshot->parent_id);
     }
     return OK;
 }

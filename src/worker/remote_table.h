@@ -5,6 +5,7 @@
  * files, and changed under the fence of a task.
  */
 #include "io/object_store/object.h"
+#include "table/iceberg/table.h"
 #include "worker/catalog_client.h"
 
 /* All texts and values live in the arena that the table was loaded into. */
@@ -12,8 +13,7 @@ struct remote_table {
     struct str warehouse; /* empty: the server's default */
     struct name name;     /* the levels of its namespace, then the table's name */
     struct str metadata_location;
-    const struct json
-        *metadata; /* the table's metadata.json, without snapshots that no ref needs */
+    const struct table *metadata; /* without snapshots that no ref needs */
     struct str location;
     struct str root;  /* the warehouse's folder */
     bool is_confined; /* access control holds: only files in the table's own folders are used */
@@ -39,13 +39,9 @@ void remote_table_close(struct remote_table *table);
  * table. */
 status remote_table_file(const struct remote_table *table, struct arena *arena, struct str location,
                          struct diag *diag, struct str *out);
-/* The current snapshot, a member of metadata.snapshots; NULL when the table is empty. */
-const struct json *remote_table_snapshot(const struct remote_table *table);
-/* The snapshot of that id; NULL: the metadata does not have it. */
-const struct json *remote_find_snapshot(const struct json *metadata, int64_t id);
 /* The table's metadata as it is now, with all of its snapshots. */
 status remote_table_history(struct remote *remote, const struct remote_table *table,
-                            struct arena *arena, struct diag *diag, const struct json **out);
+                            struct arena *arena, struct diag *diag, const struct table **out);
 /*
  * Whether the table's current snapshot is `ancestor` or was made on top of it, in however many
  * commits. False when the snapshots between them have expired. Snapshots whose sequence number is

@@ -33,7 +33,7 @@ struct job {
 
 static struct rewrite_manifests request_for(const struct job *job, const struct remote_table *table)
 {
-    const struct json *properties = json_get(table->metadata, "properties");
+    const struct json *properties = table->metadata->properties;
     struct rewrite_manifests request = {.base = remote_snapshot_base(job->task->env, table),
                                         .target_bytes = MANIFEST_TARGET_BYTES_DEFAULT,
                                         .batch_bytes =

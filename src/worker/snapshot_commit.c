@@ -25,7 +25,7 @@ struct remote_reader remote_reader(const struct remote_table *table)
 struct snapshot_base remote_snapshot_base(struct env *env, const struct remote_table *table)
 {
     struct snapshot_base base = {.metadata = table->metadata,
-                                 .parent = remote_table_snapshot(table),
+                                 .parent = table_current_json(table->metadata),
                                  .now_ms = (int64_t)(env->ops->wall_ns(env) / 1000000)};
     uint64_t id = 0;
     env->ops->random(env, &id, sizeof(id));
@@ -88,9 +88,9 @@ static status look_for_snapshot(const struct worker_task *task, const struct rem
                                 int64_t wanted, struct arena *arena, struct diag *diag)
 {
     struct diag why = {.count = 0};
-    const struct json *metadata = NULL;
+    const struct table *metadata = NULL;
     status asked = remote_table_history(task->remote, table, arena, &why, &metadata);
-    if (is_ok(asked) && remote_find_snapshot(metadata, wanted) == NULL)
+    if (is_ok(asked) && table_find_snapshot(metadata, wanted) == NULL)
         return (status){STATUS_COMMIT_FAILED};
     diag_reset(diag);
     return is_ok(asked) ? OK

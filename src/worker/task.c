@@ -86,3 +86,10 @@ status worker_task_checkpoint(struct worker_task *task, struct str json, struct 
                         diag_message(&why, result.code));
     return OK;
 }
+
+status worker_task_wait(struct worker_task *task, uint64_t wait_ms, struct diag *diag)
+{
+    ASSERT(wait_ms > 0 && !task->has_ended);
+    task->wait_ms = wait_ms;
+    return FAIL(diag, CANCELLED, "it waits for other tasks");
+}

@@ -38,6 +38,7 @@ struct worker_task {
     struct buf result;        /* JSON; empty: null */
     struct str evidence;      /* of a failure, when the text is too long for a diag */
     bool has_ended;           /* its last commit has ended it */
+    uint64_t wait_ms;         /* worker_task_wait */
     uint64_t checkpoint_ns;   /* when the last one was saved, or the task began */
     struct trace_scope scope; /* of its work now */
     struct span span;         /* for task_span.c, like the next two */
@@ -72,6 +73,10 @@ bool worker_task_is_checkpoint_due(const struct worker_task *task);
 /* Saves `json` durably for the next attempt. FENCED. While the catalog does not answer, the task
  * continues without a checkpoint. Only on the task's thread. */
 status worker_task_checkpoint(struct worker_task *task, struct str json, struct diag *diag);
+
+/* For a task that waits for others. The kind's function returns this status, and the task gets a
+ * worker again after so many milliseconds. That counts as no attempt. */
+status worker_task_wait(struct worker_task *task, uint64_t wait_ms, struct diag *diag);
 
 /* For a task without an end: ends its span early, if it has not ended. Then each step of its work
  * can be a trace. Only on the task's thread, while it runs no others. */

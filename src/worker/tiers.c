@@ -27,39 +27,32 @@ const struct tier_class *tier_classes(enum storage_kind kind)
                                   : NULL;
 }
 
-static struct str property(const struct json *metadata, const char *name)
-{
-    struct str value = STR("");
-    (void)json_as_str(json_get(json_get(metadata, "properties"), name), &value);
-    return value;
-}
-
-static status read_age(const struct json *metadata, const char *name, struct diag *diag,
+static status read_age(const struct table *table, const char *name, struct diag *diag,
                        uint64_t *out)
 {
-    struct str text = property(metadata, name);
+    struct str text = table_property(table, name);
     if (text.size == 0 || (age_parse(text, out) && *out > 0))
         return OK;
     return FAIL(diag, ILLEGAL_ARGUMENT, "%s must be a time like 30d, not \"%.*s\"", name,
                 STR_ARG(text));
 }
 
-status tiers_open(struct arena *arena, const struct json *metadata, struct diag *diag,
+status tiers_open(struct arena *arena, const struct table *table, struct diag *diag,
                   struct tiers *out)
 {
-    struct str field = property(metadata, "storage-tier.field");
+    struct str field = table_property(table, "storage-tier.field");
     struct tiers tiers = {.on = field.size > 0};
     *out = tiers;
     if (!tiers.on)
         return OK;
-    TRY(read_age(metadata, "storage-tier.warm-after", diag, &tiers.after_ms[TIER_WARM]));
-    TRY(read_age(metadata, "storage-tier.cold-after", diag, &tiers.after_ms[TIER_COLD]));
-    TRY(read_age(metadata, "storage-tier.old-versions-kept", diag, &tiers.versions_ms));
-    TRY(age_open(arena, metadata, field, diag, &tiers.age));
+    TRY(read_age(table, "storage-tier.warm-after", diag, &tiers.after_ms[TIER_WARM]));
+    TRY(read_age(table, "storage-tier.cold-after", diag, &tiers.after_ms[TIER_COLD]));
+    TRY(read_age(table, "storage-tier.old-versions-kept", diag, &tiers.versions_ms));
+    TRY(age_open(arena, table, field, diag, &tiers.age));
     tiers.age.in_seconds =
-        str_is(property(metadata, "data-expire.datetime-number-format"), "TIMESTAMP_S");
-    if (property_is_true(property(metadata, "data-expire.enabled")))
-        TRY(read_age(metadata, "data-expire.retention-time", diag, &tiers.retention_ms));
+        str_is(table_property(table, "data-expire.datetime-number-format"), "TIMESTAMP_S");
+    if (property_is_true(table_property(table, "data-expire.enabled")))
+        TRY(read_age(table, "data-expire.retention-time", diag, &tiers.retention_ms));
     *out = tiers;
     return OK;
 }

@@ -33,7 +33,7 @@ struct tiers {
     uint64_t versions_ms;          /* of old versions in the bucket; 0: for ever */
 };
 /* ILLEGAL_ARGUMENT: the message names the wrong property. */
-status tiers_open(struct arena *arena, const struct json *metadata, struct diag *diag,
+status tiers_open(struct arena *arena, const struct table *table, struct diag *diag,
                   struct tiers *out);
 /* The tier for a file's age. */
 enum tier tiers_of(const struct tiers *tiers, const struct data_file *file, int64_t now_ms);

@@ -277,7 +277,7 @@ static status check_snapshot(struct verify *verify, const struct json *snapshot,
 static status verify_all(struct verify *verify, struct diag *diag)
 {
     TRY(remote_table_load(verify->task->remote, verify->task->arena, diag, &verify->table));
-    const struct json *snapshot = remote_table_snapshot(&verify->table);
+    const struct json *snapshot = table_current_json(verify->table.metadata);
     if (snapshot != NULL)
         TRY(check_snapshot(verify, snapshot, diag));
     worker_task_log(verify->task, LOG_INFO,

@@ -208,18 +208,18 @@ static status send_heartbeat(struct worker *worker, uint64_t session, bool drain
 
 /* --- the progress of tasks --- */
 
-static void report_progress(struct worker *worker, struct arena *arena, struct held task,
-                            const struct task_progress *progress)
+void worker__report_progress(struct remote *remote, struct arena *arena, uint64_t task,
+                             uint64_t fence, const struct task_progress *progress)
 {
     struct remote_reply reply;
-    struct str path = arena_printf(arena, "/tasks/%" PRIu64 "/checkpoint", task.task);
+    struct str path = arena_printf(arena, "/tasks/%" PRIu64 "/checkpoint", task);
     struct str body =
         arena_printf(arena,
                      "{\"fence\":%" PRIu64 ",\"progress\":{\"phase\":\"%s\","
                      "\"done\":%" PRIu64 ",\"total\":%" PRIu64 ",\"unit\":\"%s\"}}",
-                     task.fence, atomic_load(&progress->phase), atomic_load(&progress->done),
+                     fence, atomic_load(&progress->phase), atomic_load(&progress->done),
                      atomic_load(&progress->total), atomic_load(&progress->unit));
-    (void)is_ok(remote_manage(&worker->remote, "POST", path, body, arena, NULL, &reply));
+    (void)is_ok(remote_manage(remote, "POST", path, body, arena, NULL, &reply));
 }
 
 static void report_all_progress(struct worker *worker)
@@ -233,7 +233,8 @@ static void report_all_progress(struct worker *worker)
         bool is_young = worker__now_ns(worker) - slot->given_ns < TRY_AGAIN_MS * ms_ns;
         pthread_mutex_unlock(&worker->lock);
         if (task.task != 0 && !is_young && atomic_exchange(&slot->progress.is_new, false))
-            report_progress(worker, &arena, task, &slot->progress);
+            worker__report_progress(&worker->remote, &arena, task.task, task.fence,
+                                    &slot->progress);
     }
     arena_deinit(&arena);
 }

@@ -74,3 +74,6 @@ void *worker__slot_main(void *slot);
 bool worker__session(struct worker *worker, uint64_t *out);
 /* Reports that a session has ended, so that the worker registers again. */
 void worker__lost_session(struct worker *worker, uint64_t session);
+/* A report that fails is left out. */
+void worker__report_progress(struct remote *remote, struct arena *arena, uint64_t task,
+                             uint64_t fence, const struct task_progress *progress);

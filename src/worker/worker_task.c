@@ -38,6 +38,7 @@ struct ending {
     struct str result;       /* JSON, of a task that is done */
     const char *error_class; /* NULL: the task succeeded */
     struct str why;
+    uint64_t wait_ms;
 };
 
 /* Reports the end of a task, with its last log lines. */
@@ -66,6 +67,10 @@ static status report_end(struct worker_slot *slot, const struct ending *end, str
     if (!is_done) {
         jw_key(&w, "error-class");
         jw_cstr(&w, end->error_class);
+    }
+    if (end->wait_ms > 0) {
+        jw_key(&w, "retry-after-ms");
+        jw_u64(&w, end->wait_ms);
     }
     jw_end(&w);
     TRY(buf_finish(&body, "a request", diag));
@@ -126,6 +131,20 @@ static void end_task(struct worker_slot *slot, struct worker_task *task, status 
     metric_observe_ns(worker->metrics, METRIC_WORKER_TASK_DURATION, labels, took_ns);
     worker_task_span_end(task, result);
     span_exemplar(&task->ended_span, METRIC_WORKER_TASK_DURATION, labels, took_ns);
+    arena_deinit(&arena);
+}
+
+/* worker_task_wait: no end, and no failure. */
+static void pause_task(struct worker_slot *slot, struct worker_task *task)
+{
+    const struct ending end = {.error_class = "yielded", .why = STR(""), .wait_ms = task->wait_ms};
+    struct diag ignored = {.count = 0};
+    struct arena arena;
+    arena_init(&arena, allocator_heap(), CLAIM_ARENA_BYTES);
+    if (atomic_load(&slot->progress.total) > 0)
+        worker__report_progress(&slot->remote, &arena, slot->task, slot->fence, &slot->progress);
+    (void)is_ok(report_end(slot, &end, &arena, &ignored));
+    worker_task_span_end(task, OK);
     arena_deinit(&arena);
 }
 
@@ -208,7 +227,10 @@ static void run_task(struct worker_slot *slot, const struct json *given, struct 
     status result =
         task.scratch != NULL ? run_in(&task, &diag) : FAIL(&diag, NOMEM, "no memory for a task");
     slot->remote.measures = remote.measures;
-    end_task(slot, &task, result, &diag, worker__now_ns(worker) - begun_ns);
+    if (task.wait_ms > 0)
+        pause_task(slot, &task);
+    else
+        end_task(slot, &task, result, &diag, worker__now_ns(worker) - begun_ns);
     slot->remote.measures.scope = NULL;
     arena_deinit(&arena);
 }

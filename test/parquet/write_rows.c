@@ -9,6 +9,7 @@
  * output is JSON: the refused lines, the new schema, and the manifest entry of each file.
  * --measure prints the processor time for click events of 195 bytes, and writes nothing.
  */
+#include "../support/parsed_table.h"
 #include "table/writer/rows.h"
 
 #include <inttypes.h>
@@ -142,9 +143,10 @@ static void add_lines(struct run *run, struct rows_batch *batch, struct str line
 
 static void write_rows(struct run *run, char **argv)
 {
-    struct rows_options options = {.metadata = parse(run, &run->arena, read_file(run, argv[1])),
-                                   .evolves = strcmp(argv[4], "evolves") == 0,
-                                   .tells_places = true};
+    struct rows_options options = {
+        .metadata = parsed_table(&run->arena, parse(run, &run->arena, read_file(run, argv[1]))),
+        .evolves = strcmp(argv[4], "evolves") == 0,
+        .tells_places = true};
     struct rows_batch *batch;
     struct rows_made made;
     need(str_to_u64(str_from(argv[3]), &options.file_bytes), argv[3]);
@@ -226,7 +228,8 @@ static void measure(struct run *run, uint64_t count, char **terms)
     for (uint64_t i = 0; i < count; bytes += messages[i++].size)
         messages[i] = click(&run->arena, i);
     input.row = parse(run, &run->arena, messages[0]);
-    struct rows_options options = {.metadata = table_for(run, &input, terms), .evolves = true};
+    struct rows_options options = {
+        .metadata = parsed_table(&run->arena, table_for(run, &input, terms)), .evolves = true};
     arena_init(&arena, allocator_heap(), SIZE_MAX / 2);
     uint64_t start = processor_ns();
     must(run, rows_create(&options, &run->diag, &batch));

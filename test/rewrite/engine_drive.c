@@ -199,22 +199,14 @@ static status run_carry(struct drive *drive, struct json_writer *w)
     return OK;
 }
 
-/* {"read-deletes": PATH} or {"write-deletes": PATH, "data-file", "deleted"} */
+/* {"read-deletes": PATH} */
 static status run_deletes(struct engine *engine, struct drive *drive, struct json_writer *w)
 {
     const struct json *request = drive->request;
-    const struct positions *rows = NULL;
     jw_key(w, "deletes");
     jw_array(w);
-    if (json_get(request, "read-deletes") != NULL) {
-        const struct engine_input file = {.path = text_of(request, "read-deletes")};
-        TRY(engine_read_deletes(engine, &file, 1, take_delete, w, drive->diag));
-    } else {
-        struct str path = arena_copy(drive->arena, text_of(request, "write-deletes"));
-        TRY(read_positions(drive, json_get(request, "deleted"), &rows));
-        TRY(engine_write_deletes(engine, text_of(request, "data-file"), rows, path.data,
-                                 drive->diag));
-    }
+    const struct engine_input file = {.path = text_of(request, "read-deletes")};
+    TRY(engine_read_deletes(engine, &file, 1, take_delete, w, drive->diag));
     jw_end(w);
     return OK;
 }

@@ -157,12 +157,6 @@ def test_position_deletes(engine, folder):
     written = write(folder / "nulls", [pa.field(path, TEXT), pa.field(pos, LONG)],
                     list(zip(*empty)))
     assert engine.ask(**{"read-deletes": str(written)})["deletes"] == rows
-    deleted = [0, 5, 6, 7, 100000, 4000000]
-    engine.ask(**{"write-deletes": str(folder / "own"), "data-file": rows[0][0],
-                  "deleted": deleted})
-    own = pq.read_table(folder / "own")
-    assert own.to_pylist() == [{path: rows[0][0], pos: row} for row in deleted]
-    assert [field.metadata for field in own.schema] == [field.metadata for field in ids]
 
 
 def sort_field(number, transform="identity", direction="asc", nulls="nulls-first"):

@@ -128,24 +128,21 @@ static bool take_position(struct attempt *attempt, const struct json *properties
 /* E2 */
 static status find_position(struct attempt *attempt)
 {
-    const struct json *properties = json_get(attempt->table.metadata, "properties");
-    const struct json *snapshot = remote_table_snapshot(&attempt->table);
-    const struct json *history;
+    const struct json *properties = attempt->table.metadata->properties;
+    const struct table_snapshot *snapshot = attempt->table.metadata->current;
+    const struct table *history;
     uint64_t oldest = 0, commit = UINT64_MAX;
-    if (reply_number(attempt->table.metadata, "format-version") < 2)
+    if (attempt->table.metadata->format_version < 2)
         return FAIL(&attempt->diag, UNSUPPORTED, "cannot export to a table of format version 1");
-    if (snapshot == NULL || take_position(attempt, json_get(snapshot, "summary")))
+    if (snapshot == NULL || take_position(attempt, snapshot->summary))
         return OK;
     TRY(remote_table_history(&attempt->remote, &attempt->table, &attempt->arena, &attempt->diag,
                              &history));
-    for (size_t left = json_size(json_get(history, "snapshots")); left > 0 && snapshot != NULL;
-         left--) {
-        int64_t parent = -1;
-        if (take_position(attempt, json_get(snapshot, "summary")))
+    for (size_t left = history->snapshot_count; left > 0 && snapshot != NULL; left--) {
+        if (take_position(attempt, snapshot->summary))
             return OK;
-        oldest = reply_number(snapshot, "sequence-number");
-        (void)json_as_i64(json_get(snapshot, "parent-snapshot-id"), &parent);
-        snapshot = remote_find_snapshot(history, parent);
+        oldest = (uint64_t)snapshot->sequence_number;
+        snapshot = table_find_snapshot(history, snapshot->parent_id);
     }
     (void)str_to_u64(reply_text(properties, KEY_COMMIT), &commit);
     if (oldest > commit && take_position(attempt, properties))
@@ -259,7 +256,7 @@ static int read_batch(struct attempt *attempt)
 static status commit_batch(struct attempt *attempt)
 {
     struct arena *arena = &attempt->arena;
-    uint64_t commit = reply_number(attempt->table.metadata, "last-sequence-number") + 1;
+    uint64_t commit = (uint64_t)attempt->table.metadata->last_sequence_number + 1;
     const struct snapshot_property position[] = {
         {STR(KEY_SEQUENCE), arena_printf(arena, "%" PRIu64, attempt->last)},
         {STR(KEY_HASH), str_from(attempt->hash)},

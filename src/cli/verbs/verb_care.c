@@ -7,6 +7,7 @@
 #include "cli/settings.h"
 #include "cli/task.h"
 #include "cli/verb.h"
+#include "cli/verbs/verb_partitions.h"
 
 #include <inttypes.h>
 
@@ -151,31 +152,13 @@ static struct str worth_of(struct cli *cli, const struct json *item)
                         STR_ARG(digits_of(cli, costs, "dollars")), scans);
 }
 
-int cli_table_advise(struct cli *cli)
+static int print_advice(struct cli *cli, const struct json *advice)
 {
     static const char *const titles[] = {"maintenance", "due", "why"};
-    const char *named = client_warehouse_given(cli);
+    struct json_iter iter = json_iter(advice);
     struct print_table table;
-    struct client client;
-    struct reply reply;
-    struct name name;
     const struct json *item;
-    int exit_code = verb_begin(cli, true, &name, &client);
-    if (exit_code != CLI_OK)
-        return exit_code;
-    struct str warehouse = named != NULL ? str_from(named) : str_from_pos(client.remote.prefix, 1);
-    struct str path = arena_printf(cli->arena, "/warehouse/%.*s%.*s/advice", STR_ARG(warehouse),
-                                   STR_ARG(client_object_path(&client, &name, "tables")));
-    client_close(&client);
-    exit_code = client_manage(cli, "GET", path, STR(""), &reply);
-    if (exit_code != CLI_OK)
-        return exit_code;
-    if (cli->format != CLI_TABLE) {
-        print_json_value(cli, json_get(reply.json, "advice"));
-        return CLI_OK;
-    }
     table_init(&table, cli, titles, COUNTOF(titles));
-    struct json_iter iter = json_iter(json_get(reply.json, "advice"));
     while (json_next(&iter, NULL, &item)) {
         bool is_due = false;
         (void)json_as_bool(json_get(item, "due"), &is_due);
@@ -186,6 +169,29 @@ int cli_table_advise(struct cli *cli)
         table_row(&table, cells);
     }
     return table_print(&table);
+}
+
+int cli_table_advise(struct cli *cli)
+{
+    const char *named = client_warehouse_given(cli);
+    struct client client;
+    struct reply reply;
+    struct name name;
+    int exit_code = verb_begin(cli, true, &name, &client);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    struct str warehouse = named != NULL ? str_from(named) : str_from_pos(client.remote.prefix, 1);
+    struct str path = arena_printf(cli->arena, "/warehouse/%.*s%.*s/advice", STR_ARG(warehouse),
+                                   STR_ARG(client_object_path(&client, &name, "tables")));
+    exit_code = client_manage(cli, "GET", path, STR(""), &reply);
+    if (exit_code == CLI_OK && cli->format != CLI_TABLE) {
+        print_json_value(cli, json_get(reply.json, "advice"));
+    } else if (exit_code == CLI_OK) {
+        exit_code = print_advice(cli, json_get(reply.json, "advice"));
+        partitions_print_worst(cli, &client, &name);
+    }
+    client_close(&client);
+    return exit_code;
 }
 
 /* --- verify --- */

@@ -9,12 +9,7 @@
  */
 #include "server/plan/scan_internal.h"
 
-enum {
-    WORK_BYTES_MAX = 1 << 30,
-    FILE_BYTES_MAX = 1 << 30,
-    TOKENS_MAX = 1000,
-    REPEATED_REQUEST_MAX = 4096
-};
+enum { WORK_BYTES_MAX = 1 << 30, TOKENS_MAX = 1000, REPEATED_REQUEST_MAX = 4096 };
 
 static bool repeats_request(const struct plan_scan *scan)
 {
@@ -24,52 +19,42 @@ static bool repeats_request(const struct plan_scan *scan)
     return text.failed == STATUS_OK;
 }
 
-static int64_t files_of(const struct plan_scan *scan, const struct plan_manifest *manifest)
-{
-    return manifest->files < 0 ? (int64_t)scan->input->limits.page_files : manifest->files;
-}
-
-/* The number of files for one token: a page, or more to limit the number of tokens. */
-static int64_t files_per_token(const struct plan_scan *scan, const struct plan_manifest *first)
-{
-    int64_t total = 0;
-    int64_t page = (int64_t)scan->input->limits.page_files;
-    for (const struct plan_manifest *at = first; at != NULL; at = at->next)
-        total += files_of(scan, at);
-    return total / TOKENS_MAX > page ? total / TOKENS_MAX : page;
-}
-
-static status write_tokens(const struct plan_scan *scan, const struct plan_position *next,
+static status write_tokens(const struct plan_scan *scan, const struct scan_position *next,
                            struct buf *out)
 {
-    const struct plan_manifest *at = scan->data.first;
-    struct plan_position from = *next;
-    int64_t files = 0;
+    const struct scan_manifests *manifests = &scan->files.streamed;
+    /* A token has the files of a page, or more to limit the number of tokens. */
+    uint64_t most = u64_max(manifests->files / TOKENS_MAX, scan->input->limits.page_files);
+    struct scan_position from = *next;
+    uint64_t files = 0;
     bool split = repeats_request(scan);
-    while (at != NULL && at->ordinal < next->manifest)
-        at = at->next;
-    int64_t most = files_per_token(scan, at);
-    for (; split && at != NULL && at->ordinal < scan->window.to_manifest; at = at->next) {
-        if (files > 0 && files + files_of(scan, at) > most) {
-            TRY(plan__token_write(scan, &from, at->ordinal, out));
+    for (size_t i = 0; split && i < manifests->count; i++) {
+        const struct scan_manifest *at = &manifests->items[i];
+        uint64_t more = (uint64_t)at->line.added_files + (uint64_t)at->line.existing_files;
+        if (at->number < next->manifest)
+            continue;
+        if (files > 0 && files + more > most) {
+            TRY(plan__token_write(scan, &from, at->number, out));
             buf_byte(out, ',');
-            from = (struct plan_position){.manifest = at->ordinal};
+            from = (struct scan_position){.manifest = at->number};
             files = 0;
         }
-        files += files_of(scan, at);
+        files += more;
     }
     return plan__token_write(scan, &from, scan->window.to_manifest, out);
 }
 
 static status write_answer(struct plan_scan *scan, struct buf *out)
 {
-    struct plan_position next;
+    struct scan_position next;
     bool more = false;
     TRY(plan__request_read(scan));
     TRY(plan__specs_read(scan));
-    TRY(plan__lists_read(scan));
-    TRY(plan__deletes_read(scan));
-    TRY(plan__page_write(scan, out, &next, &more));
+    status result = plan__lists_read(scan);
+    if (is_ok(result))
+        result = plan__page_write(scan, out, &next, &more);
+    table_scan_deinit(&scan->files);
+    TRY(result);
     if (more) {
         buf_str(out, STR(",\"plan-tasks\":["));
         TRY(write_tokens(scan, &next, out));
@@ -88,9 +73,7 @@ static status plan_window(const struct plan_input *input, const struct plan_wind
     scan->input = input;
     scan->window = *window;
     arena_init(&scan->work, input->arena->allocator, WORK_BYTES_MAX);
-    arena_init(&scan->file, input->arena->allocator, FILE_BYTES_MAX);
     status result = write_answer(scan, out);
-    arena_deinit(&scan->file);
     arena_deinit(&scan->work);
     return result;
 }

@@ -5,31 +5,27 @@
  *
  * A plan is answered at once. Plan-tasks refer to the part that does not fit into one answer. They
  * are tokens that hold the request, the snapshot and the next position, so any node can serve them
- * and the server stores nothing. Memory use is that of one answer, one manifest and the snapshot's
- * delete files.
+ * and the server stores nothing. Memory use is that of one answer, one manifest and the delete
+ * files of the answer's partitions.
  *
  * Spec: REST OpenAPI, planTableScan and fetchScanTasks.
  */
 #include "state/catalog/table/scan_rows.h"
-
-/* Reads a file of the table; blocks. */
-struct plan_reader {
-    status (*read)(struct plan_reader *self, struct str location, size_t size_max,
-                   struct arena *arena, struct diag *diag, struct str *out);
-};
+#include "table/iceberg/snapshot_write.h"
 
 struct plan_limits {
     size_t page_files;   /* files in one answer */
     size_t page_entries; /* entries read for one answer */
+    size_t page_bytes;   /* an answer ends after the file that makes it this large */
 };
 static inline struct plan_limits plan_limits_default(void)
 {
-    return (struct plan_limits){.page_files = 10000, .page_entries = 250000};
+    return (struct plan_limits){.page_files = 10000, .page_entries = 250000, .page_bytes = 8 << 20};
 }
 
 struct plan_input {
     const struct catalog_scan_table *table;
-    struct plan_reader *reader;
+    struct lake_reader *reader;
     struct plan_limits limits;
     struct arena *arena; /* for the answer and everything that lives as long */
     struct diag *diag;

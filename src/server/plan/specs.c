@@ -33,29 +33,17 @@ status plan__specs_read(struct plan_scan *scan)
     const struct schema *current = scan->schema;
     struct scan_schemas schemas = {&current, 1};
     const struct json **rows;
-    TRY(catalog_scan_specs(scan->input->table, diag, &rows, &scan->spec_count));
-    scan->specs = ARENA_ARRAY(&scan->work, struct scan_spec, scan->spec_count + 1);
-    if (scan->specs == NULL)
+    TRY(catalog_scan_specs(scan->input->table, diag, &rows, &scan->specs.count));
+    scan->specs.items = ARENA_ARRAY(&scan->work, struct scan_spec, scan->specs.count + 1);
+    if (scan->specs.items == NULL)
         return plan__exhausted(scan);
-    for (size_t i = 0; i < scan->spec_count; i++) {
+    for (size_t i = 0; i < scan->specs.count; i++) {
         bool missing;
-        TRY(scan_spec_read(rows[i], &schemas, &scan->work, diag, &scan->specs[i], &missing));
+        TRY(scan_spec_read(rows[i], &schemas, &scan->work, diag, &scan->specs.items[i], &missing));
         if (!missing || schemas.count > 1)
             continue;
         TRY(load_schemas(scan, &schemas));
-        TRY(scan_spec_read(rows[i], &schemas, &scan->work, diag, &scan->specs[i], &missing));
+        TRY(scan_spec_read(rows[i], &schemas, &scan->work, diag, &scan->specs.items[i], &missing));
     }
     return OK;
-}
-
-status plan__spec_need(struct plan_scan *scan, int32_t id, struct scan_spec **out)
-{
-    for (size_t i = 0; i < scan->spec_count; i++) {
-        if (scan->specs[i].id == id) {
-            *out = &scan->specs[i];
-            return OK;
-        }
-    }
-    return FAIL(scan->input->diag, INVALID, "A manifest refers to the unknown partition spec %d",
-                id);
 }

@@ -16,7 +16,7 @@
 
 enum { VERSION = 1, SUM_DIGITS = 16, TOKEN_BYTES_MAX = 64 << 20 };
 
-status plan__token_write(const struct plan_scan *scan, const struct plan_position *from,
+status plan__token_write(const struct plan_scan *scan, const struct scan_position *from,
                          uint64_t to_manifest, struct buf *out)
 {
     const struct plan_window *window = &scan->window;
@@ -39,9 +39,9 @@ status plan__token_write(const struct plan_scan *scan, const struct plan_positio
     jw_key(&w, "p");
     jw_array(&w);
     jw_u64(&w, from->manifest);
-    jw_u64(&w, from->entry.block_offset);
-    jw_u64(&w, from->entry.record);
-    jw_i64(&w, from->next_row_id);
+    jw_u64(&w, from->in.entry.block_offset);
+    jw_u64(&w, from->in.entry.record);
+    jw_i64(&w, from->in.rows);
     jw_end(&w);
     jw_key(&w, "e");
     jw_u64(&w, to_manifest);
@@ -69,10 +69,10 @@ static bool read_members(const struct plan_input *input, const struct json *json
            json_as_str(json_get(json, "t"), &uuid) && str_eq(uuid, input->table->uuid) &&
            json_as_i32(json_get(json, "c"), &out->schema_id) && out->schema_id >= 0 &&
            json_as_u64(json_at(position, 0), &out->from.manifest) &&
-           json_as_u64(json_at(position, 1), &out->from.entry.block_offset) &&
-           json_as_u64(json_at(position, 2), &out->from.entry.record) &&
-           json_as_i64(json_at(position, 3), &out->from.next_row_id) &&
-           out->from.next_row_id >= 0 && json_as_u64(json_get(json, "e"), &out->to_manifest) &&
+           json_as_u64(json_at(position, 1), &out->from.in.entry.block_offset) &&
+           json_as_u64(json_at(position, 2), &out->from.in.entry.record) &&
+           json_as_i64(json_at(position, 3), &out->from.in.rows) && out->from.in.rows >= 0 &&
+           json_as_u64(json_get(json, "e"), &out->to_manifest) &&
            json_is(out->request, JSON_OBJECT);
 }
 

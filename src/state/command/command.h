@@ -106,6 +106,13 @@ status command_request(struct command *command, struct command_context *context,
 status command_submit_part(struct jobs_context *jobs, const struct jobs_work *whole,
                            const struct json *input, const struct catalog_ident *table,
                            struct str after, struct jobs_task *out);
+/* Makes a task like `whole`, which is for one table, for a piece of its work. The piece becomes the
+ * member "part" of the input. */
+status command_submit_piece(struct jobs_context *jobs, const struct jobs_task *whole,
+                            const struct json *input, const struct json *piece,
+                            struct jobs_task *out);
+/* Cancels these tasks, which the checkpoint of the whole lists in "waits-for". */
+status command_cancel_pieces(struct jobs_context *jobs, const struct jobs_task *whole);
 /* Whether the table lies in the namespace, or in one inside it. */
 bool command_is_below(const struct catalog_ident *table, const struct catalog_ident *namespace);
 

@@ -41,23 +41,83 @@ bool command_is_below(const struct catalog_ident *table, const struct catalog_id
     return below;
 }
 
+/* The whole keeps its own name while it runs. The part of another owner may get parked. */
+static status submit_named(struct jobs_context *jobs, struct jobs_work *part, struct jobs_task *out)
+{
+    struct str owner = part->owner.user;
+    struct hash128 name = hash128(part->input, owner.size == 0 ? 0 : str_hash(owner));
+    part->unique = arena_printf(jobs->arena, "%.*s:%016" PRIx64 "%016" PRIx64, STR_ARG(part->kind),
+                                name.high, name.low);
+    TRY(jobs_name_reserve(jobs, &part->unique));
+    return jobs_submit(jobs, part, 0, out);
+}
+
 status command_submit_part(struct jobs_context *jobs, const struct jobs_work *whole,
                            const struct json *input, const struct catalog_ident *table,
                            struct str after, struct jobs_task *out)
 {
     struct jobs_work part = *whole;
-    struct str owner = part.owner.user;
     bool may_know = true;
     *out = (struct jobs_task){.id = 0};
     TRY(input_like(jobs, input, table, after, &part.input));
     if (table != NULL)
         TRY(jobs_owner_may_know(jobs, &part, &may_know));
-    if (!may_know)
-        return OK;
-    /* The whole keeps its own name while it runs. The part of another owner may get parked. */
-    struct hash128 name = hash128(part.input, owner.size == 0 ? 0 : str_hash(owner));
-    part.unique = arena_printf(jobs->arena, "%.*s:%016" PRIx64 "%016" PRIx64, STR_ARG(part.kind),
-                               name.high, name.low);
-    TRY(jobs_name_reserve(jobs, &part.unique));
-    return jobs_submit(jobs, &part, 0, out);
+    return may_know ? submit_named(jobs, &part, out) : OK;
+}
+
+status command_submit_piece(struct jobs_context *jobs, const struct jobs_task *whole,
+                            const struct json *input, const struct json *piece,
+                            struct jobs_task *out)
+{
+    static const char *const none[] = {NULL}, *const given[] = {"of", NULL};
+    struct jobs_work part = whole->work;
+    struct json_writer w;
+    struct buf text;
+    buf_init(&text, jobs->arena, JOBS_INPUT_MAX);
+    json_writer_init(&w, &text);
+    jw_object(&w);
+    (void)jw_members(&w, input, none);
+    jw_key(&w, "part");
+    jw_object(&w);
+    jw_key(&w, "of");
+    jw_u64(&w, whole->id);
+    (void)jw_members(&w, piece, given);
+    jw_end(&w);
+    jw_end(&w);
+    TRY(buf_finish(&text, "the input of a task", jobs->diag));
+    part.input = buf_view(&text);
+    /* Else hours of parts would stand before the small tasks of all other tables. */
+    part.band = part.band == JOBS_MAINTENANCE ? JOBS_BACKFILL : part.band;
+    part.has_band = true;
+    return submit_named(jobs, &part, out);
+}
+
+static const struct json *parsed(struct jobs_context *jobs, struct str text)
+{
+    const struct json_limits limits = json_limits_request();
+    const struct json *json = NULL;
+    return text.size > 0 && is_ok(json_parse(jobs->arena, text, &limits, NULL, &json)) ? json
+                                                                                       : NULL;
+}
+
+/* Any worker may have written the checkpoint, so each part must name the whole, too. */
+status command_cancel_pieces(struct jobs_context *jobs, const struct jobs_task *whole)
+{
+    struct json_iter iter = json_iter(json_get(parsed(jobs, whole->checkpoint), "waits-for"));
+    const struct json *item;
+    while (json_next(&iter, NULL, &item)) {
+        struct jobs_task part;
+        uint64_t id = 0, of = 0;
+        status found =
+            json_as_u64(item, &id) ? jobs_get_task(jobs, id, &part) : (status){STATUS_NOT_FOUND};
+        if (found.code == STATUS_NOT_FOUND) {
+            diag_reset(jobs->diag);
+            continue;
+        }
+        TRY(found);
+        (void)json_as_u64(json_get(json_get(parsed(jobs, part.work.input), "part"), "of"), &of);
+        if (of == whole->id)
+            TRY(jobs_cancel(jobs, id));
+    }
+    return OK;
 }

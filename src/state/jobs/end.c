@@ -149,10 +149,10 @@ static status add_evidence(struct jobs_context *context, struct jobs_task *task)
     return OK;
 }
 
-status task__yield(struct jobs_context *context, struct jobs_task *task)
+status task__yield(struct jobs_context *context, struct jobs_task *task, uint64_t wait_ms)
 {
     task->attempt--;
-    task->not_before_ms = 0;
+    task->not_before_ms = wait_ms == 0 ? 0 : jobs__now(context) + u64_min(wait_ms, wait_ms_max);
     return task__queue(context, task);
 }
 
@@ -189,7 +189,7 @@ status task__again(struct jobs_context *context, struct jobs_task *task, enum jo
                    uint64_t wait_ms, struct str why)
 {
     if (failure == JOBS_YIELDED)
-        return task__yield(context, task);
+        return task__yield(context, task, wait_ms);
     TRY(note_failure(context, task, failure, why));
     if (task->is_endless) {
         task->not_before_ms = jobs__now(context) + endless_wait(task, failure, jobs__now(context));

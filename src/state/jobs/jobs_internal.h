@@ -172,7 +172,7 @@ status preempt__forget(struct jobs_context *context, struct jobs_task *task);
 /* --- end.c --- */
 
 /* Queues a task again. The attempt does not count. */
-status task__yield(struct jobs_context *context, struct jobs_task *task);
+status task__yield(struct jobs_context *context, struct jobs_task *task, uint64_t wait_ms);
 /* After the end of its worker's session: the task is tried again, or parked. */
 status task__lose_worker(struct jobs_context *context, struct jobs_task *task);
 /* Parks a ready or running task with this reason. An endless one is delayed. */

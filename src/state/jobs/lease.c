@@ -169,7 +169,7 @@ static status keep_allowed(struct jobs_context *context, struct jobs_task *tasks
             TRY(enforce_guard(context, &tasks[i], &goes_on));
         } else {
             TRY(lease__take_back(context, &tasks[i]));
-            TRY(task__yield(context, &tasks[i]));
+            TRY(task__yield(context, &tasks[i], 0));
         }
         if (goes_on)
             tasks[kept++] = tasks[i];

@@ -101,7 +101,7 @@ static status take_one(struct jobs_context *context, struct str id)
     struct jobs_task task;
     TRY(rows__task(context, key_read_u64(id, 0), &task));
     TRY(lease__take_back(context, &task));
-    return task__yield(context, &task);
+    return task__yield(context, &task, 0);
 }
 
 /* Takes back the tasks that their workers should have given back (preempt.c). */

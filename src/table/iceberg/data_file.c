@@ -17,7 +17,7 @@ struct data_reader {
     struct manifest *manifest;
     struct manifest_file line; /* only its numbers are used */
     int64_t next_row_id;
-    bool skips_metrics;
+    bool skips_metrics, guesses_ages;
     struct buf metrics; /* struct data_metric[], of the current entry */
     struct buf values;  /* struct avro_datum[], of a list or a partition */
 };
@@ -282,53 +282,86 @@ static status copy_file(struct data_reader *reader, const struct manifest_entry 
 
 /* Rows get ids in the order of the entries, beginning with the first row id in the manifest
  * list. A list of version 2 has no row ids. Then the manifest's files have none either. */
-static void inherit_row_id(struct data_reader *reader, struct data_entry *entry)
+static void inherit_row_id(struct data_reader *reader, struct manifest_entry *entry)
 {
-    struct data_file *file = &entry->file;
     if (entry->status_of == MANIFEST_DELETED)
         return;
     if (!reader->line.has_first_row_id) {
-        file->has_first_row_id = false;
-    } else if (!file->has_first_row_id) {
-        file->has_first_row_id = true;
-        file->first_row_id = reader->next_row_id;
-        reader->next_row_id += file->record_count;
+        entry->has_first_row_id = false;
+    } else if (!entry->has_first_row_id) {
+        entry->has_first_row_id = true;
+        entry->first_row_id = reader->next_row_id;
+        reader->next_row_id += entry->record_count;
     }
 }
 
 /* In version 1 all numbers are 0. */
-static status inherit_numbers(const struct manifest_file *line, const struct manifest_entry *entry,
-                              struct diag *diag, struct data_entry *out)
+static status inherit_numbers(const struct data_reader *reader, struct manifest_entry *entry,
+                              struct diag *diag)
 {
+    const struct manifest_file *line = &reader->line;
     bool inherits = entry->status_of == MANIFEST_ADDED || line->sequence_number == 0;
-    if (!entry->has_sequence && !inherits)
+    if (!entry->has_sequence && !inherits && !reader->guesses_ages)
         return FAIL(diag, INVALID, "a manifest has an older file without a sequence number: %.*s",
                     (int)u64_min(entry->path.size, 400), entry->path.data);
-    out->snapshot_id = entry->has_snapshot_id ? entry->snapshot_id : line->snapshot_id;
-    out->sequence_number = entry->has_sequence ? entry->sequence_number : line->sequence_number;
-    if (entry->has_file_sequence)
-        out->file_sequence_number = entry->file_sequence_number;
-    else
-        out->file_sequence_number = inherits ? line->sequence_number : DATA_INHERITS;
+    if (!entry->has_snapshot_id)
+        entry->snapshot_id = line->snapshot_id;
+    if (!entry->has_sequence)
+        entry->sequence_number = line->sequence_number;
+    if (!entry->has_file_sequence)
+        entry->file_sequence_number = inherits ? line->sequence_number : DATA_INHERITS;
     return OK;
+}
+
+status data_reader_view(struct data_reader *reader, struct diag *diag, struct manifest_entry *out,
+                        bool *out_found)
+{
+    TRY(manifest_next(reader->manifest, diag, out, out_found));
+    if (!*out_found)
+        return OK;
+    if (out->record_count < 0 || out->record_count > INT64_MAX - reader->next_row_id)
+        return FAIL(diag, INVALID, "a manifest has an impossible row count for a file");
+    inherit_row_id(reader, out);
+    return inherit_numbers(reader, out, diag);
+}
+
+status data_reader_copy(struct data_reader *reader, const struct manifest_entry *entry,
+                        struct arena *arena, struct diag *diag, struct data_entry *out)
+{
+    out->status_of = entry->status_of;
+    out->snapshot_id = entry->snapshot_id;
+    out->sequence_number = entry->sequence_number;
+    out->file_sequence_number = entry->file_sequence_number;
+    return copy_file(reader, entry, arena, diag, &out->file);
 }
 
 status data_reader_next(struct data_reader *reader, struct arena *arena, struct diag *diag,
                         struct data_entry *out, bool *out_found)
 {
     struct manifest_entry entry;
-    bool found = false;
-    TRY(manifest_next(reader->manifest, diag, &entry, &found));
-    *out_found = found;
-    if (!found)
-        return OK;
-    if (entry.record_count < 0 || entry.record_count > INT64_MAX - reader->next_row_id)
-        return FAIL(diag, INVALID, "a manifest has an impossible row count for a file");
-    out->status_of = entry.status_of;
-    TRY(inherit_numbers(&reader->line, &entry, diag, out));
-    TRY(copy_file(reader, &entry, arena, diag, &out->file));
-    inherit_row_id(reader, out);
-    return OK;
+    TRY(data_reader_view(reader, diag, &entry, out_found));
+    return *out_found ? data_reader_copy(reader, &entry, arena, diag, out) : OK;
+}
+
+bool data_reader_tell(const struct data_reader *reader, struct data_position *out)
+{
+    *out = (struct data_position){manifest_tell(reader->manifest),
+                                  reader->next_row_id - reader->line.first_row_id};
+    return !manifest_at_end(reader->manifest);
+}
+
+status data_reader_seek(struct data_reader *reader, struct data_position position,
+                        struct diag *diag)
+{
+    if (position.rows < 0 || position.rows > INT64_MAX - reader->line.first_row_id)
+        return FAIL(diag, INVALID, "a position in a manifest has an impossible row id");
+    reader->next_row_id = reader->line.first_row_id + position.rows;
+    return manifest_seek(reader->manifest, position.entry, diag);
+}
+
+void data_reader_guess_ages(struct data_reader *reader)
+{
+    reader->guesses_ages = true;
 }
 
 status data_reader_open(struct arena *arena, struct str bytes, const struct manifest_file *line,

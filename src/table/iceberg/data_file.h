@@ -76,5 +76,23 @@ void data_reader_skip_metrics(struct data_reader *reader);
 /* The data of *out lives in `arena`, which may differ from the reader's arena. */
 status data_reader_next(struct data_reader *reader, struct arena *arena, struct diag *diag,
                         struct data_entry *out, bool *out_found);
+/* The same in two steps, for callers that keep few entries. The view has the inherited values, and
+ * is valid until the next entry is read. */
+status data_reader_view(struct data_reader *reader, struct diag *diag, struct manifest_entry *out,
+                        bool *out_found);
+status data_reader_copy(struct data_reader *reader, const struct manifest_entry *entry,
+                        struct arena *arena, struct diag *diag, struct data_entry *out);
+/* Gives an older file without a sequence number that of its manifest, instead of failing. Not for
+ * callers that write the entry again. */
+void data_reader_guess_ages(struct data_reader *reader);
+
+struct data_position {
+    struct avro_position entry;
+    int64_t rows; /* that have inherited their ids before this entry */
+};
+/* The position of the next entry. False: there is none. */
+bool data_reader_tell(const struct data_reader *reader, struct data_position *out);
+status data_reader_seek(struct data_reader *reader, struct data_position position,
+                        struct diag *diag);
 /* `reader` may be NULL. */
 void data_reader_close(struct data_reader *reader);

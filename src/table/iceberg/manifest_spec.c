@@ -13,23 +13,6 @@
 
 /* --- a spec and its columns --- */
 
-static status find_column(struct arena *arena, const struct json *schemas, int32_t current,
-                          int32_t id, struct diag *diag, const struct schema_field **out)
-{
-    struct json_iter iter = json_iter(schemas);
-    const struct json *json;
-    *out = NULL;
-    while (json_next(&iter, NULL, &json)) {
-        struct schema *schema;
-        TRY(schema_parse(arena, json, diag, &schema));
-        const struct schema_field *field = schema_field_by_id(schema, id);
-        bool is_current = schema_id(schema) == current;
-        if (field != NULL && field->is_primitive && (*out == NULL || is_current))
-            *out = field;
-    }
-    return OK;
-}
-
 static status bind_part(const struct spec_field *field, const struct schema_field *column,
                         struct diag *diag, struct manifest_part *out)
 {
@@ -54,12 +37,9 @@ static status bind_part(const struct spec_field *field, const struct schema_fiel
     return OK;
 }
 
-static status bind_parts(struct arena *arena, const struct json *metadata, const struct spec *spec,
+static status bind_parts(struct arena *arena, const struct table *table, const struct spec *spec,
                          struct diag *diag, struct manifest_spec *made)
 {
-    int32_t current = 0;
-    TRY(json_need_i32(metadata, "current-schema-id", "table metadata", diag, &current));
-    const struct json *schemas = json_get(metadata, "schemas");
     made->part_count = spec->field_count;
     made->parts = ARENA_ARRAY(arena, struct manifest_part, spec->field_count);
     if (made->parts == NULL)
@@ -68,22 +48,12 @@ static status bind_parts(struct arena *arena, const struct json *metadata, const
         const struct spec_field *field = &spec->fields[i];
         const struct schema_field *column = NULL;
         if (field->sources.count == 1)
-            TRY(find_column(arena, schemas, current, field->source_id, diag, &column));
+            TRY(table_find_column(table, field->source_id, arena, diag, &column));
+        if (column != NULL && !column->is_primitive)
+            column = NULL;
         TRY(bind_part(field, column, diag, &made->parts[i]));
     }
     return OK;
-}
-
-static const struct json *by_id(const struct json *list, const char *key, int32_t id)
-{
-    struct json_iter iter = json_iter(list);
-    const struct json *item;
-    while (json_next(&iter, NULL, &item)) {
-        int32_t found = 0;
-        if (json_as_i32(json_get(item, key), &found) && found == id)
-            return item;
-    }
-    return NULL;
 }
 
 static status text_of(struct arena *arena, const struct json *json, struct diag *diag,
@@ -97,25 +67,19 @@ static status text_of(struct arena *arena, const struct json *json, struct diag 
     return buf_finish(&text, "the head of a manifest", diag);
 }
 
-status manifest_spec_make(struct arena *arena, const struct json *metadata, int32_t spec_id,
+status manifest_spec_make(struct arena *arena, const struct table *table, int32_t spec_id,
                           struct diag *diag, struct manifest_spec **out)
 {
     struct manifest_spec *made = ARENA_NEW(arena, struct manifest_spec);
-    int32_t schema_id = 0;
-    struct spec *spec;
+    const struct spec *spec = table_find_spec(table, spec_id);
     if (made == NULL)
         return FAIL(diag, NOMEM, "could not read a partition spec: memory budget exhausted");
-    TRY(json_need_i32(metadata, "current-schema-id", "table metadata", diag, &schema_id));
-    const struct json *json = by_id(json_get(metadata, "partition-specs"), "spec-id", spec_id);
-    const struct json *schema = by_id(json_get(metadata, "schemas"), "schema-id", schema_id);
-    if (json == NULL || schema == NULL)
-        return FAIL(diag, INVALID, "table metadata lacks %s %d",
-                    json == NULL ? "partition spec" : "schema", json == NULL ? spec_id : schema_id);
-    TRY(spec_parse(arena, json, diag, &spec));
-    TRY(bind_parts(arena, metadata, spec, diag, made));
+    if (spec == NULL)
+        return FAIL(diag, INVALID, "table metadata lacks partition spec %d", spec_id);
+    TRY(bind_parts(arena, table, spec, diag, made));
     made->id = spec_id;
-    TRY(text_of(arena, schema, diag, &made->schema));
-    TRY(text_of(arena, json_get(json, "fields"), diag, &made->fields));
+    TRY(text_of(arena, table->schema_json, diag, &made->schema));
+    TRY(text_of(arena, json_get(spec->json, "fields"), diag, &made->fields));
     *out = made;
     return OK;
 }

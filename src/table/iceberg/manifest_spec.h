@@ -4,8 +4,8 @@
  * manifest_spec.h - a partition spec with the types of its values. All manifests of the spec share
  * it.
  */
+#include "table/iceberg/table.h"
 #include "table/iceberg/value.h"
-#include "table/schema/partition.h"
 
 struct manifest_part {
     int32_t id;
@@ -21,11 +21,11 @@ struct manifest_spec {
     struct str fields;
 };
 /*
- * Reads one partition spec of a table's metadata, a JSON document, which the result borrows.
+ * Reads one partition spec of a table, which the result borrows.
  * Columns are searched in the current schema, then in the others. INVALID; UNSUPPORTED: no schema
  * has the column, or its type cannot partition; NOMEM.
  */
-status manifest_spec_make(struct arena *arena, const struct json *metadata, int32_t spec_id,
+status manifest_spec_make(struct arena *arena, const struct table *table, int32_t spec_id,
                           struct diag *diag, struct manifest_spec **out);
 
 /* For manifest_entries.c and partition_stats.c. */

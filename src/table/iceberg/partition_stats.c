@@ -25,16 +25,11 @@ struct row {
     int64_t equality_rows, equality_files;
     int64_t updated_ms, updated_id; /* 0: unknown */
 };
-struct snapshot_time {
-    int64_t id, ms;
-};
 struct partition_stats {
     struct arena *arena;
-    int32_t format_version;
+    const struct table *table;
     struct manifest_spec all; /* the fields of all specs */
-    struct snapshot_time *times;
-    size_t time_count;
-    struct row **slots; /* a hash table, at most half full */
+    struct row **slots;       /* a hash table, at most half full */
     size_t slot_count;
     size_t count;
     struct row read; /* the partition of the current entry, and its key */
@@ -57,15 +52,13 @@ static struct manifest_part *find_part(struct manifest_spec *all, int32_t id)
 }
 
 static void join_spec(struct manifest_spec *all, const struct manifest_spec *spec,
-                      const struct json *fields)
+                      const struct spec_field *fields)
 {
     for (size_t i = 0; i < spec->part_count; i++) {
-        struct str transform = STR("");
         struct manifest_part *known = find_part(all, spec->parts[i].id);
-        (void)json_as_str(json_get(json_at(fields, i), "transform"), &transform);
         if (known == NULL)
             all->parts[all->part_count++] = spec->parts[i];
-        else if (str_is(transform, "void"))
+        else if (str_is(fields[i].transform, "void"))
             known->name = spec->parts[i].name;
         else
             *known = spec->parts[i];
@@ -80,54 +73,23 @@ static int compare_parts(const void *a, const void *b)
 }
 
 /* Specs are numbered in the order of their creation, and the metadata lists them in that order. */
-static status join_specs(struct partition_stats *stats, const struct json *metadata,
+static status join_specs(struct partition_stats *stats, const struct table *table,
                          struct diag *diag)
 {
-    struct json_iter iter = json_iter(json_get(metadata, "partition-specs"));
-    const struct json *json;
     size_t room = 0;
-    while (json_next(&iter, NULL, &json))
-        room += json_size(json_get(json, "fields"));
+    for (size_t i = 0; i < table->spec_count; i++)
+        room += table->specs[i].field_count;
     if (room == 0)
         return FAIL(diag, UNSUPPORTED, "a table without partitions has no partition statistics");
     stats->all.parts = ARENA_ARRAY(stats->arena, struct manifest_part, room);
     if (stats->all.parts == NULL)
         return no_memory(diag);
-    iter = json_iter(json_get(metadata, "partition-specs"));
-    while (json_next(&iter, NULL, &json)) {
+    for (size_t i = 0; i < table->spec_count; i++) {
         struct manifest_spec *spec;
-        int32_t id = 0;
-        TRY(json_need_i32(json, "spec-id", "a partition spec", diag, &id));
-        TRY(manifest_spec_make(stats->arena, metadata, id, diag, &spec));
-        join_spec(&stats->all, spec, json_get(json, "fields"));
+        TRY(manifest_spec_make(stats->arena, table, table->specs[i].id, diag, &spec));
+        join_spec(&stats->all, spec, table->specs[i].fields);
     }
     qsort(stats->all.parts, stats->all.part_count, sizeof(*stats->all.parts), compare_parts);
-    return OK;
-}
-
-/* --- snapshots --- */
-
-static int compare_times(const void *a, const void *b)
-{
-    int64_t x = ((const struct snapshot_time *)a)->id;
-    int64_t y = ((const struct snapshot_time *)b)->id;
-    return (x > y) - (x < y);
-}
-
-static status read_times(struct partition_stats *stats, const struct json *snapshots,
-                         struct diag *diag)
-{
-    struct json_iter iter = json_iter(snapshots);
-    const struct json *json;
-    stats->times = ARENA_ARRAY(stats->arena, struct snapshot_time, json_size(snapshots));
-    if (stats->times == NULL)
-        return no_memory(diag);
-    while (json_next(&iter, NULL, &json)) {
-        struct snapshot_time *time = &stats->times[stats->time_count++];
-        TRY(json_need_i64(json, "snapshot-id", "a snapshot", diag, &time->id));
-        TRY(json_need_i64(json, "timestamp-ms", "a snapshot", diag, &time->ms));
-    }
-    qsort(stats->times, stats->time_count, sizeof(*stats->times), compare_times);
     return OK;
 }
 
@@ -138,7 +100,7 @@ static bool new_values(struct partition_stats *stats, struct row *row)
     return row->values != NULL && row->is_there != NULL;
 }
 
-status partition_stats_open(struct arena *arena, const struct json *metadata, struct diag *diag,
+status partition_stats_open(struct arena *arena, const struct table *table, struct diag *diag,
                             struct partition_stats **out)
 {
     struct partition_stats *stats = ARENA_NEW(arena, struct partition_stats);
@@ -149,12 +111,11 @@ status partition_stats_open(struct arena *arena, const struct json *metadata, st
     stats->slots = ARENA_ARRAY(arena, struct row *, SLOTS_MIN);
     if (stats->slots == NULL)
         return no_memory(diag);
-    TRY(json_need_i32(metadata, "format-version", "table metadata", diag, &stats->format_version));
-    TRY(join_specs(stats, metadata, diag));
+    stats->table = table;
+    TRY(join_specs(stats, table, diag));
     buf_init(&stats->key, arena, KEY_BYTES_MAX);
     if (!new_values(stats, &stats->read))
         return no_memory(diag);
-    TRY(read_times(stats, json_get(metadata, "snapshots"), diag));
     *out = stats;
     return OK;
 }
@@ -277,11 +238,9 @@ static void count_file(struct row *row, const struct data_file *file)
 
 static void update(const struct partition_stats *stats, int64_t snapshot_id, struct row *row)
 {
-    const struct snapshot_time key = {.id = snapshot_id};
-    const struct snapshot_time *time =
-        bsearch(&key, stats->times, stats->time_count, sizeof(key), compare_times);
-    if (time != NULL && time->ms > row->updated_ms) {
-        row->updated_ms = time->ms;
+    const struct table_snapshot *time = table_find_snapshot(stats->table, snapshot_id);
+    if (time != NULL && time->timestamp_ms > row->updated_ms) {
+        row->updated_ms = time->timestamp_ms;
         row->updated_id = time->id;
     }
 }
@@ -372,14 +331,14 @@ static void put_counts(const struct partition_stats *stats, const struct row *ro
     avro_put_long(out, row->files);
     avro_put_long(out, row->bytes);
     for (size_t i = 0; i < COUNTOF(deletes); i++) {
-        if (stats->format_version < 3)
+        if (stats->table->format_version < 3)
             avro_put_branch(out, true);
         avro_put_long(out, deletes[i]);
     }
     put_optional(out, false, 0);
     put_optional(out, row->updated_ms > 0, row->updated_ms);
     put_optional(out, row->updated_ms > 0, row->updated_id);
-    if (stats->format_version >= 3)
+    if (stats->table->format_version >= 3)
         avro_put_long(out, row->vectors);
 }
 
@@ -412,7 +371,7 @@ static status write_rows(struct partition_stats *stats, struct avro_writer *writ
 status partition_stats_write(struct partition_stats *stats, const unsigned char sync[16],
                              struct diag *diag, struct str *out)
 {
-    bool has_vectors = stats->format_version >= 3;
+    bool has_vectors = stats->table->format_version >= 3;
     struct avro_writer writer;
     struct buf schema;
     buf_init(&schema, stats->arena, FILE_BYTES_MAX);

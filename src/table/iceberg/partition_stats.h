@@ -9,11 +9,12 @@
  */
 #include "base/json.h"
 #include "table/iceberg/data_file.h"
+#include "table/iceberg/table.h"
 
 struct partition_stats;
 /* `metadata` is the table's metadata, a JSON document that must outlive the result. INVALID;
  * UNSUPPORTED: the table is not partitioned, or a partition column no longer exists; NOMEM. */
-status partition_stats_open(struct arena *arena, const struct json *metadata, struct diag *diag,
+status partition_stats_open(struct arena *arena, const struct table *table, struct diag *diag,
                             struct partition_stats **out);
 /* Call this for each entry of each manifest of the snapshot. A deleted entry only updates the
  * time of the last change. INVALID, NOMEM. */

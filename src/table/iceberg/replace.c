@@ -259,12 +259,17 @@ static bool has_live_files(const struct manifest_file *line)
     return line->added_files + line->existing_files > 0;
 }
 
+static bool may_list(const struct run *run, const struct manifest_file *line)
+{
+    return run->request->may_list == NULL || run->request->may_list(run->request->context, line);
+}
+
 static status filter_data(struct run *run, const struct manifest_file *lines, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         if (lines[i].content != MANIFEST_DATA || !has_live_files(&lines[i]))
             continue;
-        if (paths_may_be_in(&run->removed, &lines[i]))
+        if (paths_may_be_in(&run->removed, &lines[i]) && may_list(run, &lines[i]))
             TRY(filter_manifest(run, &lines[i], is_data_removed));
         else
             TRY(snapshot_writer_keep(&run->writer, &lines[i], run->diag));
@@ -332,9 +337,14 @@ static status add_files(struct run *run, struct arena *arena)
 static status filter_deletes(struct run *run, const struct manifest_file *lines, size_t count)
 {
     run->oldest_data = snapshot_writer_oldest_data(&run->writer);
-    for (size_t i = 0; i < count; i++)
-        if (lines[i].content == MANIFEST_DELETES && has_live_files(&lines[i]))
+    for (size_t i = 0; i < count; i++) {
+        if (lines[i].content != MANIFEST_DELETES || !has_live_files(&lines[i]))
+            continue;
+        if (lines[i].min_sequence_number < run->oldest_data || may_list(run, &lines[i]))
             TRY(filter_manifest(run, &lines[i], is_delete_removed));
+        else
+            TRY(snapshot_writer_keep(&run->writer, &lines[i], run->diag));
+    }
     return end_emptied(run);
 }
 
@@ -383,63 +393,4 @@ status replace_files(const struct replace *request, struct lake_reader *reader, 
     arena_deinit(&run.bytes);
     arena_deinit(&run.entry);
     return result;
-}
-
-/* --- deletes that came late --- */
-
-static bool may_be_for(const struct paths *paths, const struct data_file *file)
-{
-    const struct data_metric *bounds = data_paths_named(file);
-    struct str target = data_path_named(file);
-    if (target.data != NULL)
-        return paths_find(paths, target) < paths->count;
-    if (bounds == NULL)
-        return true;
-    for (size_t i = 0; i < paths->count; i++)
-        if (str_cmp(paths->files[i].path, bounds->lower) >= 0 &&
-            str_cmp(paths->files[i].path, bounds->upper) <= 0)
-            return true;
-    return false;
-}
-
-struct late {
-    const struct paths *paths;
-    int64_t since;
-    struct buf found;
-};
-
-static status take_late(void *context, const struct data_entry *entry, struct diag *diag)
-{
-    struct late *late = context;
-    struct data_entry taken = *entry;
-    (void)diag;
-    if (entry->status_of == MANIFEST_DELETED || entry->sequence_number <= late->since ||
-        entry->file.content != MANIFEST_FILE_POSITION_DELETES ||
-        !may_be_for(late->paths, &entry->file))
-        return OK;
-    taken.file.referenced_data_file = data_path_named(&entry->file);
-    buf_append(&late->found, &taken, sizeof(taken));
-    return OK;
-}
-
-status replace_late_deletes(const struct json *snapshot, const struct replace_file *files,
-                            size_t file_count, int64_t since, struct lake_reader *reader,
-                            struct arena *arena, struct diag *diag, struct data_entry **out,
-                            size_t *out_count)
-{
-    struct manifest_file *lines = NULL;
-    struct paths paths;
-    struct late late = {.paths = &paths, .since = since};
-    size_t count = 0;
-    buf_init(&late.found, arena, SCRATCH_BYTES_MAX);
-    TRY(paths_init(&paths, files, file_count, arena, diag));
-    TRY(snapshot_read_lines(reader, snapshot, arena, diag, &lines, &count));
-    for (size_t i = 0; i < count; i++)
-        if (lines[i].content == MANIFEST_DELETES && lines[i].sequence_number > since &&
-            has_live_files(&lines[i]))
-            TRY(snapshot_visit_manifest(reader, &lines[i], true, take_late, &late, arena, diag));
-    TRY(buf_finish(&late.found, "the late deletes of a table", diag));
-    *out = (void *)late.found.data;
-    *out_count = late.found.size / sizeof(struct data_entry);
-    return OK;
 }

@@ -32,6 +32,9 @@ struct replace {
      * deletion vectors. */
     const struct replace_file *removed_deletes;
     size_t removed_delete_count;
+    /* Whether a manifest may list a removed file or one of its deletes. NULL: each may. */
+    bool (*may_list)(void *context, const struct manifest_file *line);
+    void *context;
     const struct snapshot_property *properties; /* for the summary */
     size_t property_count;
 };
@@ -46,14 +49,3 @@ struct replaced {
 /* All results live in the arena. INVALID, UNSUPPORTED, NOMEM, and the failures of the reader. */
 status replace_files(const struct replace *request, struct lake_reader *reader, struct arena *arena,
                      struct diag *diag, struct replaced *out);
-
-/*
- * Finds the deletes that other writers committed during a rewrite: the snapshot's files with
- * position deletes that are newer than `since` and may apply to one of `files`. A file with
- * `referenced_data_file` applies to that data file alone. Other delete files have to be read to
- * find out. Equality deletes apply to the rewritten rows without being moved.
- */
-status replace_late_deletes(const struct json *snapshot, const struct replace_file *files,
-                            size_t file_count, int64_t since, struct lake_reader *reader,
-                            struct arena *arena, struct diag *diag, struct data_entry **out,
-                            size_t *out_count);

@@ -16,47 +16,32 @@
 enum { FILE_BYTES_MAX = 1 << 30, JSON_BYTES_MAX = 16 << 20, NOT_COUNTED = -1 };
 static const size_t SCRATCH_BYTES_MAX = (size_t)4 << 30;
 
-static status find_folder(struct snapshot_writer *writer, struct diag *diag)
-{
-    const struct json *metadata = writer->base.metadata;
-    struct str folder;
-    struct str location;
-    if (!json_as_str(json_get(json_get(metadata, "properties"), "write.metadata.path"), &folder)) {
-        TRY(json_need_str(metadata, "location", "table metadata", diag, &location));
-        folder = arena_printf(writer->arena, "%.*s/metadata", STR_ARG(location));
-    }
-    while (folder.size > 0 && folder.data[folder.size - 1] == '/')
-        folder.size--;
-    writer->folder = folder;
-    return folder.data != NULL
-               ? OK
-               : FAIL(diag, NOMEM, "could not write a snapshot: memory budget exhausted");
-}
-
 status snapshot_writer_init(struct snapshot_writer *writer, const struct snapshot_base *base,
                             struct arena *arena, struct diag *diag)
 {
-    const struct json *metadata = base->metadata;
+    const struct table *table = base->metadata;
     struct buf *const arrays[] = {&writer->files, &writer->made, &writer->kept, &writer->specs,
                                   &writer->partitions};
-    int64_t last_sequence = 0;
-    bool found = false;
-    *writer = (struct snapshot_writer){.base = *base, .arena = arena};
+    *writer = (struct snapshot_writer){
+        .base = *base,
+        .arena = arena,
+        .format_version = table->format_version,
+        .sequence_number = table->format_version == 1 ? 0 : table->last_sequence_number + 1,
+        .first_row_id = table->format_version >= 3 ? table->next_row_id : 0,
+        .folder = table_metadata_folder(table, arena)};
     for (size_t i = 0; i < COUNTOF(arrays); i++)
         buf_init(arrays[i], arena, FILE_BYTES_MAX);
-    TRY(json_need_i32(metadata, "format-version", "table metadata", diag, &writer->format_version));
     if (writer->format_version < 1 || writer->format_version > 3)
         return FAIL(diag, UNSUPPORTED,
                     "cannot write snapshots of format version %d: versions 1 to 3 are known",
                     writer->format_version);
-    if (json_size(json_get(metadata, "encryption-keys")) > 0)
+    if (table->is_encrypted)
         return FAIL(diag, UNSUPPORTED, "cannot write snapshots of encrypted tables");
-    TRY(json_opt_i64(metadata, "last-sequence-number", "table metadata", diag, &last_sequence,
-                     &found));
-    if (writer->format_version >= 3)
-        TRY(json_need_i64(metadata, "next-row-id", "table metadata", diag, &writer->first_row_id));
-    writer->sequence_number = writer->format_version == 1 ? 0 : last_sequence + 1;
-    return find_folder(writer, diag);
+    if (writer->first_row_id < 0)
+        return FAIL(diag, INVALID, "the table's metadata lacks next-row-id");
+    if (writer->folder.data == NULL)
+        return FAIL(diag, NOMEM, "could not write a snapshot: memory budget exhausted");
+    return OK;
 }
 
 /* --- manifests --- */
@@ -407,18 +392,13 @@ status snapshot_writer_finish(struct snapshot_writer *writer, const char *operat
                               const struct snapshot_property *properties, size_t property_count,
                               struct diag *diag, struct snapshot_made *out)
 {
-    const struct json *metadata = writer->base.metadata;
+    const struct table *table = writer->base.metadata;
     struct json_writer json;
     struct str location;
     struct buf text;
     int64_t rows = 0;
-    int64_t schema_id = 0;
-    int64_t updated_ms = 0;
-    bool found = false;
     TRY(buf_finish(&writer->partitions, "the changed partitions of a snapshot", diag));
     TRY(write_list(writer, diag, &location, &rows));
-    TRY(json_need_i64(metadata, "current-schema-id", "table metadata", diag, &schema_id));
-    TRY(json_opt_i64(metadata, "last-updated-ms", "table metadata", diag, &updated_ms, &found));
     buf_init(&text, writer->arena, JSON_BYTES_MAX);
     json_writer_init(&json, &text);
     jw_object(&json);
@@ -433,12 +413,12 @@ status snapshot_writer_finish(struct snapshot_writer *writer, const char *operat
         jw_i64(&json, writer->sequence_number);
     }
     jw_key(&json, "timestamp-ms");
-    jw_i64(&json, i64_max(writer->base.now_ms, updated_ms));
+    jw_i64(&json, i64_max(writer->base.now_ms, table->last_updated_ms));
     jw_key(&json, "manifest-list");
     jw_str(&json, location);
     put_summary(writer, operation, properties, property_count, &json);
     jw_key(&json, "schema-id");
-    jw_i64(&json, schema_id);
+    jw_i64(&json, schema_id(table->schema));
     if (writer->format_version >= 3) {
         jw_key(&json, "first-row-id");
         jw_i64(&json, writer->first_row_id);
@@ -456,7 +436,7 @@ status snapshot_writer_finish(struct snapshot_writer *writer, const char *operat
 static void put_ref(struct json_writer *json, const struct snapshot_base *base, struct str ref)
 {
     static const char *const replaced[] = {"snapshot-id", NULL};
-    const struct json *before = json_get_str(json_get(base->metadata, "refs"), ref);
+    const struct json *before = json_get_str(base->metadata->refs, ref);
     jw_object(json);
     jw_key(json, "action");
     jw_cstr(json, "set-snapshot-ref");
@@ -491,7 +471,7 @@ status snapshot_commit_body(const struct snapshot_base *base, struct str snapsho
     jw_array(&json);
     put_requirement(&json, "assert-table-uuid");
     jw_key(&json, "uuid");
-    jw_value(&json, json_get(base->metadata, "table-uuid"));
+    jw_str(&json, base->metadata->uuid);
     jw_end(&json);
     put_requirement(&json, "assert-ref-snapshot-id");
     jw_key(&json, "ref");

@@ -15,7 +15,10 @@
 struct lake_reader {
     status (*read)(struct lake_reader *self, struct str location, size_t size_max,
                    struct arena *arena, struct diag *diag, struct str *out);
+    /* These files will be read next, so they may be fetched side by side. May be NULL. */
+    void (*expect)(struct lake_reader *self, const struct str *locations, size_t count);
 };
+enum { LAKE_EXPECTED_MAX = 32 };
 /* A file that must be stored before the commit. */
 struct lake_file {
     struct str location;
@@ -24,9 +27,9 @@ struct lake_file {
 
 /* The input of every new snapshot. */
 struct snapshot_base {
-    const struct json *metadata; /* the table's current metadata */
-    const struct json *parent;   /* one of the table's snapshots; NULL: the table is empty */
-    int64_t snapshot_id;         /* positive and unique in the table */
+    const struct table *metadata; /* the table's current metadata */
+    const struct json *parent;    /* one of the table's snapshots; NULL: the table is empty */
+    int64_t snapshot_id;          /* positive and unique in the table */
     int64_t now_ms;
     struct uuid uuid; /* random; part of the file names */
 };

@@ -2,35 +2,25 @@
 /*
  * deletes.c - an index of delete files by path and by partition (see deletes.h).
  *
- * The index is one hash table of chains. For position deletes of one data file and for deletion
- * vectors, the key is the data file's path. For other deletes it is the partition and a letter for
- * the kind. For global equality deletes it is empty. Memory use depends on the number of delete
- * files, not of data files.
+ * The index is one hash table of chains. A key is a hash of 128 bits, so equal keys are taken for
+ * equal paths or partitions.
  */
 #include "table/scan/deletes.h"
 
-#include "base/hash.h"
-#include "table/iceberg/data_file.h"
-
 #include <stdlib.h>
 
-enum { FIRST_BUCKETS = 256, KEY_BYTES_MAX = 1 << 20 };
+enum { FIRST_BUCKETS = 256, COLUMNS_MAX = 32, COLUMNS_KEPT = 4 };
+enum scope { ONE_PATH, POSITIONS_OF_PARTITION, KEYS_OF_PARTITION, KEYS_OF_TABLE };
 
-struct chain {
-    struct str key;
-    uint64_t hash;
-    struct scan_delete *first;
-    struct chain *next;
+/* The values that a file of equality deletes has in one column. */
+struct scan_key_column {
+    int32_t id;
+    struct lake_type type;
+    struct scan_range range;
 };
-struct scan_deletes {
-    struct arena *arena;
-    struct chain **buckets;
-    size_t bucket_count;
-    size_t chain_count;
-    size_t count;
-    bool has_paths, has_positions, has_equalities, has_globals;
-    struct buf key;
-    const struct schema *schema;
+struct scan_chain {
+    struct scan_delete *first; /* all have its scope and key */
+    struct scan_chain *next;
 };
 
 static status exhausted(struct diag *diag)
@@ -38,153 +28,35 @@ static status exhausted(struct diag *diag)
     return FAIL(diag, NOMEM, "could not read the delete files of a table: memory budget exhausted");
 }
 
-status scan_deletes_create(struct arena *arena, struct diag *diag, struct scan_deletes **out)
-{
-    struct scan_deletes *deletes = ARENA_NEW(arena, struct scan_deletes);
-    if (deletes == NULL)
-        return exhausted(diag);
-    deletes->arena = arena;
-    deletes->buckets = ARENA_ARRAY(arena, struct chain *, FIRST_BUCKETS);
-    deletes->bucket_count = FIRST_BUCKETS;
-    if (deletes->buckets == NULL)
-        return exhausted(diag);
-    buf_init(&deletes->key, arena, KEY_BYTES_MAX);
-    *out = deletes;
-    return OK;
-}
-
-bool scan_deletes_is_empty(const struct scan_deletes *deletes)
-{
-    return deletes->count == 0;
-}
-
-/* --- keys --- */
-
-static struct str path_key(struct scan_deletes *deletes, struct str path)
-{
-    buf_clear(&deletes->key);
-    buf_byte(&deletes->key, 'f');
-    buf_str(&deletes->key, path);
-    return buf_view(&deletes->key);
-}
-
-static struct str partition_key(struct scan_deletes *deletes, char kind,
-                                const struct scan_spec *spec, const struct scan_slot *slots)
-{
-    buf_clear(&deletes->key);
-    buf_byte(&deletes->key, kind);
-    scan_tuple_key(spec, slots, &deletes->key);
-    return buf_view(&deletes->key);
-}
-
-static struct chain *find_chain(const struct scan_deletes *deletes, struct str key)
-{
-    uint64_t hash = hash128(key, 0).low;
-    struct chain *chain = deletes->buckets[hash % deletes->bucket_count];
-    while (chain != NULL && (chain->hash != hash || !str_eq(chain->key, key)))
-        chain = chain->next;
-    return chain;
-}
-
-static bool grow(struct scan_deletes *deletes)
-{
-    size_t count = deletes->bucket_count * 4;
-    struct chain **buckets = ARENA_ARRAY(deletes->arena, struct chain *, count);
-    if (buckets == NULL)
-        return false;
-    for (size_t i = 0; i < deletes->bucket_count; i++) {
-        for (struct chain *chain = deletes->buckets[i]; chain != NULL;) {
-            struct chain *next = chain->next;
-            chain->next = buckets[chain->hash % count];
-            buckets[chain->hash % count] = chain;
-            chain = next;
-        }
-    }
-    deletes->buckets = buckets;
-    deletes->bucket_count = count;
-    return true;
-}
-
-static status add_to_chain(struct scan_deletes *deletes, struct str key, struct scan_delete *file,
-                           struct diag *diag)
-{
-    struct chain *chain = find_chain(deletes, key);
-    if (deletes->key.failed != STATUS_OK)
-        return exhausted(diag);
-    if (chain == NULL) {
-        if (deletes->chain_count >= deletes->bucket_count && !grow(deletes))
-            return exhausted(diag);
-        chain = ARENA_NEW(deletes->arena, struct chain);
-        struct str copy = arena_copy(deletes->arena, key);
-        if (chain == NULL || copy.data == NULL)
-            return exhausted(diag);
-        *chain = (struct chain){.key = copy, .hash = hash128(key, 0).low};
-        struct chain **bucket = &deletes->buckets[chain->hash % deletes->bucket_count];
-        chain->next = *bucket;
-        *bucket = chain;
-        deletes->chain_count++;
-    }
-    file->next = chain->first;
-    chain->first = file;
-    deletes->count++;
-    return OK;
-}
-
-/* --- adding --- */
-
-static status write_json(struct scan_deletes *deletes, const struct manifest_entry *entry,
-                         const struct scan_spec *spec, const struct scan_slot *slots,
-                         struct diag *diag, struct str *out)
-{
-    struct buf json;
-    buf_init(&json, deletes->arena, KEY_BYTES_MAX);
-    scan_file_write(entry, spec, slots, &json);
-    buf_byte(&json, '}');
-    TRY(buf_finish(&json, "a delete file", diag));
-    *out = buf_view(&json);
-    return OK;
-}
-
-/* Finds the path of the only data file that the deletes apply to, or bounds of the paths. */
-static status read_paths(struct scan_deletes *deletes, const struct manifest_entry *entry,
-                         struct scan_delete *file, struct str *out_path, struct diag *diag)
-{
-    struct scan_metric metrics[] = {{.id = DATA_FILE_PATH_ID}, {.id = DATA_FILE_PATH_OTHER_ID}};
-    *out_path = entry->referenced_data_file;
-    if (out_path->data != NULL)
-        return OK;
-    scan_metrics_read(entry, metrics, COUNTOF(metrics));
-    const struct scan_metric paths = metrics[metrics[0].has_lower ? 0 : 1];
-    if (!paths.has_lower || !paths.has_upper)
-        return OK;
-    if (str_eq(paths.lower, paths.upper)) {
-        *out_path = paths.lower;
-        return OK;
-    }
-    file->path_lower = arena_copy(deletes->arena, paths.lower);
-    file->path_upper = arena_copy(deletes->arena, paths.upper);
-    return file->path_lower.data == NULL || file->path_upper.data == NULL ? exhausted(diag) : OK;
-}
-
-static status add_position(struct scan_deletes *deletes, const struct manifest_entry *entry,
-                           const struct scan_spec *spec, const struct scan_slot *slots,
-                           struct scan_delete *file, struct diag *diag)
-{
-    struct str path;
-    TRY(read_paths(deletes, entry, file, &path, diag));
-    if (path.data != NULL) {
-        deletes->has_paths = true;
-        return add_to_chain(deletes, path_key(deletes, path), file, diag);
-    }
-    deletes->has_positions = true;
-    return add_to_chain(deletes, partition_key(deletes, 'p', spec, slots), file, diag);
-}
+/* --- one delete file --- */
 
 static bool copy_bound(struct arena *arena, bool has, struct str *bound)
 {
     if (has)
         *bound = arena_copy(arena, *bound);
     return !has || bound->data != NULL;
+}
+
+/* Finds the only data file that the deletes apply to, or bounds of the paths. */
+static bool read_paths(const struct manifest_entry *entry, struct arena *arena,
+                       struct scan_delete *file)
+{
+    struct scan_metric metrics[] = {{.id = DATA_FILE_PATH_ID}, {.id = DATA_FILE_PATH_OTHER_ID}};
+    struct str path = entry->referenced_data_file;
+    if (path.data == NULL)
+        scan_metrics_read(entry, metrics, COUNTOF(metrics));
+    const struct scan_metric paths = metrics[metrics[0].has_lower ? 0 : 1];
+    bool has_bounds = paths.has_lower && paths.has_upper;
+    if (has_bounds && str_eq(paths.lower, paths.upper))
+        path = paths.lower;
+    file->scope = path.data != NULL ? ONE_PATH : POSITIONS_OF_PARTITION;
+    if (path.data != NULL)
+        file->key = hash128(path, 0);
+    if (path.data != NULL || !has_bounds)
+        return true;
+    file->path_lower = paths.lower;
+    file->path_upper = paths.upper;
+    return copy_bound(arena, true, &file->path_lower) && copy_bound(arena, true, &file->path_upper);
 }
 
 static int compare_ids(const void *a, const void *b)
@@ -194,11 +66,9 @@ static int compare_ids(const void *a, const void *b)
     return (left > right) - (left < right);
 }
 
-/* Reads the metrics of the equality columns. They rule out data files without equal rows. */
-static status read_equality(struct scan_deletes *deletes, const struct manifest_entry *entry,
-                            struct scan_delete *file, struct diag *diag)
+static bool read_columns(const struct manifest_entry *entry, const struct schema *schema,
+                         struct arena *arena, struct scan_delete *file)
 {
-    enum { COLUMNS_MAX = 32 };
     struct scan_metric metrics[COLUMNS_MAX];
     struct avro_flat flat;
     struct avro_datum id;
@@ -208,81 +78,136 @@ static status read_equality(struct scan_deletes *deletes, const struct manifest_
     while (avro_flat_next(&flat, &id, 1, &width))
         if (count < COLUMNS_MAX && width == 1 && id.i64 > 0 && id.i64 <= INT32_MAX)
             metrics[count++] = (struct scan_metric){.id = (int32_t)id.i64};
-    if (count > 1)
-        qsort(metrics, count, sizeof(*metrics), compare_ids);
+    if (count == 0)
+        return true;
+    qsort(metrics, count, sizeof(*metrics), compare_ids);
     scan_metrics_read(entry, metrics, count);
-    file->metrics = ARENA_ARRAY(deletes->arena, struct scan_metric, count + 1);
-    if (file->metrics == NULL)
-        return exhausted(diag);
-    for (size_t i = 0; i < count; i++) {
-        file->metrics[i] = metrics[i];
-        if (!copy_bound(deletes->arena, metrics[i].has_lower, &file->metrics[i].lower) ||
-            !copy_bound(deletes->arena, metrics[i].has_upper, &file->metrics[i].upper))
-            return exhausted(diag);
+    file->columns = ARENA_ARRAY(arena, struct scan_key_column, count);
+    for (struct scan_metric *metric = metrics; metric < metrics + count; metric++) {
+        const struct schema_field *field = schema_field_by_id(schema, metric->id);
+        if (file->columns == NULL || !copy_bound(arena, metric->has_lower, &metric->lower) ||
+            !copy_bound(arena, metric->has_upper, &metric->upper))
+            return false;
+        if (field == NULL || !field->is_primitive)
+            continue;
+        struct scan_key_column *column = &file->columns[file->column_count++];
+        *column = (struct scan_key_column){.id = metric->id, .type = lake_type_of(field)};
+        scan_metric_range(metric, column->type, &column->range);
     }
-    file->metric_count = count;
+    return true;
+}
+
+status scan_delete_read(const struct scan_file *file, const struct schema *schema,
+                        struct arena *arena, struct diag *diag, struct scan_delete **out)
+{
+    const struct manifest_entry *entry = &file->entry;
+    struct scan_delete *made = ARENA_NEW(arena, struct scan_delete);
+    ASSERT(entry->content != MANIFEST_FILE_DATA);
+    if (made == NULL)
+        return exhausted(diag);
+    *made = (struct scan_delete){.content = entry->content,
+                                 .is_vector = entry->has_content_offset ||
+                                              str_eq_nocase(entry->format, STR("puffin")),
+                                 .sequence_number = entry->sequence_number,
+                                 .scope = KEYS_OF_PARTITION,
+                                 .key = file->partition};
+    *out = made;
+    if (entry->content == MANIFEST_FILE_POSITION_DELETES)
+        return read_paths(entry, arena, made) ? OK : exhausted(diag);
+    if (!file->spec->is_partitioned) {
+        made->scope = KEYS_OF_TABLE;
+        made->key = (struct hash128){0, 0};
+    }
+    return read_columns(entry, schema, arena, made) ? OK : exhausted(diag);
+}
+
+/* --- the index --- */
+
+static struct scan_chain *find_chain(const struct scan_deletes *deletes, unsigned scope,
+                                     struct hash128 key)
+{
+    struct scan_chain *chain =
+        deletes->chain_count == 0 ? NULL : deletes->buckets[key.low % deletes->bucket_count];
+    while (chain != NULL && (chain->first->key.low != key.low ||
+                             chain->first->key.high != key.high || chain->first->scope != scope))
+        chain = chain->next;
+    return chain;
+}
+
+static void link_in(struct scan_chain **buckets, size_t count, struct scan_chain *chain)
+{
+    struct scan_chain **bucket = &buckets[chain->first->key.low % count];
+    chain->next = *bucket;
+    *bucket = chain;
+}
+
+static bool grow(struct scan_deletes *deletes)
+{
+    size_t count = u64_max(deletes->bucket_count * 4, FIRST_BUCKETS);
+    struct scan_chain **buckets = ARENA_ARRAY(deletes->arena, struct scan_chain *, count);
+    if (buckets == NULL)
+        return false;
+    for (size_t i = 0; i < deletes->bucket_count; i++)
+        for (struct scan_chain *chain = deletes->buckets[i], *next; chain != NULL; chain = next) {
+            next = chain->next;
+            link_in(buckets, count, chain);
+        }
+    deletes->buckets = buckets;
+    deletes->bucket_count = count;
+    return true;
+}
+
+status scan_deletes_add(struct scan_deletes *deletes, struct scan_delete *file, struct diag *diag)
+{
+    struct scan_chain *chain = find_chain(deletes, file->scope, file->key);
+    ASSERT(file->scope <= KEYS_OF_TABLE);
+    deletes->scopes |= 1U << file->scope;
+    file->next = chain == NULL ? NULL : chain->first;
+    if (chain != NULL) {
+        chain->first = file;
+        return OK;
+    }
+    chain = ARENA_NEW(deletes->arena, struct scan_chain);
+    if (chain == NULL || (deletes->chain_count >= deletes->bucket_count && !grow(deletes)))
+        return exhausted(diag);
+    chain->first = file;
+    link_in(deletes->buckets, deletes->bucket_count, chain);
+    deletes->chain_count++;
     return OK;
-}
-
-static status add_equality(struct scan_deletes *deletes, const struct manifest_entry *entry,
-                           const struct scan_spec *spec, const struct scan_slot *slots,
-                           struct scan_delete *file, struct diag *diag)
-{
-    TRY(read_equality(deletes, entry, file, diag));
-    if (!spec->is_partitioned) {
-        deletes->has_globals = true;
-        return add_to_chain(deletes, STR("g"), file, diag);
-    }
-    deletes->has_equalities = true;
-    return add_to_chain(deletes, partition_key(deletes, 'e', spec, slots), file, diag);
-}
-
-status scan_deletes_add(struct scan_deletes *deletes, const struct manifest_entry *entry,
-                        const struct scan_spec *spec, const struct scan_slot *slots,
-                        const struct schema *schema, struct diag *diag)
-{
-    struct scan_delete *file = ARENA_NEW(deletes->arena, struct scan_delete);
-    if (file == NULL)
-        return exhausted(diag);
-    deletes->schema = schema;
-    file->index = deletes->count;
-    file->content = entry->content;
-    file->is_vector = entry->has_content_offset || str_eq_nocase(entry->format, STR("puffin"));
-    file->sequence_number = entry->sequence_number;
-    TRY(write_json(deletes, entry, spec, slots, diag, &file->json));
-    if (entry->content == MANIFEST_FILE_EQUALITY_DELETES)
-        return add_equality(deletes, entry, spec, slots, file, diag);
-    return add_position(deletes, entry, spec, slots, file, diag);
 }
 
 /* --- finding --- */
 
 struct finder {
-    struct scan_deletes *deletes;
-    const struct manifest_entry *data;
-    int64_t sequence_number;
-    struct scan_delete **out;
-    size_t capacity;
-    size_t count;
+    const struct scan_deletes *deletes;
+    const struct scan_subject *data;
+    scan_take_delete *take;
+    void *context;
+    bool goes_on;
+    /* Thousands of delete files mostly have the same few columns. */
+    struct scan_key_column kept[COLUMNS_KEPT];
 };
 
-static void take(struct finder *finder, struct scan_delete *file)
+static struct scan_delete *first_of(const struct finder *finder, enum scope scope,
+                                    struct hash128 key)
 {
-    if (finder->count < finder->capacity)
-        finder->out[finder->count] = file;
-    finder->count++;
+    const struct scan_chain *chain = find_chain(finder->deletes, scope, key);
+    return chain == NULL ? NULL : chain->first;
 }
 
-static void find_positions(struct finder *finder, struct str key)
+static bool has_scope(const struct finder *finder, enum scope scope)
 {
-    const struct chain *chain = find_chain(finder->deletes, key);
+    return (finder->deletes->scopes >> scope & 1) != 0;
+}
+
+static void find_positions(struct finder *finder, struct scan_delete *file)
+{
     struct str path = finder->data->path;
-    for (struct scan_delete *file = chain == NULL ? NULL : chain->first; file != NULL;
-         file = file->next) {
+    for (; file != NULL && finder->goes_on; file = file->next) {
         bool outside = file->path_lower.data != NULL &&
                        (str_cmp(path, file->path_lower) < 0 || str_cmp(path, file->path_upper) > 0);
-        if (file->sequence_number >= finder->sequence_number && !outside)
-            take(finder, file);
+        if (file->sequence_number >= finder->data->sequence_number && !outside)
+            finder->goes_on = finder->take(finder->context, file);
     }
 }
 
@@ -290,76 +215,54 @@ static void find_positions(struct finder *finder, struct str key)
  * ignored. */
 static bool find_by_path(struct finder *finder)
 {
-    struct str key = path_key(finder->deletes, finder->data->path);
-    const struct chain *chain = find_chain(finder->deletes, key);
+    struct scan_delete *first = first_of(finder, ONE_PATH, hash128(finder->data->path, 0));
     struct scan_delete *vector = NULL;
-    for (struct scan_delete *file = chain == NULL ? NULL : chain->first; file != NULL;
-         file = file->next)
-        if (file->content == MANIFEST_FILE_POSITION_DELETES && file->is_vector &&
-            file->sequence_number >= finder->sequence_number &&
+    for (struct scan_delete *file = first; file != NULL; file = file->next)
+        if (file->is_vector && file->sequence_number >= finder->data->sequence_number &&
             (vector == NULL || vector->sequence_number < file->sequence_number))
             vector = file;
     if (vector != NULL)
-        take(finder, vector);
+        finder->goes_on = finder->take(finder->context, vector);
     else
-        find_positions(finder, key);
+        find_positions(finder, first);
     return vector != NULL;
 }
 
 /* Whether the data file may have a row equal to a deleted one, judged by one column. */
-static bool column_meets(const struct scan_deletes *deletes, const struct scan_metric *deleted,
-                         const struct manifest_entry *data)
+static bool column_meets(struct finder *finder, const struct scan_key_column *deleted)
 {
-    const struct schema_field *field = schema_field_by_id(deletes->schema, deleted->id);
-    struct scan_metric metric = {.id = deleted->id};
-    struct scan_range left;
-    struct scan_range right;
-    if (field == NULL || !field->is_primitive)
-        return true;
-    scan_metrics_read(data, &metric, 1);
-    struct lake_type type = lake_type_of(field);
-    scan_metric_range(deleted, type, &left);
-    scan_metric_range(&metric, type, &right);
-    if (left.may_null && right.may_null)
-        return true;
-    if (!left.may_value || !right.may_value)
-        return false;
-    if (left.may_nan && right.may_nan)
-        return true;
-    if (!left.has_lower || !left.has_upper || !right.has_lower || !right.has_upper)
-        return true;
-    return lake_value_compare(type, &left.lower, &right.upper) <= 0 &&
-           lake_value_compare(type, &right.lower, &left.upper) <= 0;
+    struct scan_key_column *own = &finder->kept[(uint32_t)deleted->id % COLUMNS_KEPT];
+    if (own->id != deleted->id) {
+        struct scan_metric metric = {.id = deleted->id};
+        scan_metrics_read(finder->data->metrics, &metric, 1);
+        scan_metric_range(&metric, deleted->type, &own->range);
+        own->id = deleted->id;
+    }
+    return scan_range_meets(deleted->type, &deleted->range, &own->range);
 }
 
-static void find_equalities(struct finder *finder, struct str key)
+static void find_equalities(struct finder *finder, struct scan_delete *file)
 {
-    const struct chain *chain = find_chain(finder->deletes, key);
-    for (struct scan_delete *file = chain == NULL ? NULL : chain->first; file != NULL;
-         file = file->next) {
-        bool meets = file->sequence_number > finder->sequence_number;
-        for (size_t i = 0; i < file->metric_count && meets; i++)
-            meets = column_meets(finder->deletes, &file->metrics[i], finder->data);
+    for (; file != NULL && finder->goes_on; file = file->next) {
+        bool meets = file->sequence_number > finder->data->sequence_number;
+        for (size_t i = 0; i < file->column_count && meets && finder->data->metrics != NULL; i++)
+            meets = column_meets(finder, &file->columns[i]);
         if (meets)
-            take(finder, file);
+            finder->goes_on = finder->take(finder->context, file);
     }
 }
 
-size_t scan_deletes_find(struct scan_deletes *deletes, const struct manifest_entry *data,
-                         int64_t sequence_number, const struct scan_spec *spec,
-                         const struct scan_slot *slots, struct scan_delete **out, size_t capacity)
+void scan_deletes_each(const struct scan_deletes *deletes, const struct scan_subject *data,
+                       scan_take_delete *take, void *context)
 {
-    struct finder finder = {.deletes = deletes,
-                            .data = data,
-                            .sequence_number = sequence_number,
-                            .out = out,
-                            .capacity = capacity};
-    bool has_vector = deletes->has_paths && find_by_path(&finder);
-    if (deletes->has_positions && !has_vector)
-        find_positions(&finder, partition_key(deletes, 'p', spec, slots));
-    if (deletes->has_equalities)
-        find_equalities(&finder, partition_key(deletes, 'e', spec, slots));
-    if (deletes->has_globals)
-        find_equalities(&finder, STR("g"));
-    return finder.count;
+    if (deletes->scopes == 0)
+        return;
+    struct finder finder = {deletes, data, take, context, .goes_on = true};
+    bool has_vector = has_scope(&finder, ONE_PATH) && find_by_path(&finder);
+    if (has_scope(&finder, POSITIONS_OF_PARTITION) && !has_vector)
+        find_positions(&finder, first_of(&finder, POSITIONS_OF_PARTITION, data->partition));
+    if (has_scope(&finder, KEYS_OF_PARTITION))
+        find_equalities(&finder, first_of(&finder, KEYS_OF_PARTITION, data->partition));
+    if (has_scope(&finder, KEYS_OF_TABLE))
+        find_equalities(&finder, first_of(&finder, KEYS_OF_TABLE, (struct hash128){0, 0}));
 }

@@ -9,40 +9,51 @@
  * unpartitioned spec apply to all data. A data file's deletion vector already includes its position
  * deletes.
  */
-#include "table/scan/filter.h"
+#include "table/scan/entries.h"
 
+struct scan_key_column;
 struct scan_delete {
-    size_t index; /* how many files were added before this one */
     enum manifest_file_content content;
     bool is_vector; /* a deletion vector, in a Puffin file */
     int64_t sequence_number;
-    struct str json;                   /* the file, as the answer has it */
+    void *user; /* whatever else the owner keeps of the file */
+
+    uint8_t scope;
+    struct hash128 key;                /* of the path or the partition that it applies to */
     struct str path_lower, path_upper; /* bounds of the data files' paths; data == NULL: any path */
-    uint32_t page_index;               /* its position in the current answer + 1; 0: not there */
-    struct scan_delete *next;          /* the next file of the same partition or path */
-    /* Of equality deletes: the metrics of the file's columns. */
-    struct scan_metric *metrics;
-    size_t metric_count;
+    struct scan_key_column *columns;   /* of equality deletes */
+    size_t column_count;
+    struct scan_delete *next; /* in the index that it was last added to */
 };
+/* Describes a delete file in the arena. `schema` gives the types of equality columns. NOMEM. */
+status scan_delete_read(const struct scan_file *file, const struct schema *schema,
+                        struct arena *arena, struct diag *diag, struct scan_delete **out);
 
-struct scan_deletes;
-/* The index lives in the arena, which must outlive it. NOMEM. */
-status scan_deletes_create(struct arena *arena, struct diag *diag, struct scan_deletes **out);
-/*
- * Adds a live entry of a delete manifest. Its inherited sequence number must be filled in, and
- * `slots` holds its partition. `schema` gives the types of equality columns. INVALID, NOMEM.
- */
-status scan_deletes_add(struct scan_deletes *deletes, const struct manifest_entry *entry,
-                        const struct scan_spec *spec, const struct scan_slot *slots,
-                        const struct schema *schema, struct diag *diag);
-bool scan_deletes_is_empty(const struct scan_deletes *deletes);
-/* Writes the delete files that apply to a data file to `out`, at most `capacity`. Returns how
- * many there are, which may be more. */
-size_t scan_deletes_find(struct scan_deletes *deletes, const struct manifest_entry *data,
-                         int64_t sequence_number, const struct scan_spec *spec,
-                         const struct scan_slot *slots, struct scan_delete **out, size_t capacity);
+/* A zeroed index with an arena is empty. */
+struct scan_deletes {
+    struct arena *arena;
+    struct scan_chain **buckets;
+    size_t bucket_count, chain_count;
+    unsigned scopes; /* a bit for each kind of key in the index */
+};
+/* `file` must outlive the index. NOMEM. */
+status scan_deletes_add(struct scan_deletes *deletes, struct scan_delete *file, struct diag *diag);
 
-/* file_json.c: writes a file's members as the protocol has them, without statistics. The JSON
- * object is left open. */
-void scan_file_write(const struct manifest_entry *entry, const struct scan_spec *spec,
-                     const struct scan_slot *slots, struct buf *out);
+/* A data file, as far as deletes depend on it. */
+struct scan_subject {
+    struct str path;
+    int64_t sequence_number;
+    struct hash128 partition;
+    /* Its column metrics rule out equality deletes without equal rows. NULL: none is ruled out. */
+    const struct manifest_entry *metrics;
+};
+static inline struct scan_subject scan_subject_of(const struct scan_file *file)
+{
+    return (struct scan_subject){file->entry.path, file->entry.sequence_number, file->partition,
+                                 &file->entry};
+}
+/* Returns false to end the search. */
+typedef bool scan_take_delete(void *context, struct scan_delete *file);
+/* Calls `take` for each delete file that applies. Any thread, while nothing is added. */
+void scan_deletes_each(const struct scan_deletes *deletes, const struct scan_subject *data,
+                       scan_take_delete *take, void *context);

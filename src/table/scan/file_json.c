@@ -4,7 +4,7 @@
  *
  * Enums are in lower case, as Java clients from 1.11 on read them.
  */
-#include "table/scan/deletes.h"
+#include "table/scan/entries.h"
 
 static void write_lower(struct str text, struct buf *out)
 {

@@ -26,8 +26,8 @@ struct scan_spec_filter {
 
 /* --- partition tuples --- */
 
-static void read_slot(const struct scan_part *part, const struct avro_datum *datum,
-                      struct scan_slot *slot)
+void scan_slot_set(const struct scan_part *part, const struct avro_datum *datum,
+                   struct scan_slot *slot)
 {
     slot->datum = *datum;
     slot->is_null = datum->kind == AVRO_DATUM_NULL;
@@ -53,7 +53,7 @@ status scan_tuple_read(const struct scan_spec *spec, const struct avro_value *pa
         while (at < count && fields[at].id != spec->parts[i].field_id)
             at++;
         if (at < count)
-            read_slot(&spec->parts[i], &fields[at], &slots[i]);
+            scan_slot_set(&spec->parts[i], &fields[at], &slots[i]);
     }
     return OK;
 }
@@ -200,6 +200,30 @@ bool scan_ranges_may_have(const struct scan_spec *spec, const struct scan_range 
                                 !scan_test_range(&equal, &ranges[i]))
             return false;
     }
+    return true;
+}
+
+static bool is_below(struct lake_type type, const struct scan_range *a, const struct scan_range *b)
+{
+    return a->has_upper && b->has_lower && lake_value_compare(type, &a->upper, &b->lower) < 0;
+}
+
+bool scan_range_meets(struct lake_type type, const struct scan_range *a, const struct scan_range *b)
+{
+    if (a->may_null && b->may_null)
+        return true;
+    if (!a->may_value || !b->may_value)
+        return false;
+    return (a->may_nan && b->may_nan) || (!is_below(type, a, b) && !is_below(type, b, a));
+}
+
+bool scan_ranges_meet(const struct scan_spec *spec, const struct scan_range *a,
+                      const struct scan_range *b, size_t count)
+{
+    ASSERT(count <= spec->part_count);
+    for (size_t i = 0; i < count; i++)
+        if (spec->parts[i].known && !scan_range_meets(spec->parts[i].type, &a[i], &b[i]))
+            return false;
     return true;
 }
 

@@ -14,6 +14,7 @@
 struct scan_part {
     int32_t field_id;
     int32_t source_id;
+    struct str name;
     struct lake_transform transform;
     bool known;              /* the source is a column whose type is known */
     struct lake_type source; /* if known */
@@ -41,6 +42,18 @@ status scan_spec_read(const struct json *json, const struct scan_schemas *schema
                       struct arena *arena, struct diag *diag, struct scan_spec *out,
                       bool *out_missing);
 
+struct scan_specs {
+    struct scan_spec *items;
+    size_t count;
+};
+struct table;
+/* All specs of a table, in the arena. */
+status scan_specs_of(const struct table *table, struct arena *arena, struct diag *diag,
+                     struct scan_specs *out);
+/* INVALID: the table has no spec with this id. */
+status scan_specs_find(const struct scan_specs *specs, int32_t id, struct diag *diag,
+                       struct scan_spec **out);
+
 /* The partition of one file, in the order of the spec's fields. */
 struct scan_slot {
     bool is_null;
@@ -52,6 +65,8 @@ struct scan_slot {
  * INVALID. */
 status scan_tuple_read(const struct scan_spec *spec, const struct avro_value *partition,
                        struct diag *diag, struct scan_slot *slots);
+void scan_slot_set(const struct scan_part *part, const struct avro_datum *datum,
+                   struct scan_slot *slot);
 /* Writes the values as a JSON array. */
 void scan_tuple_write(const struct scan_spec *spec, const struct scan_slot *slots, struct buf *out);
 /* Writes a key that is equal exactly when spec and values are equal. */
@@ -86,6 +101,12 @@ size_t scan_manifest_ranges(const struct scan_spec *spec, const struct avro_valu
 /* Whether a manifest with these ranges may list a file of the partition. */
 bool scan_ranges_may_have(const struct scan_spec *spec, const struct scan_range *ranges,
                           size_t count, const struct scan_slot *slots);
+/* Whether some value may lie in both ranges. */
+bool scan_range_meets(struct lake_type type, const struct scan_range *a,
+                      const struct scan_range *b);
+/* Whether two manifests of one spec may list files of the same partition. */
+bool scan_ranges_meet(const struct scan_spec *spec, const struct scan_range *a,
+                      const struct scan_range *b, size_t count);
 /* The residual of the filter in a partition. NULL: `scratch` is exhausted. scan_expr_false: no
  * file of the partition matches. */
 const struct scan_expr *scan_filter_residual(const struct scan_filter *filter,

@@ -23,21 +23,6 @@ static status checked(const struct rows_batch *batch, status result, struct diag
 
 /* --- the table --- */
 
-/* The entry of a list in the metadata whose id the member `chosen` has; NULL: there is none. */
-static const struct json *find_chosen(const struct json *metadata, const char *list,
-                                      const char *key, const char *chosen, int32_t *out_id)
-{
-    struct json_iter iter = json_iter(json_get(metadata, list));
-    const struct json *entry;
-    int32_t id;
-    if (!json_as_i32(json_get(metadata, chosen), out_id))
-        return NULL;
-    while (json_next(&iter, NULL, &entry))
-        if (json_as_i32(json_get(entry, key), &id) && id == *out_id)
-            return entry;
-    return NULL;
-}
-
 static void read_properties(struct rows_batch *batch)
 {
     struct str codec = rows__property(batch, "write.parquet.compression-codec");
@@ -64,20 +49,19 @@ static void keep_required(struct rows_node *node)
 
 static status read_schema(struct rows_batch *batch, struct diag *diag)
 {
-    const struct json *metadata = batch->options.metadata, *entry;
+    const struct table *table = batch->options.metadata;
     struct rows_schema *schema = &batch->schema;
-    struct schema *table;
+    const struct json *entry;
     struct str name;
     int32_t id;
-    batch->table_schema = find_chosen(metadata, "schemas", "schema-id", "current-schema-id", &id);
-    if (batch->table_schema == NULL || !rows__schema_init(schema, &batch->writer.allocator))
-        return FAIL(diag, UNSUPPORTED, "cannot write a table without a current schema");
-    TRY(schema_parse(&batch->arena, batch->table_schema, diag, &table));
-    TRY(rows__schema_read(schema, table, &batch->arena, diag));
-    (void)json_as_i32(json_get(metadata, "format-version"), &schema->format_version);
-    (void)json_as_i32(json_get(metadata, "last-column-id"), &schema->last_id);
-    schema->last_id = (int32_t)i64_max(schema->last_id, schema_highest_field_id(table));
-    schema->specs = json_get(metadata, "partition-specs");
+    batch->table_schema = table->schema_json;
+    if (!rows__schema_init(schema, &batch->writer.allocator))
+        return FAIL(diag, NOMEM, "could not hold a schema");
+    TRY(rows__schema_read(schema, table->schema, &batch->arena, diag));
+    if (table->format_version > 0)
+        schema->format_version = table->format_version;
+    schema->last_id = table->last_column_id;
+    schema->table = table;
     struct json_iter iter = json_iter(json_get(batch->table_schema, "identifier-field-ids"));
     while (json_next(&iter, NULL, &entry))
         if (json_as_i32(entry, &id))
@@ -112,12 +96,10 @@ static bool bind_term(struct rows_batch *batch, const struct field_sources *sour
 
 static status read_spec(struct rows_batch *batch, struct diag *diag)
 {
-    const struct json *json = find_chosen(batch->options.metadata, "partition-specs", "spec-id",
-                                          "default-spec-id", &batch->spec_id);
-    struct spec *spec;
-    if (json == NULL)
+    const struct spec *spec = batch->options.metadata->spec;
+    if (spec == NULL)
         return FAIL(diag, UNSUPPORTED, "cannot write a table without a default partition spec");
-    TRY(spec_parse(&batch->arena, json, diag, &spec));
+    batch->spec_id = spec->id;
     batch->parts = ARENA_ARRAY(&batch->arena, struct rows_term, spec->field_count);
     if (batch->parts == NULL)
         return FAIL(diag, NOMEM, "could not hold a partition spec");
@@ -138,8 +120,8 @@ static status read_spec(struct rows_batch *batch, struct diag *diag)
 static status read_order(struct rows_batch *batch, struct diag *diag)
 {
     struct sort_order *order;
-    batch->sort_order = find_chosen(batch->options.metadata, "sort-orders", "order-id",
-                                    "default-sort-order-id", &batch->sort_order_id);
+    batch->sort_order = batch->options.metadata->sort_order;
+    batch->sort_order_id = batch->options.metadata->sort_order_id;
     if (batch->sort_order == NULL)
         return OK;
     TRY(sort_parse(&batch->arena, batch->sort_order, diag, &order));

@@ -9,6 +9,7 @@
  */
 #include "base/uuid.h"
 #include "table/iceberg/data_file.h"
+#include "table/iceberg/table.h"
 #include "table/iceberg/value.h"
 
 /* A top-level column that is not in the JSON object. It wins over a member of the same name. */
@@ -28,12 +29,12 @@ struct rows_input {
 };
 
 struct rows_options {
-    const struct json *metadata; /* the table's; must outlive the batch */
-    bool evolves;                /* fields are added and types widened; else they are refused */
-    const struct json *key;      /* names of top-level columns, for rows_key; may be NULL */
-    uint64_t file_bytes;         /* a larger partition gets several files */
-    bool tells_places;           /* rows_file.numbers is wanted */
-    struct allocator *allocator; /* NULL: the heap */
+    const struct table *metadata; /* the table's; must outlive the batch */
+    bool evolves;                 /* fields are added and types widened; else they are refused */
+    const struct json *key;       /* names of top-level columns, for rows_key; may be NULL */
+    uint64_t file_bytes;          /* a larger partition gets several files */
+    bool tells_places;            /* rows_file.numbers is wanted */
+    struct allocator *allocator;  /* NULL: the heap */
 };
 struct rows_batch;
 /* UNSUPPORTED: this table cannot be written, for example by an unknown transform. NOMEM. */

@@ -18,7 +18,6 @@ struct finisher {
     struct parquet_field *fields;
     size_t field_count;
     struct metrics_plan plan;
-    struct str folder;
     char uuid[UUID_TEXT_SIZE];
     struct rows_file *files;
     size_t file_count;
@@ -31,25 +30,14 @@ static status no_memory(struct diag *diag)
 
 /* --- the schema --- */
 
-static int64_t next_schema_id(const struct json *metadata)
-{
-    struct json_iter iter = json_iter(json_get(metadata, "schemas"));
-    const struct json *schema;
-    int64_t highest = 0;
-    int32_t id;
-    while (json_next(&iter, NULL, &schema))
-        if (json_as_i32(json_get(schema, "schema-id"), &id))
-            highest = i64_max(highest, id);
-    return u64_min((uint64_t)highest + 1, INT32_MAX) & INT32_MAX;
-}
-
 static status write_schema(const struct finisher *f, struct str *out)
 {
     const struct json *identifiers = json_get(f->batch->table_schema, "identifier-field-ids");
     struct buf text;
     buf_init(&text, f->arena, SIZE_MAX / 8);
-    buf_printf(&text, "{\"type\":\"struct\",\"schema-id\":%lld,",
-               (long long)next_schema_id(f->batch->options.metadata));
+    buf_printf(
+        &text, "{\"type\":\"struct\",\"schema-id\":%lld,",
+        (long long)i64_min((int64_t)f->batch->options.metadata->highest_schema_id + 1, INT32_MAX));
     if (!json_is_null(identifiers)) {
         buf_str(&text, STR("\"identifier-field-ids\":"));
         json_write(&text, identifiers);
@@ -69,7 +57,7 @@ static status plan_metrics(struct finisher *f, struct str grown)
     if (grown.size > 0)
         TRY(json_parse(f->arena, grown, &limits, f->diag, &json));
     TRY(schema_parse(f->arena, json, f->diag, &schema));
-    return metrics_plan_create(f->arena, schema, json_get(f->batch->options.metadata, "properties"),
+    return metrics_plan_create(f->arena, schema, f->batch->options.metadata->properties,
                                f->batch->sort_order, f->diag, &f->plan);
 }
 
@@ -141,10 +129,11 @@ static status make_file(struct finisher *f, const struct rows_partition *partiti
     TRY(parquet_make(f->scratch, &content, f->diag, &made));
     TRY(parquet_open(f->scratch, made.pieces[made.piece_count - 1], made.size_bytes, f->diag,
                      &opened));
+    struct str name =
+        arena_printf(f->scratch, "%.*s-%05zu.parquet", UUID_TEXT_SIZE, f->uuid, f->file_count);
     file->entry = (struct data_file){
         .spec_id = batch->spec_id,
-        .path = arena_printf(f->arena, "%.*s/%.*s%.*s-%05zu.parquet", STR_ARG(f->folder),
-                             STR_ARG(partition->folder), UUID_TEXT_SIZE, f->uuid, f->file_count),
+        .path = table_new_file(batch->options.metadata, partition->folder, name, f->arena),
         .partition = partition->values,
         .partition_count = batch->part_count,
         .has_sort_order = batch->sort_count > 0,
@@ -188,17 +177,6 @@ static status finish_partition(struct finisher *f, struct rows_partition *partit
     return OK;
 }
 
-static struct str data_folder(const struct finisher *f)
-{
-    struct str folder = rows__property(f->batch, "write.data.path"), location = STR("");
-    (void)json_as_str(json_get(f->batch->options.metadata, "location"), &location);
-    while (str_ends(location, STR("/")))
-        location.size--;
-    while (str_ends(folder, STR("/")))
-        folder.size--;
-    return folder.size > 0 ? folder : arena_printf(f->arena, "%.*s/data", STR_ARG(location));
-}
-
 status rows__make_files(struct rows_batch *batch, struct uuid uuid, struct diag *diag,
                         struct rows_made *out)
 {
@@ -211,8 +189,7 @@ status rows__make_files(struct rows_batch *batch, struct uuid uuid, struct diag 
             files_max++;
     f.files = ARENA_ARRAY(f.arena, struct rows_file, files_max);
     f.fields = ARENA_ARRAY(f.arena, struct parquet_field, batch->schema.node_count + 1);
-    f.folder = data_folder(&f);
-    if (f.files == NULL || f.fields == NULL || f.folder.data == NULL)
+    if (f.files == NULL || f.fields == NULL)
         return no_memory(diag);
     uuid_format(uuid, f.uuid);
     list_fields(&f, batch->schema.root);

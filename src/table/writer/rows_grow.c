@@ -78,16 +78,13 @@ static bool is_reserved(const struct rows_schema *schema, struct str full_name)
     static const char *const names[] = {"_file",     "_pos",    "_deleted",
                                         "_spec_id",  "_row_id", "_last_updated_sequence_number",
                                         "_partition"};
-    struct json_iter specs = json_iter(schema->specs);
-    const struct json *spec, *field;
-    struct str name;
     for (size_t i = 0; i < COUNTOF(names); i++)
         if (str_is(full_name, names[i]))
             return true;
-    while (json_next(&specs, NULL, &spec)) {
-        struct json_iter fields = json_iter(json_get(spec, "fields"));
-        while (json_next(&fields, NULL, &field))
-            if (json_as_str(json_get(field, "name"), &name) && str_eq(name, full_name))
+    for (size_t i = 0; schema->table != NULL && i < schema->table->spec_count; i++) {
+        const struct spec *spec = &schema->table->specs[i];
+        for (size_t j = 0; j < spec->field_count; j++)
+            if (str_eq(spec->fields[j].name, full_name))
                 return true;
     }
     return false;

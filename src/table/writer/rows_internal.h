@@ -80,7 +80,7 @@ struct rows_schema {
     struct rows_node **leaves;
     uint32_t leaf_count, node_count, column_count;
     int32_t last_id, format_version;
-    const struct json *specs; /* the table's partition specs; may be NULL */
+    const struct table *table; /* for the names of its partition fields; may be NULL */
     bool has_guesses;
     bool is_changed; /* it differs from its original */
 };
@@ -236,6 +236,6 @@ status rows__make_files(struct rows_batch *batch, struct uuid uuid, struct diag 
 static inline struct str rows__property(const struct rows_batch *batch, const char *name)
 {
     struct str text = STR("");
-    (void)json_as_str(json_get(json_get(batch->options.metadata, "properties"), name), &text);
+    (void)json_as_str(json_get(batch->options.metadata->properties, name), &text);
     return text;
 }

@@ -200,7 +200,7 @@ bool rows__schema_copy(const struct rows_schema *schema, struct rows_schema *out
         return false;
     out->last_id = schema->last_id;
     out->format_version = schema->format_version;
-    out->specs = schema->specs;
+    out->table = schema->table;
     out->root->before = schema->root;
     return copy_children(out, out->root);
 }

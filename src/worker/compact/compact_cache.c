@@ -3,71 +3,135 @@
  * compact_cache.c - keeps manifests that were read, since a commit reads them again, and once more
  * after each lost race. Manifests never change.
  *
- * Manifests that do not fit are read from the store each time.
+ * There are two generations. When the newer one is full, the older one is dropped. So the manifests
+ * of the partitions at hand stay, however large the table is.
  */
 #include "worker/compact/compact_internal.h"
+#include "worker/parallel.h"
 
-enum { BUCKETS = 4096 };
+enum { GENERATION_BYTES_MAX = 64 << 20, MANIFEST_BYTES_MAX = 512 << 20 };
 
 struct compact_cached {
     struct str path, bytes;
     struct compact_cached *next;
 };
 
-static struct compact_cached **bucket_of(struct compact_cache *cache, struct str path)
+static bool find(struct compact_cache *cache, struct str path, struct str *out)
 {
-    return &cache->buckets[str_hash(path) % BUCKETS];
-}
-
-bool compact_cache_find(struct compact_cache *cache, struct str path, struct str *out)
-{
-    const struct compact_cached *cached = *bucket_of(cache, path);
-    while (cached != NULL && !str_eq(cached->path, path))
-        cached = cached->next;
-    if (cached != NULL)
-        *out = cached->bytes;
-    return cached != NULL;
+    uint64_t bucket = str_hash(path) % COMPACT_CACHE_BUCKETS;
+    for (size_t i = 0; i < COUNTOF(cache->generations); i++) {
+        struct compact_cached **buckets = cache->generations[i].buckets;
+        for (const struct compact_cached *at = buckets == NULL ? NULL : buckets[bucket]; at != NULL;
+             at = at->next)
+            if (str_eq(at->path, path)) {
+                *out = at->bytes;
+                return true;
+            }
+    }
+    return false;
 }
 
 void compact_cache_add(struct compact_cache *cache, struct str path, struct str bytes)
 {
-    struct compact_cached **bucket = bucket_of(cache, path);
     struct str found;
-    if (cache->arena.used_bytes + bytes.size > cache->arena.budget_bytes / 2 ||
-        compact_cache_find(cache, path, &found))
+    if (bytes.size > cache->generation_bytes || find(cache, path, &found))
         return;
-    struct compact_cached *cached = ARENA_NEW(&cache->arena, struct compact_cached);
-    if (cached == NULL)
+    if (cache->generations[cache->newer].arena.used_bytes + bytes.size > cache->generation_bytes) {
+        cache->newer = 1 - cache->newer;
+        arena_reset(&cache->generations[cache->newer].arena);
+        cache->generations[cache->newer].buckets = NULL;
+    }
+    struct compact_generation *newer = &cache->generations[cache->newer];
+    if (newer->buckets == NULL)
+        newer->buckets = ARENA_ARRAY(&newer->arena, struct compact_cached *, COMPACT_CACHE_BUCKETS);
+    struct compact_cached *cached = ARENA_NEW(&newer->arena, struct compact_cached);
+    if (cached == NULL || newer->buckets == NULL)
         return;
-    *cached = (struct compact_cached){arena_copy(&cache->arena, path),
-                                      arena_copy(&cache->arena, bytes), *bucket};
+    struct compact_cached **bucket = &newer->buckets[str_hash(path) % COMPACT_CACHE_BUCKETS];
+    *cached = (struct compact_cached){arena_copy(&newer->arena, path),
+                                      arena_copy(&newer->arena, bytes), *bucket};
     if (cached->path.data != NULL && cached->bytes.data != NULL)
         *bucket = cached;
 }
 
+static status fetch(const struct compact_cache *cache, struct str path, size_t size_max,
+                    struct arena *arena, struct diag *diag, struct str *out)
+{
+    struct str location;
+    TRY(remote_table_file(cache->table, arena, path, diag, &location));
+    return cache->table->store->ops->read(cache->table->store, location, size_max, arena, diag,
+                                          out);
+}
+
+/* The bytes are copied, because the next read may drop their generation. */
 static status read_cached(struct lake_reader *self, struct str path, size_t size_max,
                           struct arena *arena, struct diag *diag, struct str *out)
 {
     struct compact_cache *cache = CONTAINER_OF(self, struct compact_cache, reader);
-    struct str location;
-    if (compact_cache_find(cache, path, out))
-        return OK;
-    TRY(remote_table_file(cache->table, arena, path, diag, &location));
-    TRY(cache->table->store->ops->read(cache->table->store, location, size_max, arena, diag, out));
+    if (find(cache, path, out)) {
+        *out = arena_copy(arena, *out);
+        return out->data == NULL ? FAIL(diag, NOMEM, "no memory to read a manifest") : OK;
+    }
+    TRY(fetch(cache, path, size_max, arena, diag, out));
     compact_cache_add(cache, path, *out);
     return OK;
 }
 
-status compact_cache_init(struct compact_cache *cache, const struct remote_table *table,
-                          size_t bytes_max, struct diag *diag)
+struct batch {
+    const struct compact_cache *cache;
+    struct str paths[LAKE_EXPECTED_MAX], bytes[LAKE_EXPECTED_MAX];
+    struct arena arenas[LAKE_EXPECTED_MAX];
+};
+
+static status fetch_next(void *context, size_t index, struct diag *diag)
 {
-    *cache = (struct compact_cache){.reader.read = read_cached, .table = table};
-    arena_init(&cache->arena, allocator_heap(), bytes_max);
-    cache->buckets = ARENA_ARRAY(&cache->arena, struct compact_cached *, BUCKETS);
-    return cache->buckets == NULL ? FAIL(diag, NOMEM, "no memory to keep manifests") : OK;
+    struct batch *batch = context;
+    struct str bytes;
+    TRY(fetch(batch->cache, batch->paths[index], MANIFEST_BYTES_MAX, &batch->arenas[index], diag,
+              &bytes));
+    batch->bytes[index] = bytes;
+    return OK;
+}
+
+/* A file that fails here is read again when it is needed, and that failure is reported. */
+static void expect(struct lake_reader *self, const struct str *paths, size_t count)
+{
+    struct compact_cache *cache = CONTAINER_OF(self, struct compact_cache, reader);
+    struct batch batch = {.cache = cache};
+    struct diag ignored = {.count = 0};
+    size_t missing = 0;
+    ASSERT(count <= LAKE_EXPECTED_MAX);
+    for (size_t i = 0; i < count; i++) {
+        struct str found;
+        if (!find(cache, paths[i], &found))
+            batch.paths[missing++] = paths[i];
+    }
+    if (missing < 2)
+        return;
+    for (size_t i = 0; i < missing; i++)
+        arena_init(&batch.arenas[i], allocator_heap(), (size_t)MANIFEST_BYTES_MAX * 2);
+    (void)is_ok(parallel_run(cache->threads, missing, fetch_next, &batch, &ignored));
+    for (size_t i = 0; i < missing; i++) {
+        if (batch.bytes[i].data != NULL)
+            compact_cache_add(cache, batch.paths[i], batch.bytes[i]);
+        arena_deinit(&batch.arenas[i]);
+    }
+}
+
+void compact_cache_init(struct compact_cache *cache, const struct remote_table *table,
+                        const struct worker_task *task)
+{
+    *cache = (struct compact_cache){.reader = {read_cached, expect},
+                                    .table = table,
+                                    .threads = task->requests,
+                                    .generation_bytes =
+                                        u64_min(task->memory_bytes / 8, GENERATION_BYTES_MAX)};
+    for (size_t i = 0; i < COUNTOF(cache->generations); i++)
+        arena_init(&cache->generations[i].arena, allocator_heap(), 4 * cache->generation_bytes);
 }
 
 void compact_cache_deinit(struct compact_cache *cache)
 {
-    arena_deinit(&cache->arena);
+    for (size_t i = 0; i < COUNTOF(cache->generations); i++)
+        arena_deinit(&cache->generations[i].arena);
 }

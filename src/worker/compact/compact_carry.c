@@ -7,6 +7,7 @@
  * position there: deletion vectors in version 3, one delete file for each data file in version 2.
  */
 #include "table/iceberg/moved_deletes.h"
+#include "table/parquet/position_file.h"
 #include "worker/compact/compact_internal.h"
 
 static status exhausted(struct diag *diag)
@@ -107,22 +108,11 @@ static status write_file(struct compact_job *job, const struct data_file *data,
                          const struct positions *rows, struct arena *arena, struct diag *diag,
                          struct data_file *out)
 {
-    struct env *env = job->task->env;
-    struct str local = compact_scratch(job, "carried", arena);
-    struct str path, location;
-    uint64_t size_bytes = 0;
-    if (local.data == NULL)
-        return exhausted(diag);
+    struct str path, bytes;
     TRY(compact_name_file(job, "parquet", arena, diag, &path));
-    TRY(remote_table_file(&job->table, arena, path, diag, &location));
-    TRY(compact_take_engine(job, diag));
-    status written = engine_write_deletes(job->engine, data->path, rows, local.data, diag);
-    compact_give_engine(job);
-    TRY(written);
-    TRY(object_put_file(job->table.store, location, local.data, diag));
-    TRY(env->ops->unlink(env, local.data, diag));
-    TRY(job->table.store->ops->size(job->table.store, location, diag, &size_bytes));
-    return describe(data, path, size_bytes, positions_count(rows), arena, diag, out);
+    TRY(position_file_write(data->path, rows, arena, diag, &bytes));
+    TRY(put(job, path, bytes, arena, diag));
+    return describe(data, path, bytes.size, positions_count(rows), arena, diag, out);
 }
 
 status compact_carry(struct compact_job *job, struct compact_made *made,
@@ -141,7 +131,7 @@ status compact_carry(struct compact_job *job, struct compact_made *made,
     if (*out == NULL)
         return exhausted(diag);
     TRY(find_targets(made, deleted, arena, diag, &targets));
-    bool has_vectors = job->snapshot.format_version >= 3;
+    bool has_vectors = job->table.metadata->format_version >= 3;
     for (size_t i = 0; i < made->output_count; i++)
         if (positions_count(&targets[i].deleted) > 0)
             TRY((has_vectors ? write_vector : write_file)(

@@ -22,7 +22,6 @@ struct commit {
     struct diag *diag;
     struct remote_table head; /* the table as it is now */
     struct compact_head now;  /* set when the table has changed since the plan */
-    const struct json *parent;
     bool goes_on; /* the history continues the plan's: only then may delete files be removed */
     struct replace request;
     struct data_entry *added;
@@ -39,9 +38,7 @@ static status exhausted(struct diag *diag)
 
 static bool has_moved(const struct commit *commit)
 {
-    int64_t id = -1;
-    (void)json_as_i64(json_get(commit->parent, "snapshot-id"), &id);
-    return id != commit->job->snapshot.id;
+    return commit->head.metadata->current->id != commit->job->snapshot.id;
 }
 
 /* New data files keep the age of their data, so that equality deletes still apply to them. To files
@@ -64,7 +61,7 @@ static bool has_new_ids(const struct commit *commit, const struct compact_made *
     bool lacks_ids = false;
     for (size_t i = 0; i < made->input_count; i++)
         lacks_ids |= made->inputs[i]->first_row_id < 0;
-    return lacks_ids && commit->job->snapshot.format_version >= 3 && has_moved(commit);
+    return lacks_ids && commit->job->table.metadata->format_version >= 3 && has_moved(commit);
 }
 
 /* Adds a group's data files and their deletes. */
@@ -97,30 +94,26 @@ static status add_group(struct commit *commit, struct compact_made *made)
  * all of them: later data is newer than the deletes, or was made of files that have left the table,
  * and then the group here is lost. Older data comes back only when somebody sets the table to an
  * earlier snapshot (look_back). */
-static bool is_idle(const struct compact_job *job, const struct data_entry *entry)
+bool compact_is_idle(const struct compact_applied *delete)
 {
-    const struct compact_applied *applied = compact_applied_of(entry);
-    return compact_knows_all(&job->snapshot, entry) && !entry->file.has_content_offset &&
-           applied->replaced + applied->leaving == applied->files;
+    ASSERT(delete->replaced + delete->leaving <= delete->files);
+    return delete->knows_all && !delete->entry.file.has_content_offset &&
+           delete->replaced + delete->leaving == delete->files;
 }
 
-bool compact_has_idle_deletes(const struct compact_job *job)
+static void count_one(void *context, struct compact_applied *delete)
 {
-    for (size_t i = 0; i < job->snapshot.delete_count; i++)
-        if (is_idle(job, job->snapshot.deletes[i]))
-            return true;
-    return false;
+    const bool *is_committed = context;
+    delete->replaced += *is_committed;
+    delete->leaving += !*is_committed;
 }
 
 /* Counts a group's inputs as replaced in the delete files that apply to them. */
-static void count_leaving(const struct compact_made *made, bool is_committed)
+static void count_leaving(const struct compact_job *job, const struct compact_made *made,
+                          bool is_committed)
 {
     for (size_t i = 0; i < made->input_count; i++)
-        for (size_t j = 0; j < made->inputs[i]->delete_count; j++) {
-            struct compact_applied *applied = compact_applied_of(made->inputs[i]->deletes[j]);
-            applied->replaced += is_committed;
-            applied->leaving += !is_committed;
-        }
+        compact_each_delete(&job->snapshot, made->inputs[i], count_one, &is_committed);
 }
 
 /* Checks whether the table's history continues from the plan and this task's commits. */
@@ -135,7 +128,7 @@ static status look_back(struct commit *commit)
 static bool has_delete_files(const struct compact_snapshot *snapshot)
 {
     for (size_t i = 0; i < snapshot->delete_count; i++)
-        if (!snapshot->deletes[i]->file.has_content_offset)
+        if (!snapshot->deletes[i]->entry.file.has_content_offset)
             return true;
     return false;
 }
@@ -156,15 +149,13 @@ static status add_idle_deletes(struct commit *commit)
         return OK;
     for (size_t i = 0; i < commit->made_count; i++)
         if (!commit->made[i].is_lost)
-            count_leaving(&commit->made[i], false);
+            count_leaving(commit->job, &commit->made[i], false);
     for (size_t i = 0; i < snapshot->delete_count; i++) {
-        const struct data_entry *entry = snapshot->deletes[i];
-        if (is_idle(commit->job, entry))
+        if (compact_is_idle(snapshot->deletes[i]))
             commit->idle_deletes[commit->request.removed_delete_count++] =
-                (struct replace_file){.path = entry->file.path};
+                (struct replace_file){.path = snapshot->deletes[i]->entry.file.path};
+        snapshot->deletes[i]->leaving = 0;
     }
-    for (size_t i = 0; i < snapshot->delete_count; i++)
-        compact_applied_of(snapshot->deletes[i])->leaving = 0;
     return OK;
 }
 
@@ -230,7 +221,6 @@ static void keep_written(struct commit *commit)
 
 static void add_up(struct compact_report *report, const struct compact_made *made)
 {
-    report->groups_committed++;
     report->removed_files += made->input_count;
     report->added_files += made->output_count;
     for (size_t i = 0; i < made->input_count; i++)
@@ -245,7 +235,7 @@ static bool is_last(const struct commit *commit)
 {
     const struct compact_job *job = commit->job;
     struct compact_report report = job->report;
-    if (!job->is_last_batch || compact_goes_on(job))
+    if (job->is_divided || !job->is_last_batch || compact_goes_on(job))
         return false;
     for (size_t i = 0; i < commit->made_count; i++) {
         if (commit->made[i].is_lost)
@@ -258,12 +248,24 @@ static bool is_last(const struct commit *commit)
     return true;
 }
 
+static bool may_list(void *context, const struct manifest_file *line)
+{
+    return table_scan_may_list(context, line);
+}
+
+/* Each attempt writes its own delete files, and no snapshot names those of one that was refused. */
+static void forget_carried(struct commit *commit)
+{
+    for (size_t i = 0; i < commit->request.added_count; i++)
+        if (commit->added[i].file.content != MANIFEST_FILE_DATA)
+            remote_forget_file(&commit->job->table, commit->added[i].file.path, commit->arena);
+}
+
 /* *out_done: nothing is left to be committed. COMMIT_FAILED: another writer was faster. */
 static status try_once(struct commit *commit, bool *out_done)
 {
     struct compact_job *job = commit->job;
-    commit->parent = remote_table_snapshot(&commit->head);
-    if (commit->parent == NULL)
+    if (commit->head.metadata->current == NULL)
         return FAIL(commit->diag, CANCELLED, "the table was emptied meanwhile");
     TRY(add_groups(commit));
     *out_done = commit->request.removed_count + commit->request.removed_delete_count == 0;
@@ -271,10 +273,13 @@ static status try_once(struct commit *commit, bool *out_done)
         return OK;
     commit->request.base = remote_snapshot_base(job->task->env, &commit->head);
     commit->request.operation = "replace";
+    commit->request.may_list = may_list;
+    commit->request.context = &job->snapshot.scan;
     TRY(replace_files(&commit->request, &job->cache.reader, commit->arena, commit->diag,
                       &commit->replaced));
     if (commit->replaced.gone_count > 0) {
         give_up_gone(commit);
+        forget_carried(commit);
         return try_once(commit, out_done);
     }
     TRY(sync_files(commit));
@@ -311,7 +316,7 @@ static void count(struct compact_job *job, const struct compact_made *made, size
             forget_outputs(job, &made[i]);
             continue;
         }
-        count_leaving(&made[i], true);
+        count_leaving(job, &made[i], true);
         add_up(report, &made[i]);
     }
 }
@@ -340,7 +345,7 @@ status compact_commit(struct compact_job *job, struct compact_made *made, size_t
                                 .arena = &arena,
                                 .diag = diag,
                                 .head = job->table};
-        bool is_fresh = attempt == 0 && job->report.commits == 0;
+        bool is_fresh = attempt == 0 && !job->has_committed;
         result = worker_task_check(job->task, diag);
         if (!is_fresh)
             commit.head.store = NULL;
@@ -348,6 +353,8 @@ status compact_commit(struct compact_job *job, struct compact_made *made, size_t
             result = remote_table_load(job->task->remote, &arena, diag, &commit.head);
         if (is_ok(result))
             result = try_once(&commit, &done);
+        if (result.code == STATUS_COMMIT_FAILED)
+            forget_carried(&commit);
         if (!is_fresh)
             remote_table_close(&commit.head);
         arena_reset(&arena);
@@ -361,6 +368,7 @@ status compact_commit(struct compact_job *job, struct compact_made *made, size_t
     arena_deinit(&arena);
     TRY(result);
     job->report.commits++;
+    job->has_committed = true;
     count(job, made, made_count);
     return OK;
 }

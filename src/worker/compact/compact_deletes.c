@@ -11,8 +11,6 @@
 #include "worker/parallel.h"
 #include "worker/scratch.h"
 
-#include <stdlib.h>
-
 enum { BATCH_FILES = 64, BATCH_BYTES = 64 << 20 };
 
 struct sink {
@@ -20,8 +18,7 @@ struct sink {
     struct positions *sets; /* one for each input */
 };
 
-/* The input's index, or the number of inputs if none has this path. */
-static size_t find_input(const struct compact_made *made, struct str path)
+size_t compact_find_input(const struct compact_made *made, struct str path)
 {
     size_t low = 0, high = made->input_count;
     while (low < high) {
@@ -53,7 +50,7 @@ static status take_row(void *context, size_t file, struct str data_file, uint64_
 {
     const struct sink *sink = context;
     (void)file;
-    size_t input = find_input(sink->made, data_file);
+    size_t input = compact_find_input(sink->made, data_file);
     return input == sink->made->input_count ? OK : add_rows(sink, input, row, row, diag);
 }
 
@@ -141,42 +138,44 @@ status compact_add_deleted(struct compact_job *job, const struct compact_made *m
                 TRY(read_batch(&batch, &sink, arena, diag));
             continue;
         }
-        size_t input = find_input(made, data_path_named(&entries[i]->file));
+        size_t input = compact_find_input(made, data_path_named(&entries[i]->file));
         if (input < made->input_count)
             TRY(read_vector(job, entries[i], &sink, input, arena, diag));
     }
     return batch.count > 0 ? read_batch(&batch, &sink, arena, diag) : OK;
 }
 
-static int by_address(const void *left, const void *right)
+struct collection {
+    enum manifest_file_content content;
+    struct positions seen; /* the numbers of the files in the snapshot */
+    status result;
+    struct diag *diag;
+};
+
+static void collect(void *context, struct compact_applied *delete)
 {
-    const struct data_entry *a = *(const struct data_entry *const *)left;
-    const struct data_entry *b = *(const struct data_entry *const *)right;
-    return (a > b) - (a < b);
+    struct collection *all = context;
+    if (delete->entry.file.content == all->content && is_ok(all->result))
+        all->result = positions_add(&all->seen, delete->index, all->diag);
 }
 
-status compact_collect_deletes(const struct compact_made *made, enum manifest_file_content content,
-                               struct arena *arena, struct diag *diag,
-                               const struct data_entry ***out, size_t *out_count)
+status compact_collect_deletes(const struct compact_job *job, const struct compact_made *made,
+                               enum manifest_file_content content, struct arena *arena,
+                               struct diag *diag, const struct data_entry ***out, size_t *out_count)
 {
-    size_t count = 0, kept = 0;
+    struct collection all = {.content = content, .result = OK, .diag = diag};
+    positions_init(&all.seen, arena);
     for (size_t i = 0; i < made->input_count; i++)
-        count += made->inputs[i]->delete_count;
-    const struct data_entry **all = ARENA_ARRAY(arena, const struct data_entry *, count + 1);
-    if (all == NULL)
-        return FAIL(diag, NOMEM, "no memory for %zu delete files", count);
-    count = 0;
-    for (size_t i = 0; i < made->input_count; i++)
-        for (size_t j = 0; j < made->inputs[i]->delete_count; j++)
-            if (made->inputs[i]->deletes[j]->file.content == content)
-                all[count++] = made->inputs[i]->deletes[j];
-    if (count > 0)
-        qsort(all, count, sizeof *all, by_address);
-    for (size_t i = 0; i < count; i++)
-        if (kept == 0 || all[kept - 1] != all[i])
-            all[kept++] = all[i];
-    *out = all;
-    *out_count = kept;
+        compact_each_delete(&job->snapshot, made->inputs[i], collect, &all);
+    TRY(all.result);
+    *out_count = 0;
+    *out = ARENA_ARRAY(arena, const struct data_entry *, positions_count(&all.seen) + 1);
+    if (*out == NULL)
+        return FAIL(diag, NOMEM, "no memory for the delete files of a group");
+    struct positions_cursor cursor = positions_from(&all.seen, 0);
+    for (uint64_t at, last; positions_next(&cursor, &at, &last);)
+        for (; at <= last; at++)
+            (*out)[(*out_count)++] = &job->snapshot.deletes[at]->entry;
     return OK;
 }
 
@@ -185,6 +184,7 @@ status compact_read_deleted(struct compact_job *job, struct compact_made *made, 
 {
     const struct data_entry **files;
     size_t count;
-    TRY(compact_collect_deletes(made, MANIFEST_FILE_POSITION_DELETES, arena, diag, &files, &count));
+    TRY(compact_collect_deletes(job, made, MANIFEST_FILE_POSITION_DELETES, arena, diag, &files,
+                                &count));
     return compact_add_deleted(job, made, files, count, made->deleted, arena, diag);
 }

@@ -12,48 +12,18 @@
 
 enum { TAIL_BYTES = 64 << 10 };
 
-static struct str property(const struct compact_job *job, const char *key)
-{
-    struct str text = {NULL, 0};
-    (void)json_as_str(json_get(job->properties, key), &text);
-    return text;
-}
-
 status compact_name_file(struct compact_job *job, const char *ending, struct arena *arena,
                          struct diag *diag, struct str *out)
 {
     const struct remote_fence *fence = &job->task->fence;
-    struct str folder = property(job, "write.data.path");
     uint32_t chance;
     /* The name tells the task and its fence; the random part keeps clusters apart. */
     job->task->env->ops->random(job->task->env, &chance, sizeof chance);
-    if (folder.data == NULL)
-        folder = arena_printf(arena, "%.*s/data", STR_ARG(job->table.location));
-    while (str_ends(folder, STR("/")))
-        folder.size--;
-    *out = arena_printf(arena, "%.*s/compact-%" PRIu64 "-%" PRIu64 "-%05" PRIu64 "-%08x.%s",
-                        STR_ARG(folder), fence->task, fence->fence,
-                        (uint64_t)atomic_fetch_add(&job->files_named, 1), chance, ending);
+    struct str name = arena_printf(
+        arena, "compact-%" PRIu64 "-%" PRIu64 "-%05" PRIu64 "-%08x.%s", fence->task, fence->fence,
+        (uint64_t)atomic_fetch_add(&job->files_named, 1), chance, ending);
+    *out = table_new_file(job->table.metadata, STR(""), name, arena);
     return out->data == NULL ? FAIL(diag, NOMEM, "no memory to name a data file") : OK;
-}
-
-const struct json *compact_find(const struct json *array, const char *key, int32_t id)
-{
-    struct json_iter iter = json_iter(array);
-    const struct json *row;
-    int32_t found;
-    while (json_next(&iter, NULL, &row))
-        if (json_as_i32(json_get(row, key), &found) && found == id)
-            return row;
-    return NULL;
-}
-
-const struct json *compact_sort_order(const struct compact_job *job)
-{
-    const struct json *metadata = job->table.metadata;
-    int32_t id = 0;
-    (void)json_as_i32(json_get(metadata, "default-sort-order-id"), &id);
-    return id == 0 ? NULL : compact_find(json_get(metadata, "sort-orders"), "order-id", id);
 }
 
 static status read_local_tail(struct env *env, const char *path, int64_t size_bytes, int64_t wanted,
@@ -113,7 +83,7 @@ status compact_read_page_index(const struct compact_job *job, struct str path, s
 }
 
 status compact_describe(const struct compact_job *job, const struct parquet_file *file,
-                        struct str path, const struct compact_partition *partition,
+                        struct str path, const struct scan_partition *partition,
                         struct arena *arena, struct diag *diag, struct data_file *out)
 {
     *out = (struct data_file){.content = MANIFEST_FILE_DATA,
@@ -122,8 +92,8 @@ status compact_describe(const struct compact_job *job, const struct parquet_file
                               .partition = partition->values,
                               .partition_count = partition->count};
     struct metrics_plan plan;
-    TRY(metrics_plan_create(arena, job->snapshot.schema, job->properties, compact_sort_order(job),
-                            diag, &plan));
+    TRY(metrics_plan_create(arena, job->table.metadata->schema, job->table.metadata->properties,
+                            job->table.metadata->sort_order, diag, &plan));
     return parquet_metrics(arena, file, &plan, diag, out);
 }
 
@@ -138,7 +108,7 @@ status compact_made_init(const struct compact_job *job, const struct compact_gro
                          struct arena *arena, struct diag *diag, struct compact_made *out)
 {
     size_t count = group->file_count;
-    *out = (struct compact_made){.way = group->way, .input_count = count};
+    *out = (struct compact_made){.way = group->way, .input_count = count, .arena = arena};
     out->inputs = ARENA_ARRAY(arena, const struct compact_source *, count);
     out->first_rows = ARENA_ARRAY(arena, int64_t, count);
     out->deleted = ARENA_ARRAY(arena, struct positions, count);

@@ -199,12 +199,11 @@ static size_t size_batch(const struct compact_plan *plan, size_t first)
     return count;
 }
 
-/* Whether files lack row ids. If so, the first commit assigns ids to all files, and groups that
- * were planned without ids are lost (compact_commit.c). */
-static bool lacks_row_ids(const struct compact_snapshot *snapshot)
+bool compact_lacks_row_ids(const struct compact_job *job)
 {
-    for (size_t i = 0; i < snapshot->file_count && snapshot->format_version >= 3; i++)
-        if (snapshot->files[i].first_row_id < 0)
+    for (size_t i = 0; i < job->snapshot.file_count && job->table.metadata->format_version >= 3;
+         i++)
+        if (job->snapshot.files[i].first_row_id < 0)
             return true;
     return false;
 }
@@ -212,7 +211,7 @@ static bool lacks_row_ids(const struct compact_snapshot *snapshot)
 status compact_run_groups(struct compact_job *job, const struct compact_plan *plan,
                           struct diag *diag)
 {
-    bool lacks_ids = lacks_row_ids(&job->snapshot);
+    bool lacks_ids = compact_lacks_row_ids(job);
     struct arena arena;
     status result = OK;
     arena_init(&arena, allocator_heap(), job->task->memory_bytes);

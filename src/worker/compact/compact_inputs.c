@@ -26,7 +26,7 @@ static status exhausted(struct diag *diag)
  * A partition column may be missing in files that another system wrote into folders like day=1.
  * Then its value is only in the manifest.
  */
-static status write_constants(const struct bring *bring, const struct compact_partition *partition,
+static status write_constants(const struct bring *bring, const struct scan_partition *partition,
                               struct str *out)
 {
     const struct scan_spec *spec = partition->spec;
@@ -69,7 +69,7 @@ static status fetch_input(void *context, size_t index, struct diag *diag)
 static status fetch_inputs(struct bring *bring)
 {
     struct compact_made *made = bring->made;
-    const struct compact_partition *partition = NULL;
+    const struct scan_partition *partition = NULL;
     struct str constants = {NULL, 0};
     for (size_t i = 0; i < made->input_count; i++) {
         bool has_deleted = positions_count(&made->deleted[i]) > 0;
@@ -91,8 +91,8 @@ static status fetch_equalities(struct bring *bring, struct engine_rewrite *work)
 {
     const struct data_entry **files;
     size_t count;
-    TRY(compact_collect_deletes(bring->made, MANIFEST_FILE_EQUALITY_DELETES, bring->arena,
-                                bring->diag, &files, &count));
+    TRY(compact_collect_deletes(bring->job, bring->made, MANIFEST_FILE_EQUALITY_DELETES,
+                                bring->arena, bring->diag, &files, &count));
     struct engine_equality *equalities =
         ARENA_ARRAY(bring->arena, struct engine_equality, count + 1);
     if (equalities == NULL)
@@ -126,7 +126,7 @@ status compact_bring(struct compact_job *job, struct compact_made *made, const c
     TRY(compact_read_deleted(job, made, arena, diag));
     TRY(fetch_inputs(&bring));
     TRY(fetch_equalities(&bring, work));
-    (void)json_as_str(json_get(job->properties, "schema.name-mapping.default"),
+    (void)json_as_str(json_get(job->table.metadata->properties, "schema.name-mapping.default"),
                       &work->name_mapping);
     work->inputs = bring.inputs;
     work->input_count = made->input_count;

@@ -16,29 +16,47 @@
 
 /* Counters for the task's result. */
 struct compact_report {
-    uint64_t groups, groups_done, groups_committed;
-    uint64_t groups_lost; /* their inputs left the table meanwhile: planned again */
+    /* What was found. */
+    uint64_t data_files, unmatched_files, delete_files, planned_groups;
+    uint64_t left[COMPACT_LEFT_COUNT];
+    /* What was done. */
+    uint64_t groups, groups_done; /* of the running plan */
+    uint64_t parts;               /* tasks that were made for other workers */
+    uint64_t refused_files;       /* by these */
+    uint64_t groups_lost;         /* their inputs left the table meanwhile: planned again */
     uint64_t removed_files, removed_bytes, added_files, added_bytes;
     uint64_t removed_delete_files;
     uint64_t commits, retries;
     uint64_t spent_bytes; /* of all groups that were run, also by earlier attempts */
 };
 
-/* Reads manifests, and keeps them. */
-struct compact_cached;
-struct compact_cache {
-    struct lake_reader reader;
-    const struct remote_table *table;
+/* compact_cache.c: reads manifests, and keeps them. Only for the task's thread. */
+enum { COMPACT_CACHE_BUCKETS = 4096 };
+struct compact_generation {
     struct arena arena;
     struct compact_cached **buckets;
 };
-/* Keeps at most `bytes_max` bytes of manifests. The table must outlive the cache. */
-status compact_cache_init(struct compact_cache *cache, const struct remote_table *table,
-                          size_t bytes_max, struct diag *diag);
+struct compact_cache {
+    struct lake_reader reader;
+    const struct remote_table *table;
+    uint32_t threads;
+    size_t generation_bytes, newer;
+    struct compact_generation generations[2];
+};
+/* The table must outlive the cache. */
+void compact_cache_init(struct compact_cache *cache, const struct remote_table *table,
+                        const struct worker_task *task);
 void compact_cache_deinit(struct compact_cache *cache);
 void compact_cache_add(struct compact_cache *cache, struct str path, struct str bytes);
-/* Any thread, while nothing is added. */
-bool compact_cache_find(struct compact_cache *cache, struct str path, struct str *out);
+
+struct compact_view {
+    struct arena arena; /* also of the job's table */
+    struct scan_specs specs;
+    struct scan_filter filter;
+    struct manifest_file *lines;
+    size_t line_count;
+    uint64_t data_files, delete_files;
+};
 
 /* A file that stays unchanged, and why. The result names at most this many. */
 enum { COMPACT_REFUSED_SHOWN = 20 };
@@ -49,7 +67,7 @@ struct compact_refused {
 struct compact_job {
     struct worker_task *task;
     struct remote_table table; /* as it was when the plan was made */
-    const struct json *properties;
+    struct compact_view view;
     struct compact_rules rules;
     struct compact_snapshot snapshot;
     struct compact_cache cache;
@@ -57,12 +75,13 @@ struct compact_job {
     uint32_t fetchers; /* files of a group that are read side by side */
     bool dry_run, partial_progress;
     int64_t known_snapshot; /* the planned snapshot, or this task's last one since; -1: none */
+    bool has_committed;     /* since the table was loaded */
     bool plans_anew;        /* the rest of the plan no longer fits the table */
     bool is_last_batch;     /* the commit that comes next is the last of the plan */
     uint64_t lost_before;   /* report.groups_lost when the plan was made */
-    const struct compact_plan *plan;
-    pthread_mutex_t lock;  /* protects what follows, while groups run side by side */
-    struct engine *engine; /* NULL until something is to be decoded */
+    bool is_divided;        /* the plan is one of many, so no commit ends the task */
+    pthread_mutex_t lock;   /* protects what follows, while groups run side by side */
+    struct engine *engine;  /* NULL until something is to be decoded */
     struct compact_refused *refused;
     size_t refused_count, refused_room;
     size_t refused_known; /* number refused before the plan; these are sorted by path */
@@ -91,15 +110,62 @@ struct compact_made {
     /* For a commit: one set for each input, of rows that are deleted there and not yet in the
      * outputs; NULL: none. */
     struct positions *now;
-    bool is_lost;      /* the table has changed so that the outputs no longer fit */
+    struct compact_read_late *late; /* compact_late.c keeps here what it has read */
+    struct arena *arena;            /* of the group */
+    bool is_lost;                   /* the table has changed so that the outputs no longer fit */
     bool changes_spec; /* the outputs lie in partitions of another spec than the inputs */
 };
 
-/* compact_files.c: the table's metadata, and copies between its store and this machine. */
-/* The member of an array that has this id, or NULL. */
-const struct json *compact_find(const struct json *array, const char *key, int32_t id);
-/* The table's sort order, or NULL. */
-const struct json *compact_sort_order(const struct compact_job *job);
+/* compact_view.c: loads job->table, and fills job->view and job->cache. `where`: a condition as
+ * Iceberg's expression JSON or as text (where.h); NULL: all rows. The view must be closed after a
+ * failure, too. */
+status compact_view_open(struct compact_job *job, const struct json *where, struct diag *diag);
+void compact_view_close(struct compact_job *job);
+/* For a scan of the view; `partitions` NULL: all. */
+struct table_scan_options compact_scan_options(struct compact_job *job,
+                                               const struct scan_partitions *partitions);
+typedef status compact_take_file(void *context, const struct scan_file *file, struct diag *diag);
+/* Runs a scan to its end, with progress. CANCELLED. */
+status compact_each_file(struct compact_job *job, struct table_scan *scan, compact_take_file *take,
+                         void *context);
+
+/* compact_changes.c: the partitions that have changed, in the view's arena; NULL: all. */
+status compact_find_changes(struct compact_job *job, struct diag *diag,
+                            const struct scan_partitions **out);
+
+/* compact_choose.c: reads job->snapshot for these partitions, and plans it. All in the arena. */
+status compact_choose(struct compact_job *job, const struct scan_partitions *partitions,
+                      struct arena *arena, struct diag *diag, struct compact_plan *out);
+
+/* compact_divide.c: some partitions, which one worker can plan and rewrite. */
+struct compact_piece {
+    struct str partitions; /* JSON for scan_partitions_read */
+    uint64_t bytes_max;    /* its share of `limits` */
+};
+struct compact_pieces {
+    struct compact_piece *items; /* in the task's arena */
+    size_t count;
+    bool may_share; /* other workers may take them */
+};
+/* If the partitions have more files than one plan can hold, sets job->is_divided and divides the
+ * work. */
+status compact_divide_table(struct compact_job *job, const struct scan_partitions *partitions,
+                            struct diag *diag, struct compact_pieces *out);
+/* The same, if the plan of job->snapshot is worth sharing among workers. */
+status compact_divide_plan(struct compact_job *job, const struct compact_plan *plan,
+                           struct diag *diag, struct compact_pieces *out);
+
+/* compact_parts.c: makes a task of each piece. *out_made is false if the server has not taken
+ * them. */
+status compact_make_parts(struct compact_job *job, const struct compact_pieces *pieces,
+                          struct diag *diag, bool *out_made);
+/* Whether an earlier attempt has made parts. */
+bool compact_has_parts(const struct worker_task *task);
+/* Adds up the parts that have ended. Until all have, the task gives its place to others:
+ * worker_task_wait. */
+status compact_collect_parts(struct compact_job *job, struct diag *diag);
+
+/* compact_files.c: copies between its store and this machine. */
 /* Takes the engine for this thread alone, until compact_give_engine. After a failure the thread has
  * no engine to give back. */
 status compact_take_engine(struct compact_job *job, struct diag *diag);
@@ -124,7 +190,7 @@ status compact_read_page_index(const struct compact_job *job, struct str path, s
                                struct diag *diag, struct parquet_file *file);
 /* Makes the manifest entry of a new file. */
 status compact_describe(const struct compact_job *job, const struct parquet_file *file,
-                        struct str path, const struct compact_partition *partition,
+                        struct str path, const struct scan_partition *partition,
                         struct arena *arena, struct diag *diag, struct data_file *out);
 /* Sets the group's inputs, and no outputs yet. */
 status compact_made_init(const struct compact_job *job, const struct compact_group *group,
@@ -134,6 +200,8 @@ status compact_made_init(const struct compact_job *job, const struct compact_gro
  * file. */
 status compact_fetch_deletes(const struct compact_job *job, const struct data_entry *entry,
                              struct str to, struct diag *diag);
+/* The input's index, or the number of inputs if none has this path. */
+size_t compact_find_input(const struct compact_made *made, struct str path);
 /* Fills made->deleted. */
 status compact_read_deleted(struct compact_job *job, struct compact_made *made, struct arena *arena,
                             struct diag *diag);
@@ -142,9 +210,10 @@ status compact_add_deleted(struct compact_job *job, const struct compact_made *m
                            const struct data_entry *const *entries, size_t count,
                            struct positions *sets, struct arena *arena, struct diag *diag);
 /* Lists all delete files of one kind that apply to some input, each once. */
-status compact_collect_deletes(const struct compact_made *made, enum manifest_file_content content,
-                               struct arena *arena, struct diag *diag,
-                               const struct data_entry ***out, size_t *out_count);
+status compact_collect_deletes(const struct compact_job *job, const struct compact_made *made,
+                               enum manifest_file_content content, struct arena *arena,
+                               struct diag *diag, const struct data_entry ***out,
+                               size_t *out_count);
 
 /* compact_inputs.c: copies inputs and deletes into the folder, which must exist. Fills
  * made->deleted, and what `work` needs to know of these files. */
@@ -155,8 +224,7 @@ status compact_bring(struct compact_job *job, struct compact_made *made, const c
  * partition. UNSUPPORTED: the spec has an unknown transform. */
 status compact_places_open(const struct scan_spec *spec, struct arena *arena, struct diag *diag,
                            struct engine_parting *out);
-const struct compact_partition *compact_places_get(const struct engine_parting *parting,
-                                                   size_t place);
+const struct scan_partition *compact_places_get(const struct engine_parting *parting, size_t place);
 
 /* compact_refuse.c: runs before a plan is made, and marks the files that must stay unchanged. */
 status compact_refuse_known(struct compact_job *job, struct diag *diag);
@@ -175,7 +243,10 @@ status compact_check_reached(const struct compact_job *job, struct diag *diag);
 status compact_refuse_group(struct compact_job *job, const struct compact_group *group,
                             const char *why, struct diag *diag);
 
-/* compact_groups.c: runs all groups of a plan, and commits on the way. */
+/* compact_groups.c: whether files of the snapshot lack row ids. If so, the first commit assigns ids
+ * to all files, and groups that were planned without ids are lost. */
+bool compact_lacks_row_ids(const struct compact_job *job);
+/* Runs all groups of a plan, and commits on the way. */
 status compact_run_groups(struct compact_job *job, const struct compact_plan *plan,
                           struct diag *diag);
 
@@ -200,17 +271,20 @@ status compact_commit(struct compact_job *job, struct compact_made *made, size_t
 bool compact_goes_on(const struct compact_job *job);
 /* Writes the task's result from this report. */
 void compact_write_result(const struct compact_job *job, const struct compact_report *report);
-/* Whether there are delete files that apply to no data. */
-bool compact_has_idle_deletes(const struct compact_job *job);
-/* compact_late.c: the table's current state, when it has changed since the plan. */
-struct compact_delete {
-    struct str path;
-    int64_t offset; /* in that file */
-};
+/* Writes the numbers of a report as members of a JSON object, and reads them again. */
+void compact_report_write(const struct compact_report *report, struct json_writer *w);
+void compact_report_read(const struct json *json, struct compact_report *out);
+/* Adds what a part has done. */
+void compact_report_add(struct compact_report *report, const struct compact_report *part);
+/* compact_commit.c: whether the delete file applies to no data, and may be removed. */
+bool compact_is_idle(const struct compact_applied *delete);
+
+/* compact_late.c: the deletes of the plan's partitions, when the table has changed since the
+ * plan. */
 struct compact_head {
-    const struct remote_table *table;
-    struct compact_delete *deletes; /* all live ones, sorted */
-    size_t delete_count;
+    bool *is_live;           /* for each delete file of the plan */
+    struct data_entry *late; /* position deletes that are newer than the plan */
+    size_t late_count;
     bool has_new_keys; /* there are equality deletes that the plan did not know */
     bool is_other;     /* the history does not continue the plan's: no output fits */
 };

@@ -13,7 +13,7 @@ struct compact_places {
     size_t *keys; /* for each field of the spec: the index of its column among the key columns */
     struct scan_slot *slots;
     struct buf key;
-    struct compact_partition *all;
+    struct scan_partition *all;
     size_t count;
     uint32_t *table; /* hash table of the keys: the partition's number + 1; 0: free */
     uint32_t last;
@@ -81,15 +81,15 @@ static status find_tuple(struct compact_places *places, const struct str *keys, 
 static status add_partition(struct compact_places *places, struct diag *diag)
 {
     const struct scan_spec *spec = places->spec;
-    struct compact_partition *made = &places->all[places->count];
+    struct scan_partition *made = &places->all[places->count];
     if (places->count == PLACES_MAX)
         return FAIL(diag, UNSUPPORTED,
                     "The files' rows lie in more than %d partitions of the spec %d: choose some of "
                     "the files with a condition",
                     PLACES_MAX, spec->id);
-    *made = (struct compact_partition){.spec = spec,
-                                       .key = arena_copy(places->arena, buf_view(&places->key)),
-                                       .count = spec->part_count};
+    *made = (struct scan_partition){.spec = spec,
+                                    .key = arena_copy(places->arena, buf_view(&places->key)),
+                                    .count = spec->part_count};
     made->values = ARENA_ARRAY(places->arena, struct avro_datum, spec->part_count + 1);
     if (made->values == NULL || made->key.data == NULL)
         return exhausted(diag);
@@ -161,7 +161,7 @@ status compact_places_open(const struct scan_spec *spec, struct arena *arena, st
     *places =
         (struct compact_places){.spec = spec,
                                 .slots = ARENA_ARRAY(arena, struct scan_slot, spec->part_count + 1),
-                                .all = ARENA_ARRAY(arena, struct compact_partition, PLACES_MAX),
+                                .all = ARENA_ARRAY(arena, struct scan_partition, PLACES_MAX),
                                 .table = ARENA_ARRAY(arena, uint32_t, SLOTS),
                                 .arena = arena};
     if (places->slots == NULL || places->all == NULL || places->table == NULL)
@@ -170,8 +170,7 @@ status compact_places_open(const struct scan_spec *spec, struct arena *arena, st
     return find_keys(places, arena, diag, out);
 }
 
-const struct compact_partition *compact_places_get(const struct engine_parting *parting,
-                                                   size_t place)
+const struct scan_partition *compact_places_get(const struct engine_parting *parting, size_t place)
 {
     const struct compact_places *places = parting->context;
     ASSERT(place < places->count);

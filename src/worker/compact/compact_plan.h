@@ -40,6 +40,7 @@ struct compact_rules {
     uint64_t group_bytes_max; /* max-file-group-size-bytes */
     uint64_t group_files_max; /* max-file-group-input-files */
     uint64_t files_max;       /* max-files-to-rewrite */
+    uint64_t part_bytes;      /* part-size-bytes: the least work that is worth a task of its own */
     uint64_t min_input_files;
     uint64_t delete_files;        /* delete-file-threshold */
     double delete_ratio;          /* delete-ratio-threshold */

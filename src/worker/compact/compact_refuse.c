@@ -34,14 +34,15 @@ static bool is_refused(const struct compact_job *job, struct str path)
            bsearch(&wanted, job->refused, job->refused_known, sizeof wanted, by_path) != NULL;
 }
 
-/* `why` is copied; the path lives as long as the task. */
 static status refuse(struct compact_job *job, const struct compact_source *source, const char *why,
                      struct diag *diag)
 {
     struct arena *arena = job->task->arena;
-    struct compact_refused refused = {source->path, arena_copy(arena, str_from(why))};
-    if (refused.why.data == NULL || !arena_grow(arena, (void **)&job->refused, sizeof refused,
-                                                job->refused_count, &job->refused_room))
+    struct compact_refused refused = {arena_copy(arena, source->path),
+                                      arena_copy(arena, str_from(why))};
+    if (refused.path.data == NULL || refused.why.data == NULL ||
+        !arena_grow(arena, (void **)&job->refused, sizeof refused, job->refused_count,
+                    &job->refused_room))
         return FAIL(diag, NOMEM, "no memory to tell which files stay as they are");
     job->refused[job->refused_count++] = refused;
     if (job->refused_count <= COMPACT_REFUSED_SHOWN)

@@ -6,15 +6,76 @@
 
 enum { REFUSED_BYTES = 32 << 10 /* of a result */ };
 
-static void write_left(struct json_writer *w, const struct compact_plan *plan)
+/* With Iceberg's names where Iceberg has them. */
+#define NUMBER(name, member, is_work) {name, offsetof(struct compact_report, member), is_work}
+static const struct {
+    const char *name;
+    size_t offset;
+    bool is_work; /* a part adds to it */
+} numbers[] = {NUMBER("data-files", data_files, false),
+               NUMBER("unmatched-data-files", unmatched_files, false),
+               NUMBER("delete-files", delete_files, false),
+               NUMBER("removed-delete-files", removed_delete_files, true),
+               NUMBER("groups", planned_groups, false),
+               NUMBER("parts", parts, false),
+               NUMBER("rewritten-data-files", removed_files, true),
+               NUMBER("rewritten-bytes", removed_bytes, true),
+               NUMBER("spent-bytes", spent_bytes, true),
+               NUMBER("added-data-files", added_files, true),
+               NUMBER("added-bytes", added_bytes, true),
+               NUMBER("refused-data-files", refused_files, true),
+               NUMBER("lost-groups", groups_lost, true),
+               NUMBER("commits", commits, true),
+               NUMBER("commit-retries", retries, true)};
+
+static uint64_t get(const struct compact_report *report, size_t number)
 {
+    uint64_t value;
+    memcpy(&value, (const char *)report + numbers[number].offset, sizeof value);
+    return value;
+}
+
+static void set(struct compact_report *report, size_t number, uint64_t value)
+{
+    memcpy((char *)report + numbers[number].offset, &value, sizeof value);
+}
+
+void compact_report_write(const struct compact_report *report, struct json_writer *w)
+{
+    for (size_t i = 0; i < COUNTOF(numbers); i++) {
+        jw_key(w, numbers[i].name);
+        jw_u64(w, get(report, i));
+    }
     jw_key(w, "left");
     jw_object(w);
     for (size_t i = 0; i < COMPACT_LEFT_COUNT; i++) {
         jw_key(w, compact_left_name((enum compact_left)i));
-        jw_u64(w, plan->left[i]);
+        jw_u64(w, report->left[i]);
     }
     jw_end(w);
+}
+
+void compact_report_read(const struct json *json, struct compact_report *out)
+{
+    *out = (struct compact_report){.parts = 0};
+    for (size_t i = 0; i < COUNTOF(numbers); i++) {
+        uint64_t value = 0;
+        (void)json_as_u64(json_get(json, numbers[i].name), &value);
+        set(out, i, value);
+    }
+    for (size_t i = 0; i < COMPACT_LEFT_COUNT; i++)
+        (void)json_as_u64(json_get(json_get(json, "left"), compact_left_name((enum compact_left)i)),
+                          &out->left[i]);
+}
+
+/* The whole has counted what lies over the limit already, and a part may count the same files. */
+void compact_report_add(struct compact_report *report, const struct compact_report *part)
+{
+    for (size_t i = 0; i < COUNTOF(numbers); i++)
+        if (numbers[i].is_work)
+            set(report, i, get(report, i) + get(part, i));
+    report->left[COMPACT_LEFT_LIMIT] =
+        u64_max(report->left[COMPACT_LEFT_LIMIT], part->left[COMPACT_LEFT_LIMIT]);
 }
 
 /* Writes the first of the refused files, and the reasons. */
@@ -39,36 +100,15 @@ static void write_refused(const struct compact_job *job, struct json_writer *w)
     jw_end(w);
 }
 
-/* Uses Iceberg's names where Iceberg has them. */
 void compact_write_result(const struct compact_job *job, const struct compact_report *report)
 {
-    const uint64_t unmatched = job->snapshot.other_files + job->snapshot.unchanged_files;
-    const struct {
-        const char *name;
-        uint64_t value;
-    } numbers[] = {{"data-files", job->snapshot.file_count + unmatched},
-                   {"unmatched-data-files", unmatched},
-                   {"delete-files", job->snapshot.delete_count},
-                   {"removed-delete-files", report->removed_delete_files},
-                   {"groups", report->groups},
-                   {"rewritten-data-files", report->removed_files},
-                   {"rewritten-bytes", report->removed_bytes},
-                   {"spent-bytes", report->spent_bytes},
-                   {"added-data-files", report->added_files},
-                   {"added-bytes", report->added_bytes},
-                   {"refused-data-files", job->refused_count},
-                   {"lost-groups", report->groups_lost},
-                   {"commits", report->commits},
-                   {"commit-retries", report->retries}};
+    struct compact_report all = *report;
     struct json_writer w;
+    all.refused_files += job->refused_count;
     buf_clear(&job->task->result);
     json_writer_init(&w, &job->task->result);
     jw_object(&w);
-    for (size_t i = 0; i < COUNTOF(numbers); i++) {
-        jw_key(&w, numbers[i].name);
-        jw_u64(&w, numbers[i].value);
-    }
-    write_left(&w, job->plan);
+    compact_report_write(&all, &w);
     write_refused(job, &w);
     jw_end(&w);
 }

@@ -30,13 +30,6 @@ static status exhausted(struct diag *diag)
 
 /* --- what the engine is told --- */
 
-static struct str property(const struct rewrite *rewrite, const char *key)
-{
-    struct str text = {NULL, 0};
-    (void)json_as_str(json_get(rewrite->job->properties, key), &text);
-    return text;
-}
-
 static status write_json_of(const struct rewrite *rewrite, const struct json *value,
                             struct str *out)
 {
@@ -51,7 +44,7 @@ static status write_json_of(const struct rewrite *rewrite, const struct json *va
  * other. */
 static status set_curve(struct rewrite *rewrite, struct str text)
 {
-    const struct schema *schema = rewrite->job->snapshot.schema;
+    const struct schema *schema = rewrite->job->table.metadata->schema;
     int32_t *ids = ARENA_ARRAY(rewrite->arena, int32_t, text.size);
     struct str rest = str_slice(text, sizeof "zorder(" - 1, text.size - 1), name;
     size_t count = 0;
@@ -76,7 +69,7 @@ static status set_curve(struct rewrite *rewrite, struct str text)
 
 static status set_order(struct rewrite *rewrite)
 {
-    const struct json *order = compact_sort_order(rewrite->job);
+    const struct json *order = rewrite->job->table.metadata->sort_order;
     struct str text = STR("");
     bool sorts = rewrite->job->rules.sort;
     if (!sorts && rewrite->group->way != COMPACT_PART)
@@ -105,7 +98,7 @@ static status set_parting(struct rewrite *rewrite)
 {
     const struct compact_job *job = rewrite->job;
     struct engine_parting *parting = &rewrite->parting;
-    const struct scan_spec *spec = job->snapshot.specs;
+    const struct scan_spec *spec = job->view.specs.items;
     uint32_t place;
     if (rewrite->group->way != COMPACT_PART)
         return OK;
@@ -124,20 +117,19 @@ static status set_parting(struct rewrite *rewrite)
 static status set_options(struct rewrite *rewrite)
 {
     struct compact_job *job = rewrite->job;
-    const struct json *metadata = job->table.metadata;
-    const struct json *schema =
-        compact_find(json_get(metadata, "schemas"), "schema-id", schema_id(job->snapshot.schema));
+    const struct table *table = job->table.metadata;
     struct engine_rewrite *work = &rewrite->work;
     uint64_t level = 0;
-    TRY(write_json_of(rewrite, schema, &work->schema));
+    TRY(write_json_of(rewrite, table->schema_json, &work->schema));
     TRY(set_order(rewrite));
-    work->codec = property(rewrite, "write.parquet.compression-codec");
-    work->lineage = job->snapshot.format_version >= 3;
+    work->codec = table_property(table, "write.parquet.compression-codec");
+    work->lineage = job->table.metadata->format_version >= 3;
     work->target_size_bytes = rewrite->group->size_bytes / rewrite->group->outputs + 1;
-    (void)str_to_u64(property(rewrite, "write.parquet.row-group-size-bytes"),
+    (void)str_to_u64(table_property(table, "write.parquet.row-group-size-bytes"),
                      &work->row_group_bytes);
-    (void)str_to_u64(property(rewrite, "write.parquet.dict-size-bytes"), &work->dictionary_bytes);
-    (void)str_to_u64(property(rewrite, "write.parquet.compression-level"), &level);
+    (void)str_to_u64(table_property(table, "write.parquet.dict-size-bytes"),
+                     &work->dictionary_bytes);
+    (void)str_to_u64(table_property(table, "write.parquet.compression-level"), &level);
     work->codec_level = (int32_t)u64_min(level, INT32_MAX);
     return set_parting(rewrite);
 }
@@ -164,8 +156,6 @@ static status keep_outputs(struct rewrite *rewrite)
     struct compact_job *job = rewrite->job;
     struct compact_made *made = rewrite->made;
     size_t count = rewrite->result.output_count;
-    int32_t order = 0;
-    (void)json_as_i32(json_get(job->table.metadata, "default-sort-order-id"), &order);
     rewrite->paths = ARENA_ARRAY(rewrite->arena, struct str, count + 1);
     made->outputs = ARENA_ARRAY(rewrite->arena, struct data_file, count + 1);
     if (rewrite->paths == NULL || made->outputs == NULL)
@@ -174,7 +164,7 @@ static status keep_outputs(struct rewrite *rewrite)
         TRY(compact_name_file(job, "parquet", rewrite->arena, rewrite->diag, &rewrite->paths[i]));
     for (size_t i = 0; i < count; i++) {
         const struct engine_output *output = &rewrite->result.outputs[i];
-        const struct compact_partition *partition =
+        const struct scan_partition *partition =
             made->changes_spec ? compact_places_get(&rewrite->parting, output->place)
                                : made->inputs[0]->partition;
         struct parquet_file file;
@@ -183,7 +173,7 @@ static status keep_outputs(struct rewrite *rewrite)
         TRY(compact_describe(job, &file, rewrite->paths[i], partition, rewrite->arena,
                              rewrite->diag, &made->outputs[i]));
         made->outputs[i].has_sort_order = rewrite->work.order == ENGINE_ORDER_SORT;
-        made->outputs[i].sort_order_id = order;
+        made->outputs[i].sort_order_id = job->table.metadata->sort_order_id;
     }
     TRY(parallel_run(job->fetchers, count, put_output, rewrite, rewrite->diag));
     made->output_count = count;

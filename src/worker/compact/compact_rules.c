@@ -23,6 +23,7 @@ static const struct option numbers[] = {OPTION("target-file-size-bytes", target_
                                         OPTION("max-file-group-size-bytes", group_bytes_max, 1),
                                         OPTION("max-file-group-input-files", group_files_max, 1),
                                         OPTION("max-files-to-rewrite", files_max, 1),
+                                        OPTION("part-size-bytes", part_bytes, 1),
                                         OPTION("min-input-files", min_input_files, 1),
                                         OPTION("delete-file-threshold", delete_files, 1),
                                         OPTION("min-row-group-size-bytes", row_group_bytes_min, 0)};
@@ -142,6 +143,7 @@ status compact_rules_read(const struct json *input, const struct json *propertie
                                   .group_bytes_max = 10240 * MIB,
                                   .group_files_max = 10000,
                                   .files_max = none,
+                                  .part_bytes = 1024 * MIB,
                                   .bytes_max = none,
                                   .min_input_files = 5,
                                   .delete_files = none,

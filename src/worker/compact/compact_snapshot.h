@@ -1,30 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * compact_snapshot.h - the live data files of a snapshot, each with the deletes that apply to it.
+ * compact_snapshot.h - the live data files of some partitions, each with the deletes that apply to
+ * it.
  *
- * Only what planning and rewriting need of a data file is kept, some 200 bytes and its path.
+ * Only what planning and rewriting need of a data file is kept, some 100 bytes and its path.
  * Everything else stays in its manifest.
  */
-#include "table/iceberg/data_file.h"
-#include "table/scan/deletes.h"
-#include "worker/compact/compact_changes.h"
+#include "table/scan/table_scan.h"
 
-/* A partition, shared by neighbouring files. */
-struct compact_partition {
-    const struct scan_spec *spec;
-    struct str key; /* equal bytes: equal values */
-    struct avro_datum *values;
-    size_t count;
-};
-/* A delete file, and the number of live data files that it may apply to. `deletes` below point to
- * its entry. */
+/* A delete file, and the number of live data files that it may apply to. */
 struct compact_applied {
-    struct data_entry entry; /* must be the first member */
+    struct data_entry entry;
+    const struct scan_partition *partition;
+    size_t index; /* in the snapshot's `deletes` */
     uint64_t files, rows;
     uint64_t replaced; /* of these files, replaced by commits since */
     uint64_t leaving;  /* of these files, replaced by the current commit */
-    bool is_in_changed_partition;
+    bool knows_all;    /* the snapshot has all data files that it may apply to */
 };
 struct compact_source {
     struct str path;
@@ -34,41 +27,32 @@ struct compact_source {
     int64_t snapshot_id; /* that added the file */
     int64_t sequence_number;
     int64_t first_row_id; /* -1: none */
-    const struct compact_partition *partition;
-    const struct data_entry **deletes;
+    const struct scan_partition *partition;
+    struct compact_applied **deletes; /* NULL: too many for a list; see compact_each_delete */
     size_t delete_count;
+    bool is_keyed; /* it has equality deletes */
     bool is_parquet;
     bool stays; /* compact_refuse.c */
 };
 struct compact_snapshot {
-    int64_t id;
+    int64_t id; /* -1: the table is empty */
     int64_t sequence_number;
-    int32_t format_version;
-    const struct json *json;
-    struct schema *schema; /* the table's current one */
-    const struct scan_spec *specs;
-    size_t spec_count;
+    struct table_scan scan; /* at its end */
+    struct scan_partitions partitions;
     struct compact_source *files;
     size_t file_count;
-    const struct data_entry **deletes; /* all delete files */
+    struct compact_applied **deletes;
     size_t delete_count;
-    int64_t total_bytes;      /* of data files */
-    uint64_t other_files;     /* data files without rows that `where` asks for */
-    uint64_t unchanged_files; /* data files in partitions that have not changed */
 };
-static inline struct compact_applied *compact_applied_of(const struct data_entry *entry)
-{
-    return (struct compact_applied *)(uintptr_t)entry;
-}
-/* Whether `files` of the snapshot has all data files that this delete file may apply to. */
-bool compact_knows_all(const struct compact_snapshot *snapshot, const struct data_entry *delete);
-struct compact_cache;
-/* `where`: a condition as Iceberg's expression JSON or as text (where.h); only files that may have
- * such rows are read; NULL: all. `changes`: is filled, and only files of its partitions are read;
- * NULL: all. `threads`: how many manifests are read at a time; they are added to the cache.
- * Everything lives in the arena. UNSUPPORTED (encrypted tables), INVALID, ILLEGAL_ARGUMENT, NOMEM,
- * and failures of reading. */
-status compact_snapshot_read(const struct remote_table *table, const struct json *where,
-                             struct compact_changes *changes, uint32_t threads,
-                             struct compact_cache *cache, struct arena *arena, struct diag *diag,
-                             struct compact_snapshot *out);
+
+struct compact_job;
+/* Reads job->snapshot from the job's view; `partitions` NULL: all. Everything lives in the arena.
+ * INVALID, NOMEM, and failures of reading. */
+status compact_snapshot_read(struct compact_job *job, const struct scan_partitions *partitions,
+                             struct arena *arena, struct diag *diag);
+
+typedef void compact_take_delete(void *context, struct compact_applied *delete);
+/* Calls `take` for each delete file of a data file. Any thread. */
+void compact_each_delete(const struct compact_snapshot *snapshot,
+                         const struct compact_source *source, compact_take_delete *take,
+                         void *context);

@@ -66,7 +66,7 @@ static status join(struct splice *splice, struct arena *arena, struct diag *diag
         inputs[i] = (struct splice_input){.file = &splice->files[i],
                                           .first_row_id = out->inputs[i]->first_row_id,
                                           .sequence_number = out->inputs[i]->sequence_number};
-    TRY(splice_plan(arena, inputs, count, job->snapshot.format_version >= 3, diag, &plan));
+    TRY(splice_plan(arena, inputs, count, job->table.metadata->format_version >= 3, diag, &plan));
     TRY(compact_name_file(job, "parquet", arena, diag, &path));
     TRY(compose(splice, &plan, path, arena, diag));
     out->output_count = 1;

@@ -149,9 +149,6 @@ typedef status engine_take_delete(void *context, size_t file, struct str data_fi
                                   struct diag *diag);
 status engine_read_deletes(struct engine *engine, const struct engine_input *files, size_t count,
                            engine_take_delete *take, void *context, struct diag *diag);
-/* Writes the deleted `rows` of one data file. `path` must not exist. */
-status engine_write_deletes(struct engine *engine, struct str data_file,
-                            const struct positions *rows, const char *path, struct diag *diag);
 
 /*
  * Adds the distinct values of the inputs' live rows to sketches. There is one sketch for each

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * position_deletes.c - reads and writes files of position deletes (format version 2).
+ * position_deletes.c - reads files of position deletes (format version 2).
  *
  * Spec: https://iceberg.apache.org/spec/#position-delete-files. They are Parquet files with the
  * path of a data file and a row's position in it, sorted by both.
@@ -99,39 +99,6 @@ status engine_read_deletes(struct engine *engine, const struct engine_input *fil
     status result = files_look(engine, files, count, str_from(names), &arena, diag, &reading.files);
     if (is_ok(result) && count > 0)
         result = read_deletes(engine, &reading, &arena, diag);
-    arena_deinit(&arena);
-    return result;
-}
-
-status engine_write_deletes(struct engine *engine, struct str data_file,
-                            const struct positions *rows, const char *path, struct diag *diag)
-{
-    const struct engine_source source = {.dropped = rows};
-    struct positions_cursor cursor = positions_from(rows, 0);
-    uint64_t first = 0, last = 0, end = 0;
-    bool is_first = true;
-    for (uint64_t start; positions_next(&cursor, &start, &last); is_first = false) {
-        first = is_first ? start : first;
-        end = last + 1;
-    }
-    struct arena arena;
-    struct buf sql;
-    arena_init(&arena, allocator_heap(), ARENA_BYTES);
-    buf_init(&sql, &arena, 1 << 20);
-    buf_str(&sql, STR("COPY (SELECT "));
-    sql_text(&sql, data_file);
-    buf_printf(&sql,
-               " AS file_path, row AS pos FROM range(%llu, %llu) AS r(row)"
-               " WHERE NOT tarn_live(0::UBIGINT, row)) TO ",
-               (unsigned long long)first, (unsigned long long)end);
-    sql_text(&sql, str_from(path));
-    buf_printf(&sql, " (FORMAT parquet, COMPRESSION zstd, FIELD_IDS {file_path:%d, pos:%d})",
-               FILE_PATH_ID, POS_ID);
-    engine->sources = &source;
-    engine->source_count = 1;
-    status result = engine__execute(engine, &sql, diag);
-    engine->sources = NULL;
-    engine->source_count = 0;
     arena_deinit(&arena);
     return result;
 }

@@ -111,67 +111,28 @@ static void forget_rows(struct ingest *ingest)
 
 /* --- the schema --- */
 
-static const struct json *current_schema(const struct json *metadata)
-{
-    struct json_iter iter = json_iter(json_get(metadata, "schemas"));
-    const struct json *schema;
-    while (json_next(&iter, NULL, &schema))
-        if (json_equal(json_get(schema, "schema-id"), json_get(metadata, "current-schema-id")))
-            return schema;
-    return NULL;
-}
-
-static bool has_same(const struct json *a, const struct json *b, const char *member)
-{
-    return json_equal(json_get(a, member), json_get(b, member));
-}
-
-/* The table's metadata as it will be with the new schema: manifests and snapshot name that. */
-static status assume_schema(struct attempt *a, struct change *change, const struct json *schema)
-{
-    static const char *const replaced[] = {"schemas", "current-schema-id", NULL};
-    const struct json_limits limits = json_limits_document();
-    struct json_iter old = json_iter(json_get(change->head.metadata, "schemas"));
-    const struct json *item;
-    struct json_writer w;
-    struct buf text;
-    buf_init(&text, a->arena, SIZE_MAX);
-    json_writer_init(&w, &text);
-    jw_object(&w);
-    (void)jw_members(&w, change->head.metadata, replaced);
-    jw_key(&w, "current-schema-id");
-    jw_value(&w, json_get(schema, "schema-id"));
-    jw_key(&w, "schemas");
-    jw_array(&w);
-    while (json_next(&old, NULL, &item))
-        jw_value(&w, item);
-    jw_value(&w, schema);
-    jw_end(&w);
-    jw_end(&w);
-    TRY(buf_finish(&text, "a table's metadata", a->diag));
-    return json_parse(a->arena, buf_view(&text), &limits, a->diag, &change->head.metadata);
-}
-
 /* C3 */
 static status settle_schema(struct attempt *a, struct change *change)
 {
     const struct json_limits limits = json_limits_document();
-    const struct json *before = change->sink->table.metadata, *now = change->head.metadata;
+    const struct table *before = change->sink->table.metadata, *now = change->head.metadata;
     const struct json *schema;
     if (change->sink->batch == NULL)
         return OK;
-    if (!has_same(before, now, "table-uuid"))
+    if (!str_eq(before->uuid, now->uuid))
         return ingest__start_over(a->ingest, "a table was replaced by another one", a->diag);
     if (change->sink->made.schema.size == 0)
         return OK;
     TRY(json_parse(a->arena, change->sink->made.schema, &limits, a->diag, &schema));
-    if (has_same(schema, current_schema(now), "fields"))
+    if (json_equal(json_get(schema, "fields"), json_get(now->schema_json, "fields")))
         return OK;
-    if (!has_same(before, now, "current-schema-id") || !has_same(before, now, "last-column-id") ||
-        json_size(json_get(before, "schemas")) != json_size(json_get(now, "schemas")))
+    if (schema_id(before->schema) != schema_id(now->schema) ||
+        before->last_column_id != now->last_column_id ||
+        json_size(before->schemas) != json_size(now->schemas))
         return ingest__start_over(a->ingest, "a table's schema was changed meanwhile", a->diag);
     change->schema = change->sink->made.schema;
-    return assume_schema(a, change, schema);
+    /* The manifests and the snapshot name the new schema. */
+    return table_with_schema(now, schema, a->arena, a->diag, &change->head.metadata);
 }
 
 /* --- snapshots --- */
@@ -301,21 +262,21 @@ static void write_items(struct json_writer *w, const struct json *array)
         jw_value(w, item);
 }
 
-static void require(struct json_writer *w, const char *type, const char *key,
-                    const struct json *value)
+static void require(struct json_writer *w, const char *type, const char *key, int32_t value)
 {
     jw_object(w);
     jw_key(w, "type");
     jw_cstr(w, type);
     jw_key(w, key);
-    jw_value(w, value);
+    jw_i64(w, value);
     jw_end(w);
 }
 
 static status write_change(struct attempt *a, const struct change *change, struct json_writer *w)
 {
     const struct json_limits limits = json_limits_document();
-    const struct json *before = change->sink->table.metadata, *plain;
+    const struct table *before = change->sink->table.metadata;
+    const struct json *plain;
     struct str text;
     TRY(snapshot_commit_body(&change->base, change->made.json, STR("main"), a->arena, a->diag,
                              &text));
@@ -332,10 +293,9 @@ static status write_change(struct attempt *a, const struct change *change, struc
     jw_array(w);
     write_items(w, json_get(plain, "requirements"));
     if (change->schema.size > 0) {
-        require(w, "assert-current-schema-id", "current-schema-id",
-                json_get(before, "current-schema-id"));
+        require(w, "assert-current-schema-id", "current-schema-id", schema_id(before->schema));
         require(w, "assert-last-assigned-field-id", "last-assigned-field-id",
-                json_get(before, "last-column-id"));
+                before->last_column_id);
     }
     jw_end(w);
     jw_key(w, "updates");

@@ -112,7 +112,7 @@ status ingest__load(struct ingest *ingest, const struct ingest_sink *sink, struc
 static status open_index(struct ingest *ingest, struct ingest_sink *sink, struct diag *diag)
 {
     struct str uuid;
-    TRY(json_need_str(sink->table.metadata, "table-uuid", "a table", diag, &uuid));
+    uuid = sink->table.metadata->uuid;
     if (sink->upsert != NULL && str_eq(uuid, sink->uuid))
         return OK;
     upsert_close(sink->upsert);

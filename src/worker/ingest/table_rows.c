@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * table_rows.c - lists a snapshot's files, and matches data files with their deletes.
- *
- * Spec: https://iceberg.apache.org/spec/#scan-planning. A hash finds the deletes that may apply to
- * a data file. One too many does no harm, since position deletes name their data file.
  */
 #include "worker/ingest/table_rows_internal.h"
 #include "worker/parallel.h"
@@ -98,33 +95,24 @@ struct hash128 table_entry_id(const struct data_file *file)
     return hash128(file->path, file->has_content_offset ? (uint64_t)file->content_offset : 0);
 }
 
-/* Leading bytes of a sign are left out: a decimal has more of them after its type was widened. */
-static uint64_t partition_scope(const struct data_file *file)
-{
-    uint64_t all = (uint64_t)(uint32_t)file->spec_id;
-    for (size_t i = 0; i < file->partition_count; i++) {
-        const struct avro_datum *value = &file->partition[i];
-        struct str bytes = value->kind == AVRO_DATUM_BYTES ? value->bytes : STR("");
-        while (bytes.size > 0 && (bytes.data[0] == '\0' || bytes.data[0] == '\xff'))
-            bytes = str_from_pos(bytes, 1);
-        if (value->kind == AVRO_DATUM_I64)
-            bytes = (struct str){(const char *)&value->i64, sizeof value->i64};
-        all = hash128(bytes, all).low;
-    }
-    return all;
-}
-
-static uint64_t scope_of(const struct data_file *file)
-{
-    bool is_data = file->content == MANIFEST_FILE_DATA;
-    struct str path = is_data ? (struct str){NULL, 0} : data_path_named(file);
-    return path.data != NULL ? hash128(path, 0).low : partition_scope(file);
-}
-
 /* --- manifests --- */
 
-static status read_entries(struct data_reader *reader, const struct manifest_file *line,
-                           struct kept_manifest *manifest, struct diag *diag)
+static status take_entry(const struct table_rows *rows, const struct scan_file *file,
+                         struct arena *arena, struct diag *diag, struct table_entry *out)
+{
+    TRY(data_reader_copy(file->reader, &file->entry, arena, diag, &out->entry));
+    out->id = table_entry_id(&out->entry.file);
+    out->partition = file->partition;
+    if (file->entry.content == MANIFEST_FILE_DATA)
+        return OK;
+    TRY(scan_delete_read(file, rows->table->metadata->schema, arena, diag, &out->delete));
+    out->delete->user = out;
+    return OK;
+}
+
+static status read_entries(const struct table_rows *rows, struct scan_entries *entries,
+                           const struct manifest_file *line, struct kept_manifest *manifest,
+                           struct diag *diag)
 {
     uint64_t listed = (uint64_t)line->added_files + (uint64_t)line->existing_files, live = 0;
     if (listed < UINT32_MAX)
@@ -132,17 +120,15 @@ static status read_entries(struct data_reader *reader, const struct manifest_fil
     if (manifest->entries == NULL)
         return exhausted(diag);
     for (;;) {
-        struct data_entry entry;
+        struct scan_file file;
         bool found;
-        TRY(data_reader_next(reader, &manifest->arena, diag, &entry, &found));
+        TRY(scan_entries_next(entries, diag, &file, &found));
         if (!found)
             break;
-        if (entry.status_of == MANIFEST_DELETED || live++ >= listed)
+        if (live++ >= listed)
             continue;
-        manifest->entries[live - 1] = (struct table_entry){.entry = entry,
-                                                           .id = table_entry_id(&entry.file),
-                                                           .scope = scope_of(&entry.file),
-                                                           .index = live - 1};
+        manifest->entries[live - 1].index = live - 1;
+        TRY(take_entry(rows, &file, &manifest->arena, diag, &manifest->entries[live - 1]));
     }
     manifest->count = listed;
     return live == listed
@@ -169,15 +155,18 @@ static status fetch_manifest(void *context, size_t index, struct diag *diag)
                                   &batch->bytes[index]);
 }
 
-static status parse_manifest(struct batch *batch, size_t index, struct diag *diag)
+static status parse_manifest(const struct table_rows *rows, struct batch *batch, size_t index,
+                             struct diag *diag)
 {
     const struct manifest_file *line = batch->lines[index];
-    struct data_reader *reader = NULL;
-    TRY(data_reader_open(&batch->arenas[index], batch->bytes[index], line, diag, &reader));
+    struct scan_entries entries;
+    struct scan_spec *spec;
+    TRY(scan_specs_find(&rows->specs, line->spec_id, diag, &spec));
+    TRY(scan_entries_open(&entries, batch->bytes[index], line, spec, &batch->arenas[index], diag));
     if (line->content == MANIFEST_DATA)
-        data_reader_skip_metrics(reader);
-    status result = read_entries(reader, line, batch->manifests[index], diag);
-    data_reader_close(reader);
+        data_reader_skip_metrics(entries.reader);
+    status result = read_entries(rows, &entries, line, batch->manifests[index], diag);
+    scan_entries_close(&entries);
     return result;
 }
 
@@ -191,7 +180,7 @@ static status read_batch(struct table_rows *rows, struct batch *batch, struct di
                                  batch->count, fetch_manifest, batch, diag);
     for (size_t i = 0; i < batch->count; i++) {
         if (is_ok(result))
-            result = parse_manifest(batch, i, diag);
+            result = parse_manifest(rows, batch, i, diag);
         arena_deinit(&batch->arenas[i]);
     }
     batch->count = 0;
@@ -204,19 +193,30 @@ static int by_manifest_id(const void *left, const void *right)
                        (*(struct kept_manifest *const *)right)->id);
 }
 
+/* The hashes of partitions depend on which fields have a known type. */
+static uint64_t hash_types(const struct scan_specs *specs)
+{
+    uint64_t hash = 0;
+    for (size_t i = 0; i < specs->count; i++)
+        for (size_t j = 0; j < specs->items[i].part_count; j++)
+            hash = hash * 31 + specs->items[i].parts[j].known;
+    return hash << 40;
+}
+
 /* Finds or reads the manifest of each line. New ones are appended to those that are kept. */
 static status read_manifests(struct table_rows *rows, const struct manifest_file *lines,
                              size_t count, struct kept_manifest **out, struct diag *diag)
 {
     struct batch batch = {.table = rows->table};
     size_t sorted = rows->kept_count;
+    uint64_t types = hash_types(&rows->specs);
     struct kept_manifest **kept = mem_realloc(rows->kept, (sorted + count + 1) * sizeof *kept);
     if (kept == NULL)
         return exhausted(diag);
     rows->kept = kept;
     for (size_t i = 0; i < count; i++) {
         struct kept_manifest wanted = {
-            .id = hash128(lines[i].path, (uint64_t)lines[i].sequence_number)};
+            .id = hash128(lines[i].path, (uint64_t)lines[i].sequence_number ^ types)};
         const struct kept_manifest *key = &wanted;
         struct kept_manifest **found = bsearch(&key, kept, sorted, sizeof *kept, by_manifest_id);
         out[i] = found != NULL && !(*found)->is_listed ? *found : NULL;
@@ -258,8 +258,8 @@ static status list_manifests(struct table_rows *rows, struct diag *diag, struct 
     struct remote_reader reader = remote_reader(rows->table);
     struct manifest_file *lines;
     size_t all, count = 0;
-    TRY(snapshot_read_lines(&reader.base, remote_table_snapshot(rows->table), &rows->arena, diag,
-                            &lines, &all));
+    TRY(snapshot_read_lines(&reader.base, table_current_json(rows->table->metadata), &rows->arena,
+                            diag, &lines, &all));
     for (size_t i = 0; i < all; i++)
         if (lines[i].added_files > 0 || lines[i].existing_files > 0)
             lines[count++] = lines[i];
@@ -287,13 +287,6 @@ struct entries {
     size_t count;
 };
 
-static int by_scope(const void *left, const void *right)
-{
-    uint64_t a = (*(const struct table_entry *const *)left)->scope;
-    uint64_t b = (*(const struct table_entry *const *)right)->scope;
-    return (a > b) - (a < b);
-}
-
 /* Of entries with one path the newest comes first. */
 static int by_id(const void *left, const void *right)
 {
@@ -314,20 +307,18 @@ static int by_age(const void *left, const void *right)
 }
 
 static status collect(struct table_rows *rows, const struct table_list *list, struct diag *diag,
-                      struct entries *data, struct entries *deletes)
+                      struct entries *data, struct scan_deletes *deletes)
 {
     size_t count = 1;
     for (size_t i = 0; i < list->manifest_count; i++)
         count += list->manifests[i].entry_count;
     data->items = ARENA_ARRAY(&rows->arena, const struct table_entry *, count);
-    deletes->items = ARENA_ARRAY(&rows->arena, const struct table_entry *, count);
-    if (data->items == NULL || deletes->items == NULL)
+    if (data->items == NULL)
         return exhausted(diag);
     for (size_t i = 0; i < list->manifest_count; i++)
         for (size_t j = 0; j < list->manifests[i].entry_count; j++) {
             const struct table_entry *entry = &list->manifests[i].entries[j];
             const struct data_file *file = &entry->entry.file;
-            struct entries *kind = file->content == MANIFEST_FILE_DATA ? data : deletes;
             if (file->content == MANIFEST_FILE_EQUALITY_DELETES)
                 return FAIL(diag, UNSUPPORTED,
                             "the table has equality deletes, which a pipeline does not apply; "
@@ -336,63 +327,31 @@ static status collect(struct table_rows *rows, const struct table_list *list, st
             if (file->record_count < 0 || file->size_bytes < 0)
                 return FAIL(diag, INVALID, "a manifest has a file of a negative size: %.*s",
                             STR_ARG(file->path));
-            kind->items[kind->count++] = entry;
+            if (entry->delete != NULL)
+                TRY(scan_deletes_add(deletes, entry->delete, diag));
+            else
+                data->items[data->count++] = entry;
         }
     qsort(data->items, data->count, sizeof *data->items, by_id);
-    qsort(deletes->items, deletes->count, sizeof *deletes->items, by_scope);
     return OK;
 }
 
-static bool applies(const struct data_entry *deletes, const struct data_entry *data)
+/* `context` is a buffer of pointers to entries. */
+static bool take_delete(void *context, struct scan_delete *file)
 {
-    struct str named = data_path_named(&deletes->file), path = data->file.path;
-    if (deletes->sequence_number < data->sequence_number)
-        return false;
-    if (named.data != NULL)
-        return str_eq(named, path);
-    const struct data_metric *bounds = data_paths_named(&deletes->file);
-    return bounds == NULL ||
-           (str_cmp(path, bounds->lower) >= 0 && str_cmp(path, bounds->upper) <= 0);
+    buf_append(context, (const void *)&file->user, sizeof file->user);
+    return true;
 }
 
-/* Appends the deletes of this scope that apply. Returns a deletion vector among them, or NULL. */
-static const struct table_entry *find_deletes(const struct entries *deletes, uint64_t scope,
-                                              const struct table_entry *data, struct buf *found)
-{
-    const struct table_entry *vector = NULL;
-    size_t at = 0;
-    for (size_t end = deletes->count; at < end;) {
-        size_t middle = at + (end - at) / 2;
-        if (deletes->items[middle]->scope < scope)
-            at = middle + 1;
-        else
-            end = middle;
-    }
-    for (; at < deletes->count && deletes->items[at]->scope == scope; at++) {
-        const struct table_entry *entry = deletes->items[at];
-        if (!applies(&entry->entry, &data->entry))
-            continue;
-        buf_append(found, (const void *)&entry, sizeof entry);
-        if (entry->entry.file.has_content_offset &&
-            (vector == NULL || vector->entry.sequence_number < entry->entry.sequence_number))
-            vector = entry;
-    }
-    return vector;
-}
-
-/* A deletion vector has all deleted rows of its data file, so it stands alone. */
-static status match(struct table_rows *rows, const struct entries *deletes, struct buf *found,
+static status match(struct table_rows *rows, const struct scan_deletes *deletes, struct buf *found,
                     struct table_file *file, struct diag *diag)
 {
+    const struct scan_subject data = {.path = file->data->entry.file.path,
+                                      .sequence_number = file->data->entry.sequence_number,
+                                      .partition = file->data->partition};
     buf_clear(found);
-    const struct table_entry *vector = find_deletes(deletes, file->data->id.low, file->data, found);
-    if (vector != NULL) {
-        buf_clear(found);
-        buf_append(found, (const void *)&vector, sizeof vector);
-    } else {
-        (void)find_deletes(deletes, file->data->scope, file->data, found);
-    }
-    file->delete_count = found->size / sizeof vector;
+    scan_deletes_each(deletes, &data, take_delete, found);
+    file->delete_count = found->size / sizeof *file->deletes;
     if (found->size > 0)
         file->deletes = (const void *)arena_copy(&rows->arena, buf_view(found)).data;
     bool is_lost = found->failed != STATUS_OK || (found->size > 0 && file->deletes == NULL);
@@ -401,7 +360,8 @@ static status match(struct table_rows *rows, const struct entries *deletes, stru
 
 static status list_files(struct table_rows *rows, struct diag *diag, struct table_list *out)
 {
-    struct entries data = {0}, deletes = {0};
+    struct entries data = {0};
+    struct scan_deletes deletes = {.arena = &rows->arena};
     struct buf found;
     TRY(collect(rows, out, diag, &data, &deletes));
     struct table_file *files = ARENA_ARRAY(&rows->arena, struct table_file, data.count + 1);
@@ -419,30 +379,13 @@ static status list_files(struct table_rows *rows, struct diag *diag, struct tabl
     return OK;
 }
 
-static status read_schema(struct table_rows *rows, struct diag *diag, struct table_list *out)
-{
-    const struct json *metadata = rows->table->metadata, *json;
-    struct json_iter iter = json_iter(json_get(metadata, "schemas"));
-    int32_t current, id;
-    TRY(json_need_i32(metadata, "current-schema-id", "table metadata", diag, &current));
-    while (json_next(&iter, NULL, &json)) {
-        struct schema *schema;
-        if (!json_as_i32(json_get(json, "schema-id"), &id) || id != current)
-            continue;
-        TRY(schema_parse(&rows->arena, json, diag, &schema));
-        out->schema = schema;
-        return OK;
-    }
-    return FAIL(diag, INVALID, "the table's metadata lacks its current schema");
-}
-
 status table_rows_list(struct table_rows *rows, const struct remote_table *table, struct diag *diag,
                        struct table_list *out)
 {
-    struct table_list list = {0};
+    struct table_list list = {.schema = table->metadata->schema};
     arena_reset(&rows->arena);
     rows->table = table;
-    TRY(read_schema(rows, diag, &list));
+    TRY(scan_specs_of(table->metadata, &rows->arena, diag, &rows->specs));
     TRY(list_manifests(rows, diag, &list));
     TRY(list_files(rows, diag, &list));
     *out = list;

@@ -12,6 +12,7 @@
  * Manifests are kept from one list to the next, so following a table costs only the new ones.
  */
 #include "base/hash.h"
+#include "table/scan/deletes.h"
 #include "worker/duckdb/read_rows.h"
 #include "worker/snapshot_commit.h"
 
@@ -19,9 +20,10 @@
 struct table_entry {
     struct data_entry entry;
     struct hash128 id; /* of the path, and of a deletion vector's offset */
-    uint64_t scope;    /* a hash of the data file's path or the partition that deletes apply to */
-    size_t manifest;   /* the index of its manifest in the list */
-    size_t index;      /* ... and its own in that manifest */
+    struct hash128 partition;
+    struct scan_delete *delete; /* NULL: a data file */
+    size_t manifest;            /* the index of its manifest in the list */
+    size_t index;               /* ... and its own in that manifest */
 };
 struct table_manifest {
     const struct manifest_file *line;

@@ -14,5 +14,6 @@ struct table_rows {
     size_t kept_count;
     struct arena arena;               /* of the last list */
     const struct remote_table *table; /* ... and its table */
-    struct engine *engine;            /* NULL: not started */
+    struct scan_specs specs;
+    struct engine *engine; /* NULL: not started */
 };

@@ -202,28 +202,12 @@ struct group {
     uint64_t taken;
 };
 
-static const struct json *find_spec(const struct json *metadata, int32_t spec_id)
-{
-    struct json_iter iter = json_iter(json_get(metadata, "partition-specs"));
-    const struct json *spec;
-    int32_t id;
-    while (json_next(&iter, NULL, &spec))
-        if (json_as_i32(json_get(spec, "spec-id"), &id) && id == spec_id)
-            return spec;
-    return NULL;
-}
-
 /* The value of a column that the file's partition has as it is, or NULL. */
-static const struct avro_datum *find_constant(const struct json *spec, const struct data_file *file,
+static const struct avro_datum *find_constant(const struct spec *spec, const struct data_file *file,
                                               int32_t column_id)
 {
-    struct json_iter iter = json_iter(json_get(spec, "fields"));
-    const struct json *part;
-    struct str transform;
-    int32_t source;
-    for (size_t i = 0; i < file->partition_count && json_next(&iter, NULL, &part); i++)
-        if (json_as_i32(json_get(part, "source-id"), &source) && source == column_id &&
-            json_as_str(json_get(part, "transform"), &transform) && str_is(transform, "identity"))
+    for (size_t i = 0; spec != NULL && i < file->partition_count && i < spec->field_count; i++)
+        if (spec->fields[i].source_id == column_id && str_is(spec->fields[i].transform, "identity"))
             return &file->partition[i];
     return NULL;
 }
@@ -232,7 +216,7 @@ static const struct avro_datum *find_constant(const struct json *spec, const str
 static status write_constants(const struct group *group, const struct data_file *file,
                               struct arena *arena, struct diag *diag, struct str *out)
 {
-    const struct json *spec = find_spec(group->rows->table->metadata, file->spec_id);
+    const struct spec *spec = table_find_spec(group->rows->table->metadata, file->spec_id);
     struct buf json;
     buf_init(&json, arena, TEXT_BYTES_MAX);
     buf_byte(&json, '{');
@@ -316,9 +300,8 @@ static status read_group(struct group *group, const char *folder, struct arena *
                                 .input_count = group->count,
                                 .take = take_row,
                                 .context = group};
-    (void)json_as_str(
-        json_get(json_get(rows->table->metadata, "properties"), "schema.name-mapping.default"),
-        &local.name_mapping);
+    (void)json_as_str(json_get(rows->table->metadata->properties, "schema.name-mapping.default"),
+                      &local.name_mapping);
     return engine_read_rows(rows->engine, &local, diag);
 }
 

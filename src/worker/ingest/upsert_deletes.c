@@ -13,6 +13,7 @@
  * D3  Only manifests that lose a file are rewritten, and small ones when there are many.
  */
 #include "table/iceberg/moved_deletes.h"
+#include "table/parquet/position_file.h"
 #include "worker/ingest/upsert_internal.h"
 #include "worker/parallel.h"
 
@@ -61,32 +62,21 @@ static bool is_due_whole(const struct commit *commit, const struct table_file *f
     return commit->writer->format_version >= 3 || own >= POSITION_FILES_MAX;
 }
 
-static struct str data_folder(const struct commit *commit)
-{
-    const struct json *properties = json_get(commit->table->metadata, "properties");
-    struct str folder;
-    if (!json_as_str(json_get(properties, "write.data.path"), &folder))
-        folder = arena_printf(commit->arena, "%.*s/data", STR_ARG(commit->table->location));
-    while (folder.data != NULL && str_ends(folder, STR("/")))
-        folder.size--;
-    return folder;
-}
-
 static status name_files(struct commit *commit)
 {
     struct env *env = commit->task->env;
-    struct str folder = data_folder(commit);
     const char *ending = commit->writer->format_version >= 3 ? "puffin" : "parquet";
     uint64_t chance[2];
     env->ops->random(env, chance, sizeof chance);
     commit->locations = ARENA_ARRAY(commit->arena, struct str, commit->count + 1);
-    if (commit->locations == NULL || folder.data == NULL)
+    if (commit->locations == NULL)
         return exhausted(commit->diag);
     for (size_t i = 0; i < commit->count; i++) {
         struct upsert_change *change = &commit->changes[i];
-        struct str path =
-            arena_printf(commit->arena, "%.*s/%016" PRIx64 "%016" PRIx64 "-%05zu-deletes.%s",
-                         STR_ARG(folder), chance[0], chance[1], i, ending);
+        struct str name =
+            arena_printf(commit->arena, "%016" PRIx64 "%016" PRIx64 "-%05zu-deletes.%s", chance[0],
+                         chance[1], i, ending);
+        struct str path = table_new_file(commit->table->metadata, STR(""), name, commit->arena);
         struct data_metric *paths = ARENA_NEW(commit->arena, struct data_metric);
         if (path.data == NULL || paths == NULL)
             return exhausted(commit->diag);
@@ -109,7 +99,7 @@ static status make_positions(struct upsert_change *change, struct arena *arena, 
         TRY(positions_add(&fresh, (uint32_t)change->rows[i], diag));
     const struct positions *rows = change->is_whole ? &change->known->deleted : &fresh;
     int64_t count = (int64_t)positions_count(rows);
-    TRY(upsert__write_positions(data->path, rows, arena, diag, out));
+    TRY(position_file_write(data->path, rows, arena, diag, out));
     *change->deletes.metrics = (struct data_metric){.id = DATA_FILE_PATH_ID,
                                                     .size_bytes = -1,
                                                     .values = count,

@@ -70,8 +70,3 @@ status upsert__write_deletes(struct worker_task *task, const struct remote_table
                              struct diag *diag);
 /* Whether the change's delete file takes the place of this older one of its data file. */
 bool upsert__replaces(const struct upsert_change *change, const struct table_entry *deletes);
-
-/* upsert_positions.c: a Parquet file of position deletes for one data file, in the arena. The set
- * must not be empty. */
-status upsert__write_positions(struct str data_file, const struct positions *rows,
-                               struct arena *arena, struct diag *diag, struct str *out);

@@ -61,14 +61,6 @@ static status read_batch(struct statistics *work, const struct compact_group *fi
     return result;
 }
 
-static bool has_equalities(const struct compact_source *file)
-{
-    for (size_t i = 0; i < file->delete_count; i++)
-        if (file->deletes[i]->file.content == MANIFEST_FILE_EQUALITY_DELETES)
-            return true;
-    return false;
-}
-
 /* Chooses the next files to read, as many as fit on this machine. Equality deletes belong to one
  * partition, but are applied to all files that are read together. So with such deletes all chosen
  * files are of one partition. */
@@ -86,7 +78,7 @@ static void next_batch(struct statistics *work, size_t *at, struct compact_group
         if (statistics_is_known(work, file))
             continue;
         first = first == NULL ? file : first;
-        is_keyed |= has_equalities(file);
+        is_keyed |= file->is_keyed;
         is_mixed |= file->partition != first->partition;
         if (file != first && ((is_keyed && is_mixed) || out->size_bytes + file->size_bytes > room))
             break;
@@ -148,16 +140,13 @@ static status put(struct statistics *work, const char *kind, const char *ending,
     struct worker_task *task = work->job.task;
     struct object_store *store = work->job.table.store;
     struct object_text text = object_text(bytes);
-    struct str folder = {NULL, 0};
+    struct str folder = table_metadata_folder(work->job.table.metadata, task->arena);
     struct str location;
     uint64_t chance;
     task->env->ops->random(task->env, &chance, sizeof chance);
-    (void)json_as_str(json_get(work->job.properties, "write.metadata.path"), &folder);
-    if (folder.data == NULL)
-        folder = arena_printf(task->arena, "%.*s/metadata", STR_ARG(work->job.table.location));
     *out_path = arena_printf(task->arena, "%.*s/%s-%" PRIi64 "-%016" PRIx64 ".%s", STR_ARG(folder),
                              kind, work->job.snapshot.id, chance, ending);
-    if (out_path->data == NULL)
+    if (folder.data == NULL || out_path->data == NULL)
         return exhausted(diag);
     TRY(remote_table_file(&work->job.table, task->arena, *out_path, diag, &location));
     TRY(store->ops->put_new(store, location, &text.base, diag));
@@ -332,8 +321,6 @@ static status commit(struct statistics *work, struct diag *diag)
     struct remote_reply reply;
     struct json_writer w;
     struct buf body;
-    struct str uuid;
-    TRY(json_need_str(work->job.table.metadata, "table-uuid", "table metadata", diag, &uuid));
     buf_init(&body, task->arena, BODY_BYTES_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
@@ -343,7 +330,7 @@ static status commit(struct statistics *work, struct diag *diag)
     jw_key(&w, "type");
     jw_cstr(&w, "assert-table-uuid");
     jw_key(&w, "uuid");
-    jw_str(&w, uuid);
+    jw_str(&w, work->job.table.metadata->uuid);
     jw_end(&w);
     jw_end(&w);
     jw_key(&w, "updates");
@@ -363,12 +350,10 @@ static status commit(struct statistics *work, struct diag *diag)
 
 /* --- the task --- */
 
-static bool is_partitioned(const struct json *metadata)
+static bool is_partitioned(const struct table *table)
 {
-    struct json_iter iter = json_iter(json_get(metadata, "partition-specs"));
-    const struct json *spec;
-    while (json_next(&iter, NULL, &spec))
-        if (json_size(json_get(spec, "fields")) > 0)
+    for (size_t i = 0; i < table->spec_count; i++)
+        if (table->specs[i].field_count > 0)
             return true;
     return false;
 }
@@ -376,8 +361,8 @@ static bool is_partitioned(const struct json *metadata)
 /* Whether the snapshot already has all statistics that are asked for. */
 static bool is_done(const struct statistics *work)
 {
-    const struct json *metadata = work->job.table.metadata;
-    struct json_iter iter = json_iter(json_get(metadata, "partition-statistics"));
+    const struct table *metadata = work->job.table.metadata;
+    struct json_iter iter = json_iter(metadata->partition_statistics);
     const struct json *file;
     int64_t id = -1;
     bool done = !is_partitioned(metadata);
@@ -391,10 +376,8 @@ static status run(struct statistics *work, struct diag *diag)
     struct compact_job *job = &work->job;
     struct worker_task *task = job->task;
     bool dry_run = property_flag(task->input, "dry-run", false);
-    job->properties = json_get(job->table.metadata, "properties");
-    TRY(compact_snapshot_read(&job->table, NULL, NULL, task->requests, &job->cache, task->arena,
-                              diag, &job->snapshot));
-    work->snapshot = job->snapshot.json;
+    TRY(compact_snapshot_read(job, NULL, task->arena, diag));
+    work->snapshot = job->table.metadata->current;
     if (work->snapshot != NULL) {
         TRY(statistics_choose_columns(work, diag));
         if (!property_flag(task->input, "full", false))
@@ -411,12 +394,12 @@ static status run(struct statistics *work, struct diag *diag)
     return OK;
 }
 
-/* Loads the whole history, which tells what earlier statistics may be reused. */
+/* The whole history tells what earlier statistics may be reused. It may be newer than the view. */
 static status load_history(struct statistics *work, struct diag *diag)
 {
-    struct worker_task *task = work->job.task;
-    struct remote_table *table = &work->job.table;
-    return remote_table_history(task->remote, table, task->arena, diag, &table->metadata);
+    struct compact_job *job = &work->job;
+    return remote_table_history(job->task->remote, &job->table, job->task->arena, diag,
+                                &work->history);
 }
 
 status worker_compute_statistics(struct worker_task *task, struct diag *diag)
@@ -425,15 +408,12 @@ status worker_compute_statistics(struct worker_task *task, struct diag *diag)
         .job = {.task = task, .fetchers = task->requests, .lock = PTHREAD_MUTEX_INITIALIZER}};
     struct compact_job *job = &work.job;
     TRY(remote_table_named(task->input, diag, &job->table));
-    TRY(remote_table_load(task->remote, task->arena, diag, &job->table));
-    status result = load_history(&work, diag);
+    status result = compact_view_open(job, NULL, diag);
     if (is_ok(result))
-        result = compact_cache_init(&job->cache, &job->table, task->memory_bytes / 4, diag);
-    if (is_ok(result)) {
+        result = load_history(&work, diag);
+    if (is_ok(result))
         result = run(&work, diag);
-        compact_cache_deinit(&job->cache);
-    }
     engine_close(job->engine);
-    remote_table_close(&job->table);
+    compact_view_close(job);
     return result;
 }

@@ -49,18 +49,12 @@ static status add_column(struct statistics *work, const struct schema_field *fie
 }
 
 /* The schema that the snapshot was written with. Only its columns can have values. */
-static status find_schema(const struct statistics *work, struct diag *diag, struct schema **out)
+static status find_schema(const struct statistics *work, struct diag *diag,
+                          const struct schema **out)
 {
-    const struct json *metadata = work->job.table.metadata;
-    struct json_iter iter = json_iter(json_get(metadata, "schemas"));
-    const struct json *json;
-    int32_t wanted = schema_id(work->job.snapshot.schema);
-    int32_t id = 0;
-    *out = work->job.snapshot.schema;
-    (void)json_as_i32(json_get(work->snapshot, "schema-id"), &wanted);
-    while (json_next(&iter, NULL, &json))
-        if (json_as_i32(json_get(json, "schema-id"), &id) && id == wanted)
-            return schema_parse(work->job.task->arena, json, diag, out);
+    const struct table *table = work->job.table.metadata;
+    TRY(table_find_schema(table, work->snapshot->schema_id, work->job.task->arena, diag, out));
+    *out = *out != NULL ? *out : table->schema;
     return OK;
 }
 
@@ -126,7 +120,7 @@ static status write_schema(struct statistics *work, struct diag *diag)
 status statistics_choose_columns(struct statistics *work, struct diag *diag)
 {
     const struct json *chosen = json_get(work->job.task->input, "columns");
-    struct schema *schema;
+    const struct schema *schema;
     /* only columns that already have statistics */
     bool known_only = property_flag(work->job.task->input, "refresh", false);
     TRY(find_schema(work, diag, &schema));

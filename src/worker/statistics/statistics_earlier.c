@@ -41,7 +41,7 @@ static bool has_column(const struct json *file, int32_t column)
 
 bool statistics_has_column(const struct statistics *work, int32_t column)
 {
-    struct json_iter iter = json_iter(json_get(work->job.table.metadata, "statistics"));
+    struct json_iter iter = json_iter(work->history->statistics);
     const struct json *file;
     while (json_next(&iter, NULL, &file))
         if (has_column(file, column))
@@ -59,19 +59,12 @@ static bool has_all_columns(const struct statistics *work, const struct json *fi
 
 static const struct json *find_statistics(const struct statistics *work, int64_t snapshot)
 {
-    struct json_iter iter = json_iter(json_get(work->job.table.metadata, "statistics"));
+    struct json_iter iter = json_iter(work->history->statistics);
     const struct json *file;
     while (json_next(&iter, NULL, &file))
         if (id_of(file, "snapshot-id") == snapshot)
             return has_all_columns(work, file) ? file : NULL;
     return NULL;
-}
-
-static bool keeps_rows(const struct json *snapshot)
-{
-    struct str operation = STR("");
-    (void)json_as_str(json_get(json_get(snapshot, "summary"), "operation"), &operation);
-    return str_is(operation, "append") || str_is(operation, "replace");
 }
 
 static int compare_ids(const void *a, const void *b)
@@ -81,23 +74,20 @@ static int compare_ids(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* Walks back from the current snapshot. A parent is older, and metadata lists snapshots by age. The
- * walk ends at another schema: there a column may have had another type, whose values hash
- * differently. */
-static void walk_back(struct statistics *work, const struct json **snapshots, size_t count)
+/* Walks back from the current snapshot. The walk ends at another schema: there a column may have
+ * had another type, whose values hash differently. */
+static void walk_back(struct statistics *work)
 {
-    int64_t schema = id_of(work->snapshot, "schema-id");
-    int64_t id = id_of(work->snapshot, "snapshot-id");
-    while (id >= 0) {
-        while (count > 0 && id_of(snapshots[count - 1], "snapshot-id") != id)
-            count--;
-        if (count == 0 || id_of(snapshots[count - 1], "schema-id") != schema)
+    const struct table *table = work->history;
+    const struct table_snapshot *at = work->snapshot;
+    while (at != NULL && at->schema_id == work->snapshot->schema_id &&
+           work->newer_count < table->snapshot_count) {
+        bool keeps_rows = str_is(at->operation, "append") || str_is(at->operation, "replace");
+        work->earlier = find_statistics(work, at->id);
+        if (work->earlier != NULL || !keeps_rows)
             return;
-        work->earlier = find_statistics(work, id);
-        if (work->earlier != NULL || !keeps_rows(snapshots[count - 1]))
-            return;
-        work->newer[work->newer_count++] = id;
-        id = id_of(snapshots[count - 1], "parent-snapshot-id");
+        work->newer[work->newer_count++] = at->id;
+        at = table_find_snapshot(table, at->parent_id);
     }
 }
 
@@ -127,18 +117,11 @@ static status read_sketches(struct statistics *work, struct arena *arena, struct
 
 status statistics_find_earlier(struct statistics *work, struct diag *diag)
 {
-    const struct json *list = json_get(work->job.table.metadata, "snapshots");
-    struct json_iter iter = json_iter(list);
     struct arena arena;
-    size_t count = 0;
-    const struct json **snapshots =
-        ARENA_ARRAY(work->job.task->arena, const struct json *, json_size(list) + 1);
-    work->newer = ARENA_ARRAY(work->job.task->arena, int64_t, json_size(list) + 1);
-    if (snapshots == NULL || work->newer == NULL)
+    work->newer = ARENA_ARRAY(work->job.task->arena, int64_t, work->history->snapshot_count + 1);
+    if (work->newer == NULL)
         return FAIL(diag, NOMEM, "no memory for the table's history");
-    while (json_next(&iter, NULL, &snapshots[count]))
-        count++;
-    walk_back(work, snapshots, count);
+    walk_back(work);
     qsort(work->newer, work->newer_count, sizeof *work->newer, compare_ids);
     if (work->earlier == NULL)
         return OK;

@@ -12,8 +12,9 @@ struct statistics_column {
     const struct json *json; /* the column's field in the schema */
 };
 struct statistics {
-    struct compact_job job; /* the table, its files and their deletes */
-    const struct json *snapshot;
+    struct compact_job job;      /* the table, its files and their deletes */
+    const struct table *history; /* with all snapshots */
+    const struct table_snapshot *snapshot;
     struct statistics_column *columns;
     struct theta *sketches; /* one for each column */
     size_t column_count;

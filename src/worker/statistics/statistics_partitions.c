@@ -15,8 +15,8 @@ static status add_manifests(struct statistics *work, struct partition_stats *sta
 {
     struct manifest_file *lines;
     size_t count = 0;
-    TRY(snapshot_read_lines(&work->job.cache.reader, work->snapshot, work->job.task->arena, diag,
-                            &lines, &count));
+    TRY(snapshot_read_lines(&work->job.cache.reader, work->snapshot->json, work->job.task->arena,
+                            diag, &lines, &count));
     for (size_t i = 0; i < count; i++) {
         TRY(worker_task_check(work->job.task, diag));
         TRY(snapshot_visit_manifest(&work->job.cache.reader, &lines[i], false, add_entry, stats,
@@ -34,7 +34,7 @@ status statistics_of_partitions(struct statistics *work, struct arena *arena, st
     struct arena scratch;
     unsigned char sync[16];
     *out = STR("");
-    status result = partition_stats_open(arena, work->job.table.metadata, diag, &stats);
+    status result = partition_stats_open(arena, work->history, diag, &stats);
     if (result.code == STATUS_UNSUPPORTED) {
         diag_reset(diag);
         return OK;

@@ -5,6 +5,7 @@
  */
 #include "table/iceberg/manifest_entries.h"
 
+#include "../../support/parsed_table.h"
 #include "lake_state.h"
 #include "lake_support.h"
 
@@ -202,7 +203,8 @@ static struct manifest_head head_like(struct str theirs, int version)
                      "{\"current-schema-id\":0,\"schemas\":[%.*s],\"partition-specs\":["
                      "{\"spec-id\":0,\"fields\":[]},{\"spec-id\":3,\"fields\":%.*s}]}",
                      STR_ARG(schema), STR_ARG(fields));
-    assert_true(is_ok(manifest_spec_make(&arena, parse(metadata), 3, &diag, &spec)));
+    assert_true(
+        is_ok(manifest_spec_make(&arena, parsed_table(&arena, parse(metadata)), 3, &diag, &spec)));
     return (struct manifest_head){.spec = spec,
                                   .format_version = version,
                                   .content = MANIFEST_DATA,
@@ -307,7 +309,8 @@ static struct manifest_file summary_of(const char *type, struct avro_datum value
         "{\"spec-id\":0,\"fields\":[{\"name\":\"a\",\"transform\":\"identity\",\"source-id\":1,"
         "\"field-id\":1000}]}]}",
         type);
-    assert_true(is_ok(manifest_spec_make(&arena, parse(metadata), 0, &diag, &spec)));
+    assert_true(
+        is_ok(manifest_spec_make(&arena, parsed_table(&arena, parse(metadata)), 0, &diag, &spec)));
     const struct manifest_head head = {
         .spec = spec, .format_version = 2, .content = MANIFEST_DATA, .sync = "0123456789abcde"};
     assert_true(is_ok(manifest_writer_open(&arena, &head, &diag, &writer)));

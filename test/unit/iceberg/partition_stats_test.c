@@ -4,6 +4,7 @@
  */
 #include "table/iceberg/partition_stats.h"
 
+#include "../../support/parsed_table.h"
 #include "lake_state.h"
 
 #include <setjmp.h>
@@ -32,7 +33,7 @@ static struct partition_stats *open_stats(struct str metadata)
     struct partition_stats *stats = NULL;
     const struct json *json;
     must(json_parse(&arena, metadata, &limits, &diag, &json));
-    must(partition_stats_open(&arena, json, &diag, &stats));
+    must(partition_stats_open(&arena, parsed_table(&arena, json), &diag, &stats));
     return stats;
 }
 

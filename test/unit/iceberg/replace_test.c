@@ -5,6 +5,7 @@
  */
 #include "table/iceberg/replace.h"
 
+#include "../../support/parsed_table.h"
 #include "base/prng.h"
 #include "table/iceberg/rewrite_manifests.h"
 
@@ -27,7 +28,7 @@ struct model_file {
     int64_t sequence_number;
     int64_t country;
 };
-struct table {
+struct model {
     struct lake_reader reader;
     struct arena arena;
     struct lake_file files[FILES_MAX];
@@ -44,7 +45,7 @@ struct table {
 static status read_file(struct lake_reader *self, struct str location, size_t size_max,
                         struct arena *arena, struct diag *diag, struct str *out)
 {
-    struct table *table = CONTAINER_OF(self, struct table, reader);
+    struct model *table = CONTAINER_OF(self, struct model, reader);
     (void)size_max;
     for (size_t i = table->file_count; i > 0; i--) {
         if (str_eq(table->files[i - 1].location, location)) {
@@ -55,7 +56,7 @@ static status read_file(struct lake_reader *self, struct str location, size_t si
     return FAIL(diag, NOT_FOUND, "there is no file %.*s", STR_ARG(location));
 }
 
-static const struct json *parse(struct table *table, struct str text)
+static const struct json *parse(struct model *table, struct str text)
 {
     struct json_limits limits = json_limits_document();
     const struct json *json = NULL;
@@ -63,7 +64,7 @@ static const struct json *parse(struct table *table, struct str text)
     return json;
 }
 
-static void open_table(struct table *table, int32_t version)
+static void open_table(struct model *table, int32_t version)
 {
     memset(table, 0, sizeof(*table));
     table->reader.read = read_file;
@@ -71,7 +72,7 @@ static void open_table(struct table *table, int32_t version)
     arena_init(&table->arena, allocator_heap(), (size_t)1 << 30);
 }
 
-static const struct json *metadata_of(struct table *table)
+static const struct json *metadata_of(struct model *table)
 {
     struct str snapshots = table->snapshot;
     return parse(
@@ -87,10 +88,10 @@ static const struct json *metadata_of(struct table *table)
                    table->version, table->sequence_number, table->next_row_id, STR_ARG(snapshots)));
 }
 
-static struct snapshot_base base_of(struct table *table)
+static struct snapshot_base base_of(struct model *table)
 {
     const struct json *metadata = metadata_of(table);
-    struct snapshot_base base = {.metadata = metadata,
+    struct snapshot_base base = {.metadata = parsed_table(&table->arena, metadata),
                                  .parent = json_at(json_get(metadata, "snapshots"), 0),
                                  .snapshot_id = table->snapshot_id + 1,
                                  .now_ms = 1000};
@@ -100,13 +101,13 @@ static struct snapshot_base base_of(struct table *table)
 }
 
 /* Version 1 has none. */
-static int64_t next_sequence(const struct table *table)
+static int64_t next_sequence(const struct model *table)
 {
     return table->version == 1 ? 0 : table->sequence_number + 1;
 }
 
 /* As the catalog takes a commit. */
-static void commit(struct table *table, const struct snapshot_made *made)
+static void commit(struct model *table, const struct snapshot_made *made)
 {
     const struct json *json = parse(table, made->json);
     int64_t rows = 0;
@@ -147,7 +148,7 @@ struct live {
 };
 
 /* Every live file of the table is in the model with the same numbers, and the other way round. */
-static struct live compare(struct table *table)
+static struct live compare(struct model *table)
 {
     const struct json *snapshot = json_at(json_get(metadata_of(table), "snapshots"), 0);
     struct manifest_file *lines = NULL;
@@ -186,7 +187,7 @@ static struct live compare(struct table *table)
     return live;
 }
 
-static void expect_total(struct table *table, const char *key, int64_t value)
+static void expect_total(struct model *table, const char *key, int64_t value)
 {
     const struct json *summary = json_get(parse(table, table->snapshot), "summary");
     struct str text = STR("");
@@ -195,7 +196,7 @@ static void expect_total(struct table *table, const char *key, int64_t value)
     assert_int_equal(number, value);
 }
 
-static void model_add(struct table *table, const char *target, int64_t sequence, int64_t country)
+static void model_add(struct model *table, const char *target, int64_t sequence, int64_t country)
 {
     struct model_file *file = &table->model[table->model_count];
     assert_true(table->model_count < MODEL_MAX);
@@ -206,7 +207,7 @@ static void model_add(struct table *table, const char *target, int64_t sequence,
     table->model_count++;
 }
 
-static void model_remove(struct table *table, const char *path)
+static void model_remove(struct model *table, const char *path)
 {
     size_t kept = 0;
     for (size_t i = 0; i < table->model_count; i++)
@@ -216,7 +217,7 @@ static void model_remove(struct table *table, const char *path)
 }
 
 /* One step: some files go, some come, one of the others gets deletes. */
-static void step(struct table *table, struct prng *prng)
+static void step(struct model *table, struct prng *prng)
 {
     enum { CHANGES = 8 };
     struct replace_file removed[CHANGES];
@@ -254,7 +255,7 @@ static void step(struct table *table, struct prng *prng)
 
 static void run_model(int32_t version)
 {
-    static struct table table; /* too large for a stack */
+    static struct model table; /* too large for a stack */
     struct prng prng;
     prng_init(&prng, 7);
     open_table(&table, version);
@@ -278,7 +279,7 @@ static void test_random_replacements(void **state)
 }
 
 /* A table with the three files "a", "b" and "c" of one snapshot each. */
-static void fill(struct table *table, int32_t version)
+static void fill(struct model *table, int32_t version)
 {
     open_table(table, version);
     for (const char *name = "abc"; *name != '\0'; name++) {
@@ -296,7 +297,7 @@ static void fill(struct table *table, int32_t version)
     }
 }
 
-static void add_deletes(struct table *table, const char *path, const char *target, bool equality)
+static void add_deletes(struct model *table, const char *path, const char *target, bool equality)
 {
     static const int32_t ids[] = {1};
     struct avro_datum country;
@@ -321,7 +322,7 @@ static void add_deletes(struct table *table, const char *path, const char *targe
 
 /* Many small snapshots, then manifests rewritten until nothing changes: once, and once more when
  * not all fit into a batch. */
-static void rewrite_all(struct table *table, uint64_t target, uint64_t batch, int most)
+static void rewrite_all(struct model *table, uint64_t target, uint64_t batch, int most)
 {
     struct rewritten_manifests out = {.changed = true};
     int rounds = 0;
@@ -342,7 +343,7 @@ static void rewrite_all(struct table *table, uint64_t target, uint64_t batch, in
 
 static void run_rewrites(int32_t version)
 {
-    static struct table table;
+    static struct model table;
     struct prng prng;
     prng_init(&prng, 11);
     open_table(&table, version);
@@ -363,7 +364,7 @@ static void run_rewrites(int32_t version)
 /* Somebody else commits while manifests are rewritten. */
 static void test_a_race_costs_a_list(void **state)
 {
-    static struct table table;
+    static struct model table;
     struct rewritten_manifests first;
     struct rewritten_manifests again;
     (void)state;
@@ -395,7 +396,7 @@ static void test_a_race_costs_a_list(void **state)
 /* The first snapshots after an upgrade give ids to old rows: each row gets its own, once. */
 static void test_a_race_after_an_upgrade(void **state)
 {
-    static struct table table;
+    static struct model table;
     struct rewritten_manifests first;
     struct rewritten_manifests again;
     (void)state;
@@ -430,7 +431,7 @@ static void test_manifests_are_put_together(void **state)
 
 static void test_what_is_gone_is_said(void **state)
 {
-    static struct table table;
+    static struct model table;
     const struct replace_file removed[] = {{STR("mem:/t/b"), 2, 0}, {STR("mem:/t/z"), -1, 0}};
     struct replace request = {.operation = "replace", .removed = removed, .removed_count = 2};
     struct replaced out;
@@ -447,7 +448,7 @@ static void test_what_is_gone_is_said(void **state)
 /* Rows keep their ids when their manifest is written again, and no ids are used up by it. */
 static void test_only_concerned_manifests_change(void **state)
 {
-    static struct table table;
+    static struct model table;
     const struct replace_file removed = {STR("mem:/t/b"), 2, 0};
     struct replace request = {.operation = "delete", .removed = &removed, .removed_count = 1};
     struct replaced out;
@@ -471,7 +472,7 @@ static void test_only_concerned_manifests_change(void **state)
  * own. */
 static void test_progress_of_writers_stays(void **state)
 {
-    static struct table table;
+    static struct model table;
     const struct snapshot_property told[] = {{STR("flink.max-committed-checkpoint-id"), STR("7")},
                                              {STR("app"), STR("x")}};
     const struct replace_file removed[] = {
@@ -497,7 +498,7 @@ static void test_progress_of_writers_stays(void **state)
 /* With memory for a part of the work there is no result, and no other failure. */
 static void test_out_of_memory(void **state)
 {
-    static struct table table;
+    static struct model table;
     const struct replace_file removed = {STR("mem:/t/b"), 2, 0};
     struct model_file file = {"mem:/t/new", "", 3, 1};
     struct avro_datum country;
@@ -526,31 +527,10 @@ static void test_out_of_memory(void **state)
     arena_deinit(&table.arena);
 }
 
-static void test_late_deletes_are_found(void **state)
-{
-    static struct table table;
-    const struct replace_file files[] = {{STR("mem:/t/a"), 1, 0}, {STR("mem:/t/b"), 2, 0}};
-    struct data_entry *late = NULL;
-    size_t count = 0;
-    (void)state;
-    fill(&table, 3);
-    add_deletes(&table, "mem:/early", "mem:/t/a", false);
-    add_deletes(&table, "mem:/late", "mem:/t/b", false);
-    add_deletes(&table, "mem:/other", "mem:/t/c", false);
-    add_deletes(&table, "mem:/equality", "x", true);
-    const struct json *snapshot = base_of(&table).parent;
-    assert_true(is_ok(replace_late_deletes(snapshot, files, 2, 4, &table.reader, &table.arena,
-                                           &table.diag, &late, &count)));
-    assert_int_equal(count, 1);
-    assert_true(str_is(late[0].file.path, "mem:/late"));
-    assert_true(str_is(late[0].file.referenced_data_file, "mem:/t/b"));
-    arena_deinit(&table.arena);
-}
-
 /* Equality deletes of number 4 go when no data is older, and not before. */
 static void test_deletes_end_with_their_data(void **state)
 {
-    static struct table table;
+    static struct model table;
     const struct replace_file removed[] = {
         {STR("mem:/t/a"), 1, 0}, {STR("mem:/t/b"), 2, 0}, {STR("mem:/t/c"), 3, 0}};
     struct avro_datum country;
@@ -585,7 +565,7 @@ static void test_deletes_end_with_their_data(void **state)
 /* Somebody has added the file "b" a second time. */
 static void test_files_that_are_there_twice(void **state)
 {
-    static struct table table;
+    static struct model table;
     struct avro_datum country;
     struct replace_file removed[] = {{STR("mem:/t/b"), -1, 2}, {STR("mem:/t/b"), 4, 0}};
     struct replaced out;
@@ -614,7 +594,7 @@ static void test_files_that_are_there_twice(void **state)
 
 /* The list of the snapshot without what version 1 may leave out: the numbers of files, or all of
  * it. */
-static struct str shorten(struct table *table, bool with_list)
+static struct str shorten(struct model *table, bool with_list)
 {
     const struct manifest_list_head head = {.format_version = 1, .snapshot_id = table->snapshot_id};
     struct manifest_list_writer writer;
@@ -643,7 +623,7 @@ static struct str shorten(struct table *table, bool with_list)
 
 static void test_what_version_1_may_leave_out(void **state)
 {
-    static struct table table;
+    static struct model table;
     (void)state;
     for (int with_list = 0; with_list < 2; with_list++) {
         const struct replace_file removed = {STR("mem:/t/b"), 0, 0};
@@ -666,7 +646,7 @@ static void test_what_version_1_may_leave_out(void **state)
 /* They would become data files in the list of such a table. */
 static void test_version_1_has_no_deletes(void **state)
 {
-    static struct table table;
+    static struct model table;
     struct rewritten_manifests out;
     (void)state;
     fill(&table, 2);
@@ -681,7 +661,7 @@ static void test_version_1_has_no_deletes(void **state)
 }
 
 /* Writes the table's list again, with this first row id for its delete manifests. */
-static void give_row_ids_to_deletes(struct table *table, int64_t first_row_id)
+static void give_row_ids_to_deletes(struct model *table, int64_t first_row_id)
 {
     const struct json *snapshot = json_at(json_get(metadata_of(table), "snapshots"), 0);
     const struct manifest_list_head head = {.format_version = table->version,
@@ -713,7 +693,7 @@ static void test_deletes_have_no_row_ids(void **state)
     static const int64_t numbers[] = {INT64_MIN, -1, 7, INT64_MAX};
     (void)state;
     for (size_t i = 0; i < COUNTOF(numbers); i++) {
-        static struct table table;
+        static struct model table;
         const struct replace_file removed = {.path = STR("mem:/t/b"), .sequence_number = 2};
         struct replaced out;
         fill(&table, 3);
@@ -746,7 +726,6 @@ int main(void)
         cmocka_unit_test(test_only_concerned_manifests_change),
         cmocka_unit_test(test_progress_of_writers_stays),
         cmocka_unit_test(test_out_of_memory),
-        cmocka_unit_test(test_late_deletes_are_found),
         cmocka_unit_test(test_deletes_end_with_their_data),
         cmocka_unit_test(test_files_that_are_there_twice),
         cmocka_unit_test(test_what_version_1_may_leave_out),

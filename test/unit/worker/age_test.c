@@ -2,6 +2,7 @@
 /*
  * age_test.c - how old files are told to be, and which moves pay.
  */
+#include "../../support/parsed_table.h"
 #include "table/iceberg/cost.h"
 #include "worker/tiers.h"
 
@@ -18,7 +19,7 @@ static const int64_t day_ms = 86400000;
  */
 static const char *const transforms[] = {"year", "month", "day", "hour", "identity", "bucket[4]"};
 
-static const struct json *metadata_of(struct arena *arena, const char *type, const char *more)
+static const struct table *metadata_of(struct arena *arena, const char *type, const char *more)
 {
     struct json_limits limits = json_limits_document();
     const struct json *json = NULL;
@@ -36,7 +37,7 @@ static const struct json *metadata_of(struct arena *arena, const char *type, con
                    i == 0 ? "" : ",", i, transforms[i], 1000 + i);
     buf_str(&text, STR("]}"));
     assert_true(is_ok(json_parse(arena, buf_view(&text), &limits, NULL, &json)));
-    return json;
+    return parsed_table(arena, json);
 }
 
 static int64_t end_of(const struct age *age, int32_t spec_id, int64_t value)
@@ -118,7 +119,7 @@ static void tiers_count_in_seconds_as_expiry_does(void **state)
     struct data_file file = {.spec_id = 4, .partition = &day, .partition_count = 1};
     (void)state;
     arena_init(&arena, allocator_heap(), 16 << 20);
-    const struct json *metadata =
+    const struct table *metadata =
         metadata_of(&arena, "long",
                     "\"storage-tier.field\":\"ts\",\"storage-tier.cold-after\":\"90d\","
                     "\"data-expire.datetime-number-format\":\"TIMESTAMP_S\"");
@@ -148,7 +149,7 @@ static void only_what_pays_moves(void **state)
     struct data_file file = {.spec_id = 2, .partition = &day, .partition_count = 1};
     (void)state;
     arena_init(&arena, allocator_heap(), 16 << 20);
-    const struct json *metadata =
+    const struct table *metadata =
         metadata_of(&arena, "date",
                     "\"storage-tier.field\":\"ts\",\"storage-tier.warm-after\":\"30d\","
                     "\"storage-tier.cold-after\":\"90d\"");

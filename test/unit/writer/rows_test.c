@@ -11,6 +11,8 @@
 #include <setjmp.h>
 #include <stdarg.h>
 /* cmocka.h needs the headers above. */
+#include "../../support/parsed_table.h"
+
 #include <cmocka.h>
 
 #define FIELD(id, name, type) "{'id':" #id ",'name':'" name "','required':false,'type':" type "}"
@@ -21,7 +23,7 @@
 #define PART(id, name, transform)                                                                  \
     "{'source-id':" #id ",'field-id':100" #id ",'name':'" name "','transform':'" transform "'}"
 
-struct table {
+struct shape {
     const char *fields, *identifiers, *parts, *sorts, *properties, *key;
     bool evolves;
 };
@@ -81,7 +83,7 @@ static const char *or_empty(const char *text)
     return text == NULL ? "" : text;
 }
 
-static struct rows_options options_of(struct world *w, struct table t)
+static struct rows_options options_of(struct world *w, struct shape t)
 {
     struct str text = arena_printf(
         &w->arena,
@@ -91,13 +93,13 @@ static struct rows_options options_of(struct world *w, struct table t)
         "'default-sort-order-id':5,'sort-orders':[{'order-id':5,'fields':[%s]}],'properties':{%s}}",
         or_empty(t.identifiers), or_empty(t.fields), or_empty(t.parts), or_empty(t.sorts),
         or_empty(t.properties));
-    return (struct rows_options){.metadata = parse(w, text.data),
+    return (struct rows_options){.metadata = parsed_table(&w->arena, parse(w, text.data)),
                                  .evolves = t.evolves,
                                  .key = parse(w, t.key),
                                  .tells_places = true};
 }
 
-static void begin(struct world *w, struct table table)
+static void begin(struct world *w, struct shape table)
 {
     struct rows_options options = options_of(w, table);
     rows_destroy(w->batch);
@@ -253,7 +255,7 @@ static void test_values_are_kept_or_refused(void **state)
         struct str fields = arena_printf(
             &w->arena, FIELD(1, "a", "'%s'") "," FIELD(2, "b", "'long'"), values[i][0]);
         struct schema *schema;
-        begin(w, (struct table){.fields = fields.data});
+        begin(w, (struct shape){.fields = fields.data});
         const char *refusal = try_row(w, arena_printf(&w->arena, "{'a':%s}", values[i][1]).data);
         if ((*refusal != '\0') != (values[i][2] == NULL))
             fail_msg("%s for %s: %s", values[i][1], values[i][0], refusal);
@@ -273,7 +275,7 @@ static void test_values_are_kept_or_refused(void **state)
 static void test_reals_without_their_text(void **state)
 {
     struct world *w = *state;
-    begin(w, (struct table){.fields =
+    begin(w, (struct shape){.fields =
                                 FIELD(1, "a", "'decimal(30, 20)'") "," FIELD(2, "f", "'float'")});
     w->input.row = parse_as(w, "{'a':0.1,'f':0.1}", false);
     assert_true(is_ok(rows_add(w->batch, &w->input, NULL)));
@@ -286,7 +288,7 @@ static void test_reals_without_their_text(void **state)
 static void test_messages_name_the_field(void **state)
 {
     struct world *w = *state;
-    begin(w, (struct table){
+    begin(w, (struct shape){
                  .fields = REQUIRED(1, "id", "'long'") "," FIELD(
                      2, "s",
                      STRUCT(FIELD(3, "l",
@@ -309,7 +311,7 @@ static void test_messages_name_the_field(void **state)
 static void test_a_default_is_for_an_absent_field(void **state)
 {
     struct world *w = *state;
-    begin(w, (struct table){.fields = FIELD(1, "a", "'long','write-default':7,'doc':'seven'"),
+    begin(w, (struct shape){.fields = FIELD(1, "a", "'long','write-default':7,'doc':'seven'"),
                             .evolves = true});
     add(w, "{}");
     add(w, "{'a':null,'b':true}");
@@ -324,7 +326,7 @@ static void test_a_default_is_for_an_absent_field(void **state)
 static void test_a_schema_grows_by_values(void **state)
 {
     struct world *w = *state;
-    begin(w, (struct table){.fields = REQUIRED(1, "i", "'int'") "," FIELD(
+    begin(w, (struct shape){.fields = REQUIRED(1, "i", "'int'") "," FIELD(
                                 2, "f", "'float'") "," FIELD(3, "d", "'decimal(3, 1)'"),
                             .evolves = true});
     add(w, "{'i':1,'f':0.1,'d':-1.5,'n':1,'t':'2024-01-01T00:00:00Z','u':'2024-01-01T00:00:00Z'}");
@@ -347,7 +349,7 @@ static void test_a_refused_row_changes_nothing(void **state)
 {
     struct world *w = *state;
     begin(w,
-          (struct table){.fields = REQUIRED(1, "id", "'int'") "," FIELD(2, "p", "'int'") "," FIELD(
+          (struct shape){.fields = REQUIRED(1, "id", "'int'") "," FIELD(2, "p", "'int'") "," FIELD(
                              3, "s", STRUCT(FIELD(4, "äb", "'long'"))),
                          .identifiers = "1",
                          .parts = PART(2, "p_trunc", "truncate[10]"),
@@ -372,7 +374,7 @@ static void test_a_refused_row_changes_nothing(void **state)
 static void test_a_long_that_no_double_has_stays_a_long(void **state)
 {
     struct world *w = *state;
-    begin(w, (struct table){.evolves = true});
+    begin(w, (struct shape){.evolves = true});
     has(try_row(w, "{}"), "no column");
     add(w, "{'n':1}");
     add(w, "{'n':9007199254740993}");
@@ -388,7 +390,7 @@ static void test_columns_have_a_limit(void **state)
     for (int i = 0; i < 1000; i++)
         buf_printf(&row, "%c'c%d':1", i == 0 ? '{' : ',', i);
     buf_append(&row, "}", 2);
-    begin(w, (struct table){.evolves = true});
+    begin(w, (struct shape){.evolves = true});
     add(w, row.data);
     has(try_row(w, "{'more':1}"), "grows to 1000 columns");
 }
@@ -396,7 +398,7 @@ static void test_columns_have_a_limit(void **state)
 static void test_a_schema_grows_by_a_type(void **state)
 {
     struct world *w = *state;
-    begin(w, (struct table){.fields = FIELD(1, "i", "'int'") "," FIELD(2, "e", STRUCT("")),
+    begin(w, (struct shape){.fields = FIELD(1, "i", "'int'") "," FIELD(2, "e", STRUCT("")),
                             .evolves = true});
     add(w, "{'i':1}");
     w->input.type = parse(
@@ -440,7 +442,7 @@ static void test_extras_and_keys(void **state)
     struct rows_extra extras[] = {{STR("k"), {.kind = SCHEMA_STRING}, false, {.bytes = STR("ab")}},
                                   {STR("o"), {.kind = SCHEMA_INT}, false, {.i64 = 9}},
                                   {STR("at"), {.kind = SCHEMA_TIMESTAMPTZ}, true}};
-    struct table table = {
+    struct shape table = {
         .fields = FIELD(1, "id", "'int'") "," FIELD(2, "k", "'string'") "," FIELD(3, "o", "'long'"),
         .key = "['id','k']"};
     w->input = (struct rows_input){.extras = extras, .extra_count = COUNTOF(extras)};
@@ -462,7 +464,7 @@ static void test_extras_and_keys(void **state)
 static void test_partitions_have_folders(void **state)
 {
     struct world *w = *state;
-    struct table table = {.fields = FIELD(1, "t", "'timestamptz'") "," FIELD(2, "s", "'string'"),
+    struct shape table = {.fields = FIELD(1, "t", "'timestamptz'") "," FIELD(2, "s", "'string'"),
                           .parts = PART(1, "t_hour", "hour") "," PART(2, "s", "identity")};
     begin(w, table);
     add(w, "{'t':-1,'s':'Europe/Oslo é'}");
@@ -495,7 +497,7 @@ static void test_partitions_have_folders(void **state)
 static void test_memory_is_near_the_size_of_the_files(void **state)
 {
     struct world *w = *state;
-    struct table table = {.fields = FIELD(1, "n", "'long'") "," FIELD(2, "s", "'string'")};
+    struct shape table = {.fields = FIELD(1, "n", "'long'") "," FIELD(2, "s", "'string'")};
     struct rows_extra number = {STR("n"), {.kind = SCHEMA_LONG}};
     w->input = (struct rows_input){.extras = &number, .extra_count = 1};
     begin(w, table);
@@ -595,7 +597,7 @@ static void test_every_failing_allocation_is_reported(void **state)
            "{'p':'a','i':1,'n':1.5,'s':{'l':[1e0],'b':'AAE='},'t':'2024-01-01T00:00:00Z'},"
            "{'p':['c'],'i':4000000000,'big':18446744073709551615}]");
     struct rows_options options = options_of(
-        w, (struct table){.fields = FIELD(1, "p", "'string'") "," REQUIRED(
+        w, (struct shape){.fields = FIELD(1, "p", "'string'") "," REQUIRED(
                               2, "i", "'int'") "," FIELD(3, "s", STRUCT(FIELD(4, "b", "'binary'"))),
                           .parts = PART(1, "p", "identity"),
                           .sorts = "{'source-id':2,'transform':'identity','direction':'asc',"
@@ -643,7 +645,7 @@ static void test_only_usual_rows_are_taken_as_text(void **state)
                                          "{'a':9223372036854775808,'b':'x','l':[]}",
                                          "{'a':1,'b':'x','l"};
     struct world *w = *state;
-    begin(w, (struct table){.fields =
+    begin(w, (struct shape){.fields =
                                 "{'id':1,'name':'a','required':false,'type':'long'},"
                                 "{'id':2,'name':'b','required':false,'type':'string'},"
                                 "{'id':3,'name':'l','required':false,'type':" LIST(4, "'int'") "}",

@@ -325,7 +325,7 @@ static status submit_one(struct manage_call *call, struct jobs_context *context,
     return manage__find_task(call, context, out->id, out);
 }
 
-/* A task for a namespace or a warehouse, which the caller works on. */
+/* A task for a namespace, a warehouse or a large table, which the caller works on. */
 struct whole {
     struct jobs_task task;
     const struct json *input;
@@ -346,20 +346,26 @@ static status read_whole(struct manage_call *call, struct jobs_context *context,
     const struct jobs_work *work = &out->task.work;
     TRY(json_parse(context->arena, work->input.size > 0 ? work->input : STR("{}"), &limits,
                    &call->diag, &out->input));
-    if (!access_work_is_builtin(work->kind) || json_get(out->input, "table") != NULL)
+    if (!access_work_is_builtin(work->kind) || json_get(out->input, "part") != NULL)
         return FAIL(&call->diag, INVALID,
-                    "only a task of one of tarn's own kinds that names no table has parts");
+                    "only a task of one of tarn's own kinds that is no part itself has parts");
     call->access->owner = work->owner.user;
     call->access->effect = access_effect_of_work(work);
     return catalog_levels_read(json_get(out->input, "namespace"), "a namespace", context->arena,
                                &call->diag, &out->namespace);
 }
 
-/* The part gets the owner of the whole. So the worker chooses nothing of it but the table. */
+/* The part gets the owner of the whole. So the worker chooses nothing of it but the table, or the
+ * piece of the table. */
 static status submit_part(struct manage_call *call, struct jobs_context *context,
                           const struct whole *whole, const struct json *json, struct jobs_task *out)
 {
     struct catalog_ident table;
+    const struct json *piece;
+    if (json_get(whole->input, "table") != NULL) {
+        TRY(json_need_object(json, "part", "a part of a task for one table", &call->diag, &piece));
+        return command_submit_piece(context, &whole->task, whole->input, piece, out);
+    }
     TRY(catalog_ident_read(json_get(json, "input"), "table", "the input of a part", context->arena,
                            &call->diag, &table));
     if (!command_is_below(&table, &whole->namespace))
@@ -422,6 +428,7 @@ status manage__task_cancel(struct manage_call *call, struct jobs_context *contex
     TRY(find_task(call, context, &task));
     TRY(refuse_endless(context, &task));
     TRY(jobs_cancel(context, task.id));
+    TRY(command_cancel_pieces(context, &task));
     return show_task(call, context, task.id);
 }
 

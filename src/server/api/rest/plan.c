@@ -15,7 +15,7 @@ enum { PLAN_BYTES_MAX = 512 << 20 };
 enum kept { KEPT_ANSWER, KEPT_MANIFEST }; /* as LABEL_PLAN_KEPT */
 
 struct file_reader {
-    struct plan_reader reader;
+    struct lake_reader reader;
     struct api_call *call;
     struct catalog_warehouse warehouse;
     struct object_store *store;
@@ -29,7 +29,7 @@ static const struct cached_body *find_kept(struct api_call *call, enum kept kind
     return found;
 }
 
-static status read_file(struct plan_reader *self, struct str location, size_t size_max,
+static status read_file(struct lake_reader *self, struct str location, size_t size_max,
                         struct arena *arena, struct diag *diag, struct str *out)
 {
     struct file_reader *files = CONTAINER_OF(self, struct file_reader, reader);
@@ -52,7 +52,7 @@ static status read_file(struct plan_reader *self, struct str location, size_t si
 
 static status open_reader(struct api_call *call, struct file_reader *files)
 {
-    files->reader.read = read_file;
+    files->reader = (struct lake_reader){.read = read_file};
     files->call = call;
     TRY(catalog_warehouse_get(&call->snapshot->reader, call->exchange->arena,
                               call->request.warehouse, call->api->options, &call->diag,

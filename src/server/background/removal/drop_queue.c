@@ -8,9 +8,9 @@
  * if an earlier version has not kept it (the list shows which tables share files). It makes jobs of
  * dropped objects that can no longer be restored, and deletes the rows of removed warehouses.
  *
- * J1  No snapshot of the state is open while files are deleted, since the store could not reuse
- *     space.
- * J2  A node that does not lead any more stops deleting. The new leader's thread continues.
+ * J1  A purge that takes long goes on in a thread of its own (purgers.h), and the next job begins.
+ * J2  Its outcome is taken only before jobs are listed, so a listed job is never one that has
+ *     ended.
  * J3  A failed job is tried again after a second, then after twice as long each time, up to a day.
  *     The pause is at least ten times as long as the try, since a large table is read again from
  *     the start. Jobs that wait do not take the place of others.
@@ -21,7 +21,7 @@
 
 #include "io/env/background.h"
 #include "replica/node/proposal.h"
-#include "server/background/removal/delete_batch.h"
+#include "server/background/removal/purgers.h"
 #include "state/catalog/administration.h"
 #include "state/kv/keys.h"
 
@@ -36,6 +36,7 @@ enum {
     ARENA_MAX_BYTES = 256 << 20
 };
 static const uint64_t second_ns = UINT64_C(1000000000);
+static const uint64_t patience_ns = UINT64_C(200000000); /* J1 */
 static const uint64_t pause_ns_max = UINT64_C(86400) * 1000000000;
 
 struct waiting {
@@ -48,12 +49,10 @@ struct waiting {
 struct drop_queue {
     struct env *env;
     struct node *node;
-    struct stores *stores;
     const struct catalog_options *options;
     struct log *log;
-    uint32_t purge_rate;   /* files in a second; 0: as many as it can */
-    uint64_t window_ns;    /* when the present second began */
-    uint32_t in_window;    /* files deleted in it, by all jobs */
+    struct purgers purgers;
+    size_t passed_count;   /* jobs of the last round that found no thread */
     size_t finished_count; /* jobs of this round */
     struct background background;
     size_t waiting_count;
@@ -92,90 +91,6 @@ static status delete_rows(struct drop_queue *queue, const struct catalog_drop_jo
     while (!step.done && !background_is_stopping(&queue->background))
         TRY(propose(queue, &drop_step, &step, diag));
     return OK;
-}
-
-/* --- files --- */
-
-struct purging {
-    struct purge_host host;
-    struct drop_queue *queue;
-};
-
-static status apply_advance(struct command *command, struct command_context *context)
-{
-    return catalog_drop_advance(&context->catalog, command->user);
-}
-
-static const struct command_operation drop_advance = {"DROP_ADVANCE", apply_advance};
-
-static status purge_snapshot(struct purge_host *self, struct diag *diag, struct kv_snapshot **out)
-{
-    const struct purging *purging = CONTAINER_OF(self, struct purging, host);
-    return node_read_own(purging->queue->node, diag, out);
-}
-
-static status purge_advance(struct purge_host *self, const struct catalog_drop_job *job,
-                            struct diag *diag)
-{
-    const struct purging *purging = CONTAINER_OF(self, struct purging, host);
-    struct catalog_drop_job known = *job;
-    return propose(purging->queue, &drop_advance, &known, diag);
-}
-
-/* J2. Also limits the number of files in each second. */
-static bool purge_go_on(struct purge_host *self)
-{
-    struct purging *purging = CONTAINER_OF(self, struct purging, host);
-    struct drop_queue *queue = purging->queue;
-    if (background_is_stopping(&queue->background) || !node_is_leader(queue->node))
-        return false;
-    uint64_t now = queue->env->ops->monotonic_ns(queue->env);
-    if (now - queue->window_ns >= second_ns) {
-        queue->window_ns = now;
-        queue->in_window = 0;
-    }
-    if (queue->purge_rate == 0 || queue->in_window++ < queue->purge_rate)
-        return true;
-    bool going = background_pause_until(&queue->background, queue->window_ns + second_ns);
-    queue->window_ns = queue->env->ops->monotonic_ns(queue->env);
-    queue->in_window = 1;
-    return going;
-}
-
-static status purge_hold(struct purge_host *self, const struct catalog_drop_job *job, bool on,
-                         struct diag *diag)
-{
-    const struct drop_queue *queue = CONTAINER_OF(self, struct purging, host)->queue;
-    return delete_batch_hold_tables(queue->node, queue->options, job, on, diag);
-}
-
-static status delete_files(struct drop_queue *queue, const struct catalog_drop_job *job,
-                           struct diag *diag)
-{
-    struct purging purging = {.host = {purge_snapshot, purge_advance, purge_go_on, purge_hold},
-                              .queue = queue};
-    struct object_store *store = NULL;
-    struct kv_snapshot *snapshot = NULL;
-    struct arena arena;
-    TRY(node_read_own(queue->node, diag, &snapshot));
-    arena_init(&arena, allocator_heap(), ARENA_MAX_BYTES);
-    status result =
-        stores_get_by_id(queue->stores, &snapshot->reader, &arena, job->warehouse, diag, &store);
-    arena_deinit(&arena);
-    kv_snapshot_close(snapshot); /* J1 */
-    return is_ok(result) ? purge_files(&purging.host, store, job, queue->log, diag) : result;
-}
-
-static status do_job(struct drop_queue *queue, const struct catalog_drop_job *job,
-                     struct diag *diag)
-{
-    if (job->purge)
-        TRY(delete_files(queue, job, diag));
-    else if (job->progress.removed > 0)
-        LOG(queue->log, INFO, "purge.ended",
-            "another table in the same place was dropped but keeps its files, so the rest stays",
-            U64("object", job->object_id), U64("files", job->progress.removed));
-    return delete_rows(queue, job, diag);
 }
 
 /* --- work before the jobs: some of it makes jobs --- */
@@ -225,9 +140,10 @@ static status list_jobs(const struct drop_queue *queue, struct kv_reader *view, 
 {
     struct catalog_warehouse *all = NULL;
     size_t count = 0;
-    if (queue->waiting_count > 0)
+    size_t held_up = queue->waiting_count + u64_min(queue->passed_count, WAITING_MAX);
+    if (held_up > 0)
         TRY(catalog_warehouse_list(view, arena, diag, &all, &count));
-    return catalog_drop_list(view, arena, JOBS_MAX + queue->waiting_count * count, diag, &out->jobs,
+    return catalog_drop_list(view, arena, JOBS_MAX + held_up * count, diag, &out->jobs,
                              &out->job_count);
 }
 
@@ -278,14 +194,13 @@ static uint64_t retry_later(struct drop_queue *queue, struct waiting *waiting,
     return waiting->pause_ns;
 }
 
-static void try_job(struct drop_queue *queue, const struct catalog_drop_job *job)
+/* `outcome`: of deleting the job's files. */
+static void finish_job(struct drop_queue *queue, const struct catalog_drop_job *job,
+                       uint64_t began_ns, status outcome, struct diag *diag)
 {
     struct waiting *waiting = find_waiting(queue, job);
-    uint64_t began_ns = queue->env->ops->monotonic_ns(queue->env);
-    struct diag diag = {0};
-    if (waiting != NULL && began_ns < waiting->until_ns)
-        return;
-    status outcome = do_job(queue, job, &diag);
+    if (is_ok(outcome))
+        outcome = delete_rows(queue, job, diag);
     if (outcome.code == STATUS_CANCELLED)
         return;
     queue->finished_count += is_ok(outcome) ? 1 : 0;
@@ -294,9 +209,38 @@ static void try_job(struct drop_queue *queue, const struct catalog_drop_job *job
             "files or rows of a dropped object could not be removed; trying again",
             U64("object", job->object_id),
             U64("again_s", retry_later(queue, waiting, job, began_ns) / second_ns),
-            CSTR("why", diag_message(&diag, outcome.code)));
+            CSTR("why", diag_message(diag, outcome.code)));
     else if (waiting != NULL)
         *waiting = queue->waiting[--queue->waiting_count];
+}
+
+static void finish_purge(struct drop_queue *queue, struct purger *purger, uint64_t wait_ns)
+{
+    if (purger->runs && purger_join(purger, wait_ns))
+        finish_job(queue, &purger->job, purger->began_ns, purger->outcome, &purger->diag);
+}
+
+static void try_job(struct drop_queue *queue, const struct catalog_drop_job *job)
+{
+    const struct waiting *waiting = find_waiting(queue, job);
+    uint64_t began_ns = queue->env->ops->monotonic_ns(queue->env);
+    struct purger *purger = NULL;
+    struct diag diag = {0};
+    if (waiting != NULL && began_ns < waiting->until_ns)
+        return;
+    if (!job->purge && purgers_have(&queue->purgers, job))
+        return; /* its purge was called off, and ends with its next step */
+    if (!job->purge && job->progress.removed > 0)
+        LOG(queue->log, INFO, "purge.ended",
+            "another table in the same place was dropped but keeps its files, so the rest stays",
+            U64("object", job->object_id), U64("files", job->progress.removed));
+    status started = job->purge ? purgers_start(&queue->purgers, job, &diag, &purger) : OK;
+    if (!job->purge || !is_ok(started))
+        finish_job(queue, job, began_ns, started, &diag);
+    else if (purger != NULL)
+        finish_purge(queue, purger, patience_ns);
+    else
+        queue->passed_count++;
 }
 
 /* J4: jobs that have only rows to delete. */
@@ -333,9 +277,11 @@ static void try_group(struct drop_queue *queue, struct group *group)
 static void try_jobs(struct drop_queue *queue, const struct round *round)
 {
     struct group group = {.count = 0};
+    queue->passed_count = 0;
     for (size_t i = 0; i < round->job_count && !background_is_stopping(&queue->background); i++) {
         const struct catalog_drop_job *job = &round->jobs[i];
-        bool is_alone = job->purge || job->progress.removed > 0 || find_waiting(queue, job) != NULL;
+        bool is_alone = job->purge || job->progress.removed > 0 ||
+                        find_waiting(queue, job) != NULL || purgers_have(&queue->purgers, job);
         if (!is_alone)
             group.steps[group.count++] = (struct step){.job = *job};
         if (is_alone || group.count == GROUP_MAX || i + 1 == round->job_count)
@@ -364,11 +310,19 @@ static status run_round(struct drop_queue *queue)
     return result;
 }
 
+/* J4 */
+static uint64_t pause_of(const struct drop_queue *queue)
+{
+    return queue->finished_count > 1 ? 0 : queue->passed_count > 0 ? patience_ns : second_ns;
+}
+
 static void *drop_queue_main(void *argument)
 {
     struct drop_queue *queue = argument;
-    while (background_pause(&queue->background, queue->finished_count > 1 ? 0 : second_ns)) {
+    while (background_pause(&queue->background, pause_of(queue))) {
         queue->finished_count = 0;
+        for (size_t i = 0; i < PURGERS; i++) /* J2 */
+            finish_purge(queue, &queue->purgers.each[i], 0);
         if (!node_is_leader(queue->node)) {
             queue->waiting_count = 0;
             continue; /* only the leader carries out drop jobs */
@@ -391,12 +345,14 @@ status drop_queue_open(struct env *env, struct node *node, struct stores *stores
         return FAIL(diag, NOMEM, "could not start the removal of dropped objects");
     queue->env = env;
     queue->node = node;
-    queue->stores = stores;
     queue->options = options;
     queue->log = log;
+    queue->purgers = (struct purgers){env, node, stores, options, log, &queue->background};
+    purgers_init(&queue->purgers);
     status result = background_start(&queue->background, env, drop_queue_main, queue,
                                      "the removal of dropped objects", diag);
     if (!is_ok(result)) {
+        purgers_deinit(&queue->purgers);
         mem_free(queue);
         return result;
     }
@@ -406,15 +362,15 @@ status drop_queue_open(struct env *env, struct node *node, struct stores *stores
 
 void drop_queue_limit(struct drop_queue *queue, uint32_t files_per_second)
 {
-    pthread_mutex_lock(&queue->background.lock);
-    queue->purge_rate = files_per_second;
-    pthread_mutex_unlock(&queue->background.lock);
+    purgers_limit(&queue->purgers, files_per_second);
 }
 
 void drop_queue_close(struct drop_queue *queue)
 {
     if (queue == NULL)
         return;
+    background_stop(&queue->background);
+    purgers_deinit(&queue->purgers);
     background_close(&queue->background);
     mem_free(queue);
 }

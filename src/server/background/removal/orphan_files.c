@@ -14,6 +14,8 @@
  * O5  If a table in this place was dropped but kept its files, nothing is removed: for the table
  *     that was made there since, they all look like orphans.
  * O6  Some files are needed although no metadata names them (hadoop_files.h).
+ * O7  If the needed files are too many for memory, names are cut into slices by their hash, and the
+ *     tables and the folder are read for each slice.
  */
 #include "server/background/removal/orphan_files.h"
 
@@ -145,26 +147,45 @@ out:
     return result;
 }
 
-static status look_at_tables(struct search *search)
+/* *out_fits is false if the slice has too many files (O7). */
+static status look_at_tables(struct search *search, uint64_t slice, uint64_t slice_count,
+                             bool *out_fits)
 {
-    TRY(referenced_files_update(&search->referenced, &search->job->table, true));
-    if (!search->referenced.unsure)
+    const struct orphan_job *job = search->job;
+    struct referenced_files *referenced = &search->referenced;
+    referenced_files_deinit(referenced);
+    referenced_files_init(referenced, job->host, job->store, job->warehouse, search->diag);
+    referenced->folder = job->folder;
+    referenced->slice = slice;
+    referenced->slice_count = slice_count;
+    referenced->ends_when_full = out_fits != NULL;
+    TRY(referenced_files_update(referenced, &job->table, true));
+    referenced->ends_when_full = false;
+    if (out_fits != NULL)
+        *out_fits = !name_filter_is_full(&referenced->files);
+    if (!referenced->unsure || (out_fits != NULL && !*out_fits))
         return OK;
     return FAIL(search->diag, ILLEGAL_ARGUMENT,
                 "Nothing was removed: not all files that the tables there need are known. "
                 "%.*s",
-                STR_ARG(search->referenced.why));
+                STR_ARG(referenced->why));
 }
 
-static status check_counts(const struct search *search)
+/* O2 */
+static status check_spelling(const struct search *search)
 {
-    const struct orphan_report *report = &search->report;
-    if (search->recognised != search->referenced.known.count) /* O2 */
+    if (search->recognised != search->referenced.known.count)
         return FAIL(search->diag, ILLEGAL_ARGUMENT,
                     "Nothing was removed: of %zu files that the table needs only %" PRIu64
                     " are in the listing of its folder. They are lost, or the storage names them "
                     "differently",
                     search->referenced.known.count, search->recognised);
+    return OK;
+}
+
+static status check_share(const struct search *search)
+{
+    const struct orphan_report *report = &search->report;
     if (search->rules->dry_run || report->orphans <= FEW ||
         report->orphans * 100 <= report->listed * search->rules->share_max)
         return OK;
@@ -175,12 +196,46 @@ static status check_counts(const struct search *search)
                 report->orphans, report->listed, search->rules->share_max);
 }
 
+static status count_orphans(struct search *search, uint64_t *out_slices)
+{
+    const struct orphan_job *job = search->job;
+    for (uint64_t slice = 0; slice < *out_slices;) {
+        bool fits = true;
+        TRY(look_at_tables(search, slice, *out_slices, &fits));
+        if (!fits) {
+            search->report = (struct orphan_report){.listed = 0};
+            *out_slices *= 2;
+            slice = 0;
+            continue;
+        }
+        if (slice++ == 0)
+            TRY(hadoop_files_read(job->store, job->folder, search->arena, search->diag,
+                                  &search->hadoop));
+        search->report.listed = search->recognised = 0;
+        TRY(each_page(search, count_page));
+        TRY(check_spelling(search));
+    }
+    return check_share(search);
+}
+
+static status run(struct search *search)
+{
+    uint64_t slices = 1;
+    TRY(count_orphans(search, &slices));
+    for (uint64_t slice = 0;
+         slice < slices && !search->rules->dry_run && search->report.orphans > 0; slice++) {
+        if (slices > 1)
+            TRY(look_at_tables(search, slice, slices, NULL));
+        TRY(each_page(search, remove_page));
+    }
+    return OK;
+}
+
 status orphan_files_remove(const struct orphan_job *job, const struct orphan_rules *rules,
                            struct arena *arena, struct diag *diag, struct orphan_report *out)
 {
     struct search search = {.job = job, .rules = rules, .arena = arena, .diag = diag};
     referenced_files_init(&search.referenced, job->host, job->store, job->warehouse, diag);
-    search.referenced.folder = job->folder;
     search.batch = (struct delete_batch){.host = job->host,
                                          .store = job->store,
                                          .job = &job->table,
@@ -189,15 +244,7 @@ status orphan_files_remove(const struct orphan_job *job, const struct orphan_rul
                                          .diag = diag};
     delete_batch_init(&search.batch);
     arena_init(&search.name, allocator_heap(), PAGE_ARENA_BYTES_MAX);
-    status result = look_at_tables(&search);
-    if (is_ok(result))
-        result = hadoop_files_read(job->store, job->folder, arena, diag, &search.hadoop);
-    if (is_ok(result))
-        result = each_page(&search, count_page);
-    if (is_ok(result))
-        result = check_counts(&search);
-    if (is_ok(result) && !rules->dry_run && search.report.orphans > 0)
-        result = each_page(&search, remove_page);
+    status result = run(&search);
     search.report.removed = search.batch.removed;
     arena_deinit(&search.name);
     delete_batch_deinit(&search.batch);

@@ -24,6 +24,10 @@
  *     while files are read.
  * I6  A file that another table in the same place names, too, stays. If it is not certain which
  *     files that table names, every file stays.
+ * I7  Those tables are read in two looks. The first reads only their lists. Manifests that they
+ *     have, too, stay with all their files. The files of the others are the candidates, and the
+ *     second look is for these alone (candidates.h). No data file is deleted that was not looked
+ *     for.
  */
 #include "server/background/removal/purge_files.h"
 
@@ -31,12 +35,14 @@
 #include "server/background/removal/name_set.h"
 #include "server/background/removal/referenced_files.h"
 #include "state/access/access.h"
+#include "state/catalog/table/scan_rows.h"
 
 enum {
     FILE_BYTES_MAX = 256 << 20,
     FILE_ARENA_BYTES_MAX = FILE_BYTES_MAX + (64 << 20),
     ROW_ARENA_BYTES_MAX = 64 << 20,
     SEEN_MAX = 1 << 20,
+    LARGE_BYTES = 64 << 20, /* of manifests: a smaller table is always read whole */
     NAMES_AT_ONCE = 256
 };
 
@@ -56,6 +62,8 @@ struct purge {
     struct name_set manifests;      /* of this pass; forgetting one only costs time */
     struct name_set files;          /* likewise */
     struct referenced_files shared; /* files that other tables in the same place name (I6) */
+    struct candidates candidates;   /* I7 */
+    bool has_missed;                /* some candidates could not be read */
     struct delete_batch batch;
     uint64_t table;          /* whose expired snapshots are purged; 0: none */
     bool has_access_control; /* it was set up; a node may enforce it while its switch is off */
@@ -189,36 +197,31 @@ static status visit_nothing(void *context, struct str path)
     return OK;
 }
 
-static status walk_manifest(struct purge *purge, struct str bytes, struct diag *diag,
-                            referenced_files_visit *visit)
+static status visit_no_line(void *context, const struct manifest_file *line)
 {
-    return referenced_files_in_manifest(&purge->manifest_arena, bytes, false, visit, purge, diag);
+    return visit_nothing(context, line->path);
 }
 
-static status walk_list(struct purge *purge, struct str bytes, struct diag *diag,
-                        referenced_files_visit *visit)
+/* Leaves a file that is not valid to its end (I2). `walked`: what a walk without effects gave. */
+static status check_sound(struct purge *purge, struct str location, status walked,
+                          const struct diag *diag, bool *out)
 {
-    return referenced_files_in_list(&purge->list_arena, bytes, visit, purge, diag);
-}
-
-typedef status (*walk_fn)(struct purge *purge, struct str bytes, struct diag *diag,
-                          referenced_files_visit *visit);
-
-/* Walks a file that is valid to its end, and leaves one that is not (I2). */
-static status walk_sound(struct purge *purge, struct str location, struct str bytes, walk_fn walk,
-                         referenced_files_visit *visit)
-{
-    struct diag diag = {.count = 0};
-    status sound = walk(purge, bytes, &diag, visit_nothing);
-    if (sound.code == STATUS_INVALID) {
-        keep(purge, location, diag_message(&diag, sound.code), &purge->unread);
+    *out = is_ok(walked);
+    if (walked.code == STATUS_INVALID) {
+        keep(purge, location, diag_message(diag, walked.code), &purge->unread);
         return OK;
     }
-    if (!is_ok(sound)) {
-        keep_diag(purge, &diag);
-        return sound;
-    }
-    return walk(purge, bytes, purge->diag, visit);
+    if (!is_ok(walked))
+        keep_diag(purge, diag);
+    return walked;
+}
+
+/* Whether another table or snapshot has this manifest, too. */
+static bool is_shared(struct purge *purge, struct str manifest)
+{
+    struct str inside;
+    return is_ok(find_in_store(purge, manifest, NULL, &inside)) &&
+           referenced_files_has(&purge->shared, inside);
 }
 
 /* --- passes --- */
@@ -226,46 +229,64 @@ static status walk_sound(struct purge *purge, struct str location, struct str by
 static status remove_data_file(void *context, struct str path)
 {
     struct purge *purge = context;
+    const struct candidates *candidates = purge->shared.candidates;
+    struct str inside;
     bool fresh = false;
     TRY(add_seen(purge, &purge->files, path, &fresh));
-    return fresh ? remove_file(purge, path) : OK;
+    if (!fresh || (candidates != NULL && is_ok(find_in_store(purge, path, NULL, &inside)) &&
+                   !name_filter_has(&candidates->files, inside))) /* I7 */
+        return OK;
+    return remove_file(purge, path);
 }
 
 /* The first pass: the files that a manifest names. */
-static status remove_data_files(void *context, struct str manifest)
+static status remove_data_files(void *context, const struct manifest_file *line)
 {
     struct purge *purge = context;
+    struct arena *arena = &purge->manifest_arena;
+    struct diag diag = {.count = 0};
     struct str bytes;
-    bool fresh = false;
-    bool found = false;
-    TRY(add_seen(purge, &purge->manifests, manifest, &fresh));
-    if (!fresh)
+    bool fresh = false, found = false, is_sound = false;
+    TRY(add_seen(purge, &purge->manifests, line->path, &fresh));
+    if (!fresh || is_shared(purge, line->path))
         return OK;
-    TRY(read_file(purge, &purge->manifest_arena, manifest, &bytes, &found));
-    if (!found)
-        return OK;
-    return walk_sound(purge, manifest, bytes, walk_manifest, remove_data_file);
+    TRY(read_file(purge, arena, line->path, &bytes, &found));
+    if (found)
+        TRY(check_sound(
+            purge, line->path,
+            referenced_files_in_manifest(arena, bytes, false, visit_nothing, NULL, &diag), &diag,
+            &is_sound));
+    return is_sound ? referenced_files_in_manifest(arena, bytes, false, remove_data_file, purge,
+                                                   purge->diag)
+                    : OK;
 }
 
 /* The second pass. */
-static status remove_manifest(void *context, struct str manifest)
+static status remove_manifest(void *context, const struct manifest_file *line)
 {
     struct purge *purge = context;
     bool fresh = false;
-    TRY(add_seen(purge, &purge->manifests, manifest, &fresh));
-    return fresh ? remove_file(purge, manifest) : OK;
+    TRY(add_seen(purge, &purge->manifests, line->path, &fresh));
+    return fresh ? remove_file(purge, line->path) : OK;
 }
 
 /* Calls `visit` for each manifest of a list, or of a v1 snapshot. */
 static status visit_content(struct purge *purge, const struct catalog_file *file,
-                            referenced_files_visit *visit)
+                            referenced_files_visit_line *visit)
 {
+    const struct manifest_file unlisted = referenced_files_unlisted(file->location);
+    struct arena *arena = &purge->list_arena;
+    struct diag diag = {.count = 0};
     struct str bytes;
-    bool found = false;
+    bool found = false, is_sound = false;
     if (file->kind == CATALOG_FILE_MANIFEST)
-        return visit(purge, file->location);
-    TRY(read_file(purge, &purge->list_arena, file->location, &bytes, &found));
-    return found ? walk_sound(purge, file->location, bytes, walk_list, visit) : OK;
+        return visit(purge, &unlisted);
+    TRY(read_file(purge, arena, file->location, &bytes, &found));
+    if (found)
+        TRY(check_sound(purge, file->location,
+                        referenced_files_in_list(arena, bytes, visit_no_line, NULL, &diag), &diag,
+                        &is_sound));
+    return is_sound ? referenced_files_in_list(arena, bytes, visit, purge, purge->diag) : OK;
 }
 
 static status remove_named(struct purge *purge, const struct catalog_file *file)
@@ -276,7 +297,7 @@ static status remove_named(struct purge *purge, const struct catalog_file *file)
 struct step {
     enum catalog_files_which which;
     /* for the content of the named files; NULL: the named files are deleted */
-    referenced_files_visit *visit;
+    referenced_files_visit_line *visit;
 };
 
 /* By enum catalog_purge_step. */
@@ -371,6 +392,129 @@ static status run_steps(struct purge *purge)
     return result;
 }
 
+/* --- candidates (I7) --- */
+
+static status add_candidate(void *context, struct str path)
+{
+    struct purge *purge = context;
+    struct str inside;
+    return is_ok(find_in_store(purge, path, NULL, &inside))
+               ? name_filter_add(&purge->candidates.files, inside, purge->diag)
+               : OK;
+}
+
+/* The passes report a file that cannot be read. */
+static bool peek(struct purge *purge, struct arena *arena, struct str location, struct str *out)
+{
+    struct str inside;
+    arena_reset(arena);
+    status result = find_in_store(purge, location, NULL, &inside);
+    if (is_ok(result))
+        result = purge->store->ops->read(purge->store, inside, FILE_BYTES_MAX, arena, NULL, out);
+    purge->has_missed |= !is_ok(result) && result.code != STATUS_NOT_FOUND;
+    return is_ok(result);
+}
+
+/* A line's summaries may not cover its deleted entries. Such a file is a candidate when the
+ * manifest goes that had it alive. */
+static status add_candidates(void *context, const struct manifest_file *line)
+{
+    struct purge *purge = context;
+    bool only_live = purge->candidates.table_uuid.size > 0, fresh = false;
+    struct str bytes;
+    TRY(add_seen(purge, &purge->manifests, line->path, &fresh));
+    if (!fresh || is_shared(purge, line->path) ||
+        !peek(purge, &purge->manifest_arena, line->path, &bytes))
+        return OK;
+    TRY(candidates_add_manifest(&purge->candidates, line, NULL));
+    return referenced_files_in_manifest(&purge->manifest_arena, bytes, only_live, add_candidate,
+                                        purge, NULL);
+}
+
+static void add_candidates_of(struct purge *purge, const struct catalog_file *file)
+{
+    const struct manifest_file unlisted = referenced_files_unlisted(file->location);
+    struct str bytes;
+    if (file->kind == CATALOG_FILE_MANIFEST)
+        purge->has_missed |= !is_ok(add_candidates(purge, &unlisted));
+    else if (peek(purge, &purge->list_arena, file->location, &bytes))
+        purge->has_missed |= !is_ok(
+            referenced_files_in_list(&purge->list_arena, bytes, add_candidates, purge, NULL));
+}
+
+static status find_candidates(struct purge *purge)
+{
+    struct catalog_file *names = ARENA_ARRAY(&purge->arena, struct catalog_file, NAMES_AT_ONCE);
+    size_t count = NAMES_AT_ONCE;
+    struct arena arena;
+    status result =
+        names != NULL ? OK : FAIL(purge->diag, NOMEM, "could not list the files of a table");
+    arena_init(&arena, allocator_heap(), ROW_ARENA_BYTES_MAX);
+    for (uint64_t at = purge->now.progress.position; is_ok(result) && count == NAMES_AT_ONCE;
+         at += count, arena_reset(&arena)) {
+        result = referenced_files_in_rows(purge->host, purge->job, CATALOG_FILES_CONTENT, at,
+                                          NAMES_AT_ONCE, &arena, purge->diag, names, &count);
+        for (size_t i = 0; is_ok(result) && i < count && !purge->has_missed; i++)
+            add_candidates_of(purge, &names[i]);
+    }
+    arena_deinit(&arena);
+    name_set_clear(&purge->manifests);
+    return result;
+}
+
+/* A partition field whose column is gone has no known type, and rules nothing out. */
+static status read_specs(struct purge *purge, struct kv_reader *view)
+{
+    struct candidates *candidates = &purge->candidates;
+    struct catalog_scan_table table;
+    const struct json *json, **rows;
+    struct schema *schema;
+    bool missing;
+    TRY(catalog_scan_open(view, &purge->arena, purge->job->warehouse, purge->table, NULL, &table));
+    TRY(catalog_scan_schema(&table, table.current_schema_id, NULL, &json));
+    TRY(schema_parse(&purge->arena, json, NULL, &schema));
+    TRY(catalog_scan_specs(&table, NULL, &rows, &candidates->specs.count));
+    const struct schema *current = schema;
+    const struct scan_schemas schemas = {&current, 1};
+    candidates->specs.items =
+        ARENA_ARRAY(&purge->arena, struct scan_spec, candidates->specs.count + 1);
+    struct str uuid = arena_copy(&purge->arena, table.uuid);
+    if (candidates->specs.items == NULL || uuid.data == NULL)
+        return (status){STATUS_NOMEM};
+    for (size_t i = 0; i < candidates->specs.count; i++)
+        TRY(scan_spec_read(rows[i], &schemas, &purge->arena, NULL, &candidates->specs.items[i],
+                           &missing));
+    candidates->table_uuid = uuid;
+    return OK;
+}
+
+static status find_shared(struct purge *purge)
+{
+    struct referenced_files *shared = &purge->shared;
+    struct kv_snapshot *snapshot = NULL;
+    shared->candidates = &purge->candidates;
+    TRY(referenced_files_update(shared, purge->job, false));
+    if (shared->unsure || purge->now.progress.step != CATALOG_PURGE_DATA)
+        return OK;
+    if (shared->tables.count == 0) { /* but one may come while files are deleted */
+        shared->candidates = NULL;
+        return OK;
+    }
+    if (purge->table != 0 &&
+        shared->manifest_bytes > (uint64_t)LARGE_BYTES >> purge->host->shrink) {
+        TRY(purge->host->snapshot(purge->host, purge->diag, &snapshot));
+        (void)is_ok(read_specs(purge, &snapshot->reader)); /* else every manifest is read */
+        kv_snapshot_close(snapshot);
+    }
+    TRY(find_candidates(purge));
+    if (purge->has_missed)
+        shared->candidates = NULL;
+    else if (purge->candidates.is_empty)
+        return OK;
+    referenced_files_look_again(shared);
+    return referenced_files_update(shared, purge->job, false);
+}
+
 /* --- the whole --- */
 
 static status find_warehouse(struct purge *purge)
@@ -461,7 +605,7 @@ static status run(struct purge *purge)
         purge->now.progress = (struct catalog_purge_progress){.step = CATALOG_PURGE_DATA};
     status looked = look_around(purge, &may_delete);
     if (is_ok(looked) && may_delete)
-        looked = referenced_files_update(&purge->shared, purge->job, false);
+        looked = find_shared(purge);
     if (looked.code == STATUS_ILLEGAL_ARGUMENT)
         return refuse(purge, diag_message(purge->diag, looked.code));
     TRY(looked);
@@ -488,6 +632,7 @@ status purge_files(struct purge_host *host, struct object_store *store,
     name_set_init(&purge.manifests, SEEN_MAX);
     name_set_init(&purge.files, SEEN_MAX);
     referenced_files_init(&purge.shared, host, store, &purge.warehouse, diag);
+    candidates_init(&purge.candidates, &purge.arena, host->shrink);
     purge.batch = (struct delete_batch){.host = host,
                                         .store = store,
                                         .job = job,
@@ -497,6 +642,7 @@ status purge_files(struct purge_host *host, struct object_store *store,
     delete_batch_init(&purge.batch);
     status result = run(&purge);
     delete_batch_deinit(&purge.batch);
+    candidates_deinit(&purge.candidates);
     referenced_files_deinit(&purge.shared);
     name_set_deinit(&purge.files);
     name_set_deinit(&purge.manifests);

@@ -3,7 +3,7 @@
  * referenced_files.c - see referenced_files.h.
  *
  * R1  A state snapshot is held while names are read from rows, never while files are read.
- * R2  Memory: 16 bytes for each file, the largest manifest, and some thousand names.
+ * R2  Memory: a name_filter, the largest manifest, and some thousand names.
  */
 #include "server/background/removal/referenced_files.h"
 
@@ -16,7 +16,6 @@ enum {
     FILE_ARENA_BYTES_MAX = FILE_BYTES_MAX + (64 << 20),
     NAME_ARENA_BYTES_MAX = 64 << 20,
     MANIFESTS_MAX = 1 << 20,
-    FILES_MAX = 1 << 24,
     NAMES_AT_ONCE = 4096,
     KNOWN_MAX = 64
 };
@@ -41,7 +40,8 @@ status referenced_files_in_manifest(struct arena *arena, struct str bytes, bool 
 }
 
 status referenced_files_in_list(struct arena *arena, struct str bytes,
-                                referenced_files_visit *visit, void *context, struct diag *diag)
+                                referenced_files_visit_line *visit, void *context,
+                                struct diag *diag)
 {
     struct manifest_list *list = NULL;
     struct manifest_file file;
@@ -51,7 +51,7 @@ status referenced_files_in_list(struct arena *arena, struct str bytes,
     while (is_ok(result) && found) {
         result = manifest_list_next(list, diag, &file, &found);
         if (is_ok(result) && found)
-            result = visit(context, file.path);
+            result = visit(context, &file);
     }
     manifest_list_close(list);
     return result;
@@ -107,13 +107,17 @@ void referenced_files_init(struct referenced_files *referenced, struct purge_hos
                            struct object_store *store, const struct catalog_warehouse *warehouse,
                            struct diag *diag)
 {
-    *referenced = (struct referenced_files){
-        .host = host, .store = store, .warehouse = warehouse, .diag = diag};
+    *referenced = (struct referenced_files){.host = host,
+                                            .store = store,
+                                            .warehouse = warehouse,
+                                            .diag = diag,
+                                            .slice_count = 1,
+                                            .table_uuid = STR("")};
     arena_init(&referenced->arena, allocator_heap(), FILE_ARENA_BYTES_MAX);
     arena_init(&referenced->list_arena, allocator_heap(), FILE_ARENA_BYTES_MAX);
     arena_init(&referenced->name_arena, allocator_heap(), NAME_ARENA_BYTES_MAX);
     name_set_init(&referenced->manifests, MANIFESTS_MAX);
-    name_set_init(&referenced->files, FILES_MAX);
+    name_filter_init(&referenced->files, host->shrink);
     name_set_init(&referenced->known, KNOWN_MAX);
     name_set_init(&referenced->tables, MANIFESTS_MAX);
 }
@@ -122,14 +126,14 @@ void referenced_files_deinit(struct referenced_files *referenced)
 {
     name_set_deinit(&referenced->tables);
     name_set_deinit(&referenced->known);
-    name_set_deinit(&referenced->files);
+    name_filter_deinit(&referenced->files);
     name_set_deinit(&referenced->manifests);
     arena_deinit(&referenced->name_arena);
     arena_deinit(&referenced->list_arena);
     arena_deinit(&referenced->arena);
 }
 
-static void doubt(struct referenced_files *referenced, struct str location, const char *why)
+static void mark_unsure(struct referenced_files *referenced, struct str location, const char *why)
 {
     if (referenced->unsure)
         return;
@@ -151,29 +155,46 @@ static status know(struct referenced_files *referenced, struct str inside)
                : OK;
 }
 
-/* A file of another store is none of this warehouse's. If the location is not clear, it may be
- * one. */
-static status add_file(void *context, struct str location)
+static bool is_in_slice(const struct referenced_files *referenced, struct str location)
 {
-    struct referenced_files *referenced = context;
+    return referenced->slice_count == 1 ||
+           str_hash(location) % referenced->slice_count == referenced->slice;
+}
+
+bool referenced_files_has(const struct referenced_files *referenced, struct str location)
+{
+    return !is_in_slice(referenced, location) || name_filter_has(&referenced->files, location);
+}
+
+/* A file of another store is none of this warehouse's. If the location is not clear, it may be
+ * one. `among` NULL: any name is added. */
+static status add_name(struct referenced_files *referenced, struct str location,
+                       const struct candidates *among)
+{
     struct diag ignored = {.count = 0};
     struct str inside;
-    bool fresh = false;
     arena_rewind(&referenced->name_arena, 1 << 16);
     status checked = catalog_file_check(&referenced->name_arena, referenced->warehouse, location,
                                         "File", &ignored, &inside);
     if (!is_ok(checked)) {
         if (!catalog_file_is_elsewhere(&referenced->name_arena, referenced->warehouse, location))
-            doubt(referenced, location, diag_message(&ignored, checked.code));
+            mark_unsure(referenced, location, diag_message(&ignored, checked.code));
         return OK;
     }
     if (referenced->is_content)
         TRY(know(referenced, inside));
-    status added = name_set_add(&referenced->files, inside, &ignored, &fresh);
-    if (added.code != STATUS_EXHAUSTED)
-        return added;
-    doubt(referenced, location, "there are too many files to remember them all");
-    return OK;
+    if (!is_in_slice(referenced, inside) ||
+        (among != NULL && !name_filter_has(&among->files, inside)))
+        return OK;
+    if (referenced->ends_when_full && name_filter_is_full(&referenced->files))
+        mark_unsure(referenced, location, "there are too many files to remember them all");
+    return name_filter_add(&referenced->files, inside, referenced->diag);
+}
+
+static status add_entry(void *context, struct str location)
+{
+    struct referenced_files *referenced = context;
+    return add_name(referenced, location, referenced->candidates);
 }
 
 /* Reads the whole file into `arena`. *out_found is false if that failed, and the answer is unsure
@@ -185,7 +206,7 @@ static status read_file(struct referenced_files *referenced, struct arena *arena
     struct str inside;
     *out_found = false;
     arena_reset(arena);
-    TRY(add_file(referenced, location));
+    TRY(add_name(referenced, location, NULL));
     status result =
         catalog_file_check(arena, referenced->warehouse, location, "File", &diag, &inside);
     if (is_ok(result))
@@ -194,7 +215,7 @@ static status read_file(struct referenced_files *referenced, struct arena *arena
     enum status_class class_ = status_class_of(result.code);
     *out_found = is_ok(result);
     if (class_ == CLASS_DENIED || class_ == CLASS_INVALID || class_ == CLASS_NOT_FOUND) {
-        doubt(referenced, location, diag_message(&diag, result.code));
+        mark_unsure(referenced, location, diag_message(&diag, result.code));
         return OK;
     }
     if (!is_ok(result) && referenced->diag != NULL)
@@ -207,13 +228,14 @@ static status settle(struct referenced_files *referenced, struct str location,
 {
     if (walked.code != STATUS_INVALID)
         return walked;
-    doubt(referenced, location, diag_message(diag, walked.code));
+    mark_unsure(referenced, location, diag_message(diag, walked.code));
     return OK;
 }
 
-static status add_manifest(void *context, struct str location)
+static status add_manifest(void *context, const struct manifest_file *line)
 {
     struct referenced_files *referenced = context;
+    struct str location = line->path;
     struct diag diag = {.count = 0};
     struct str bytes;
     bool fresh = false;
@@ -223,12 +245,16 @@ static status add_manifest(void *context, struct str location)
     TRY(name_set_add(&referenced->manifests, location, referenced->diag, &fresh));
     if (!fresh || referenced->unsure)
         return OK;
+    referenced->manifest_bytes += u64_min((uint64_t)line->length_bytes, FILE_BYTES_MAX);
+    if (referenced->candidates != NULL &&
+        !candidates_may_be_in(referenced->candidates, referenced->table_uuid, line))
+        return add_name(referenced, location, NULL);
     TRY(read_file(referenced, &referenced->arena, location, &bytes, &found));
     if (!found)
         return OK;
-    return settle(
-        referenced, location, &diag,
-        referenced_files_in_manifest(&referenced->arena, bytes, true, add_file, referenced, &diag));
+    return settle(referenced, location, &diag,
+                  referenced_files_in_manifest(&referenced->arena, bytes, true, add_entry,
+                                               referenced, &diag));
 }
 
 static status add_named(struct referenced_files *referenced, const struct catalog_file *file)
@@ -237,10 +263,11 @@ static status add_named(struct referenced_files *referenced, const struct catalo
     struct str bytes;
     bool fresh = false;
     bool found = false;
+    const struct manifest_file unlisted = referenced_files_unlisted(file->location);
     if (file->kind == CATALOG_FILE_MANIFEST)
-        return add_manifest(referenced, file->location);
+        return add_manifest(referenced, &unlisted);
     if (file->kind != CATALOG_FILE_MANIFEST_LIST)
-        return add_file(referenced, file->location);
+        return add_name(referenced, file->location, NULL);
     if (referenced->manifests.count == referenced->manifests.count_max)
         name_set_clear(&referenced->manifests);
     TRY(name_set_add(&referenced->manifests, file->location, referenced->diag, &fresh));
@@ -340,11 +367,20 @@ status referenced_files_update(struct referenced_files *referenced,
         bool fresh = false;
         result = name_set_add(&referenced->tables, (struct str){(const char *)seen, sizeof(seen)},
                               referenced->diag, &fresh);
+        referenced->table_uuid = tables[i].uuid;
         if (is_ok(result) && fresh)
             result = referenced_files_add(referenced, &tables[i].job);
+        referenced->table_uuid = STR("");
         if (is_ok(result))
             result = name_set_add(&referenced->tables, tables[i].uuid, referenced->diag, &fresh);
     }
     arena_deinit(&arena);
     return result;
+}
+
+void referenced_files_look_again(struct referenced_files *referenced)
+{
+    name_set_clear(&referenced->manifests);
+    name_set_clear(&referenced->tables);
+    referenced->manifest_bytes = 0;
 }

@@ -7,7 +7,7 @@
  * Code that deletes files uses this first. If a file cannot be read to its end, the whole answer is
  * unsure, and nothing may be deleted.
  */
-#include "server/background/removal/name_set.h"
+#include "server/background/removal/candidates.h"
 #include "server/background/removal/purge_files.h"
 
 struct referenced_files {
@@ -19,11 +19,18 @@ struct referenced_files {
     struct arena list_arena;   /* for the present manifest list */
     struct arena name_arena;   /* for the present location */
     struct name_set manifests; /* that were read; forgetting one only costs time */
-    struct name_set files;
-    struct name_set tables; /* ids and versions of the tables that were read */
-    struct str folder;      /* `known` gets some files of this folder; empty: none */
-    struct name_set known;  /* the first few data files, manifests and lists in `folder` */
-    bool is_content;        /* data files, manifests and lists are being added */
+    struct name_filter files;
+    /* Data files and delete files are added only if they are among these. NULL: all. */
+    struct candidates *candidates;
+    /* Only the names of one slice are added, and all others count as needed. */
+    uint64_t slice, slice_count;
+    bool ends_when_full;     /* name_filter_is_full; the answer is unsure then */
+    uint64_t manifest_bytes; /* of all that lists have named */
+    struct str table_uuid;   /* of the present table */
+    struct name_set tables;  /* ids and versions of the tables that were read */
+    struct str folder;       /* `known` gets some files of this folder; empty: none */
+    struct name_set known;   /* the first few data files, manifests and lists in `folder` */
+    bool is_content;         /* data files, manifests and lists are being added */
     bool unsure;
     struct str why; /* why it is unsure; in `text` */
     char text[512];
@@ -41,12 +48,11 @@ status referenced_files_add(struct referenced_files *referenced,
  * the object itself. Leaves out tables that have not changed since the last call. Blocks. */
 status referenced_files_update(struct referenced_files *referenced,
                                const struct catalog_drop_job *object, bool with_it);
-/* `location` is canonical. */
-static inline bool referenced_files_has(const struct referenced_files *referenced,
-                                        struct str location)
-{
-    return name_set_has(&referenced->files, location);
-}
+/* Makes the next update read all tables again, for other candidates. Their files stay. */
+void referenced_files_look_again(struct referenced_files *referenced);
+/* `location` is canonical. In a large table a few files seem needed that are not
+ * (name_filter.h). */
+bool referenced_files_has(const struct referenced_files *referenced, struct str location);
 
 typedef status referenced_files_visit(void *context, struct str path);
 /* Calls `visit` for each entry of a file. INVALID: the file is damaged somewhere. With `only_live`
@@ -55,11 +61,18 @@ typedef status referenced_files_visit(void *context, struct str path);
 status referenced_files_in_manifest(struct arena *arena, struct str bytes, bool only_live,
                                     referenced_files_visit *visit, void *context,
                                     struct diag *diag);
+typedef status referenced_files_visit_line(void *context, const struct manifest_file *line);
 status referenced_files_in_list(struct arena *arena, struct str bytes,
-                                referenced_files_visit *visit, void *context, struct diag *diag);
+                                referenced_files_visit_line *visit, void *context,
+                                struct diag *diag);
 /* Reads at most `max` names from the object's rows, beginning at `position`; copies in the arena. A
  * snapshot of the state is open meanwhile. */
 status referenced_files_in_rows(struct purge_host *host, const struct catalog_drop_job *object,
                                 enum catalog_files_which which, uint64_t position, size_t max,
                                 struct arena *arena, struct diag *diag, struct catalog_file *names,
                                 size_t *out_count);
+/* The line for a manifest that a snapshot of version 1 names without a list. */
+static inline struct manifest_file referenced_files_unlisted(struct str location)
+{
+    return (struct manifest_file){.path = location, .spec_id = -1};
+}

@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * upsert_positions.c - writes a file of position deletes (format version 2) in memory.
- *
- * The data engine can write one too, but its time depends on the data file's rows, not on the
- * deleted ones, and a commit may have such a file for every data file of the table.
+ * position_file.c - see position_file.h.
  */
+#include "table/parquet/position_file.h"
+
+#include "table/iceberg/data_file.h"
 #include "table/parquet/footer.h"
-#include "worker/ingest/upsert_internal.h"
 
 enum { POSITION_ID = 2147483545, ZSTD_LEVEL = 1, FILE_BYTES_MAX = 1 << 30 };
 
@@ -50,8 +49,8 @@ static status join(const struct parquet_group *group, struct arena *arena, struc
     return buf_finish(&file, "a file of position deletes", diag);
 }
 
-status upsert__write_positions(struct str data_file, const struct positions *rows,
-                               struct arena *arena, struct diag *diag, struct str *out)
+status position_file_write(struct str data_file, const struct positions *rows, struct arena *arena,
+                           struct diag *diag, struct str *out)
 {
     struct parquet_writer writer;
     struct parquet_pages *chunks[2];

@@ -1,0 +1,240 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * compact_parts.c - lets all workers share a large compaction.
+ *
+ * Each piece becomes a task with the input of the whole and a member "part". Parts have different
+ * partitions, so none takes the files of another. The whole waits for them without holding a
+ * worker, and its result is their sum. Its checkpoint is that result so far, and:
+ *
+ *   "waits-for"  the parts that are not yet added
+ *   "since-ms"   when they were made
+ *   "failure"    why the first part that failed did so
+ */
+#include "worker/compact/compact_internal.h"
+
+#include <inttypes.h>
+
+enum {
+    PARTS_MAX = 2048,
+    BATCH = 16,
+    WAIT_MS_MIN = 200,
+    WAIT_MS_MAX = 30000,
+    WAIT_SHARE = 30,
+    WHY_BYTES = 1000
+};
+
+struct whole {
+    struct compact_job *job;
+    uint64_t *ids;
+    size_t count, done;
+    uint64_t since_ms;
+    struct str failure;
+};
+
+static uint64_t now_ms(const struct worker_task *task)
+{
+    return task->env->ops->wall_ns(task->env) / 1000000;
+}
+
+static void write_refused(const struct compact_job *job, struct json_writer *w)
+{
+    if (job->refused_count == 0)
+        return;
+    jw_key(w, "refused");
+    jw_array(w);
+    jw_object(w);
+    jw_key(w, "file");
+    jw_str(w, job->refused->path);
+    jw_key(w, "why");
+    jw_str(w, job->refused->why);
+    jw_end(w);
+    jw_end(w);
+}
+
+/* Of all refused files only the first is kept by name: the parts have the others. */
+static status read_refused(struct compact_job *job, const struct json *result, struct diag *diag)
+{
+    const struct json *first = json_at(json_get(result, "refused"), 0);
+    struct compact_refused refused;
+    if (job->refused_count > 0 || !json_as_str(json_get(first, "file"), &refused.path) ||
+        !json_as_str(json_get(first, "why"), &refused.why))
+        return OK;
+    if (!ARENA_GROW(job->task->arena, job->refused, job->refused_count, job->refused_room))
+        return FAIL(diag, NOMEM, "no memory for the result of a part");
+    job->refused[job->refused_count++] = refused;
+    job->report.refused_files -= job->report.refused_files > 0;
+    return OK;
+}
+
+static status save(const struct whole *whole, struct diag *diag)
+{
+    const struct json_limits limits = json_limits_request();
+    struct compact_job *job = whole->job;
+    struct worker_task *task = job->task;
+    struct compact_report report = job->report;
+    struct json_writer w;
+    struct buf text;
+    report.refused_files += job->refused_count;
+    buf_init(&text, task->arena, SIZE_MAX);
+    json_writer_init(&w, &text);
+    jw_object(&w);
+    compact_report_write(&report, &w);
+    write_refused(job, &w);
+    jw_key(&w, "since-ms");
+    jw_u64(&w, whole->since_ms);
+    jw_key(&w, "failure");
+    jw_str(&w, whole->failure);
+    jw_key(&w, "waits-for");
+    jw_array(&w);
+    for (size_t i = whole->done; i < whole->count; i++)
+        jw_u64(&w, whole->ids[i]);
+    jw_end(&w);
+    jw_end(&w);
+    TRY(buf_finish(&text, "a checkpoint", diag));
+    uint64_t open = u64_min(whole->count - whole->done, report.parts);
+    worker_task_progress(task, "waiting for parts", report.parts - open, report.parts, "parts");
+    TRY(worker_task_checkpoint(task, buf_view(&text), diag));
+    return json_parse(task->arena, buf_view(&text), &limits, diag, &task->checkpoint);
+}
+
+/* --- making parts --- */
+
+static status submit(struct whole *whole, const struct compact_pieces *pieces, struct diag *diag)
+{
+    struct worker_task *task = whole->job->task;
+    size_t count = u64_min(pieces->count - whole->count, BATCH);
+    struct remote_reply reply;
+    struct buf body;
+    buf_init(&body, task->arena, SIZE_MAX);
+    buf_printf(&body, "{\"parts-of\":{\"id\":%" PRIu64 ",\"fence\":%" PRIu64 "},\"tasks\":[",
+               task->fence.task, task->fence.fence);
+    for (size_t i = 0; i < count; i++) {
+        const struct compact_piece *piece = &pieces->items[whole->count + i];
+        buf_printf(&body, "%s{\"part\":{\"partitions\":%.*s", i > 0 ? "," : "",
+                   STR_ARG(piece->partitions));
+        if (whole->job->rules.has_limits)
+            buf_printf(&body, ",\"max-bytes\":%" PRIu64, u64_min(piece->bytes_max, INT64_MAX));
+        buf_str(&body, STR("}}"));
+    }
+    buf_str(&body, STR("]}"));
+    TRY(buf_finish(&body, "the parts of a compaction", diag));
+    TRY(remote_manage(task->remote, "POST", STR("/tasks"), buf_view(&body), task->arena, diag,
+                      &reply));
+    for (size_t i = 0; i < count; i++)
+        if (!json_as_u64(json_get(json_at(json_get(reply.json, "tasks"), i), "id"),
+                         &whole->ids[whole->count++]))
+            return FAIL(diag, UNAVAILABLE, "the server has not named all parts that it made");
+    return OK;
+}
+
+status compact_make_parts(struct compact_job *job, const struct compact_pieces *pieces,
+                          struct diag *diag, bool *out_made)
+{
+    struct whole whole = {.job = job,
+                          .ids = ARENA_ARRAY(job->task->arena, uint64_t, pieces->count),
+                          .since_ms = now_ms(job->task),
+                          .failure = STR("")};
+    status result = OK;
+    ASSERT(job->is_divided && !job->dry_run);
+    *out_made = false;
+    if (whole.ids == NULL || pieces->count > PARTS_MAX)
+        return OK;
+    while (is_ok(result) && whole.count < pieces->count)
+        result = submit(&whole, pieces, diag);
+    if (whole.count == 0 && status_class_of(result.code) == CLASS_INVALID) { /* an older server */
+        worker_task_log(job->task, LOG_WARN, "works alone: %s", diag_message(diag, result.code));
+        diag_reset(diag);
+        return OK;
+    }
+    TRY(result); /* the next attempt gets the same parts again, if the table is the same */
+    *out_made = true;
+    job->report.parts += whole.count;
+    job->refused_count = 0; /* the parts find them again */
+    worker_task_log(job->task, LOG_INFO,
+                    "made %zu parts for all workers: tasks %" PRIu64 " to %" PRIu64, whole.count,
+                    whole.ids[0], whole.ids[whole.count - 1]);
+    return save(&whole, diag);
+}
+
+/* --- adding them up --- */
+
+bool compact_has_parts(const struct worker_task *task)
+{
+    return json_size(json_get(task->checkpoint, "waits-for")) > 0;
+}
+
+static status load(struct compact_job *job, struct diag *diag, struct whole *out)
+{
+    const struct json *checkpoint = job->task->checkpoint,
+                      *list = json_get(checkpoint, "waits-for"), *id;
+    struct json_iter iter = json_iter(list);
+    *out = (struct whole){.job = job,
+                          .ids = ARENA_ARRAY(job->task->arena, uint64_t, json_size(list)),
+                          .failure = STR("")};
+    if (out->ids == NULL)
+        return FAIL(diag, NOMEM, "no memory for the parts of a compaction");
+    while (json_next(&iter, NULL, &id))
+        out->count += json_as_u64(id, &out->ids[out->count]);
+    (void)json_as_u64(json_get(checkpoint, "since-ms"), &out->since_ms);
+    (void)json_as_str(json_get(checkpoint, "failure"), &out->failure);
+    compact_report_read(checkpoint, &job->report);
+    return read_refused(job, checkpoint, diag);
+}
+
+static status add_part(struct whole *whole, uint64_t id, struct diag *diag, bool *out_ended)
+{
+    struct compact_job *job = whole->job;
+    struct arena *arena = job->task->arena;
+    struct str state = STR(""), why = STR("");
+    struct compact_report part;
+    struct remote_reply reply;
+    status asked =
+        remote_manage(job->task->remote, "GET", arena_printf(arena, "/tasks/%" PRIu64, id), STR(""),
+                      arena, diag, &reply);
+    *out_ended = status_class_of(asked.code) == CLASS_NOT_FOUND;
+    if (*out_ended) { /* it was removed, and nobody knows whether its partitions are done */
+        diag_reset(diag);
+        job->report.groups_lost++;
+        return OK;
+    }
+    TRY(asked);
+    (void)json_as_str(json_get(reply.json, "state"), &state);
+    (void)json_as_str(json_get(reply.json, "error"), &why);
+    bool is_done = str_is(state, "done");
+    *out_ended = is_done || str_is(state, "parked") || str_is(state, "cancelled");
+    if (!*out_ended)
+        return OK;
+    if (!is_done && whole->failure.size == 0)
+        whole->failure =
+            arena_printf(arena, "its part %" PRIu64 " is %.*s%s%.*s", id, STR_ARG(state),
+                         why.size > 0 ? ": " : "", STR_ARG(str_cut(why, WHY_BYTES)));
+    const struct json *result = json_get(reply.json, is_done ? "result" : "checkpoint");
+    compact_report_read(result, &part);
+    compact_report_add(&job->report, &part);
+    return read_refused(job, result, diag);
+}
+
+status compact_collect_parts(struct compact_job *job, struct diag *diag)
+{
+    struct worker_task *task = job->task;
+    struct whole whole;
+    bool has_ended = true;
+    TRY(load(job, diag, &whole));
+    while (has_ended && whole.done < whole.count) {
+        TRY(add_part(&whole, whole.ids[whole.done], diag, &has_ended));
+        whole.done += has_ended;
+    }
+    /* After a failure the checkpoint has no parts, so that a retry makes a new plan. */
+    if (whole.done > 0 && (!has_ended || whole.failure.size > 0))
+        TRY(save(&whole, diag));
+    if (!has_ended) {
+        uint64_t waited_ms = now_ms(task) - u64_min(now_ms(task), whole.since_ms);
+        return worker_task_wait(
+            task, u64_min(u64_max(waited_ms / WAIT_SHARE, WAIT_MS_MIN), WAIT_MS_MAX), diag);
+    }
+    if (whole.failure.size > 0)
+        return FAIL(diag, INVALID, "the compaction is not complete, since %.*s",
+                    STR_ARG(whole.failure));
+    compact_write_result(job, &job->report);
+    return OK;
+}
