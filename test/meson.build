@@ -33,4 +33,5 @@ endif
 # Programs that the suites of these names drive.
 subdir('stores')
 subdir('rewrite')
+subdir('scale')
 subdir('parquet')

@@ -15,7 +15,8 @@
 enum {
     COMMITS_MAX = 1000, /* of one task; the next one goes on */
     RACES_MAX = 100,
-    BATCH_SHARE = 16 /* share of the memory for manifests that are rewritten at once */
+    BATCH_SHARE = 2, /* of the memory, for the entries that are rewritten at once */
+    BATCH_BYTES_MAX = 256 << 20
 };
 
 struct totals {
@@ -34,11 +35,10 @@ struct job {
 static struct rewrite_manifests request_for(const struct job *job, const struct remote_table *table)
 {
     const struct json *properties = table->metadata->properties;
-    struct rewrite_manifests request = {.base = remote_snapshot_base(job->task->env, table),
-                                        .target_bytes = MANIFEST_TARGET_BYTES_DEFAULT,
-                                        .batch_bytes =
-                                            u64_max(job->task->memory_bytes / BATCH_SHARE,
-                                                    2 * (uint64_t)MANIFEST_TARGET_BYTES_DEFAULT)};
+    struct rewrite_manifests request = {
+        .base = remote_snapshot_base(job->task->env, table),
+        .target_bytes = MANIFEST_TARGET_BYTES_DEFAULT,
+        .batch_bytes = u64_min(job->task->memory_bytes / BATCH_SHARE, BATCH_BYTES_MAX)};
     struct str text;
     uint64_t target = 0;
     if (json_as_str(json_get(properties, "commit.manifest.target-size-bytes"), &text) &&

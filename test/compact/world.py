@@ -31,9 +31,10 @@ class Parked(Exception):
 class World:
     """One node with the namespace `ns`, and as many workers as wanted."""
 
-    def __init__(self, binary, folder):
+    def __init__(self, binary, folder, *flags):
         self.binary, self.folder = binary, folder
-        self.node = nodes.Node(binary, os.path.join(folder, "data"), arguments=["--worker", "off"])
+        self.node = nodes.Node(binary, os.path.join(folder, "data"),
+                               arguments=["--worker", "off", *flags])
         self.node.start()
         self.workers = []
         self.catalog = self.pyiceberg()

@@ -133,6 +133,7 @@ static status survey_open(struct survey *survey, struct cli *cli, struct client 
                                           .name = *name};
     arena_init(&survey->arena, allocator_heap(), memory_bytes);
     struct remote remote = client->remote;
+    remote.management = remote_api(&survey->arena, remote.uri, "management");
     TRY(run(survey, &remote, where));
     if (survey->health.partitions.count > 0)
         qsort_r(survey->health.items, survey->health.partitions.count, sizeof *survey->health.items,
@@ -208,6 +209,7 @@ void partitions_print_worst(struct cli *cli, struct client *client, const struct
     while (is_ok(result) && count < u64_min(survey.health.partitions.count, ROWS_IN_ADVICE) &&
            partition_health_surplus(&survey.health.items[count], survey.target_bytes) > 0)
         count++;
+    (void)fflush(cli->out);
     if (!is_ok(result))
         (void)fputs("`tarn table partitions` shows the worst partitions\n", cli->err);
     if (count > 0 && survey.health.partitions.count > 1) {

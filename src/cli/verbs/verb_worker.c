@@ -15,6 +15,7 @@
 #include "state/jobs/jobs.h"
 #include "worker/worker.h"
 
+#include <sched.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
@@ -89,7 +90,10 @@ static status read_limits(struct cli *cli, struct worker_options *options, struc
         return FAIL(diag, USAGE, "--parallel must be between 1 and %d", WORKER_PARALLEL_MAX);
     if (idle != NULL && (!settings_duration_ms(idle, &idle_ms) || idle_ms > UINT32_MAX))
         return FAIL(diag, USAGE, "--idle takes a time as 60s or 10m, not '%s'", idle);
-    long processors = sysconf(_SC_NPROCESSORS_ONLN);
+    cpu_set_t allowed; /* a container may have fewer processors than its machine */
+    long processors = sched_getaffinity(0, sizeof allowed, &allowed) == 0
+                          ? CPU_COUNT(&allowed)
+                          : sysconf(_SC_NPROCESSORS_ONLN);
     options->parallel = (uint32_t)parallel;
     options->threads = (uint32_t)u64_max((uint64_t)i64_max(processors, 1) / parallel, 1);
     options->idle_ms = (uint32_t)idle_ms;

@@ -227,6 +227,7 @@ struct node_options {
     uint64_t message_bytes_max;
     uint64_t inflight_bytes_max;   /* payload bytes not applied */
     uint64_t snapshot_after_bytes; /* a snapshot is taken after this much log */
+    uint64_t snapshot_state_bytes; /* ... for each so many bytes of state */
     /* applied entries kept in memory for followers; 0: the default */
     uint32_t retain_entries;
     uint64_t map_size_bytes;     /* of the state file; 0: the store's default */

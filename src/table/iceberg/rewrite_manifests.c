@@ -10,6 +10,10 @@
 
 #include <stdlib.h>
 
+/* A decoded entry: its fixed part with a path, and a metric with two bounds for each column.
+ * Writers keep metrics of 100 columns, unless the table asks for more. */
+enum { ENTRY_BYTES = 600, COLUMN_BYTES = 104, COLUMNS_USUAL = 100, INFLATED_TIMES = 8 };
+
 /* A manifest with its range of the first partition field. */
 struct part {
     const struct manifest_file *line;
@@ -90,6 +94,16 @@ static bool could_be_better(const struct run *run, const struct part *parts, siz
     return false;
 }
 
+static uint64_t memory_of(const struct run *run, const struct manifest_file *line)
+{
+    uint64_t columns =
+        u64_min((uint64_t)run->request->base.metadata->last_column_id, COLUMNS_USUAL);
+    uint64_t entries =
+        u64_min((uint64_t)line->added_files + (uint64_t)line->existing_files, UINT32_MAX);
+    return u64_max(entries * (ENTRY_BYTES + columns * COLUMN_BYTES),
+                   u64_min((uint64_t)line->length_bytes, UINT32_MAX) * INFLATED_TIMES);
+}
+
 static bool ends_kind(const struct run *run, size_t at)
 {
     return at == 0 || at == run->part_count ||
@@ -103,10 +117,14 @@ static bool choose(struct run *run, bool *out_all)
 {
     bool chosen = false;
     for (size_t from = 0, to = 0; from < run->part_count; from = to) {
-        uint64_t bytes = 0;
-        while (to < run->part_count && compare_kinds(&run->parts[from], &run->parts[to]) == 0 &&
-               (to == from || bytes < run->request->batch_bytes))
-            bytes += (uint64_t)i64_max(run->parts[to++].line->length_bytes, 0);
+        uint64_t bytes = 0, memory = 0;
+        for (; to < run->part_count && compare_kinds(&run->parts[from], &run->parts[to]) == 0;
+             to++) {
+            memory += memory_of(run, run->parts[to].line);
+            if (to > from && memory > run->request->batch_bytes)
+                break;
+            bytes += (uint64_t)i64_max(run->parts[to].line->length_bytes, 0);
+        }
         if (!could_be_better(run, &run->parts[from], to - from, bytes))
             continue;
         *out_all = !chosen && ends_kind(run, from) && ends_kind(run, to);

@@ -15,8 +15,8 @@ enum { MANIFEST_TARGET_BYTES_DEFAULT = 8 << 20 };
 struct rewrite_manifests {
     struct snapshot_base base;
     uint64_t target_bytes; /* commit.manifest.target-size-bytes */
-    /* The total size of manifests that one snapshot rewrites. A table with more takes several
-     * snapshots. Memory use is about ten times as much. */
+    /* The memory for the decoded entries that one snapshot rewrites. A table with more takes
+     * several snapshots. */
     uint64_t batch_bytes;
     const struct snapshot_property *properties; /* for the summary */
     size_t property_count;

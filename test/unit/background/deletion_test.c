@@ -474,6 +474,29 @@ static void random_histories_lose_nothing(void **state)
         assert_true(held > 0);
 }
 
+/* With this `shrink`, the filter of needed files is full at 212 names. */
+static void orphans_among_more_files_than_memory_holds(void **state)
+{
+    struct world *world = *state;
+    int orphans[8];
+    world->host.shrink = 18;
+    for (int i = 0; i < 120; i++) {
+        int before = world_pick(world, 0, REF_MAIN, true);
+        assert_int_not_equal(world_commit(world, 0, REF_MAIN, world_write(world, 0), before),
+                             WORLD_NONE);
+        if (i % 8 == 7)
+            (void)world_rewrite(world, 0);
+    }
+    for (size_t i = 0; i < COUNTOF(orphans); i++)
+        orphans[i] = world_write(world, 0);
+    world_wait(world, 100);
+    for (int run = 0; run < 3; run++) /* each run may take another orphan for needed */
+        assert_true(is_ok(world_orphans(world, 0, 100)));
+    assert_int_equal(world_lost(world), WORLD_NONE);
+    for (size_t i = 0; i < COUNTOF(orphans); i++)
+        assert_false(world_exists(world, orphans[i]));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -494,6 +517,7 @@ int main(void)
         TEST(another_catalogs_table_lies_there),
         TEST(a_branch_that_lives_on),
         TEST(rolled_back),
+        TEST(orphans_among_more_files_than_memory_holds),
         cmocka_unit_test(random_histories_lose_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

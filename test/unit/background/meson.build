@@ -21,3 +21,6 @@ test('document', executable('services_document_test', 'document_test.c',
     '../catalog/table_support.c', include_directories: include_directories('../catalog'),
     dependencies: [catalog_fixture_dep, background_dep, zlib_dep, zstd_dep, cmocka_dep]),
   suite: 'unit/background')
+test('name_filter', executable('services_name_filter_test', 'name_filter_test.c',
+    dependencies: [background_dep, cmocka_dep]),
+  suite: 'unit/background')

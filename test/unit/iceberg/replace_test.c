@@ -357,7 +357,7 @@ static void run_rewrites(int32_t version)
     assert_int_equal(table.next_row_id, rows);
     for (int i = 0; i < 10; i++)
         step(&table, &prng);
-    rewrite_all(&table, 3000, 9000, 50);
+    rewrite_all(&table, 3000, 72000, 50);
     arena_deinit(&table.arena);
 }
 

@@ -346,6 +346,19 @@ static void lost_state_is_rebuilt(void **state)
     assert_int_equal(read_counter(f, "big"), 210);
 }
 
+/* The same writes make a snapshot in lost_state_is_rebuilt. */
+static void a_large_state_waits_for_more_log(void **state)
+{
+    struct fixture *f = *state;
+    f->options.snapshot_after_bytes = 2 << 20;
+    f->options.snapshot_state_bytes = 64;
+    start(f);
+    write_padded(f, 200);
+    close_node(f);
+    assert_int_equal(count_entries(f->folder, "snapshots"), 0);
+    start(f);
+}
+
 /* The node was stopped in order and does not read its log; later it finds the damage by itself. */
 static void replace_damaged_log(struct fixture *f, int writes)
 {
@@ -569,6 +582,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(answers_show_their_own_state, setup, teardown),
         cmocka_unit_test_setup_teardown(looking_tasks_see_their_place, setup, teardown),
         cmocka_unit_test_setup_teardown(lost_state_is_rebuilt, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_large_state_waits_for_more_log, setup, teardown),
         cmocka_unit_test_setup_teardown(a_snapshot_replaces_a_damaged_log, setup, teardown),
         cmocka_unit_test_setup_teardown(a_snapshot_replaces_a_damaged_segment_in_use, setup,
                                         teardown),

@@ -11,6 +11,7 @@ struct node_options node_options_default(void)
     return (struct node_options){.tasks_max = 8192,
                                  .inflight_bytes_max = UINT64_C(256) << 20,
                                  .snapshot_after_bytes = UINT64_C(512) << 20,
+                                 .snapshot_state_bytes = UINT64_C(2) << 30,
                                  .disk_reserve_bytes = UINT64_C(256) << 20};
 }
 

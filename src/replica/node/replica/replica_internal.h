@@ -279,6 +279,7 @@ struct replica {
     uint64_t snapshot_term;
     uint64_t snapshot_before; /* the core may still offer it; 0: none */
     uint64_t snapshot_asked_ns;
+    uint64_t snapshot_put_off_bytes; /* of log, until which a large state takes none */
     /* For the thread that takes a snapshot: the values when the core asked for it. */
     struct replica_taking {
         uint64_t newest; /* index of the newest snapshot that the log reaches back to; 0: none */

@@ -180,6 +180,32 @@ status replica_snapshot_take(struct replica *replica, struct diag *diag, uint64_
 
 /* --- taking, core --- */
 
+/* A snapshot copies the whole state. So a large state waits for more log, if the disk has room for
+ * that log behind both snapshots. */
+static uint64_t log_between_snapshots(struct replica *replica)
+{
+    const struct node_options *options = &replica->options.node;
+    struct kv_store *store = replica_store(replica);
+    uint64_t times = replica->options.driver->copy_size(store) / options->snapshot_state_bytes;
+    uint64_t bytes = options->snapshot_after_bytes *
+                     u64_min(times, UINT64_MAX / 4 / u64_max(options->snapshot_after_bytes, 1));
+    return times > 1 && is_ok(check_space(replica, store, 2 * bytes, 0, NULL))
+               ? bytes
+               : options->snapshot_after_bytes;
+}
+
+/* The state and the disk are looked at again after each `snapshot_after_bytes`. */
+static bool is_due(struct replica *replica, uint64_t bytes)
+{
+    uint64_t step = replica->options.node.snapshot_after_bytes;
+    if (bytes < step)
+        replica->snapshot_put_off_bytes = 0;
+    if (bytes < u64_max(step, replica->snapshot_put_off_bytes))
+        return false;
+    replica->snapshot_put_off_bytes = u64_min(log_between_snapshots(replica), bytes + step);
+    return bytes >= replica->snapshot_put_off_bytes;
+}
+
 /*
  * A living member may need what lies before the newest snapshot: it fetches that snapshot, or reads
  * the log up to there. The next snapshot would remove that part of the log, and the one after it
@@ -189,7 +215,8 @@ status replica_snapshot_take(struct replica *replica, struct diag *diag, uint64_
  */
 static bool is_awaited(struct replica *replica, uint64_t bytes)
 {
-    const uint64_t usual = replica->options.node.snapshot_after_bytes;
+    const uint64_t usual =
+        u64_max(replica->options.node.snapshot_after_bytes, replica->snapshot_put_off_bytes);
     const struct raft_config *config = raft_config_now(replica->raft);
     struct raft_progress progress;
     bool is_behind = false;
@@ -213,7 +240,7 @@ void replica__snapshot_round(struct replica *replica, uint64_t *deadline_ns)
     uint64_t bytes = atomic_load(&replica->log_bytes_since_snapshot);
     bool is_asked =
         replica->snapshot_needed || replica->snapshot_wanted || must_replace_log(replica);
-    bool due = bytes >= replica->options.node.snapshot_after_bytes;
+    bool due = !replica->snapshot_running && is_due(replica, bytes);
     if (replica->snapshot_running || (!due && !is_asked))
         return;
     bool awaited = is_awaited(replica, bytes);

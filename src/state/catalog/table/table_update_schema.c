@@ -8,17 +8,54 @@
  */
 #include "state/catalog/table/table.h"
 
-/* Bytes of stored schemas that a commit may have parsed before it adds one more. Parsing so many
- * takes about a second, in which no other commit can run. */
+/* Bytes of stored schemas that a commit may have searched before it adds one more. At worst all are
+ * parsed, which takes about a second, in which no other commit can run. */
 enum { COMPARED_BYTES_MAX = 64 << 20 };
+/* A smaller row is always parsed, so that even `1.0` and `1.00` as defaults are equal. */
+enum { SMALL_BYTES = 8 << 10 };
 
 /* What the search in the table's schemas finds for a new one. */
 struct schema_search {
     const struct schema *wanted; /* NULL: only ids are compared */
+    struct str text;             /* of `wanted`, as a row would have it */
     bool found;
     int32_t same_id;
     int32_t next_id;
 };
+
+/* A row without the members that may be spelled differently in equal schemas, as two pieces. */
+static void cut_row(struct str row, struct str pieces[2])
+{
+    const struct str identifiers = STR(",\"identifier-field-ids\":[");
+    struct str word;
+    (void)str_split(&row, ',', &word);                               /* "type" */
+    row = str_from_pos(row, (size_t)i64_max(str_find(row, ','), 0)); /* "schema-id" */
+    const char *at = memmem(row.data, row.size, identifiers.data, identifiers.size);
+    pieces[0] = at == NULL ? row : (struct str){row.data, (size_t)(at - row.data)};
+    row = str_from_pos(row, pieces[0].size);
+    pieces[1] = str_from_pos(row, (size_t)(str_find(row, ']') + 1));
+}
+
+static uint64_t sum_of(const struct str pieces[2])
+{
+    uint64_t sum = 0;
+    for (size_t i = 0; i < 2; i++)
+        for (size_t at = 0; at < pieces[i].size; at++) {
+            uint64_t byte = (unsigned char)pieces[i].data[at];
+            sum += byte * byte * byte;
+        }
+    return sum;
+}
+
+/* schema_write gives equal schemas the same bytes, but for the order of members. Parsing a row
+ * takes fifty times as long as this. */
+static bool may_be_same(struct str a, struct str b)
+{
+    struct str x[2], y[2];
+    cut_row(a, x);
+    cut_row(b, y);
+    return x[0].size + x[1].size == y[0].size + y[1].size && sum_of(x) == sum_of(y);
+}
 
 static status look_at_schema(struct schema_search *search, struct arena *arena, int32_t id,
                              struct str row, struct diag *diag)
@@ -28,7 +65,7 @@ static status look_at_schema(struct schema_search *search, struct arena *arena, 
     struct schema *schema = NULL;
     if (id >= search->next_id)
         search->next_id = id + 1;
-    if (search->wanted == NULL)
+    if (search->wanted == NULL || (row.size > SMALL_BYTES && !may_be_same(row, search->text)))
         return OK;
     arena_rewind(arena, 1 << 16);
     TRY(json_parse(arena, row, &limits, diag, &json));
@@ -91,6 +128,11 @@ status table__schema_add(struct table_edit *edit, const struct schema *schema)
     struct schema_search search = {.wanted = is_new ? NULL : schema,
                                    .next_id = edit->now.current_schema_id};
     TRY(schema_validate(schema, edit->now.format_version, edit->context->diag));
+    struct buf text;
+    table__buf(edit, &text);
+    if (!is_new)
+        schema_write(schema, 0, &text);
+    search.text = is_new || text.failed != STATUS_OK ? STR("") : buf_view(&text);
     TRY(search_schemas(edit, &search));
     int32_t id = search.found ? search.same_id : (int32_t)i64_max(search.next_id, 0);
     if (!search.found)

@@ -1,0 +1,195 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Every operation on one table of petabytes, and on a tenth of it; and two workers on one table.
+
+The table has only metadata (test/scale/large.py): 20 columns, 1,000 days, 16 shards, and a delete
+file for every 20th data file. Only the first `--listed` share of the data files exists, empty, for
+the search for orphans to list. Memory is anonymous resident memory, sampled every 5 ms.
+Standard output is one JSON object for each line.
+"""
+
+import argparse
+import contextlib
+import json
+import os
+import re
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import urllib.request
+import warnings
+from collections.abc import Callable, Iterator
+from typing import Any
+
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+sys.path.insert(0, os.path.join(ROOT, "test", "scale"))
+
+import large  # noqa: E402
+import pyarrow as pa  # noqa: E402
+import pyarrow.compute as pc  # noqa: E402
+from large import worlds  # noqa: E402
+
+Figures = dict[str, float]
+READ_ALL = ("plan all", "plan one value", "compact --dry-run", "orphans --dry-run", "purge")
+
+
+def say(case: str, metric: str, value: float, unit: str) -> None:
+    """One line of the result."""
+    print(json.dumps({"bench": "scale", "case": case, "metric": metric,
+                      "value": float(f"{value:.3g}"), "unit": unit}), flush=True)
+
+
+def own_mib(process: Any) -> float:
+    """Without mapped files."""
+    with open(f"/proc/{process.process.pid}/status", encoding="ascii") as status:
+        return int(status.read().split("RssAnon:")[1].split()[0]) / 1024
+
+
+def measure(process: Any, work: Callable[[], object]) -> Figures:
+    """What this process spends on the work."""
+    peak, ended = [own_mib(process)], threading.Event()
+
+    def watch() -> None:
+        while not ended.wait(0.005):
+            peak[0] = max(peak[0], own_mib(process))
+    watcher = threading.Thread(target=watch)
+    cpu, read = process.cpu_seconds(), large.bytes_read(process)
+    watcher.start()
+    try:
+        work()
+    finally:
+        ended.set()
+        watcher.join()
+    return {"cpu_seconds": process.cpu_seconds() - cpu, "peak_mib": peak[0],
+            "read_mb": (large.bytes_read(process) - read) / 1e6}
+
+
+@contextlib.contextmanager
+def new_world(folder: str) -> Iterator[Any]:
+    """A node that deletes as fast as it can."""
+    with tempfile.TemporaryDirectory(prefix="tarn-scale-", dir=folder) as own, \
+            contextlib.closing(worlds.World(worlds.nodes.TARN, own, "--purge-rate", "0")) as world:
+        yield world
+
+
+def plan(world: Any, request: dict[str, Any]) -> int:
+    """Fetches all pages, and returns their number of files."""
+    route = f"{world.node.uri}/v1/{worlds.WAREHOUSE}/namespaces/ns/tables/t"
+    waiting, files = [("plan", request)], 0
+    while waiting:
+        path, body = waiting.pop()
+        with urllib.request.urlopen(urllib.request.Request(
+                f"{route}/{path}", json.dumps(body).encode(),
+                {"Content-Type": "application/json"})) as answer:
+            page = answer.read()
+        files += page.count(b'{"data-file":')
+        tokens = re.findall(rb'"([0-9a-f]{16}\.[\w-]+)"', page.partition(b'"plan-tasks":')[2])
+        waiting += [("tasks", {"plan-task": token.decode()}) for token in tokens]
+    return files
+
+
+def purge(world: Any, table: Any) -> None:
+    """Drops the table, and waits until its files are gone."""
+    last = table.refresh().metadata_location.removeprefix("file://")
+    subprocess.run([world.binary, "table", "drop", "ns.t", "--purge", "--yes", "--uri",
+                    world.node.uri], check=True, stdout=subprocess.DEVNULL)
+    while os.path.exists(last):
+        time.sleep(0.05)
+
+
+def one_size(world: Any, files: int, listed: float) -> tuple[dict[str, Figures], float]:
+    """The figures of each operation, and the megabytes of the table's manifests."""
+    table = large.make(world, "t", files, int(files * listed))
+    since, node = table.current_snapshot().sequence_number, world.node
+    size = large.manifest_bytes(table) / 1e6
+    small = large.add_small_files(table, 6)
+    worker = world.start_worker()
+    world.compact("t", where="day = -1")
+
+    def task(kind: str, queue: str = "tables", **options: Any) -> Any:
+        return world.wait(world.submit("t", kind, queue, **options), 7200)
+
+    def plan_all() -> None:
+        assert plan(world, {}) == files + len(small)
+
+    def care() -> None:
+        done = task("compact", limits={"since-sequence-number": since})
+        assert done["rewritten-data-files"] == len(small), done
+
+    def dry_run() -> None:
+        done = task("compact", **{"dry-run": True, "delete-file-threshold": 1})
+        assert done["rewritten-data-files"] >= files // large.DELETE_EVERY, done
+
+    def equal(column: str, value: int) -> dict[str, Any]:
+        return {"filter": {"type": "eq", "term": column, "value": value}}
+
+    operations: dict[str, tuple[Any, Callable[[], object]]] = {
+        "plan one day": (node, lambda: plan(world, equal("day", 500))),
+        "plan one value": (node, lambda: plan(world, equal("c3", 100))),
+        "plan all": (node, plan_all),
+        "compact --dry-run": (worker, dry_run),
+        "compact one changed partition": (worker, care),
+        "expire": (node, lambda: large.expire(world, table, small)),
+        "orphans --dry-run": (node, lambda: task("remove-orphans", "catalog", **{"dry-run": True})),
+        "purge": (node, lambda: purge(world, table))}
+    found = {}
+    for name, (process, work) in operations.items():
+        found[name] = measure(process, work)
+        for (metric, value), unit in zip(found[name].items(), ("s", "MiB", "MB")):
+            say(f"{name}, {files} files", metric, value, unit)
+    return found, size
+
+
+def seconds_with(world: Any, workers: int, rows: int) -> float:
+    """A compaction that decodes 16 partitions of 8 files each."""
+    number = pa.array(range(rows), pa.int64())
+    noise = pc.multiply(number, 6364136223846793005)
+    batch = pa.table({"id": number, "shard": pc.bit_wise_and(number, 15), "noise": noise,
+                      "note": pc.cast(pc.shift_right(noise, 20), pa.string())})
+    table = world.catalog.create_table(("ns", "t"), batch.schema,
+                                       properties={"maintenance.enabled": "false"})
+    table.update_spec().add_identity("shard").commit()
+    for _ in range(8):
+        table.append(batch)
+    cores = os.sched_getaffinity(0)
+    for core in sorted(cores)[:workers]:
+        os.sched_setaffinity(0, {core})  # the worker inherits it
+        world.start_worker(None, "--parallel", "1")
+    os.sched_setaffinity(0, cores)
+    began = time.monotonic()
+    done = world.compact("t", **{"part-size-bytes": 1, "min-row-group-size-bytes": 1 << 30})
+    assert done["rewritten-data-files"] == 16 * 8, done
+    return time.monotonic() - began
+
+
+def main() -> None:
+    """Measures, and prints the figures of the goals last."""
+    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
+    parser.add_argument("--files", type=int, default=10_000_000)
+    parser.add_argument("--listed", type=float, default=0.01)
+    parser.add_argument("--rows", type=int, default=4_000_000, help="of each of 8 appends")
+    parser.add_argument("--data", default="/var/tmp", help="where the tables are made")
+    parser.add_argument("--json", action="store_true", help="the only form there is")
+    options = parser.parse_args()
+    warnings.filterwarnings("ignore")
+    sizes, seconds = [], []
+    for files in options.files // 10, options.files:
+        with new_world(options.data) as world:
+            sizes.append(one_size(world, files, options.listed))
+    for workers in 1, 2:
+        with new_world(options.data) as world:
+            seconds.append(seconds_with(world, workers, options.rows))
+    (tenth, _), (whole, size) = sizes
+    say("goals", "peak_mib", max(each["peak_mib"] for each in whole.values()), "MiB")
+    say("goals", "growth_10x",
+        max(whole[name]["cpu_seconds"] / tenth[name]["cpu_seconds"] for name in READ_ALL), "ratio")
+    say("goals", "care_read_share", whole["compact one changed partition"]["read_mb"] / size,
+        "ratio")
+    say("goals", "expiry_read_share", whole["expire"]["read_mb"] / size, "ratio")
+    say("goals", "workers_speedup_2", seconds[0] / seconds[1], "ratio")
+
+
+if __name__ == "__main__":
+    main()

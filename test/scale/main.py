@@ -1,0 +1,199 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Work on a large table follows the change, and many workers share it. See README.md."""
+
+import collections
+import contextlib
+import functools
+import json
+import os
+import subprocess
+import sys
+import time
+import warnings
+
+import large
+import pyarrow as pa
+import pyarrow.parquet as pq
+import runner
+from large import worlds
+
+FILES = 300000  # their manifests are more than an expiry reads whole
+
+
+def tarn(world, *words):
+    return subprocess.run([world.binary, *words, "--uri", world.node.uri], check=True,
+                          stdout=subprocess.PIPE, text=True).stdout
+
+
+def test_one_changed_partition(world):
+    table = large.make(world, "t", FILES)
+    since, size = table.current_snapshot().sequence_number, large.manifest_bytes(table)
+    small = large.add_small_files(table, 6)
+    worst = json.loads(tarn(world, "table", "partitions", "ns.t", "-o", "json"))
+    assert sum(each["files"] for each in worst) == FILES + 6
+    assert sum(each["delete-files"] for each in worst) == FILES // large.DELETE_EVERY
+    assert (worst[0]["partition"], worst[0]["surplus-files"]) == ("day=1000/shard=0", 5), worst[0]
+
+    worker = world.start_worker()
+    world.compact("t", where="day = -1")  # the program has been read from the disk
+    before = large.bytes_read(worker)
+    done = world.compact("t", limits={"since-sequence-number": since})
+    assert (done["rewritten-data-files"], done["added-data-files"]) == (6, 1), done
+    assert large.bytes_read(worker) - before < size / 100
+
+    before = large.bytes_read(world.node)
+    large.expire(world, table, small)
+    assert large.bytes_read(world.node) - before < size / 20
+    assert table.refresh().scan(row_filter="day = 1000").to_arrow().num_rows == 6
+
+
+def test_expiry_keeps_a_file_that_came_again(world):
+    """The file is added again under another day, so the partitions do not lead to it."""
+    table = large.make(world, "t", FILES)
+    kept, gone = large.add_small_files(table, 2)
+    with table.transaction() as change, change.update_snapshot().delete() as delete:
+        delete.delete_by_predicate(table.scan(row_filter="day = 1000").row_filter)
+    rows = pq.ParquetFile(kept).read()
+    pq.write_table(rows.set_column(0, "day", pa.array([2000], pa.int32())).cast(
+        pa.schema([(each.name, each.type) for each in rows.schema])), kept)
+    table.refresh().add_files([f"file://{kept}"], check_duplicate_files=False)
+    large.expire(world, table, [gone])
+    assert table.refresh().scan(row_filter="day = 2000").to_arrow().num_rows == 1
+
+
+def test_a_plan_in_pieces_is_the_whole_plan(world):
+    large.make(world, "t", FILES // 3)
+    world.start_worker(None, "--memory", "4GiB", "--parallel", "1")
+    asked = {"dry-run": True, "delete-file-threshold": 1}
+    whole = world.compact("t", **asked, **{"partial-progress.enabled": False})
+    assert whole["rewritten-data-files"] == FILES // 3 // large.DELETE_EVERY, whole
+    worlds.nodes.stop_all(world.workers)
+    world.start_worker(None, "--memory", "64MiB", "--parallel", "1")
+    assert world.compact("t", **asked) == whole
+    budget = whole["rewritten-bytes"] // 3
+    some = world.compact("t", **asked, limits={"max-bytes": budget})
+    assert budget * 0.99 < some["rewritten-bytes"] <= budget, some
+    assert some["rewritten-data-files"] + some["left"]["over-limit"] == \
+        whole["rewritten-data-files"], some
+
+
+def test_a_small_purge_passes_a_large_one(world):
+    world.node.stop()
+    world.node.extra = ["--purge-rate", "1000"]
+    world.node.start()
+    world.catalog = world.pyiceberg()
+    slow, quick = large.make(world, "slow", 30000, 30000), large.make(world, "quick", 100, 100)
+    for name in "slow", "quick":
+        tarn(world, "table", "drop", f"ns.{name}", "--purge", "--yes")
+    deadline = time.monotonic() + 20
+    while os.path.exists(quick.metadata_location.removeprefix("file://")):
+        assert time.monotonic() < deadline
+        time.sleep(0.05)
+    assert os.path.exists(slow.metadata_location.removeprefix("file://"))
+
+
+# --- parts ---
+
+CITIES = [None, "Ulm", "Oslo", "Tromsø", "a/b", ""]
+IN_PARTS = {"part-size-bytes": 1, "min-input-files": 2}
+
+
+def many_partitions(world, name, **properties):
+    """Three small files in each partition, and deleted rows in some."""
+    table = world.catalog.create_table(
+        ("ns", name), pa.schema([("id", pa.int64()), ("city", pa.string())]),
+        properties={"maintenance.enabled": "false", **properties})
+    table.update_spec().add_identity("city").commit()
+    for first in range(0, 1800, 600):
+        table.append(pa.table({"id": range(first, first + 600), "city": CITIES * 100},
+                              table.schema().as_arrow()))
+    world.sql(f"DELETE FROM lake.ns.{name} WHERE id % 7 = 0 AND city IN ('Ulm', 'Oslo')")
+    return table
+
+
+def rows_of(world, name):
+    return world.sql(f"SELECT * FROM lake.ns.{name} ORDER BY id").to_pylist()
+
+
+def parts_of(world, whole):
+    tasks = [world.call("GET", f"/management/v1/tasks/{each['id']}")
+             for each in world.call("GET", "/management/v1/tasks")["tasks"]]
+    return [each for each in tasks if each["input"].get("part", {}).get("of") == whole]
+
+
+def test_workers_share_a_table(world):
+    """One worker with one place must do, too: the whole holds none while it waits."""
+    for name in "one", "three":
+        table = many_partitions(world, name, **{"write.object-storage.enabled": "true"})
+        before = rows_of(world, name)
+        for _ in range(1 if name == "one" else 2):
+            world.start_worker(None, "--parallel", "1")
+        whole = world.submit(name, **IN_PARTS)
+        done = world.wait(whole)
+        assert (done["parts"], done["rewritten-data-files"], done["added-data-files"],
+                done["lost-groups"], done["commits"]) == (6, 18, 6, 0, 6), done
+        assert world.call("GET", f"/management/v1/tasks/{whole}")["attempt"] == 1
+        assert rows_of(world, name) == before
+        files = list(table.refresh().scan().plan_files())
+        assert collections.Counter(task.file.partition[0] for task in files) == \
+            collections.Counter(CITIES)
+        for task in files:
+            assert not task.delete_files
+            folders = task.file.file_path.removeprefix(f"{table.location()}/data/").split("/")
+            assert [len(each) for each in folders[:-1]] == [4, 4, 4, 8], folders
+    assert len({part["worker"] for part in parts_of(world, whole)}) > 1
+
+
+def until_parts(world, name):
+    """A whole that waits for its parts, and no worker."""
+    many_partitions(world, name)
+    whole = world.submit(name, **IN_PARTS)
+    worker = world.start_worker(None, "--parallel", "1")
+    worker.wait_until(lambda: "waits-for" in (
+        world.call("GET", f"/management/v1/tasks/{whole}").get("checkpoint") or {}))
+    worker.stop()
+    assert any(part["state"] != "done" for part in parts_of(world, whole))
+    return whole
+
+
+def test_cancelling_the_whole_cancels_its_parts(world):
+    whole = until_parts(world, "t")
+    world.call("POST", f"/management/v1/tasks/{whole}/cancel")
+    assert {part["state"] for part in parts_of(world, whole)} - {"done"} == {"cancelled"}
+
+
+def test_a_part_that_is_not_done_fails_the_whole(world):
+    whole = until_parts(world, "t")
+    before, last = rows_of(world, "t"), max(part["id"] for part in parts_of(world, whole))
+    world.call("POST", f"/management/v1/tasks/{last}/cancel")
+    world.start_worker()
+    try:
+        raise AssertionError(world.wait(whole))
+    except worlds.Parked as parked:
+        assert f"its part {last} is cancelled" in str(parked), parked
+    world.call("POST", f"/management/v1/tasks/{whole}/retry")
+    assert world.wait(whole)["rewritten-data-files"] == 3
+    assert rows_of(world, "t") == before
+
+
+def run_test(test):
+    folder = runner.scratch("tarn-scale-")
+    with contextlib.closing(worlds.World(worlds.nodes.TARN, folder)) as world:
+        try:
+            test(world)
+        except Exception as failure:
+            failure.add_note(worlds.nodes.tail(os.path.join(folder, "workers.log"), 15))
+            raise
+
+
+def main():
+    options = runner.parser(__doc__).parse_args()
+    warnings.filterwarnings("ignore")
+    return runner.main({name.removeprefix("test_"): functools.partial(run_test, test)
+                        for name, test in globals().items() if name.startswith("test_")},
+                       options, limit_s=600)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,1 @@
+executable('make-manifests', 'make_manifests.c', dependencies: iceberg_dep)
