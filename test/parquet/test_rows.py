@@ -393,6 +393,48 @@ def test_files_have_their_size_and_can_be_spliced(world: World) -> None:
     world.check_rows(schema, out, rows)
 
 
+def page_locations(path: str) -> list[list[list[int]]]:
+    """Offset, size and first row of each page of each column, from the offset indexes. These are
+    lists of three numbers in Thrift's compact protocol, and follow the only row group."""
+    last = pq.ParquetFile(path).metadata.row_group(0)
+    chunks = [last.column(i) for i in range(last.num_columns)]
+    assert all(chunk.has_offset_index for chunk in chunks)
+    rest = iter(pathlib.Path(path).read_bytes()[4 + sum(c.total_compressed_size for c in chunks):])
+
+    def number() -> int:
+        byte = next(rest)
+        return byte if byte < 128 else byte - 128 + (number() << 7)
+
+    def location() -> list[int]:
+        return [*((next(rest), number() >> 1)[1] for _ in range(3)), next(rest)][:3]
+
+    found = []
+    for chunk in chunks:
+        count = (next(rest), next(rest) >> 4)[1]
+        pages = [location() for _ in range(number() if count == 15 else count)]
+        assert next(rest) == 0 and pages[0][0] == chunk.data_page_offset
+        assert all(a[0] + a[1] == b[0] for a, b in zip(pages, pages[1:]))
+        found.append(pages)
+    return found
+
+
+def test_pages_are_as_the_table_asks(world: World) -> None:
+    rng = random.Random(1)
+    schema = struct_of(("n", "long"), ("list", {"type": "list", "element-id": 9, "element": "long",
+                                                "element-required": False}))
+    rows = [{"n": rng.getrandbits(63), "list": [i] * (i % 4)} for i in range(3000)]
+    lines = [json.dumps(row) for row in rows]
+    made = world.write(schema, lines, properties={"write.parquet.page-row-limit": "100"})
+    world.check(schema, made, rows)
+    for pages in page_locations(made["files"][0]["path"]):
+        assert [page[2] for page in pages] == [*range(0, 3000, 100)]
+    made = world.write(schema, lines, properties={
+        "write.parquet.page-size-bytes": "4000", "write.parquet.compression-codec": "uncompressed"})
+    world.check(schema, made, rows)
+    for pages in page_locations(made["files"][0]["path"]):
+        assert max(page[1] for page in pages) < 4400 and len(pages) < 12, pages
+
+
 def main() -> int:
     tests, report = runner.functions(sys.modules[__name__]), runner.Report()
     for seed in range(int(sys.argv[3]) if len(sys.argv) > 3 else 30):

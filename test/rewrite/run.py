@@ -103,8 +103,8 @@ def test_bounds_beside_nans(engine, folder):
     for options in {}, {"sort-order": order}, {"row-group-bytes": 1 << 14}:
         (output,) = engine.rewrite(table, [path], **options)["outputs"]
         found = engine.ask(describe=output["path"], schema=table)
-        assert found == {"1": [-1, False], "2": [0, True], "4": [-1, False], "5": [0, True],
-                         "6": [-1, False], "7": [0, False]}, (options, found)
+        assert found == {"1": [3000, False], "2": [0, True], "4": [3000, False], "5": [0, True],
+                         "6": [1, False], "7": [0, False]}, (options, found)
 
 
 def test_lineage(engine, folder):

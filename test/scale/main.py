@@ -62,6 +62,20 @@ def test_expiry_keeps_a_file_that_came_again(world):
     assert table.refresh().scan(row_filter="day = 2000").to_arrow().num_rows == 1
 
 
+def test_expiry_keeps_a_file_that_had_a_wrong_twin(world):
+    """A second entry puts the file into a wrong day, and is rolled back."""
+    table = large.make(world, "t", FILES)
+    (kept,) = large.add_small_files(table, 1)
+    (task,), good = table.scan(row_filter="day = 1000").plan_files(), table.current_snapshot()
+    task.file.partition[0] = 2000
+    with table.transaction() as change, change.update_snapshot().fast_append() as append:
+        append.append_data_file(task.file)
+    assert large.paths_of_day(table, 2000) == []  # its bounds say otherwise
+    table.manage_snapshots().rollback_to_snapshot(good.snapshot_id).commit()
+    large.expire(world, table, [])
+    assert os.path.exists(kept)
+
+
 def test_a_plan_in_pieces_is_the_whole_plan(world):
     large.make(world, "t", FILES // 3)
     world.start_worker(None, "--memory", "4GiB", "--parallel", "1")

@@ -6,6 +6,8 @@
  *
  * I1  A chunk with NaNs has no bounds: for some readers NaN is above all numbers, and they would
  *     skip it wrongly.
+ * I2  If any chunk has several pages, all chunks have an offset index. It lies behind the last row
+ *     group, so that readers find each page without walking the headers of those before it.
  */
 #include "table/parquet/footer.h"
 
@@ -33,6 +35,8 @@ struct maker {
     struct leaf *leaves;
     size_t leaf_count;
     struct parquet_made made;
+    int64_t index_at; /* in the file; 0: it has no index (I2) */
+    struct buf index;
 };
 
 /* Copies the parts of a struct or list into the arena, without those that are zeros. */
@@ -206,6 +210,29 @@ static struct thrift_value page_count(struct maker *maker, int kind, int encodin
     return count == 0 ? (struct thrift_value){0} : keep(maker, thrift_of_struct(0, parts, 3));
 }
 
+/* I2. `offset`: of the chunk's first data page. Sets the two members of the ColumnChunk. */
+static void add_offset_index(struct maker *maker, const struct parquet_pages *pages, int64_t offset,
+                             size_t count, struct thrift_value out[2])
+{
+    struct thrift_value *places = ARENA_ARRAY(maker->arena, struct thrift_value, count);
+    size_t begin = maker->index.size, at = 0;
+    int64_t row = 0;
+    maker->failed |= places == NULL;
+    for (const struct parquet_page *page = pages->first; page != NULL && places != NULL;
+         page = page->next) {
+        int64_t size = page->header_bytes + page->packed_bytes;
+        struct thrift_value parts[] = {i64(1, offset), i32(2, size), i64(3, row)};
+        places[at++] = keep(maker, thrift_of_struct(0, parts, COUNTOF(parts)));
+        offset += size;
+        row += page->row_count;
+    }
+    struct thrift_value list = thrift_of_list(1, THRIFT_STRUCT, places, at);
+    struct thrift_value root = thrift_of_struct(0, &list, 1);
+    thrift_write(&maker->index, &root);
+    out[0] = i64(CHUNK_OFFSET_INDEX, maker->index_at + (int64_t)begin);
+    out[1] = i32(CHUNK_OFFSET_INDEX_BYTES, (int64_t)(maker->index.size - begin));
+}
+
 static struct thrift_value add_chunk(struct maker *maker, const struct leaf *leaf,
                                      const struct parquet_pages *pages, int64_t *unpacked_total)
 {
@@ -240,7 +267,10 @@ static struct thrift_value add_chunk(struct maker *maker, const struct leaf *lea
         statistics(maker, leaf, pages),
         keep(maker, thrift_of_list(META_ENCODING_STATS, THRIFT_STRUCT, counts, COUNTOF(counts)))};
     struct thrift_value chunk[] = {i64(CHUNK_OFFSET, 0), /* no separate copy of the metadata */
-                                   keep(maker, thrift_of_struct(CHUNK_META, meta, COUNTOF(meta)))};
+                                   keep(maker, thrift_of_struct(CHUNK_META, meta, COUNTOF(meta))),
+                                   none, none};
+    if (maker->index_at > 0)
+        add_offset_index(maker, pages, data, (size_t)(indexed + plain), &chunk[2]);
     return keep(maker, thrift_of_struct(0, chunk, COUNTOF(chunk)));
 }
 
@@ -258,17 +288,23 @@ static struct thrift_value add_group(struct maker *maker, const struct parquet_g
     return keep(maker, thrift_of_struct(0, parts, COUNTOF(parts)));
 }
 
-static size_t count_pieces(const struct maker *maker)
+/* Also finds the place of the index. */
+static size_t count_pieces(struct maker *maker)
 {
-    size_t count = 2; /* the magic and the tail */
+    size_t count = 3; /* the magic, the index and the tail */
+    uint64_t size = sizeof "PAR1" - 1;
+    bool has_several = false;
     for (size_t i = 0; i < maker->content->group_count; i++) {
         for (size_t k = 0; k < maker->leaf_count; k++) {
             const struct parquet_pages *pages = maker->content->groups[i].chunks[k];
             count += pages->dictionary_page != NULL;
+            size += pages->size_bytes;
+            has_several |= pages->first != pages->last;
             for (const struct parquet_page *page = pages->first; page != NULL; page = page->next)
                 count++;
         }
     }
+    maker->index_at = has_several ? (int64_t)size : 0;
     return count;
 }
 
@@ -284,11 +320,15 @@ static bool add_groups_and_tail(struct maker *maker)
     maker->made.pieces = ARENA_ARRAY(maker->arena, struct str, count_pieces(maker));
     if (groups == NULL || chunks == NULL || orders == NULL || maker->made.pieces == NULL)
         return false;
+    buf_init(&maker->index, maker->arena, PARQUET_FOOTER_BYTES_MAX);
     add_piece(maker, STR("PAR1"));
     for (size_t i = 0; i < count; i++) {
         groups[i] = add_group(maker, &maker->content->groups[i], chunks + i * leaves);
         rows += maker->content->groups[i].rows;
     }
+    ASSERT(maker->index_at == 0 || maker->index_at == maker->made.size_bytes);
+    if (maker->index.size > 0)
+        add_piece(maker, buf_view(&maker->index));
     for (size_t i = 0; i < leaves; i++)
         orders[i] = thrift_of_struct(0, &by_type, 1);
     struct thrift_value parts[] = {
@@ -304,7 +344,7 @@ static bool add_groups_and_tail(struct maker *maker)
     buf_u32le(&tail, (uint32_t)tail.size);
     buf_str(&tail, STR("PAR1"));
     add_piece(maker, buf_view(&tail));
-    return tail.failed == STATUS_OK && !maker->failed;
+    return tail.failed == STATUS_OK && maker->index.failed == STATUS_OK && !maker->failed;
 }
 
 status parquet_make(struct arena *arena, const struct parquet_content *content, struct diag *diag,

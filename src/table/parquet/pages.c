@@ -278,6 +278,17 @@ static size_t count_values(const struct parquet_pages *pages)
     return count;
 }
 
+static uint32_t count_rows(const struct parquet_pages *pages)
+{
+    const uint8_t *levels = (const uint8_t *)pages->levels.data;
+    uint32_t rows = 0;
+    if (pages->shape.repetition_max == 0)
+        return (uint32_t)(pages->levels.size / 2);
+    for (size_t i = 1; i < pages->levels.size; i += 2)
+        rows += levels[i] == 0;
+    return rows;
+}
+
 static char *write_values(struct parquet_writer *writer, struct parquet_pages *pages, size_t count,
                           uint16_t *numbers, char *to)
 {
@@ -325,6 +336,7 @@ void parquet_pages_end(struct parquet_writer *writer, struct parquet_pages *page
                                           pages->is_plain ? ENCODING_PLAIN : ENCODING_DICTIONARY);
     if (page == NULL)
         return;
+    page->row_count = count_rows(pages);
     *(pages->last == NULL ? &pages->first : &pages->last->next) = page;
     pages->last = page;
     pages->size_bytes += page->header_bytes + page->packed_bytes;
@@ -336,8 +348,8 @@ void parquet_pages_end(struct parquet_writer *writer, struct parquet_pages *page
 void parquet_pages_copy(struct parquet_writer *writer, struct parquet_pages *pages,
                         const struct parquet_cell *cell)
 {
-    if (cell->repetition == 0 &&
-        (pages->values.size >= COPY_BYTES || pages->levels.size / 2 >= COPY_CELLS))
+    if (cell->repetition == 0 && (pages->values.size >= u64_min(COPY_BYTES, writer->page_bytes) ||
+                                  pages->levels.size / 2 >= u64_min(COPY_CELLS, writer->page_rows)))
         parquet_pages_end(writer, pages);
     parquet_pages_add(writer, pages, cell);
 }

@@ -34,7 +34,7 @@ struct parquet_cell {
 
 struct parquet_page {
     struct parquet_page *next;
-    uint32_t cell_count;
+    uint32_t cell_count, row_count;
     uint32_t header_bytes, packed_bytes, plain_bytes;
     bool has_indexes; /* into the dictionary, instead of values */
     char data[];      /* the header, then the packed bytes */

@@ -29,7 +29,9 @@ void parquet_writer_init(struct parquet_writer *writer, struct allocator *heap,
     *writer = (struct parquet_writer){.allocator = {counted_alloc, counted_release},
                                       .heap = heap,
                                       .codec = codec,
-                                      .level = level};
+                                      .level = level,
+                                      .page_bytes = UINT64_MAX,
+                                      .page_rows = UINT64_MAX};
 }
 
 void parquet_writer_deinit(struct parquet_writer *writer)

@@ -23,7 +23,8 @@ struct parquet_writer {
     uint64_t memory_bytes;
     bool failed;
     enum parquet_codec codec;
-    int level; /* of zstd */
+    int level;                      /* of zstd */
+    uint64_t page_bytes, page_rows; /* a page ends when it has so many; the caller may lower them */
     void *zstd;
     struct parquet_bytes gzip, plain, packed, numbers; /* for one page at a time */
 };

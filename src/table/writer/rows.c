@@ -7,10 +7,11 @@
  * I2  All memory comes through the writer. After a failed allocation each result is NOMEM, whatever
  *     the step has made of it.
  */
+#include "table/parquet/layout.h"
 #include "table/schema/partition.h"
 #include "table/writer/rows_internal.h"
 
-enum { GROUP_BYTES = 128 << 20, KEPT_BYTES = 1 << 20, ZSTD_LEVEL_MAX = 22 };
+enum { KEPT_BYTES = 1 << 20, ZSTD_LEVEL_MAX = 22 };
 
 static status checked(const struct rows_batch *batch, status result, struct diag *diag)
 {
@@ -25,18 +26,16 @@ static status checked(const struct rows_batch *batch, status result, struct diag
 
 static void read_properties(struct rows_batch *batch)
 {
-    struct str codec = rows__property(batch, "write.parquet.compression-codec");
-    uint64_t number;
-    if (str_eq_nocase(codec, STR("gzip")))
+    const struct parquet_layout layout = parquet_layout_of(batch->options.metadata->properties);
+    if (str_eq_nocase(layout.codec, STR("gzip")))
         batch->writer.codec = PARQUET_GZIP;
-    if (str_eq_nocase(codec, STR("uncompressed")))
+    if (str_eq_nocase(layout.codec, STR("uncompressed")))
         batch->writer.codec = PARQUET_UNCOMPRESSED;
-    if (str_to_u64(rows__property(batch, "write.parquet.compression-level"), &number) && number > 0)
-        batch->writer.level = (int)u64_min(number, ZSTD_LEVEL_MAX);
-    batch->group_bytes = GROUP_BYTES;
-    if (str_to_u64(rows__property(batch, "write.parquet.row-group-size-bytes"), &number) &&
-        number > 0)
-        batch->group_bytes = number;
+    if (layout.level > 0)
+        batch->writer.level = (int)i64_min(layout.level, ZSTD_LEVEL_MAX);
+    batch->writer.page_bytes = layout.page_bytes;
+    batch->writer.page_rows = layout.page_rows;
+    batch->group_bytes = layout.row_group_bytes;
     if (batch->options.file_bytes == 0)
         batch->options.file_bytes = UINT64_MAX;
 }

@@ -232,10 +232,3 @@ void rows__sort(struct rows_batch *batch, struct rows_partition *partition);
 
 status rows__make_files(struct rows_batch *batch, struct uuid uuid, struct diag *diag,
                         struct rows_made *out);
-/* A property of the table; empty if there is none. */
-static inline struct str rows__property(const struct rows_batch *batch, const char *name)
-{
-    struct str text = STR("");
-    (void)json_as_str(json_get(batch->options.metadata->properties, name), &text);
-    return text;
-}

@@ -309,6 +309,16 @@ static void watch_guesses(const struct rows_schema *schema, const struct parquet
     }
 }
 
+/* Whether the row has filled the page of one of its columns. */
+static bool fills_a_page(const struct rows_batch *batch, const struct rows_partition *partition,
+                         const struct parquet_cell *cell, const struct parquet_cell *end)
+{
+    for (; cell < end && partition->waiting_bytes >= batch->writer.page_bytes; cell++)
+        if (partition->last->chunks[cell->column]->values.size >= batch->writer.page_bytes)
+            return true;
+    return false;
+}
+
 void rows__store(struct rows_batch *batch)
 {
     struct parquet_writer *writer = &batch->writer;
@@ -337,7 +347,8 @@ void rows__store(struct rows_batch *batch)
     partition->waiting_bytes += bytes;
     if (batch->page_bytes == 0)
         batch->page_bytes = page_bytes_of(batch);
-    if (++partition->waiting_rows == PAGE_ROWS || partition->waiting_bytes >= batch->page_bytes)
+    if (++partition->waiting_rows >= u64_min(PAGE_ROWS, writer->page_rows) ||
+        partition->waiting_bytes >= batch->page_bytes || fills_a_page(batch, partition, first, end))
         end_full_pages(batch, partition);
     batch->largest_bytes = u64_max(batch->largest_bytes,
                                    partition->size_bytes + partition->waiting_bytes / COMPRESSION);

@@ -4,6 +4,7 @@
  *
  * Inputs and outputs are local files in the task's scratch folder, which is emptied afterwards.
  */
+#include "table/parquet/layout.h"
 #include "worker/compact/compact_internal.h"
 #include "worker/parallel.h"
 #include "worker/scratch.h"
@@ -119,18 +120,18 @@ static status set_options(struct rewrite *rewrite)
     struct compact_job *job = rewrite->job;
     const struct table *table = job->table.metadata;
     struct engine_rewrite *work = &rewrite->work;
-    uint64_t level = 0;
+    const struct parquet_layout layout = parquet_layout_of(table->properties);
     TRY(write_json_of(rewrite, table->schema_json, &work->schema));
     TRY(set_order(rewrite));
-    work->codec = table_property(table, "write.parquet.compression-codec");
+    work->codec = layout.codec;
     work->lineage = job->table.metadata->format_version >= 3;
     work->target_size_bytes = rewrite->group->size_bytes / rewrite->group->outputs + 1;
-    (void)str_to_u64(table_property(table, "write.parquet.row-group-size-bytes"),
-                     &work->row_group_bytes);
-    (void)str_to_u64(table_property(table, "write.parquet.dict-size-bytes"),
-                     &work->dictionary_bytes);
-    (void)str_to_u64(table_property(table, "write.parquet.compression-level"), &level);
-    work->codec_level = (int32_t)u64_min(level, INT32_MAX);
+    work->row_group_bytes = layout.row_group_bytes;
+    work->dictionary_bytes = layout.dictionary_bytes;
+    /* The engine counts only bytes. This is the limit of rows for a column of longs. */
+    work->page_bytes =
+        u64_min(layout.page_bytes / sizeof(int64_t), layout.page_rows) * sizeof(int64_t) + 1;
+    work->codec_level = layout.level;
     return set_parting(rewrite);
 }
 

@@ -100,6 +100,7 @@ struct engine_rewrite {
     int32_t codec_level;      /* of zstd; 0: level 1, as in PyArrow */
     /* A column whose distinct values in a row group take more gets no dictionary; 0: 2 MiB. */
     uint64_t dictionary_bytes;
+    uint64_t page_bytes; /* before compression; 0: one page for each column chunk */
 };
 struct engine_output {
     struct str path;

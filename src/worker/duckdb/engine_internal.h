@@ -9,7 +9,9 @@
 
 /* --- library.c: the functions of library.def, loaded at run time --- */
 
-#define ENGINE_LIBRARY_VERSION "v1.5.6" /* pinned in tools/duckdb, too */
+#define ENGINE_LIBRARY_VERSION "v2.0.0" /* pinned in tools/duckdb, too */
+/* Operators may have named this one in TARN_DUCKDB. It cannot limit the size of pages. */
+#define ENGINE_LIBRARY_OLDER "v1.5.6"
 
 struct library_result { /* private to the library; passed by value */
     uint64_t counts[3];
@@ -38,6 +40,7 @@ enum {
 
 struct library {
     void *handle;
+    bool is_older;
 #define CALL(result, name, parameters) result(*name) parameters;
 #include "worker/duckdb/library.def"
 #undef CALL

@@ -3,7 +3,7 @@
  * library.c - finds and loads DuckDB's C library and checks its version.
  *
  * Invariants:
- *  1. Only the version that library.def was written for is used. Structs are passed by value, so
+ *  1. Only the versions that library.def was tried with are used. Structs are passed by value, so
  *     another version could corrupt memory unnoticed.
  *  2. Symbols stay local to the handle: the process may hold another copy of the library.
  */
@@ -80,7 +80,8 @@ static status load_functions(struct library *library, const char *path, struct d
         memcpy((char *)library + functions[i].offset, &function, sizeof function);
     }
     const char *version = library->library_version();
-    if (strcmp(version, ENGINE_LIBRARY_VERSION) != 0)
+    library->is_older = strcmp(version, ENGINE_LIBRARY_OLDER) == 0;
+    if (strcmp(version, ENGINE_LIBRARY_VERSION) != 0 && !library->is_older)
         return FAIL(diag, UNSUPPORTED, "%s is DuckDB %s", path, version);
     return OK;
 }
@@ -122,6 +123,7 @@ status engine_check_library(struct diag *diag, const char **out_version)
     struct library library;
     *out_version = ENGINE_LIBRARY_VERSION;
     TRY(load(&library, NULL, diag));
+    *out_version = library.is_older ? ENGINE_LIBRARY_OLDER : *out_version;
     library_unload(&library);
     return OK;
 }

@@ -28,6 +28,8 @@ enum {
     DICTIONARY_BYTES_MAX = 1 << 30,
     VALUE_BYTES = 16,   /* approximate size of a value in a dictionary */
     VALUE_REPEATS = 10, /* with fewer repetitions on average, a dictionary is not worth its time */
+    PAGE_BYTES_MIN = 1 << 10,
+    PAGE_BYTES_MAX = 64 << 20,
     ZSTD_LEVEL = 1,
     ZSTD_LEVEL_MAX = 22
 };
@@ -155,6 +157,10 @@ static void write_options(struct job *job, struct buf *sql)
         buf_printf(sql, ", COMPRESSION_LEVEL %d",
                    level < 1 || level > ZSTD_LEVEL_MAX ? ZSTD_LEVEL : level);
     write_dictionary(job, sql);
+    if (job->rewrite->page_bytes > 0 && !job->engine->library.is_older)
+        buf_printf(sql, ", DATA_PAGE_SIZE_LIMIT %llu",
+                   (unsigned long long)u64_min(u64_max(job->rewrite->page_bytes, PAGE_BYTES_MIN),
+                                               PAGE_BYTES_MAX));
     buf_str(sql, STR(", FIELD_IDS {"));
     project_ids(&job->inputs.table, sql);
     if (job->rewrite->lineage)

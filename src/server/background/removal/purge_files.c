@@ -426,7 +426,7 @@ static status add_candidates(void *context, const struct manifest_file *line)
     if (!fresh || is_shared(purge, line->path) ||
         !peek(purge, &purge->manifest_arena, line->path, &bytes))
         return OK;
-    TRY(candidates_add_manifest(&purge->candidates, line, NULL));
+    TRY(candidates_add_manifest(&purge->candidates, line, bytes, &purge->manifest_arena, NULL));
     return referenced_files_in_manifest(&purge->manifest_arena, bytes, only_live, add_candidate,
                                         purge, NULL);
 }

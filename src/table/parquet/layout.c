@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * layout.c - see layout.h. The defaults are Iceberg's.
+ */
+#include "table/parquet/layout.h"
+
+static uint64_t number_or(const struct json *properties, const char *name, uint64_t usual)
+{
+    struct str text;
+    uint64_t number = 0;
+    bool is_given =
+        json_as_str(json_get(properties, name), &text) && str_to_u64(text, &number) && number > 0;
+    return is_given ? number : usual;
+}
+
+struct parquet_layout parquet_layout_of(const struct json *properties)
+{
+    struct parquet_layout layout = {
+        .level = (int32_t)u64_min(number_or(properties, "write.parquet.compression-level", 0),
+                                  INT32_MAX),
+        .row_group_bytes = number_or(properties, "write.parquet.row-group-size-bytes", 128 << 20),
+        .page_bytes = number_or(properties, "write.parquet.page-size-bytes", 1 << 20),
+        .page_rows = number_or(properties, "write.parquet.page-row-limit", 20000),
+        .dictionary_bytes = number_or(properties, "write.parquet.dict-size-bytes", 0)};
+    (void)json_as_str(json_get(properties, "write.parquet.compression-codec"), &layout.codec);
+    return layout;
+}
