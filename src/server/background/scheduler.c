@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * scheduler.c - two threads that work while the node leads. One proposes the changes of jobs that
- * are due by time. The other one carries out the tasks of the queue "catalog" (scheduler_work.c).
+ * scheduler.c - threads that work while the node leads. One proposes the changes of jobs that are
+ * due by time. Others carry out the tasks of the queue "catalog" (scheduler_work.c).
  *
  * S1  A new leader does not know yet which workers are alive. So it ends no lease of a worker
  *     before it has led for as long as the longest lease; for a short lease, as long as that one.
@@ -10,7 +10,6 @@
  *     returns its tasks to the queue.
  * S3  Nothing is written while nothing is due.
  */
-#include "server/background/removal/delete_batch.h"
 #include "server/background/scheduler_internal.h"
 #include "server/background/zones.h"
 
@@ -95,7 +94,7 @@ static status send_heartbeat(struct scheduler *scheduler, struct arena *arena, s
 {
     struct entry entry = {.more = false};
     uint64_t now = scheduler->env->ops->monotonic_ns(scheduler->env);
-    if (!atomic_load(&scheduler->works)) {
+    if (!scheduler__works(scheduler)) {
         scheduler->heartbeat_ns = now;
         return OK;
     }
@@ -131,7 +130,7 @@ static status run_round(struct scheduler *scheduler, struct diag *diag)
 
 /* --- the threads --- */
 
-static void log_failure(struct scheduler *scheduler, status result, const struct diag *diag)
+void scheduler__log_failure(struct scheduler *scheduler, status result, const struct diag *diag)
 {
     enum status_class class_ = status_class_of(result.code);
     if (!is_ok(result) && class_ != CLASS_RETRY && class_ != CLASS_UNKNOWN)
@@ -156,41 +155,9 @@ static void *time_main(void *argument)
         if (atomic_load(&scheduler->leads_since_ns) == 0)
             atomic_store(&scheduler->leads_since_ns,
                          scheduler->env->ops->monotonic_ns(scheduler->env));
-        log_failure(scheduler, run_round(scheduler, &diag), &diag);
+        scheduler__log_failure(scheduler, run_round(scheduler, &diag), &diag);
     }
     return NULL;
-}
-
-static void *work_main(void *argument)
-{
-    struct scheduler *scheduler = argument;
-    while (background_pause(&scheduler->work, pause_ns)) {
-        struct diag diag = {0};
-        if (atomic_load(&scheduler->leads_since_ns) != 0)
-            log_failure(scheduler, scheduler__work(scheduler, &diag), &diag);
-    }
-    return NULL;
-}
-
-static status host_snapshot(struct purge_host *self, struct diag *diag, struct kv_snapshot **out)
-{
-    return node_read_own(CONTAINER_OF(self, struct scheduler, host)->node, diag, out);
-}
-
-/* A node that does not lead any more stops: the next leader starts the task again. */
-static bool host_go_on(struct purge_host *self)
-{
-    struct scheduler *scheduler = CONTAINER_OF(self, struct scheduler, host);
-    return node_is_leader(scheduler->node) && !background_is_stopping(&scheduler->work);
-}
-
-static status host_hold(struct purge_host *self, const struct catalog_drop_job *job, bool on,
-                        struct diag *diag)
-{
-    const struct scheduler *scheduler = CONTAINER_OF(self, struct scheduler, host);
-    if (on) /* files are about to be deleted */
-        TRY(scheduler__check_task(scheduler, diag));
-    return delete_batch_hold_tables(scheduler->node, scheduler->options, job, on, diag);
 }
 
 status scheduler_open(struct env *env, struct node *node, struct stores *stores,
@@ -208,18 +175,15 @@ status scheduler_open(struct env *env, struct node *node, struct stores *stores,
     scheduler->audit = audit;
     scheduler->log = log;
     scheduler->metrics = metrics;
-    scheduler->host =
-        (struct purge_host){.snapshot = host_snapshot, .go_on = host_go_on, .hold = host_hold};
     status result =
         background_start(&scheduler->time, env, time_main, scheduler, "the scheduler", diag);
-    if (is_ok(result)) {
-        result = background_start(&scheduler->work, env, work_main, scheduler,
-                                  "the queue \"catalog\"", diag);
-        if (!is_ok(result))
-            background_close(&scheduler->time);
-    }
     if (!is_ok(result)) {
         mem_free(scheduler);
+        return result;
+    }
+    result = scheduler__open_lanes(scheduler, diag);
+    if (!is_ok(result)) {
+        scheduler_close(scheduler);
         return result;
     }
     *out = scheduler;
@@ -230,7 +194,7 @@ void scheduler_close(struct scheduler *scheduler)
 {
     if (scheduler == NULL)
         return;
-    background_close(&scheduler->work); /* first, since its task may take long to stop */
+    scheduler__close_lanes(scheduler); /* first, since their tasks may take long to stop */
     background_close(&scheduler->time);
     mem_free(scheduler);
 }

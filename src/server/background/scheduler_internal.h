@@ -21,6 +21,16 @@ struct scheduler_seen {
 };
 enum { SCHEDULER_SEEN_MAX = 1024 };
 
+/* A thread for tasks of the queue "catalog". */
+enum { SCHEDULER_LANES = 3 };
+struct scheduler_lane {
+    struct scheduler *scheduler;
+    struct purge_host host;         /* for tasks that work on files */
+    const struct jobs_task *task;   /* that it acts on; only for its thread */
+    atomic_uint_least64_t begun_ns; /* of its task; 0: it has none */
+    struct background thread;
+};
+
 struct scheduler {
     struct env *env;
     struct node *node;
@@ -33,14 +43,13 @@ struct scheduler {
     uint64_t metrics_ns;        /* when the metrics of queues were set; 0: there are none */
     uint64_t streams_ns;        /* the same for pipelines */
     uint64_t streams_logged_ms; /* troubles of pipelines until this time are logged */
-    struct purge_host host;     /* for tasks that work on files */
     atomic_uint_least64_t leads_since_ns; /* 0: this node does not lead */
     atomic_uint_least64_t session;        /* of the worker of the queue "catalog"; 0: none */
-    atomic_bool works;                    /* the worker has a task */
     uint64_t heartbeat_ns;                /* when the worker's last heartbeat was sent */
-    const struct jobs_task *task;         /* that the worker acts on; only for its thread */
     struct background time;
-    struct background work;  /* of the queue "catalog" */
+    struct scheduler_lane lanes[SCHEDULER_LANES];
+    /* Two searches in one table would have the same hold, and one could end it for the other. */
+    pthread_mutex_t deleting;
     uint64_t objects_due_ns; /* when the objects are counted next; 0: they have no metrics */
     size_t seen_count;
     struct scheduler_seen seen[SCHEDULER_SEEN_MAX]; /* ascending by task */
@@ -76,8 +85,9 @@ void scheduler__forget_streams(struct scheduler *scheduler);
 status scheduler__count_objects(struct scheduler *scheduler, struct kv_snapshot *snapshot,
                                 struct arena *arena, struct diag *diag);
 void scheduler__forget_objects(struct scheduler *scheduler);
-/* scheduler_work.c: fails if the worker's task is not its own any more, or its owner has lost the
- * right. */
-status scheduler__check_task(const struct scheduler *scheduler, struct diag *diag);
-/* scheduler_work.c: carries out tasks of the queue "catalog" until there is none. */
-status scheduler__work(struct scheduler *scheduler, struct diag *diag);
+/* scheduler_work.c: starts the lanes. They must be closed after a failure, too. */
+status scheduler__open_lanes(struct scheduler *scheduler, struct diag *diag);
+void scheduler__close_lanes(struct scheduler *scheduler);
+/* Whether a lane has a task. */
+bool scheduler__works(struct scheduler *scheduler);
+void scheduler__log_failure(struct scheduler *scheduler, status result, const struct diag *diag);

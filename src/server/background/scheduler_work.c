@@ -1,9 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * scheduler_work.c - the worker of the queue "catalog", one task after another (S2).
+ * scheduler_work.c - the worker of the queue "catalog" (S2).
+ *
+ * Its first lane does one task after another. The next lane takes tasks only while those before it
+ * have long ones. So short tasks keep their order, and do not wait for the search in a large table.
  */
+#include "server/background/removal/delete_batch.h"
 #include "server/background/scheduler_internal.h"
 #include "state/command/owned.h"
+
+static const uint64_t pause_ns = 100000000;
+static const uint64_t long_task_ns = UINT64_C(2000000000);
 
 static status apply_claim(struct command *command, struct command_context *context)
 {
@@ -80,9 +87,10 @@ static status prepare(struct scheduler *scheduler, struct catalog_work *work,
     return result;
 }
 
-status scheduler__check_task(const struct scheduler *scheduler, struct diag *diag)
+/* Fails if the task is not the worker's any more, or its owner has lost the right. */
+static status check_task(const struct scheduler *scheduler, const struct jobs_task *task,
+                         struct diag *diag)
 {
-    const struct jobs_task *task = scheduler->task;
     struct kv_snapshot *snapshot;
     struct arena arena;
     TRY(node_read_own(scheduler->node, diag, &snapshot));
@@ -101,11 +109,12 @@ status scheduler__check_task(const struct scheduler *scheduler, struct diag *dia
     return result;
 }
 
-static status work_off(struct scheduler *scheduler, const struct jobs_task *task,
+static status work_off(struct scheduler_lane *lane, const struct jobs_task *task,
                        struct arena *arena, struct diag *diag)
 {
+    struct scheduler *scheduler = lane->scheduler;
     struct catalog_work work = {
-        .task = task, .arena = arena, .host = &scheduler->host, .stores = scheduler->stores};
+        .task = task, .arena = arena, .host = &lane->host, .stores = scheduler->stores};
     struct entry entry = {.fence = {.task = task->id, .fence = task->fence, .ends = true},
                           .work = &work,
                           .kind = catalog_work_find(task->work.kind),
@@ -116,10 +125,10 @@ static status work_off(struct scheduler *scheduler, const struct jobs_task *task
                  STR_ARG(task->work.kind));
     else
         entry.failure = prepare(scheduler, &work, entry.kind, diag);
-    scheduler->task = task;
+    lane->task = task;
     if (is_ok(entry.failure) && entry.kind->act != NULL)
         entry.failure = entry.kind->act(&work, diag);
-    scheduler->task = NULL;
+    lane->task = NULL;
     if (entry.failure.code == STATUS_FENCED) /* it was cancelled or stopped meanwhile */
         return OK;
     if (is_ok(entry.failure)) {
@@ -134,9 +143,10 @@ static status work_off(struct scheduler *scheduler, const struct jobs_task *task
     return scheduler__propose(scheduler, &fail, &entry, arena, diag);
 }
 
-static status claim_one(struct scheduler *scheduler, struct arena *arena, struct diag *diag,
+static status claim_one(struct scheduler_lane *lane, struct arena *arena, struct diag *diag,
                         bool *out_found)
 {
+    struct scheduler *scheduler = lane->scheduler;
     struct entry entry = {.given_count = 0};
     bool registers = atomic_load(&scheduler->session) == 0;
     status result = scheduler__propose(scheduler, &claim, &entry, arena, diag);
@@ -148,9 +158,9 @@ static status claim_one(struct scheduler *scheduler, struct arena *arena, struct
     TRY(result);
     if (entry.given_count == 0)
         return OK;
-    atomic_store(&scheduler->works, true);
-    result = work_off(scheduler, &entry.given[0], arena, diag);
-    atomic_store(&scheduler->works, false);
+    atomic_store(&lane->begun_ns, scheduler->env->ops->monotonic_ns(scheduler->env) | 1);
+    result = work_off(lane, &entry.given[0], arena, diag);
+    atomic_store(&lane->begun_ns, 0);
     return result;
 }
 
@@ -164,17 +174,112 @@ static status has_ready(struct scheduler *scheduler, struct arena *arena, struct
     return result;
 }
 
-status scheduler__work(struct scheduler *scheduler, struct diag *diag)
+static bool may_take(const struct scheduler_lane *lane)
+{
+    struct scheduler *scheduler = lane->scheduler;
+    uint64_t now_ns = scheduler->env->ops->monotonic_ns(scheduler->env);
+    for (struct scheduler_lane *before = scheduler->lanes; before < lane; before++) {
+        uint64_t begun_ns = atomic_load(&before->begun_ns);
+        if (begun_ns == 0 || now_ns < begun_ns + long_task_ns)
+            return false;
+    }
+    return atomic_load(&scheduler->leads_since_ns) != 0;
+}
+
+/* Carries out tasks until there is none. */
+static status work(struct scheduler_lane *lane, struct diag *diag)
 {
     struct arena arena;
     bool ready = false;
     arena_init(&arena, allocator_heap(), SCHEDULER_ARENA_BYTES);
-    status result = has_ready(scheduler, &arena, diag, &ready);
-    while (is_ok(result) && ready && !background_is_stopping(&scheduler->work)) {
+    status result = has_ready(lane->scheduler, &arena, diag, &ready);
+    while (is_ok(result) && ready && may_take(lane) && !background_is_stopping(&lane->thread)) {
         arena_reset(&arena);
         diag_reset(diag);
-        result = claim_one(scheduler, &arena, diag, &ready);
+        result = claim_one(lane, &arena, diag, &ready);
     }
     arena_deinit(&arena);
     return result;
+}
+
+static void *lane_main(void *argument)
+{
+    struct scheduler_lane *lane = argument;
+    while (background_pause(&lane->thread, pause_ns)) {
+        struct diag diag = {0};
+        if (may_take(lane))
+            scheduler__log_failure(lane->scheduler, work(lane, &diag), &diag);
+    }
+    return NULL;
+}
+
+/* --- for tasks that work on files --- */
+
+static struct scheduler_lane *lane_of(struct purge_host *host)
+{
+    return CONTAINER_OF(host, struct scheduler_lane, host);
+}
+
+static status host_snapshot(struct purge_host *self, struct diag *diag, struct kv_snapshot **out)
+{
+    return node_read_own(lane_of(self)->scheduler->node, diag, out);
+}
+
+/* A node that does not lead any more stops: the next leader starts the task again. */
+static bool host_go_on(struct purge_host *self)
+{
+    struct scheduler_lane *lane = lane_of(self);
+    return node_is_leader(lane->scheduler->node) && !background_is_stopping(&lane->thread);
+}
+
+static status host_hold(struct purge_host *self, const struct catalog_drop_job *job, bool on,
+                        struct diag *diag)
+{
+    const struct scheduler_lane *lane = lane_of(self);
+    struct scheduler *scheduler = lane->scheduler;
+    status result = OK;
+    if (on) { /* files are about to be deleted */
+        pthread_mutex_lock(&scheduler->deleting);
+        result = check_task(scheduler, lane->task, diag);
+    }
+    if (is_ok(result))
+        result = delete_batch_hold_tables(scheduler->node, scheduler->options, job, on, diag);
+    if (!on || !is_ok(result))
+        pthread_mutex_unlock(&scheduler->deleting);
+    return result;
+}
+
+/* --- all lanes --- */
+
+status scheduler__open_lanes(struct scheduler *scheduler, struct diag *diag)
+{
+    pthread_mutex_init(&scheduler->deleting, NULL);
+    for (struct scheduler_lane *lane = scheduler->lanes; lane < scheduler->lanes + SCHEDULER_LANES;
+         lane++) {
+        lane->scheduler = scheduler;
+        lane->host =
+            (struct purge_host){.snapshot = host_snapshot, .go_on = host_go_on, .hold = host_hold};
+        status result = background_start(&lane->thread, scheduler->env, lane_main, lane,
+                                         "the queue \"catalog\"", diag);
+        if (!is_ok(result)) {
+            lane->scheduler = NULL;
+            return result;
+        }
+    }
+    return OK;
+}
+
+void scheduler__close_lanes(struct scheduler *scheduler)
+{
+    for (size_t i = 0; i < SCHEDULER_LANES && scheduler->lanes[i].scheduler != NULL; i++)
+        background_close(&scheduler->lanes[i].thread);
+    pthread_mutex_destroy(&scheduler->deleting);
+}
+
+bool scheduler__works(struct scheduler *scheduler)
+{
+    for (size_t i = 0; i < SCHEDULER_LANES; i++)
+        if (atomic_load(&scheduler->lanes[i].begun_ns) != 0)
+            return true;
+    return false;
 }

@@ -70,6 +70,9 @@ struct compact_job {
     struct compact_view view;
     struct compact_rules rules;
     struct compact_snapshot snapshot;
+    /* For statistics: the snapshot leaves out the files that this snapshot has added, and has only
+     * the deletes of the others. May be NULL. */
+    bool (*leaves_out)(const struct compact_job *job, int64_t snapshot_id);
     struct compact_cache cache;
     atomic_uint_fast64_t files_named;
     uint32_t fetchers; /* files of a group that are read side by side */

@@ -179,18 +179,21 @@ static status take_data(struct reader *reader, const struct scan_file *file, str
     return OK;
 }
 
-static status read_files(struct reader *reader, const struct compact_view *view, struct diag *diag)
+static status read_files(struct reader *reader, const struct compact_job *job, struct diag *diag)
 {
+    const struct compact_view *view = &job->view;
     struct table_scan *scan = &reader->out->scan;
     TRY(table_scan_add_all(scan, view->lines, view->line_count));
-    TRY(table_scan_read_deletes(scan)); /* also those that apply to nothing any more */
+    if (job->leaves_out == NULL) /* also those that apply to nothing any more */
+        TRY(table_scan_read_deletes(scan));
     for (;;) {
         struct scan_file file;
         bool found;
         TRY(table_scan_next(scan, &file, &found));
         if (!found)
             return OK;
-        TRY(take_data(reader, &file, diag));
+        if (job->leaves_out == NULL || !job->leaves_out(job, file.entry.snapshot_id))
+            TRY(take_data(reader, &file, diag));
     }
 }
 
@@ -210,7 +213,7 @@ status compact_snapshot_read(struct compact_job *job, const struct scan_partitio
                                   .sequence_number = current == NULL ? 0 : current->sequence_number,
                                   .partitions.arena = arena};
     table_scan_init(&out->scan, &options, arena, diag);
-    status result = read_files(&reader, &job->view, diag);
+    status result = read_files(&reader, job, diag);
     table_scan_deinit(&out->scan);
     out->scan.options.keep = NULL;
     out->scan.options.context = NULL;

@@ -75,8 +75,6 @@ static void next_batch(struct statistics *work, size_t *at, struct compact_group
     out->size_bytes = 0;
     for (; *at < snapshot->file_count && out->file_count < BATCH_FILES; ++*at) {
         const struct compact_source *file = &snapshot->files[*at];
-        if (statistics_is_known(work, file))
-            continue;
         first = first == NULL ? file : first;
         is_keyed |= file->is_keyed;
         is_mixed |= file->partition != first->partition;
@@ -101,7 +99,7 @@ static void check_formats(struct statistics *work)
     const struct compact_snapshot *snapshot = &work->job.snapshot;
     uint64_t others = 0;
     for (size_t i = 0; i < snapshot->file_count; i++)
-        others += !snapshot->files[i].is_parquet && !statistics_is_known(work, &snapshot->files[i]);
+        others += !snapshot->files[i].is_parquet;
     if (others > 0 && work->column_count > 0)
         leave_columns(work, others, "some data files are in another format than Parquet");
 }
@@ -284,12 +282,9 @@ static void write_result(struct statistics *work, bool dry_run)
     const struct {
         const char *name;
         uint64_t value;
-    } numbers[] = {{"data-files", work->job.snapshot.file_count},
-                   {"read-data-files", work->read_files},
-                   {"read-bytes", work->read_bytes},
-                   {"read-rows", work->read_rows},
-                   {"unread-data-files", work->unread_files},
-                   {"partitions", work->partitions}};
+    } numbers[] = {{"data-files", work->job.view.data_files}, {"read-data-files", work->read_files},
+                   {"read-bytes", work->read_bytes},          {"read-rows", work->read_rows},
+                   {"unread-data-files", work->unread_files}, {"partitions", work->partitions}};
     struct json_writer w;
     buf_clear(&work->job.task->result);
     json_writer_init(&w, &work->job.task->result);
@@ -371,22 +366,29 @@ static bool is_done(const struct statistics *work)
     return done && work->earlier != NULL && work->newer_count == 0;
 }
 
+static bool is_known(const struct compact_job *job, int64_t snapshot_id)
+{
+    const struct statistics *work = (const void *)job;
+    _Static_assert(offsetof(struct statistics, job) == 0, "the job is the first member");
+    return statistics_is_known(work, snapshot_id);
+}
+
 static status run(struct statistics *work, struct diag *diag)
 {
     struct compact_job *job = &work->job;
     struct worker_task *task = job->task;
     bool dry_run = property_flag(task->input, "dry-run", false);
-    TRY(compact_snapshot_read(job, NULL, task->arena, diag));
     work->snapshot = job->table.metadata->current;
     if (work->snapshot != NULL) {
         TRY(statistics_choose_columns(work, diag));
         if (!property_flag(task->input, "full", false))
             TRY(statistics_find_earlier(work, diag));
+        job->leaves_out = is_known;
+        TRY(compact_snapshot_read(job, NULL, task->arena, diag));
         check_formats(work);
         TRY(read_new_files(work, dry_run, diag));
-        worker_task_log(task, LOG_INFO, "%s %" PRIu64 " of %zu files",
-                        dry_run ? "would read" : "read", work->read_files,
-                        job->snapshot.file_count);
+        worker_task_log(task, LOG_INFO, "%s %" PRIu64 " of %" PRIu64 " files",
+                        dry_run ? "would read" : "read", work->read_files, job->view.data_files);
         if (!dry_run && !is_done(work))
             TRY(commit(work, diag));
     }

@@ -137,8 +137,8 @@ status statistics_find_earlier(struct statistics *work, struct diag *diag)
     return OK;
 }
 
-bool statistics_is_known(const struct statistics *work, const struct compact_source *file)
+bool statistics_is_known(const struct statistics *work, int64_t snapshot_id)
 {
-    return work->earlier != NULL && bsearch(&file->snapshot_id, work->newer, work->newer_count,
+    return work->earlier != NULL && bsearch(&snapshot_id, work->newer, work->newer_count,
                                             sizeof *work->newer, compare_ids) == NULL;
 }

@@ -40,8 +40,8 @@ status statistics_choose_columns(struct statistics *work, struct diag *diag);
 status statistics_find_earlier(struct statistics *work, struct diag *diag);
 /* Whether some snapshot has a sketch of this column. */
 bool statistics_has_column(const struct statistics *work, int32_t column);
-/* Whether the reused sketches include the file's rows. */
-bool statistics_is_known(const struct statistics *work, const struct compact_source *file);
+/* Whether the reused sketches include the rows of the files that this snapshot has added. */
+bool statistics_is_known(const struct statistics *work, int64_t snapshot_id);
 /* statistics_partitions.c: makes the file, in the arena; empty: the table has no partitions. */
 status statistics_of_partitions(struct statistics *work, struct arena *arena, struct diag *diag,
                                 struct str *out);
