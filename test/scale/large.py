@@ -75,9 +75,9 @@ def paths_of_day(table, day):
 
 
 def expire(world, table, gone):
-    """Keeps the current snapshot only, and waits until these files are deleted."""
+    """Keeps only the snapshots of branches and tags, and waits until these files are deleted."""
     lists = [each.manifest_list.removeprefix("file://") for each in table.refresh().snapshots()
-             if each != table.current_snapshot()]
+             if all(each.snapshot_id != ref.snapshot_id for ref in table.refs().values())]
     world.compact(table.name()[-1], kind="expire-snapshots", queue="catalog", keep=1,
                   **{"older-than-ms": int(time.time() * 1000) + 60000, "grace-ms": 1})
     deadline = time.monotonic() + 600

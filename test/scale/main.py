@@ -17,6 +17,7 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 import runner
 from large import worlds
+from pyiceberg.types import LongType
 
 FILES = 300000  # their manifests are more than an expiry reads whole
 
@@ -74,6 +75,36 @@ def test_expiry_keeps_a_file_that_had_a_wrong_twin(world):
     table.manage_snapshots().rollback_to_snapshot(good.snapshot_id).commit()
     large.expire(world, table, [])
     assert os.path.exists(kept)
+
+
+def test_expiry_takes_unused_schemas_and_specs(world):
+    table = world.catalog.create_table(("ns", "t"), pa.schema([("a", pa.int64())]))
+
+    def evolve(column):
+        table.update_schema().add_column(column, LongType()).commit()
+        table.update_spec().add_identity(column).commit()
+
+    def overwrite():
+        table.overwrite(pa.table({name: [1] for name in table.schema().column_names}))
+
+    def expire():
+        large.expire(world, table, [])
+        return sorted(table.refresh().schemas()), sorted(table.specs())
+    overwrite()
+    for column in "bcd":
+        evolve(column)
+        overwrite()
+        if column == "b":
+            table.manage_snapshots().create_tag(table.current_snapshot().snapshot_id, "b").commit()
+    overwrite()
+    evolve("e")  # a writer may be using it
+    evolve("f")
+    tagged = table.snapshot_by_name("b")
+    # The tagged snapshot has a manifest of spec 0 if it still lists the deleted file.
+    used = sorted({each.partition_spec_id for each in tagged.manifests(table.io)})
+    assert expire() == ([1, 3, 4, 5], [*used, 3, 4, 5])
+    assert table.scan(snapshot_id=tagged.snapshot_id).to_arrow().to_pylist() == [{"a": 1, "b": 1}]
+    assert len(world.sql("FROM lake.ns.t")) == 1
 
 
 def test_a_plan_in_pieces_is_the_whole_plan(world):

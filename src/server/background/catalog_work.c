@@ -15,6 +15,7 @@
 #include "server/background/catalog_work.h"
 
 #include "base/property.h"
+#include "server/background/removal/unused_specs.h"
 #include "state/catalog/ident.h"
 #include "state/command/command.h"
 
@@ -62,9 +63,24 @@ static status expire_prepare(struct catalog_work *work, struct catalog_context *
     (void)json_as_u64(json_get(work->input, "keep"), &rules.keep);
     (void)json_as_u64(json_get(work->input, "max-ref-age-ms"), &rules.ref_age_ms);
     TRY(prepare(work, context, &is_table));
-    return is_table ? catalog_expiry_find(context, work->warehouse, &work->ident, &rules,
-                                          SNAPSHOTS_MAX, &work->expiry)
-                    : OK;
+    if (!is_table)
+        return OK;
+    TRY(catalog_expiry_find(context, work->warehouse, &work->ident, &rules, SNAPSHOTS_MAX,
+                            &work->expiry));
+    return work->expiry.spec_count > 0
+               ? catalog_table_place(context, work->warehouse, &work->ident, &work->place)
+               : OK;
+}
+
+/* Snapshots expire also while the storage does not answer. */
+static status expire_act(struct catalog_work *work, struct diag *diag)
+{
+    struct object_store *store;
+    (void)diag;
+    if (work->expiry.spec_count > 0 &&
+        is_ok(stores_get(work->stores, &work->place.warehouse, NULL, &store)))
+        unused_specs_check(&work->expiry, store, &work->place.warehouse);
+    return OK;
 }
 
 /* Makes a task for each table of this part of the warehouse, and one for the next part. */
@@ -96,8 +112,11 @@ static status expire_change(struct catalog_work *work, struct catalog_context *c
                                   u64_max(work->grace_ms, 1), &response));
     if (expiry->more && !work->dry_run)
         TRY(jobs_again(jobs, work->task->id, work->task->fence));
-    buf_printf(out, "{\"removed-snapshots\":%zu,\"removed-refs\":%zu,\"kept-snapshots\":%llu}",
-               expiry->snapshot_count, expiry->ref_count, (unsigned long long)expiry->kept);
+    buf_printf(out,
+               "{\"removed-snapshots\":%zu,\"removed-refs\":%zu,\"kept-snapshots\":%llu,"
+               "\"removed-schemas\":%zu,\"removed-specs\":%zu}",
+               expiry->snapshot_count, expiry->ref_count, (unsigned long long)expiry->kept,
+               expiry->schema_count, expiry->has_checked_specs ? expiry->spec_count : 0);
     return OK;
 }
 
@@ -167,7 +186,7 @@ static status orphans_change(struct catalog_work *work, struct catalog_context *
 }
 
 static const struct catalog_work_kind kinds[] = {
-    {"expire-snapshots", expire_prepare, NULL, expire_change},
+    {"expire-snapshots", expire_prepare, expire_act, expire_change},
     {"remove-orphans", orphans_prepare, orphans_act, orphans_change}};
 
 const struct catalog_work_kind *catalog_work_find(struct str name)

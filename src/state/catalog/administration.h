@@ -125,6 +125,17 @@ struct catalog_expiry {
     size_t ref_count;
     uint64_t kept; /* number of snapshots that stay */
     bool more;     /* more than `max` snapshots could be removed */
+
+    /* Schemas and partition specs that go with the snapshots (expire_unused.c). */
+    int32_t *schemas, *specs;
+    size_t schema_count, spec_count;
+    /* Only manifests tell which specs are used. So `specs` has candidates, and the caller must take
+     * out those that these manifest lists use, and those that are not below a spec in
+     * `last_list`. */
+    struct str *kept_lists;
+    size_t kept_list_count;
+    struct str last_list;   /* of the newest snapshot that goes */
+    bool has_checked_specs; /* set by the caller; else no spec is removed */
 };
 /*
  * Finds the snapshots that may be removed by the rules of Iceberg's expireSnapshots. These

@@ -10,6 +10,7 @@
 #include "base/property.h"
 #include "state/catalog/administration.h"
 #include "state/catalog/operations.h"
+#include "state/catalog/removal/expire_unused.h"
 #include "state/catalog/table/table.h"
 
 #include <inttypes.h>
@@ -22,11 +23,14 @@ struct kept_snapshot {
     int64_t parent;
     int64_t timestamp_ms;
     uint64_t ordinal;
+    struct expire_needs needs;
     bool stays;
     bool is_led_to; /* some branch or tag leads to it */
 };
 struct choice {
     struct catalog_context *context;
+    uint32_t warehouse;
+    uint64_t table;
     struct key snapshots; /* prefixes of the table's rows */
     struct key refs;
     const struct json *properties;
@@ -122,6 +126,8 @@ static status open_choice(struct choice *choice, struct str warehouse,
     choice->keep = u64_max(rules->keep != 0 ? rules->keep : choice->keep, 1);
     choice->older_than_ms =
         (int64_t)(rules->older_than_ms != 0 ? rules->older_than_ms : now - u64_min(age, now));
+    choice->warehouse = found.id;
+    choice->table = id;
     choice->snapshots = key_part(found.id, KEY_TABLE, id, PART_SNAPSHOT);
     choice->refs = key_part(found.id, KEY_TABLE, id, PART_REF);
     return OK;
@@ -163,6 +169,7 @@ static status read_snapshot(struct choice *choice, struct arena *arena, struct s
                                        .ordinal = key_read_u64(key, KEY_PART_SIZE)};
     TRY(json_need_i64(row, "snapshot-id", "a snapshot", diag, &snapshot->id));
     (void)json_as_i64(json_get(row, "parent-snapshot-id"), &snapshot->parent);
+    TRY(expire_needs_read(row, choice->context->arena, diag, &snapshot->needs));
     return json_need_i64(row, "timestamp-ms", "a snapshot", diag, &snapshot->timestamp_ms);
 }
 
@@ -227,23 +234,31 @@ static status look_at_ref(struct choice *choice, struct arena *arena, struct str
 
 static status take(struct choice *choice, size_t max, struct catalog_expiry *out)
 {
+    struct expire_needs *kept =
+        ARENA_ARRAY(choice->context->arena, struct expire_needs, choice->count + 1);
+    const struct kept_snapshot *last = NULL;
     out->snapshots = ARENA_ARRAY(choice->context->arena, int64_t, max + 1);
-    if (out->snapshots == NULL)
+    if (out->snapshots == NULL || kept == NULL)
         return FAIL(choice->context->diag, NOMEM, "could not list snapshots: no memory");
     if (choice->count > 1)
         qsort(choice->all, choice->count, sizeof(*choice->all), by_ordinal);
     for (size_t i = 0; i < choice->count; i++) {
         const struct kept_snapshot *snapshot = &choice->all[i];
         if (snapshot->stays ||
-            (!snapshot->is_led_to && snapshot->timestamp_ms >= choice->older_than_ms))
-            out->kept++;
-        else if (out->snapshot_count < max)
+            (!snapshot->is_led_to && snapshot->timestamp_ms >= choice->older_than_ms)) {
+            kept[out->kept++] = snapshot->needs;
+        } else if (out->snapshot_count < max) {
             out->snapshots[out->snapshot_count++] = snapshot->id;
-        else
+            last = snapshot;
+        } else {
             out->more = true;
+        }
     }
     ASSERT(out->more || out->kept + out->snapshot_count == choice->count);
-    return OK;
+    if (last == NULL || out->more)
+        return OK;
+    return expire_find_unused(choice->context, choice->warehouse, choice->table, &choice->header,
+                              &last->needs, kept, out->kept, out);
 }
 
 status catalog_expiry_find(struct catalog_context *context, struct str warehouse,
@@ -266,6 +281,17 @@ status catalog_expiry_find(struct catalog_context *context, struct str warehouse
 }
 
 /* --- the commit --- */
+
+static void write_removal(struct buf *text, const char *action, const char *key, const int32_t *ids,
+                          size_t count)
+{
+    if (count == 0)
+        return;
+    buf_printf(text, ",{\"action\":\"%s\",\"%s\":[", action, key);
+    for (size_t i = 0; i < count; i++)
+        buf_printf(text, "%s%d", i == 0 ? "" : ",", ids[i]);
+    buf_str(text, STR("]}"));
+}
 
 static status write_updates(struct catalog_context *context, const struct catalog_expiry *expiry,
                             const struct json **out)
@@ -293,7 +319,11 @@ static status write_updates(struct catalog_context *context, const struct catalo
     for (size_t i = 0; i < expiry->snapshot_count; i++)
         jw_i64(&w, expiry->snapshots[i]);
     jw_end(&w);
-    buf_str(&text, STR("}]}"));
+    buf_byte(&text, '}');
+    write_removal(&text, "remove-schemas", "schema-ids", expiry->schemas, expiry->schema_count);
+    write_removal(&text, "remove-partition-specs", "spec-ids", expiry->specs,
+                  expiry->has_checked_specs ? expiry->spec_count : 0);
+    buf_str(&text, STR("]}"));
     TRY(buf_finish(&text, "the removal of snapshots", context->diag));
     return json_parse(context->arena, buf_view(&text), &limits, context->diag, out);
 }

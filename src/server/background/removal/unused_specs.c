@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * unused_specs.c - see unused_specs.h.
+ */
+#include "server/background/removal/unused_specs.h"
+
+#include "server/background/removal/referenced_files.h"
+
+enum { LIST_BYTES_MAX = 256 << 20 };
+
+struct check {
+    struct catalog_expiry *expiry;
+    struct object_store *store;
+    const struct catalog_warehouse *warehouse;
+    struct arena arena;
+    int32_t highest; /* in the last list */
+};
+
+static void keep_specs(struct catalog_expiry *expiry, int32_t first, int32_t last)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < expiry->spec_count; i++)
+        if (expiry->specs[i] < first || expiry->specs[i] > last)
+            expiry->specs[count++] = expiry->specs[i];
+    expiry->spec_count = count;
+}
+
+static status note_used(void *context, const struct manifest_file *line)
+{
+    keep_specs(((struct check *)context)->expiry, line->spec_id, line->spec_id);
+    return OK;
+}
+
+static status note_highest(void *context, const struct manifest_file *line)
+{
+    struct check *check = context;
+    check->highest = (int32_t)i64_max(check->highest, line->spec_id);
+    return OK;
+}
+
+static status visit(struct check *check, struct str list, referenced_files_visit_line *note)
+{
+    struct str inside, bytes;
+    arena_reset(&check->arena);
+    TRY(catalog_file_check(&check->arena, check->warehouse, list, "File", NULL, &inside));
+    TRY(check->store->ops->read(check->store, inside, LIST_BYTES_MAX, &check->arena, NULL, &bytes));
+    return referenced_files_in_list(&check->arena, bytes, note, check, NULL);
+}
+
+void unused_specs_check(struct catalog_expiry *expiry, struct object_store *store,
+                        const struct catalog_warehouse *warehouse)
+{
+    struct check check = {.expiry = expiry, .store = store, .warehouse = warehouse};
+    arena_init(&check.arena, allocator_heap(), 2 * (size_t)LIST_BYTES_MAX);
+    status result = visit(&check, expiry->last_list, note_highest);
+    keep_specs(expiry, check.highest, INT32_MAX);
+    for (size_t i = 0; i < expiry->kept_list_count && expiry->spec_count > 0 && is_ok(result); i++)
+        result = visit(&check, expiry->kept_lists[i], note_used);
+    arena_deinit(&check.arena);
+    expiry->has_checked_specs = is_ok(result);
+}
