@@ -115,7 +115,8 @@ status remote_snapshot_commit(struct worker_task *task, const struct remote_tabl
         worker_task_log(task, LOG_INFO, "committed snapshot %" PRId64, base->snapshot_id);
     else
         worker_task_log(task, LOG_WARN, "could not commit: %s", diag_message(diag, result.code));
-    if (result.code == STATUS_COMMIT_FAILED)
-        remote_forget_file(table, made->files[made->file_count - 1].location, arena);
+    for (size_t i = made->serves_again ? made->file_count - 1 : 0;
+         i < made->file_count && result.code == STATUS_COMMIT_FAILED; i++)
+        remote_forget_file(table, made->files[i].location, arena);
     return result;
 }

@@ -180,6 +180,12 @@ def test_workers_share_a_table(world):
                 done["lost-groups"], done["commits"]) == (6, 18, 6, 0, 6), done
         assert world.call("GET", f"/management/v1/tasks/{whole}")["attempt"] == 1
         assert rows_of(world, name) == before
+        # A commit that lost its race leaves no manifest.
+        named = {each.manifest_path for snapshot in table.refresh().snapshots()
+                 for each in snapshot.manifests(table.io)}
+        folder = f"{table.location()}/metadata"
+        assert named >= {f"{folder}/{each}" for each in os.listdir(folder.removeprefix("file://"))
+                         if each.endswith(".avro") and not each.startswith("snap-")}
         files = list(table.refresh().scan().plan_files())
         assert collections.Counter(task.file.partition[0] for task in files) == \
             collections.Counter(CITIES)
@@ -202,10 +208,13 @@ def until_parts(world, name):
     return whole
 
 
-def test_cancelling_the_whole_cancels_its_parts(world):
+def test_cancel_and_retry_reach_the_parts(world):
     whole = until_parts(world, "t")
     world.call("POST", f"/management/v1/tasks/{whole}/cancel")
     assert {part["state"] for part in parts_of(world, whole)} - {"done"} == {"cancelled"}
+    world.call("POST", f"/management/v1/tasks/{whole}/retry")
+    world.start_worker()
+    assert world.wait(whole)["rewritten-data-files"] == 18
 
 
 def test_a_part_that_is_not_done_fails_the_whole(world):

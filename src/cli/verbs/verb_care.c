@@ -142,7 +142,7 @@ static struct str worth_of(struct cli *cli, const struct json *item)
         return STR("");
     struct str text =
         arena_printf(cli->arena,
-                     "; %" PRIu64 " requests fewer in each full scan for %" PRIu64
+                     "; at best %" PRIu64 " requests fewer in each full scan for %" PRIu64
                      " MiB and at most %" PRIu64 " CPU seconds",
                      reply_number(saves, "requests-per-scan"), reply_number(costs, "bytes") >> 20,
                      reply_number(costs, "cpu-seconds"));

@@ -37,7 +37,9 @@ struct survey {
     struct scan_filter filter;
     struct table_health health;
     uint64_t target_bytes;
-    bool is_brief; /* gives up on a large table */
+    bool reads_files; /* the table and the condition are good */
+    size_t count;     /* partitions to show */
+    bool is_brief;    /* gives up on a large table */
 };
 
 static status read_where(struct survey *survey, const char *text)
@@ -98,6 +100,7 @@ static status run(struct survey *survey, struct remote *remote, const char *wher
                                            .partitions.arena = &survey->arena};
     if (where != NULL)
         TRY(read_where(survey, where));
+    survey->reads_files = true;
     options.schema = table->schema;
     options.filter = where != NULL ? &survey->filter : NULL;
     TRY(scan_specs_of(table, &survey->arena, &survey->diag, &options.specs));
@@ -135,9 +138,13 @@ static status survey_open(struct survey *survey, struct cli *cli, struct client 
     struct remote remote = client->remote;
     remote.management = remote_api(&survey->arena, remote.uri, "management");
     TRY(run(survey, &remote, where));
-    if (survey->health.partitions.count > 0)
-        qsort_r(survey->health.items, survey->health.partitions.count, sizeof *survey->health.items,
-                by_surplus_desc, &survey->target_bytes);
+    /* The condition may rule out all data files of a partition, but not its delete files. */
+    for (size_t i = 0; i < survey->health.partitions.count; i++)
+        if (where == NULL || survey->health.items[i].files > 0)
+            survey->health.items[survey->count++] = survey->health.items[i];
+    if (survey->count > 0)
+        qsort_r(survey->health.items, survey->count, sizeof *survey->health.items, by_surplus_desc,
+                &survey->target_bytes);
     return OK;
 }
 
@@ -189,11 +196,14 @@ int cli_table_partitions(struct cli *cli)
     if (exit_code != CLI_OK)
         return exit_code;
     status result = survey_open(&survey, cli, &client, &name, args_get(cli->args, "where"));
-    size_t count = survey.health.partitions.count;
-    exit_code = is_ok(result) ? print_rows(&survey, u64_min(count, rows))
-                              : print_status(cli, result, &survey.diag,
-                                             "this command reads the table's manifests, so it "
-                                             "needs `read` on the table and a way to its storage");
+    size_t count = survey.count;
+    exit_code = is_ok(result)
+                    ? print_rows(&survey, u64_min(count, rows))
+                    : print_status(cli, result, &survey.diag,
+                                   !survey.reads_files
+                                       ? NULL
+                                       : "this command reads the table's manifests, so it "
+                                         "needs `read` on the table and a way to its storage");
     if (exit_code == CLI_OK && count > rows)
         (void)fprintf(cli->err, "%" PRIu64 " of %zu partitions; --limit shows more\n", rows, count);
     survey_close(&survey);
@@ -206,14 +216,14 @@ void partitions_print_worst(struct cli *cli, struct client *client, const struct
     struct survey survey = {.is_brief = true};
     size_t count = 0;
     status result = survey_open(&survey, cli, client, name, NULL);
-    while (is_ok(result) && count < u64_min(survey.health.partitions.count, ROWS_IN_ADVICE) &&
+    while (is_ok(result) && count < u64_min(survey.count, ROWS_IN_ADVICE) &&
            partition_health_surplus(&survey.health.items[count], survey.target_bytes) > 0)
         count++;
     (void)fflush(cli->out);
     if (!is_ok(result))
         (void)fputs("`tarn table partitions` shows the worst partitions\n", cli->err);
-    if (count > 0 && survey.health.partitions.count > 1) {
-        (void)fprintf(cli->out, "\nThe worst of %zu partitions:\n", survey.health.partitions.count);
+    if (count > 0 && survey.count > 1) {
+        (void)fprintf(cli->out, "\nThe worst of %zu partitions:\n", survey.count);
         (void)print_rows(&survey, count);
     }
     survey_close(&survey);

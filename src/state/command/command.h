@@ -113,6 +113,8 @@ status command_submit_piece(struct jobs_context *jobs, const struct jobs_task *w
                             struct jobs_task *out);
 /* Cancels these tasks, which the checkpoint of the whole lists in "waits-for". */
 status command_cancel_pieces(struct jobs_context *jobs, const struct jobs_task *whole);
+/* Retries those that are cancelled or parked. */
+status command_retry_pieces(struct jobs_context *jobs, const struct jobs_task *whole);
 /* Whether the table lies in the namespace, or in one inside it. */
 bool command_is_below(const struct catalog_ident *table, const struct catalog_ident *namespace);
 

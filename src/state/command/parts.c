@@ -101,7 +101,8 @@ static const struct json *parsed(struct jobs_context *jobs, struct str text)
 }
 
 /* Any worker may have written the checkpoint, so each part must name the whole, too. */
-status command_cancel_pieces(struct jobs_context *jobs, const struct jobs_task *whole)
+static status each_piece(struct jobs_context *jobs, const struct jobs_task *whole,
+                         status (*change)(struct jobs_context *jobs, uint64_t task))
 {
     struct json_iter iter = json_iter(json_get(parsed(jobs, whole->checkpoint), "waits-for"));
     const struct json *item;
@@ -117,7 +118,26 @@ status command_cancel_pieces(struct jobs_context *jobs, const struct jobs_task *
         TRY(found);
         (void)json_as_u64(json_get(json_get(parsed(jobs, part.work.input), "part"), "of"), &of);
         if (of == whole->id)
-            TRY(jobs_cancel(jobs, id));
+            TRY(change(jobs, id));
     }
     return OK;
+}
+
+status command_cancel_pieces(struct jobs_context *jobs, const struct jobs_task *whole)
+{
+    return each_piece(jobs, whole, jobs_cancel);
+}
+
+static status retry_if_stopped(struct jobs_context *jobs, uint64_t task)
+{
+    status result = jobs_retry(jobs, task);
+    if (result.code != STATUS_COMMIT_FAILED)
+        return result;
+    diag_reset(jobs->diag);
+    return OK;
+}
+
+status command_retry_pieces(struct jobs_context *jobs, const struct jobs_task *whole)
+{
+    return each_piece(jobs, whole, retry_if_stopped);
 }

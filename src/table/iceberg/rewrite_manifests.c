@@ -287,8 +287,10 @@ static status finish(struct run *run, struct rewritten_manifests *out)
     out->created = (const void *)made->data;
     out->created_count = made->size / sizeof(struct manifest_file);
     out->entries = run->writer.entries_processed;
-    return snapshot_writer_finish(&run->writer, "replace", run->request->properties,
-                                  run->request->property_count, run->diag, &out->made);
+    TRY(snapshot_writer_finish(&run->writer, "replace", run->request->properties,
+                               run->request->property_count, run->diag, &out->made));
+    out->made.serves_again = true;
+    return OK;
 }
 
 static status rewrite(struct run *run, struct rewritten_manifests *out)

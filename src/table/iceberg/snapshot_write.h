@@ -98,7 +98,8 @@ struct snapshot_property {
 struct snapshot_made {
     struct str json; /* for the update add-snapshot */
     struct lake_file *files;
-    size_t file_count;
+    size_t file_count; /* the manifest list is the last */
+    bool serves_again; /* after a lost race, the next attempt names the same manifests */
 };
 /* Finishes the manifest list and the snapshot. */
 status snapshot_writer_finish(struct snapshot_writer *writer, const char *operation,

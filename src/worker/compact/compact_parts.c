@@ -92,7 +92,7 @@ static status save(const struct whole *whole, struct diag *diag)
     jw_end(&w);
     TRY(buf_finish(&text, "a checkpoint", diag));
     uint64_t open = u64_min(whole->count - whole->done, report.parts);
-    worker_task_progress(task, "waiting for parts", report.parts - open, report.parts, "parts");
+    worker_task_progress(task, "rewriting", report.parts - open, report.parts, "parts");
     TRY(worker_task_checkpoint(task, buf_view(&text), diag));
     return json_parse(task->arena, buf_view(&text), &limits, diag, &task->checkpoint);
 }

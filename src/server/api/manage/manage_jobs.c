@@ -446,6 +446,7 @@ status manage__task_retry(struct manage_call *call, struct jobs_context *context
     TRY(refuse_endless(context, &task));
     TRY(manage__check_work(call, &task.work));
     TRY(jobs_retry(context, task.id));
+    TRY(command_retry_pieces(context, &task));
     return show_task(call, context, task.id);
 }
 
