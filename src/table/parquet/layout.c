@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * layout.c - see layout.h. The defaults are Iceberg's.
+ * layout.c - see layout.h. The default sizes are Iceberg's.
+ *
+ * Its default of 20,000 rows in a page is left to the writer: such small pages cost DuckDB more
+ * time.
  */
 #include "table/parquet/layout.h"
 
@@ -20,7 +23,7 @@ struct parquet_layout parquet_layout_of(const struct json *properties)
                                   INT32_MAX),
         .row_group_bytes = number_or(properties, "write.parquet.row-group-size-bytes", 128 << 20),
         .page_bytes = number_or(properties, "write.parquet.page-size-bytes", 1 << 20),
-        .page_rows = number_or(properties, "write.parquet.page-row-limit", 20000),
+        .page_rows = number_or(properties, "write.parquet.page-row-limit", UINT64_MAX),
         .dictionary_bytes = number_or(properties, "write.parquet.dict-size-bytes", 0)};
     (void)json_as_str(json_get(properties, "write.parquet.compression-codec"), &layout.codec);
     return layout;

@@ -10,7 +10,7 @@ struct parquet_layout {
     int32_t level;    /* 0: the writer's choice, as for dictionary_bytes */
     uint64_t row_group_bytes;
     uint64_t page_bytes; /* before compression */
-    uint64_t page_rows;
+    uint64_t page_rows;  /* UINT64_MAX: the table names no limit */
     uint64_t dictionary_bytes;
 };
 /* `properties` may be NULL. A value that is no number above 0 counts as missing. */
