@@ -32,7 +32,8 @@ import pyarrow.compute as pc  # noqa: E402
 from large import worlds  # noqa: E402
 
 Figures = dict[str, float]
-READ_ALL = ("plan all", "plan one value", "compact --dry-run", "orphans --dry-run", "purge")
+READ_ALL = ("plan all", "plan one value", "compact --dry-run", "expire a compaction",
+            "orphans --dry-run", "purge")
 
 
 def say(case: str, metric: str, value: float, unit: str) -> None:
@@ -130,8 +131,9 @@ def one_size(world: Any, files: int, listed: float) -> tuple[dict[str, Figures],
         "plan one value": (node, lambda: plan(world, equal("c3", 100))),
         "plan all": (node, plan_all),
         "compact --dry-run": (worker, dry_run),
+        "expire appends": (node, lambda: large.expire(world, table, [])),
         "compact one changed partition": (worker, care),
-        "expire": (node, lambda: large.expire(world, table, small)),
+        "expire a compaction": (node, lambda: large.expire(world, table, small)),
         "orphans --dry-run": (node, lambda: task("remove-orphans", "catalog", **{"dry-run": True})),
         "purge": (node, lambda: purge(world, table))}
     found = {}
@@ -187,7 +189,7 @@ def main() -> None:
         max(whole[name]["cpu_seconds"] / tenth[name]["cpu_seconds"] for name in READ_ALL), "ratio")
     say("goals", "care_read_share", whole["compact one changed partition"]["read_mb"] / size,
         "ratio")
-    say("goals", "expiry_read_share", whole["expire"]["read_mb"] / size, "ratio")
+    say("goals", "expiry_read_share", whole["expire appends"]["read_mb"] / size, "ratio")
     say("goals", "workers_speedup_2", seconds[0] / seconds[1], "ratio")
 
 

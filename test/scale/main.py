@@ -14,12 +14,11 @@ import warnings
 
 import large
 import pyarrow as pa
-import pyarrow.parquet as pq
 import runner
 from large import worlds
 from pyiceberg.types import LongType
 
-FILES = 300000  # their manifests are more than an expiry reads whole
+FILES = 300000  # with more delete files than a scan reads at once
 
 
 def tarn(world, *words):
@@ -36,43 +35,37 @@ def test_one_changed_partition(world):
     assert sum(each["delete-files"] for each in worst) == FILES // large.DELETE_EVERY
     assert (worst[0]["partition"], worst[0]["surplus-files"]) == ("day=1000/shard=0", 5), worst[0]
 
+    before = large.bytes_read(world.node)
+    large.expire(world, table, [])
+    assert large.bytes_read(world.node) - before < size / 20
+
     worker = world.start_worker()
     world.compact("t", where="day = -1")  # the program has been read from the disk
     before = large.bytes_read(worker)
     done = world.compact("t", limits={"since-sequence-number": since})
     assert (done["rewritten-data-files"], done["added-data-files"]) == (6, 1), done
     assert large.bytes_read(worker) - before < size / 100
-
-    before = large.bytes_read(world.node)
     large.expire(world, table, small)
-    assert large.bytes_read(world.node) - before < size / 20
     assert table.refresh().scan(row_filter="day = 1000").to_arrow().num_rows == 6
 
 
-def test_expiry_keeps_a_file_that_came_again(world):
-    """The file is added again under another day, so the partitions do not lead to it."""
+def test_expiry_keeps_a_file_with_two_entries(world):
+    """An old entry has a wrong day. A later one has the right day, and is rolled back."""
     table = large.make(world, "t", FILES)
-    kept, gone = large.add_small_files(table, 2)
-    with table.transaction() as change, change.update_snapshot().delete() as delete:
-        delete.delete_by_predicate(table.scan(row_filter="day = 1000").row_filter)
-    rows = pq.ParquetFile(kept).read()
-    pq.write_table(rows.set_column(0, "day", pa.array([2000], pa.int32())).cast(
-        pa.schema([(each.name, each.type) for each in rows.schema])), kept)
-    table.refresh().add_files([f"file://{kept}"], check_duplicate_files=False)
-    large.expire(world, table, [gone])
-    assert table.refresh().scan(row_filter="day = 2000").to_arrow().num_rows == 1
-
-
-def test_expiry_keeps_a_file_that_had_a_wrong_twin(world):
-    """A second entry puts the file into a wrong day, and is rolled back."""
-    table = large.make(world, "t", FILES)
+    empty = table.current_snapshot()
     (kept,) = large.add_small_files(table, 1)
-    (task,), good = table.scan(row_filter="day = 1000").plan_files(), table.current_snapshot()
-    task.file.partition[0] = 2000
-    with table.transaction() as change, change.update_snapshot().fast_append() as append:
-        append.append_data_file(task.file)
-    assert large.paths_of_day(table, 2000) == []  # its bounds say otherwise
-    table.manage_snapshots().rollback_to_snapshot(good.snapshot_id).commit()
+    (task,) = table.scan(row_filter="day = 1000").plan_files()
+
+    def add_as(day):
+        task.file.partition[0] = day
+        with table.transaction() as change, change.update_snapshot().fast_append() as append:
+            append.append_data_file(task.file)
+        return table.current_snapshot()
+    table.manage_snapshots().rollback_to_snapshot(empty.snapshot_id).commit()
+    wrong = add_as(2000)
+    large.expire(world, table, [])
+    add_as(1000)
+    table.manage_snapshots().rollback_to_snapshot(wrong.snapshot_id).commit()
     large.expire(world, table, [])
     assert os.path.exists(kept)
 

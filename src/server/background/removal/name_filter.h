@@ -25,5 +25,9 @@ void name_filter_deinit(struct name_filter *filter);
 /* NOMEM. */
 status name_filter_add(struct name_filter *filter, struct str name, struct diag *diag);
 bool name_filter_has(const struct name_filter *filter, struct str name);
+static inline bool name_filter_is_empty(const struct name_filter *filter)
+{
+    return filter->exact.count == 0;
+}
 /* It has 55 million names. It takes more, but is wrong more often with each. */
 bool name_filter_is_full(const struct name_filter *filter);

@@ -26,8 +26,9 @@
  *     files that table names, every file stays.
  * I7  Those tables are read in two looks. The first reads only their lists. Manifests that they
  *     have, too, stay with all their files. The files of the others are the candidates, and the
- *     second look is for these alone (candidates.h). No data file is deleted that was not looked
- *     for.
+ *     second look is for these alone. It reads every manifest, whatever its partitions: a table may
+ *     have one file twice, and one entry may have a wrong partition. No data file is deleted that
+ *     was not looked for.
  */
 #include "server/background/removal/purge_files.h"
 
@@ -35,14 +36,12 @@
 #include "server/background/removal/name_set.h"
 #include "server/background/removal/referenced_files.h"
 #include "state/access/access.h"
-#include "state/catalog/table/scan_rows.h"
 
 enum {
     FILE_BYTES_MAX = 256 << 20,
     FILE_ARENA_BYTES_MAX = FILE_BYTES_MAX + (64 << 20),
     ROW_ARENA_BYTES_MAX = 64 << 20,
     SEEN_MAX = 1 << 20,
-    LARGE_BYTES = 64 << 20, /* of manifests: a smaller table is always read whole */
     NAMES_AT_ONCE = 256
 };
 
@@ -62,7 +61,7 @@ struct purge {
     struct name_set manifests;      /* of this pass; forgetting one only costs time */
     struct name_set files;          /* likewise */
     struct referenced_files shared; /* files that other tables in the same place name (I6) */
-    struct candidates candidates;   /* I7 */
+    struct name_filter candidates;  /* I7 */
     bool has_missed;                /* some candidates could not be read */
     struct delete_batch batch;
     uint64_t table;          /* whose expired snapshots are purged; 0: none */
@@ -229,12 +228,12 @@ static bool is_shared(struct purge *purge, struct str manifest)
 static status remove_data_file(void *context, struct str path)
 {
     struct purge *purge = context;
-    const struct candidates *candidates = purge->shared.candidates;
+    const struct name_filter *candidates = purge->shared.candidates;
     struct str inside;
     bool fresh = false;
     TRY(add_seen(purge, &purge->files, path, &fresh));
     if (!fresh || (candidates != NULL && is_ok(find_in_store(purge, path, NULL, &inside)) &&
-                   !name_filter_has(&candidates->files, inside))) /* I7 */
+                   !name_filter_has(candidates, inside))) /* I7 */
         return OK;
     return remove_file(purge, path);
 }
@@ -399,7 +398,7 @@ static status add_candidate(void *context, struct str path)
     struct purge *purge = context;
     struct str inside;
     return is_ok(find_in_store(purge, path, NULL, &inside))
-               ? name_filter_add(&purge->candidates.files, inside, purge->diag)
+               ? name_filter_add(&purge->candidates, inside, purge->diag)
                : OK;
 }
 
@@ -415,20 +414,17 @@ static bool peek(struct purge *purge, struct arena *arena, struct str location, 
     return is_ok(result);
 }
 
-/* A line's summaries may not cover its deleted entries. Such a file is a candidate when the
- * manifest goes that had it alive. */
 static status add_candidates(void *context, const struct manifest_file *line)
 {
     struct purge *purge = context;
-    bool only_live = purge->candidates.table_uuid.size > 0, fresh = false;
     struct str bytes;
+    bool fresh = false;
     TRY(add_seen(purge, &purge->manifests, line->path, &fresh));
     if (!fresh || is_shared(purge, line->path) ||
         !peek(purge, &purge->manifest_arena, line->path, &bytes))
         return OK;
-    TRY(candidates_add_manifest(&purge->candidates, line, bytes, &purge->manifest_arena, NULL));
-    return referenced_files_in_manifest(&purge->manifest_arena, bytes, only_live, add_candidate,
-                                        purge, NULL);
+    return referenced_files_in_manifest(&purge->manifest_arena, bytes, false, add_candidate, purge,
+                                        NULL);
 }
 
 static void add_candidates_of(struct purge *purge, const struct catalog_file *file)
@@ -462,36 +458,9 @@ static status find_candidates(struct purge *purge)
     return result;
 }
 
-/* A partition field whose column is gone has no known type, and rules nothing out. */
-static status read_specs(struct purge *purge, struct kv_reader *view)
-{
-    struct candidates *candidates = &purge->candidates;
-    struct catalog_scan_table table;
-    const struct json *json, **rows;
-    struct schema *schema;
-    bool missing;
-    TRY(catalog_scan_open(view, &purge->arena, purge->job->warehouse, purge->table, NULL, &table));
-    TRY(catalog_scan_schema(&table, table.current_schema_id, NULL, &json));
-    TRY(schema_parse(&purge->arena, json, NULL, &schema));
-    TRY(catalog_scan_specs(&table, NULL, &rows, &candidates->specs.count));
-    const struct schema *current = schema;
-    const struct scan_schemas schemas = {&current, 1};
-    candidates->specs.items =
-        ARENA_ARRAY(&purge->arena, struct scan_spec, candidates->specs.count + 1);
-    struct str uuid = arena_copy(&purge->arena, table.uuid);
-    if (candidates->specs.items == NULL || uuid.data == NULL)
-        return (status){STATUS_NOMEM};
-    for (size_t i = 0; i < candidates->specs.count; i++)
-        TRY(scan_spec_read(rows[i], &schemas, &purge->arena, NULL, &candidates->specs.items[i],
-                           &missing));
-    candidates->table_uuid = uuid;
-    return OK;
-}
-
 static status find_shared(struct purge *purge)
 {
     struct referenced_files *shared = &purge->shared;
-    struct kv_snapshot *snapshot = NULL;
     shared->candidates = &purge->candidates;
     TRY(referenced_files_update(shared, purge->job, false));
     if (shared->unsure || purge->now.progress.step != CATALOG_PURGE_DATA)
@@ -500,16 +469,10 @@ static status find_shared(struct purge *purge)
         shared->candidates = NULL;
         return OK;
     }
-    if (purge->table != 0 &&
-        shared->manifest_bytes > (uint64_t)LARGE_BYTES >> purge->host->shrink) {
-        TRY(purge->host->snapshot(purge->host, purge->diag, &snapshot));
-        (void)is_ok(read_specs(purge, &snapshot->reader)); /* else every manifest is read */
-        kv_snapshot_close(snapshot);
-    }
     TRY(find_candidates(purge));
     if (purge->has_missed)
         shared->candidates = NULL;
-    else if (purge->candidates.is_empty)
+    else if (name_filter_is_empty(&purge->candidates))
         return OK;
     referenced_files_look_again(shared);
     return referenced_files_update(shared, purge->job, false);
@@ -632,7 +595,7 @@ status purge_files(struct purge_host *host, struct object_store *store,
     name_set_init(&purge.manifests, SEEN_MAX);
     name_set_init(&purge.files, SEEN_MAX);
     referenced_files_init(&purge.shared, host, store, &purge.warehouse, diag);
-    candidates_init(&purge.candidates, &purge.arena, host->shrink);
+    name_filter_init(&purge.candidates, host->shrink);
     purge.batch = (struct delete_batch){.host = host,
                                         .store = store,
                                         .job = job,
@@ -642,7 +605,7 @@ status purge_files(struct purge_host *host, struct object_store *store,
     delete_batch_init(&purge.batch);
     status result = run(&purge);
     delete_batch_deinit(&purge.batch);
-    candidates_deinit(&purge.candidates);
+    name_filter_deinit(&purge.candidates);
     referenced_files_deinit(&purge.shared);
     name_set_deinit(&purge.files);
     name_set_deinit(&purge.manifests);

@@ -23,7 +23,7 @@ struct purge_host {
     status (*hold)(struct purge_host *self, const struct catalog_drop_job *job, bool on,
                    struct diag *diag);
     uint64_t hold_ns; /* no deletion begins later than this after the call of `hold`; 0: a minute */
-    unsigned shrink;  /* for tests: a table counts as large at 2^shrink times fewer files */
+    unsigned shrink;  /* for tests: see name_filter.h */
 };
 
 /*

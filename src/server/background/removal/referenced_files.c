@@ -107,12 +107,8 @@ void referenced_files_init(struct referenced_files *referenced, struct purge_hos
                            struct object_store *store, const struct catalog_warehouse *warehouse,
                            struct diag *diag)
 {
-    *referenced = (struct referenced_files){.host = host,
-                                            .store = store,
-                                            .warehouse = warehouse,
-                                            .diag = diag,
-                                            .slice_count = 1,
-                                            .table_uuid = STR("")};
+    *referenced = (struct referenced_files){
+        .host = host, .store = store, .warehouse = warehouse, .diag = diag, .slice_count = 1};
     arena_init(&referenced->arena, allocator_heap(), FILE_ARENA_BYTES_MAX);
     arena_init(&referenced->list_arena, allocator_heap(), FILE_ARENA_BYTES_MAX);
     arena_init(&referenced->name_arena, allocator_heap(), NAME_ARENA_BYTES_MAX);
@@ -169,7 +165,7 @@ bool referenced_files_has(const struct referenced_files *referenced, struct str 
 /* A file of another store is none of this warehouse's. If the location is not clear, it may be
  * one. `among` NULL: any name is added. */
 static status add_name(struct referenced_files *referenced, struct str location,
-                       const struct candidates *among)
+                       const struct name_filter *among)
 {
     struct diag ignored = {.count = 0};
     struct str inside;
@@ -183,8 +179,7 @@ static status add_name(struct referenced_files *referenced, struct str location,
     }
     if (referenced->is_content)
         TRY(know(referenced, inside));
-    if (!is_in_slice(referenced, inside) ||
-        (among != NULL && !name_filter_has(&among->files, inside)))
+    if (!is_in_slice(referenced, inside) || (among != NULL && !name_filter_has(among, inside)))
         return OK;
     if (referenced->ends_when_full && name_filter_is_full(&referenced->files))
         mark_unsure(referenced, location, "there are too many files to remember them all");
@@ -245,9 +240,7 @@ static status add_manifest(void *context, const struct manifest_file *line)
     TRY(name_set_add(&referenced->manifests, location, referenced->diag, &fresh));
     if (!fresh || referenced->unsure)
         return OK;
-    referenced->manifest_bytes += u64_min((uint64_t)line->length_bytes, FILE_BYTES_MAX);
-    if (referenced->candidates != NULL &&
-        !candidates_may_be_in(referenced->candidates, referenced->table_uuid, line))
+    if (referenced->candidates != NULL && name_filter_is_empty(referenced->candidates))
         return add_name(referenced, location, NULL);
     TRY(read_file(referenced, &referenced->arena, location, &bytes, &found));
     if (!found)
@@ -367,10 +360,8 @@ status referenced_files_update(struct referenced_files *referenced,
         bool fresh = false;
         result = name_set_add(&referenced->tables, (struct str){(const char *)seen, sizeof(seen)},
                               referenced->diag, &fresh);
-        referenced->table_uuid = tables[i].uuid;
         if (is_ok(result) && fresh)
             result = referenced_files_add(referenced, &tables[i].job);
-        referenced->table_uuid = STR("");
         if (is_ok(result))
             result = name_set_add(&referenced->tables, tables[i].uuid, referenced->diag, &fresh);
     }
@@ -382,5 +373,4 @@ void referenced_files_look_again(struct referenced_files *referenced)
 {
     name_set_clear(&referenced->manifests);
     name_set_clear(&referenced->tables);
-    referenced->manifest_bytes = 0;
 }

@@ -7,8 +7,9 @@
  * Code that deletes files uses this first. If a file cannot be read to its end, the whole answer is
  * unsure, and nothing may be deleted.
  */
-#include "server/background/removal/candidates.h"
+#include "server/background/removal/name_filter.h"
 #include "server/background/removal/purge_files.h"
+#include "table/iceberg/manifest.h"
 
 struct referenced_files {
     struct purge_host *host;
@@ -20,17 +21,16 @@ struct referenced_files {
     struct arena name_arena;   /* for the present location */
     struct name_set manifests; /* that were read; forgetting one only costs time */
     struct name_filter files;
-    /* Data files and delete files are added only if they are among these. NULL: all. */
-    struct candidates *candidates;
+    /* Data files and delete files are added only if they are among these. If it is empty, no
+     * manifest is read. NULL: all. */
+    const struct name_filter *candidates;
     /* Only the names of one slice are added, and all others count as needed. */
     uint64_t slice, slice_count;
-    bool ends_when_full;     /* name_filter_is_full; the answer is unsure then */
-    uint64_t manifest_bytes; /* of all that lists have named */
-    struct str table_uuid;   /* of the present table */
-    struct name_set tables;  /* ids and versions of the tables that were read */
-    struct str folder;       /* `known` gets some files of this folder; empty: none */
-    struct name_set known;   /* the first few data files, manifests and lists in `folder` */
-    bool is_content;         /* data files, manifests and lists are being added */
+    bool ends_when_full;    /* name_filter_is_full; the answer is unsure then */
+    struct name_set tables; /* ids and versions of the tables that were read */
+    struct str folder;      /* `known` gets some files of this folder; empty: none */
+    struct name_set known;  /* the first few data files, manifests and lists in `folder` */
+    bool is_content;        /* data files, manifests and lists are being added */
     bool unsure;
     struct str why; /* why it is unsure; in `text` */
     char text[512];
