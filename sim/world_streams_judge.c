@@ -6,6 +6,7 @@
  */
 #include "base/json.h"
 #include "sim/world_streams.h"
+#include "state/catalog/table/packs.h"
 #include "state/kv/keys.h"
 
 #include <inttypes.h>
@@ -88,7 +89,8 @@ static void see(struct entry *entry, const struct kv_write *write)
         return;
     if (key[KEY_IN_SIZE - 1] == KEY_PIPELINE_OFFSET)
         see_offset(entry, row_of(entry, write));
-    if (key[KEY_IN_SIZE - 1] == KEY_TABLE && key[KEY_OBJECT_SIZE] == PART_SNAPSHOT)
+    if (key[KEY_IN_SIZE - 1] == KEY_TABLE && key[KEY_OBJECT_SIZE] == PART_SNAPSHOT &&
+        !write->is_delete && !pack_is(write->value))
         see_snapshot(entry, row_of(entry, write));
     if (key[KEY_IN_SIZE - 1] == KEY_TABLE && key[KEY_OBJECT_SIZE] == PART_REF)
         entry->judge->head = number_of(row_of(entry, write), "snapshot-id");

@@ -9,7 +9,7 @@ import urllib.request
 
 from harness import expect, make_namespace, namespaces, wait_for
 
-NEWEST = 4
+NEWEST = 5
 HOLD = ["--hold-version", "2"]
 
 

@@ -14,6 +14,7 @@ catalog_lib = static_library('catalog',
   'removal/expire_unused.c', 'removal/hold.c',
   'removal/keep_files.c', 'removal/overlapping_tables.c', 'removal/table_files.c',
   'removal/undrop.c',
+  'table/packs.c', 'table/table_packs.c',
   'table/append_race.c', 'table/table_build.c', 'table/table_commit.c', 'table/table_create.c',
   'table/table_expired.c', 'table/table_fragment.c', 'table/table_header.c', 'table/table_load.c',
   'table/table_lineage.c', 'table/table_lock.c', 'table/table_sinks.c',
@@ -25,6 +26,6 @@ catalog_lib = static_library('catalog',
   'view/view_build.c', 'view/view_commit.c', 'view/view_json.c', 'view/view_register.c',
   'view/view_requirement.c', 'view/view_rows.c', 'view/view_store.c', 'view/view_update.c',
   'view/view_version.c',
-  include_directories: src_inc, dependencies: [base_dep, kv_dep, schema_dep])
+  include_directories: src_inc, dependencies: [base_dep, kv_dep, schema_dep, zstd_dep])
 catalog_dep = declare_dependency(link_with: catalog_lib, include_directories: src_inc,
   dependencies: [base_dep, kv_dep, schema_dep])

@@ -4,10 +4,10 @@
  *
  * S1  `parts` has the texts to be written next. They are borrowed from the plan, a literal or the
  *     cursor's present row. The cursor moves only when all parts are written.
- * S2  Memory: the plan, one cursor per range, one row.
- * S3  The name of a run is made of the text of its last row and of the number of rows that were
- *     removed before. The other rows of the run cannot have changed without the last one. So equal
- *     names mean equal bytes, in any version.
+ * S2  Memory: the plan, one cursor per range, one row or pack. With STREAM_ORDINALS, their packs.
+ * S3  The name of a run is made of the bytes of its last row or pack and of the number of rows that
+ *     were removed before. The other rows of the run cannot have changed without the last one. So
+ *     equal names mean equal bytes, in any version.
  */
 #include "state/catalog/stream.h"
 
@@ -26,6 +26,7 @@ struct catalog_stream {
     uint64_t stop;  /* STREAM_HISTORY: the ordinal where the open cursor ends */
     bool stops;     /* the stream stops before each run */
     struct kv_cursor *cursor;
+    struct pack_cache last_pack; /* STREAM_ORDINALS */
     struct str parts[PARTS_MAX];
     size_t part;
     size_t part_count;
@@ -108,17 +109,18 @@ static uint64_t history_row(const struct catalog_stream *stream)
     return u64_max(stream->row, stream->plan.sections[stream->section].history.first);
 }
 
+static struct key section_prefix(const struct catalog_stream *stream)
+{
+    struct key prefix = {.size = 0};
+    key_bytes(&prefix, stream->plan.sections[stream->section].text);
+    return prefix;
+}
+
 static status open_history(struct catalog_stream *stream, uint64_t from, uint64_t to,
                            struct diag *diag, struct kv_cursor **out)
 {
-    const struct stream_section *section = &stream->plan.sections[stream->section];
-    struct key first = {.size = 0};
-    key_bytes(&first, section->text);
-    struct key end = first;
-    key_u64(&first, from);
-    key_u64(&end, to);
-    return kv_scan(stream->plan.reader, stream->plan.arena, key_str(&first), key_str(&end), diag,
-                   out);
+    struct key prefix = section_prefix(stream);
+    return packs_scan(stream->plan.reader, stream->plan.arena, &prefix, from, to, diag, out);
 }
 
 /* A cursor reads up to the end of the section, or up to the next run. If rows were removed, the
@@ -153,16 +155,15 @@ static status next_of_history(struct catalog_stream *stream, struct diag *diag)
 static status next_ordinal(struct catalog_stream *stream, struct diag *diag)
 {
     const struct stream_section *section = &stream->plan.sections[stream->section];
-    struct key key = {.size = 0};
+    struct key prefix = section_prefix(stream);
     struct str row;
     bool found = false;
     if (stream->ordinal == section->ordinal_count) {
         end_section(stream);
         return OK;
     }
-    key_bytes(&key, section->text);
-    key_u64(&key, section->ordinals[stream->ordinal++]);
-    TRY(kv_get(stream->plan.reader, key_str(&key), diag, &row, &found));
+    TRY(packs_get(stream->plan.reader, stream->plan.arena, &stream->last_pack, &prefix,
+                  section->ordinals[stream->ordinal++], diag, &row, &found));
     return found ? add_row(stream, row, diag) : OK;
 }
 
@@ -234,8 +235,7 @@ status catalog_stream_run(struct catalog_stream *stream, struct diag *diag,
     if (!stands_before_run(stream, &from, &to))
         return OK;
     const struct stream_section *section = &stream->plan.sections[stream->section];
-    struct key key = {.size = 0};
-    key_bytes(&key, section->text);
+    struct key key = section_prefix(stream);
     key_u64(&key, to - 1);
     TRY(kv_get(stream->plan.reader, key_str(&key), diag, &last, out_found));
     if (!*out_found)
@@ -280,7 +280,7 @@ void catalog_stream_skip_run(struct catalog_stream *stream)
     uint64_t from = 0;
     bool stands = stands_before_run(stream, &from, &stream->row);
     ASSERT(stands);
-    stream->any = true; /* a run always has its last row */
+    stream->any = true; /* a run always has a row (packs.h P2) */
 }
 
 status catalog_stream_fill(struct catalog_stream *stream, char *out, size_t capacity,

@@ -112,6 +112,7 @@
  *   v <version:i32>    view version (views only)
  *   c                  the maintenance that was decided for it: JSON (maintenance_rules.c)
  *   u <version:u64> <part...>   undo: the row's value before `version` was committed (see outbox.c)
+ * Old rows n and l of a table are packed (catalog/table/packs.h).
  */
 #include "state/kv/kv.h"
 

@@ -30,6 +30,7 @@ struct rewind {
     struct table_walk *tables;
     size_t table_count;
     size_t steps;
+    struct pack_cache last_pack;
 };
 
 static status read_request(struct rewind *rewind, const struct json *request)
@@ -81,7 +82,7 @@ static status get_snapshot(struct rewind *rewind, const struct table_walk *walk,
                     "cannot rewind over more than %d snapshots at once: go back in several steps",
                     STEPS_MAX);
     return catalog_snapshot_get(rewind->context->catalog, rewind->context->warehouse.id,
-                                walk->now.id, id, out, out_found);
+                                walk->now.id, id, &rewind->last_pack, out, out_found);
 }
 
 /* Walks over the snapshots of other writers that are newer than the change. */

@@ -49,8 +49,8 @@ status tables__look(struct streams_context *context, const struct streams_pipeli
     if (change->id != 0)
         TRY(catalog_main_branch(catalog, warehouse, change->id, &change->snapshot, NULL));
     if (change->snapshot != CATALOG_NO_SNAPSHOT)
-        TRY(catalog_snapshot_get(catalog, warehouse, change->id, change->snapshot, &snapshot,
-                                 &found));
+        TRY(catalog_snapshot_get(catalog, warehouse, change->id, change->snapshot,
+                                 &(struct pack_cache){.of = {0, 0}}, &snapshot, &found));
     change->ordinal = snapshot.ordinal;
     return OK;
 }
@@ -86,13 +86,14 @@ status tables__forget(struct streams_context *context, struct streams_pipeline *
 static status has_lost(struct streams_context *context, const struct streams_change *watched,
                        int64_t at, bool *out)
 {
+    struct pack_cache last_pack = {.of = {0, 0}};
     *out = false;
     for (int i = 0; i < ANCESTORS_MAX && at != watched->snapshot && !*out; i++) {
         struct catalog_snapshot snapshot = {.parent = CATALOG_NO_SNAPSHOT};
         bool found = true;
         if (at != CATALOG_NO_SNAPSHOT)
             TRY(catalog_snapshot_get(context->catalog, context->warehouse.id, watched->id, at,
-                                     &snapshot, &found));
+                                     &last_pack, &snapshot, &found));
         if (!found)
             break;
         *out = at == CATALOG_NO_SNAPSHOT || snapshot.ordinal < watched->ordinal;

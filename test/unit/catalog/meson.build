@@ -18,7 +18,7 @@ foreach name : ['names', 'namespace', 'list', 'location', 'config', 'dispatch', 
 endforeach
 
 foreach name : ['append', 'maintenance', 'table_cost', 'table_create', 'table_register',
-                'table_requirement', 'table_sinks', 'table_update', 'outbox', 'stream']
+                'table_requirement', 'table_sinks', 'table_update', 'outbox', 'stream', 'packs']
   test('catalog-' + name,
     executable('catalog_' + name + '_test', name + '_test.c', 'table_support.c',
       dependencies: [catalog_fixture_dep, test_support_dep, cmocka_dep]),

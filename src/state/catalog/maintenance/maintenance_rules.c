@@ -166,7 +166,8 @@ static status oldest_ms(struct check *check, uint64_t *out)
     struct str row;
     bool found = false;
     *out = 0;
-    TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
+    TRY(packs_scan(context->view, context->arena, &prefix, check->header.first_log,
+                   check->header.next_log, context->diag, &cursor));
     status result = kv_next(cursor, context->diag, &key, &row, &found);
     if (is_ok(result) && found)
         result = table__fragment(context, row, &entry);

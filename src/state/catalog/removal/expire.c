@@ -45,19 +45,18 @@ struct choice {
 typedef status (*row_fn)(struct choice *choice, struct arena *arena, struct str key,
                          const struct json *row, struct catalog_expiry *out);
 
-/* Calls `each` for every row with the prefix. The arena is emptied after each call. */
-static status each_row(struct choice *choice, const struct key *prefix, row_fn each,
+/* Calls `each` for every row of the cursor, and closes that. The arena is emptied after each
+ * call. */
+static status each_row(struct choice *choice, struct kv_cursor *cursor, row_fn each,
                        struct catalog_expiry *out)
 {
     struct catalog_context *context = choice->context;
     struct json_limits limits = json_limits_document();
-    struct kv_cursor *cursor;
     struct arena arena;
     struct str key;
     struct str value;
     bool found = true;
     status result = OK;
-    TRY(kv_scan_prefix(context->view, context->arena, key_str(prefix), context->diag, &cursor));
     arena_init(&arena, allocator_heap(), 4 * (size_t)TABLE_VALUE_MAX);
     while (found && is_ok(result)) {
         const struct json *row = NULL;
@@ -273,10 +272,15 @@ status catalog_expiry_find(struct catalog_context *context, struct str warehouse
         ARENA_ARRAY(context->arena, struct kept_snapshot, choice.header.snapshot_count + 1);
     if (choice.all == NULL)
         return FAIL(context->diag, NOMEM, "could not list snapshots: no memory");
-    TRY(each_row(&choice, &choice.snapshots, read_snapshot, out));
+    struct kv_cursor *cursor = NULL;
+    TRY(packs_scan(context->view, context->arena, &choice.snapshots, 0, UINT64_MAX, context->diag,
+                   &cursor));
+    TRY(each_row(&choice, cursor, read_snapshot, out));
     if (choice.count > 1)
         qsort(choice.all, choice.count, sizeof(*choice.all), by_id);
-    TRY(each_row(&choice, &choice.refs, look_at_ref, out));
+    TRY(kv_scan_prefix(context->view, context->arena, key_str(&choice.refs), context->diag,
+                       &cursor));
+    TRY(each_row(&choice, cursor, look_at_ref, out));
     return take(&choice, max, out);
 }
 

@@ -7,7 +7,7 @@
  */
 #include "base/property.h"
 #include "state/catalog/catalog_internal.h"
-#include "state/kv/keys.h"
+#include "state/catalog/table/packs.h"
 
 enum { FILES_ROW_BYTES_MAX = 512 << 20 };
 
@@ -88,7 +88,9 @@ static status next_row(struct catalog_files *files, struct diag *diag, const str
         key_part(job->warehouse, files_kind(job), job->object_id, files->sources->part);
     struct str key;
     struct str row;
-    if (files->cursor == NULL)
+    if (files->cursor == NULL && files->sources->part == PART_SNAPSHOT)
+        TRY(packs_scan(files->view, files->arena, &prefix, 0, UINT64_MAX, diag, &files->cursor));
+    else if (files->cursor == NULL)
         TRY(kv_scan_prefix(files->view, files->arena, key_str(&prefix), diag, &files->cursor));
     TRY(kv_next(files->cursor, diag, &key, &row, out_found));
     if (!*out_found) {

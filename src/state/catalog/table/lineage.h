@@ -4,6 +4,7 @@
  * lineage.h - reads the branch main of a table, one snapshot at a time.
  */
 #include "state/catalog/catalog.h"
+#include "state/catalog/table/packs.h"
 
 enum { CATALOG_NO_SNAPSHOT = -1 };
 
@@ -18,4 +19,5 @@ struct catalog_snapshot {
 status catalog_main_branch(struct catalog_context *context, uint32_t warehouse, uint64_t table,
                            int64_t *out_snapshot, const struct json **out_ref);
 status catalog_snapshot_get(struct catalog_context *context, uint32_t warehouse, uint64_t table,
-                            int64_t id, struct catalog_snapshot *out, bool *out_found);
+                            int64_t id, struct pack_cache *cache, struct catalog_snapshot *out,
+                            bool *out_found);

@@ -17,6 +17,7 @@ struct catalog_scan_table {
     int64_t current_snapshot_id; /* -1: the table has none */
     int64_t last_sequence_number;
     int64_t next_row_id;
+    struct pack_cache *last_pack; /* in the arena */
 };
 /* Reader and arena must outlive *out. NO_SUCH_TABLE. */
 status catalog_scan_open(struct kv_reader *view, struct arena *arena, uint32_t warehouse,

@@ -15,11 +15,13 @@
  *     the document of an older version is bounded by the ordinals in that version's header, and
  *     these rows need no undo rows.
  * T3  A snapshot was added by this edit exactly when its ordinal is not below base.next_snapshot.
- * T4  An index row exists exactly while its snapshot row exists.
+ * T4  An index row exists exactly while its snapshot row exists. Within an edit the index row goes
+ *     first. Old snapshot rows and log entries are in packs, so they are read through packs.h.
  *
  * Spec: https://iceberg.apache.org/spec/ "Table Metadata".
  */
 #include "state/catalog/catalog_internal.h"
+#include "state/catalog/table/packs.h"
 #include "table/schema/partition.h"
 
 enum {
@@ -133,9 +135,11 @@ struct table_edit {
     uint64_t added_ordinal;
     uint64_t ancestors; /* snapshots that were read for the positions of streams */
     uint64_t ancestor_bytes;
-    uint64_t removed_count; /* snapshots removed */
-    uint64_t log_cut;       /* log entries below this ordinal go */
-    uint64_t expired_id;    /* the object that gets the rows of removed snapshots; 0: none */
+    struct pack_cache last_pack;
+    uint64_t *removed; /* the ordinals of the snapshots that it has removed */
+    size_t removed_count, removed_capacity;
+    uint64_t log_cut;    /* log entries below this ordinal go */
+    uint64_t expired_id; /* the object that gets the rows of removed snapshots; 0: none */
 };
 
 /* Opens an edit of an existing table. NO_SUCH_TABLE. */
@@ -308,8 +312,26 @@ status table__ref_get(struct table_edit *edit, struct str name, struct table_ref
                       bool *out_found);
 status table__ref_put(struct table_edit *edit, const struct table_ref *ref);
 
+/* --- table_packs.c --- */
+
+/* A row with an ordinal, packed or not. */
+status table__history_get(struct table_edit *edit, enum key_part part, uint64_t ordinal,
+                          struct str *out, bool *out_found);
+/* Packs the rows that this edit has made old. */
+status table__pack_history(struct table_edit *edit);
+/* Gives this log entry a plain row, so that it can be changed. */
+status table__log_unpack(struct table_edit *edit, uint64_t ordinal);
+/* Deletes the rows of the log entries below `end`. */
+status table__log_delete(struct table_edit *edit, uint64_t end);
+/* Deletes the rows of the removed snapshots. Call it once, after all updates: each update may
+ * remove only one snapshot, and a pack is then still written once. */
+status table__delete_removed(struct table_edit *edit);
+
 /* --- table_expired.c --- */
 
+/* Deletes a row of a removed snapshot, if it is there. If the catalog is to delete the files that
+ * it names, the row is kept for the purge. */
+status table__delete_expired(struct table_edit *edit, const struct key *key);
 /* Keeps a row of a removed snapshot, since the purge of its files needs it. */
 status table__keep_expired_row(struct table_edit *edit, const struct key *row, struct str value);
 /* Makes an object of the kept rows, which is purged after context->keep_expired_ms. Call it after

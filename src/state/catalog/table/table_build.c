@@ -120,10 +120,7 @@ static status cut_log(struct table_edit *edit)
     if (edit->removed_count > 0)
         edit->log_cut = u64_max(edit->log_cut, edit->base.dangling_log);
     edit->log_cut = u64_max(edit->log_cut, edit->now.first_log);
-    for (uint64_t at = edit->now.first_log; at < edit->log_cut; at++) {
-        struct key key = table__key_u64(edit, PART_LOG, at);
-        TRY(table__delete(edit, &key));
-    }
+    TRY(table__log_delete(edit, edit->log_cut));
     ASSERT(edit->log_cut <= edit->now.next_log);
     edit->now.first_log = edit->log_cut;
     if (edit->now.dangling_log <= edit->now.first_log)
@@ -201,6 +198,7 @@ status table__build_rows(struct table_edit *edit)
         TRY(check_refs(edit));
     TRY(table__clamp_times(edit));
     TRY(build_log(edit));
+    TRY(table__pack_history(edit));
     TRY(table__properties_store(edit));
     edit->now.last_updated_ms = i64_max(table__now_ms(edit), edit->now.last_log_ms);
     ASSERT(edit->now.last_updated_ms >= edit->base.last_updated_ms || /* B1 */

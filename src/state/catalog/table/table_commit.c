@@ -117,6 +117,7 @@ status table__commit(struct catalog_context *context, const struct catalog__plac
         TRY(table__edit_open(edit, context, place, id));
     bool had_happened = false;
     TRY(apply_changes(edit, changes, change_count, &had_happened));
+    TRY(table__delete_removed(edit));
     ASSERT(edit->changed || edit->expired_id == 0); /* else nothing would name the expired rows */
     if (edit->expired_id != 0)
         TRY(table__put_expired(edit));

@@ -22,6 +22,16 @@ status table__keep_expired_row(struct table_edit *edit, const struct key *row, s
     return kv_put(edit->context->batch, key_str(&key), value, edit->context->diag);
 }
 
+status table__delete_expired(struct table_edit *edit, const struct key *key)
+{
+    struct str row;
+    bool found = false;
+    TRY(table__get(edit, key, &row, &found));
+    if (found && edit->context->keep_expired_ms != 0)
+        TRY(table__keep_expired_row(edit, key, row));
+    return found ? table__delete(edit, key) : OK;
+}
+
 status table__put_expired(struct table_edit *edit)
 {
     struct catalog_context *context = edit->context;

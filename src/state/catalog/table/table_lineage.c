@@ -24,7 +24,8 @@ status catalog_main_branch(struct catalog_context *context, uint32_t warehouse, 
 }
 
 status catalog_snapshot_get(struct catalog_context *context, uint32_t warehouse, uint64_t table,
-                            int64_t id, struct catalog_snapshot *out, bool *out_found)
+                            int64_t id, struct pack_cache *cache, struct catalog_snapshot *out,
+                            bool *out_found)
 {
     struct key key = key_part(warehouse, KEY_TABLE, table, PART_SNAPSHOT_ID);
     struct catalog_snapshot snapshot = {.parent = CATALOG_NO_SNAPSHOT};
@@ -37,8 +38,8 @@ status catalog_snapshot_get(struct catalog_context *context, uint32_t warehouse,
         return OK;
     snapshot.ordinal = table__index_decode(row).ordinal;
     key = key_part(warehouse, KEY_TABLE, table, PART_SNAPSHOT);
-    key_u64(&key, snapshot.ordinal);
-    TRY(kv_get(context->view, key_str(&key), context->diag, &row, out_found));
+    TRY(packs_get(context->view, context->arena, cache, &key, snapshot.ordinal, context->diag, &row,
+                  out_found));
     if (!*out_found)
         return FAIL(context->diag, CORRUPT, "the row of a snapshot is missing");
     TRY(table__fragment(context, row, &json));

@@ -690,6 +690,7 @@ status table__register(struct catalog_context *context, const struct catalog__pl
     if (old_id != 0) /* before the new table claims its location */
         TRY(table__drop(context, place, old_id, false));
     TRY(read_document(&reg));
+    TRY(table__pack_history(edit));
     TRY(table__header_put(edit));
     if (old_id != 0)
         TRY(take_over(edit, old_id));

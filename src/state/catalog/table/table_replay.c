@@ -38,12 +38,11 @@ struct replay {
 
 static status parent_of(struct table_edit *edit, uint64_t ordinal, int64_t *out)
 {
-    struct key key = table__key_u64(edit, PART_SNAPSHOT, ordinal);
     const struct json *snapshot = NULL;
     struct str row;
     bool found = false;
     *out = TABLE_NO_SNAPSHOT;
-    TRY(table__get(edit, &key, &row, &found));
+    TRY(table__history_get(edit, PART_SNAPSHOT, ordinal, &row, &found));
     if (found)
         TRY(table__fragment(edit->context, row, &snapshot));
     (void)json_as_i64(json_get(snapshot, "parent-snapshot-id"), out);

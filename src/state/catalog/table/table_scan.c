@@ -15,7 +15,11 @@ status catalog_scan_open(struct kv_reader *view, struct arena *arena, uint32_t w
 {
     struct table_header header;
     TRY(table__header_get(view, arena, warehouse, object_id, diag, &header));
+    struct pack_cache *last_pack = ARENA_NEW(arena, struct pack_cache);
+    if (last_pack == NULL)
+        return FAIL(diag, NOMEM, "could not read the table: memory budget exhausted");
     *out = (struct catalog_scan_table){.view = view,
+                                       .last_pack = last_pack,
                                        .arena = arena,
                                        .warehouse = warehouse,
                                        .object_id = object_id,
@@ -71,8 +75,9 @@ status catalog_scan_snapshot(const struct catalog_scan_table *table, int64_t sna
     if (!found)
         return OK;
     key = scan_key(table, PART_SNAPSHOT);
-    key_u64(&key, table__index_decode(row).ordinal);
-    return get_row(table, &key, diag, out);
+    TRY(packs_get(table->view, table->arena, table->last_pack, &key,
+                  table__index_decode(row).ordinal, diag, &row, &found));
+    return found ? parse_row(table, row, diag, out) : OK;
 }
 
 static status collect(const struct catalog_scan_table *table, struct kv_cursor *cursor,

@@ -158,8 +158,7 @@ static status read_parent(struct table_edit *edit, const struct json *snapshot,
         TRY(table__index_get(edit, id, &index, &found));
     if (!found)
         return OK;
-    struct key key = table__key_u64(edit, PART_SNAPSHOT, index.ordinal);
-    TRY(table__get(edit, &key, &row, &found));
+    TRY(table__history_get(edit, PART_SNAPSHOT, index.ordinal, &row, &found));
     ASSERT(found); /* T4 */
     edit->ancestors++;
     edit->ancestor_bytes += row.size;

@@ -13,7 +13,7 @@
 #include <stdlib.h>
 
 /* Rows of a run: some 100 KB of snapshots, 30 KB of log. */
-enum { SNAPSHOT_RUN = 128, LOG_RUN = 512 };
+enum { SNAPSHOT_RUN = 4 * PACK_ROWS, LOG_RUN = 16 * PACK_ROWS };
 
 struct planner {
     struct stream_plan *plan;

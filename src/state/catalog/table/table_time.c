@@ -57,11 +57,13 @@ static status clamp_log(struct table_edit *edit, enum key_part part, uint64_t fi
         struct str row;
         int64_t time_ms = 0;
         bool found = false;
-        TRY(table__get(edit, &key, &row, &found));
+        TRY(table__history_get(edit, part, at - 1, &row, &found));
         if (found)
             TRY(table__fragment(edit->context, row, &entry));
         if (!json_as_i64(json_get(entry, "timestamp-ms"), &time_ms) || !is_ahead(edit, time_ms))
             break;
+        if (part == PART_LOG)
+            TRY(table__log_unpack(edit, at - 1));
         TRY(clamp_row(edit, &key, entry));
     }
     return OK;

@@ -114,11 +114,10 @@ bool table__ref_equal(const struct table_ref *a, const struct table_ref *b)
  * row. */
 static status added_timestamp(struct table_edit *edit, uint64_t ordinal, int64_t *out)
 {
-    struct key key = table__key_u64(edit, PART_SNAPSHOT, ordinal);
     struct str row;
     bool found = false;
     const struct json *json = NULL;
-    TRY(table__get(edit, &key, &row, &found));
+    TRY(table__history_get(edit, PART_SNAPSHOT, ordinal, &row, &found));
     ASSERT(found); /* T4 */
     TRY(table__fragment(edit->context, row, &json));
     return json_need_i64(json, "timestamp-ms", "snapshot", edit->context->diag, out);

@@ -153,12 +153,11 @@ static bool has_followed(const struct json *stored, const struct json *sent)
 static status is_stored(struct table_edit *edit, uint64_t ordinal, const struct buf *text,
                         bool *out)
 {
-    struct key key = table__key_u64(edit, PART_SNAPSHOT, ordinal);
     struct str row;
     bool found = false;
     const struct json *stored = NULL;
     const struct json *sent = NULL;
-    TRY(table__get(edit, &key, &row, &found));
+    TRY(table__history_get(edit, PART_SNAPSHOT, ordinal, &row, &found));
     if (found) {
         TRY(table__fragment(edit->context, row, &stored));
         TRY(table__fragment(edit->context, buf_view(text), &sent));
@@ -294,18 +293,6 @@ status table__update_add_snapshot(struct table_edit *edit, const struct json *up
 
 /* --- remove-snapshots --- */
 
-/* Deletes a row. If the catalog is to delete the files that it names, the row is kept for the
- * purge. */
-static status delete_if_there(struct table_edit *edit, const struct key *key)
-{
-    struct str row;
-    bool found = false;
-    TRY(table__get(edit, key, &row, &found));
-    if (found && edit->context->keep_expired_ms != 0)
-        TRY(table__keep_expired_row(edit, key, row));
-    return found ? table__delete(edit, key) : OK;
-}
-
 static status remove_snapshot(struct table_edit *edit, int64_t id)
 {
     struct table_snapshot_index index;
@@ -313,20 +300,21 @@ static status remove_snapshot(struct table_edit *edit, int64_t id)
     TRY(table__index_get(edit, id, &index, &found));
     if (!found)
         return OK;
-    struct key row = table__key_u64(edit, PART_SNAPSHOT, index.ordinal);
     struct key index_row = table__key_i64(edit, PART_SNAPSHOT_ID, id);
     struct key statistics = table__key_i64(edit, PART_STATISTICS, id);
     struct key by_partition = table__key_i64(edit, PART_PARTITION_STATISTICS, id);
-    TRY(delete_if_there(edit, &row));
+    if (!ARENA_GROW(edit->context->arena, edit->removed, edit->removed_count,
+                    edit->removed_capacity))
+        return FAIL(edit->context->diag, NOMEM, "could not remove snapshots: out of memory budget");
     TRY(outbox__row_delete(edit->context, &index_row, 0));
-    TRY(delete_if_there(edit, &statistics));
-    TRY(delete_if_there(edit, &by_partition));
+    TRY(table__delete_expired(edit, &statistics));
+    TRY(table__delete_expired(edit, &by_partition));
     if (edit->has_added && edit->added_id == id)
         edit->has_added = false;
     edit->log_cut = u64_max(edit->log_cut, index.log_end);
     ASSERT(edit->now.snapshot_count > 0); /* T4: its index row was there */
     edit->now.snapshot_count--;
-    edit->removed_count++;
+    edit->removed[edit->removed_count++] = index.ordinal;
     edit->changed = true;
     return OK;
 }
