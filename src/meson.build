@@ -5,7 +5,7 @@ foreach folder : [
   'table/schema', 'table/avro', 'table/iceberg', 'table/scan', 'table/parquet', 'table/writer',
   'state/kv', 'state/catalog', 'state/etcd', 'state/jobs', 'state/pipelines', 'state/access',
   'state/command',
-  'io/env', 'io/net', 'io/object_store', 'io/kafka',
+  'io/env', 'io/net', 'io/object_store', 'io/kafka', 'io/removal',
   'replica/raft', 'replica/storage', 'replica/node',
   'worker/decode', 'worker/duckdb', 'worker',
   'server/bolt', 'server/plan', 'server/background', 'server/auth', 'server/recorder', 'server/api',

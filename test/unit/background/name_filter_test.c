@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* name_filter_test.c - a set of names in bounded memory never loses one. */
-#include "server/background/removal/name_filter.h"
+#include "io/removal/name_filter.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

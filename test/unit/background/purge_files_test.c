@@ -8,10 +8,10 @@
  */
 #include "server/background/removal/purge_files.h"
 
+#include "io/removal/name_set.h"
 #include "lake_support.h"
 #include "server/background/publisher.h"
 #include "server/background/removal/drop_queue.h"
-#include "server/background/removal/name_set.h"
 #include "services_support.h"
 #include "state/kv/keys.h"
 

@@ -110,7 +110,7 @@ static status delete_all(struct delete_batch *batch, uint64_t until_ns)
 static status delete_unneeded(struct delete_batch *batch, uint64_t until_ns)
 {
     size_t count = 0;
-    TRY(referenced_files_update(batch->referenced, batch->job, batch->job_stays));
+    TRY(referenced_tables_update(batch->referenced, batch->host, batch->job, batch->job_stays));
     if (batch->referenced->unsure)
         return FAIL(batch->diag, UNAVAILABLE,
                     "could not delete files: not all files that tables need are known. %.*s",

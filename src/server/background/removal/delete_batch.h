@@ -7,7 +7,7 @@
  * commit (state/catalog/removal/hold.c). Then the files that their latest commits need are read,
  * and left out. So no commit can name a file while it is being deleted.
  */
-#include "server/background/removal/referenced_files.h"
+#include "server/background/removal/referenced_tables.h"
 
 enum { DELETE_BATCH_FILES = 500 };
 struct delete_batch {

@@ -6,14 +6,9 @@
  * since, all these files look like its orphans.
  */
 #include "io/object_store/object.h"
-#include "server/background/removal/name_set.h"
+#include "io/removal/name_set.h"
 #include "state/catalog/catalog.h"
 
-static inline bool is_metadata_file(struct str location)
-{
-    return str_ends(location, STR(".metadata.json")) ||
-           str_ends(location, STR(".metadata.json.gz"));
-}
 /* Whether the metadata file at `entry` is of a table whose uuid is not in `own`, and that can still
  * be read: the manifest list of its current snapshot exists. */
 status foreign_table_is_readable(struct object_store *store,

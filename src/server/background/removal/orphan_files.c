@@ -19,9 +19,9 @@
  */
 #include "server/background/removal/orphan_files.h"
 
+#include "io/removal/hadoop_files.h"
 #include "server/background/removal/delete_batch.h"
 #include "server/background/removal/foreign_table.h"
-#include "server/background/removal/hadoop_files.h"
 
 #include <inttypes.h>
 
@@ -154,12 +154,12 @@ static status look_at_tables(struct search *search, uint64_t slice, uint64_t sli
     const struct orphan_job *job = search->job;
     struct referenced_files *referenced = &search->referenced;
     referenced_files_deinit(referenced);
-    referenced_files_init(referenced, job->host, job->store, job->warehouse, search->diag);
+    referenced_files_init(referenced, job->host->shrink, job->store, job->warehouse, search->diag);
     referenced->folder = job->folder;
     referenced->slice = slice;
     referenced->slice_count = slice_count;
     referenced->ends_when_full = out_fits != NULL;
-    TRY(referenced_files_update(referenced, &job->table, true));
+    TRY(referenced_tables_update(referenced, job->host, &job->table, true));
     referenced->ends_when_full = false;
     if (out_fits != NULL)
         *out_fits = !name_filter_is_full(&referenced->files);
@@ -235,7 +235,7 @@ status orphan_files_remove(const struct orphan_job *job, const struct orphan_rul
                            struct arena *arena, struct diag *diag, struct orphan_report *out)
 {
     struct search search = {.job = job, .rules = rules, .arena = arena, .diag = diag};
-    referenced_files_init(&search.referenced, job->host, job->store, job->warehouse, diag);
+    referenced_files_init(&search.referenced, job->host->shrink, job->store, job->warehouse, diag);
     search.batch = (struct delete_batch){.host = job->host,
                                          .store = job->store,
                                          .job = &job->table,

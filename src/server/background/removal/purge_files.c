@@ -20,7 +20,7 @@
  * I4  The progress is stored in the state, after some names at a time and only when their deletion
  *     is durable. Any node can continue the purge from there. If files were left, the next try
  *     starts over.
- * I5  A snapshot of the state is open while names are read from rows (referenced_files.c), never
+ * I5  A snapshot of the state is open while names are read from rows (referenced_tables.c), never
  *     while files are read.
  * I6  A file that another table in the same place names, too, stays. If it is not certain which
  *     files that table names, every file stays.
@@ -32,9 +32,9 @@
  */
 #include "server/background/removal/purge_files.h"
 
+#include "io/removal/name_set.h"
+#include "io/removal/referenced_files.h"
 #include "server/background/removal/delete_batch.h"
-#include "server/background/removal/name_set.h"
-#include "server/background/removal/referenced_files.h"
 #include "state/access/access.h"
 
 enum {
@@ -333,8 +333,8 @@ static status run_some(struct purge *purge, const struct step *step, struct aren
     struct catalog_file *names = ARENA_ARRAY(arena, struct catalog_file, NAMES_AT_ONCE);
     if (names == NULL)
         return FAIL(purge->diag, NOMEM, "could not list the files of a table");
-    TRY(referenced_files_in_rows(purge->host, purge->job, step->which, progress->position,
-                                 NAMES_AT_ONCE, arena, purge->diag, names, &count));
+    TRY(referenced_tables_names(purge->host, purge->job, step->which, progress->position,
+                                NAMES_AT_ONCE, arena, purge->diag, names, &count));
     TRY(do_names(purge, step, names, count));
     progress->removed += purge->batch.removed;
     progress->kept |= purge->batch.left > 0;
@@ -448,8 +448,8 @@ static status find_candidates(struct purge *purge)
     arena_init(&arena, allocator_heap(), ROW_ARENA_BYTES_MAX);
     for (uint64_t at = purge->now.progress.position; is_ok(result) && count == NAMES_AT_ONCE;
          at += count, arena_reset(&arena)) {
-        result = referenced_files_in_rows(purge->host, purge->job, CATALOG_FILES_CONTENT, at,
-                                          NAMES_AT_ONCE, &arena, purge->diag, names, &count);
+        result = referenced_tables_names(purge->host, purge->job, CATALOG_FILES_CONTENT, at,
+                                         NAMES_AT_ONCE, &arena, purge->diag, names, &count);
         for (size_t i = 0; is_ok(result) && i < count && !purge->has_missed; i++)
             add_candidates_of(purge, &names[i]);
     }
@@ -462,7 +462,7 @@ static status find_shared(struct purge *purge)
 {
     struct referenced_files *shared = &purge->shared;
     shared->candidates = &purge->candidates;
-    TRY(referenced_files_update(shared, purge->job, false));
+    TRY(referenced_tables_update(shared, purge->host, purge->job, false));
     if (shared->unsure || purge->now.progress.step != CATALOG_PURGE_DATA)
         return OK;
     if (shared->tables.count == 0) { /* but one may come while files are deleted */
@@ -475,7 +475,7 @@ static status find_shared(struct purge *purge)
     else if (name_filter_is_empty(&purge->candidates))
         return OK;
     referenced_files_look_again(shared);
-    return referenced_files_update(shared, purge->job, false);
+    return referenced_tables_update(shared, purge->host, purge->job, false);
 }
 
 /* --- the whole --- */
@@ -594,7 +594,7 @@ status purge_files(struct purge_host *host, struct object_store *store,
     arena_init(&purge.name_arena, allocator_heap(), ROW_ARENA_BYTES_MAX);
     name_set_init(&purge.manifests, SEEN_MAX);
     name_set_init(&purge.files, SEEN_MAX);
-    referenced_files_init(&purge.shared, host, store, &purge.warehouse, diag);
+    referenced_files_init(&purge.shared, host->shrink, store, &purge.warehouse, diag);
     name_filter_init(&purge.candidates, host->shrink);
     purge.batch = (struct delete_batch){.host = host,
                                         .store = store,

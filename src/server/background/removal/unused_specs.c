@@ -4,7 +4,7 @@
  */
 #include "server/background/removal/unused_specs.h"
 
-#include "server/background/removal/referenced_files.h"
+#include "io/removal/referenced_files.h"
 
 enum { LIST_BYTES_MAX = 256 << 20 };
 

@@ -7,19 +7,23 @@
  * Code that deletes files uses this first. If a file cannot be read to its end, the whole answer is
  * unsure, and nothing may be deleted.
  */
-#include "server/background/removal/name_filter.h"
-#include "server/background/removal/purge_files.h"
+#include "io/object_store/object.h"
+#include "io/removal/name_filter.h"
+#include "state/catalog/catalog.h"
 #include "table/iceberg/manifest.h"
 
+typedef status referenced_files_visit(void *context, struct str path);
+
 struct referenced_files {
-    struct purge_host *host;
     struct object_store *store;
     const struct catalog_warehouse *warehouse;
     struct diag *diag;
-    struct arena arena;        /* for the present file */
-    struct arena list_arena;   /* for the present manifest list */
-    struct arena name_arena;   /* for the present location */
-    struct name_set manifests; /* that were read; forgetting one only costs time */
+    referenced_files_visit *before_read; /* of each file; a failure ends the work. May be NULL */
+    void *context;                       /* for it */
+    struct arena arena;                  /* for the present file */
+    struct arena list_arena;             /* for the present manifest list */
+    struct arena name_arena;             /* for the present location */
+    struct name_set manifests;           /* that were read; forgetting one only costs time */
     struct name_filter files;
     /* Data files and delete files are added only if they are among these. If it is empty, no
      * manifest is read. NULL: all. */
@@ -36,25 +40,22 @@ struct referenced_files {
     char text[512];
 };
 
-/* The arguments must stay valid until referenced_files_deinit. */
-void referenced_files_init(struct referenced_files *referenced, struct purge_host *host,
+/* The arguments must stay valid until referenced_files_deinit. `shrink`: see name_filter.h. */
+void referenced_files_init(struct referenced_files *referenced, unsigned shrink,
                            struct object_store *store, const struct catalog_warehouse *warehouse,
                            struct diag *diag);
 void referenced_files_deinit(struct referenced_files *referenced);
-/* Adds all files that the object leads to, unless the answer is unsure already. Blocks. */
-status referenced_files_add(struct referenced_files *referenced,
-                            const struct catalog_drop_job *object);
-/* Adds the files of every table that may share files with the object, and with `with_it` those of
- * the object itself. Leaves out tables that have not changed since the last call. Blocks. */
-status referenced_files_update(struct referenced_files *referenced,
-                               const struct catalog_drop_job *object, bool with_it);
-/* Makes the next update read all tables again, for other candidates. Their files stay. */
+/* Adds a file and all that it leads to. Blocks. */
+status referenced_files_add(struct referenced_files *referenced, const struct catalog_file *file);
+/* Adds a list or a manifest without the files that it leads to, now or later. The caller must know
+ * in another way that it deletes none of them. */
+status referenced_files_pass_over(struct referenced_files *referenced, struct str location);
+/* Forgets which files and tables were read, for other candidates. Their names stay. */
 void referenced_files_look_again(struct referenced_files *referenced);
 /* `location` is canonical. In a large table a few files seem needed that are not
  * (name_filter.h). */
 bool referenced_files_has(const struct referenced_files *referenced, struct str location);
 
-typedef status referenced_files_visit(void *context, struct str path);
 /* Calls `visit` for each entry of a file. INVALID: the file is damaged somewhere. With `only_live`
  * the entries of deleted files are left out: if such a file is still in use, another manifest names
  * it. */
@@ -65,12 +66,6 @@ typedef status referenced_files_visit_line(void *context, const struct manifest_
 status referenced_files_in_list(struct arena *arena, struct str bytes,
                                 referenced_files_visit_line *visit, void *context,
                                 struct diag *diag);
-/* Reads at most `max` names from the object's rows, beginning at `position`; copies in the arena. A
- * snapshot of the state is open meanwhile. */
-status referenced_files_in_rows(struct purge_host *host, const struct catalog_drop_job *object,
-                                enum catalog_files_which which, uint64_t position, size_t max,
-                                struct arena *arena, struct diag *diag, struct catalog_file *names,
-                                size_t *out_count);
 /* The line for a manifest that a snapshot of version 1 names without a list. */
 static inline struct manifest_file referenced_files_unlisted(struct str location)
 {

@@ -7,7 +7,7 @@
  * It is exact up to a million names. More go into Bloom filters of 32 bits a name, which are wrong
  * about once in 50,000 times. All together take 240 MiB.
  */
-#include "server/background/removal/name_set.h"
+#include "io/removal/name_set.h"
 
 enum { NAME_FILTER_LAYERS = 3 };
 struct name_filter {

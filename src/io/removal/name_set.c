@@ -5,7 +5,7 @@
  * If two names had the same fingerprint, a purge would leave a file. The probability is 2^-128 for
  * each pair, less than that of a disk losing the file.
  */
-#include "server/background/removal/name_set.h"
+#include "io/removal/name_set.h"
 
 #include "base/alloc.h"
 

@@ -2,10 +2,9 @@
 /*
  * referenced_files.c - see referenced_files.h.
  *
- * R1  A state snapshot is held while names are read from rows, never while files are read.
- * R2  Memory: a name_filter, the largest manifest, and some thousand names.
+ * Memory: a name_filter, and the largest manifest.
  */
-#include "server/background/removal/referenced_files.h"
+#include "io/removal/referenced_files.h"
 
 #include "table/iceberg/manifest.h"
 
@@ -16,7 +15,6 @@ enum {
     FILE_ARENA_BYTES_MAX = FILE_BYTES_MAX + (64 << 20),
     NAME_ARENA_BYTES_MAX = 64 << 20,
     MANIFESTS_MAX = 1 << 20,
-    NAMES_AT_ONCE = 4096,
     KNOWN_MAX = 64
 };
 
@@ -57,63 +55,19 @@ status referenced_files_in_list(struct arena *arena, struct str bytes,
     return result;
 }
 
-/* --- names of rows --- */
-
-static status read_names(struct kv_reader *view, const struct catalog_drop_job *object,
-                         enum catalog_files_which which, uint64_t position, size_t max,
-                         struct arena *arena, struct diag *diag, struct catalog_file *names,
-                         size_t *out_count)
-{
-    struct catalog_files *files = NULL;
-    struct catalog_file file;
-    bool found = true;
-    size_t count = 0;
-    status result = OK;
-    TRY(catalog_files_open(view, arena, object, which, diag, &files));
-    for (uint64_t at = 0; count < max; at++) {
-        TRY_OUT(result, catalog_files_next(files, diag, &file, &found));
-        if (!found)
-            break;
-        if (at < position)
-            continue;
-        names[count] = file;
-        names[count].location = arena_copy(arena, file.location);
-        if (names[count].location.data == NULL)
-            TRY_OUT(result, FAIL(diag, NOMEM, "could not list the files of a table"));
-        count++;
-    }
-    *out_count = count;
-out:
-    catalog_files_close(files);
-    return result;
-}
-
-status referenced_files_in_rows(struct purge_host *host, const struct catalog_drop_job *object,
-                                enum catalog_files_which which, uint64_t position, size_t max,
-                                struct arena *arena, struct diag *diag, struct catalog_file *names,
-                                size_t *out_count)
-{
-    struct kv_snapshot *snapshot = NULL;
-    TRY(host->snapshot(host, diag, &snapshot));
-    status result =
-        read_names(&snapshot->reader, object, which, position, max, arena, diag, names, out_count);
-    kv_snapshot_close(snapshot);
-    return result;
-}
-
 /* --- collecting --- */
 
-void referenced_files_init(struct referenced_files *referenced, struct purge_host *host,
+void referenced_files_init(struct referenced_files *referenced, unsigned shrink,
                            struct object_store *store, const struct catalog_warehouse *warehouse,
                            struct diag *diag)
 {
     *referenced = (struct referenced_files){
-        .host = host, .store = store, .warehouse = warehouse, .diag = diag, .slice_count = 1};
+        .store = store, .warehouse = warehouse, .diag = diag, .slice_count = 1};
     arena_init(&referenced->arena, allocator_heap(), FILE_ARENA_BYTES_MAX);
     arena_init(&referenced->list_arena, allocator_heap(), FILE_ARENA_BYTES_MAX);
     arena_init(&referenced->name_arena, allocator_heap(), NAME_ARENA_BYTES_MAX);
     name_set_init(&referenced->manifests, MANIFESTS_MAX);
-    name_filter_init(&referenced->files, host->shrink);
+    name_filter_init(&referenced->files, shrink);
     name_set_init(&referenced->known, KNOWN_MAX);
     name_set_init(&referenced->tables, MANIFESTS_MAX);
 }
@@ -201,6 +155,8 @@ static status read_file(struct referenced_files *referenced, struct arena *arena
     struct str inside;
     *out_found = false;
     arena_reset(arena);
+    if (referenced->before_read != NULL)
+        TRY(referenced->before_read(referenced->context, location));
     TRY(add_name(referenced, location, NULL));
     status result =
         catalog_file_check(arena, referenced->warehouse, location, "File", &diag, &inside);
@@ -227,6 +183,20 @@ static status settle(struct referenced_files *referenced, struct str location,
     return OK;
 }
 
+static status note_read(struct referenced_files *referenced, struct str location, bool *out_fresh)
+{
+    if (referenced->manifests.count == referenced->manifests.count_max)
+        name_set_clear(&referenced->manifests);
+    return name_set_add(&referenced->manifests, location, referenced->diag, out_fresh);
+}
+
+status referenced_files_pass_over(struct referenced_files *referenced, struct str location)
+{
+    bool fresh = false;
+    TRY(note_read(referenced, location, &fresh));
+    return add_name(referenced, location, NULL);
+}
+
 static status add_manifest(void *context, const struct manifest_file *line)
 {
     struct referenced_files *referenced = context;
@@ -235,9 +205,7 @@ static status add_manifest(void *context, const struct manifest_file *line)
     struct str bytes;
     bool fresh = false;
     bool found = false;
-    if (referenced->manifests.count == referenced->manifests.count_max)
-        name_set_clear(&referenced->manifests);
-    TRY(name_set_add(&referenced->manifests, location, referenced->diag, &fresh));
+    TRY(note_read(referenced, location, &fresh));
     if (!fresh || referenced->unsure)
         return OK;
     if (referenced->candidates != NULL && name_filter_is_empty(referenced->candidates))
@@ -250,20 +218,21 @@ static status add_manifest(void *context, const struct manifest_file *line)
                                                referenced, &diag));
 }
 
-static status add_named(struct referenced_files *referenced, const struct catalog_file *file)
+status referenced_files_add(struct referenced_files *referenced, const struct catalog_file *file)
 {
     struct diag diag = {.count = 0};
     struct str bytes;
     bool fresh = false;
     bool found = false;
     const struct manifest_file unlisted = referenced_files_unlisted(file->location);
+    /* Other files may have been deleted long ago. */
+    referenced->is_content =
+        file->kind == CATALOG_FILE_MANIFEST || file->kind == CATALOG_FILE_MANIFEST_LIST;
     if (file->kind == CATALOG_FILE_MANIFEST)
         return add_manifest(referenced, &unlisted);
     if (file->kind != CATALOG_FILE_MANIFEST_LIST)
         return add_name(referenced, file->location, NULL);
-    if (referenced->manifests.count == referenced->manifests.count_max)
-        name_set_clear(&referenced->manifests);
-    TRY(name_set_add(&referenced->manifests, file->location, referenced->diag, &fresh));
+    TRY(note_read(referenced, file->location, &fresh));
     if (!fresh)
         return OK;
     TRY(read_file(referenced, &referenced->list_arena, file->location, &bytes, &found));
@@ -272,101 +241,6 @@ static status add_named(struct referenced_files *referenced, const struct catalo
     return settle(
         referenced, file->location, &diag,
         referenced_files_in_list(&referenced->list_arena, bytes, add_manifest, referenced, &diag));
-}
-
-static status add_some(struct referenced_files *referenced, const struct catalog_drop_job *object,
-                       enum catalog_files_which which, uint64_t *position, struct arena *arena)
-{
-    struct catalog_file *names = ARENA_ARRAY(arena, struct catalog_file, NAMES_AT_ONCE);
-    size_t count = 0;
-    if (names == NULL)
-        return FAIL(referenced->diag, NOMEM, "could not list the files of a table");
-    TRY(referenced_files_in_rows(referenced->host, object, which, *position, NAMES_AT_ONCE, arena,
-                                 referenced->diag, names, &count));
-    for (size_t i = 0; i < count && !referenced->unsure; i++)
-        TRY(add_named(referenced, &names[i]));
-    *position = count < NAMES_AT_ONCE ? UINT64_MAX : *position + count;
-    return OK;
-}
-
-status referenced_files_add(struct referenced_files *referenced,
-                            const struct catalog_drop_job *object)
-{
-    static const enum catalog_files_which all[] = {CATALOG_FILES_CONTENT, CATALOG_FILES_OTHER};
-    struct arena arena;
-    status result = OK;
-    arena_init(&arena, allocator_heap(), NAME_ARENA_BYTES_MAX);
-    for (size_t i = 0; i < COUNTOF(all); i++) {
-        /* other files may have been deleted long ago */
-        referenced->is_content = all[i] == CATALOG_FILES_CONTENT;
-        for (uint64_t position = 0;
-             is_ok(result) && position != UINT64_MAX && !referenced->unsure;) {
-            arena_reset(&arena);
-            result = add_some(referenced, object, all[i], &position, &arena);
-        }
-    }
-    arena_deinit(&arena);
-    return result;
-}
-
-/* --- looking again --- */
-
-struct looked {
-    struct catalog_drop_job job;
-    uint64_t version;
-    struct str uuid;
-};
-
-/* Lists the tables that are in this place now, with their versions. A table that no longer exists
- * needs no files. */
-static status list_tables(struct referenced_files *referenced,
-                          const struct catalog_drop_job *object, bool with_it, struct arena *arena,
-                          struct looked **out, size_t *out_count)
-{
-    struct kv_snapshot *snapshot = NULL;
-    struct catalog_drop_job *jobs = NULL;
-    size_t count = 0;
-    size_t kept = 0;
-    TRY(referenced->host->snapshot(referenced->host, referenced->diag, &snapshot));
-    status result = catalog_overlapping_tables(&snapshot->reader, arena, object, referenced->diag,
-                                               &jobs, &count);
-    struct looked *all = ARENA_ARRAY(arena, struct looked, count + 1);
-    if (is_ok(result) && all == NULL)
-        result = FAIL(referenced->diag, NOMEM, "could not look for shared files: no memory");
-    for (size_t i = 0; is_ok(result) && i < count + (with_it ? 1 : 0); i++) {
-        all[kept].job = i < count ? jobs[i] : *object;
-        result = catalog_files_version(&snapshot->reader, arena, &all[kept].job, NULL,
-                                       &all[kept].version, &all[kept].uuid);
-        bool is_gone = result.code == STATUS_NO_SUCH_TABLE;
-        kept += is_gone ? 0 : 1;
-        result = is_gone ? OK : result;
-    }
-    kv_snapshot_close(snapshot);
-    *out = all;
-    *out_count = kept;
-    return result;
-}
-
-status referenced_files_update(struct referenced_files *referenced,
-                               const struct catalog_drop_job *object, bool with_it)
-{
-    struct looked *tables = NULL;
-    size_t count = 0;
-    struct arena arena;
-    arena_init(&arena, allocator_heap(), NAME_ARENA_BYTES_MAX);
-    status result = list_tables(referenced, object, with_it, &arena, &tables, &count);
-    for (size_t i = 0; i < count && is_ok(result) && !referenced->unsure; i++) {
-        uint64_t seen[2] = {tables[i].job.object_id, tables[i].version};
-        bool fresh = false;
-        result = name_set_add(&referenced->tables, (struct str){(const char *)seen, sizeof(seen)},
-                              referenced->diag, &fresh);
-        if (is_ok(result) && fresh)
-            result = referenced_files_add(referenced, &tables[i].job);
-        if (is_ok(result))
-            result = name_set_add(&referenced->tables, tables[i].uuid, referenced->diag, &fresh);
-    }
-    arena_deinit(&arena);
-    return result;
 }
 
 void referenced_files_look_again(struct referenced_files *referenced)

@@ -11,6 +11,12 @@
  */
 #include "io/object_store/object.h"
 
+static inline bool is_metadata_file(struct str location)
+{
+    return str_ends(location, STR(".metadata.json")) ||
+           str_ends(location, STR(".metadata.json.gz"));
+}
+
 struct hadoop_files {
     struct str hint; /* the text of version-hint.text, in the arena; empty: there is none */
 };

@@ -4,7 +4,7 @@
  *
  * A name sets one bit in each word of one block, which is one line of the cache.
  */
-#include "server/background/removal/name_filter.h"
+#include "io/removal/name_filter.h"
 
 #include "base/alloc.h"
 #include "io/env/env.h"

@@ -2,9 +2,7 @@
 /*
  * hadoop_files.c - see hadoop_files.h.
  */
-#include "server/background/removal/hadoop_files.h"
-
-#include "server/background/removal/foreign_table.h"
+#include "io/removal/hadoop_files.h"
 
 enum { HINT_BYTES_MAX = 4096 };
 #define HINT_PATH "metadata/version-hint.text"

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * referenced_tables.h - fills a `struct referenced_files` from the rows of the tables in one place.
+ */
+#include "io/removal/referenced_files.h"
+#include "server/background/removal/purge_files.h"
+
+/* Adds the files of every table that may share files with the object, and with `with_it` those of
+ * the object itself. Leaves out tables that have not changed since the last call. Blocks. */
+status referenced_tables_update(struct referenced_files *referenced, struct purge_host *host,
+                                const struct catalog_drop_job *object, bool with_it);
+/* Reads at most `max` names from the object's rows, beginning at `position`; copies in the arena. A
+ * snapshot of the state is open meanwhile. */
+status referenced_tables_names(struct purge_host *host, const struct catalog_drop_job *object,
+                               enum catalog_files_which which, uint64_t position, size_t max,
+                               struct arena *arena, struct diag *diag, struct catalog_file *names,
+                               size_t *out_count);
