@@ -61,6 +61,7 @@ static void finish(struct settings *settings)
     int row = settings_find(STR("default-warehouse"));
     settings->server.listen_host = settings->listen.host;
     settings->server.listen_port = settings->listen.port;
+    settings->server.starts_worker = settings->worker != SETTINGS_OFF;
     settings->server.maintenance_off = settings->maintenance == SETTINGS_OFF;
     settings->server.admin_host = settings->admin.host;
     settings->server.admin_port = settings->admin.port;

@@ -1,5 +1,6 @@
 worker_lib = static_library('worker',
-  'age.c', 'append_rows.c', 'catalog_client.c', 'expire_rows.c', 'kinds.c', 'log_buffer.c',
+  'age.c', 'append_rows.c', 'catalog_client.c', 'expire_rows.c', 'find_unneeded.c',
+  'kinds.c', 'log_buffer.c',
   'manifest_walk.c', 'move_storage_class.c', 'name.c', 'parallel.c', 'program.c', 'remote_table.c',
   'renewing_store.c', 'rewrite_manifests.c', 'scratch.c', 'snapshot_commit.c', 'task.c',
   'task_commit.c', 'task_per_table.c', 'task_span.c', 'tiers.c', 'verify_table.c', 'worker.c',
@@ -23,8 +24,8 @@ worker_lib = static_library('worker',
   dependencies: [base_dep, kv_dep, catalog_dep, jobs_dep, env_dep, net_dep, object_store_dep,
                  iceberg_dep,
                  parquet_dep, duckdb_dep, scan_dep, threads_dep,
-                 decode_dep, kafka_dep, writer_dep])
+                 decode_dep, kafka_dep, removal_dep, writer_dep])
 worker_dep = declare_dependency(link_with: worker_lib, include_directories: src_inc,
   dependencies: [catalog_dep, env_dep, net_dep, object_store_dep, iceberg_dep, parquet_dep,
                  duckdb_dep,
-                 scan_dep, decode_dep, kafka_dep, writer_dep])
+                 scan_dep, decode_dep, kafka_dep, removal_dep, writer_dep])

@@ -262,6 +262,27 @@ status remote_table_load(struct remote *remote, struct arena *arena, struct diag
     return result;
 }
 
+static struct str without_slash(struct str url)
+{
+    return str_ends(url, STR("/")) ? str_slice(url, 0, url.size - 1) : url;
+}
+
+status remote_table_of_dropped(struct remote *remote, struct str root, struct str endpoint,
+                               struct arena *arena, struct diag *diag, struct remote_table *table)
+{
+    struct storage_profile profile;
+    uint64_t until_ms = 0;
+    table->root = root;
+    TRY(find_keys(NULL, root, arena, diag, &profile, &until_ms));
+    /* Else requests would go to the cloud, where a stranger may have a bucket of that name. */
+    if (endpoint.size > 0 && !str_eq(without_slash(endpoint), without_slash(profile.endpoint)))
+        return FAIL(diag, DENIED, "the environment of this worker has no credentials for %.*s",
+                    STR_ARG(endpoint));
+    TRY(object_store_open(root, &profile, diag, &table->store));
+    object_store_measure(&table->store, &remote->measures);
+    return OK;
+}
+
 static bool is_in_folder(const struct catalog_warehouse *warehouse, struct arena *arena,
                          struct str file, struct str folder)
 {

@@ -32,6 +32,11 @@ status remote_table_named(const struct json *input, struct diag *diag, struct re
  */
 status remote_table_load(struct remote *remote, struct arena *arena, struct diag *diag,
                          struct remote_table *table);
+/* Opens only the store, for a table that cannot be loaded any more. The catalog has no keys for it,
+ * so they are those of the environment. DENIED: these are for another `endpoint`, which may be
+ * empty. */
+status remote_table_of_dropped(struct remote *remote, struct str root, struct str endpoint,
+                               struct arena *arena, struct diag *diag, struct remote_table *table);
 /* Closes the store, which must not be used afterwards. May be called more than once. */
 void remote_table_close(struct remote_table *table);
 /* The store's path of a table's file, whatever alias of the location its writer used. Lives in the

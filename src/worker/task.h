@@ -105,6 +105,8 @@ status worker_verify_table(struct worker_task *task, struct diag *diag);
 status worker_compact(struct worker_task *task, struct diag *diag);
 /* expire_rows.c: removes expired data from the table. */
 status worker_expire_rows(struct worker_task *task, struct diag *diag);
+/* find_unneeded.c: finds the files that the leader may delete. */
+status worker_find_unneeded_files(struct worker_task *task, struct diag *diag);
 /* move_storage_class.c: moves old data to cheaper storage. */
 status worker_move_storage_class(struct worker_task *task, struct diag *diag);
 /* statistics.c: distinct values of columns, and statistics of each partition. */

@@ -165,7 +165,8 @@ static status work(struct worker_task *task, struct diag *diag)
     const char *program = program_for(&task->worker->options, task->kind);
     if (str_is(task->kind, "ingest") && program == NULL)
         return worker_ingest(task, diag);
-    if (kind != NULL && json_get(task->input, "table") == NULL)
+    bool is_for_dropped = str_is(task->kind, JOBS_FIND_UNNEEDED); /* such a table has no name */
+    if (kind != NULL && json_get(task->input, "table") == NULL && !is_for_dropped)
         return worker_make_task_per_table(task, diag);
     if (program != NULL)
         return worker_run_program(task, program, diag);

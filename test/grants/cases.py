@@ -357,6 +357,10 @@ JOBS = [
                ("TASK_LOG", "logs", {"lines": ["a line"]}),
                ("TASK_CHECKPOINT", "checkpoint", {"checkpoint": 1}),
                ("TASK_COMPLETE", "complete", {}), ("TASK_FAIL", "fail", {"error": "no"}))),
+    # The leader does not wait for this task. test_owners.py has one for which it does.
+    *(Case(f"TASK_{part.upper()}", f"POST {M}/tasks/{{task}}/{part}", "server", "work",
+           lambda o: o.fence | {"from": 0, "files": []}, "CommitFailedException")
+      for part in ("sources", "unneeded")),
     Case("WORKER_LIST", f"GET {M}/workers", "server", "work"),
     Case("WORKER_REGISTER", f"POST {M}/workers", "server", "work",
          lambda o: {"name": o.name, "queues": [o.name]}),

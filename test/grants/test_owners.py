@@ -2,13 +2,14 @@
 """Jobs, tasks, policies and pipelines have their owner's rights, and belong to its tenant."""
 
 import json
+import pathlib
 import subprocess
 import sys
 from typing import Any
 
 from harness import assert_error
 from lab import (MANAGE, ORDERS, ROOT, SERVER, SHOP, Client, Json, Lab, append, append_to, change,
-                 commit, on, properties, table_body)
+                 commit, on, properties, rename, table_body)
 from secured import until
 from test_engines import filled
 from test_pipelines import COMMIT, EVOLVE, P
@@ -357,3 +358,45 @@ def test_an_older_cluster_stores_no_owner(lab: Lab) -> None:
     for part in (JOBS, TASKS, WORKERS):
         text = admin.gets(200, "GET", part).body
         assert b'"q"' in text and b"owner" not in text and b"~" not in text, text
+
+
+def test_a_search_for_the_leader_needs_the_table(lab: Lab) -> None:
+    admin, table = filled(lab, 1, "--worker", "off", "--leader-files-max", "1")
+    the_table, lost = on("table", "shop.t"), f"{table.location()}/data/lost"
+    bob, finder = admin.user("bob", "maintain", the_table), admin.user("finder", "work")
+    admin.grant("finder", "maintain", on("namespace", "shop"))
+    worker, stranger = Worker(finder, "tables"), admin.user("stranger", "work")
+    path = pathlib.Path(lost.removeprefix("file://"))
+    path.touch()
+
+    def begin() -> tuple[Json, str, Json]:
+        whole = bob.ok("POST", TASKS, work("remove-orphans", queue="catalog", table="t"))
+        (task,) = until(worker.claim)
+        assert task["owner"] == "user:bob", task
+        route, body = f"{TASKS}/{task['id']}", {"fence": task["fence"], "from": 0}
+        stranger.gets(404, "POST", f"{route}/sources", body)
+        finder.ok("POST", f"{route}/sources", body)
+        return whole, route, body | {"files": [{"location": lost, "bytes": 0, "modified-ms": 1}]}
+
+    whole, route, body = begin()
+    stranger.gets(404, "POST", f"{route}/unneeded", body)
+    finder.ok("POST", f"{route}/unneeded", body)
+    forbid(admin, "bob", "maintain", the_table)
+    assert "user:bob lacks the privilege maintain" in parked(admin, whole)
+    forbid(admin, "bob", "maintain", the_table, "unforbid")
+
+    whole, route, body = begin()  # rights on another table of the same name do not count
+    admin.ok("POST", "/v1/lake/tables/rename", rename("shop.t", "vault.t"))
+    admin.table("shop.t")
+    finder.gets(409, "POST", f"{route}/unneeded", body)
+    assert path.exists()
+
+
+def test_no_worker_searches_a_place_with_two_tables(lab: Lab) -> None:
+    admin, table = filled(lab, 1, "--worker", "off", "--leader-files-max", "1")
+    worker = Worker(admin, "tables")
+    admin.ok("POST", f"{MANAGE}/warehouse/lake", {"shared-locations": True})
+    admin.table("vault.inner", location=f"{table.location()}/data/inner")
+    task = admin.ok("POST", TASKS, work("remove-orphans", queue="catalog", table="t"))
+    until(lambda: admin.ok("GET", f"{TASKS}/{task['id']}")["state"] == "done")
+    assert worker.claim() == []

@@ -25,6 +25,7 @@
 #include "server/api/server_internal.h"
 #include "server/background/maintenance.h"
 #include "server/background/removal/drop_queue.h"
+#include "server/background/removal/inboxes.h"
 #include "server/background/scheduler.h"
 #include "server/background/webhook_sender.h"
 #include "state/jobs/jobs.h"
@@ -60,6 +61,7 @@ struct server {
     struct stores *stores;
     struct publisher *publisher;
     struct webhook_sender *webhook_sender;
+    struct inboxes inboxes;
     struct drop_queue *drop_queue;
     struct scheduler *scheduler;
     struct maintenance *maintenance;
@@ -645,9 +647,9 @@ static status open_keys(struct server *server, struct diag *diag)
 /* After open_checking, which sets the options of the audit log. */
 static status open_scheduler(struct server *server, struct diag *diag)
 {
-    return scheduler_open(server->env, server->node, server->stores, &server->catalog,
-                          &server->api.checking.audit, server->log, server->metrics, diag,
-                          &server->scheduler);
+    return scheduler_open(server->env, server->node, server->stores, &server->inboxes,
+                          &server->catalog, &server->api.checking.audit, server->log,
+                          server->metrics, diag, &server->scheduler);
 }
 
 /* A full disk must not keep the node from starting: `tarn auth init` can write the token too. */
@@ -728,8 +730,8 @@ static status open_parts(struct server *server, struct diag *diag)
     TRY(publisher_open(server->env, server->node, server->stores, &server->catalog, server->log,
                        server->metrics, diag, &server->publisher));
     publisher_share(server->publisher, server->bodies);
-    TRY(drop_queue_open(server->env, server->node, server->stores, &server->catalog, server->log,
-                        diag, &server->drop_queue));
+    TRY(drop_queue_open(server->env, server->node, server->stores, &server->inboxes,
+                        &server->catalog, server->log, diag, &server->drop_queue));
     drop_queue_limit(server->drop_queue, config->purge_rate);
     TRY(webhook_sender_open(server->env, server->node, &server->catalog, &server->keys, server->log,
                             server->metrics, diag, &server->webhook_sender));
@@ -737,6 +739,7 @@ static status open_parts(struct server *server, struct diag *diag)
         TRY(maintenance_open(server->env, server->node, &server->catalog, server->log, diag,
                              &server->maintenance));
     server->api.keys = &server->keys;
+    server->api.inboxes = &server->inboxes;
     server->api.maintenance = server->maintenance;
     server->api.node = server->node;
     server->api.publisher = server->publisher;
@@ -817,6 +820,9 @@ status server_open(const struct server_config *config, struct env *env, struct l
     server->log = log;
     arena_init(&server->texts, allocator_heap(), 1 << 20);
     pthread_mutex_init(&server->forwarding_lock, NULL);
+    server->inboxes.leader_files_max = config->leader_files_max;
+    server->inboxes.starts_worker = config->starts_worker && !server__is_clustered(config);
+    inboxes_init(&server->inboxes);
     init_pause(server);
     status result = open_parts(server, diag);
     if (is_ok(result))
@@ -961,6 +967,7 @@ void server_close(struct server *server)
     etcd_stop(&server->api.etcd);
     node_close(server->node);
     etcd_close(&server->api.etcd);
+    inboxes_deinit(&server->inboxes);
     stores_destroy(server->stores);
     tls_context_close(server->tls);
     tracer_close(server->tracer);

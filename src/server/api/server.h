@@ -69,11 +69,13 @@ struct server_config {
     struct etcd_options etcd;
     uint32_t drain_wait_ms;
     uint32_t drain_timeout_ms;
-    size_t body_cache_bytes;       /* finished answers of large tables kept in memory; 0: none */
-    const char *secrets_key_file;  /* NULL: DATA/secrets.key, made when absent, unless clustered */
-    const char *warehouse_root;    /* a path; NULL: DATA/warehouse */
-    bool maintenance_off;          /* tables are maintained only on request */
-    uint32_t purge_rate;           /* files of dropped tables deleted in a second; 0: no limit */
+    size_t body_cache_bytes;      /* finished answers of large tables kept in memory; 0: none */
+    const char *secrets_key_file; /* NULL: DATA/secrets.key, made when absent, unless clustered */
+    const char *warehouse_root;   /* a path; NULL: DATA/warehouse */
+    bool maintenance_off;         /* tables are maintained only on request */
+    uint32_t leader_files_max;    /* a worker reads larger tables for their removals; 0: no limit */
+    bool starts_worker;           /* if it is a single node */
+    uint32_t purge_rate;          /* files of dropped tables deleted in a second; 0: no limit */
     const char *default_warehouse; /* one of `warehouses` */
     struct server_warehouse warehouses[SERVER_WAREHOUSES_MAX];
     size_t warehouse_count;

@@ -6,7 +6,7 @@
  *    "older-than-ms": T, "keep": N, "max-ref-age-ms": MS, "grace-ms": MS, "dry-run": false}
  *
  *   {"warehouse": "lake", "namespace": ["shop"], "table": "orders",
- *    "older-than-ms": T, "max-share": 20, "dry-run": false}
+ *    "older-than-ms": T, "max-share": 20, "queue": Q, "queue-above-files": N, "dry-run": false}
  *
  * Without a table the task is for all tables of the namespace and below it, or of the warehouse,
  * and makes a task for each. Values that are not given come from the table's properties. Files are
@@ -57,6 +57,11 @@ static status expire_prepare(struct catalog_work *work, struct catalog_context *
 {
     struct catalog_expiry_rules rules = {.keep = 0};
     bool is_table = false;
+    if (json_get(work->input, "queue") != NULL ||
+        json_get(work->input, "queue-above-files") != NULL)
+        return FAIL(context->diag, ILLEGAL_ARGUMENT,
+                    "The files of an expiry are found after its task has ended. Name their queue "
+                    "in a policy of the type snapshot-expiry");
     work->grace_ms = grace_ms_default;
     (void)json_as_u64(json_get(work->input, "grace-ms"), &work->grace_ms);
     (void)json_as_u64(json_get(work->input, "older-than-ms"), &rules.older_than_ms);
@@ -130,6 +135,7 @@ static status orphans_prepare(struct catalog_work *work, struct catalog_context 
                                         .share_max = ORPHAN_SHARE_DEFAULT};
     (void)json_as_u64(json_get(work->input, "older-than-ms"), &work->rules.older_than_ms);
     (void)json_as_u64(json_get(work->input, "max-share"), &work->rules.share_max);
+    TRY(catalog_policy_queue_read(work->input, context->diag, &work->queue));
     TRY(prepare(work, context, &is_table));
     work->rules.dry_run = work->dry_run;
     if (!is_table)

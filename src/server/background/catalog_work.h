@@ -7,6 +7,7 @@
  * take long, so no snapshot of the state is open. `change` runs on the core thread, in the log
  * entry that ends the task.
  */
+#include "server/background/removal/handover.h"
 #include "server/background/removal/orphan_files.h"
 #include "server/background/stores.h"
 #include "state/catalog/administration.h"
@@ -27,6 +28,7 @@ struct catalog_work {
     struct stores *stores;
     struct catalog_table_place place;
     struct orphan_rules rules;
+    struct policy_queue queue;
     struct orphan_report report;
     struct str after; /* where the next part of the warehouse begins; empty: at the end */
 };

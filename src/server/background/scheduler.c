@@ -161,9 +161,9 @@ static void *time_main(void *argument)
 }
 
 status scheduler_open(struct env *env, struct node *node, struct stores *stores,
-                      const struct catalog_options *options, const struct audit_options *audit,
-                      struct log *log, struct metrics *metrics, struct diag *diag,
-                      struct scheduler **out)
+                      struct inboxes *inboxes, const struct catalog_options *options,
+                      const struct audit_options *audit, struct log *log, struct metrics *metrics,
+                      struct diag *diag, struct scheduler **out)
 {
     struct scheduler *scheduler = mem_zalloc(sizeof(*scheduler));
     if (scheduler == NULL)
@@ -171,6 +171,7 @@ status scheduler_open(struct env *env, struct node *node, struct stores *stores,
     scheduler->env = env;
     scheduler->node = node;
     scheduler->stores = stores;
+    scheduler->inboxes = inboxes;
     scheduler->options = options;
     scheduler->audit = audit;
     scheduler->log = log;

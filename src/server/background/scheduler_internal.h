@@ -26,7 +26,7 @@ enum { SCHEDULER_LANES = 3 };
 struct scheduler_lane {
     struct scheduler *scheduler;
     struct purge_host host;         /* for tasks that work on files */
-    const struct jobs_task *task;   /* that it acts on; only for its thread */
+    struct handover_host handover;  /* has the task that it acts on; only for its thread */
     atomic_uint_least64_t begun_ns; /* of its task; 0: it has none */
     struct background thread;
 };
@@ -35,6 +35,7 @@ struct scheduler {
     struct env *env;
     struct node *node;
     struct stores *stores;
+    struct inboxes *inboxes;
     const struct catalog_options *options;
     const struct audit_options *audit;
     struct log *log;

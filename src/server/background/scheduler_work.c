@@ -125,10 +125,11 @@ static status work_off(struct scheduler_lane *lane, const struct jobs_task *task
                  STR_ARG(task->work.kind));
     else
         entry.failure = prepare(scheduler, &work, entry.kind, diag);
-    lane->task = task;
+    lane->handover.task = task;
+    lane->handover.queue = work.queue;
     if (is_ok(entry.failure) && entry.kind->act != NULL)
         entry.failure = entry.kind->act(&work, diag);
-    lane->task = NULL;
+    lane->handover.task = NULL;
     if (entry.failure.code == STATUS_FENCED) /* it was cancelled or stopped meanwhile */
         return OK;
     if (is_ok(entry.failure)) {
@@ -232,6 +233,13 @@ static bool host_go_on(struct purge_host *self)
     return node_is_leader(lane->scheduler->node) && !background_is_stopping(&lane->thread);
 }
 
+static status host_check(struct purge_host *self, struct diag *diag)
+{
+    const struct scheduler_lane *lane = lane_of(self);
+    return host_go_on(self) ? check_task(lane->scheduler, lane->handover.task, diag)
+                            : FAIL(diag, CANCELLED, "the search was stopped; it will start again");
+}
+
 static status host_hold(struct purge_host *self, const struct catalog_drop_job *job, bool on,
                         struct diag *diag)
 {
@@ -240,7 +248,7 @@ static status host_hold(struct purge_host *self, const struct catalog_drop_job *
     status result = OK;
     if (on) { /* files are about to be deleted */
         pthread_mutex_lock(&scheduler->deleting);
-        result = check_task(scheduler, lane->task, diag);
+        result = check_task(scheduler, lane->handover.task, diag);
     }
     if (is_ok(result))
         result = delete_batch_hold_tables(scheduler->node, scheduler->options, job, on, diag);
@@ -257,8 +265,13 @@ status scheduler__open_lanes(struct scheduler *scheduler, struct diag *diag)
     for (struct scheduler_lane *lane = scheduler->lanes; lane < scheduler->lanes + SCHEDULER_LANES;
          lane++) {
         lane->scheduler = scheduler;
-        lane->host =
-            (struct purge_host){.snapshot = host_snapshot, .go_on = host_go_on, .hold = host_hold};
+        lane->host = (struct purge_host){.snapshot = host_snapshot,
+                                         .go_on = host_go_on,
+                                         .hold = host_hold,
+                                         .handover = &lane->handover};
+        lane->handover =
+            (struct handover_host){scheduler->inboxes, scheduler->node, scheduler->options,
+                                   scheduler->log, .check = host_check};
         status result = background_start(&lane->thread, scheduler->env, lane_main, lane,
                                          "the queue \"catalog\"", diag);
         if (!is_ok(result)) {

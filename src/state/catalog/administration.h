@@ -164,7 +164,17 @@ status catalog_tables_walk(struct catalog_context *context, struct str warehouse
                            size_t max, struct catalog_ident **out, size_t *out_count,
                            struct str *out_after);
 
+/* The name of the table with this id, unless it is dropped. If *ident is not that name already, all
+ * names of the warehouse are read. */
+status catalog_table_name(struct catalog_context *context,
+                          const struct catalog_warehouse *warehouse, uint64_t table,
+                          struct catalog_ident *ident, uint64_t *out_namespace, bool *out_found);
+
 /* --- where a table's files are (overlapping_tables.c) --- */
+
+/* The uuid of the object's table, and whether the object has only expired snapshots of it. */
+status catalog_files_owner(struct catalog_context *context, const struct catalog_drop_job *job,
+                           struct str *out_uuid, bool *out_is_expired);
 
 struct catalog_table_place {
     struct catalog_warehouse warehouse;

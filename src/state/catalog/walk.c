@@ -6,9 +6,11 @@
  * So a list that is continued later misses no table that existed all the time.
  */
 #include "state/catalog/administration.h"
-#include "state/catalog/rows.h"
+#include "state/catalog/names.h"
 
 #include <inttypes.h>
+
+enum { ROW_ARENA_BYTES = 1 << 20 };
 
 struct walk {
     struct catalog_context *context;
@@ -123,4 +125,56 @@ status catalog_tables_walk(struct catalog_context *context, struct str warehouse
                                   STR_ARG((*out)[max - 1].name));
     return out_after->data == NULL ? FAIL(context->diag, NOMEM, "could not list tables: no memory")
                                    : OK;
+}
+
+/* --- the name of one table --- */
+
+static status find_row(const struct walk *walk, struct kv_cursor *cursor, uint64_t table,
+                       struct str *out_key, struct str *out_value, bool *out_found)
+{
+    struct catalog_context scratch = *walk->context;
+    struct arena arena;
+    status result = OK;
+    arena_init(&arena, scratch.arena->allocator, ROW_ARENA_BYTES);
+    scratch.arena = &arena;
+    for (uint64_t id = 0; id != table; arena_rewind(&arena, ROW_ARENA_BYTES)) {
+        const struct json *row = NULL;
+        TRY_OUT(result, kv_next(cursor, scratch.diag, out_key, out_value, out_found));
+        if (!*out_found)
+            break;
+        TRY_OUT(result, rows__parse(&scratch, *out_value, &row));
+        TRY_OUT(result, rows__u64(&scratch, row, "id", &id));
+    }
+out:
+    arena_deinit(&arena);
+    return result;
+}
+
+status catalog_table_name(struct catalog_context *context,
+                          const struct catalog_warehouse *warehouse, uint64_t table,
+                          struct catalog_ident *ident, uint64_t *out_namespace, bool *out_found)
+{
+    struct walk walk = {.context = context, .warehouse = warehouse->id};
+    struct key prefix = key_in(warehouse->id, KEY_TABLE_NAME);
+    struct catalog__place place;
+    struct kv_cursor *cursor = NULL;
+    struct str key, value;
+    uint64_t id = 0;
+    ASSERT(table != 0);
+    *out_found =
+        ident->name.size > 0 &&
+        is_ok(names__object_find(context, warehouse, ident, CATALOG_OBJECT_TABLE, &place, &id)) &&
+        id == table;
+    diag_reset(context->diag);
+    if (*out_found) {
+        *out_namespace = place.namespace_id;
+        return OK;
+    }
+    TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
+    status result = find_row(&walk, cursor, table, &key, &value, out_found);
+    if (is_ok(result) && *out_found)
+        result = take_row(&walk, key, value, ident);
+    kv_close(cursor);
+    *out_namespace = walk.namespace_id;
+    return result;
 }

@@ -244,6 +244,13 @@ status jobs_cancel(struct jobs_context *context, uint64_t id)
     return trigger__again(context, &task);
 }
 
+status jobs_cancel_named(struct jobs_context *context, struct str unique)
+{
+    uint64_t id = 0;
+    TRY(rows__unique(context, unique, &id));
+    return id == 0 ? OK : jobs_cancel(context, id);
+}
+
 status jobs_retry(struct jobs_context *context, uint64_t id)
 {
     struct jobs_task task;

@@ -21,6 +21,8 @@
 
 /* The queue of pipelines. Its workers have a short lease: a stream is stalled until it ends. */
 #define JOBS_STREAMS_QUEUE "streams"
+/* The kind of task in which a worker reads a large table for the leader. */
+#define JOBS_FIND_UNNEEDED "find-unneeded-files"
 
 enum {
     JOBS_NAME_MAX = 120,           /* bytes of any name here */
@@ -250,6 +252,8 @@ status jobs_submit_endless(struct jobs_context *context, const struct jobs_work 
 /* Cancels a task: from this entry on its fence is refused. If an event came while the task ran, a
  * new task follows (jobs_event). A task that has ended stays as it is. */
 status jobs_cancel(struct jobs_context *context, uint64_t task);
+/* The same for the task with this unique name, if there is one. */
+status jobs_cancel_named(struct jobs_context *context, struct str unique);
 /*
  * An event has happened to `subject` (a name of at most 32 bytes). Each job whose `on` is this
  * event gets a task for it, in the same log entry, if its owner may know what `input` names.

@@ -23,6 +23,7 @@
  *   GET    /management/v1/tasks?job={n}                          POST: submit one
  *   GET    /management/v1/tasks/{n}                              POST .../cancel|retry
  *   POST   /management/v1/tasks/{n}/complete                     (also: /checkpoint, /fail)
+ *   POST   /management/v1/tasks/{n}/sources                      (also: /unneeded)
  *   GET    /management/v1/workers                                POST: register
  *   POST   /management/v1/workers/{n}/heartbeat                  (also: /claim)
  *   POST   /management/v1/pools/{n}                              (also: tenants/{n})

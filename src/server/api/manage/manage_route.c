@@ -122,6 +122,8 @@ static const struct manage_route own_routes[] = {
     JOBS(POST, "tasks/{n}/cancel", TASK_CANCEL, manage__task_cancel),
     JOBS(POST, "tasks/{n}/retry", TASK_RETRY, manage__task_retry),
     JOBS(POST, "tasks/{n}/checkpoint", TASK_CHECKPOINT, manage__task_checkpoint),
+    JOBS(POST, "tasks/{n}/sources", TASK_SOURCES, manage__task_sources),
+    JOBS(POST, "tasks/{n}/unneeded", TASK_UNNEEDED, manage__task_unneeded),
     JOBS(POST, "tasks/{n}/complete", TASK_COMPLETE, manage__task_complete),
     JOBS(POST, "tasks/{n}/fail", TASK_FAIL, manage__task_fail),
     READ("workers", WORKER_LIST, manage__workers),

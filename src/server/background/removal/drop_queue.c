@@ -337,8 +337,8 @@ static void *drop_queue_main(void *argument)
 }
 
 status drop_queue_open(struct env *env, struct node *node, struct stores *stores,
-                       const struct catalog_options *options, struct log *log, struct diag *diag,
-                       struct drop_queue **out)
+                       struct inboxes *inboxes, const struct catalog_options *options,
+                       struct log *log, struct diag *diag, struct drop_queue **out)
 {
     struct drop_queue *queue = mem_zalloc(sizeof(*queue));
     if (queue == NULL)
@@ -347,7 +347,7 @@ status drop_queue_open(struct env *env, struct node *node, struct stores *stores
     queue->node = node;
     queue->options = options;
     queue->log = log;
-    queue->purgers = (struct purgers){env, node, stores, options, log, &queue->background};
+    queue->purgers = (struct purgers){env, node, stores, inboxes, options, log, &queue->background};
     purgers_init(&queue->purgers);
     status result = background_start(&queue->background, env, drop_queue_main, queue,
                                      "the removal of dropped objects", diag);

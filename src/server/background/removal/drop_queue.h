@@ -11,11 +11,13 @@
 #include "replica/node/node.h"
 #include "server/background/stores.h"
 
+struct inboxes;
 struct drop_queue;
-/* Starts the thread. The arguments must stay valid until drop_queue_close. */
+/* Starts the thread. The arguments must stay valid until drop_queue_close. Without `inboxes` no
+ * worker is asked. */
 status drop_queue_open(struct env *env, struct node *node, struct stores *stores,
-                       const struct catalog_options *options, struct log *log, struct diag *diag,
-                       struct drop_queue **out);
+                       struct inboxes *inboxes, const struct catalog_options *options,
+                       struct log *log, struct diag *diag, struct drop_queue **out);
 /* Limits how many files of dropped tables are deleted in a second; 0: no limit. To be called right
  * after drop_queue_open. */
 void drop_queue_limit(struct drop_queue *queue, uint32_t files_per_second);

@@ -16,17 +16,22 @@
  * O6  Some files are needed although no metadata names them (hadoop_files.h).
  * O7  If the needed files are too many for memory, names are cut into slices by their hash, and the
  *     tables and the folder are read for each slice.
+ * O8  For a large table a worker reads the manifests and the folder (handover.h). Its names are
+ *     judged as a listing is. If the orphans do not fit into memory it searches twice (O3), and no
+ *     more files are removed than were counted.
  */
 #include "server/background/removal/orphan_files.h"
 
 #include "io/removal/hadoop_files.h"
 #include "server/background/removal/delete_batch.h"
 #include "server/background/removal/foreign_table.h"
+#include "server/background/removal/handover.h"
 
 #include <inttypes.h>
 
 enum {
     FEW = 10,
+    FOUND_BYTES_MAX = 16 << 20,
     PATH_BYTES_KEPT = 1 << 14,
     PAGE_ARENA_BYTES_MAX = 64 << 20,
     METADATA_ARENA_BYTES_MAX = 1 << 30
@@ -43,6 +48,9 @@ struct search {
     struct diag *diag;
     struct orphan_report report;
     uint64_t recognised; /* files of referenced.known that are in the listing */
+    struct arena found_arena;
+    struct object_page found; /* the orphans that a worker has reported, while they fit */
+    size_t found_capacity;
 };
 
 /* O4 */
@@ -218,9 +226,86 @@ static status count_orphans(struct search *search, uint64_t *out_slices)
     return check_share(search);
 }
 
+/* --- with a worker (O8) --- */
+
+static status count_reported(void *context, const struct object_page *page)
+{
+    struct search *search = context;
+    struct object_page *found = &search->found;
+    bool fits = found->count == search->report.orphans;
+    TRY(count_page(search, page));
+    for (size_t i = 0; i < page->count && fits; i++) {
+        struct object_entry entry = page->entries[i];
+        if (!is_orphan(search, &entry))
+            continue;
+        entry.location = arena_copy(&search->found_arena, entry.location);
+        fits = entry.location.data != NULL && ARENA_GROW(&search->found_arena, found->entries,
+                                                         found->count, search->found_capacity);
+        if (fits)
+            found->entries[found->count++] = entry;
+    }
+    return OK;
+}
+
+static status remove_reported(void *context, const struct object_page *page)
+{
+    struct search *search = context;
+    struct delete_batch *batch = &search->batch;
+    for (size_t i = 0; i < page->count && batch->removed + batch->count < search->report.orphans;
+         i++)
+        if (is_orphan(search, &page->entries[i]))
+            TRY(delete_batch_add(batch, page->entries[i].location));
+    return delete_batch_flush(batch);
+}
+
+static status ask_worker(struct search *search, struct handover *handover, bool *out_is_done)
+{
+    const struct orphan_job *job = search->job;
+    enum handover_outcome outcome = HANDOVER_AGAIN;
+    TRY(hadoop_files_read(job->store, job->folder, search->arena, search->diag, &search->hadoop));
+    while (outcome == HANDOVER_AGAIN) {
+        search->report = (struct orphan_report){.listed = 0};
+        search->found = (struct object_page){.count = 0};
+        search->found_capacity = 0;
+        arena_reset(&search->found_arena);
+        TRY(handover_ask(handover, HANDOVER_ORPHANS, count_reported, search, &outcome));
+    }
+    *out_is_done = outcome == HANDOVER_DONE && !search->referenced.unsure;
+    if (!*out_is_done)
+        return OK;
+    search->report.listed = handover->listed;
+    TRY(check_share(search));
+    if (search->rules->dry_run)
+        return OK;
+    if (search->found.count == search->report.orphans)
+        return remove_reported(search, &search->found);
+    for (outcome = HANDOVER_AGAIN; outcome == HANDOVER_AGAIN;)
+        TRY(handover_ask(handover, HANDOVER_ORPHANS, remove_reported, search, &outcome));
+    *out_is_done = outcome == HANDOVER_DONE;
+    return OK;
+}
+
+static status hand_over(struct search *search, bool *out_is_done)
+{
+    const struct orphan_job *job = search->job;
+    struct handover handover = {job->host, &search->referenced, &job->table, job->folder};
+    arena_init(&search->found_arena, allocator_heap(), FOUND_BYTES_MAX);
+    status result = handover_begin(&handover) ? ask_worker(search, &handover, out_is_done) : OK;
+    handover_end(&handover);
+    arena_deinit(&search->found_arena);
+    return result;
+}
+
+/* --- the whole --- */
+
 static status run(struct search *search)
 {
     uint64_t slices = 1;
+    bool is_done = false;
+    TRY(hand_over(search, &is_done));
+    if (is_done)
+        return OK;
+    search->report = (struct orphan_report){.listed = 0};
     TRY(count_orphans(search, &slices));
     for (uint64_t slice = 0;
          slice < slices && !search->rules->dry_run && search->report.orphans > 0; slice++) {

@@ -29,12 +29,16 @@
  *     second look is for these alone. It reads every manifest, whatever its partitions: a table may
  *     have one file twice, and one entry may have a wrong partition. No data file is deleted that
  *     was not looked for.
+ * I8  For a large table a worker finds the names of the first two passes (handover.h). Each is
+ *     checked and deleted as one that was found here. Both passes have the same sources: else a
+ *     manifest might go whose files the first pass took for needed.
  */
 #include "server/background/removal/purge_files.h"
 
 #include "io/removal/name_set.h"
 #include "io/removal/referenced_files.h"
 #include "server/background/removal/delete_batch.h"
+#include "server/background/removal/handover.h"
 #include "state/access/access.h"
 
 enum {
@@ -323,12 +327,28 @@ static status do_names(struct purge *purge, const struct step *step,
     return delete_batch_flush(&purge->batch);
 }
 
-/* Handles some names of a step, and stores the progress (I4). */
+/* Stores the progress (I4). `is_end`: of the pass. */
+static status advance(struct purge *purge, bool is_end)
+{
+    struct catalog_purge_progress *progress = &purge->now.progress;
+    uint64_t removed = purge->batch.removed;
+    progress->removed += removed;
+    progress->kept |= purge->batch.left > 0;
+    purge->batch.removed = 0;
+    if (removed > 0)
+        TRY(purge->store->ops->sync(purge->store, NULL, 0, purge->diag)); /* I3 */
+    if (is_end && !progress->kept) {
+        progress->step++;
+        progress->position = 0;
+    }
+    return purge->host->advance(purge->host, &purge->now, purge->diag);
+}
+
+/* Handles some names of a step. */
 static status run_some(struct purge *purge, const struct step *step, struct arena *arena,
                        bool *out_end)
 {
     struct catalog_purge_progress *progress = &purge->now.progress;
-    uint64_t removed_before = progress->removed;
     size_t count = 0;
     struct catalog_file *names = ARENA_ARRAY(arena, struct catalog_file, NAMES_AT_ONCE);
     if (names == NULL)
@@ -336,18 +356,9 @@ static status run_some(struct purge *purge, const struct step *step, struct aren
     TRY(referenced_tables_names(purge->host, purge->job, step->which, progress->position,
                                 NAMES_AT_ONCE, arena, purge->diag, names, &count));
     TRY(do_names(purge, step, names, count));
-    progress->removed += purge->batch.removed;
-    progress->kept |= purge->batch.left > 0;
-    purge->batch.removed = 0;
-    if (progress->removed > removed_before)
-        TRY(purge->store->ops->sync(purge->store, NULL, 0, purge->diag)); /* I3 */
     progress->position += count;
     *out_end = count < NAMES_AT_ONCE;
-    if (*out_end && !progress->kept) {
-        progress->step++;
-        progress->position = 0;
-    }
-    return purge->host->advance(purge->host, &purge->now, purge->diag);
+    return advance(purge, *out_end);
 }
 
 /* Ends the purge, and stores that, so that the next try does not check again. */
@@ -478,6 +489,57 @@ static status find_shared(struct purge *purge)
     return referenced_tables_update(shared, purge->host, purge->job, false);
 }
 
+/* --- with a worker (I8) --- */
+
+static status remove_reported(void *context, const struct object_page *files)
+{
+    struct purge *purge = context;
+    for (size_t i = 0; i < files->count; i++)
+        TRY(remove_file(purge, files->entries[i].location));
+    TRY(delete_batch_flush(&purge->batch));
+    return advance(purge, false);
+}
+
+static status ask_worker(struct purge *purge, struct handover *handover, bool *out_is_done)
+{
+    const struct catalog_purge_progress *progress = &purge->now.progress;
+    enum handover_outcome outcome = HANDOVER_AGAIN;
+    while (outcome != HANDOVER_GIVEN_UP && progress->step <= CATALOG_PURGE_MANIFESTS) {
+        TRY(handover_ask(handover,
+                         progress->step == CATALOG_PURGE_DATA ? HANDOVER_DATA_FILES
+                                                              : HANDOVER_MANIFESTS,
+                         remove_reported, purge, &outcome));
+        if (outcome != HANDOVER_DONE)
+            continue;
+        TRY(advance(purge, true));
+        if (progress->kept)
+            TRY(end_early(purge));
+    }
+    *out_is_done = outcome == HANDOVER_DONE;
+    return OK;
+}
+
+/* Afterwards `shared` is ready for the passes that are left. */
+static status find_shared_or_hand_over(struct purge *purge)
+{
+    struct handover handover = {
+        .host = purge->host, .referenced = &purge->shared, .job = purge->job};
+    status result = OK;
+    bool is_done = false;
+    if (purge->now.progress.step > CATALOG_PURGE_MANIFESTS)
+        return find_shared(purge);
+    if (handover_begin(&handover))
+        result = ask_worker(purge, &handover, &is_done);
+    handover_end(&handover);
+    TRY(result);
+    if (is_done)
+        return referenced_tables_update(&purge->shared, purge->host, purge->job, false);
+    referenced_files_deinit(&purge->shared);
+    referenced_files_init(&purge->shared, purge->host->shrink, purge->store, &purge->warehouse,
+                          purge->diag);
+    return find_shared(purge);
+}
+
 /* --- the whole --- */
 
 static status find_warehouse(struct purge *purge)
@@ -568,7 +630,7 @@ static status run(struct purge *purge)
         purge->now.progress = (struct catalog_purge_progress){.step = CATALOG_PURGE_DATA};
     status looked = look_around(purge, &may_delete);
     if (is_ok(looked) && may_delete)
-        looked = find_shared(purge);
+        looked = find_shared_or_hand_over(purge);
     if (looked.code == STATUS_ILLEGAL_ARGUMENT)
         return refuse(purge, diag_message(purge->diag, looked.code));
     TRY(looked);

@@ -9,6 +9,8 @@
 #include "state/catalog/catalog.h"
 #include "state/kv/store.h"
 
+struct handover_host;
+
 /* The functions that the caller of a purge provides. */
 struct purge_host {
     /* The newest state; held only while names are read from it. */
@@ -24,6 +26,7 @@ struct purge_host {
                    struct diag *diag);
     uint64_t hold_ns; /* no deletion begins later than this after the call of `hold`; 0: a minute */
     unsigned shrink;  /* for tests: see name_filter.h */
+    const struct handover_host *handover; /* NULL: no worker is asked */
 };
 
 /*

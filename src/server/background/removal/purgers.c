@@ -9,6 +9,7 @@
 
 #include "replica/node/proposal.h"
 #include "server/background/removal/delete_batch.h"
+#include "server/background/removal/handover.h"
 
 #include <time.h>
 
@@ -78,6 +79,14 @@ static bool host_go_on(struct purge_host *self)
     return false;
 }
 
+static status host_check(struct purge_host *self, struct diag *diag)
+{
+    const struct purgers *all = purger_of(self)->all;
+    if (!background_is_stopping(all->background) && node_is_leader(all->node))
+        return OK;
+    return FAIL(diag, CANCELLED, "the purge was stopped; it will continue later");
+}
+
 static bool is_next(const struct purger *purger)
 {
     for (const struct purger *other = purger->all->each; other < purger->all->each + PURGERS;
@@ -120,6 +129,9 @@ static status delete_files(struct purger *purger)
     const struct purgers *all = purger->all;
     struct purging purging = {.host = {host_snapshot, host_advance, host_go_on, host_hold},
                               .purger = purger};
+    const struct handover_host handover = {all->inboxes, all->node, all->options, all->log,
+                                           .check = host_check};
+    purging.host.handover = all->inboxes != NULL ? &handover : NULL;
     struct object_store *store = NULL;
     struct kv_snapshot *snapshot = NULL;
     struct arena arena;

@@ -25,6 +25,7 @@ struct purgers {
     struct env *env;
     struct node *node;
     struct stores *stores;
+    struct inboxes *inboxes; /* may be NULL */
     const struct catalog_options *options;
     struct log *log;
     struct background *background; /* of the drop queue: the purges stop with it */

@@ -81,6 +81,20 @@ status catalog_policy_take_over(struct catalog_context *context, struct str ware
 /* Whether the policy gives an age after which branches and tags are removed. */
 bool catalog_policy_removes_refs(struct catalog_context *context,
                                  const struct catalog_policy *policy);
+/* Which workers read a large table when its files are removed. */
+struct policy_queue {
+    struct str name; /* empty: those of tarn's own queue */
+    bool has_above;
+    uint64_t above_files;
+    struct str user; /* who has said so; empty: nobody in particular */
+};
+/* Reads "queue" and "queue-above-files" of a policy's config or a task's input. INVALID_POLICY. */
+status catalog_policy_queue_read(const struct json *object, struct diag *diag,
+                                 struct policy_queue *out);
+/* The same from the policy of this type that applies to a table, if there is one. */
+status catalog_policy_queue_of(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                               uint64_t namespace_id, enum policy_type type,
+                               struct policy_queue *out);
 /* NO_SUCH_MAPPING. */
 status catalog_policy_detach(struct catalog_context *context, struct str warehouse,
                              const struct catalog_ident *ident, const struct policy_target *target);

@@ -57,6 +57,17 @@ status catalog_files_version(struct kv_reader *view, struct arena *arena,
     return OK;
 }
 
+status catalog_files_owner(struct catalog_context *context, const struct catalog_drop_job *job,
+                           struct str *out_uuid, bool *out_is_expired)
+{
+    struct table_header header;
+    TRY(table__header_get(context->view, context->arena, job->warehouse, job->object_id,
+                          context->diag, &header));
+    *out_uuid = header.uuid;
+    *out_is_expired = header.metadata_location.size == 0; /* table_expired.c */
+    return OK;
+}
+
 /* The canonical location of a table; the text itself when it has no such form. */
 static status location_of(struct catalog_context *context, uint32_t warehouse, uint64_t id,
                           struct str *out)

@@ -1,0 +1,392 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * handover.c - one question to a worker: makes its task, takes its names, and judges its end.
+ *
+ * A1  Each name is final when it is reported. So the files that were deleted for a task that then
+ *     fails were not needed either.
+ * A2  An answer is whole only if the task is done, its worker has fetched all sources, and its
+ *     result has the number of names that arrived. Only then may the files go that lead to these.
+ * A3  A task has one attempt. The leader makes the next task, and then does the work itself. It
+ *     removes a parked task, since nobody needs to look after it.
+ * A4  The unique name of the task is that of the work. So a new leader finds and cancels the task
+ *     of the old one.
+ */
+#include "server/background/removal/handover.h"
+
+#include "replica/node/proposal.h"
+#include "state/catalog/ident.h"
+#include "state/jobs/names.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <time.h>
+
+enum { ARENA_BYTES = 64 << 20, KEPT_BYTES = 1 << 16, FAILURES_MAX = 3, WHY_SHOWN_MAX = 600 };
+enum { PAUSE_NS_MIN = 2000000, PAUSE_NS_MAX = 200000000 };
+/* How long a task waits for a worker that may take it but is busy, and for one that only may
+ * come or have the rights. */
+static const uint64_t busy_wait_ns = UINT64_C(300) * 1000000000;
+static const uint64_t unsure_wait_ns = UINT64_C(10) * 1000000000;
+static const char *const find_names[] = {"orphans", "data-files", "manifests"};
+
+struct question {
+    struct handover *handover;
+    const struct handover_host *host;
+    enum handover_find find;
+    handover_visit *visit;
+    void *context;
+    struct diag *diag;
+    struct inbox inbox;
+    struct arena arena; /* for the present look at the task */
+    struct arena names; /* for the present files */
+    uint64_t task;
+    bool is_made; /* that task exists */
+    uint64_t visited;
+    uint64_t asked_ns;
+    char progress[JOBS_PROGRESS_MAX]; /* of the task, as the whole shows it */
+    size_t progress_size;
+    bool has_ended;
+    bool is_hopeless; /* another task in this queue would fail in the same way */
+    bool has_failed;
+    char why[WHY_SHOWN_MAX + 100];
+};
+
+static uint64_t now_ns(void)
+{
+    return env_linux()->ops->monotonic_ns(env_linux());
+}
+
+static status end_badly(struct question *question, bool is_hopeless, const char *why,
+                        struct str detail)
+{
+    question->has_ended = question->has_failed = true;
+    question->is_hopeless = is_hopeless;
+    (void)snprintf(question->why, sizeof question->why, "%s%.*s", why,
+                   STR_ARG(str_cut(detail, WHY_SHOWN_MAX)));
+    return OK;
+}
+
+/* --- queues --- */
+
+static void next_queue(struct handover *handover)
+{
+    handover->queue = str_is(handover->queue, HANDOVER_QUEUE) ? STR("") : STR(HANDOVER_QUEUE);
+    handover->failures = 0;
+}
+
+status handover__find_workers(struct handover *handover, struct diag *diag)
+{
+    const struct handover_host *host = handover->host->handover;
+    struct kv_snapshot *snapshot = NULL;
+    struct arena arena;
+    status result = OK;
+    TRY(handover->host->snapshot(handover->host, diag, &snapshot));
+    arena_init(&arena, allocator_heap(), ARENA_BYTES);
+    struct jobs_context jobs = {.view = &snapshot->reader, .arena = &arena, .diag = diag};
+    while (handover->queue.size > 0) {
+        bool has_worker = host->inboxes->starts_worker && str_is(handover->queue, HANDOVER_QUEUE);
+        if (!has_worker)
+            result = jobs_has_worker(&jobs, handover->queue, &has_worker);
+        if (has_worker || !is_ok(result))
+            break;
+        LOG(host->log, INFO, "removal.no_worker", "no worker can read a large table for the leader",
+            U64("object", handover->job->object_id), TEXT("queue", handover->queue));
+        next_queue(handover);
+    }
+    arena_deinit(&arena);
+    kv_snapshot_close(snapshot);
+    return result;
+}
+
+/* --- the task --- */
+
+static status write_input(const struct question *question, struct jobs_context *jobs,
+                          struct str *out)
+{
+    const struct handover *handover = question->handover;
+    const struct json *endpoint = json_get(handover->referenced->warehouse->storage, "endpoint");
+    struct json_writer w;
+    struct buf input;
+    buf_init(&input, jobs->arena, JOBS_INPUT_MAX);
+    json_writer_init(&w, &input);
+    jw_object(&w);
+    jw_key(&w, "warehouse");
+    jw_str(&w, handover->referenced->warehouse->name);
+    if (handover->table != 0)
+        catalog_ident_write(&w, &handover->ident, "table");
+    jw_key(&w, "find");
+    jw_cstr(&w, find_names[question->find]);
+    jw_key(&w, "root");
+    jw_str(&w, handover->referenced->warehouse->location);
+    if (handover->table == 0 && endpoint != NULL) {
+        jw_key(&w, "endpoint");
+        jw_value(&w, endpoint);
+    }
+    if (question->find == HANDOVER_ORPHANS) {
+        jw_key(&w, "folder");
+        jw_str(&w, handover->folder);
+    }
+    jw_end(&w);
+    *out = buf_view(&input);
+    return buf_finish(&input, "the input of a task", jobs->diag);
+}
+
+/* Adds a line to the log of the task for which the work is done. */
+static status tell(const struct question *question, struct jobs_context *jobs,
+                   enum log_level severity, struct str text)
+{
+    const struct jobs_task *whole = question->host->task;
+    const struct jobs_line line = {.severity = severity, .text = text};
+    if (whole == NULL || text.data == NULL)
+        return OK;
+    return jobs_log_append(jobs, whole->id, whole->fence, &line, 1);
+}
+
+static status apply_submit(struct command *command, struct command_context *context)
+{
+    struct question *question = command->user;
+    const struct catalog_drop_job *job = question->handover->job;
+    const struct jobs_task *whole = question->host->task;
+    struct jobs_context *jobs = &context->jobs;
+    struct jobs_work work = {.kind = STR(JOBS_FIND_UNNEEDED),
+                             .queue = question->handover->queue,
+                             .band = whole != NULL ? whole->work.band : JOBS_MAINTENANCE,
+                             .has_band = true,
+                             .attempts_max = 1}; /* A3 */
+    struct jobs_task task;
+    if (whole != NULL) {
+        work.owner = whole->work.owner;
+        work.tenant = whole->work.tenant;
+    }
+    work.unique =
+        arena_printf(jobs->arena, JOBS_FIND_UNNEEDED ":%u:%" PRIu64 ":%" PRIu64,
+                     (unsigned)job->warehouse, job->object_id, whole != NULL ? whole->id : 0);
+    TRY(jobs_name_reserve(jobs, &work.unique));
+    TRY(write_input(question, jobs, &work.input));
+    TRY(jobs_cancel_named(jobs, work.unique)); /* A4 */
+    TRY(jobs_submit(jobs, &work, 0, &task));
+    question->task = task.id;
+    inbox_set_task(question->host->inboxes, &question->inbox, task.id); /* before a worker has it */
+    return tell(question, jobs, LOG_INFO,
+                arena_printf(jobs->arena, "a worker searches, in the task %" PRIu64, task.id));
+}
+
+static status apply_withdraw(struct command *command, struct command_context *context)
+{
+    struct question *question = command->user;
+    struct jobs_context *jobs = &context->jobs;
+    struct jobs_task task;
+    if (is_ok(jobs_get_task(jobs, question->task, &task)))
+        TRY(task.state == JOBS_PARKED ? jobs_forget(jobs, task.id) : jobs_cancel(jobs, task.id));
+    if (question->has_failed) /* the whole may have been cancelled meanwhile */
+        (void)is_ok(tell(question, jobs, LOG_WARN,
+                         arena_printf(jobs->arena, "the task %" PRIu64 " did not help: %s",
+                                      question->task, question->why)));
+    diag_reset(jobs->diag);
+    return OK;
+}
+
+static status apply_progress(struct command *command, struct command_context *context)
+{
+    const struct question *question = command->user;
+    const struct jobs_task *whole = question->host->task;
+    return jobs_progress(&context->jobs, whole->id, whole->fence,
+                         (struct str){question->progress, question->progress_size});
+}
+
+static const struct command_operation show_progress = {"SEARCH_PROGRESS", apply_progress};
+static const struct command_operation submit = {"SEARCH_SUBMIT", apply_submit};
+static const struct command_operation withdraw = {"SEARCH_WITHDRAW", apply_withdraw};
+
+static status propose(struct question *question, const struct command_operation *operation,
+                      struct diag *diag)
+{
+    const struct command command = {
+        .operation = operation, .user = question, .options = question->host->options};
+    arena_reset(&question->arena);
+    return proposal_run(question->host->node, &command, &question->arena, diag);
+}
+
+/* --- its answer --- */
+
+static bool is_plausible(struct question *question, struct str location)
+{
+    const struct handover *handover = question->handover;
+    struct str inside = STR("");
+    arena_rewind(&question->arena, KEPT_BYTES);
+    bool is_valid = is_ok(catalog_file_check(&question->arena, handover->referenced->warehouse,
+                                             location, "File", NULL, &inside));
+    if (is_valid && name_set_has(&handover->stays, inside))
+        return false;
+    /* In another spelling an orphan might be the name of a needed file. */
+    return question->find != HANDOVER_ORPHANS ||
+           (is_valid && str_eq(inside, location) && str_starts(inside, handover->folder) &&
+            str_starts(str_from_pos(inside, handover->folder.size), STR("/")));
+}
+
+static status take_files(struct question *question, const struct object_page *page)
+{
+    struct handover *handover = question->handover;
+    for (size_t i = 0; i < page->count; i++)
+        if (!is_plausible(question, page->entries[i].location))
+            return end_badly(question, true,
+                             "it reported a file that is needed, elsewhere or spelled otherwise: ",
+                             page->entries[i].location);
+    question->visited += page->count;
+    /* Most of what is new is read here, and not while the tables are held. */
+    TRY(referenced_tables_update(handover->referenced, handover->host, handover->job,
+                                 handover->folder.size > 0));
+    return question->visit(question->context, page);
+}
+
+/* What the state says about the task. */
+struct news {
+    uint64_t state;
+    bool is_served;
+    bool has_progress; /* that the whole does not show yet */
+    bool has_counts;
+    uint64_t files, listed;
+};
+
+static bool note_progress(struct question *question, struct str progress)
+{
+    if (question->host->task == NULL || progress.size == 0 || progress.size > JOBS_PROGRESS_MAX ||
+        str_eq(progress, (struct str){question->progress, question->progress_size}))
+        return false;
+    memcpy(question->progress, progress.data, progress.size);
+    question->progress_size = progress.size;
+    return true;
+}
+
+static status read_news(struct question *question, struct kv_reader *view, struct news *out)
+{
+    struct jobs_context jobs = {.view = view, .arena = &question->arena, .diag = question->diag};
+    struct json_limits limits = json_limits_request();
+    const struct json *result = NULL;
+    struct jobs_task task;
+    status found = jobs_get_task(&jobs, question->task, &task);
+    if (found.code == STATUS_NOT_FOUND) {
+        diag_reset(question->diag);
+        return end_badly(question, true, "it was removed", STR(""));
+    }
+    TRY(found);
+    out->state = task.state;
+    out->has_progress = note_progress(question, task.progress);
+    if (task.state == JOBS_CANCELLED)
+        return end_badly(question, true, "it was cancelled", STR(""));
+    if (task.state == JOBS_PARKED)
+        return end_badly(question, str_is(task.error_class, "permanent"), "", task.error);
+    if (task.state < JOBS_RUNNING && now_ns() - question->asked_ns > unsure_wait_ns)
+        return jobs_is_served(view, jobs.arena, task.work.queue, STR(""), jobs.diag,
+                              &out->is_served);
+    out->has_counts =
+        task.state == JOBS_DONE &&
+        is_ok(json_parse(jobs.arena, task.result, &limits, NULL, &result)) &&
+        json_as_u64(json_get(result, "files"), &out->files) &&
+        (question->find != HANDOVER_ORPHANS ||
+         (json_as_u64(json_get(result, "listed-files"), &out->listed) && out->listed > 0));
+    return OK;
+}
+
+static status look(struct question *question, struct news *out)
+{
+    struct purge_host *host = question->handover->host;
+    struct kv_snapshot *snapshot = NULL;
+    arena_rewind(&question->arena, KEPT_BYTES);
+    TRY(question->host->check(host, question->diag));
+    TRY(host->snapshot(host, question->diag, &snapshot));
+    status result = read_news(question, &snapshot->reader, out);
+    kv_snapshot_close(snapshot);
+    return is_ok(result) && out->has_progress ? propose(question, &show_progress, question->diag)
+                                              : result;
+}
+
+/* The state is read first. So if the task was done, all its names are in the inbox. */
+static status step(struct question *question, bool *out_is_idle)
+{
+    struct news news = {.is_served = true};
+    struct object_page page;
+    bool is_informed = false;
+    TRY(look(question, &news));
+    if (question->has_ended)
+        return OK;
+    inbox_take(question->host->inboxes, &question->inbox, &question->names, &page, &is_informed);
+    if (news.state == JOBS_DONE && /* A2 */
+        (!is_informed || !news.has_counts || news.files != question->visited + page.count))
+        return end_badly(question, true, "its result does not match its requests", STR(""));
+    *out_is_idle = page.count == 0;
+    if (page.count > 0)
+        TRY(take_files(question, &page));
+    if (news.state >= JOBS_RUNNING)
+        question->asked_ns = now_ns();
+    else if (!news.is_served || now_ns() - question->asked_ns > busy_wait_ns)
+        return end_badly(question, true, "no worker took it", STR(""));
+    question->handover->listed = news.listed;
+    question->has_ended |= news.state == JOBS_DONE;
+    return OK;
+}
+
+static status follow(struct question *question)
+{
+    struct timespec pause = {.tv_nsec = PAUSE_NS_MIN};
+    TRY(propose(question, &submit, question->diag));
+    LOG(question->host->log, INFO, "removal.handed_over", "a worker reads a large table",
+        U64("object", question->handover->job->object_id), U64("task", question->task),
+        CSTR("find", find_names[question->find]));
+    question->is_made = true;
+    question->asked_ns = now_ns();
+    while (!question->has_ended) {
+        bool is_idle = false;
+        TRY(step(question, &is_idle));
+        pause.tv_nsec =
+            is_idle ? (long)u64_min((uint64_t)pause.tv_nsec * 2, PAUSE_NS_MAX) : PAUSE_NS_MIN;
+        if (is_idle && !question->has_ended)
+            (void)clock_nanosleep(CLOCK_MONOTONIC, 0, &pause, NULL);
+    }
+    return OK;
+}
+
+static status judge(const struct question *question, enum handover_outcome *out)
+{
+    struct handover *handover = question->handover;
+    *out = HANDOVER_DONE;
+    if (!question->has_failed) {
+        handover->failures = 0;
+        return OK;
+    }
+    LOG(question->host->log, WARN, "removal.taken_back",
+        "a worker did not finish reading a large table; another one or the leader does it",
+        U64("object", handover->job->object_id), U64("task", question->task),
+        CSTR("why", question->why));
+    if (question->is_hopeless || ++handover->failures == FAILURES_MAX)
+        next_queue(handover);
+    TRY(handover__find_workers(handover, question->diag));
+    *out = handover->queue.size > 0 ? HANDOVER_AGAIN : HANDOVER_GIVEN_UP;
+    return OK;
+}
+
+status handover_ask(struct handover *handover, enum handover_find find, handover_visit *visit,
+                    void *context, enum handover_outcome *out)
+{
+    struct diag ignored = {.count = 0};
+    struct question question = {.handover = handover,
+                                .host = handover->host->handover,
+                                .find = find,
+                                .visit = visit,
+                                .context = context,
+                                .diag = handover->referenced->diag,
+                                .inbox = {.sources = handover->sources,
+                                          .source_count = handover->source_count,
+                                          .table = handover->table}};
+    ASSERT(handover->queue.size > 0 && (find == HANDOVER_ORPHANS) == (handover->folder.size > 0));
+    arena_init(&question.arena, allocator_heap(), ARENA_BYTES);
+    arena_init(&question.names, allocator_heap(), ARENA_BYTES);
+    inbox_open(question.host->inboxes, &question.inbox);
+    status result = follow(&question);
+    inbox_close(question.host->inboxes, &question.inbox);
+    if (question.is_made && (!is_ok(result) || question.has_failed))
+        (void)is_ok(propose(&question, &withdraw, &ignored));
+    arena_deinit(&question.names);
+    arena_deinit(&question.arena);
+    return is_ok(result) ? judge(&question, out) : result;
+}

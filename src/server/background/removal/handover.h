@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * handover.h - lets a worker read the manifests of a large table (docs/unneeded-files.md).
+ *
+ * The leader notes the manifest lists that the tables in one place have now: the sources. A worker
+ * reports files that these do not need. The leader's own `struct referenced_files` passes over the
+ * sources and reads only what was committed since. So the two together know all needed files.
+ */
+#include "server/background/removal/inboxes.h"
+#include "server/background/removal/referenced_tables.h"
+#include "state/catalog/maintenance/policy.h"
+#include "state/jobs/jobs.h"
+
+#define HANDOVER_QUEUE "tables"
+
+struct node;
+
+/* What a host on a node provides. */
+struct handover_host {
+    struct inboxes *inboxes;
+    struct node *node;
+    const struct catalog_options *options;
+    struct log *log;
+    const struct jobs_task *task; /* for which the work is done; NULL: a purge */
+    struct policy_queue queue;    /* from the input of that task */
+    /* Fails if the work must stop. Does not wait. */
+    status (*check)(struct purge_host *host, struct diag *diag);
+};
+
+struct handover {
+    struct purge_host *host;
+    struct referenced_files *referenced; /* new; also has the store, the warehouse and the diag */
+    const struct catalog_drop_job *job;
+    struct str folder; /* of a search for orphans; empty: the job's snapshots leave */
+
+    struct arena arena;
+    struct inbox_source *sources;
+    size_t source_count;
+    uint64_t table; /* that has the name `ident`; 0: none */
+    struct catalog_ident ident;
+    struct str queue;      /* as it is stored; empty: no worker is asked any more */
+    struct name_set stays; /* some files that a worker must not report */
+    unsigned failures;     /* of the present question in this queue */
+    uint64_t listed;       /* files of the folder, by the last answer */
+};
+
+/* handover_plan.c. The caller sets the members above `arena`. Returns whether to ask a worker.
+ * Either way `referenced` is of no use without one afterwards, and must be made anew. Blocks. */
+bool handover_begin(struct handover *handover);
+void handover_end(struct handover *handover);
+
+/* Goes on to the next queue while the present one has no worker. */
+status handover__find_workers(struct handover *handover, struct diag *diag);
+
+enum handover_find { HANDOVER_ORPHANS, HANDOVER_DATA_FILES, HANDOVER_MANIFESTS };
+enum handover_outcome {
+    HANDOVER_DONE,
+    HANDOVER_AGAIN,    /* ask once more; files that were visited may come again */
+    HANDOVER_GIVEN_UP, /* the caller must read the manifests itself */
+};
+/* Orphans are canonical and below the folder. Other names are as manifests have them. */
+typedef status handover_visit(void *context, const struct object_page *files);
+/* Makes a task, and calls `visit` for the files that its worker reports. Fails only if `visit` or
+ * the node does, or if the host stops the work. Blocks. */
+status handover_ask(struct handover *handover, enum handover_find find, handover_visit *visit,
+                    void *context, enum handover_outcome *out);

@@ -1,0 +1,331 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * handover_plan.c - finds the sources, and decides whether and where a worker reads them.
+ *
+ * H1  The leader passes over a list only if it is a needed source, and over a manifest only if such
+ *     a list has it. It learns these manifests from the newest list of each table, on which the
+ *     next commit builds. Any other manifest of a new list is read.
+ * H2  A worker can have any file deleted that the sources need. With `maintain` on a table it gets
+ *     credentials that delete these files anyway. So with access control the sources are those of
+ *     one table, and a place with several tables stays with the leader.
+ * H3  Whatever fails here, the leader does the work itself, and meets and reports the failure then.
+ */
+#include "server/background/removal/handover.h"
+#include "state/access/access.h"
+#include "state/catalog/administration.h"
+#include "state/catalog/ident.h"
+#include "state/jobs/names.h"
+
+enum {
+    ARENA_BYTES = 256 << 20, /* the names of some 500,000 snapshots */
+    FILE_BYTES_MAX = 256 << 20,
+    FILE_ARENA_BYTES = FILE_BYTES_MAX + (64 << 20),
+    NAME_BYTES_KEPT = 1 << 14,
+    NEWEST_MAX = 16,
+    STAYS_MAX = 1 << 20,
+    SAMPLES_MAX = 1000,
+    ENTRY_BYTES = 100 /* of a manifest whose list does not count its files */
+};
+
+struct plan {
+    struct handover *handover;
+    struct diag diag;
+    struct arena file, name;
+    size_t source_capacity;
+    size_t newest[NEWEST_MAX]; /* sources */
+    size_t newest_count;
+    uint64_t named; /* the table with the uuid of the job; 0: none */
+    bool is_one_table;
+    uint64_t size;
+    uint64_t files, manifests; /* of the present list */
+    struct str smallest;       /* needed manifest */
+    int64_t smallest_bytes;
+};
+
+static bool is_for_orphans(const struct handover *handover)
+{
+    return handover->folder.size > 0;
+}
+
+/* --- sources --- */
+
+static status add_source(struct plan *plan, struct catalog_file file, bool is_needed)
+{
+    struct handover *handover = plan->handover;
+    file.location = arena_copy(&handover->arena, file.location);
+    if (file.location.data == NULL || !ARENA_GROW(&handover->arena, handover->sources,
+                                                  handover->source_count, plan->source_capacity))
+        return FAIL(&plan->diag, NOMEM, "could not list the snapshots: no memory");
+    handover->sources[handover->source_count++] = (struct inbox_source){file, is_needed};
+    return OK;
+}
+
+static status add_sources(struct plan *plan, struct kv_reader *view,
+                          const struct catalog_drop_job *object, bool is_needed, bool is_weighed)
+{
+    struct handover *handover = plan->handover;
+    struct catalog_files *files = NULL;
+    size_t before = handover->source_count;
+    status result = OK;
+    TRY(catalog_files_open(view, &handover->arena, object, CATALOG_FILES_CONTENT, &plan->diag,
+                           &files));
+    for (bool found = true; is_ok(result) && found;) {
+        struct catalog_file file;
+        result = catalog_files_next(files, &plan->diag, &file, &found);
+        if (is_ok(result) && found)
+            result = add_source(plan, file, is_needed);
+    }
+    catalog_files_close(files);
+    if (is_weighed && handover->source_count > before && plan->newest_count < NEWEST_MAX)
+        plan->newest[plan->newest_count++] = handover->source_count - 1;
+    return result;
+}
+
+static status collect(struct plan *plan, struct catalog_context *context)
+{
+    struct handover *handover = plan->handover;
+    struct catalog_drop_job *others = NULL;
+    struct str own, uuid;
+    size_t count = 0;
+    bool is_expired = false;
+    TRY(catalog_files_owner(context, handover->job, &own, &is_expired));
+    TRY(add_sources(plan, context->view, handover->job, is_for_orphans(handover), true));
+    TRY(catalog_overlapping_tables(context->view, context->arena, handover->job, context->diag,
+                                   &others, &count));
+    bool has_table = !is_expired;
+    plan->named = is_for_orphans(handover) ? handover->job->object_id : 0;
+    plan->is_one_table = true;
+    for (size_t i = 0; i < count; i++) {
+        TRY(catalog_files_owner(context, &others[i], &uuid, &is_expired));
+        TRY(add_sources(plan, context->view, &others[i], true, !is_expired));
+        bool is_own = str_eq(uuid, own) && (is_expired || !has_table);
+        plan->is_one_table &= is_own;
+        if (is_own && !is_expired) {
+            has_table = true;
+            plan->named = others[i].object_id;
+        }
+    }
+    return OK;
+}
+
+static status with_state(struct plan *plan,
+                         status (*use)(struct plan *plan, struct catalog_context *context))
+{
+    struct purge_host *host = plan->handover->host;
+    struct kv_snapshot *snapshot = NULL;
+    TRY(host->snapshot(host, &plan->diag, &snapshot));
+    struct catalog_context context = {.view = &snapshot->reader,
+                                      .arena = &plan->handover->arena,
+                                      .stamp = snapshot->meta.stamp,
+                                      .options = host->handover->options,
+                                      .diag = &plan->diag};
+    status result = use(plan, &context);
+    kv_snapshot_close(snapshot);
+    return result;
+}
+
+/* --- the size --- */
+
+static status canonical(struct plan *plan, struct str location, struct str *out)
+{
+    arena_rewind(&plan->name, NAME_BYTES_KEPT);
+    return catalog_file_check(&plan->name, plan->handover->referenced->warehouse, location, "File",
+                              &plan->diag, out);
+}
+
+static status read_file(struct plan *plan, struct str location, struct str *out)
+{
+    struct object_store *store = plan->handover->referenced->store;
+    arena_reset(&plan->file);
+    TRY(canonical(plan, location, &location));
+    return store->ops->read(store, location, FILE_BYTES_MAX, &plan->file, &plan->diag, out);
+}
+
+static status each_line(struct plan *plan, const struct inbox_source *source,
+                        referenced_files_visit_line *visit)
+{
+    struct str bytes;
+    if (source->file.kind != CATALOG_FILE_MANIFEST_LIST)
+        return OK;
+    TRY(read_file(plan, source->file.location, &bytes));
+    return referenced_files_in_list(&plan->file, bytes, visit, plan, &plan->diag);
+}
+
+/* A client wrote the number. */
+static uint64_t bounded(int64_t number)
+{
+    return number < 0 ? 0 : u64_min((uint64_t)number, UINT32_MAX);
+}
+
+static status weigh_line(void *context, const struct manifest_file *line)
+{
+    struct plan *plan = context;
+    plan->manifests++;
+    plan->files += line->added_files < 0
+                       ? bounded(line->length_bytes) / ENTRY_BYTES
+                       : bounded(line->added_files) + bounded(line->existing_files);
+    return OK;
+}
+
+/* The files of the largest table, and its manifests once for each list. */
+static status weigh(struct plan *plan, uint64_t *out)
+{
+    uint64_t files = 0, manifests = 1;
+    for (size_t i = 0; i < plan->newest_count; i++) {
+        plan->files = plan->manifests = 0;
+        TRY(each_line(plan, &plan->handover->sources[plan->newest[i]], weigh_line));
+        files = u64_max(files, plan->files);
+        manifests = u64_max(manifests, plan->manifests);
+    }
+    *out = files + manifests * plan->handover->source_count;
+    return OK;
+}
+
+/* --- the queue --- */
+
+static status find_name(struct plan *plan, struct catalog_context *context, uint64_t *out_namespace)
+{
+    struct handover *handover = plan->handover;
+    const struct jobs_task *task = handover->host->handover->task;
+    struct json_limits limits = json_limits_request();
+    const struct json *input = NULL;
+    bool found = false;
+    if (task != NULL) {
+        TRY(json_parse(context->arena, task->work.input, &limits, context->diag, &input));
+        TRY(catalog_ident_read(input, "table", "the task", context->arena, context->diag,
+                               &handover->ident));
+    }
+    if (plan->named != 0)
+        TRY(catalog_table_name(context, handover->referenced->warehouse, plan->named,
+                               &handover->ident, out_namespace, &found));
+    handover->table = found ? plan->named : 0;
+    return OK;
+}
+
+static status choose_queue(struct plan *plan, struct catalog_context *context)
+{
+    struct handover *handover = plan->handover;
+    const struct handover_host *host = handover->host->handover;
+    struct jobs_context jobs = {.arena = context->arena, .diag = context->diag};
+    uint64_t leader_max = host->inboxes->leader_files_max;
+    struct policy_queue wish = host->queue;
+    uint64_t namespace_id = 0;
+    bool is_on = false, has_access_control = false;
+    TRY(access_switch_read(context->view, context->diag, &is_on, &has_access_control));
+    if (has_access_control && !plan->is_one_table) /* H2 */
+        return OK;
+    TRY(find_name(plan, context, &namespace_id));
+    if (wish.name.size > 0 || wish.has_above)
+        wish.user = host->task->work.owner.user;
+    else if (handover->table != 0)
+        TRY(catalog_policy_queue_of(
+            context, handover->job->warehouse, handover->table, namespace_id,
+            is_for_orphans(handover) ? POLICY_ORPHAN_REMOVAL : POLICY_SNAPSHOT_EXPIRY, &wish));
+    bool is_large = leader_max != 0 && plan->size > leader_max;
+    bool is_wished = wish.has_above ? plan->size > wish.above_files : is_large;
+    if (is_wished && wish.name.size > 0) {
+        handover->queue = wish.name;
+        return jobs_queue_store(&jobs, wish.user.size > 0 ? access_tenant_in(wish.user) : STR(""),
+                                &handover->queue);
+    }
+    handover->queue = is_large || is_wished ? STR(HANDOVER_QUEUE) : STR("");
+    return OK;
+}
+
+/* --- what the leader leaves to the worker (H1) --- */
+
+static status add_stays(void *context, struct str location)
+{
+    struct plan *plan = context;
+    struct name_set *stays = &plan->handover->stays;
+    bool fresh = false;
+    if (stays->count == stays->count_max || !is_ok(canonical(plan, location, &location)))
+        return OK;
+    return name_set_add(stays, location, &plan->diag, &fresh);
+}
+
+static status pass_over_line(void *context, const struct manifest_file *line)
+{
+    struct plan *plan = context;
+    bool has_files = line->added_files != 0 || line->existing_files != 0;
+    if (has_files && (plan->smallest.size == 0 || line->length_bytes < plan->smallest_bytes)) {
+        plan->smallest = arena_copy(&plan->handover->arena, line->path);
+        plan->smallest_bytes = line->length_bytes;
+    }
+    TRY(add_stays(plan, line->path));
+    return referenced_files_pass_over(plan->handover->referenced, line->path);
+}
+
+static status add_sample(void *context, struct str location)
+{
+    struct plan *plan = context;
+    return plan->files++ < SAMPLES_MAX ? add_stays(plan, location) : OK;
+}
+
+/* `stays` gets some data files, too. A program that spells their names wrongly reports them all. */
+static status pass_over(struct plan *plan)
+{
+    struct handover *handover = plan->handover;
+    struct str bytes;
+    for (size_t i = 0; i < handover->source_count; i++) {
+        const struct inbox_source *source = &handover->sources[i];
+        if (!source->is_needed)
+            continue;
+        TRY(add_stays(plan, source->file.location));
+        TRY(referenced_files_pass_over(handover->referenced, source->file.location));
+    }
+    for (size_t i = 0; i < plan->newest_count; i++)
+        if (handover->sources[plan->newest[i]].is_needed)
+            TRY(each_line(plan, &handover->sources[plan->newest[i]], pass_over_line));
+    if (plan->smallest.size == 0)
+        return OK;
+    plan->files = 0;
+    TRY(read_file(plan, plan->smallest, &bytes));
+    return referenced_files_in_manifest(&plan->file, bytes, true, add_sample, plan, &plan->diag);
+}
+
+/* --- the whole --- */
+
+static status make_plan(struct plan *plan)
+{
+    struct handover *handover = plan->handover;
+    uint64_t leader_max = handover->host->handover->inboxes->leader_files_max;
+    if (leader_max == 0 && !is_for_orphans(handover))
+        return OK;
+    TRY(with_state(plan, collect));
+    TRY(weigh(plan, &plan->size));
+    /* The policy of an expiry is found by the table's name, and that by a scan of all names. */
+    bool may_be_large = is_for_orphans(handover) || plan->size > leader_max;
+    if (plan->size > 0 && may_be_large)
+        TRY(with_state(plan, choose_queue));
+    if (handover->queue.size > 0)
+        TRY(handover__find_workers(handover, &plan->diag));
+    if (handover->queue.size == 0)
+        return OK;
+    TRY(pass_over(plan));
+    /* Now, since a table may leave the catalog and keep its files while the worker searches. */
+    return referenced_tables_update(handover->referenced, handover->host, handover->job,
+                                    is_for_orphans(handover));
+}
+
+bool handover_begin(struct handover *handover)
+{
+    struct plan plan = {.handover = handover};
+    arena_init(&handover->arena, allocator_heap(), ARENA_BYTES);
+    name_set_init(&handover->stays, STAYS_MAX);
+    if (handover->host->handover == NULL || handover->job->kind != CATALOG_OBJECT_TABLE)
+        return false;
+    arena_init(&plan.file, allocator_heap(), FILE_ARENA_BYTES);
+    arena_init(&plan.name, allocator_heap(), FILE_ARENA_BYTES);
+    status result = make_plan(&plan); /* H3 */
+    diag_reset(handover->referenced->diag);
+    arena_deinit(&plan.name);
+    arena_deinit(&plan.file);
+    return is_ok(result) && handover->queue.size > 0 && !handover->referenced->unsure;
+}
+
+void handover_end(struct handover *handover)
+{
+    name_set_deinit(&handover->stays);
+    arena_deinit(&handover->arena);
+}
