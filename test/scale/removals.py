@@ -63,13 +63,20 @@ def old_file(table, name, like=None):
     return path
 
 
+def file_of(table, row):
+    (task,) = table.scan(row_filter=f"id = {row}").plan_files()
+    return local(task.file.file_path)
+
+
 def small_table(world, name="t"):
-    """Three commits. Returns the table, and the data file that only the first has."""
-    rows = pa.table({"id": [1]})
-    table = world.catalog.create_table(("ns", name), rows.schema,
-                                       properties={"maintenance.enabled": "false"})
+    """Three commits. Returns the table, and the data file that the last one removes. Another file
+    of the same manifest stays."""
+    rows = pa.table({"id": [1, 3]})
+    table = world.catalog.create_table(("ns", name), rows.schema, properties={
+        "maintenance.enabled": "false", "write.target-file-size-bytes": "8"})
     table.append(rows)
-    (first,) = (local(task.file.file_path) for task in table.scan().plan_files())
+    first = file_of(table, 1)
+    assert first != file_of(table, 3)
     table.append(pa.table({"id": [2]}))
     table.delete("id = 1")
     return table, first
@@ -204,7 +211,7 @@ def test_a_worker_with_little_memory_reads_slices(world):
 def remove_all(world):
     """Exactly the unneeded files go."""
     table, first = small_table(world)
-    name = os.path.basename(local(next(iter(table.scan().plan_files())).file.file_path))
+    name = os.path.basename(file_of(table, 2))
     others = {old_file(table, each) for each in (
         "metadata/version-hint.text", "data/_SUCCESS", f"data/.{name}.crc", "notes/a")}
     for each in "data/lost", "data/.lost.crc", "metadata/lost.avro":
@@ -344,16 +351,16 @@ def test_a_commit_keeps_what_the_worker_reports(world):
     program.complete()
     until_purged(world, 1)
     assert os.path.exists(first) and not os.path.exists(manifest)
-    assert sorted(table.scan().to_arrow()["id"].to_pylist()) == [1, 1, 2]
+    assert sorted(table.scan().to_arrow()["id"].to_pylist()) == [1, 1, 2, 3]
 
 
 @node_flags(*ALL_LARGE)
 def test_wrong_reports_delete_nothing(world):
     table, first = small_table(world)
     _, elsewhere = small_table(world, "other")
-    (live,) = (local(task.file.file_path) for task in table.scan().plan_files())
+    live = file_of(table, 2), file_of(table, 3)
     program, before = Program(world), on_disk(table)
-    for wrong in (lambda: program.report(first, live),
+    for wrong in (lambda: program.report(first, *live),
                   lambda: program.report(first, local(table.snapshots()[0].manifest_list)),
                   lambda: program.report(first, elsewhere),
                   lambda: program.report(first, scheme="file:"),

@@ -150,7 +150,7 @@ static status apply_submit(struct command *command, struct command_context *cont
     struct jobs_context *jobs = &context->jobs;
     struct jobs_work work = {.kind = STR(JOBS_FIND_UNNEEDED),
                              .queue = question->handover->queue,
-                             .band = whole != NULL ? whole->work.band : JOBS_MAINTENANCE,
+                             .band = JOBS_INTERACTIVE, /* a thread of the leader waits */
                              .has_band = true,
                              .attempts_max = 1}; /* A3 */
     struct jobs_task task;
