@@ -362,9 +362,10 @@ def test_an_older_cluster_stores_no_owner(lab: Lab) -> None:
 
 def test_a_search_for_the_leader_needs_the_table(lab: Lab) -> None:
     admin, table = filled(lab, 1, "--worker", "off", "--leader-files-max", "1")
-    the_table, lost = on("table", "shop.t"), f"{table.location()}/data/lost"
-    bob, finder = admin.user("bob", "maintain", the_table), admin.user("finder", "work")
-    admin.grant("finder", "maintain", on("namespace", "shop"))
+    in_shop, the_table = on("namespace", "shop"), on("table", "shop.t")
+    lost = f"{table.location()}/data/lost"
+    bob, finder = admin.user("bob", "maintain", in_shop), admin.user("finder", "work")
+    admin.grant("finder", "maintain", in_shop)
     worker, stranger = Worker(finder, "tables"), admin.user("stranger", "work")
     path = pathlib.Path(lost.removeprefix("file://"))
     path.touch()
