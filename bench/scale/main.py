@@ -67,11 +67,20 @@ def measure(process: Any, work: Callable[[], object]) -> Figures:
             "read_mb": (large.bytes_read(process) - read) / 1e6}
 
 
+def measure_both(node: Any, worker: Any, work: Callable[[], object]) -> tuple[Figures, Figures]:
+    """The sum of both, with the higher of their peaks; and the node alone."""
+    helper: Figures = {}
+    leader = measure(node, lambda: helper.update(measure(worker, work)))
+    return {name: max(value, helper[name]) if name == "peak_mib" else value + helper[name]
+            for name, value in leader.items()}, leader
+
+
 @contextlib.contextmanager
 def new_world(folder: str) -> Iterator[Any]:
-    """A node that deletes as fast as it can."""
+    """A node that deletes as fast as it can, and has a worker read tables of either size."""
     with tempfile.TemporaryDirectory(prefix="tarn-scale-", dir=folder) as own, \
-            contextlib.closing(worlds.World(worlds.nodes.TARN, own, "--purge-rate", "0")) as world:
+            contextlib.closing(worlds.World(worlds.nodes.TARN, own, "--purge-rate", "0",
+                                            "--leader-files-max", "1000")) as world:
         yield world
 
 
@@ -126,21 +135,24 @@ def one_size(world: Any, files: int, listed: float) -> tuple[dict[str, Figures],
     def equal(column: str, value: int) -> dict[str, Any]:
         return {"filter": {"type": "eq", "term": column, "value": value}}
 
+    both = (node, worker)  # the worker reads, and the leader deletes
     operations: dict[str, tuple[Any, Callable[[], object]]] = {
         "plan one day": (node, lambda: plan(world, equal("day", 500))),
         "plan one value": (node, lambda: plan(world, equal("c3", 100))),
         "plan all": (node, plan_all),
         "compact --dry-run": (worker, dry_run),
-        "expire appends": (node, lambda: large.expire(world, table, [])),
+        "expire appends": (both, lambda: large.expire(world, table, [])),
         "compact one changed partition": (worker, care),
-        "expire a compaction": (node, lambda: large.expire(world, table, small)),
-        "orphans --dry-run": (node, lambda: task("remove-orphans", "catalog", **{"dry-run": True})),
-        "purge": (node, lambda: purge(world, table))}
+        "expire a compaction": (both, lambda: large.expire(world, table, small)),
+        "orphans --dry-run": (both, lambda: task("remove-orphans", "catalog", **{"dry-run": True})),
+        "purge": (both, lambda: purge(world, table))}
     found = {}
     for name, (process, work) in operations.items():
-        found[name] = measure(process, work)
-        for (metric, value), unit in zip(found[name].items(), ("s", "MiB", "MB")):
-            say(f"{name}, {files} files", metric, value, unit)
+        found[name], leader = measure_both(node, worker, work) if process is both else \
+            (measure(process, work), {})
+        for case, figures in (name, found[name]), (f"{name}, the leader's part", leader):
+            for (metric, value), unit in zip(figures.items(), ("s", "MiB", "MB")):
+                say(f"{case}, {files} files", metric, value, unit)
     return found, size
 
 
