@@ -110,6 +110,7 @@ struct catalog_context {
     struct str lock;            /* the caller checks that the writer holds it; empty: none */
     bool is_maintenance;        /* a task of maintenance commits, which needs no lock */
     struct catalog_guard guard; /* of the request */
+    uint64_t compared_fields;   /* by all its updates (table__will_compare) */
 };
 
 /* The table property with the name of the lock that its writers must hold. */

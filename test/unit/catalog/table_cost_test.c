@@ -229,9 +229,36 @@ static void failing_allocations_change_nothing(void **state)
             true);
 }
 
+static const char *add_specs(struct fixture *f, int specs, int fields)
+{
+    struct buf text;
+    buf_init(&text, &f->arena, 1 << 24);
+    for (int spec = 0; spec < specs; spec++) {
+        buf_printf(&text, "%s{'action':'add-spec','spec':{'fields':[", spec > 0 ? "," : "");
+        for (int i = 1; i <= fields; i++)
+            buf_printf(&text, "%s{'name':'p%d','transform':'bucket[%d]','source-id':1}",
+                       i > 1 ? "," : "", i, spec * fields + i);
+        buf_str(&text, STR("]}}"));
+    }
+    buf_byte(&text, 0);
+    return table_commit(f, "", buf_view(&text).data, "last-partition-id");
+}
+
+/* Each new field is compared with all older ones, while no other commit can run. */
+static void a_commit_with_very_many_partition_fields_is_refused(void **state)
+{
+    (void)state;
+    struct fixture f;
+    table_open(&f, 2);
+    assert_non_null(strstr(add_specs(&f, 100, 200), "too many partition or sort fields"));
+    assert_string_equal(add_specs(&f, 1000, 5), "200 5999");
+    fixture_close(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_commit_with_very_many_partition_fields_is_refused),
         cmocka_unit_test(append_costs_the_same),
         cmocka_unit_test(failing_allocations_change_nothing),
     };

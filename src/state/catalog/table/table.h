@@ -235,6 +235,9 @@ status table__sinks_check(struct table_edit *edit, const struct json *snapshot);
 
 status table__requirements_check(struct table_edit *edit, const struct json *requirements);
 status table__updates_apply(struct table_edit *edit, const struct json *updates);
+/* Before an update compares so many pairs of partition or sort fields. ILLEGAL_ARGUMENT: the
+ * request would hold up all other commits for too long. */
+status table__will_compare(struct table_edit *edit, uint64_t pairs);
 
 typedef status (*table_update_fn)(struct table_edit *edit, const struct json *update);
 status table__update_add_schema(struct table_edit *edit, const struct json *update);

@@ -38,6 +38,18 @@ static const struct action actions[] = {
     {"remove-encryption-key", table__update_remove_key},
 };
 
+status table__will_compare(struct table_edit *edit, uint64_t pairs)
+{
+    const uint64_t pairs_max = 32 << 20; /* about half a second */
+    edit->context->compared_fields += pairs;
+    if (edit->context->compared_fields <= pairs_max)
+        return OK;
+    return FAIL(edit->context->diag, ILLEGAL_ARGUMENT,
+                "A request adds too many partition or sort fields to tables that have so many: "
+                "each is compared with the others; add them in several commits, and give each "
+                "partition field its field-id");
+}
+
 static status apply_one(struct table_edit *edit, const struct json *update)
 {
     struct diag *diag = edit->context->diag;

@@ -45,6 +45,7 @@ status table__order_add(struct table_edit *edit, const struct sort_order *order,
 {
     struct table_items *orders = NULL;
     TRY(table__orders(edit, &orders));
+    TRY(table__will_compare(edit, (uint64_t)orders->count * order->field_count));
     int32_t id = 0;
     if (!find_same(orders, order, &id)) {
         TRY(sort_validate(order, schema, edit->context->diag));

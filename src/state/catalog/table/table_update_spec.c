@@ -66,10 +66,25 @@ static status add_new_spec(struct table_edit *edit, struct spec *spec, const str
     return OK;
 }
 
+/* At most so many pairs of fields are compared when the spec is added. */
+static uint64_t pairs_to_add(const struct table_items *specs, const struct spec *spec)
+{
+    uint64_t count = u64_min(spec->field_count, PARTITION_FIELDS_MAX); /* more are refused */
+    uint64_t older = 0;
+    uint64_t unnumbered = 0;
+    for (size_t i = 0; i < specs->count; i++)
+        older += ((const struct spec *)specs->items[i].value)->field_count;
+    for (size_t i = 0; i < count; i++)
+        unnumbered += spec->fields[i].field_id == 0;
+    /* The id of an equal older field is looked for in the spec, which is some 32 times faster. */
+    return count * count / 2 + older + unnumbered * older * (1 + count / 32);
+}
+
 status table__spec_add(struct table_edit *edit, struct spec *spec, const struct schema *schema)
 {
     struct table_items *specs = NULL;
     TRY(table__specs(edit, &specs));
+    TRY(table__will_compare(edit, pairs_to_add(specs, spec)));
     int32_t id = 0;
     if (!find_compatible(specs, spec, &id))
         TRY(add_new_spec(edit, spec, schema, &id));
