@@ -401,8 +401,7 @@ def test_a_new_leader_asks_again(world):
     program.report(lost)
     world.node.kill()
     world.node.start()
-    orphans(world, "none")  # else the leader waits for the lease of its own tasks
-    world.node.wait_until(lambda: len(searches(world)) == 2)
+    world.node.wait_until(lambda: len(searches(world)) == 2, 30)  # before its own lease has ended
     assert refusal(program.complete) == 409 and os.path.exists(lost)
     real_worker(world)
     assert world.wait(task)["removed-files"] == 1

@@ -171,6 +171,9 @@ static status has_ready(struct scheduler *scheduler, struct arena *arena, struct
     struct kv_snapshot *snapshot;
     TRY(node_read_own(scheduler->node, diag, &snapshot));
     status result = jobs_has_ready(&snapshot->reader, arena, STR("catalog"), diag, out);
+    if (is_ok(result) && !*out &&
+        atomic_load(&scheduler->session) == 0) /* the last leader's (S2) */
+        result = jobs_has_running(&snapshot->reader, arena, STR("catalog"), diag, out);
     kv_snapshot_close(snapshot);
     return result;
 }

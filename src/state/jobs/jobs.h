@@ -348,6 +348,9 @@ status jobs_due(struct kv_reader *view, struct arena *arena, struct diag *diag, 
 /* Whether a queue has ready tasks. */
 status jobs_has_ready(struct kv_reader *view, struct arena *arena, struct str queue,
                       struct diag *diag, bool *out);
+/* Whether a worker has tasks. */
+status jobs_has_running(struct kv_reader *view, struct arena *arena, struct str worker,
+                        struct diag *diag, bool *out);
 /* Whether a worker other than `except` may take all tasks of the queue. */
 status jobs_is_served(struct kv_reader *view, struct arena *arena, struct str queue,
                       struct str except, struct diag *diag, bool *out);

@@ -191,15 +191,28 @@ status jobs_due(struct kv_reader *view, struct arena *arena, struct diag *diag, 
     return OK;
 }
 
-status jobs_has_ready(struct kv_reader *view, struct arena *arena, struct str queue,
-                      struct diag *diag, bool *out)
+static status has_rows(struct jobs_context context, enum key_jobs_kind kind, struct str name,
+                       bool *out)
 {
-    struct jobs_context context = {.view = view, .arena = arena, .diag = diag};
-    struct key prefix = key_jobs(KEY_JOBS_TURN);
+    struct key prefix = key_jobs(kind);
     struct str *keys;
     size_t count;
-    key_text(&prefix, queue);
+    key_text(&prefix, name);
     TRY(rows__keys(&context, &prefix, &prefix, 1, &keys, &count));
     *out = count > 0;
     return OK;
+}
+
+status jobs_has_ready(struct kv_reader *view, struct arena *arena, struct str queue,
+                      struct diag *diag, bool *out)
+{
+    return has_rows((struct jobs_context){.view = view, .arena = arena, .diag = diag},
+                    KEY_JOBS_TURN, queue, out);
+}
+
+status jobs_has_running(struct kv_reader *view, struct arena *arena, struct str worker,
+                        struct diag *diag, bool *out)
+{
+    return has_rows((struct jobs_context){.view = view, .arena = arena, .diag = diag},
+                    KEY_JOBS_LEASED, worker, out);
 }
