@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Every operation on one table of petabytes, and on a tenth of it; and two workers on one table.
+"""A table of petabytes and a tenth of it, two workers on one table, and a million tables.
 
 The table has only metadata (test/scale/large.py): 20 columns, 1,000 days, 16 shards, and a delete
 file for every 20th data file. Only the first `--listed` share of the data files exists, empty, for
@@ -26,20 +26,20 @@ from typing import Any
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(ROOT, "test", "scale"))
 
+import java  # noqa: E402
 import large  # noqa: E402
+import many  # noqa: E402
 import pyarrow as pa  # noqa: E402
 import pyarrow.compute as pc  # noqa: E402
+from figures import say  # noqa: E402
 from large import worlds  # noqa: E402
 
 Figures = dict[str, float]
 READ_ALL = ("plan all", "plan one value", "compact --dry-run", "expire a compaction",
             "orphans --dry-run", "purge")
-
-
-def say(case: str, metric: str, value: float, unit: str) -> None:
-    """One line of the result."""
-    print(json.dumps({"bench": "scale", "case": case, "metric": metric,
-                      "value": float(f"{value:.3g}"), "unit": unit}), flush=True)
+REMOVALS = ("compact one changed partition", "expire a compaction", "orphans --dry-run")
+PLANS = ("plan one day", "plan one value", "plan all")
+PARTS = ("large", "workers", "tables")
 
 
 def own_mib(process: Any) -> float:
@@ -109,7 +109,27 @@ def purge(world: Any, table: Any) -> None:
         time.sleep(0.05)
 
 
-def one_size(world: Any, files: int, listed: float) -> tuple[dict[str, Figures], float]:
+def with_java(world: Any, table: Any, files: int) -> Figures:
+    """The CPU seconds of Iceberg's library for the same plans and expiries."""
+    def run(work: str) -> tuple[float, int]:
+        return java.run(world.node.uri, worlds.WAREHOUSE, work)
+    plans = {name: run(name) for name in PLANS}
+    assert plans["plan all"][1] == files + 1, plans
+    found = {name: seconds for name, (seconds, _) in plans.items()}
+    since = table.refresh().current_snapshot().sequence_number
+    small = large.add_small_files(table, 6, large.DAYS + 1)
+    found["expire appends"], _ = run("expire")
+    world.compact("t", limits={"since-sequence-number": since})
+    large.add_small_files(table, 1, large.DAYS + 2)  # Java deletes with the compaction's snapshot
+    found["expire a compaction"], _ = run("expire")
+    assert not any(map(os.path.exists, small))
+    for name, seconds in found.items():
+        say(f"{name}, Java, {files} files", "cpu_seconds", seconds, "s")
+    return found
+
+
+def one_size(world: Any, files: int, listed: float,
+             only: tuple[str, ...] = ()) -> tuple[dict[str, Figures], float]:
     """The figures of each operation, and the megabytes of the table's manifests."""
     table = large.make(world, "t", files, int(files * listed))
     since, node = table.current_snapshot().sequence_number, world.node
@@ -146,8 +166,13 @@ def one_size(world: Any, files: int, listed: float) -> tuple[dict[str, Figures],
         "expire a compaction": (both, lambda: large.expire(world, table, small)),
         "orphans --dry-run": (both, lambda: task("remove-orphans", "catalog", **{"dry-run": True})),
         "purge": (both, lambda: purge(world, table))}
-    found = {}
+    found: dict[str, Figures] = {}
     for name, (process, work) in operations.items():
+        if only and name not in only:
+            continue
+        if name == "purge":
+            for other, seconds in with_java(world, table, files).items():
+                found[other]["java_ratio"] = seconds / max(found[other]["cpu_seconds"], 0.01)
         found[name], leader = measure_both(node, worker, work) if process is both else \
             (measure(process, work), {})
         for case, figures in (name, found[name]), (f"{name}, the leader's part", leader):
@@ -178,31 +203,52 @@ def seconds_with(world: Any, workers: int, rows: int) -> float:
     return time.monotonic() - began
 
 
-def main() -> None:
-    """Measures, and prints the figures of the goals last."""
-    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    parser.add_argument("--files", type=int, default=10_000_000)
-    parser.add_argument("--listed", type=float, default=0.01)
-    parser.add_argument("--rows", type=int, default=4_000_000, help="of each of 8 appends")
-    parser.add_argument("--data", default="/var/tmp", help="where the tables are made")
-    parser.add_argument("--json", action="store_true", help="the only form there is")
-    options = parser.parse_args()
-    warnings.filterwarnings("ignore")
-    sizes, seconds = [], []
+def large_tables(options: argparse.Namespace) -> None:
+    """Both sizes, and the figures of the goals."""
+    sizes = []
     for files in options.files // 10, options.files:
         with new_world(options.data) as world:
             sizes.append(one_size(world, files, options.listed))
-    for workers in 1, 2:
-        with new_world(options.data) as world:
-            seconds.append(seconds_with(world, workers, options.rows))
     (tenth, _), (whole, size) = sizes
     say("goals", "peak_mib", max(each["peak_mib"] for each in whole.values()), "MiB")
     say("goals", "growth_10x",
         max(whole[name]["cpu_seconds"] / tenth[name]["cpu_seconds"] for name in READ_ALL), "ratio")
     say("goals", "care_read_share", whole["compact one changed partition"]["read_mb"] / size,
         "ratio")
-    say("goals", "expiry_read_share", whole["expire appends"]["read_mb"] / size, "ratio")
-    say("goals", "workers_speedup_2", seconds[0] / seconds[1], "ratio")
+    say("goals", "plan_cpu_ratio_java", whole["plan all"]["java_ratio"], "ratio")
+    for suffix, name in ("", "expire appends"), ("_compaction", "expire a compaction"):
+        say("goals", f"expiry_read_share{suffix}", whole[name]["read_mb"] / size, "ratio")
+        say("goals", f"expiry_cpu_ratio_java{suffix}", whole[name]["java_ratio"], "ratio")
+
+
+def main() -> None:
+    """Measures; each part prints the figures of its goals last."""
+    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
+    parser.add_argument("--only", choices=[*PARTS, "removals"],
+                        help="removals: only expiry and orphans, at one size")
+    parser.add_argument("--files", type=int, default=10_000_000)
+    parser.add_argument("--listed", type=float, default=0.01)
+    parser.add_argument("--rows", type=int, default=4_000_000, help="of each of 8 appends")
+    parser.add_argument("--tables", type=int, default=1_000_000)
+    parser.add_argument("--data", default="/var/tmp", help="where the tables are made")
+    parser.add_argument("--table-files", help="another place for the files of the many tables")
+    parser.add_argument("--json", action="store_true", help="the only form there is")
+    options = parser.parse_args()
+    warnings.filterwarnings("ignore")
+    parts = [options.only] if options.only else PARTS
+    if "removals" in parts:
+        with new_world(options.data) as world:
+            one_size(world, options.files, options.listed, REMOVALS)
+    if "large" in parts:
+        large_tables(options)
+    if "workers" in parts:
+        seconds = []
+        for workers in 1, 2:
+            with new_world(options.data) as world:
+                seconds.append(seconds_with(world, workers, options.rows))
+        say("goals", "workers_speedup_2", seconds[0] / seconds[1], "ratio")
+    if "tables" in parts:
+        many.measure(options.data, options.table_files or options.data, options.tables)
 
 
 if __name__ == "__main__":
