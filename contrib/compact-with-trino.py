@@ -1,14 +1,20 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Compacts a table with Trino, as a task of `tarn worker --run compact=…`: see README.md beside.
+"""Compacts a table with Trino, as a task of `tarn worker --engine trino`: see docs/engines.md.
 
 Trino takes a token for each session and sends that to the catalog: the task's fence goes along as
 one, and Trino's commit counts only as long as the task is this worker's.
 """
 
+from __future__ import annotations
+
 import base64
 import contextlib
+import dataclasses
+import functools
+import hashlib
 import json
+import math
 import os
 import signal
 import sys
@@ -16,27 +22,27 @@ import time
 import urllib.error
 import urllib.parse
 import urllib.request
+from typing import Any, Callable
 
-AGAIN, CONFLICT = 75, 76  # exit codes, see docs/workers.md
+sys.dont_write_bytecode = True  # a package that is removed must leave no files
+
+import tarn_task  # noqa: E402
+from tarn_task import AGAIN, CONFLICT, Group, Json, Plan, Stop, secret  # noqa: E402
+
 TRIES = 10
+# Trino may turn a list of more than 1,000 values into a range, and takes 1,000,000 characters.
+FILES_MAX, PATH_CHARACTERS_MAX = 900, 400000
+ANY_SIZE = 2 ** 50
 SUMMARY = ("total-data-files", "total-files-size", "added-data-files", "added-files-size",
            "deleted-data-files", "removed-files-size")
 
 
-class Failed(Exception):
-    """Trino's account of a statement that failed."""
+def literal(value: str) -> str:
+    """A string of any form."""
+    return "'" + value.replace("'", "''") + "'"
 
 
-def secret(name):
-    """A variable's value, or what is in the file that it names with `@`."""
-    value = os.environ.get(name, "")
-    if not value.startswith("@"):
-        return value
-    with open(value[1:], encoding="utf-8") as file:
-        return file.read().strip()
-
-
-def identifier(value):
+def identifier(value: str) -> str:
     """A name of any form."""
     return '"' + value.replace('"', '""') + '"'
 
@@ -44,23 +50,36 @@ def identifier(value):
 class Trino:
     """A session. https://trino.io/docs/current/develop/client-protocol.html"""
 
-    def __init__(self, task, properties):
+    def __init__(self, wanted: Json, target_bytes: int | None) -> None:
+        self.catalog = os.environ.get("TRINO_CATALOG") or wanted["warehouse"]
+        self.schema, self.name = ".".join(wanted["namespace"]), wanted["table"]
         user, password, token = (secret(f"TRINO_{each}") for each in ("USER", "PASSWORD", "TOKEN"))
         user = user or "tarn"
         self.uri = os.environ.get("TRINO_URI", "http://127.0.0.1:8080").rstrip("/")
-        self.headers = {
-            "X-Trino-User": user,
-            # Trino keeps a session with the catalog for each user and source.
-            "X-Trino-Source": f"tarn-task-{task}",
-            "X-Trino-Extra-Credential": "token=" + urllib.parse.quote(f"tarn-task:{task}"),
-            "X-Trino-Session": properties}
+        self.headers = {"X-Trino-User": user}
+        if target_bytes is not None:
+            self.headers["X-Trino-Session"] = f"{self.catalog}.target_max_file_size={target_bytes}B"
         if password:
             pair = base64.b64encode(f"{user}:{password}".encode()).decode()
             self.headers["Authorization"] = f"Basic {pair}"
         elif token:
             self.headers["Authorization"] = f"Bearer {token}"
 
-    def ask(self, uri, method="GET", body=None):
+    def table(self, part: str = "") -> str:
+        """The task's table, or one of its metadata."""
+        return ".".join(map(identifier, (self.catalog, self.schema, self.name + part)))
+
+    def renew(self) -> None:
+        """Trino keeps a session with the catalog for each user and source. So a new token needs a
+        new source."""
+        task = os.environ["TARN_TASK"]
+        token = tarn_task.token() if tarn_task.is_on(os.environ.get("TRINO_SEND_TOKEN")) else ""
+        mark = f"-{hashlib.sha256(token.encode()).hexdigest()[:8]}" if token else ""
+        self.headers["X-Trino-Source"] = f"tarn-task-{task}{mark}"
+        self.headers["X-Trino-Extra-Credential"] = "token=" + urllib.parse.quote(
+            f"{token}~tarn-task:{task}" if token else f"tarn-task:{task}")
+
+    def ask(self, uri: str, method: str = "GET", body: bytes | None = None) -> Any:
         """One page of a statement; asked for again where Trino allows that."""
         request = urllib.request.Request(uri, body, self.headers, method=method)
         tries = 0
@@ -77,92 +96,138 @@ class Trino:
             time.sleep(min(0.1 * 2 ** tries, 5))
             tries += 1
 
-    def run(self, statement):
-        """Its number and its rows. Whatever ends this program ends the statement, too."""
+    def run(self, statement: str,
+            tell: Callable[[int, int], None] | None = None) -> tuple[str, list[Any]]:
+        """Its number and its rows. Whatever ends this program ends the statement, too.
+
+        `tell` gets how many splits are done, of how many."""
+        self.renew()
         page = self.ask(f"{self.uri}/v1/statement", "POST", statement.encode())
-        rows = []
+        rows: list[Any] = []
         try:
             while "error" not in page:
                 rows += page.get("data", [])
                 if "nextUri" not in page:
                     return page["id"], rows
+                if tell:
+                    tell(page["stats"]["completedSplits"], page["stats"]["totalSplits"])
                 page = self.ask(page["nextUri"])
         except BaseException:
             with contextlib.suppress(OSError):
                 self.ask(page["nextUri"], "DELETE")
             raise
-        raise Failed(page["error"])
+        error = page["error"]
+        raise Stop(f"{error['errorName']}\n{error['message']}",
+                   CONFLICT if error["errorName"] == "ICEBERG_COMMIT_ERROR"
+                   else 1 if error["errorType"] == "USER_ERROR" else AGAIN)
+
+    def optimize(self, small: int | None, where: str | None,
+                 tell: Callable[[int, int], None]) -> list[Any]:
+        """The id and the summary of its snapshot; nothing if there was nothing to do."""
+        statement = f"ALTER TABLE {self.table()} EXECUTE optimize"
+        statement += f"(file_size_threshold => '{small}B')" if small is not None else ""
+        query, _ = self.run(statement + (f" WHERE {where}" if where else ""), tell)
+        _, made = self.run(f"SELECT snapshot_id, summary FROM {self.table('$snapshots')} "
+                           f"WHERE element_at(summary, 'trino_query_id') = {literal(query)}")
+        return made[0] if made else []
+
+    def engine(self) -> str:
+        """For the result."""
+        return f"trino {self.run('SELECT version()')[1][0][0]}"
 
 
-def sizes(wanted):
+def sizes(wanted: Json) -> tuple[int | None, int | None]:
     """Below how many bytes a file is small, how large new ones become; None: as Trino has it."""
     target, small = wanted.get("target-file-size-bytes"), wanted.get("min-file-size-bytes")
-    if str(wanted.get("rewrite-all")).lower() == "true":
-        small = 2 ** 50
+    if tarn_task.is_on(wanted.get("rewrite-all")):
+        small = ANY_SIZE
     elif small is None and target is not None:
         small = int(target) * 3 // 4
-    return small, target
+    return None if small is None else int(small), None if target is None else int(target)
 
 
-def result(version, snapshot, summary):
+def changes(snapshot: int | None, summary: Json) -> Json:
     """What a snapshot has changed: its summary has the totals after it, and the difference."""
     files, size, added, added_size, removed, removed_size = (
         int(summary.get(each, 0)) for each in SUMMARY)
     before = files - added + removed
-    return {"engine": f"trino {version}", "snapshot-id": snapshot, "data-files": before,
+    return {"snapshot-id": snapshot, "data-files": before,
             "rewritten-data-files": removed, "added-data-files": added,
             "rewritten-bytes": removed_size,
             "before": {"data-files": before, "bytes": size - added_size + removed_size},
             "after": {"data-files": files, "bytes": size}}
 
 
-def compact(task):
-    """The result of the task."""
-    wanted = task["input"]
-    catalog = os.environ.get("TRINO_CATALOG") or wanted["warehouse"]
+def compact_table(wanted: Json) -> Json:
+    """Trino chooses the files."""
     small, target = sizes(wanted)
-    trino = Trino(os.environ["TARN_TASK"],
-                  f"{catalog}.target_max_file_size={target}B" if target is not None else "")
-
-    def table(part=""):
-        names = catalog, ".".join(wanted["namespace"]), wanted["table"] + part
-        return ".".join(map(identifier, names))
-
-    statement = f"ALTER TABLE {table()} EXECUTE optimize"
-    statement += f"(file_size_threshold => '{small}B')" if small is not None else ""
-    statement += f" WHERE {wanted['where']}" if wanted.get("where") else ""
-    query, _ = trino.run(statement)
-    _, ((version,),) = trino.run("SELECT version()")
-    _, made = trino.run(f"SELECT snapshot_id, summary FROM {table('$snapshots')} "
-                        f"WHERE element_at(summary, 'trino_query_id') = '{query}'")
-    if not made:  # there was nothing to do
-        _, made = trino.run("SELECT NULL, map(ARRAY['total-data-files', 'total-files-size'], "
-                            "ARRAY[count(*), coalesce(sum(file_size_in_bytes), 0)]) "
-                            f"FROM {table('$files')} WHERE content = 0")
-    return result(version, *made[0])
+    trino = Trino(wanted, target)
+    made = trino.optimize(small, wanted.get("where"), lambda done, total: tarn_task.progress(
+        "rewriting", done, total, "splits"))
+    if not made:
+        _, (made,) = trino.run("SELECT NULL, map(ARRAY['total-data-files', 'total-files-size'], "
+                               "ARRAY[count(*), coalesce(sum(file_size_in_bytes), 0)]) "
+                               f"FROM {trino.table('$files')} WHERE content = 0")
+    return {"engine": trino.engine(), **changes(*made)}
 
 
-def main():
-    """The exit code."""
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(AGAIN))
-    task = json.load(sys.stdin)
-    if task["input"].get("dry-run"):
-        sys.exit("Trino has no dry run of a compaction")
-    if task["input"].get("strategy", "binpack") != "binpack" or task["input"].get("sort-order"):
-        sys.exit("Trino sorts by the table's own order (sorted_by) alone")
+def slices(group: Group) -> list[Group]:
+    """A group in pieces of about one size, each of which fits into a statement."""
+    files = list(group.files.items())
+    most = max(1, min(FILES_MAX, PATH_CHARACTERS_MAX // max(map(len, group.files))))
+    step = math.ceil(len(files) / math.ceil(len(files) / most))
+    return [dataclasses.replace(group, files=dict(files[at:at + step]))
+            for at in range(0, len(files), step)]
+
+
+def compact_plan(wanted: Json, plan: Plan) -> Json:
+    """Each statement names its files, and makes a commit."""
+    trino = Trino(wanted, plan.target_bytes)
+    states: Json = {"snapshot-id": None}
+
+    def fits(groups: list[Group]) -> bool:
+        paths = [path for group in groups for path in group.files]
+        return (len(paths) <= FILES_MAX and sum(map(len, paths)) <= PATH_CHARACTERS_MAX
+                and sum(group.size for group in groups) <= plan.batch_bytes)
+
+    def tell(size: int, done: int, total: int) -> None:
+        plan.tell(size * done / max(total, 1))
+
+    pieces = [piece for group in plan.groups for piece in slices(group)]
+    for batch in tarn_task.batches(pieces, fits):
+        size = sum(group.size for group in batch)
+        paths = ", ".join(literal(path) for group in batch for path in group.files)
+        plan.begin(size)
+        made = trino.optimize(ANY_SIZE, f'"$path" IN ({paths})', functools.partial(tell, size))
+        plan.done += size
+        if not made:
+            plan.result["lost-groups"] += len(batch)
+            continue
+        done = changes(*made)
+        plan.count(done["rewritten-data-files"], done["rewritten-bytes"], done["added-data-files"],
+                   int(made[1].get("added-files-size", 0)), 1)
+        states = {"snapshot-id": done["snapshot-id"], "after": done["after"],
+                  "before": states.get("before", done["before"])}
+    plan.tell()
+    return {**plan.outcome(trino.engine()), **states}
+
+
+def check(wanted: Json, is_planned: bool) -> None:
+    """Refuses what Trino would do in another way than asked."""
+    if wanted.get("strategy", "binpack") != "binpack" or wanted.get("sort-order"):
+        raise Stop("Trino sorts by the table's own order (sorted_by) alone")
+    if is_planned and wanted.get("output-spec-id") is not None:
+        raise Stop("Trino writes into the table's current spec, and takes no output-spec-id")
+
+
+def compact(wanted: Json, plan: Plan | None) -> Json:
+    """The result of the task."""
     try:
-        print(json.dumps(compact(task)))
-    except Failed as why:
-        error = why.args[0]
-        print(error["errorName"], error["message"], sep="\n", file=sys.stderr)
-        if error["errorName"] == "ICEBERG_COMMIT_ERROR":
-            return CONFLICT
-        return 1 if error["errorType"] == "USER_ERROR" else AGAIN
+        return compact_table(wanted) if plan is None else compact_plan(wanted, plan)
     except OSError as why:
-        print(f"Trino does not answer: {why}", file=sys.stderr)
-        return AGAIN
-    return 0
+        raise Stop(f"Trino does not answer: {why}", AGAIN) from why
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(AGAIN))
+    sys.exit(tarn_task.main("trino", check, compact))

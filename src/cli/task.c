@@ -82,6 +82,19 @@ static void tell_if_stuck(struct client *client, const char *id, const struct js
     (void)fputs("`\n", cli->err);
 }
 
+/* The same for a compaction whose parts wait (compact_parts.c). Returns whether it has told. */
+static bool tell_if_parts_stuck(struct cli *cli, const char *id, const struct json *task)
+{
+    struct str queue;
+    if (!json_as_str(json_get(json_get(task, "checkpoint"), "no-worker"), &queue))
+        return false;
+    (void)fprintf(cli->err, "%stask %s waits: no worker takes its parts in the queue ",
+                  isatty(fileno(cli->err)) == 1 ? "\r\033[K" : "", id);
+    print_safe(cli->err, queue);
+    (void)fputs("; start `tarn worker --engine spark|trino --queue QUEUE`\n", cli->err);
+    return true;
+}
+
 /* A user who stops waiting for a task of this command does not want the task any more. */
 static int give_up(struct client *client, const char *task)
 {
@@ -102,7 +115,7 @@ int task_wait(struct cli *cli, const char *task, bool is_own, struct reply *out)
     struct str path = arena_printf(cli->arena, "/tasks/%s", task);
     struct client client;
     int waited_ms = 0;
-    bool told = false;
+    bool told = false, told_of_parts = false;
     int exit_code = client_open_management(cli, &client);
     if (exit_code != CLI_OK)
         return exit_code;
@@ -120,6 +133,7 @@ int task_wait(struct cli *cli, const char *task, bool is_own, struct reply *out)
             tell_if_stuck(&client, task, out->json);
             told = true;
         }
+        told_of_parts = told_of_parts || tell_if_parts_stuck(cli, task, out->json);
         if (is_own && signals_wait((uint32_t)pause_ms)) {
             exit_code = give_up(&client, task);
             break;

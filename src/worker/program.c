@@ -5,6 +5,9 @@
  * The task chooses neither the program nor its arguments: the program reads the task as text from
  * its standard input. The fence is in its environment. So once the task belongs to another worker,
  * the program's commits are refused, and the program is ended.
+ *
+ * A running program's environment cannot change, so its token is also in a file, which follows the
+ * worker's. The program reports by lines of its standard output that begin with a mark.
  */
 #include "io/env/process.h"
 #include "state/jobs/jobs.h"
@@ -12,12 +15,18 @@
 
 #include <inttypes.h>
 
-enum { VARIABLES_MAX = 10, EVIDENCE_BYTES = 1500 };
+enum { VARIABLES_MAX = 11, EVIDENCE_BYTES = 1500, SCRATCH_BYTES = 1 << 20 };
+static const uint64_t look_every_ns = UINT64_C(1000000000);
 enum { CODE_AGAIN = 75, CODE_CONFLICT = 76, CODE_SIGNAL = 128 }; /* 75: EX_TEMPFAIL */
 
 /* A running program, and the current line of each of its two output streams. */
 struct program {
     struct worker_task *task;
+    struct str token_path, token_draft; /* empty: the worker has no token */
+    uint64_t token_hash;                /* of the one in the file */
+    uint64_t looked_ns;
+    size_t checkpoint_size; /* of one that is not saved yet */
+    char checkpoint[JOBS_LINE_MAX + 1];
     struct stream {
         size_t size;
         bool begins_anew; /* after a carriage return: new text replaces the line */
@@ -25,15 +34,96 @@ struct program {
     } streams[2];
 };
 
+/* --- while it runs --- */
+
+/* By a rename, so that the program never reads half a token. */
+static status write_token(struct program *program, struct str token, struct diag *diag)
+{
+    struct env *env = program->task->env;
+    struct env_file *file = NULL;
+    (void)is_ok(env->ops->unlink(env, program->token_draft.data, NULL));
+    TRY(env->ops->file_open(env, program->token_draft.data,
+                            ENV_OPEN_CREATE | ENV_OPEN_EXCLUSIVE | ENV_OPEN_WRITE, diag, &file));
+    status written = env->ops->file_write(env, file, 0, token.data, token.size, diag);
+    env->ops->file_close(env, file);
+    TRY(written);
+    TRY(env->ops->rename(env, program->token_draft.data, program->token_path.data, diag));
+    program->token_hash = str_hash(token);
+    return OK;
+}
+
+static status renew_token(struct program *program, struct diag *diag)
+{
+    struct arena arena;
+    status result = OK;
+    arena_init(&arena, allocator_heap(), SCRATCH_BYTES);
+    struct str token = remote_token(program->task->remote, &arena);
+    if (program->token_path.size > 0 && token.size > 0 && str_hash(token) != program->token_hash)
+        result = write_token(program, token, diag);
+    arena_deinit(&arena);
+    return result;
+}
+
+static status save_checkpoint(struct program *program, struct diag *diag)
+{
+    struct str text = {program->checkpoint, program->checkpoint_size};
+    program->checkpoint_size = 0;
+    return text.size == 0 ? OK : worker_task_checkpoint(program->task, text, diag);
+}
+
+/* Once a second, so that a program that prints much cannot fill the catalog's log. */
 static status check(void *context, struct diag *diag)
 {
-    const struct program *program = context;
-    return worker_task_check(program->task, diag);
+    struct program *program = context;
+    struct env *env = program->task->env;
+    uint64_t now_ns = env->ops->monotonic_ns(env);
+    TRY(worker_task_check(program->task, diag));
+    if (now_ns - program->looked_ns < look_every_ns)
+        return OK;
+    program->looked_ns = now_ns;
+    TRY(renew_token(program, diag));
+    return save_checkpoint(program, diag);
+}
+
+static void take_progress(struct worker_task *task, const struct json *progress)
+{
+    struct str phase = STR("runs a program"), unit = STR("");
+    uint64_t done = 0, total = 0;
+    (void)json_as_str(json_get(progress, "phase"), &phase);
+    (void)json_as_str(json_get(progress, "unit"), &unit);
+    (void)json_as_u64(json_get(progress, "done"), &done);
+    (void)json_as_u64(json_get(progress, "total"), &total);
+    worker_task_progress_text(task, phase, done, total, unit);
+}
+
+/* False: the line is no report. One that cannot be read thus shows in the task's log. */
+static bool take_report(struct program *program, struct str line)
+{
+    const struct json_limits limits = json_limits_request();
+    bool is_progress = str_starts(line, STR("tarn-progress "));
+    const struct json *value = NULL;
+    struct arena arena;
+    if (!is_progress && !str_starts(line, STR("tarn-checkpoint ")))
+        return false;
+    struct str text = str_from_pos(line, (size_t)str_find(line, ' ') + 1);
+    arena_init(&arena, allocator_heap(), SCRATCH_BYTES);
+    bool is_report =
+        is_ok(json_parse(&arena, text, &limits, NULL, &value)) && json_is(value, JSON_OBJECT);
+    if (is_report && is_progress) {
+        take_progress(program->task, value);
+    } else if (is_report) {
+        memcpy(program->checkpoint, text.data, text.size);
+        program->checkpoint_size = text.size;
+    }
+    arena_deinit(&arena);
+    return is_report;
 }
 
 static void end_line(struct program *program, struct stream *stream)
 {
-    if (stream->size > 0)
+    bool is_output = stream == &program->streams[false];
+    if (stream->size > 0 &&
+        !(is_output && take_report(program, (struct str){stream->line, stream->size})))
         worker_task_log(program->task, LOG_INFO, "%.*s", (int)stream->size, stream->line);
     stream->size = 0;
     stream->begins_anew = false;
@@ -57,9 +147,11 @@ static void log_output(void *context, bool is_error, struct str output)
     }
 }
 
+/* --- its start and its end --- */
+
 /* Programs hand the input of a compaction to an engine, which refuses options that it does not
  * know. So the limits stand beside the input. */
-static void write_task(struct buf *out, const struct worker_task *task)
+static void write_task(struct buf *out, const struct worker_task *task, struct str plan)
 {
     static const char *const apart[] = {"limits", NULL};
     const struct json *limits =
@@ -87,6 +179,10 @@ static void write_task(struct buf *out, const struct worker_task *task)
     } else {
         jw_raw(&w, STR("{}"));
     }
+    if (plan.size > 0) {
+        jw_key(&w, "plan");
+        jw_raw(&w, plan);
+    }
     jw_key(&w, "checkpoint");
     if (task->checkpoint != NULL)
         jw_value(&w, task->checkpoint);
@@ -104,9 +200,10 @@ static void add(struct worker_task *task, const char **variables, size_t *count,
 }
 
 /* Describes the task in environment variables, which tarn's own commands read. */
-static status environment(struct worker_task *task, struct diag *diag,
+static status environment(const struct program *program, struct diag *diag,
                           const char *out[VARIABLES_MAX])
 {
+    struct worker_task *task = program->task;
     struct remote_table table = {.warehouse = STR("")};
     struct str fence =
         arena_printf(task->arena, "%" PRIu64 ":%" PRIu64, task->fence.task, task->fence.fence);
@@ -120,6 +217,7 @@ static status environment(struct worker_task *task, struct diag *diag,
     add(task, out, &count, "TARN_TASK", fence);
     add(task, out, &count, "TARN_URI", task->remote->uri);
     add(task, out, &count, "TARN_TOKEN", remote_token(task->remote, task->arena));
+    add(task, out, &count, "TARN_TOKEN_FILE", program->token_path);
     add(task, out, &count, "TARN_CA_CERT", str_from(task->remote->tls.ca));
     add(task, out, &count, "TARN_CLIENT_CERT", str_from(task->remote->tls.cert));
     add(task, out, &count, "TARN_CLIENT_KEY", str_from(task->remote->tls.key));
@@ -177,15 +275,30 @@ static status failed(struct worker_task *task, const char *path, const struct pr
     return FAIL(diag, INVALID, "%s ended with code %d", path, end->code);
 }
 
-status worker_run_program(struct worker_task *task, const char *path, struct diag *diag)
+static status make_token_file(struct program *program, struct diag *diag)
+{
+    struct worker_task *task = program->task;
+    struct str token = remote_token(task->remote, task->arena);
+    if (token.size == 0)
+        return OK;
+    program->token_path = arena_printf(task->arena, "%s/token", task->scratch);
+    program->token_draft = arena_printf(task->arena, "%s/token.new", task->scratch);
+    if (program->token_path.data == NULL || program->token_draft.data == NULL)
+        return FAIL(diag, NOMEM, "could not start a program: no memory");
+    return write_token(program, token, diag);
+}
+
+status worker_run_program(struct worker_task *task, const char *path, struct str plan,
+                          struct diag *diag)
 {
     struct program program = {.task = task};
     struct process_end end;
     struct buf input;
     const char *variables[VARIABLES_MAX];
     buf_init(&input, task->arena, SIZE_MAX);
-    write_task(&input, task);
-    TRY(environment(task, diag, variables));
+    write_task(&input, task, plan);
+    TRY(make_token_file(&program, diag));
+    TRY(environment(&program, diag, variables));
     TRY(buf_finish(&input, "a program's input", diag));
     const struct process_order order = {.program = path,
                                         .environment = variables,
@@ -199,8 +312,10 @@ status worker_run_program(struct worker_task *task, const char *path, struct dia
     end_line(&program, &program.streams[false]);
     end_line(&program, &program.streams[true]);
     TRY(ended);
-    if (end.code != 0)
+    if (end.code != 0) {
+        TRY(save_checkpoint(&program, diag));
         return failed(task, path, &end, diag);
+    }
     take_result(task, end.output);
     return OK;
 }

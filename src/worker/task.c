@@ -45,6 +45,28 @@ void worker_task_progress(struct worker_task *task, const char *phase, uint64_t 
     atomic_store(&task->shared->is_new, true);
 }
 
+/* The report puts the text between quotes as it is. */
+static void copy_plain(char out[PROGRESS_TEXT_BYTES], struct str text)
+{
+    text = str_is_utf8(text) ? str_cut(text, PROGRESS_TEXT_BYTES - 1) : STR("");
+    for (size_t i = 0; i < text.size; i++) {
+        char c = text.data[i];
+        out[i] = (unsigned char)c < ' ' || c == '"' || c == '\\' ? ' ' : c;
+    }
+    out[text.size] = '\0';
+}
+
+void worker_task_progress_text(struct worker_task *task, struct str phase, uint64_t done,
+                               uint64_t total, struct str unit)
+{
+    struct task_progress *shared = task->shared;
+    pthread_mutex_lock(&task->worker->lock);
+    copy_plain(shared->phase_text, phase);
+    copy_plain(shared->unit_text, unit);
+    worker_task_progress(task, shared->phase_text, done, total, shared->unit_text);
+    pthread_mutex_unlock(&task->worker->lock);
+}
+
 void worker_task_log(const struct worker_task *task, enum log_level severity, const char *format,
                      ...)
 {

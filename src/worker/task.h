@@ -54,6 +54,9 @@ status worker_task_check(const struct worker_task *task, struct diag *diag);
  * `unit` must be string literals. */
 void worker_task_progress(struct worker_task *task, const char *phase, uint64_t done,
                           uint64_t total, const char *unit);
+/* The same with any texts, of which the beginnings are copied. Only on the task's thread. */
+void worker_task_progress_text(struct worker_task *task, struct str phase, uint64_t done,
+                               uint64_t total, struct str unit);
 /* Adds a line to the task's log (`tarn job logs`): what was planned, done, repeated and why. The
  * next heartbeat sends it. If there are too many lines, only the last ones are kept. Any thread;
  * costs little. */
@@ -92,8 +95,11 @@ struct task_kind {
 /* task_per_table.c: for a task without a table, makes a task for each table of its namespace or
  * warehouse. */
 status worker_make_task_per_table(struct worker_task *task, struct diag *diag);
-/* program.c: runs a program of the worker's operator. */
-status worker_run_program(struct worker_task *task, const char *path, struct diag *diag);
+/* program.c: runs a program of the worker's operator. `plan`: JSON for its input, or empty. */
+status worker_run_program(struct worker_task *task, const char *path, struct str plan,
+                          struct diag *diag);
+/* compact_program.c: the same for a compaction, which is planned first if it has bounds. */
+status worker_compact_by_program(struct worker_task *task, const char *path, struct diag *diag);
 /* NULL: there is no kind of that name. */
 const struct task_kind *task_kind_find(struct str name);
 

@@ -209,16 +209,19 @@ static status send_heartbeat(struct worker *worker, uint64_t session, bool drain
 /* --- the progress of tasks --- */
 
 void worker__report_progress(struct remote *remote, struct arena *arena, uint64_t task,
-                             uint64_t fence, const struct task_progress *progress)
+                             uint64_t fence, struct task_progress *progress)
 {
+    struct worker *worker = CONTAINER_OF(progress, struct worker_slot, progress)->worker;
     struct remote_reply reply;
     struct str path = arena_printf(arena, "/tasks/%" PRIu64 "/checkpoint", task);
+    pthread_mutex_lock(&worker->lock);
     struct str body =
         arena_printf(arena,
                      "{\"fence\":%" PRIu64 ",\"progress\":{\"phase\":\"%s\","
                      "\"done\":%" PRIu64 ",\"total\":%" PRIu64 ",\"unit\":\"%s\"}}",
                      fence, atomic_load(&progress->phase), atomic_load(&progress->done),
                      atomic_load(&progress->total), atomic_load(&progress->unit));
+    pthread_mutex_unlock(&worker->lock);
     (void)is_ok(remote_manage(remote, "POST", path, body, arena, NULL, &reply));
 }
 

@@ -13,12 +13,15 @@
 #include <stdatomic.h>
 
 /* The progress of a task, for users. */
+enum { PROGRESS_TEXT_BYTES = 200 };
 struct task_progress {
     _Atomic(const char *) phase;
     _Atomic(const char *) unit;
     atomic_uint_least64_t done;
     atomic_uint_least64_t total;
     atomic_bool is_new; /* changed since the last report */
+    /* `phase` and `unit` may point here. Under the worker's lock. */
+    char phase_text[PROGRESS_TEXT_BYTES], unit_text[PROGRESS_TEXT_BYTES];
 };
 
 /* One thread, and its task. `task` and `given_ns` change under the worker's lock. */
@@ -76,4 +79,4 @@ bool worker__session(struct worker *worker, uint64_t *out);
 void worker__lost_session(struct worker *worker, uint64_t session);
 /* A report that fails is left out. */
 void worker__report_progress(struct remote *remote, struct arena *arena, uint64_t task,
-                             uint64_t fence, const struct task_progress *progress);
+                             uint64_t fence, struct task_progress *progress);

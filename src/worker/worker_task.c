@@ -167,8 +167,10 @@ static status work(struct worker_task *task, struct diag *diag)
         return worker_ingest(task, diag);
     if (kind != NULL && json_get(task->input, "table") == NULL)
         return worker_make_task_per_table(task, diag);
+    if (program != NULL && str_is(task->kind, "compact"))
+        return worker_compact_by_program(task, program, diag);
     if (program != NULL)
-        return worker_run_program(task, program, diag);
+        return worker_run_program(task, program, STR(""), diag);
     if (kind != NULL)
         return kind->run(task, diag);
     return FAIL(diag, NOT_IMPLEMENTED, "this worker cannot do tasks of the kind \"%.*s\"",

@@ -233,6 +233,58 @@ def test_the_parts_of_a_task_have_its_owner(lab: Lab) -> None:
         (each.get("owner"), each.get("effect"), each["objects"]) for each in admin.audit()]
 
 
+def test_the_queue_of_an_engine_is_the_tenants(lab: Lab) -> None:
+    """The owner names it, whoever makes the parts."""
+    admin, one, two = two_tenants(lab)
+    one.ok("POST", TASKS, work("compact", "one", **{"engine-queue": "big"}))
+    one.ok("POST", TASKS, work("compact", "one", **{"engine-queue": "two~big"}))
+    one.ok("POST", TASKS, work("compact", "one"))
+    whole, *wrong = sorted(Worker(admin, "tables").claim(), key=lambda task: task["id"])
+
+    def parts(task: Json) -> Json:
+        return {"parts-of": {"id": task["id"], "fence": task["fence"]},
+                "tasks": [{"queue": "other", "part": {"partitions": [], "engine": True}}]}
+    (part,) = admin.ok("POST", TASKS, parts(whole))["tasks"]
+    assert (part["queue"], part["owner"]) == ("one~big", "user:one/root"), part
+    assert len(wrong) == 2
+    for task in wrong:
+        admin.gets(400, "POST", TASKS, parts(task))
+    assert Worker(two, "big").claim() == Worker(admin, "big", name="other").claim() == []
+    assert [task["id"] for task in Worker(one, "big").claim()] == [part["id"]]
+
+
+def test_a_program_gets_new_tokens_and_reports(lab: Lab) -> None:
+    """It fails once it has seen the second token, and its checkpoint stays."""
+    admin = lab.serve("--worker", "off")
+    file, program = lab.folder / "token", lab.folder / "program"
+    file.write_text(admin.user("worker", "maintain", SERVER).token or "")
+    program.write_text("""#!/bin/sh
+printf '%s\\n' 'tarn-progress {"phase": "a \\"b\\"", "done": 1, "total": 2, "unit": "c"}'
+echo 'tarn-progress no report'
+while [ "$(cat "$TARN_TOKEN_FILE")" = "$TARN_TOKEN" ]; do sleep 0.1; done
+cp -p "$TARN_TOKEN_FILE" "$0.seen"
+echo 'tarn-checkpoint {"at": 7}'
+exit 1
+""")
+    program.chmod(0o755)
+    worker = subprocess.Popen([lab.binary, "worker", "--uri", lab.node.uri, "--token", f"@{file}",
+                               "--scratch", str(lab.folder / "scratch"), "--queue", "etl", "--run",
+                               f"load={program}"], stderr=subprocess.DEVNULL)
+    lab.stack.callback(worker.wait)
+    lab.stack.callback(worker.kill)
+    task = admin.ok("POST", TASKS, {"kind": "load", "queue": "etl"})
+    path = f"{TASKS}/{task['id']}"
+    until(lambda: admin.ok("GET", path).get("progress") == {
+        "phase": "a  b ", "done": 1, "total": 2, "unit": "c"})
+    file.write_text(admin.user("worker").token or "")
+    assert "code 1" in parked(admin, task)
+    seen = lab.folder / "program.seen"
+    assert seen.read_text() == file.read_text() and seen.stat().st_mode & 0o077 == 0
+    assert admin.ok("GET", path)["checkpoint"] == {"at": 7}
+    assert [line["text"] for line in admin.ok("GET", f"{path}/logs")["lines"]] == [
+        "tarn-progress no report"]
+
+
 def test_a_policy_has_an_owner(lab: Lab) -> None:
     admin, _ = filled(lab, 1, "--worker", "off", "--maintenance", "auto")
     bob = admin.user("bob", "maintain", on("namespace", "shop"))

@@ -224,6 +224,113 @@ def test_a_part_that_is_not_done_fails_the_whole(world):
     assert rows_of(world, "t") == before
 
 
+# --- parts for an engine ---
+
+TO_ENGINE = {"engine-queue": "big", "min-input-files": 2}
+# It keeps what it was given, and does no work.
+KEEPER = """#!/bin/sh
+printf '{"sweep": true, "given": '; tr -d '\\n'; echo '}'
+"""
+
+
+def start_program(world, text):
+    path = os.path.join(world.folder, "program")
+    with open(path, "w", encoding="utf-8") as out:
+        out.write(text)
+    os.chmod(path, 0o755)
+    return world.start_worker(None, "--queue", "big", "--run", f"compact={path}")
+
+
+def planned_files(part):
+    return {file["path"]: file["bytes"] for group in part["result"]["given"]["plan"]["groups"]
+            for file in group["files"]}
+
+
+def test_much_work_goes_to_the_engine(world):
+    """With the names of its files. Those of an old spec stay with tarn's worker."""
+    table = many_partitions(world, "t")
+    table.refresh().update_spec().add_identity("id").commit()
+    for _ in range(2):
+        table.append(pa.table({"id": [1, 2, 3], "city": ["Ulm"] * 3}, table.schema().as_arrow()))
+    new = {task.file.file_path: task.file.file_size_in_bytes
+           for task in table.scan().plan_files() if task.file.spec_id == table.spec().spec_id}
+    world.start_worker()
+    dry = world.compact("t", **TO_ENGINE, **{"dry-run": True})
+    assert (dry["engine-bytes"], dry["parts"]) == (sum(new.values()), 0), dry
+    for above, is_sent in (dry["rewritten-bytes"] - 1, True), (dry["rewritten-bytes"], False):
+        done = world.compact("t", **TO_ENGINE, **{"dry-run": True, "engine-above-bytes": above})
+        assert (done["engine-bytes"] > 0) == is_sent, done
+
+    whole = world.submit("t", **TO_ENGINE)
+    with subprocess.Popen([world.binary, "job", "watch", str(whole), "--uri", world.node.uri],
+                          stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as watch:
+        assert "no worker takes its parts in the queue big" in watch.stderr.readline()
+        world.call("POST", f"/management/v1/tasks/{whole}/cancel")
+    assert "no worker takes the queue big" in tarn(world, "job", "logs", str(whole))
+    assert parts_of(world, whole)[0]["state"] == "cancelled"
+    world.call("POST", f"/management/v1/tasks/{whole}/retry")
+    start_program(world, KEEPER)
+    assert world.wait(whole)["rewritten-data-files"] == 18
+    theirs, ours = parts_of(world, whole)
+    assert (theirs["queue"], ours["queue"]) == ("big", "tables")
+    assert planned_files(theirs) == new
+
+
+def test_an_engine_gets_no_more_than_the_limits(world):
+    table = many_partitions(world, "t")
+    since = table.refresh().current_snapshot().sequence_number
+    table.append(pa.table({"id": [1, 2, 3], "city": [None, "a/b", ""]}, table.schema().as_arrow()))
+    changed = {task.file.file_path: task.file.file_size_in_bytes
+               for task in table.scan().plan_files() if task.file.partition[0] in (None, "a/b", "")}
+    world.start_worker()
+    start_program(world, KEEPER)
+    for budget, count in (10 ** 9, 12), (sum(changed.values()) - 1, 8):
+        whole = world.submit("t", **TO_ENGINE,
+                             limits={"since-sequence-number": since, "max-bytes": budget})
+        assert world.wait(whole)["left"]["over-limit"] == 12 - count
+        (part,) = parts_of(world, whole)
+        assert len(planned_files(part)) == count and planned_files(part).items() <= changed.items()
+    # The program has left all files, so no delete file may go.
+    before = rows_of(world, "t")
+    done = world.compact("t", **TO_ENGINE)
+    assert done["removed-delete-files"] == 0 < done["delete-files"], done
+    assert rows_of(world, "t") == before
+    # One commit for all cannot be cut into parts.
+    whole = world.submit("t", **TO_ENGINE, **{"partial-progress.enabled": False})
+    assert world.wait(whole)["rewritten-data-files"] == 21
+    assert "does not go to engine-queue" in tarn(world, "job", "logs", str(whole))
+
+
+def test_the_programs_need_no_engine_to_say_no(world):
+    """Nor for a dry run. They are started from a copy, as in the chart."""
+    many_partitions(world, "t")
+    world.start_worker()
+    dry = {"dry-run": True, "min-input-files": 2}
+    wanted = world.compact("t", **dry)
+    subprocess.run([world.binary, "worker", "--copy-to", f"{world.folder}/copy"], check=True)
+    world.binary = f"{world.folder}/copy/bin/tarn"
+    for engine in "spark", "trino":
+        world.start_worker(None, "--engine", engine)
+        assert world.compact("t", queue=engine, **dry) == {**wanted, "engine": engine}
+        done = world.compact("t", queue=engine, limits={"max-bytes": 1}, **{"rewrite-all": True})
+        assert (done["spent-bytes"], done["left"]["over-limit"]) == (0, 18), done
+    for queue, options, why in (
+            ("spark", {"limits": {}, "where": "nothing = 1"}, "could not plan"),
+            ("trino", {"limits": {}, "strategy": "sort"}, "Trino sorts"),
+            ("tables", {"engine-queue": "acme~big"}, "engine-queue"),
+            ("tables", {"engine-queue": "catalog"}, "tarn's own"),
+            ("tables", {"engine-above-bytes": 1}, "needs engine-queue")):
+        try:
+            raise AssertionError(world.compact("t", queue=queue, **options))
+        except worlds.Parked as parked:
+            assert why in str(parked), parked
+    for options in ["engine-above-bytes=1"], ["engine-queue=big", "engine-above-bytes=1GiB"]:
+        made = subprocess.run([world.binary, "policy", "create", "ns.p", "data-compaction",
+                               *options, "--uri", world.node.uri],
+                              capture_output=True, text=True)
+        assert made.returncode != 0 and "The policy's" in made.stderr, made
+
+
 def run_test(test):
     folder = runner.scratch("tarn-scale-")
     with contextlib.closing(worlds.World(worlds.nodes.TARN, folder)) as world:

@@ -60,6 +60,9 @@ int cli_table_compact(struct cli *cli)
                   cli->dry_run ? "would compact" : "compacted",
                   reply_number(made, "rewritten-data-files"), reply_number(made, "data-files"),
                   reply_number(made, "rewritten-bytes"), reply_number(made, "added-data-files"));
+    if (reply_number(made, "engine-bytes") > 0)
+        (void)fprintf(cli->out, "%" PRIu64 " bytes %s to the queue of the engine\n",
+                      reply_number(made, "engine-bytes"), cli->dry_run ? "would go" : "went");
     print_refusal(cli, made);
     return CLI_OK;
 }

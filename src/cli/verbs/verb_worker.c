@@ -5,6 +5,7 @@
 #include "cli/args.h"
 #include "cli/child_worker.h"
 #include "cli/client.h"
+#include "cli/programs.h"
 #include "cli/settings.h"
 #include "cli/signals.h"
 #include "cli/verb.h"
@@ -37,14 +38,25 @@ static status read_size(struct cli *cli, const char *flag, uint64_t *out, struct
 
 static status read_queues(struct cli *cli, struct worker_options *options, struct diag *diag)
 {
-    const char *queues[ARGS_MAX];
+    const char *queues[ARGS_MAX], *engine = args_get(cli->args, "engine");
     size_t count = args_all(cli->args, "queue", queues);
     if (count > WORKER_QUEUES_MAX)
         return FAIL(diag, USAGE, "a worker has at most %d queues", WORKER_QUEUES_MAX);
     for (size_t i = 0; i < count; i++)
         options->queues[options->queue_count++] = queues[i];
     if (options->queue_count == 0)
-        options->queues[options->queue_count++] = "tables";
+        options->queues[options->queue_count++] = engine != NULL ? engine : "tables";
+    return OK;
+}
+
+/* --engine NAME */
+static status read_engine(struct cli *cli, struct worker_options *options, struct diag *diag)
+{
+    const char *engine = args_get(cli->args, "engine"), *path = NULL;
+    if (engine == NULL)
+        return OK;
+    TRY(programs_find(engine, cli->arena, diag, &path));
+    options->programs[options->program_count++] = (struct worker_program){STR("compact"), path};
     return OK;
 }
 
@@ -60,6 +72,8 @@ static status read_programs(struct cli *cli, struct worker_options *options, str
             return FAIL(diag, USAGE, "--run takes KIND=PROGRAM, not '%s'", text.data);
         if (options->program_count == WORKER_PROGRAMS_MAX)
             return FAIL(diag, USAGE, "a worker has at most %d programs", WORKER_PROGRAMS_MAX);
+        if (args_has(cli->args, "engine") && str_starts(text, STR("compact=")))
+            return FAIL(diag, USAGE, "--engine and --run both name a program for compact");
         const char *path = text.data + at + 1;
         if (access(path, X_OK) != 0)
             return FAIL(diag, USAGE, "--run: '%s' is no program that this user may start", path);
@@ -114,6 +128,7 @@ static status read_options(struct cli *cli, struct worker_options *options, stru
     if (args_has(cli->args, "parent"))
         child_worker_use_parent(&options->remote);
     TRY(read_queues(cli, options, diag));
+    TRY(read_engine(cli, options, diag));
     TRY(read_programs(cli, options, diag));
     return read_limits(cli, options, diag);
 }
@@ -200,7 +215,14 @@ static status run(struct cli *cli, const struct worker_options *options, struct 
     return OK;
 }
 
-int cli_worker(struct cli *cli)
+static int copy_programs(struct cli *cli, const char *folder)
+{
+    struct diag diag = {.count = 0};
+    status result = programs_copy(folder, cli->arena, &diag);
+    return is_ok(result) ? CLI_OK : print_status(cli, result, &diag, NULL);
+}
+
+static int work(struct cli *cli)
 {
     struct worker_options options = {.tracer = NULL};
     struct log_sink_config sink_config = {.fd = fileno(cli->err), .threshold = LOG_INFO};
@@ -236,4 +258,10 @@ int cli_worker(struct cli *cli)
                           : "give --token the token of a user with `maintain` on the server, or "
                             "name its certificate with --client-cert and --client-key";
     return is_ok(result) ? CLI_OK : print_status(cli, result, &diag, fix);
+}
+
+int cli_worker(struct cli *cli)
+{
+    const char *folder = args_get(cli->args, "copy-to");
+    return folder != NULL ? copy_programs(cli, folder) : work(cli);
 }

@@ -107,7 +107,7 @@ status command_submit_part(struct jobs_context *jobs, const struct jobs_work *wh
                            const struct json *input, const struct catalog_ident *table,
                            struct str after, struct jobs_task *out);
 /* Makes a task like `whole`, which is for one table, for a piece of its work. The piece becomes the
- * member "part" of the input. */
+ * member "part" of the input. One with "engine": true goes to the input's "engine-queue". */
 status command_submit_piece(struct jobs_context *jobs, const struct jobs_task *whole,
                             const struct json *input, const struct json *piece,
                             struct jobs_task *out);

@@ -3,6 +3,7 @@
  * parts.c - the tasks that a task for many tables makes (see command.h).
  */
 #include "base/hash.h"
+#include "state/access/access.h"
 #include "state/catalog/ident.h"
 #include "state/command/command.h"
 #include "state/jobs/names.h"
@@ -65,6 +66,21 @@ status command_submit_part(struct jobs_context *jobs, const struct jobs_work *wh
     return may_know ? submit_named(jobs, &part, out) : OK;
 }
 
+/* The owner has named the queue in the input, so it is one of the owner's tenant. */
+static status choose_queue(struct jobs_context *jobs, const struct json *input,
+                           const struct json *piece, struct jobs_work *part)
+{
+    struct str user = part->owner.user;
+    bool is_for_engine = false;
+    (void)json_as_bool(json_get(piece, "engine"), &is_for_engine);
+    if (!is_for_engine)
+        return OK;
+    if (!json_as_str(json_get(input, "engine-queue"), &part->queue))
+        return FAIL(jobs->diag, INVALID, "a part for an engine needs a task with \"engine-queue\"");
+    TRY(jobs_check_engine_queue(part->queue, jobs->diag));
+    return jobs_queue_store(jobs, user.size > 0 ? access_tenant_in(user) : STR(""), &part->queue);
+}
+
 status command_submit_piece(struct jobs_context *jobs, const struct jobs_task *whole,
                             const struct json *input, const struct json *piece,
                             struct jobs_task *out)
@@ -89,6 +105,7 @@ status command_submit_piece(struct jobs_context *jobs, const struct jobs_task *w
     /* Else hours of parts would stand before the small tasks of all other tables. */
     part.band = part.band == JOBS_MAINTENANCE ? JOBS_BACKFILL : part.band;
     part.has_band = true;
+    TRY(choose_queue(jobs, input, piece, &part));
     return submit_named(jobs, &part, out);
 }
 

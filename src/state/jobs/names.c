@@ -41,6 +41,15 @@ status jobs_queue_store(struct jobs_context *context, struct str tenant, struct 
     return is_shared(*queue) ? OK : jobs_name_store(context, tenant, queue);
 }
 
+status jobs_check_engine_queue(struct str queue, struct diag *diag)
+{
+    TRY(rows__check_name(queue, "engine-queue", diag));
+    if (is_shared(queue))
+        return FAIL(diag, INVALID, "engine-queue cannot be \"%.*s\", a queue of tarn's own work",
+                    STR_ARG(queue));
+    return OK;
+}
+
 status jobs_work_store(struct jobs_context *context, struct str tenant, struct jobs_work *work)
 {
     for (size_t i = 0; i < work->uses.count; i++) {

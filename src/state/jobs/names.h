@@ -18,7 +18,10 @@ status jobs_has_owners(struct kv_reader *view, struct diag *diag, bool *out);
 status jobs_name_store(struct jobs_context *context, struct str tenant, struct str *name);
 /* The same for a queue. */
 status jobs_queue_store(struct jobs_context *context, struct str tenant, struct str *queue);
-/* The same for all names of a client's work. INVALID: one of them is a tenant's already. */
+/* For the "engine-queue" of a compaction. INVALID: it is no name that a client may choose, or a
+ * queue of tarn's own work. */
+status jobs_check_engine_queue(struct str queue, struct diag *diag);
+/* Stores all names of a client's work. INVALID: one of them is a tenant's already. */
 status jobs_work_store(struct jobs_context *context, struct str tenant, struct jobs_work *work);
 /* Keeps a unique name that tarn has chosen from clients, if the cluster's version allows it. */
 status jobs_name_reserve(struct jobs_context *context, struct str *unique);

@@ -75,12 +75,16 @@ static bool has_idle_deletes(const struct compact_snapshot *snapshot)
 static status carry_out(struct compact_job *job, const struct compact_plan *plan, struct diag *diag)
 {
     count_planned(job, plan);
-    log_plan(job, plan);
+    if (job->sweeps == NULL)
+        log_plan(job, plan);
     if (job->dry_run)
         return OK;
+    if (job->listing != NULL)
+        return compact_list_groups(job, plan, diag);
     job->known_snapshot = job->snapshot.id;
     job->has_committed = false;
-    TRY(compact_run_groups(job, plan, diag));
+    if (job->sweeps == NULL)
+        TRY(compact_run_groups(job, plan, diag));
     if (job->has_committed || !has_idle_deletes(&job->snapshot))
         return OK;
     job->is_last_batch = true;
@@ -141,7 +145,11 @@ static status run_round(struct compact_job *job, const struct scope *scope, stru
     TRY(compact_choose(job, partitions, &job->view.arena, diag, &plan));
     if (may_divide)
         TRY(compact_divide_plan(job, &plan, diag, scope->pieces));
-    return may_divide && job->is_divided ? OK : carry_out(job, &plan, diag);
+    if (may_divide && job->is_divided)
+        return OK;
+    if (scope->pieces != NULL)
+        compact_tell_if_kept(job, compact_plan_bytes(&plan));
+    return carry_out(job, &plan, diag);
 }
 
 static status run_rounds(struct compact_job *job, const struct scope *scope, struct diag *diag)
@@ -180,7 +188,7 @@ static status run_pieces(struct compact_job *job, const struct compact_pieces *p
     return result;
 }
 
-static status run(struct compact_job *job, struct diag *diag)
+status compact_job_run(struct compact_job *job, struct diag *diag)
 {
     const struct json *part = json_get(job->task->input, "part");
     struct compact_pieces pieces = {.count = 0};
@@ -190,27 +198,34 @@ static status run(struct compact_job *job, struct diag *diag)
         return compact_collect_parts(job, diag);
     (void)json_as_u64(json_get(part, "max-bytes"), &scope.spent_max);
     TRY(run_rounds(job, &scope, diag));
-    if (pieces.may_share && pieces.count > 1)
+    if (pieces.may_share && (pieces.count > 1 || job->report.engine_bytes > 0))
         TRY(compact_make_parts(job, &pieces, diag, &has_parts));
     if (has_parts)
         return compact_collect_parts(job, diag);
+    job->report.engine_bytes = job->dry_run ? job->report.engine_bytes : 0;
     TRY(run_pieces(job, &pieces, diag));
     if (!job->task->has_ended)
         compact_write_result(job, &job->report);
     return compact_check_reached(job, diag);
 }
 
+status compact_job_init(struct compact_job *job, struct worker_task *task, struct diag *diag)
+{
+    *job = (struct compact_job){.task = task,
+                                .fetchers = task->requests,
+                                .dry_run = property_flag(task->input, "dry-run", false),
+                                .partial_progress =
+                                    property_flag(task->input, "partial-progress.enabled", true),
+                                .lock = PTHREAD_MUTEX_INITIALIZER};
+    (void)json_as_u64(json_get(task->checkpoint, "spent-bytes"), &job->report.spent_bytes);
+    return remote_table_named(task->input, diag, &job->table);
+}
+
 status worker_compact(struct worker_task *task, struct diag *diag)
 {
-    struct compact_job job = {.task = task,
-                              .fetchers = task->requests,
-                              .dry_run = property_flag(task->input, "dry-run", false),
-                              .partial_progress =
-                                  property_flag(task->input, "partial-progress.enabled", true),
-                              .lock = PTHREAD_MUTEX_INITIALIZER};
-    TRY(remote_table_named(task->input, diag, &job.table));
-    (void)json_as_u64(json_get(task->checkpoint, "spent-bytes"), &job.report.spent_bytes);
-    status result = run(&job, diag);
+    struct compact_job job;
+    TRY(compact_job_init(&job, task, diag));
+    status result = compact_job_run(&job, diag);
     engine_close(job.engine);
     return result;
 }

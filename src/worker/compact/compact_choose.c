@@ -72,6 +72,8 @@ status compact_choose(struct compact_job *job, const struct scan_partitions *par
     size_t count = 0;
     TRY(check_spec(job, diag));
     TRY(compact_snapshot_read(job, partitions, arena, diag));
+    if (job->sweeps != NULL)
+        compact_recall_deletes(job, partitions);
     TRY(compact_refuse_known(job, diag));
     TRY(tiers_open(arena, job->table.metadata, diag, &tiers));
     struct compact_file *files = ARENA_ARRAY(arena, struct compact_file, snapshot->file_count + 1);

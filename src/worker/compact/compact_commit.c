@@ -235,7 +235,7 @@ static bool is_last(const struct commit *commit)
 {
     const struct compact_job *job = commit->job;
     struct compact_report report = job->report;
-    if (job->is_divided || !job->is_last_batch || compact_goes_on(job))
+    if (job->is_divided || job->sweeps != NULL || !job->is_last_batch || compact_goes_on(job))
         return false;
     for (size_t i = 0; i < commit->made_count; i++) {
         if (commit->made[i].is_lost)

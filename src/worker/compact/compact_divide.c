@@ -6,6 +6,7 @@
  * 2. The others are planned, as many together as memory holds, to learn what each would cost.
  * 3. If the limits do not allow all, the partitions that save most files per byte are taken.
  * 4. They are cut into pieces in the order of the manifests, so that a piece reads few of those.
+ * 5. If there is more work than `engine-above-bytes`, the pieces are for the queue of an engine.
  */
 #include "table/scan/health.h"
 #include "worker/compact/compact_internal.h"
@@ -26,7 +27,7 @@ struct work {
     uint64_t held; /* its data files and delete files */
     uint64_t files, bytes, outputs, groups;
     double saved; /* files that a scan no longer opens */
-    bool is_due;
+    bool is_due, is_for_engine;
 };
 
 struct divider {
@@ -160,7 +161,7 @@ static uint64_t keep_within_limits(struct divider *divider)
 
 /* --- 4: pieces --- */
 
-/* Takes partitions from *at on. */
+/* Takes partitions from *at on, that are for the same workers as the first. */
 static status cut_piece(struct divider *divider, uint64_t bytes_wanted, size_t *at,
                         struct compact_piece *out)
 {
@@ -168,13 +169,14 @@ static status cut_piece(struct divider *divider, uint64_t bytes_wanted, size_t *
     struct json_writer w;
     struct buf text;
     uint64_t held = 0, bytes = 0;
+    bool is_for_engine = divider->works[*at].is_for_engine;
     buf_init(&text, &divider->arena, SIZE_MAX);
     json_writer_init(&w, &text);
     jw_array(&w);
     for (; *at < divider->partitions.count && bytes < bytes_wanted && text.size < PIECE_TEXT_BYTES;
          ++*at) {
         const struct work *work = &divider->works[*at];
-        if (!work->is_due)
+        if (!work->is_due || work->is_for_engine != is_for_engine)
             continue;
         if (held > 0 && held + work->held > plan_files_max(job))
             break;
@@ -185,16 +187,64 @@ static status cut_piece(struct divider *divider, uint64_t bytes_wanted, size_t *
     jw_end(&w);
     TRY(buf_finish(&text, "a piece of a compaction", divider->diag));
     ASSERT(held > 0);
-    *out = (struct compact_piece){arena_copy(job->task->arena, buf_view(&text)), bytes};
+    *out =
+        (struct compact_piece){arena_copy(job->task->arena, buf_view(&text)), bytes, is_for_engine};
     return out->partitions.data == NULL ? exhausted(divider->diag) : OK;
+}
+
+static bool is_whole(const struct compact_job *job)
+{
+    return json_get(job->task->input, "part") == NULL && job->listing == NULL &&
+           job->sweeps == NULL;
 }
 
 /* These ask for one order or one count over all groups, or for groups of many partitions. */
 static bool may_share(const struct compact_job *job)
 {
-    return !job->dry_run && json_get(job->task->input, "part") == NULL &&
-           !job->rules.changes_spec && job->rules.files_max == UINT64_MAX &&
+    return is_whole(job) && !job->rules.changes_spec && job->rules.files_max == UINT64_MAX &&
            job->rules.order == COMPACT_ORDER_NONE;
+}
+
+static bool wants_engine(const struct compact_job *job, uint64_t bytes)
+{
+    return is_whole(job) && job->rules.has_engine && bytes > job->rules.engine_above_bytes;
+}
+
+void compact_tell_if_kept(const struct compact_job *job, uint64_t bytes)
+{
+    if (wants_engine(job, bytes))
+        worker_task_log(job->task, LOG_WARN, "the work does not go to engine-queue, since %s",
+                        may_share(job) && job->partial_progress
+                            ? "files of the table have no row ids yet"
+                            : "its options allow no parts");
+}
+
+/* 5. An engine may move the files of an old spec into the current one, which nobody asked for. */
+static void choose_for_engine(struct divider *divider)
+{
+    struct compact_job *job = divider->job;
+    const struct spec *current = job->table.metadata->spec;
+    for (size_t i = 0; i < divider->partitions.count; i++) {
+        struct work *work = &divider->works[i];
+        work->is_for_engine = work->is_due && work->files > 0 && current != NULL &&
+                              work->partition->spec->id == current->id;
+        job->report.engine_bytes += work->is_for_engine ? work->bytes : 0;
+    }
+}
+
+static status cut_pieces(struct divider *divider, bool for_engine, uint64_t bytes_wanted,
+                         size_t *capacity, struct compact_pieces *out)
+{
+    for (size_t at = 0; at < divider->partitions.count;) {
+        if (!divider->works[at].is_due || divider->works[at].is_for_engine != for_engine) {
+            at++;
+            continue;
+        }
+        if (!ARENA_GROW(divider->job->task->arena, out->items, out->count, *capacity))
+            return exhausted(divider->diag);
+        TRY(cut_piece(divider, bytes_wanted, &at, &out->items[out->count++]));
+    }
+    return OK;
 }
 
 static status make_pieces(struct divider *divider, struct compact_pieces *out)
@@ -204,17 +254,16 @@ static status make_pieces(struct divider *divider, struct compact_pieces *out)
     size_t capacity = 0;
     job->is_divided = true;
     *out = (struct compact_pieces){.may_share = may_share(job) && !divider->lacks_row_ids};
-    uint64_t bytes_wanted =
-        out->may_share ? u64_max(job->rules.part_bytes, bytes / PIECES_WANTED) : UINT64_MAX;
-    for (size_t at = 0; at < divider->partitions.count && !job->dry_run;) {
-        if (!divider->works[at].is_due) {
-            at++;
-            continue;
-        }
-        if (!ARENA_GROW(job->task->arena, out->items, out->count, capacity))
-            return exhausted(divider->diag);
-        TRY(cut_piece(divider, bytes_wanted, &at, &out->items[out->count++]));
-    }
+    if (!out->may_share)
+        compact_tell_if_kept(job, bytes);
+    else if (wants_engine(job, bytes))
+        choose_for_engine(divider);
+    out->may_share &= !job->dry_run;
+    if (job->dry_run)
+        return OK;
+    uint64_t least = out->may_share ? bytes / PIECES_WANTED : UINT64_MAX;
+    TRY(cut_pieces(divider, true, u64_max(job->rules.engine_part_bytes, least), &capacity, out));
+    TRY(cut_pieces(divider, false, u64_max(job->rules.part_bytes, least), &capacity, out));
     /* Files that come meanwhile may use what is left of the limit. */
     for (size_t i = 0; i < out->count; i++)
         out->items[i].bytes_max += (job->rules.bytes_max - bytes) / out->count;
@@ -233,18 +282,24 @@ static void forget_findings(struct compact_report *report)
     report->planned_groups = 0;
 }
 
+uint64_t compact_plan_bytes(const struct compact_plan *plan)
+{
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < plan->group_count; i++)
+        bytes += plan->groups[i].size_bytes;
+    return bytes;
+}
+
 status compact_divide_plan(struct compact_job *job, const struct compact_plan *plan,
                            struct diag *diag, struct compact_pieces *out)
 {
     struct divider divider;
-    uint64_t bytes = 0;
+    uint64_t bytes = compact_plan_bytes(plan);
     bool has_two = false;
-    for (size_t i = 0; i < plan->group_count; i++) {
-        bytes += plan->groups[i].size_bytes;
+    for (size_t i = 0; i < plan->group_count; i++)
         has_two |= !str_eq(plan->groups[i].files->partition, plan->groups->files->partition);
-    }
-    if (!has_two || bytes / 2 < job->rules.part_bytes || !may_share(job) ||
-        compact_lacks_row_ids(job))
+    bool is_much = has_two && bytes / 2 >= job->rules.part_bytes && !job->dry_run;
+    if (!(is_much || wants_engine(job, bytes)) || !may_share(job) || compact_lacks_row_ids(job))
         return OK;
     begin(&divider, job, diag);
     forget_findings(&job->report);

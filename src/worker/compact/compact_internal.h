@@ -23,6 +23,7 @@ struct compact_report {
     uint64_t groups, groups_done; /* of the running plan */
     uint64_t parts;               /* tasks that were made for other workers */
     uint64_t refused_files;       /* by these */
+    uint64_t engine_bytes;        /* planned for the parts in the queue of an engine */
     uint64_t groups_lost;         /* their inputs left the table meanwhile: planned again */
     uint64_t removed_files, removed_bytes, added_files, added_bytes;
     uint64_t removed_delete_files;
@@ -64,6 +65,15 @@ struct compact_refused {
     struct str path, why;
 };
 
+/* compact_program.c: the groups of all plans, for a program that carries them out. */
+struct compact_listing {
+    struct buf text;
+    struct json_writer w; /* in the array of the groups */
+    /* Of the paths of delete files that name one of these files, and lie in its partition. */
+    struct hash128 *deletes;
+    size_t delete_count, delete_room;
+};
+
 struct compact_job {
     struct worker_task *task;
     struct remote_table table; /* as it was when the plan was made */
@@ -77,6 +87,9 @@ struct compact_job {
     atomic_uint_fast64_t files_named;
     uint32_t fetchers; /* files of a group that are read side by side */
     bool dry_run, partial_progress;
+    struct compact_listing *listing; /* NULL: this worker carries out the plans */
+    /* Not NULL: it only removes the delete files that are idle after this work of a program. */
+    const struct compact_listing *sweeps;
     int64_t known_snapshot; /* the planned snapshot, or this task's last one since; -1: none */
     bool has_committed;     /* since the table was loaded */
     bool plans_anew;        /* the rest of the plan no longer fits the table */
@@ -119,6 +132,17 @@ struct compact_made {
     bool changes_spec; /* the outputs lie in partitions of another spec than the inputs */
 };
 
+/* compact.c: prepares a job for the task, and runs it to the task's result. */
+status compact_job_init(struct compact_job *job, struct worker_task *task, struct diag *diag);
+status compact_job_run(struct compact_job *job, struct diag *diag);
+/* compact_program.c: adds the plan's groups to job->listing. */
+status compact_list_groups(struct compact_job *job, const struct compact_plan *plan,
+                           struct diag *diag);
+
+/* For a sweep of these partitions (NULL: all): marks the deletes whose data file the snapshot would
+ * have if it were live. */
+void compact_recall_deletes(struct compact_job *job, const struct scan_partitions *partitions);
+
 /* compact_view.c: loads job->table, and fills job->view and job->cache. `where`: a condition as
  * Iceberg's expression JSON or as text (where.h); NULL: all rows. The view must be closed after a
  * failure, too. */
@@ -144,6 +168,7 @@ status compact_choose(struct compact_job *job, const struct scan_partitions *par
 struct compact_piece {
     struct str partitions; /* JSON for scan_partitions_read */
     uint64_t bytes_max;    /* its share of `limits` */
+    bool is_for_engine;
 };
 struct compact_pieces {
     struct compact_piece *items; /* in the task's arena */
@@ -157,6 +182,10 @@ status compact_divide_table(struct compact_job *job, const struct scan_partition
 /* The same, if the plan of job->snapshot is worth sharing among workers. */
 status compact_divide_plan(struct compact_job *job, const struct compact_plan *plan,
                            struct diag *diag, struct compact_pieces *out);
+
+uint64_t compact_plan_bytes(const struct compact_plan *plan);
+/* For work that stays with tarn's workers: says why, if it has the size for an engine. */
+void compact_tell_if_kept(const struct compact_job *job, uint64_t bytes);
 
 /* compact_parts.c: makes a task of each piece. *out_made is false if the server has not taken
  * them. */

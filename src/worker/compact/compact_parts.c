@@ -9,6 +9,7 @@
  *   "waits-for"  the parts that are not yet added
  *   "since-ms"   when they were made
  *   "failure"    why the first part that failed did so
+ *   "no-worker"  the queue of the part that it waits for, if no worker takes that queue
  */
 #include "worker/compact/compact_internal.h"
 
@@ -29,6 +30,8 @@ struct whole {
     size_t count, done;
     uint64_t since_ms;
     struct str failure;
+    struct str ready_in; /* the queue of the part that it waits for, if that is ready */
+    struct str unserved; /* "no-worker" */
 };
 
 static uint64_t now_ms(const struct worker_task *task)
@@ -84,6 +87,10 @@ static status save(const struct whole *whole, struct diag *diag)
     jw_u64(&w, whole->since_ms);
     jw_key(&w, "failure");
     jw_str(&w, whole->failure);
+    if (whole->unserved.size > 0) {
+        jw_key(&w, "no-worker");
+        jw_str(&w, whole->unserved);
+    }
     jw_key(&w, "waits-for");
     jw_array(&w);
     for (size_t i = whole->done; i < whole->count; i++)
@@ -92,7 +99,11 @@ static status save(const struct whole *whole, struct diag *diag)
     jw_end(&w);
     TRY(buf_finish(&text, "a checkpoint", diag));
     uint64_t open = u64_min(whole->count - whole->done, report.parts);
-    worker_task_progress(task, "rewriting", report.parts - open, report.parts, "parts");
+    struct str phase = whole->unserved.size == 0
+                           ? STR("rewriting")
+                           : arena_printf(task->arena, "no worker takes the queue %.*s;",
+                                          STR_ARG(whole->unserved));
+    worker_task_progress_text(task, phase, report.parts - open, report.parts, STR("parts"));
     TRY(worker_task_checkpoint(task, buf_view(&text), diag));
     return json_parse(task->arena, buf_view(&text), &limits, diag, &task->checkpoint);
 }
@@ -112,6 +123,8 @@ static status submit(struct whole *whole, const struct compact_pieces *pieces, s
         const struct compact_piece *piece = &pieces->items[whole->count + i];
         buf_printf(&body, "%s{\"part\":{\"partitions\":%.*s", i > 0 ? "," : "",
                    STR_ARG(piece->partitions));
+        if (piece->is_for_engine)
+            buf_str(&body, STR(",\"engine\":true"));
         if (whole->job->rules.has_limits)
             buf_printf(&body, ",\"max-bytes\":%" PRIu64, u64_min(piece->bytes_max, INT64_MAX));
         buf_str(&body, STR("}}"));
@@ -153,6 +166,9 @@ status compact_make_parts(struct compact_job *job, const struct compact_pieces *
     worker_task_log(job->task, LOG_INFO,
                     "made %zu parts for all workers: tasks %" PRIu64 " to %" PRIu64, whole.count,
                     whole.ids[0], whole.ids[whole.count - 1]);
+    if (job->report.engine_bytes > 0)
+        worker_task_log(job->task, LOG_INFO, "%" PRIu64 " bytes of them go to engine-queue",
+                        job->report.engine_bytes);
     return save(&whole, diag);
 }
 
@@ -177,6 +193,7 @@ static status load(struct compact_job *job, struct diag *diag, struct whole *out
         out->count += json_as_u64(id, &out->ids[out->count]);
     (void)json_as_u64(json_get(checkpoint, "since-ms"), &out->since_ms);
     (void)json_as_str(json_get(checkpoint, "failure"), &out->failure);
+    (void)json_as_str(json_get(checkpoint, "no-worker"), &out->unserved);
     compact_report_read(checkpoint, &job->report);
     return read_refused(job, checkpoint, diag);
 }
@@ -202,6 +219,9 @@ static status add_part(struct whole *whole, uint64_t id, struct diag *diag, bool
     (void)json_as_str(json_get(reply.json, "error"), &why);
     bool is_done = str_is(state, "done");
     *out_ended = is_done || str_is(state, "parked") || str_is(state, "cancelled");
+    if (str_is(state, "ready") &&
+        json_get(json_get(json_get(reply.json, "input"), "part"), "engine") != NULL)
+        (void)json_as_str(json_get(reply.json, "queue"), &whole->ready_in);
     if (!*out_ended)
         return OK;
     if (!is_done && whole->failure.size == 0)
@@ -212,6 +232,40 @@ static status add_part(struct whole *whole, uint64_t id, struct diag *diag, bool
     compact_report_read(result, &part);
     compact_report_add(&job->report, &part);
     return read_refused(job, result, diag);
+}
+
+static bool has_queue(const struct json *workers, struct str queue)
+{
+    const struct json *worker, *item;
+    struct str name;
+    for (struct json_iter each = json_iter(workers); json_next(&each, NULL, &worker);)
+        for (struct json_iter iter = json_iter(json_get(worker, "queues"));
+             json_next(&iter, NULL, &item);)
+            if (json_as_str(item, &name) && str_eq(name, queue))
+                return true;
+    return false;
+}
+
+/* False where that cannot be known: the list failed, or has a second page. */
+static bool lacks_worker(struct worker_task *task, struct str queue)
+{
+    struct remote_reply reply;
+    return queue.size > 0 &&
+           is_ok(remote_manage(task->remote, "GET", STR("/workers"), STR(""), task->arena, NULL,
+                               &reply)) &&
+           remote_next_page(&reply).size == 0 && !has_queue(json_get(reply.json, "workers"), queue);
+}
+
+/* Returns whether that is news. */
+static bool look_for_workers(struct whole *whole)
+{
+    struct worker_task *task = whole->job->task;
+    struct str before = whole->unserved;
+    whole->unserved = lacks_worker(task, whole->ready_in) ? whole->ready_in : STR("");
+    if (whole->unserved.size > 0 && before.size == 0)
+        worker_task_log(task, LOG_WARN, "waits: no worker takes the queue %.*s",
+                        STR_ARG(whole->unserved));
+    return (whole->unserved.size > 0) != (before.size > 0);
 }
 
 status compact_collect_parts(struct compact_job *job, struct diag *diag)
@@ -225,7 +279,7 @@ status compact_collect_parts(struct compact_job *job, struct diag *diag)
         whole.done += has_ended;
     }
     /* After a failure the checkpoint has no parts, so that a retry makes a new plan. */
-    if (whole.done > 0 && (!has_ended || whole.failure.size > 0))
+    if ((look_for_workers(&whole) || whole.done > 0) && (!has_ended || whole.failure.size > 0))
         TRY(save(&whole, diag));
     if (!has_ended) {
         uint64_t waited_ms = now_ms(task) - u64_min(now_ms(task), whole.since_ms);

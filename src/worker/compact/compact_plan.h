@@ -41,6 +41,9 @@ struct compact_rules {
     uint64_t group_files_max; /* max-file-group-input-files */
     uint64_t files_max;       /* max-files-to-rewrite */
     uint64_t part_bytes;      /* part-size-bytes: the least work that is worth a task of its own */
+    bool has_engine;          /* engine-queue is given */
+    uint64_t engine_above_bytes; /* engine-above-bytes: more work than this goes to that queue */
+    uint64_t engine_part_bytes;  /* part-size-bytes there, where a start takes longer */
     uint64_t min_input_files;
     uint64_t delete_files;        /* delete-file-threshold */
     double delete_ratio;          /* delete-ratio-threshold */

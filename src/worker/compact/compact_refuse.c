@@ -96,6 +96,8 @@ static status refuse_unreadable(struct compact_job *job, struct diag *diag)
 {
     struct arena arena;
     status result = OK;
+    /* An engine reads all formats. But a part gets no files that its whole has left out. */
+    bool takes_all = job->listing != NULL && json_get(job->task->input, "part") == NULL;
     arena_init(&arena, allocator_heap(), 1 << 20);
     for (size_t i = 0; i < job->snapshot.file_count && is_ok(result); i++) {
         struct compact_source *source = &job->snapshot.files[i];
@@ -105,7 +107,7 @@ static status refuse_unreadable(struct compact_job *job, struct diag *diag)
         source->stays |= is_refused(job, source->path);
         if (source->stays)
             continue;
-        status checked = source->is_parquet
+        status checked = source->is_parquet || takes_all
                              ? remote_table_file(&job->table, &arena, source->path, &why, &location)
                              : FAIL(&why, UNSUPPORTED, "it is in another format than Parquet");
         source->stays = !is_ok(checked);

@@ -18,6 +18,7 @@ static const struct {
                NUMBER("removed-delete-files", removed_delete_files, true),
                NUMBER("groups", planned_groups, false),
                NUMBER("parts", parts, false),
+               NUMBER("engine-bytes", engine_bytes, false),
                NUMBER("rewritten-data-files", removed_files, true),
                NUMBER("rewritten-bytes", removed_bytes, true),
                NUMBER("spent-bytes", spent_bytes, true),

@@ -4,6 +4,7 @@
  *
  * Spark's callers and table properties write numbers as text, so both forms are accepted.
  */
+#include "state/jobs/names.h"
 #include "worker/compact/compact_plan.h"
 
 #include <stdlib.h>
@@ -24,6 +25,8 @@ static const struct option numbers[] = {OPTION("target-file-size-bytes", target_
                                         OPTION("max-file-group-input-files", group_files_max, 1),
                                         OPTION("max-files-to-rewrite", files_max, 1),
                                         OPTION("part-size-bytes", part_bytes, 1),
+                                        OPTION("part-size-bytes", engine_part_bytes, 1),
+                                        OPTION("engine-above-bytes", engine_above_bytes, 0),
                                         OPTION("min-input-files", min_input_files, 1),
                                         OPTION("delete-file-threshold", delete_files, 1),
                                         OPTION("min-row-group-size-bytes", row_group_bytes_min, 0)};
@@ -103,6 +106,17 @@ static status read_spec(const struct json *input, struct diag *diag, struct comp
     return OK;
 }
 
+static status read_engine(const struct json *input, struct diag *diag, struct compact_rules *out)
+{
+    struct str queue = STR("");
+    TRY(json_opt_str(input, "engine-queue", "compaction", diag, &queue, &out->has_engine));
+    if (out->has_engine)
+        return jobs_check_engine_queue(queue, diag);
+    if (!json_is_null(json_get(input, "engine-above-bytes")))
+        return FAIL(diag, ILLEGAL_ARGUMENT, "engine-above-bytes needs engine-queue");
+    return OK;
+}
+
 static status read_choices(const struct json *input, struct diag *diag, struct compact_rules *out)
 {
     static const char *const orders[] = {"none", "bytes-asc", "bytes-desc", "files-asc",
@@ -144,6 +158,7 @@ status compact_rules_read(const struct json *input, const struct json *propertie
                                   .group_files_max = 10000,
                                   .files_max = none,
                                   .part_bytes = 1024 * MIB,
+                                  .engine_part_bytes = 65536 * MIB,
                                   .bytes_max = none,
                                   .min_input_files = 5,
                                   .delete_files = none,
@@ -158,6 +173,7 @@ status compact_rules_read(const struct json *input, const struct json *propertie
     TRY(read_limits(json_get(input, "limits"), diag, &rules));
     TRY(read_choices(input, diag, &rules));
     TRY(read_spec(input, diag, &rules));
+    TRY(read_engine(input, diag, &rules));
     rules.parted_bytes_max = rules.group_bytes_max;
     if (!json_is_null(json_get(input, "min-row-group-size-bytes")))
         rules.row_group_rows_min = none; /* then only their size in bytes counts */

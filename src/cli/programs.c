@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * programs.c - see programs.h.
+ */
+#include "cli/programs.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <sys/sendfile.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { MODE = 0755, COPY_BYTES = 1 << 30 };
+#define PLACE "share/tarn/programs"
+static const char *const files[] = {"tarn_task.py", "tarn_spark.py", "compact-with-spark.py",
+                                    "compact-with-trino.py"};
+
+static status need_path(struct str path, struct diag *diag)
+{
+    return path.data != NULL ? OK : FAIL(diag, NOMEM, "memory is exhausted");
+}
+
+/* Beside bin/ in a package, and beside build/ in a clone. */
+static status find_folder(struct arena *arena, struct diag *diag, struct str *out)
+{
+    static const char *const places[] = {PLACE, "contrib"};
+    char own[PATH_MAX];
+    ssize_t size = readlink("/proc/self/exe", own, sizeof own);
+    ptrdiff_t slash = size > 0 ? str_rfind((struct str){own, (size_t)size}, '/') : -1;
+    for (size_t i = 0; i < COUNTOF(places) && slash >= 0; i++) {
+        *out = arena_printf(arena, "%.*s/../%s", (int)slash, own, places[i]);
+        struct str first = arena_printf(arena, "%.*s/%s", STR_ARG(*out), files[0]);
+        if (out->data != NULL && first.data != NULL && access(first.data, R_OK) == 0)
+            return OK;
+    }
+    return FAIL(diag, NOT_FOUND, "the programs for engines are not in ../" PLACE " beside tarn");
+}
+
+status programs_find(const char *engine, struct arena *arena, struct diag *diag, const char **out)
+{
+    struct str folder;
+    if (strcmp(engine, "spark") != 0 && strcmp(engine, "trino") != 0)
+        return FAIL(diag, USAGE, "--engine takes spark or trino, not '%s'", engine);
+    TRY(find_folder(arena, diag, &folder));
+    struct str path = arena_printf(arena, "%s/compact-with-%s.py", folder.data, engine);
+    TRY(need_path(path, diag));
+    if (access(path.data, X_OK) != 0)
+        return FAIL(diag, NOT_FOUND, "'%s' is no program that this user may start", path.data);
+    *out = path.data;
+    return OK;
+}
+
+/* The target is removed first: it may be running, or be the source itself. */
+static status copy_file(struct str from, struct str to, struct diag *diag)
+{
+    TRY(need_path(from, diag));
+    TRY(need_path(to, diag));
+    int source = open(from.data, O_RDONLY | O_CLOEXEC);
+    if (source < 0)
+        return FAIL(diag, IO, "could not read %s: %s", from.data, strerrordesc_np(errno));
+    (void)unlink(to.data);
+    int target = open(to.data, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, MODE);
+    ssize_t sent = target < 0 ? -1 : 1;
+    while (sent > 0)
+        sent = sendfile(target, source, NULL, COPY_BYTES);
+    int error = errno;
+    (void)close(source);
+    if (target >= 0)
+        (void)close(target);
+    return sent == 0 ? OK
+                     : FAIL(diag, IO, "could not write %s: %s", to.data, strerrordesc_np(error));
+}
+
+status programs_copy(const char *folder, struct arena *arena, struct diag *diag)
+{
+    static const char *const below[] = {"", "bin", "share", "share/tarn", PLACE};
+    struct str from;
+    if (folder[0] == '\0')
+        return FAIL(diag, USAGE, "--copy-to takes a folder");
+    TRY(find_folder(arena, diag, &from));
+    for (size_t i = 0; i < COUNTOF(below); i++) {
+        struct str path = arena_printf(arena, "%s/%s", folder, below[i]);
+        TRY(need_path(path, diag));
+        if (mkdir(path.data, MODE) != 0 && errno != EEXIST)
+            return FAIL(diag, IO, "could not make %s: %s", path.data, strerrordesc_np(errno));
+    }
+    for (size_t i = 0; i < COUNTOF(files); i++)
+        TRY(copy_file(arena_printf(arena, "%s/%s", from.data, files[i]),
+                      arena_printf(arena, "%s/" PLACE "/%s", folder, files[i]), diag));
+    return copy_file(STR("/proc/self/exe"), arena_printf(arena, "%s/bin/tarn", folder), diag);
+}

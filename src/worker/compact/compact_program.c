@@ -1,0 +1,222 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * compact_program.c - plans a compaction that a program carries out, with Spark or Trino.
+ *
+ * No engine knows `part` and `limits`, and a condition on rows cannot say "these partitions" for
+ * all transforms and specs. So this worker plans as for itself, and names the files. The program's
+ * input gets the member "plan":
+ *
+ *   "result"  what a dry run would answer
+ *   "groups"  each with "spec-id" and "outputs" of its new files, the "partitions" of its files
+ *             (scan_partition_write), and "files", each {"path": ..., "bytes": ...}
+ *   "target-file-size-bytes", "max-file-size-bytes", "max-file-group-size-bytes"
+ *
+ * A program of the user's may need no plan, and know options that this worker refuses. So a failure
+ * is left to the program: the plan is then {"error": ..., "is-lasting": ...}.
+ */
+#include "base/property.h"
+#include "worker/compact/compact_internal.h"
+
+#include <stdlib.h>
+
+enum { MEMORY_SHARE = 16 /* of the task's memory, for the text of the groups */ };
+
+static void write_number(struct json_writer *w, const char *name, uint64_t value)
+{
+    jw_key(w, name);
+    jw_u64(w, value);
+}
+
+static void write_group(struct compact_job *job, const struct compact_group *group)
+{
+    const struct compact_source *sources = job->snapshot.files;
+    const struct scan_partition *last = NULL;
+    struct json_writer *w = &job->listing->w;
+    jw_object(w);
+    jw_key(w, "spec-id");
+    jw_i64(w, job->rules.changes_spec ? job->rules.output_spec : group->files->spec_id);
+    write_number(w, "outputs", group->outputs);
+    jw_key(w, "partitions");
+    jw_array(w);
+    for (size_t i = 0; i < group->file_count; i++) {
+        const struct scan_partition *partition = sources[group->files[i].index].partition;
+        if (partition != last)
+            scan_partition_write(partition, &job->view.arena, w);
+        last = partition;
+    }
+    jw_end(w);
+    jw_key(w, "files");
+    jw_array(w);
+    for (size_t i = 0; i < group->file_count; i++) {
+        jw_object(w);
+        jw_key(w, "path");
+        jw_str(w, sources[group->files[i].index].path);
+        write_number(w, "bytes", group->files[i].size_bytes);
+        jw_end(w);
+    }
+    jw_end(w);
+    jw_end(w);
+}
+
+struct noting {
+    struct compact_job *job;
+    const struct compact_source *source;
+    bool has_room;
+};
+
+static void note_delete(void *context, struct compact_applied *delete)
+{
+    struct noting *noting = context;
+    struct compact_listing *listing = noting->job->listing;
+    if (data_path_named(&delete->entry.file).data == NULL ||
+        delete->partition != noting->source->partition)
+        return;
+    noting->has_room &= ARENA_GROW(noting->job->task->arena, listing->deletes,
+                                   listing->delete_count, listing->delete_room);
+    if (noting->has_room)
+        listing->deletes[listing->delete_count++] = hash128(delete->entry.file.path, 0);
+}
+
+static status note_deletes(struct compact_job *job, const struct compact_group *group,
+                           struct diag *diag)
+{
+    struct noting noting = {.job = job, .has_room = true};
+    for (size_t i = 0; i < group->file_count; i++) {
+        noting.source = &job->snapshot.files[group->files[i].index];
+        compact_each_delete(&job->snapshot, noting.source, note_delete, &noting);
+    }
+    return noting.has_room ? OK : FAIL(diag, NOMEM, "no memory for the plan of a compaction");
+}
+
+static int by_hash(const void *left, const void *right)
+{
+    return memcmp(left, right, sizeof(struct hash128));
+}
+
+/* A scan of some partitions cannot tell otherwise whether a file that it has not seen is gone, or
+ * lies in another partition than its delete file. */
+void compact_recall_deletes(struct compact_job *job, const struct scan_partitions *partitions)
+{
+    const struct compact_listing *listing = job->sweeps;
+    for (size_t i = 0; i < job->snapshot.delete_count && listing->delete_count > 0; i++) {
+        struct compact_applied *delete = job->snapshot.deletes[i];
+        struct hash128 path = hash128(delete->entry.file.path, 0);
+        if (partitions == NULL || scan_partitions_find(partitions, delete->partition->id) != NULL)
+            delete->knows_all |= bsearch(&path, listing->deletes, listing->delete_count,
+                                         sizeof path, by_hash) != NULL;
+    }
+}
+
+status compact_list_groups(struct compact_job *job, const struct compact_plan *plan,
+                           struct diag *diag)
+{
+    struct compact_report *report = &job->report;
+    for (size_t i = 0; i < plan->group_count; i++) {
+        const struct compact_group *group = &plan->groups[i];
+        if (job->listing->text.size > job->task->memory_bytes / MEMORY_SHARE) {
+            report->left[COMPACT_LEFT_LIMIT] += group->file_count;
+            continue;
+        }
+        TRY(note_deletes(job, group, diag));
+        write_group(job, group);
+        report->removed_files += group->file_count;
+        report->removed_bytes += group->size_bytes;
+        report->spent_bytes += group->size_bytes;
+        report->added_files += group->outputs;
+    }
+    return worker_task_check(job->task, diag);
+}
+
+static status write_plan(struct worker_task *task, struct compact_listing *listing,
+                         struct diag *diag)
+{
+    struct json_writer *w = &listing->w;
+    struct compact_job job;
+    TRY(compact_job_init(&job, task, diag));
+    job.listing = listing;
+    jw_object(w);
+    jw_key(w, "groups");
+    jw_array(w);
+    TRY(compact_job_run(&job, diag));
+    if (listing->delete_count > 0)
+        qsort(listing->deletes, listing->delete_count, sizeof *listing->deletes, by_hash);
+    jw_end(w);
+    write_number(w, "target-file-size-bytes", job.rules.target_bytes);
+    write_number(w, "max-file-size-bytes", job.rules.max_bytes);
+    write_number(w, "max-file-group-size-bytes", job.rules.group_bytes_max);
+    TRY(buf_finish(&task->result, "the plan of a compaction", diag));
+    jw_key(w, "result");
+    jw_raw(w, buf_view(&task->result));
+    jw_end(w);
+    return buf_finish(&listing->text, "the plan of a compaction", diag);
+}
+
+static status plan_or_error(struct worker_task *task, struct compact_listing *listing,
+                            struct diag *diag)
+{
+    struct json_writer *w = &listing->w;
+    struct diag why = {.count = 0};
+    json_writer_init(w, &listing->text);
+    status planned = write_plan(task, listing, &why);
+    enum status_class class = status_class_of(planned.code);
+    buf_clear(&task->result);
+    TRY(worker_task_check(task, diag));
+    if (is_ok(planned))
+        return OK;
+    listing->delete_count = 0;
+    buf_init(&listing->text, task->arena, SIZE_MAX);
+    json_writer_init(w, &listing->text);
+    jw_object(w);
+    jw_key(w, "error");
+    jw_cstr(w, diag_message(&why, planned.code));
+    jw_key(w, "is-lasting");
+    jw_bool(w, class == CLASS_INVALID || class == CLASS_NOT_FOUND || class == CLASS_DENIED);
+    jw_end(w);
+    return buf_finish(&listing->text, "the plan of a compaction", diag);
+}
+
+/* An engine that rewrites some files of a table cannot know which delete files are idle then. Its
+ * program asks for their removal by the member "sweep" of its result. */
+static status sweep(struct worker_task *task, const struct compact_listing *listing,
+                    struct diag *diag)
+{
+    static const char *const replaced[] = {"sweep", "removed-delete-files", NULL};
+    const struct json_limits limits = json_limits_request();
+    struct str text = arena_copy(task->arena, buf_view(&task->result));
+    const struct json *result = NULL;
+    struct diag why = {.count = 0};
+    struct compact_job job;
+    struct json_writer w;
+    uint64_t removed = 0;
+    if (text.size == 0 || !is_ok(json_parse(task->arena, text, &limits, NULL, &result)) ||
+        !property_flag(result, "sweep", false))
+        return OK;
+    TRY(compact_job_init(&job, task, diag));
+    job.sweeps = listing;
+    status swept = compact_job_run(&job, &why);
+    engine_close(job.engine);
+    if (!is_ok(swept)) /* the program's work is done, and a later compaction finds them again */
+        worker_task_log(task, LOG_WARN, "could not remove idle delete files: %s",
+                        diag_message(&why, swept.code));
+    (void)json_as_u64(json_get(result, "removed-delete-files"), &removed);
+    buf_clear(&task->result);
+    json_writer_init(&w, &task->result);
+    jw_object(&w);
+    (void)jw_members(&w, result, replaced);
+    write_number(&w, "removed-delete-files", removed + job.report.removed_delete_files);
+    jw_end(&w);
+    return OK;
+}
+
+status worker_compact_by_program(struct worker_task *task, const char *path, struct diag *diag)
+{
+    struct compact_listing listing = {.deletes = NULL};
+    buf_init(&listing.text, task->arena, SIZE_MAX);
+    if (compact_has_parts(task)) /* a worker without the program has divided it */
+        return worker_compact(task, diag);
+    if (json_get(task->input, "part") != NULL || json_get(task->input, "limits") != NULL ||
+        property_flag(task->input, "dry-run", false))
+        TRY(plan_or_error(task, &listing, diag));
+    TRY(worker_run_program(task, path, buf_view(&listing.text), diag));
+    return listing.text.size > 0 ? sweep(task, &listing, diag) : OK;
+}
