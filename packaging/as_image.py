@@ -95,7 +95,7 @@ def build(contents: Contents, folder: pathlib.Path) -> pathlib.Path:
     with tempfile.TemporaryDirectory() as scratch:
         root, parts = _from_debian(ARCHITECTURES[contents.arch], pathlib.Path(scratch))
         root += [entry._replace(name="usr/" + entry.name) for entry in contents.with_bill(*parts)
-                 if entry.name.startswith(("bin/", "lib/", "share/doc/"))]
+                 if entry.name.startswith(("bin/", "lib/", "share/doc/", "share/tarn/"))]
         root += [Entry(path, text.encode()) for path, text in FILES.items()]
         file.write_bytes(tar_gz([
             Entry("Containerfile", CONTAINERFILE), Entry("data", None),

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What every package holds: the program, the data engine, man pages, completions, documentation,
-licences and a list of the parts, as they lie below /usr or another prefix.
+"""What every package holds: the program, the data engine, the programs for Spark and Trino, man
+pages, completions, documentation, licences and a list of the parts, as they lie below /usr or
+another prefix.
 """
 
 import json
@@ -14,6 +15,7 @@ from archive import Entry, below, gz
 from release import ROOT, Release
 
 DOC = "share/doc/tarn/"
+PROGRAMS = "share/tarn/programs/"  # where `tarn worker --engine` looks
 COMPLETIONS = {"bash": "share/bash-completion/completions/tarn",
                "zsh": "share/zsh/site-functions/_tarn",
                "fish": "share/fish/vendor_completions.d/tarn.fish"}
@@ -78,6 +80,8 @@ def collect(program: pathlib.Path, arch: str, release: Release) -> Contents:
     files = [
         Entry("bin/tarn", program / "bin/tarn", executable=True),
         Entry("lib/tarn/libduckdb.so", program / "lib/tarn/libduckdb.so"),
+        *(Entry(PROGRAMS + file.name, file, executable=file.name.startswith("compact-"))
+          for file in (ROOT / "contrib").glob("*.py")),
         Entry(DOC + "LICENSE", ROOT / "LICENSE"),
         Entry(DOC + "CHANGELOG.md", ROOT / "CHANGELOG.md"),
         *below(program / "licenses", DOC + "licenses/"),

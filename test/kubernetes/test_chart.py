@@ -57,10 +57,34 @@ def test_the_program_knows_each_flag(group: Group) -> None:
         expect(done.returncode == 0, done.stdout + done.stderr)
         for pod in filter(None, map(pod_of, render(group, str(values)))):
             (container,) = pod["containers"]
-            check_command(group, container)
+            for each in (container, *pod.get("initContainers", [])):
+                check_command(group, each)
             commands.add(container["args"][0])
             expect(container["securityContext"]["readOnlyRootFilesystem"], container)
     expect(commands == {"serve", "worker", "backup", "snapshot"}, commands)
+
+
+def test_a_worker_runs_in_the_image_of_an_engine(group: Group) -> None:
+    """The first container's command, run here, makes the program that the second one starts."""
+    objects = {each["kind"]: each for each in render(group, str(CHART / "ci/everything.yaml"))
+               if each["metadata"]["name"] == "tarn-worker-spark"}
+    pod = objects["Deployment"]["spec"]["template"]["spec"]
+    (copy,), (worker,) = pod["initContainers"], pod["containers"]
+    (shared,) = copy["volumeMounts"]
+    expect({**shared, "readOnly": True} in worker["volumeMounts"], worker)
+    expect((copy["image"].split(":")[0], worker["image"], worker["securityContext"]["runAsUser"])
+           == ("tarn", "spark-with-iceberg:4", 185), pod)
+
+    def here(words: list[str]) -> list[str]:
+        return [each.replace(shared["mountPath"], f"{group.folder}/shared") for each in words]
+    subprocess.run([group.binary, *here(copy["args"])], check=True)
+    expect("--engine=spark" in worker["args"], worker)
+    # It finds the program for Spark, and then stops at the next flag.
+    done = subprocess.run([*here(worker["command"]), "worker", "--engine=spark", "--parallel=0"],
+                          capture_output=True, text=True, check=False)
+    expect("--parallel must be" in done.stderr, done.stderr)
+    expect(objects["NetworkPolicy"]["spec"]["ingress"]
+           == [{"from": [{"podSelector": {"matchLabels": {"app": "spark"}}}]}], objects)
 
 
 def test_the_package_has_alerts_and_dashboards(group: Group) -> None:
@@ -91,6 +115,8 @@ def test_refusals(group: Group) -> None:
             ("tls.source=existing,tls.apiSecret=a,tls.peerSecret=a", "two different Secrets"),
             ("tls.apiSecret=a", "tls.source=existing"),
             ("workers.enabled=true", "workers.tokenSecret"),
+            ("workers.enabled=true,workers.tokenSecret=a,workers.pools.big.engine=spark",
+             "workers.pools.big.engine needs an image"),
             ("backup.enabled=true", "backup.tokenSecret"),
             ("monitoring.serviceMonitor=true", "networkPolicy.adminFrom")):
         done = programs.run(pathlib.Path(group.folder), "helm", "template", str(CHART),

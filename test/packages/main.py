@@ -105,6 +105,11 @@ def live(before: pathlib.Path, now: pathlib.Path, checks: Checks, place: Place) 
     place.install(package(now, place))
     with place.serving():
         checks.that(f"{place.kind}: an upgrade keeps the data", amount() == APPENDS * ROWS)
+        scratch = "/tmp/scratch" if isinstance(place, Deb) else f"{place.folder}/scratch"
+        workers = [place.tarn("worker", "--engine", engine, "--idle", "1ms", "--scratch", scratch)
+                   for engine in ("spark", "trino")]
+        checks.that(f"{place.kind}: has the programs for engines", "ERROR" not in "".join(workers),
+                    workers)
     if isinstance(place, Deb):
         settings = place.settings.read_text()
         checks.that("deb: and the settings", settings.endswith(CHANGE), settings)
@@ -184,6 +189,10 @@ def run_image(now: pathlib.Path, checks: Checks, place: Image) -> None:
         checks.that("image: is healthy", " healthy " in place.health(), place.health())
         worker = place.worker()
         checks.that("image: a worker runs", "ERROR" not in worker, worker)
+    said([*place.command(), "worker", "--copy-to", "/var/lib/tarn/copy"])
+    copied = {path.name for path in (place.root / "var/lib/tarn/copy").glob("share/tarn/*/*")}
+    checks.that("image: hands out the programs for engines",
+                copied == {path.name for path in ROOT.glob("contrib/*.py")}, copied)
     documents = place.root / "usr/share/doc"
     checks.that("image: names the sources of the C library",
                 "\nglibc 2." in (documents / "SOURCES").read_text())

@@ -80,6 +80,12 @@ workers:
       limits: {memory: 3Gi}
     terminationGracePeriodSeconds: 300
     image: ""  # a whole reference: an image with tarn and your programs
+    # spark or trino: it does the compactions of this queue. `image` is then one of yours with
+    # Python, and for spark with Spark; tarn is copied into it. See docs/engines.md.
+    engine: ""
+    runAsUser: 0  # a user that the image knows, which Spark needs; 0: that of podSecurityContext
+    driverFrom: []  # list of NetworkPolicyPeer: Spark's executors, which connect to the worker
+    env: []  # beside extraEnv, for this pool alone
     extraArgs: []
     nodeSelector: {}
     tolerations: []

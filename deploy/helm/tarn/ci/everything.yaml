@@ -25,6 +25,12 @@ workers:
       parallel: 4
       autoscaling: {kind: hpa, maxReplicas: 4}
     etl: {replicas: 0, extraArgs: [--idle=1h]}
+    spark:
+      engine: spark
+      image: spark-with-iceberg:4
+      runAsUser: 185
+      driverFrom: [{podSelector: {matchLabels: {app: spark}}}]
+      env: [{name: PYSPARK_SUBMIT_ARGS, value: "--master spark://spark:7077 pyspark-shell"}]
 backup: {enabled: true, storageClass: cheap}
 networkPolicy:
   clientsFrom: [{namespaceSelector: {matchLabels: {lake: "true"}}}]

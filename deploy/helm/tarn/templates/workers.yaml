@@ -33,10 +33,28 @@ spec:
       {{- include "tarn.placement" $pool | nindent 6 }}
       serviceAccountName: {{ $account }}
       terminationGracePeriodSeconds: {{ $pool.terminationGracePeriodSeconds }}
+      {{- if $pool.engine }}
+      initContainers:
+        - name: copy
+          image: {{ include "tarn.image" $ | quote }}
+          {{- include "tarn.container" $ | nindent 10 }}
+          args: [worker, --copy-to=/opt/tarn]
+          resources: {{ toJson $pool.resources }}
+          volumeMounts:
+            - {name: programs, mountPath: /opt/tarn}
+      {{- end }}
       containers:
         - name: worker
           image: {{ $pool.image | default (include "tarn.image" $) | quote }}
           {{- include "tarn.container" $ | nindent 10 }}
+            {{- with $pool.runAsUser }}
+            runAsUser: {{ int64 . }}
+            {{- end }}
+          {{- if $pool.engine }}
+          {{- $_ := required (printf "workers.pools.%s.engine needs an image with Python." $queue) $pool.image }}
+          command: [/opt/tarn/bin/tarn]
+          workingDir: /tmp
+          {{- end }}
           args:
             - worker
             - --name=$(POD_NAME)
@@ -46,6 +64,9 @@ spec:
             - --scratch=/var/lib/tarn/scratch
             - --scratch-limit={{ $pool.scratch }}B
             - "--metrics={{ $.Values.listenHost }}:8182"
+            {{- with $pool.engine }}
+            - --engine={{ . }}
+            {{- end }}
             {{- range $pool.extraArgs }}
             - {{ quote . }}
             {{- end }}
@@ -53,7 +74,15 @@ spec:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: TARN_URI, value: {{ include "tarn.uri" $ | quote }}}
             {{- include "tarn.clientEnv" $ | trim | nindent 12 }}
+            {{- if eq $pool.engine "spark" }}
+            # Executors cannot look up the name of a Deployment's pod.
+            - {name: SPARK_LOCAL_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+            - {name: SPARK_LOCAL_HOSTNAME, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+            {{- end }}
             {{- include "tarn.sharedEnv" $ | trim | nindent 12 }}
+            {{- with $pool.env }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           {{- include "tarn.sharedEnvFrom" $ | nindent 10 }}
           ports:
             - {name: metrics, containerPort: 8182}
@@ -66,11 +95,35 @@ spec:
           volumeMounts:
             - {name: scratch, mountPath: /var/lib/tarn}
             - {name: client, mountPath: /etc/tarn/client, readOnly: true}
+            {{- if $pool.engine }}
+            - {name: programs, mountPath: /opt/tarn, readOnly: true}
+            - {name: tmp, mountPath: /tmp}
+            {{- end }}
             {{- include "tarn.sharedMounts" $ | trim | nindent 12 }}
       volumes:
         - {name: scratch, emptyDir: {}}
+        {{- if $pool.engine }}
+        - {name: programs, emptyDir: {}}
+        - {name: tmp, emptyDir: {}}
+        {{- end }}
         {{- include "tarn.clientVolume" (list $ $.Values.workers.tokenSecret) | nindent 8 }}
         {{- include "tarn.sharedVolumes" $ | trim | nindent 8 }}
+{{- if and $.Values.networkPolicy.enabled $pool.driverFrom }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  {{- include "tarn.metadata" (list $ "worker" $name) | nindent 2 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "tarn.selector" (list $ "worker") | nindent 6 }}
+      tarn/queue: {{ quote $queue }}
+  policyTypes: [Ingress]
+  ingress:
+    # Each task has a driver of its own, on ports that Spark chooses.
+    - from: {{ toJson $pool.driverFrom }}
+{{- end }}
 {{- if eq $scaling.kind "hpa" }}
 ---
 apiVersion: autoscaling/v2
