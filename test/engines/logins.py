@@ -22,6 +22,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "identity"))
 from providers import BRIEF_S, SECRET, Keycloak, OidcProvider, Provider  # noqa: E402
 from world import World  # noqa: E402
 from connected import Engine, Flink, Login, Spark, Trino  # noqa: E402
+import renewal  # noqa: E402
 from runner import Report  # noqa: E402
 
 ENGINES: dict[str, type[Engine]] = {"spark": Spark, "trino": Trino, "flink": Flink}
@@ -183,6 +184,9 @@ def main() -> int:
             logins = start(report, world)
             for name in names:
                 run_engine(report, name, world, logins)
+                if name in renewal.ENGINES:
+                    report.run(f"{name} as a worker: a task outlives its token",
+                               functools.partial(renewal.outlives_its_token, world, name))
     return report.end()
 
 

@@ -9,6 +9,7 @@ import urllib.request
 
 from handed import Worker
 from node import free_ports
+from routed import Routed
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
 HOME = os.path.join(ROOT, ".cache", "engines", "trino")
@@ -51,6 +52,7 @@ class Server:
                 "-Djdk.attach.allowAttachSelf=true", "--enable-native-access=ALL-UNNAMED",
                 "--sun-misc-unsafe-memory-access=allow", "-cp", os.path.join(HOME, "lib", "*"),
                 "-Dnode.environment=test", "-Dnode.id=one", "-Dnode.internal-address=127.0.0.1",
+                "-Dnode.bind-ip=127.0.0.1",
                 f"-Dnode.data-dir={self.folder}", f"-Dconfig={self.folder}/config.properties",
                 "io.trino.server.TrinoServer"]
 
@@ -193,6 +195,13 @@ class Engine(Server):
         table = self.lake.pyiceberg().load_table(name)
         assert table.current_snapshot().snapshot_id == done["snapshot-id"]
         self.agree("handed", rows)
+
+    def step_parts_from_a_policy(self):
+        """Trino rewrites the files of tarn's plan, and no others."""
+        with Routed(self.lake, "trino", TRINO_URI=self.uri, TRINO_CATALOG="fenced") as routed:
+            routed.by_policy()
+            routed.within_limits()
+            routed.transformed()
 
     def persist(self, text):
         """Runs a statement again as long as it loses to another commit."""
