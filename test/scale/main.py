@@ -262,11 +262,13 @@ def test_much_work_goes_to_the_engine(world):
         assert (done["engine-bytes"] > 0) == is_sent, done
 
     whole = world.submit("t", **TO_ENGINE)
-    with subprocess.Popen([world.binary, "job", "watch", str(whole), "--uri", world.node.uri],
+    with subprocess.Popen(["timeout", "60", world.binary, "job", "watch", str(whole),
+                           "--uri", world.node.uri],
                           stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as watch:
         assert "no worker takes its parts in the queue big" in watch.stderr.readline()
+        world.node.wait_until(
+            lambda: "no worker takes the queue big" in tarn(world, "job", "logs", str(whole)))
         world.call("POST", f"/management/v1/tasks/{whole}/cancel")
-    assert "no worker takes the queue big" in tarn(world, "job", "logs", str(whole))
     assert parts_of(world, whole)[0]["state"] == "cancelled"
     world.call("POST", f"/management/v1/tasks/{whole}/retry")
     start_program(world, KEEPER)
@@ -279,7 +281,8 @@ def test_much_work_goes_to_the_engine(world):
 def test_an_engine_gets_no_more_than_the_limits(world):
     table = many_partitions(world, "t")
     since = table.refresh().current_snapshot().sequence_number
-    table.append(pa.table({"id": [1, 2, 3], "city": [None, "a/b", ""]}, table.schema().as_arrow()))
+    table.append(pa.table({"id": [-1, -2, -3], "city": [None, "a/b", ""]},
+                          table.schema().as_arrow()))
     changed = {task.file.file_path: task.file.file_size_in_bytes
                for task in table.scan().plan_files() if task.file.partition[0] in (None, "a/b", "")}
     world.start_worker()
