@@ -20,7 +20,7 @@
  * I4  The progress is stored in the state, after some names at a time and only when their deletion
  *     is durable. Any node can continue the purge from there. If files were left, the next try
  *     starts over.
- * I5  A snapshot of the state is open while names are read from rows (referenced_files.c), never
+ * I5  A snapshot of the state is open while names are read from rows (referenced_tables.c), never
  *     while files are read.
  * I6  A file that another table in the same place names, too, stays. If it is not certain which
  *     files that table names, every file stays.
@@ -29,12 +29,16 @@
  *     second look is for these alone. It reads every manifest, whatever its partitions: a table may
  *     have one file twice, and one entry may have a wrong partition. No data file is deleted that
  *     was not looked for.
+ * I8  For a large table a worker finds the names of the first two passes (handover.h). Each is
+ *     checked and deleted as one that was found here. Both passes have the same sources: else a
+ *     manifest might go whose files the first pass took for needed.
  */
 #include "server/background/removal/purge_files.h"
 
+#include "io/removal/name_set.h"
+#include "io/removal/referenced_files.h"
 #include "server/background/removal/delete_batch.h"
-#include "server/background/removal/name_set.h"
-#include "server/background/removal/referenced_files.h"
+#include "server/background/removal/handover.h"
 #include "state/access/access.h"
 
 enum {
@@ -323,31 +327,38 @@ static status do_names(struct purge *purge, const struct step *step,
     return delete_batch_flush(&purge->batch);
 }
 
-/* Handles some names of a step, and stores the progress (I4). */
-static status run_some(struct purge *purge, const struct step *step, struct arena *arena,
-                       bool *out_end)
+/* Stores the progress (I4). `is_end`: of the pass. */
+static status advance(struct purge *purge, bool is_end)
 {
     struct catalog_purge_progress *progress = &purge->now.progress;
-    uint64_t removed_before = progress->removed;
-    size_t count = 0;
-    struct catalog_file *names = ARENA_ARRAY(arena, struct catalog_file, NAMES_AT_ONCE);
-    if (names == NULL)
-        return FAIL(purge->diag, NOMEM, "could not list the files of a table");
-    TRY(referenced_files_in_rows(purge->host, purge->job, step->which, progress->position,
-                                 NAMES_AT_ONCE, arena, purge->diag, names, &count));
-    TRY(do_names(purge, step, names, count));
-    progress->removed += purge->batch.removed;
+    uint64_t removed = purge->batch.removed;
+    progress->removed += removed;
     progress->kept |= purge->batch.left > 0;
     purge->batch.removed = 0;
-    if (progress->removed > removed_before)
+    if (removed > 0)
         TRY(purge->store->ops->sync(purge->store, NULL, 0, purge->diag)); /* I3 */
-    progress->position += count;
-    *out_end = count < NAMES_AT_ONCE;
-    if (*out_end && !progress->kept) {
+    if (is_end && !progress->kept) {
         progress->step++;
         progress->position = 0;
     }
     return purge->host->advance(purge->host, &purge->now, purge->diag);
+}
+
+/* Handles some names of a step. */
+static status run_some(struct purge *purge, const struct step *step, struct arena *arena,
+                       bool *out_end)
+{
+    struct catalog_purge_progress *progress = &purge->now.progress;
+    size_t count = 0;
+    struct catalog_file *names = ARENA_ARRAY(arena, struct catalog_file, NAMES_AT_ONCE);
+    if (names == NULL)
+        return FAIL(purge->diag, NOMEM, "could not list the files of a table");
+    TRY(referenced_tables_names(purge->host, purge->job, step->which, progress->position,
+                                NAMES_AT_ONCE, arena, purge->diag, names, &count));
+    TRY(do_names(purge, step, names, count));
+    progress->position += count;
+    *out_end = count < NAMES_AT_ONCE;
+    return advance(purge, *out_end);
 }
 
 /* Ends the purge, and stores that, so that the next try does not check again. */
@@ -448,8 +459,8 @@ static status find_candidates(struct purge *purge)
     arena_init(&arena, allocator_heap(), ROW_ARENA_BYTES_MAX);
     for (uint64_t at = purge->now.progress.position; is_ok(result) && count == NAMES_AT_ONCE;
          at += count, arena_reset(&arena)) {
-        result = referenced_files_in_rows(purge->host, purge->job, CATALOG_FILES_CONTENT, at,
-                                          NAMES_AT_ONCE, &arena, purge->diag, names, &count);
+        result = referenced_tables_names(purge->host, purge->job, CATALOG_FILES_CONTENT, at,
+                                         NAMES_AT_ONCE, &arena, purge->diag, names, &count);
         for (size_t i = 0; is_ok(result) && i < count && !purge->has_missed; i++)
             add_candidates_of(purge, &names[i]);
     }
@@ -462,7 +473,7 @@ static status find_shared(struct purge *purge)
 {
     struct referenced_files *shared = &purge->shared;
     shared->candidates = &purge->candidates;
-    TRY(referenced_files_update(shared, purge->job, false));
+    TRY(referenced_tables_update(shared, purge->host, purge->job, false));
     if (shared->unsure || purge->now.progress.step != CATALOG_PURGE_DATA)
         return OK;
     if (shared->tables.count == 0) { /* but one may come while files are deleted */
@@ -475,7 +486,58 @@ static status find_shared(struct purge *purge)
     else if (name_filter_is_empty(&purge->candidates))
         return OK;
     referenced_files_look_again(shared);
-    return referenced_files_update(shared, purge->job, false);
+    return referenced_tables_update(shared, purge->host, purge->job, false);
+}
+
+/* --- with a worker (I8) --- */
+
+static status remove_reported(void *context, const struct object_page *files)
+{
+    struct purge *purge = context;
+    for (size_t i = 0; i < files->count; i++)
+        TRY(remove_file(purge, files->entries[i].location));
+    TRY(delete_batch_flush(&purge->batch));
+    return advance(purge, false);
+}
+
+static status ask_worker(struct purge *purge, struct handover *handover, bool *out_is_done)
+{
+    const struct catalog_purge_progress *progress = &purge->now.progress;
+    enum handover_outcome outcome = HANDOVER_AGAIN;
+    while (outcome != HANDOVER_GIVEN_UP && progress->step <= CATALOG_PURGE_MANIFESTS) {
+        TRY(handover_ask(handover,
+                         progress->step == CATALOG_PURGE_DATA ? HANDOVER_DATA_FILES
+                                                              : HANDOVER_MANIFESTS,
+                         remove_reported, purge, &outcome));
+        if (outcome != HANDOVER_DONE)
+            continue;
+        TRY(advance(purge, true));
+        if (progress->kept)
+            TRY(end_early(purge));
+    }
+    *out_is_done = outcome == HANDOVER_DONE;
+    return OK;
+}
+
+/* Afterwards `shared` is ready for the passes that are left. */
+static status find_shared_or_hand_over(struct purge *purge)
+{
+    struct handover handover = {
+        .host = purge->host, .referenced = &purge->shared, .job = purge->job};
+    status result = OK;
+    bool is_done = false;
+    if (purge->now.progress.step > CATALOG_PURGE_MANIFESTS)
+        return find_shared(purge);
+    if (handover_begin(&handover))
+        result = ask_worker(purge, &handover, &is_done);
+    handover_end(&handover);
+    TRY(result);
+    if (is_done)
+        return referenced_tables_update(&purge->shared, purge->host, purge->job, false);
+    referenced_files_deinit(&purge->shared);
+    referenced_files_init(&purge->shared, purge->host->shrink, purge->store, &purge->warehouse,
+                          purge->diag);
+    return find_shared(purge);
 }
 
 /* --- the whole --- */
@@ -568,7 +630,7 @@ static status run(struct purge *purge)
         purge->now.progress = (struct catalog_purge_progress){.step = CATALOG_PURGE_DATA};
     status looked = look_around(purge, &may_delete);
     if (is_ok(looked) && may_delete)
-        looked = find_shared(purge);
+        looked = find_shared_or_hand_over(purge);
     if (looked.code == STATUS_ILLEGAL_ARGUMENT)
         return refuse(purge, diag_message(purge->diag, looked.code));
     TRY(looked);
@@ -594,7 +656,7 @@ status purge_files(struct purge_host *host, struct object_store *store,
     arena_init(&purge.name_arena, allocator_heap(), ROW_ARENA_BYTES_MAX);
     name_set_init(&purge.manifests, SEEN_MAX);
     name_set_init(&purge.files, SEEN_MAX);
-    referenced_files_init(&purge.shared, host, store, &purge.warehouse, diag);
+    referenced_files_init(&purge.shared, host->shrink, store, &purge.warehouse, diag);
     name_filter_init(&purge.candidates, host->shrink);
     purge.batch = (struct delete_batch){.host = host,
                                         .store = store,
