@@ -120,7 +120,7 @@ class Rewrite:
             arguments.append([each.strip() for each in order[len("zorder("):-1].split(",")])
         elif order:
             builder = self.iceberg.SortOrder.builderFor(table.schema())
-            for field in self.iceberg.spark.ExtendedParser.parseSortOrder(arguments[0], order):
+            for field in session._jsparkSession.sessionState().sqlParser().parseSortOrder(order):
                 builder.sortBy(field.term(), field.direction(), field.nullOrder())
             arguments.append(builder.build())
         kind = self.jvm.org.apache.spark.util.Utils.classForName(
@@ -218,7 +218,7 @@ def compact(wanted: Json, plan: Plan | None) -> Json:
                     **call_procedure(spark, wanted)}
         else:
             Rewrite(spark, wanted, plan).run()
-            done = {**plan.outcome(engine), "failed-data-files": 0}
+            done = plan.outcome(engine)
         after = spark.state()
         spark.root.stop()
     return {**done, "before": before, "after": after}

@@ -183,7 +183,6 @@ def slices(group: Group) -> list[Group]:
 def compact_plan(wanted: Json, plan: Plan) -> Json:
     """Each statement names its files, and makes a commit."""
     trino = Trino(wanted, plan.target_bytes)
-    states: Json = {"snapshot-id": None}
 
     def fits(groups: list[Group]) -> bool:
         paths = [path for group in groups for path in group.files]
@@ -204,12 +203,13 @@ def compact_plan(wanted: Json, plan: Plan) -> Json:
             plan.result["lost-groups"] += len(batch)
             continue
         done = changes(*made)
+        if done["rewritten-bytes"] > size:
+            raise Stop(f"Trino has rewritten {done['rewritten-bytes']} bytes, and was given {size}")
         plan.count(done["rewritten-data-files"], done["rewritten-bytes"], done["added-data-files"],
                    int(made[1].get("added-files-size", 0)), 1)
-        states = {"snapshot-id": done["snapshot-id"], "after": done["after"],
-                  "before": states.get("before", done["before"])}
+        plan.result.update({key: done[key] for key in ("snapshot-id", "after")})
     plan.tell()
-    return {**plan.outcome(trino.engine()), **states}
+    return plan.outcome(trino.engine())
 
 
 def check(wanted: Json, is_planned: bool) -> None:

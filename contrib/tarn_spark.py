@@ -7,6 +7,7 @@ import concurrent.futures
 import contextlib
 import glob
 import os
+import re
 import sys
 from typing import Any, Callable, Iterable, Iterator
 
@@ -16,8 +17,9 @@ from tarn_task import AGAIN, CONFLICT, Json, Stop
 Java = Any  # an object in Spark's JVM
 EXTENSIONS = "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions"
 LASTING = ("AnalysisException", "ParseException", "IllegalArgumentException", "ImportError",
-           "ModuleNotFoundError", "KeyError")
+           "ModuleNotFoundError", "KeyError", "TypeError")
 CONFLICTS = ("CommitFailedException", "ValidationException: Cannot commit")
+DOUBT = re.compile("the search is not sure: .*")  # TarnFiles.java
 LOOK_S = 1
 
 
@@ -106,6 +108,8 @@ def failures() -> Iterator[None]:
     except Exception as why:  # pylint: disable=broad-exception-caught
         kind, text = type(why).__name__, str(why)
         told = [line for line in text.splitlines() if not line.lstrip().startswith("at ")]
+        if doubt := DOUBT.search(text):
+            raise Stop(doubt.group()) from why
         code = 1 if kind in LASTING else AGAIN
         raise Stop("\n".join([kind, *told]),
                    CONFLICT if any(each in text for each in CONFLICTS) else code) from why

@@ -90,7 +90,8 @@ class Plan:
                            {file["path"]: file["bytes"] for file in each["files"]}))
         self.total = sum(group.size for group in self.groups)
         self.done = 0
-        self.result: Json = {**plan["result"], **dict.fromkeys(WORK, 0),
+        self.result: Json = {**plan["result"], **dict.fromkeys(WORK, 0), "failed-data-files": 0,
+                             "before": plan["table"], "after": plan["table"], "snapshot-id": None,
                              "spent-bytes": plan["result"]["spent-bytes"] - self.total}
 
     def add(self, group: Group) -> None:
@@ -147,23 +148,25 @@ def checked_plan(task: Json) -> Plan | None:
     return None if plan is None else Plan(task)
 
 
-def main(engine: str, check: Callable[[Json, bool], None],
-         compact: Callable[[Json, Plan | None], Json]) -> int:
-    """Does the task on the standard input. Returns the exit code.
-
-    `check` may refuse the input, and is told whether there is a plan."""
-    task = json.load(sys.stdin)
+def run(work: Callable[[Json], Json]) -> int:
+    """Does the task on the standard input, and prints its result. Returns the exit code."""
     try:
-        plan = checked_plan(task)
-        check(task["input"], plan is not None)
-        if is_on(task["input"].get("dry-run")):
-            result = {**task["plan"]["result"], "engine": engine}
-        elif plan is not None and not plan.groups:  # not worth the start of an engine
-            result = plan.outcome(engine)
-        else:
-            result = compact(task["input"], plan)
+        print(json.dumps(work(json.load(sys.stdin))))
     except Stop as why:
         print(why, file=sys.stderr)
         return why.code
-    print(json.dumps(result))
     return 0
+
+
+def main(engine: str, check: Callable[[Json, bool], None],
+         compact: Callable[[Json, Plan | None], Json]) -> int:
+    """The same for a compaction. `check` may refuse the input, and is told if there is a plan."""
+    def work(task: Json) -> Json:
+        plan = checked_plan(task)
+        check(task["input"], plan is not None)
+        if is_on(task["input"].get("dry-run")):
+            return {**task["plan"]["result"], "engine": engine}
+        if plan is not None and not plan.groups:  # not worth the start of an engine
+            return plan.outcome(engine)
+        return compact(task["input"], plan)
+    return run(work)

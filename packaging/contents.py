@@ -80,8 +80,8 @@ def collect(program: pathlib.Path, arch: str, release: Release) -> Contents:
     files = [
         Entry("bin/tarn", program / "bin/tarn", executable=True),
         Entry("lib/tarn/libduckdb.so", program / "lib/tarn/libduckdb.so"),
-        *(Entry(PROGRAMS + file.name, file, executable=file.name.startswith("compact-"))
-          for file in (ROOT / "contrib").glob("*.py")),
+        *(Entry(PROGRAMS + file.name, file, executable="-with-" in file.name)
+          for file in (ROOT / "contrib").iterdir() if file.suffix in (".py", ".java")),
         Entry(DOC + "LICENSE", ROOT / "LICENSE"),
         Entry(DOC + "CHANGELOG.md", ROOT / "CHANGELOG.md"),
         *below(program / "licenses", DOC + "licenses/"),

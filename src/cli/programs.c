@@ -4,6 +4,8 @@
  */
 #include "cli/programs.h"
 
+#include "state/jobs/jobs.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -13,8 +15,15 @@
 
 enum { MODE = 0755, COPY_BYTES = 1 << 30 };
 #define PLACE "share/tarn/programs"
-static const char *const files[] = {"tarn_task.py", "tarn_spark.py", "compact-with-spark.py",
-                                    "compact-with-trino.py"};
+static const struct {
+    const char *name;
+    const char *engine, *kind; /* NULL: the programs use this file */
+} files[] = {{"tarn_task.py", NULL, NULL},
+             {"tarn_spark.py", NULL, NULL},
+             {"TarnFiles.java", NULL, NULL},
+             {"compact-with-spark.py", "spark", "compact"},
+             {"find-with-spark.py", "spark", JOBS_FIND_UNNEEDED},
+             {"compact-with-trino.py", "trino", "compact"}};
 
 static status need_path(struct str path, struct diag *diag)
 {
@@ -30,25 +39,32 @@ static status find_folder(struct arena *arena, struct diag *diag, struct str *ou
     ptrdiff_t slash = size > 0 ? str_rfind((struct str){own, (size_t)size}, '/') : -1;
     for (size_t i = 0; i < COUNTOF(places) && slash >= 0; i++) {
         *out = arena_printf(arena, "%.*s/../%s", (int)slash, own, places[i]);
-        struct str first = arena_printf(arena, "%.*s/%s", STR_ARG(*out), files[0]);
+        struct str first = arena_printf(arena, "%.*s/%s", STR_ARG(*out), files[0].name);
         if (out->data != NULL && first.data != NULL && access(first.data, R_OK) == 0)
             return OK;
     }
     return FAIL(diag, NOT_FOUND, "the programs for engines are not in ../" PLACE " beside tarn");
 }
 
-status programs_find(const char *engine, struct arena *arena, struct diag *diag, const char **out)
+status programs_add(const char *engine, struct arena *arena, struct diag *diag,
+                    struct worker_options *options)
 {
     struct str folder;
-    if (strcmp(engine, "spark") != 0 && strcmp(engine, "trino") != 0)
-        return FAIL(diag, USAGE, "--engine takes spark or trino, not '%s'", engine);
-    TRY(find_folder(arena, diag, &folder));
-    struct str path = arena_printf(arena, "%s/compact-with-%s.py", folder.data, engine);
-    TRY(need_path(path, diag));
-    if (access(path.data, X_OK) != 0)
-        return FAIL(diag, NOT_FOUND, "'%s' is no program that this user may start", path.data);
-    *out = path.data;
-    return OK;
+    ASSERT(options->program_count == 0);
+    for (size_t i = 0; i < COUNTOF(files); i++) {
+        if (files[i].engine == NULL || strcmp(files[i].engine, engine) != 0)
+            continue;
+        TRY(find_folder(arena, diag, &folder));
+        struct str path = arena_printf(arena, "%s/%s", folder.data, files[i].name);
+        TRY(need_path(path, diag));
+        if (access(path.data, X_OK) != 0)
+            return FAIL(diag, NOT_FOUND, "'%s' is no program that this user may start", path.data);
+        options->programs[options->program_count++] =
+            (struct worker_program){str_from(files[i].kind), path.data};
+    }
+    return options->program_count > 0
+               ? OK
+               : FAIL(diag, USAGE, "--engine takes spark or trino, not '%s'", engine);
 }
 
 /* The target is removed first: it may be running, or be the source itself. */
@@ -86,7 +102,7 @@ status programs_copy(const char *folder, struct arena *arena, struct diag *diag)
             return FAIL(diag, IO, "could not make %s: %s", path.data, strerrordesc_np(errno));
     }
     for (size_t i = 0; i < COUNTOF(files); i++)
-        TRY(copy_file(arena_printf(arena, "%s/%s", from.data, files[i]),
-                      arena_printf(arena, "%s/" PLACE "/%s", folder, files[i]), diag));
+        TRY(copy_file(arena_printf(arena, "%s/%s", from.data, files[i].name),
+                      arena_printf(arena, "%s/" PLACE "/%s", folder, files[i].name), diag));
     return copy_file(STR("/proc/self/exe"), arena_printf(arena, "%s/bin/tarn", folder), diag);
 }

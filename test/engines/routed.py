@@ -12,6 +12,7 @@ from collections.abc import Callable
 from typing import Any
 
 import pyarrow as pa
+import pyarrow.parquet
 from pyiceberg.table import Table
 
 from lake import Lake, ordered
@@ -33,13 +34,13 @@ def files_of(table: Table) -> dict[Any, set[str]]:
 class Routed:
     """A worker for the engine. The node's own worker plans."""
 
-    def __init__(self, lake: Lake, engine: str, **environment: str) -> None:
+    def __init__(self, lake: Lake, engine: str, *flags: str, **environment: str) -> None:
         self.lake, self.engine = lake, engine
         self.namespace = lake.namespace(f"routed_{engine}")
         self.progress: list[Json] = []  # all that the engine's tasks have shown
         self.process = subprocess.Popen(
             [os.environ["TARN"], "worker", "--uri", lake.uri, "--engine", engine, "--parallel", "1",
-             "--scratch", lake.file("routed-scratch")], env={**os.environ, **environment})
+             "--scratch", lake.file("routed-scratch"), *flags], env={**os.environ, **environment})
 
     def __enter__(self) -> "Routed":
         return self
@@ -160,6 +161,24 @@ class Routed:
         assert 0 < done["engine-bytes"] == done["spent-bytes"] <= budget, done
         assert sum(after[city] == before[city] for city in CITIES) == 3, after
         assert self.same(name, rows)
+
+    def among_others(self, count: int) -> None:
+        """So many small files, and by name between them some that are large enough."""
+        name = f"{self.namespace}.among"
+        table = self.lake.pyiceberg().create_table(
+            name, pa.schema([("id", pa.int64())]), properties={"maintenance.enabled": "false"})
+        small = [f"{table.location()}/data/{number:04}.parquet" for number in range(count)]
+        large = {each.replace(".parquet", "-large.parquet") for each in small[1::100]}
+        for number, path in enumerate((*small, *large)):
+            with table.io.new_output(path).create(overwrite=True) as out:
+                pyarrow.parquet.write_table(
+                    pa.table({"id": range(5000) if path in large else [number]}), out)
+        table.add_files([*small, *large], check_duplicate_files=False)
+        done = self.compact("among", **{"min-file-size-bytes": 5000})
+        left = {task.file.file_path for task in table.refresh().scan().plan_files()}
+        assert done["rewritten-data-files"] == count and large < left, done
+        assert done["commits"] == len(left - large) == 1, done
+        assert table.scan().to_arrow().num_rows == count + 5000 * len(large)
 
     def transformed(self, **options: Any) -> None:
         """Partitions by transforms, and by types that have other forms in a manifest."""

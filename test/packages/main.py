@@ -192,7 +192,7 @@ def run_image(now: pathlib.Path, checks: Checks, place: Image) -> None:
     said([*place.command(), "worker", "--copy-to", "/var/lib/tarn/copy"])
     copied = {path.name for path in (place.root / "var/lib/tarn/copy").glob("share/tarn/*/*")}
     checks.that("image: hands out the programs for engines",
-                copied == {path.name for path in ROOT.glob("contrib/*.py")}, copied)
+                copied == {path.name for path in ROOT.glob("contrib/*.*")} - {"README.md"}, copied)
     documents = place.root / "usr/share/doc"
     checks.that("image: names the sources of the C library",
                 "\nglibc 2." in (documents / "SOURCES").read_text())

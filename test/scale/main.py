@@ -317,6 +317,7 @@ def test_the_programs_need_no_engine_to_say_no(world):
         assert world.compact("t", queue=engine, **dry) == {**wanted, "engine": engine}
         done = world.compact("t", queue=engine, limits={"max-bytes": 1}, **{"rewrite-all": True})
         assert (done["spent-bytes"], done["left"]["over-limit"]) == (0, 18), done
+        assert done["before"] == done["after"] and done["after"]["data-files"] == 18, done
     for queue, options, why in (
             ("spark", {"limits": {}, "where": "nothing = 1"}, "could not plan"),
             ("trino", {"limits": {}, "strategy": "sort"}, "Trino sorts"),

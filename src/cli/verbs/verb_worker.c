@@ -49,22 +49,11 @@ static status read_queues(struct cli *cli, struct worker_options *options, struc
     return OK;
 }
 
-/* --engine NAME */
-static status read_engine(struct cli *cli, struct worker_options *options, struct diag *diag)
-{
-    const char *engine = args_get(cli->args, "engine"), *path = NULL;
-    if (engine == NULL)
-        return OK;
-    TRY(programs_find(engine, cli->arena, diag, &path));
-    options->programs[options->program_count++] = (struct worker_program){STR("compact"), path};
-    return OK;
-}
-
 /* --run KIND=PROGRAM */
 static status read_programs(struct cli *cli, struct worker_options *options, struct diag *diag)
 {
     const char *programs[ARGS_MAX];
-    size_t count = args_all(cli->args, "run", programs);
+    size_t count = args_all(cli->args, "run", programs), of_engine = options->program_count;
     for (size_t i = 0; i < count; i++) {
         struct str text = str_from(programs[i]);
         ptrdiff_t at = str_find(text, '=');
@@ -72,8 +61,10 @@ static status read_programs(struct cli *cli, struct worker_options *options, str
             return FAIL(diag, USAGE, "--run takes KIND=PROGRAM, not '%s'", text.data);
         if (options->program_count == WORKER_PROGRAMS_MAX)
             return FAIL(diag, USAGE, "a worker has at most %d programs", WORKER_PROGRAMS_MAX);
-        if (args_has(cli->args, "engine") && str_starts(text, STR("compact=")))
-            return FAIL(diag, USAGE, "--engine and --run both name a program for compact");
+        for (size_t k = 0; k < of_engine; k++)
+            if (str_eq(options->programs[k].kind, str_slice(text, 0, (size_t)at)))
+                return FAIL(diag, USAGE, "--engine and --run both name a program for %.*s", (int)at,
+                            text.data);
         const char *path = text.data + at + 1;
         if (access(path, X_OK) != 0)
             return FAIL(diag, USAGE, "--run: '%s' is no program that this user may start", path);
@@ -128,7 +119,8 @@ static status read_options(struct cli *cli, struct worker_options *options, stru
     if (args_has(cli->args, "parent"))
         child_worker_use_parent(&options->remote);
     TRY(read_queues(cli, options, diag));
-    TRY(read_engine(cli, options, diag));
+    if (args_has(cli->args, "engine"))
+        TRY(programs_add(args_get(cli->args, "engine"), cli->arena, diag, options));
     TRY(read_programs(cli, options, diag));
     return read_limits(cli, options, diag);
 }

@@ -138,6 +138,8 @@ static status run_round(struct compact_job *job, const struct scope *scope, stru
         job->report.data_files = job->view.data_files;
         job->report.delete_files = job->view.delete_files;
     }
+    if (scope->pieces != NULL && job->listing != NULL)
+        compact_list_table(job);
     if (may_divide)
         TRY(compact_divide_table(job, partitions, diag, scope->pieces));
     if (may_divide && job->is_divided)

@@ -69,6 +69,8 @@ struct compact_refused {
 struct compact_listing {
     struct buf text;
     struct json_writer w; /* in the array of the groups */
+    int64_t snapshot_id;  /* of the first plan; -1: none */
+    uint64_t table_bytes;
     /* Of the paths of delete files that name one of these files, and lie in its partition. */
     struct hash128 *deletes;
     size_t delete_count, delete_room;
@@ -135,7 +137,8 @@ struct compact_made {
 /* compact.c: prepares a job for the task, and runs it to the task's result. */
 status compact_job_init(struct compact_job *job, struct worker_task *task, struct diag *diag);
 status compact_job_run(struct compact_job *job, struct diag *diag);
-/* compact_program.c: adds the plan's groups to job->listing. */
+/* compact_program.c: these add the table's state, and the plan's groups, to job->listing. */
+void compact_list_table(struct compact_job *job);
 status compact_list_groups(struct compact_job *job, const struct compact_plan *plan,
                            struct diag *diag);
 

@@ -7,6 +7,7 @@
  * input gets the member "plan":
  *
  *   "result"  what a dry run would answer
+ *   "table"   its "snapshot-id", "data-files" and "bytes"
  *   "groups"  each with "spec-id" and "outputs" of its new files, the "partitions" of its files
  *             (scan_partition_write), and "files", each {"path": ..., "bytes": ...}
  *   "target-file-size-bytes", "max-file-size-bytes", "max-file-group-size-bytes"
@@ -25,6 +26,30 @@ static void write_number(struct json_writer *w, const char *name, uint64_t value
 {
     jw_key(w, name);
     jw_u64(w, value);
+}
+
+void compact_list_table(struct compact_job *job)
+{
+    const struct json *snapshot = table_current_json(job->table.metadata);
+    struct str bytes = STR("");
+    job->listing->snapshot_id = -1;
+    (void)json_as_i64(json_get(snapshot, "snapshot-id"), &job->listing->snapshot_id);
+    (void)json_as_str(json_get(json_get(snapshot, "summary"), "total-files-size"), &bytes);
+    (void)str_to_u64(bytes, &job->listing->table_bytes);
+}
+
+static void write_table(const struct compact_job *job, struct json_writer *w)
+{
+    jw_key(w, "table");
+    jw_object(w);
+    jw_key(w, "snapshot-id");
+    if (job->listing->snapshot_id == -1)
+        jw_null(w);
+    else
+        jw_i64(w, job->listing->snapshot_id);
+    write_number(w, "data-files", job->report.data_files);
+    write_number(w, "bytes", job->listing->table_bytes);
+    jw_end(w);
 }
 
 static void write_group(struct compact_job *job, const struct compact_group *group)
@@ -141,6 +166,7 @@ static status write_plan(struct worker_task *task, struct compact_listing *listi
     if (listing->delete_count > 0)
         qsort(listing->deletes, listing->delete_count, sizeof *listing->deletes, by_hash);
     jw_end(w);
+    write_table(&job, w);
     write_number(w, "target-file-size-bytes", job.rules.target_bytes);
     write_number(w, "max-file-size-bytes", job.rules.max_bytes);
     write_number(w, "max-file-group-size-bytes", job.rules.group_bytes_max);

@@ -5,6 +5,7 @@ import contextlib
 import glob
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -77,7 +78,7 @@ class Engine:
         self.daemons.append(
             self.start("worker.Worker", environment, "--webui-port", worker_ui, "--cores", "2",
                        "--memory", "2g", "--work-dir", lake.file("work"), master))
-        self.routed = Routed(lake, "spark", **environment)
+        self.routed, self.environment = Routed(lake, "spark", **environment), environment
         self.killed = 0
 
     def start(self, name: str, environment: dict[str, str], *flags: str) -> subprocess.Popen[bytes]:
@@ -115,7 +116,9 @@ class Engine:
         """Spark repeats the lost work, within the same attempt of the task."""
         part = self.routed.by_policy(self.kill_a_busy_executor)
         log = self.routed.tarn("job", "logs", str(part["id"]))
-        assert self.killed and "ExecutorLostFailure" in log and part["attempt"] == 1, log
+        assert self.killed and "Lost executor" in log and part["attempt"] == 1, log
+        assert any(re.search(r"Finished task \d+\.1 ", each.read_text())  # its second try
+                   for each in self.folder.glob("work/*/*/stderr")), log
         assert any(each["unit"] == "bytes" and each["total"] == part["result"]["rewritten-bytes"]
                    for each in self.routed.progress), self.routed.progress
 

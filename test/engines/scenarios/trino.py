@@ -202,6 +202,7 @@ class Engine(Server):
             routed.by_policy()
             routed.within_limits()
             routed.transformed()
+            routed.among_others(900)
 
     def persist(self, text):
         """Runs a statement again as long as it loses to another commit."""
