@@ -65,7 +65,7 @@ struct compact_refused {
     struct str path, why;
 };
 
-/* compact_program.c: the groups of all plans, for a program that carries them out. */
+/* The groups of all plans, for a program that carries them out. */
 struct compact_listing {
     struct buf text;
     struct json_writer w; /* in the array of the groups */
@@ -137,11 +137,13 @@ struct compact_made {
 /* compact.c: prepares a job for the task, and runs it to the task's result. */
 status compact_job_init(struct compact_job *job, struct worker_task *task, struct diag *diag);
 status compact_job_run(struct compact_job *job, struct diag *diag);
-/* compact_program.c: these add the table's state, and the plan's groups, to job->listing. */
+/* compact_listing.c: these add the table's state, and the plan's groups, to job->listing. */
 void compact_list_table(struct compact_job *job);
 status compact_list_groups(struct compact_job *job, const struct compact_plan *plan,
                            struct diag *diag);
 
+/* After the last plan. */
+void compact_list_end(struct compact_listing *listing);
 /* For a sweep of these partitions (NULL: all): marks the deletes whose data file the snapshot would
  * have if it were live. */
 void compact_recall_deletes(struct compact_job *job, const struct scan_partitions *partitions);

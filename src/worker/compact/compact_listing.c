@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * compact_listing.c - notes what the plans choose, for a program (compact_program.c).
+ */
+#include "worker/compact/compact_internal.h"
+
+#include <stdlib.h>
+
+enum { MEMORY_SHARE = 16 /* of the task's memory, for the text of the groups */ };
+
+static void write_number(struct json_writer *w, const char *name, uint64_t value)
+{
+    jw_key(w, name);
+    jw_u64(w, value);
+}
+
+void compact_list_table(struct compact_job *job)
+{
+    const struct json *snapshot = table_current_json(job->table.metadata);
+    struct str bytes = STR("");
+    job->listing->snapshot_id = -1;
+    (void)json_as_i64(json_get(snapshot, "snapshot-id"), &job->listing->snapshot_id);
+    (void)json_as_str(json_get(json_get(snapshot, "summary"), "total-files-size"), &bytes);
+    (void)str_to_u64(bytes, &job->listing->table_bytes);
+}
+
+static void write_group(struct compact_job *job, const struct compact_group *group)
+{
+    const struct compact_source *sources = job->snapshot.files;
+    const struct scan_partition *last = NULL;
+    struct json_writer *w = &job->listing->w;
+    jw_object(w);
+    jw_key(w, "spec-id");
+    jw_i64(w, job->rules.changes_spec ? job->rules.output_spec : group->files->spec_id);
+    write_number(w, "outputs", group->outputs);
+    jw_key(w, "partitions");
+    jw_array(w);
+    for (size_t i = 0; i < group->file_count; i++) {
+        const struct scan_partition *partition = sources[group->files[i].index].partition;
+        if (partition != last)
+            scan_partition_write(partition, &job->view.arena, w);
+        last = partition;
+    }
+    jw_end(w);
+    jw_key(w, "files");
+    jw_array(w);
+    for (size_t i = 0; i < group->file_count; i++) {
+        jw_object(w);
+        jw_key(w, "path");
+        jw_str(w, sources[group->files[i].index].path);
+        write_number(w, "bytes", group->files[i].size_bytes);
+        jw_end(w);
+    }
+    jw_end(w);
+    jw_end(w);
+}
+
+struct noting {
+    struct compact_job *job;
+    const struct compact_source *source;
+    bool has_room;
+};
+
+static void note_delete(void *context, struct compact_applied *delete)
+{
+    struct noting *noting = context;
+    struct compact_listing *listing = noting->job->listing;
+    if (data_path_named(&delete->entry.file).data == NULL ||
+        delete->partition != noting->source->partition)
+        return;
+    noting->has_room &= ARENA_GROW(noting->job->task->arena, listing->deletes,
+                                   listing->delete_count, listing->delete_room);
+    if (noting->has_room)
+        listing->deletes[listing->delete_count++] = hash128(delete->entry.file.path, 0);
+}
+
+static status note_deletes(struct compact_job *job, const struct compact_group *group,
+                           struct diag *diag)
+{
+    struct noting noting = {.job = job, .has_room = true};
+    for (size_t i = 0; i < group->file_count; i++) {
+        noting.source = &job->snapshot.files[group->files[i].index];
+        compact_each_delete(&job->snapshot, noting.source, note_delete, &noting);
+    }
+    return noting.has_room ? OK : FAIL(diag, NOMEM, "no memory for the plan of a compaction");
+}
+
+static int by_hash(const void *left, const void *right)
+{
+    return memcmp(left, right, sizeof(struct hash128));
+}
+
+/* A scan of some partitions cannot tell otherwise whether a file that it has not seen is gone, or
+ * lies in another partition than its delete file. */
+void compact_recall_deletes(struct compact_job *job, const struct scan_partitions *partitions)
+{
+    const struct compact_listing *listing = job->sweeps;
+    for (size_t i = 0; i < job->snapshot.delete_count && listing->delete_count > 0; i++) {
+        struct compact_applied *delete = job->snapshot.deletes[i];
+        struct hash128 path = hash128(delete->entry.file.path, 0);
+        if (partitions == NULL || scan_partitions_find(partitions, delete->partition->id) != NULL)
+            delete->knows_all |= bsearch(&path, listing->deletes, listing->delete_count,
+                                         sizeof path, by_hash) != NULL;
+    }
+}
+
+status compact_list_groups(struct compact_job *job, const struct compact_plan *plan,
+                           struct diag *diag)
+{
+    struct compact_report *report = &job->report;
+    for (size_t i = 0; i < plan->group_count; i++) {
+        const struct compact_group *group = &plan->groups[i];
+        if (job->listing->text.size > job->task->memory_bytes / MEMORY_SHARE) {
+            report->left[COMPACT_LEFT_LIMIT] += group->file_count;
+            continue;
+        }
+        TRY(note_deletes(job, group, diag));
+        write_group(job, group);
+        report->removed_files += group->file_count;
+        report->removed_bytes += group->size_bytes;
+        report->spent_bytes += group->size_bytes;
+        report->added_files += group->outputs;
+    }
+    return worker_task_check(job->task, diag);
+}
+
+void compact_list_end(struct compact_listing *listing)
+{
+    if (listing->delete_count > 0)
+        qsort(listing->deletes, listing->delete_count, sizeof *listing->deletes, by_hash);
+}
