@@ -5,6 +5,7 @@
 #include "cli/args.h"
 #include "cli/child_worker.h"
 #include "cli/client.h"
+#include "cli/programs.h"
 #include "cli/settings.h"
 #include "cli/signals.h"
 #include "cli/verb.h"
@@ -37,14 +38,14 @@ static status read_size(struct cli *cli, const char *flag, uint64_t *out, struct
 
 static status read_queues(struct cli *cli, struct worker_options *options, struct diag *diag)
 {
-    const char *queues[ARGS_MAX];
+    const char *queues[ARGS_MAX], *engine = args_get(cli->args, "engine");
     size_t count = args_all(cli->args, "queue", queues);
     if (count > WORKER_QUEUES_MAX)
         return FAIL(diag, USAGE, "a worker has at most %d queues", WORKER_QUEUES_MAX);
     for (size_t i = 0; i < count; i++)
         options->queues[options->queue_count++] = queues[i];
     if (options->queue_count == 0)
-        options->queues[options->queue_count++] = "tables";
+        options->queues[options->queue_count++] = engine != NULL ? engine : "tables";
     return OK;
 }
 
@@ -52,7 +53,7 @@ static status read_queues(struct cli *cli, struct worker_options *options, struc
 static status read_programs(struct cli *cli, struct worker_options *options, struct diag *diag)
 {
     const char *programs[ARGS_MAX];
-    size_t count = args_all(cli->args, "run", programs);
+    size_t count = args_all(cli->args, "run", programs), of_engine = options->program_count;
     for (size_t i = 0; i < count; i++) {
         struct str text = str_from(programs[i]);
         ptrdiff_t at = str_find(text, '=');
@@ -60,6 +61,10 @@ static status read_programs(struct cli *cli, struct worker_options *options, str
             return FAIL(diag, USAGE, "--run takes KIND=PROGRAM, not '%s'", text.data);
         if (options->program_count == WORKER_PROGRAMS_MAX)
             return FAIL(diag, USAGE, "a worker has at most %d programs", WORKER_PROGRAMS_MAX);
+        for (size_t k = 0; k < of_engine; k++)
+            if (str_eq(options->programs[k].kind, str_slice(text, 0, (size_t)at)))
+                return FAIL(diag, USAGE, "--engine and --run both name a program for %.*s", (int)at,
+                            text.data);
         const char *path = text.data + at + 1;
         if (access(path, X_OK) != 0)
             return FAIL(diag, USAGE, "--run: '%s' is no program that this user may start", path);
@@ -114,6 +119,8 @@ static status read_options(struct cli *cli, struct worker_options *options, stru
     if (args_has(cli->args, "parent"))
         child_worker_use_parent(&options->remote);
     TRY(read_queues(cli, options, diag));
+    if (args_has(cli->args, "engine"))
+        TRY(programs_add(args_get(cli->args, "engine"), cli->arena, diag, options));
     TRY(read_programs(cli, options, diag));
     return read_limits(cli, options, diag);
 }
@@ -200,7 +207,14 @@ static status run(struct cli *cli, const struct worker_options *options, struct 
     return OK;
 }
 
-int cli_worker(struct cli *cli)
+static int copy_programs(struct cli *cli, const char *folder)
+{
+    struct diag diag = {.count = 0};
+    status result = programs_copy(folder, cli->arena, &diag);
+    return is_ok(result) ? CLI_OK : print_status(cli, result, &diag, NULL);
+}
+
+static int work(struct cli *cli)
 {
     struct worker_options options = {.tracer = NULL};
     struct log_sink_config sink_config = {.fd = fileno(cli->err), .threshold = LOG_INFO};
@@ -236,4 +250,10 @@ int cli_worker(struct cli *cli)
                           : "give --token the token of a user with `maintain` on the server, or "
                             "name its certificate with --client-cert and --client-key";
     return is_ok(result) ? CLI_OK : print_status(cli, result, &diag, fix);
+}
+
+int cli_worker(struct cli *cli)
+{
+    const char *folder = args_get(cli->args, "copy-to");
+    return folder != NULL ? copy_programs(cli, folder) : work(cli);
 }

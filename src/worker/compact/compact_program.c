@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * compact_program.c - plans a compaction that a program carries out, with Spark or Trino.
+ *
+ * No engine knows `part` and `limits`, and a condition on rows cannot say "these partitions" for
+ * all transforms and specs. So this worker plans as for itself, and names the files. The program's
+ * input gets the member "plan":
+ *
+ *   "result"  what a dry run would answer
+ *   "table"   its "snapshot-id", "data-files" and "bytes"
+ *   "groups"  each with "spec-id" and "outputs" of its new files, the "partitions" of its files
+ *             (scan_partition_write), and "files", each {"path": ..., "bytes": ...}
+ *   "target-file-size-bytes", "max-file-size-bytes", "max-file-group-size-bytes"
+ *
+ * A program of the user's may need no plan, and know options that this worker refuses. So a failure
+ * is left to the program: the plan is then {"error": ..., "is-lasting": ...}.
+ */
+#include "base/property.h"
+#include "worker/compact/compact_internal.h"
+
+static void write_number(struct json_writer *w, const char *name, uint64_t value)
+{
+    jw_key(w, name);
+    jw_u64(w, value);
+}
+
+static void write_table(const struct compact_job *job, struct json_writer *w)
+{
+    jw_key(w, "table");
+    jw_object(w);
+    jw_key(w, "snapshot-id");
+    if (job->listing->snapshot_id == -1)
+        jw_null(w);
+    else
+        jw_i64(w, job->listing->snapshot_id);
+    write_number(w, "data-files", job->report.data_files);
+    write_number(w, "bytes", job->listing->table_bytes);
+    jw_end(w);
+}
+
+static status write_plan(struct worker_task *task, struct compact_listing *listing,
+                         struct diag *diag)
+{
+    struct json_writer *w = &listing->w;
+    struct compact_job job;
+    TRY(compact_job_init(&job, task, diag));
+    job.listing = listing;
+    jw_object(w);
+    jw_key(w, "groups");
+    jw_array(w);
+    TRY(compact_job_run(&job, diag));
+    compact_list_end(listing);
+    jw_end(w);
+    write_table(&job, w);
+    write_number(w, "target-file-size-bytes", job.rules.target_bytes);
+    write_number(w, "max-file-size-bytes", job.rules.max_bytes);
+    write_number(w, "max-file-group-size-bytes", job.rules.group_bytes_max);
+    TRY(buf_finish(&task->result, "the plan of a compaction", diag));
+    jw_key(w, "result");
+    jw_raw(w, buf_view(&task->result));
+    jw_end(w);
+    return buf_finish(&listing->text, "the plan of a compaction", diag);
+}
+
+static status plan_or_error(struct worker_task *task, struct compact_listing *listing,
+                            struct diag *diag)
+{
+    struct json_writer *w = &listing->w;
+    struct diag why = {.count = 0};
+    json_writer_init(w, &listing->text);
+    status planned = write_plan(task, listing, &why);
+    enum status_class class = status_class_of(planned.code);
+    buf_clear(&task->result);
+    TRY(worker_task_check(task, diag));
+    if (is_ok(planned))
+        return OK;
+    listing->delete_count = 0;
+    buf_init(&listing->text, task->arena, SIZE_MAX);
+    json_writer_init(w, &listing->text);
+    jw_object(w);
+    jw_key(w, "error");
+    jw_cstr(w, diag_message(&why, planned.code));
+    jw_key(w, "is-lasting");
+    jw_bool(w, class == CLASS_INVALID || class == CLASS_NOT_FOUND || class == CLASS_DENIED);
+    jw_end(w);
+    return buf_finish(&listing->text, "the plan of a compaction", diag);
+}
+
+/* An engine that rewrites some files of a table cannot know which delete files are idle then. Its
+ * program asks for their removal by the member "sweep" of its result. */
+static status sweep(struct worker_task *task, const struct compact_listing *listing,
+                    struct diag *diag)
+{
+    static const char *const replaced[] = {"sweep", "removed-delete-files", NULL};
+    const struct json_limits limits = json_limits_request();
+    struct str text = arena_copy(task->arena, buf_view(&task->result));
+    const struct json *result = NULL;
+    struct diag why = {.count = 0};
+    struct compact_job job;
+    struct json_writer w;
+    uint64_t removed = 0;
+    if (text.size == 0 || !is_ok(json_parse(task->arena, text, &limits, NULL, &result)) ||
+        !property_flag(result, "sweep", false))
+        return OK;
+    TRY(compact_job_init(&job, task, diag));
+    job.sweeps = listing;
+    status swept = compact_job_run(&job, &why);
+    engine_close(job.engine);
+    if (!is_ok(swept)) /* the program's work is done, and a later compaction finds them again */
+        worker_task_log(task, LOG_WARN, "could not remove idle delete files: %s",
+                        diag_message(&why, swept.code));
+    (void)json_as_u64(json_get(result, "removed-delete-files"), &removed);
+    buf_clear(&task->result);
+    json_writer_init(&w, &task->result);
+    jw_object(&w);
+    (void)jw_members(&w, result, replaced);
+    write_number(&w, "removed-delete-files", removed + job.report.removed_delete_files);
+    jw_end(&w);
+    return OK;
+}
+
+status worker_compact_by_program(struct worker_task *task, const char *path, struct diag *diag)
+{
+    struct compact_listing listing = {.deletes = NULL};
+    buf_init(&listing.text, task->arena, SIZE_MAX);
+    if (compact_has_parts(task)) /* a worker without the program has divided it */
+        return worker_compact(task, diag);
+    if (json_get(task->input, "part") != NULL || json_get(task->input, "limits") != NULL ||
+        property_flag(task->input, "dry-run", false))
+        TRY(plan_or_error(task, &listing, diag));
+    TRY(worker_run_program(task, path, buf_view(&listing.text), diag));
+    return listing.text.size > 0 ? sweep(task, &listing, diag) : OK;
+}
