@@ -31,7 +31,7 @@ import large  # noqa: E402
 import many  # noqa: E402
 import pyarrow as pa  # noqa: E402
 import pyarrow.compute as pc  # noqa: E402
-from figures import say  # noqa: E402
+from figures import planned, say  # noqa: E402
 from large import worlds  # noqa: E402
 
 Figures = dict[str, float]
@@ -178,6 +178,8 @@ def one_size(world: Any, files: int, listed: float,
         for case, figures in (name, found[name]), (f"{name}, the leader's part", leader):
             for (metric, value), unit in zip(figures.items(), ("s", "MiB", "MB")):
                 say(f"{case}, {files} files", metric, value, unit)
+    say(f"expire a compaction, {files} files", "over_formula",
+        found["expire a compaction"]["cpu_seconds"] / (planned("search") * files / 1e6), "ratio")
     return found, size
 
 
@@ -200,7 +202,11 @@ def seconds_with(world: Any, workers: int, rows: int) -> float:
     began = time.monotonic()
     done = world.compact("t", **{"part-size-bytes": 1, "min-row-group-size-bytes": 1 << 30})
     assert done["rewritten-data-files"] == 16 * 8, done
-    return time.monotonic() - began
+    seconds = time.monotonic() - began
+    say(f"compact with {workers} workers", "over_formula",
+        sum(each.cpu_seconds() for each in world.workers)
+        / (planned("decode") * done["rewritten-bytes"] / 1e9), "ratio")
+    return seconds
 
 
 def large_tables(options: argparse.Namespace) -> None:

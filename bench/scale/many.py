@@ -22,7 +22,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 sys.path.insert(0, os.path.join(ROOT, "test", "support"))
 
 import node as nodes  # noqa: E402
-from figures import say  # noqa: E402
+from figures import planned, say  # noqa: E402
 
 FEW = 1000
 Json = dict[str, Any]
@@ -137,6 +137,9 @@ def histories(data: str, files: str, commits: int, tables: int) -> float:
         each = (catalog.state_bytes() - before) / commits / tables
         case = f"tables of {commits} snapshots"
         say(case, "state_bytes_per_snapshot", each, "B")
+        say(case, "over_formula", each * commits / (
+            planned("new") * min(commits, 40) + planned("old") * max(commits - 40, 0)
+            + planned("version") * min(commits, 100)), "ratio")
         say(case, "log_bytes_per_commit",
             (catalog.metric("tarn_wal_bytes") - log) / commits / tables, "B")
     return each
@@ -176,7 +179,10 @@ def measure(folder: str, files_folder: str, count: int) -> None:
         with running(data, f"{files}/few", "few") as few, \
                 running(data, f"{files}/many", "many") as many:
             names = {few: few.fill(FEW), many: many.fill(count)}
-            say(f"{count} tables", "state_bytes_per_table", many.state_bytes() / count, "B")
+            size = many.state_bytes()
+            say(f"{count} tables", "state_bytes_per_table", size / count, "B")
+            say(f"{count} tables", "over_formula",
+                size / (planned("table") * count + planned("event") * min(count, 100_000)), "ratio")
             say(f"{count} tables", "resident_mib", many.node.rss_bytes() / 2**20, "MiB")
             times: dict[Catalog, list[float]] = {few: [], many: []}
             for catalog, unused in names.items():
