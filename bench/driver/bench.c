@@ -372,5 +372,6 @@ int bench_main(struct cli *cli)
     status read = read_options(bench, found, &diag);
     if (!is_ok(read))
         return print_status(cli, read, &diag, NULL);
+    bench->deadline_ns += bench->tables * UINT64_C(3000000); /* to create them on a busy machine */
     return run(bench, found);
 }
