@@ -111,13 +111,26 @@ static bool is_in_slice(const struct referenced_files *referenced, struct str lo
            str_hash(location) % referenced->slice_count == referenced->slice;
 }
 
-bool referenced_files_has(const struct referenced_files *referenced, struct str location)
+static struct str last_segment(struct str location)
 {
-    return !is_in_slice(referenced, location) || name_filter_has(&referenced->files, location);
+    return str_from_pos(location, (size_t)(str_rfind(location, '/') + 1));
 }
 
-/* A file of another store is none of this warehouse's. If the location is not clear, it may be
- * one. `among` NULL: any name is added. */
+bool referenced_files_has(const struct referenced_files *referenced, struct str location)
+{
+    return !is_in_slice(referenced, location) || name_filter_has(&referenced->files, location) ||
+           (referenced->has_outside && name_filter_has(&referenced->files, last_segment(location)));
+}
+
+/* A location outside of the warehouse may lead into it, by a link, a mount or another name of the
+ * bucket. So it keeps every file of the same last segment. */
+static status add_outside(struct referenced_files *referenced, struct str location)
+{
+    referenced->has_outside = true;
+    return name_filter_add(&referenced->files, last_segment(location), referenced->diag);
+}
+
+/* A location that is not clear may be any file. `among` NULL: any name is added. */
 static status add_name(struct referenced_files *referenced, struct str location,
                        const struct name_filter *among)
 {
@@ -127,8 +140,9 @@ static status add_name(struct referenced_files *referenced, struct str location,
     status checked = catalog_file_check(&referenced->name_arena, referenced->warehouse, location,
                                         "File", &ignored, &inside);
     if (!is_ok(checked)) {
-        if (!catalog_file_is_elsewhere(&referenced->name_arena, referenced->warehouse, location))
-            mark_unsure(referenced, location, diag_message(&ignored, checked.code));
+        if (catalog_file_is_elsewhere(&referenced->name_arena, referenced->warehouse, location))
+            return add_outside(referenced, location);
+        mark_unsure(referenced, location, diag_message(&ignored, checked.code));
         return OK;
     }
     if (referenced->is_content)
@@ -143,6 +157,7 @@ static status add_name(struct referenced_files *referenced, struct str location,
 static status add_entry(void *context, struct str location)
 {
     struct referenced_files *referenced = context;
+    referenced->entries++;
     return add_name(referenced, location, referenced->candidates);
 }
 
@@ -197,6 +212,16 @@ status referenced_files_pass_over(struct referenced_files *referenced, struct st
     return add_name(referenced, location, NULL);
 }
 
+/* An Avro file that ends after one of its blocks looks whole. Some writers get the length or the
+ * counts wrong, so one of them alone proves nothing. */
+static bool is_cut(const struct manifest_file *line, struct str bytes, uint64_t live_entries)
+{
+    bool has_counts = line->added_files >= 0 && line->existing_files >= 0;
+    return (int64_t)bytes.size < line->length_bytes &&
+           (!has_counts ||
+            live_entries < (uint64_t)line->added_files + (uint64_t)line->existing_files);
+}
+
 static status add_manifest(void *context, const struct manifest_file *line)
 {
     struct referenced_files *referenced = context;
@@ -213,9 +238,12 @@ static status add_manifest(void *context, const struct manifest_file *line)
     TRY(read_file(referenced, &referenced->arena, location, &bytes, &found));
     if (!found)
         return OK;
-    return settle(referenced, location, &diag,
-                  referenced_files_in_manifest(&referenced->arena, bytes, true, add_entry,
-                                               referenced, &diag));
+    referenced->entries = 0;
+    status walked =
+        referenced_files_in_manifest(&referenced->arena, bytes, true, add_entry, referenced, &diag);
+    if (is_ok(walked) && is_cut(line, bytes, referenced->entries))
+        walked = FAIL(&diag, INVALID, "the manifest is shorter than its manifest list says");
+    return settle(referenced, location, &diag, walked);
 }
 
 status referenced_files_add(struct referenced_files *referenced, const struct catalog_file *file)

@@ -35,6 +35,8 @@ struct referenced_files {
     struct str folder;      /* `known` gets some files of this folder; empty: none */
     struct name_set known;  /* the first few data files, manifests and lists in `folder` */
     bool is_content;        /* data files, manifests and lists are being added */
+    bool has_outside;       /* `files` also has last segments */
+    uint64_t entries;       /* live ones of the present manifest */
     bool unsure;
     struct str why; /* why it is unsure; in `text` */
     char text[512];

@@ -134,6 +134,8 @@ static status work_off(struct scheduler_lane *lane, const struct jobs_task *task
         return OK;
     if (is_ok(entry.failure)) {
         status result = scheduler__propose(scheduler, &change_and_end, &entry, arena, diag);
+        if (status_class_of(result.code) == CLASS_INVALID) /* else it would be tried for ever */
+            entry.failure = result;
         if (is_ok(result) || is_ok(entry.failure))
             return result;
     }

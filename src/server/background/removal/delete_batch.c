@@ -16,7 +16,12 @@
 
 #include <time.h>
 
-enum { NAMES_BYTES_MAX = 8 << 20, HOLD_TRIES = 400, HOLD_PAUSE_NS = 25000000 };
+enum {
+    NAMES_BYTES_MAX = 8 << 20,
+    ROWS_BYTES_MAX = 512 << 20,
+    HOLD_TRIES = 400,
+    HOLD_PAUSE_NS = 25000000
+};
 static const uint64_t hold_ns = UINT64_C(60) * 1000000000; /* less than the 150 s in hold.c */
 
 void delete_batch_init(struct delete_batch *batch)
@@ -107,9 +112,29 @@ static status delete_all(struct delete_batch *batch, uint64_t until_ns)
     return OK;
 }
 
+/* A search may take hours. The next try of the job sees the property, and ends it. */
+static status check_allowed(struct delete_batch *batch)
+{
+    struct kv_snapshot *snapshot = NULL;
+    struct arena arena;
+    uint64_t table = 0;
+    bool allowed = false;
+    TRY(batch->host->snapshot(batch->host, batch->diag, &snapshot));
+    arena_init(&arena, allocator_heap(), ROWS_BYTES_MAX);
+    status result = referenced_tables_may_delete(&snapshot->reader, &arena, batch->job, batch->diag,
+                                                 &table, &allowed);
+    arena_deinit(&arena);
+    kv_snapshot_close(snapshot);
+    if (is_ok(result) && !allowed)
+        return FAIL(batch->diag, UNAVAILABLE,
+                    "could not delete files: the table has got gc.enabled=false meanwhile");
+    return result;
+}
+
 static status delete_unneeded(struct delete_batch *batch, uint64_t until_ns)
 {
     size_t count = 0;
+    TRY(check_allowed(batch));
     TRY(referenced_tables_update(batch->referenced, batch->host, batch->job, batch->job_stays));
     if (batch->referenced->unsure)
         return FAIL(batch->diag, UNAVAILABLE,

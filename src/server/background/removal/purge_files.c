@@ -556,40 +556,6 @@ static status find_warehouse(struct purge *purge)
     return FAIL(purge->diag, NO_SUCH_WAREHOUSE, "the warehouse of a dropped table is gone");
 }
 
-/* Empty: the table's rows do not exist any more. */
-static status find_uuid(const struct purge *purge, struct arena *arena,
-                        const struct catalog_drop_job *job, struct str *out)
-{
-    uint64_t version = 0;
-    *out = (struct str){"", 0};
-    status result = catalog_files_version(purge->view, arena, job, NULL, &version, out);
-    return result.code == STATUS_NO_SUCH_TABLE ? OK : result;
-}
-
-/* Expired snapshots are an object of their own, with the uuid of their table. The table's owner may
- * have forbidden since then that its files are deleted. */
-static status ask_table(struct purge *purge, struct arena *arena, bool *out_may_delete)
-{
-    struct catalog_drop_job *jobs = NULL;
-    struct str own = {"", 0};
-    struct str uuid = {"", 0};
-    size_t count = 0;
-    if (purge->job->kind == CATALOG_OBJECT_VIEW)
-        return OK;
-    TRY(find_uuid(purge, arena, purge->job, &own));
-    TRY(catalog_overlapping_tables(purge->view, arena, purge->job, purge->diag, &jobs, &count));
-    for (size_t i = 0; i < count && *out_may_delete; i++) {
-        TRY(find_uuid(purge, arena, &jobs[i], &uuid));
-        if (own.size == 0 || !str_eq(uuid, own))
-            continue;
-        TRY(catalog_files_may_delete(purge->view, arena, &jobs[i], purge->diag, out_may_delete));
-        /* A table is older than the objects with its expired snapshots. */
-        if (purge->table == 0 || jobs[i].object_id < purge->table)
-            purge->table = jobs[i].object_id;
-    }
-    return OK;
-}
-
 /* Finds out, before the first file is deleted, whether that is allowed. */
 static status look_around(struct purge *purge, bool *out_may_delete)
 {
@@ -601,10 +567,8 @@ static status look_around(struct purge *purge, bool *out_may_delete)
     TRY_OUT(result, find_warehouse(purge));
     TRY_OUT(result,
             access_switch_read(purge->view, purge->diag, &is_on, &purge->has_access_control));
-    TRY_OUT(result, catalog_files_may_delete(purge->view, &purge->arena, purge->job, purge->diag,
-                                             out_may_delete));
-    if (*out_may_delete)
-        TRY_OUT(result, ask_table(purge, &purge->arena, out_may_delete));
+    TRY_OUT(result, referenced_tables_may_delete(purge->view, &purge->arena, purge->job,
+                                                 purge->diag, &purge->table, out_may_delete));
 out:
     purge->view = NULL;
     kv_snapshot_close(snapshot);

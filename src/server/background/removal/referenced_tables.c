@@ -147,3 +147,38 @@ status referenced_tables_update(struct referenced_files *referenced, struct purg
     arena_deinit(&arena);
     return result;
 }
+
+/* Empty: the table's rows do not exist any more. */
+static status find_uuid(struct kv_reader *view, struct arena *arena,
+                        const struct catalog_drop_job *job, struct str *out)
+{
+    uint64_t version = 0;
+    *out = (struct str){"", 0};
+    status result = catalog_files_version(view, arena, job, NULL, &version, out);
+    return result.code == STATUS_NO_SUCH_TABLE ? OK : result;
+}
+
+status referenced_tables_may_delete(struct kv_reader *view, struct arena *arena,
+                                    const struct catalog_drop_job *job, struct diag *diag,
+                                    uint64_t *ret_table, bool *out)
+{
+    struct catalog_drop_job *jobs = NULL;
+    struct str own = {"", 0};
+    struct str uuid = {"", 0};
+    size_t count = 0;
+    TRY(catalog_files_may_delete(view, arena, job, diag, out));
+    if (!*out || job->kind == CATALOG_OBJECT_VIEW)
+        return OK;
+    TRY(find_uuid(view, arena, job, &own));
+    TRY(catalog_overlapping_tables(view, arena, job, diag, &jobs, &count));
+    for (size_t i = 0; i < count && *out; i++) {
+        TRY(find_uuid(view, arena, &jobs[i], &uuid));
+        if (own.size == 0 || !str_eq(uuid, own))
+            continue;
+        TRY(catalog_files_may_delete(view, arena, &jobs[i], diag, out));
+        /* A table is older than the objects with its expired snapshots. */
+        if (*ret_table == 0 || jobs[i].object_id < *ret_table)
+            *ret_table = jobs[i].object_id;
+    }
+    return OK;
+}

@@ -16,3 +16,11 @@ status referenced_tables_names(struct purge_host *host, const struct catalog_dro
                                enum catalog_files_which which, uint64_t position, size_t max,
                                struct arena *arena, struct diag *diag, struct catalog_file *names,
                                size_t *out_count);
+/*
+ * Whether gc.enabled allows the job to delete files. Expired snapshots are an object of their own,
+ * with the uuid of their table, whose owner may have forbidden it since. `ret_table` begins as 0,
+ * and gets the id of that table.
+ */
+status referenced_tables_may_delete(struct kv_reader *view, struct arena *arena,
+                                    const struct catalog_drop_job *job, struct diag *diag,
+                                    uint64_t *ret_table, bool *out);
