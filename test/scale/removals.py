@@ -311,6 +311,63 @@ def test_the_checks_of_orphans_hold_with_a_worker(world):
     assert searches(world)[count:] == [("orphans", "done")] * 2
 
 
+@node_flags(*ALL_LARGE)
+def test_a_manifest_that_ends_after_a_block_is_not_whole(world):
+    real_worker(world)
+    table, _ = small_table(world)
+    age(table)
+    before = on_disk(table)
+    path = local(table.snapshots()[0].manifests(table.io)[0].manifest_path)
+    with open(path, "r+b") as manifest:
+        whole = manifest.read()
+        manifest.truncate(whole.index(whole[-16:]) + 16)  # the marker that ends each block
+    assert "shorter than its manifest list says" in refusal(world.wait, orphans(world))
+    assert on_disk(table) == before
+
+
+@node_flags(*ALL_LARGE)
+def test_a_file_that_is_named_through_a_link_stays(world):
+    real_worker(world)
+    table, first = small_table(world)
+    linked, lost = old_file(table, "data/linked.parquet", first), old_file(table, "data/lost")
+    os.symlink(os.path.dirname(linked), f"{world.folder}/link")
+    table.add_files([f"file://{world.folder}/link/linked.parquet"])
+    assert world.wait(orphans(world))["examples"] == [f"file://{lost}"]
+    assert os.path.exists(linked) and not os.path.exists(lost)
+
+
+@node_flags()
+def test_orphans_may_have_any_name(world):
+    table, _ = small_table(world)
+    quotes = "/".join(['"' * 250] * 12)
+    lost = [old_file(table, f"data/{name}") for name in
+            (os.fsdecode(b"a\xff"), *(f"{quotes}/{number}" for number in range(19)))]
+    assert world.wait(orphans(world, **{"max-share": 100}), 20)["removed-files"] == len(lost)
+
+
+@node_flags(*ALL_LARGE)
+def test_gc_may_be_switched_off_during_a_search(world):
+    table, _ = small_table(world)
+    lost, program = old_file(table, "data/lost"), Program(world)
+    task = orphans(world)
+    program.begin()
+    table.transaction().set_properties({"gc.enabled": "false"}).commit_transaction()
+    program.report(lost)
+    program.complete()
+    assert "GC is disabled" in refusal(world.wait, task) and os.path.exists(lost)
+
+
+@node_flags("--leader-files-max", "1", "--purge-rate", "500")
+def test_a_long_purge_gives_its_worker_to_other_tasks(world):
+    large.make(world, "t", 100000)
+    small_table(world, "small")
+    real_worker(world, "--parallel", "1")
+    purge(world)
+    world.node.wait_until(lambda: searches(world) == [("data-files", "running")])
+    world.wait(world.submit("small", "verify-table"), 60)
+    assert "waited for its idle worker" in world.node.said()
+
+
 @node_flags("--leader-files-max", "1", "--purge-rate", "8000")
 def test_a_worker_is_killed_in_a_purge(world):
     table = large.make(world, "t", 15000, 15000)
@@ -433,14 +490,15 @@ def test_a_policy_names_the_queue(world):
             {"enable": True, "config": config})})
         world.call("PUT", f"{policies}/{name}/mappings",
                    {"target": {"type": "namespace", "path": ["ns"]}})
-    for wrong in {"queue": "catalog"}, {"queue": "a~b"}, {"queue": 1}, {"queue-above-files": -1}:
+    for wrong in ({"engine-queue": "catalog"}, {"engine-queue": "a~b"}, {"engine-queue": 1},
+                  {"engine-above-files": -1}):
         assert refusal(policy, "snapshot-expiry", **wrong) == 400
-        assert "queue" in refusal(world.wait, orphans(world, **wrong))
-    policy("snapshot-expiry", queue="spark", **{"queue-above-files": "2"})
-    policy("orphan-file-removal", queue="spark", **{"queue-above-files": 1000})
+        assert "engine-" in refusal(world.wait, orphans(world, **wrong))
+    policy("snapshot-expiry", **{"engine-queue": "spark", "engine-above-files": "2"})
+    policy("orphan-file-removal", **{"engine-queue": "spark", "engine-above-files": 1000})
     world.wait(orphans(world))
     assert searches(world) == [("orphans", "done")]
-    task = orphans(world, queue="spark")
+    task = orphans(world, **{"engine-queue": "spark"})
     spark.begin()
     spark.complete()
     world.wait(task)

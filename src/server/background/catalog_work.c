@@ -6,7 +6,8 @@
  *    "older-than-ms": T, "keep": N, "max-ref-age-ms": MS, "grace-ms": MS, "dry-run": false}
  *
  *   {"warehouse": "lake", "namespace": ["shop"], "table": "orders",
- *    "older-than-ms": T, "max-share": 20, "queue": Q, "queue-above-files": N, "dry-run": false}
+ *    "older-than-ms": T, "max-share": 20, "engine-queue": Q, "engine-above-files": N,
+ *    "dry-run": false}
  *
  * Without a table the task is for all tables of the namespace and below it, or of the warehouse,
  * and makes a task for each. Values that are not given come from the table's properties. Files are
@@ -57,8 +58,8 @@ static status expire_prepare(struct catalog_work *work, struct catalog_context *
 {
     struct catalog_expiry_rules rules = {.keep = 0};
     bool is_table = false;
-    if (json_get(work->input, "queue") != NULL ||
-        json_get(work->input, "queue-above-files") != NULL)
+    if (json_get(work->input, "engine-queue") != NULL ||
+        json_get(work->input, "engine-above-files") != NULL)
         return FAIL(context->diag, ILLEGAL_ARGUMENT,
                     "The files of an expiry are found after its task has ended. Name their queue "
                     "in a policy of the type snapshot-expiry");
@@ -184,8 +185,12 @@ static status orphans_change(struct catalog_work *work, struct catalog_context *
     }
     jw_key(&w, "examples");
     jw_array(&w);
-    for (size_t i = 0; i < report->example_count; i++)
-        jw_str(&w, report->examples[i]);
+    for (size_t i = 0; i < report->example_count; i++) {
+        struct str name = report->examples[i];
+        const size_t escaped_max = 6 * name.size + 16;
+        if (str_is_utf8(name) && out->size + escaped_max <= JOBS_INPUT_MAX)
+            jw_str(&w, name);
+    }
     jw_end(&w);
     jw_end(&w);
     return OK;

@@ -15,7 +15,7 @@ from routed import Routed
 from scenarios import spark_cluster
 from world import ROLE, World
 
-TO_SPARK = {"queue": "spark", "queue-above-files": 0}
+TO_SPARK = {"engine-queue": "spark", "engine-above-files": 0}
 PATIENCE_S = 400
 
 

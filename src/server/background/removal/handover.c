@@ -10,6 +10,8 @@
  *     removes a parked task, since nobody needs to look after it.
  * A4  The unique name of the task is that of the work. So a new leader finds and cancels the task
  *     of the old one.
+ * A5  A worker is idle while the leader deletes, which may take hours. If other tasks wait for its
+ *     place meanwhile, the leader takes the work back. It then reads no faster than it deletes.
  */
 #include "server/background/removal/handover.h"
 
@@ -27,6 +29,7 @@ enum { PAUSE_NS_MIN = 2000000, PAUSE_NS_MAX = 200000000 };
  * come or have the rights. */
 static const uint64_t busy_wait_ns = UINT64_C(300) * 1000000000;
 static const uint64_t unsure_wait_ns = UINT64_C(10) * 1000000000;
+static const uint64_t holding_up_ns_max = UINT64_C(10) * 1000000000;
 static const char *const find_names[] = {"orphans", "data-files", "manifests"};
 
 struct question {
@@ -43,6 +46,7 @@ struct question {
     bool is_made; /* that task exists */
     uint64_t visited;
     uint64_t asked_ns;
+    uint64_t holding_up_ns;           /* A5 */
     char progress[JOBS_PROGRESS_MAX]; /* of the task, as the whole shows it */
     size_t progress_size;
     bool has_ended;
@@ -243,6 +247,7 @@ static status take_files(struct question *question, const struct object_page *pa
 struct news {
     uint64_t state;
     bool is_served;
+    bool others_wait;  /* in its queue */
     bool has_progress; /* that the whole does not show yet */
     bool has_counts;
     uint64_t files, listed;
@@ -279,6 +284,8 @@ static status read_news(struct question *question, struct kv_reader *view, struc
     if (task.state < JOBS_RUNNING && now_ns() - question->asked_ns > unsure_wait_ns)
         return jobs_is_served(view, jobs.arena, task.work.queue, STR(""), jobs.diag,
                               &out->is_served);
+    if (task.state == JOBS_RUNNING)
+        return jobs_has_ready(view, jobs.arena, task.work.queue, jobs.diag, &out->others_wait);
     out->has_counts =
         task.state == JOBS_DONE &&
         is_ok(json_parse(jobs.arena, task.result, &limits, NULL, &result)) &&
@@ -315,8 +322,12 @@ static status step(struct question *question, bool *out_is_idle)
         (!is_informed || !news.has_counts || news.files != question->visited + page.count))
         return end_badly(question, true, "its result does not match its requests", STR(""));
     *out_is_idle = page.count == 0;
+    uint64_t begun_ns = now_ns();
     if (page.count > 0)
         TRY(take_files(question, &page));
+    question->holding_up_ns = news.others_wait ? question->holding_up_ns + now_ns() - begun_ns : 0;
+    if (question->holding_up_ns > holding_up_ns_max)
+        return end_badly(question, true, "other tasks waited for its idle worker", STR(""));
     if (news.state >= JOBS_RUNNING)
         question->asked_ns = now_ns();
     else if (!news.is_served || now_ns() - question->asked_ns > busy_wait_ns)

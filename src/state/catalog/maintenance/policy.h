@@ -88,7 +88,8 @@ struct policy_queue {
     uint64_t above_files;
     struct str user; /* who has said so; empty: nobody in particular */
 };
-/* Reads "queue" and "queue-above-files" of a policy's config or a task's input. INVALID_POLICY. */
+/* Reads "engine-queue" and "engine-above-files" of a policy's config or a task's input.
+ * INVALID_POLICY. */
 status catalog_policy_queue_read(const struct json *object, struct diag *diag,
                                  struct policy_queue *out);
 /* The same from the policy of this type that applies to a table, if there is one. */

@@ -21,10 +21,10 @@ static const struct form forms[POLICY_TYPES] = {
     [POLICY_SNAPSHOT_EXPIRY] = {"version, enable, config",
                                 "max_snapshot_age_days, min_snapshot_to_keep, max_ref_age_days, "
                                 "max-snapshot-age-ms, min-snapshots-to-keep, max-ref-age-ms, "
-                                "queue, queue-above-files"},
+                                "engine-queue, engine-above-files"},
     [POLICY_ORPHAN_REMOVAL] = {"version, enable, config, max_orphan_file_age_in_days",
                                "max_orphan_file_age_in_days, prefix_mismatch_mode, "
-                               "queue, queue-above-files"}};
+                               "engine-queue, engine-above-files"}};
 
 static bool is_listed(const char *names, struct str name)
 {
@@ -65,7 +65,7 @@ static status check_numbers(const struct json *object, struct diag *diag)
         uint64_t number = 0;
         /* prefix_mismatch_mode only allows more files to be deleted. Files of other stores are
          * never deleted here. */
-        if (is_listed("version, enable, config, prefix_mismatch_mode, queue", key) ||
+        if (is_listed("version, enable, config, prefix_mismatch_mode, engine-queue", key) ||
             json_as_u64(value, &number) || (json_as_str(value, &text) && str_to_u64(text, &number)))
             continue;
         return FAIL(diag, INVALID_POLICY, "The policy's \"%.*s\" must be a whole number from 0 on",

@@ -22,16 +22,17 @@ static bool is_queue(struct str name)
 status catalog_policy_queue_read(const struct json *object, struct diag *diag,
                                  struct policy_queue *out)
 {
-    const struct json *name = json_get(object, "queue");
-    const struct json *above = json_get(object, "queue-above-files");
+    const struct json *name = json_get(object, "engine-queue");
+    const struct json *above = json_get(object, "engine-above-files");
     struct policy_queue queue = {.has_above = above != NULL};
     struct str text;
     if (name != NULL && (!json_as_str(name, &queue.name) || !is_queue(queue.name)))
         return FAIL(diag, INVALID_POLICY,
-                    "\"queue\" must name a queue of workers, and not catalog or streams");
+                    "\"engine-queue\" must name a queue of workers, and not catalog or streams");
     if (above != NULL && !json_as_u64(above, &queue.above_files) &&
         !(json_as_str(above, &text) && str_to_u64(text, &queue.above_files)))
-        return FAIL(diag, INVALID_POLICY, "\"queue-above-files\" must be a whole number from 0 on");
+        return FAIL(diag, INVALID_POLICY,
+                    "\"engine-above-files\" must be a whole number from 0 on");
     *out = queue;
     return OK;
 }
