@@ -24,6 +24,7 @@ from world import ROLE, World, moto, moto_program, versitygw  # noqa: E402
 
 ENGINE_S = 900
 LOGINS = "logins"  # no scenario: logins.py starts a node of its own, with access control
+WITH_OWN_NODE = (LOGINS, "spark_removals")  # a node or a provider is outside the process group
 
 
 # --- one engine, in its own process ---
@@ -71,7 +72,7 @@ def run_engine(report, name, uri, store, folder):
         except subprocess.TimeoutExpired:
             code = f"none after {ENGINE_S} s"
         finally:  # also when this process is told to end
-            if name == LOGINS:  # its node and its providers are outside the process group
+            if name in WITH_OWN_NODE:
                 process.terminate()
                 with contextlib.suppress(subprocess.TimeoutExpired):
                     process.wait(60)

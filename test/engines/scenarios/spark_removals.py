@@ -2,6 +2,7 @@
 """A cluster of Spark finds the files of expiries, purges and orphans. The leader deletes them."""
 
 import json
+import signal
 import time
 from typing import Any
 
@@ -46,6 +47,7 @@ class Engine(spark_cluster.Engine):
     """The same cluster, with a node for which each table is large."""
 
     def __init__(self, lake: Lake) -> None:
+        signal.signal(signal.SIGTERM, signal.default_int_handler)  # so the node is stopped
         self.node = Node(TARN, lake.file("node"), arguments=[
             "--warehouse", f"local={lake.file('lake')}", "--leader-files-max", "1",
             "--worker", "off"])
