@@ -147,7 +147,9 @@ class Engine(spark_cluster.Engine):
         table = self.table("purged", "local")
         files = needed(table)
         last = max((each["id"] for each in self.routed.ask("")["tasks"]), default=0)
-        with Routed(self.routed.lake, "spark", "--queue", "tables", **self.environment) as routed:
+        # Without executors, whose start takes most of a search's time.
+        with Routed(self.routed.lake, "spark", "--queue", "tables", **self.environment,
+                    PYSPARK_SUBMIT_ARGS="--master local[1] pyspark-shell") as routed:
             until(lambda: len(json.loads(routed.tarn("job", "workers", "-o", "json"))) == 2)
             routed.tarn("table", "drop", ".".join(table.name()), "--purge", "--yes", "--warehouse",
                         "local")
