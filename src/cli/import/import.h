@@ -13,6 +13,7 @@
  * small.
  */
 #include "cli/print.h"
+#include "state/catalog/kind.h"
 #include "worker/catalog_client.h"
 
 #include <stdio.h>
@@ -32,7 +33,7 @@ enum import_outcome {
 };
 
 struct import_item {
-    bool is_view;
+    enum catalog_object kind;
     enum import_outcome outcome;
     struct str source;   /* name in the source */
     struct str target;   /* name in the other catalog */
@@ -63,7 +64,7 @@ struct import_plan {
 };
 /* Adds an object unless the patterns leave it out. `location` may be empty. `reason`: why the
  * object cannot be imported; empty: it can. Texts are copied. */
-status import_add(struct import_plan *plan, bool is_view, const struct name *name,
+status import_add(struct import_plan *plan, enum catalog_object kind, const struct name *name,
                   struct str location, struct str reason, struct diag *diag);
 /* `properties` is JSON; empty: {}. */
 status import_add_namespace(struct import_plan *plan, const struct name *name,
@@ -84,7 +85,7 @@ status import_from_folder(struct import_plan *plan, const char *location, struct
 struct import_newest {
     struct str file;   /* its name; empty: the folder holds none */
     struct str reason; /* why it is not certain, and what to do; empty: it is certain */
-    bool is_view;
+    enum catalog_object kind;
 };
 status import_find_newest(struct arena *arena, struct str folder, struct diag *diag,
                           struct import_newest *out);

@@ -42,7 +42,7 @@ static status look_for_table(struct tree *tree, const char *folder, struct diag 
         newest.reason = STR("it lies at the root and has no namespace: give one with --prefix");
     struct str location =
         arena_printf(arena, "file://%s/%.*s", metadata.data, STR_ARG(newest.file));
-    return import_add(tree->plan, newest.is_view, &tree->name, location, newest.reason, diag);
+    return import_add(tree->plan, newest.kind, &tree->name, location, newest.reason, diag);
 }
 
 static struct str level_of(struct arena *arena, const char *name)

@@ -25,7 +25,7 @@ enum { COLUMNS_MAX = 64 };
 
 enum role { ROLE_NAMESPACE, ROLE_NAME, ROLE_FILE, ROLE_KIND, ROLES };
 
-struct fields {
+struct line_fields {
     struct str at[COLUMNS_MAX];
     size_t count;
 };
@@ -89,7 +89,7 @@ static struct str unquoted(struct arena *arena, struct str field)
     return field.data[field.size - 1] == '"' && out.failed == STATUS_OK ? buf_view(&out) : field;
 }
 
-static void split(struct arena *arena, struct str line, char separator, struct fields *out)
+static void split(struct arena *arena, struct str line, char separator, struct line_fields *out)
 {
     out->count = 0;
     if (separator == ' ')
@@ -112,7 +112,7 @@ static bool is_location(struct str text)
 }
 
 /* L1 */
-static char separator_of(struct arena *arena, struct str line, struct fields *fields)
+static char separator_of(struct arena *arena, struct str line, struct line_fields *fields)
 {
     static const char separators[] = {'\t', ';', ',', '|', ' '};
     for (size_t i = 0; i < sizeof(separators); i++) {
@@ -162,7 +162,7 @@ static bool is_of_metadata(struct str title)
 /* L2 */
 static bool read_header(struct list *list, struct str line, char separator)
 {
-    struct fields fields;
+    struct line_fields fields;
     int columns[ROLES] = {-1, -1, -1, -1};
     split(list->plan->arena, line, separator, &fields);
     for (size_t i = 0; i < fields.count; i++) {
@@ -196,14 +196,15 @@ static bool is_header(struct list *list, struct str line)
 
 /* --- objects --- */
 
-static struct str field_of(const struct list *list, const struct fields *fields, enum role role)
+static struct str field_of(const struct list *list, const struct line_fields *fields,
+                           enum role role)
 {
     int column = list->column_of[role];
     return column < 0 || (size_t)column >= fields->count ? STR("") : fields->at[column];
 }
 
-static status read_name(const struct list *list, const struct fields *fields, struct diag *diag,
-                        struct name *out)
+static status read_name(const struct list *list, const struct line_fields *fields,
+                        struct diag *diag, struct name *out)
 {
     struct arena *arena = list->plan->arena;
     struct str text = field_of(list, fields, ROLE_NAME);
@@ -216,21 +217,22 @@ static status read_name(const struct list *list, const struct fields *fields, st
     return OK;
 }
 
-static status add_object(const struct list *list, const struct fields *fields, struct diag *diag)
+static status add_object(const struct list *list, const struct line_fields *fields,
+                         struct diag *diag)
 {
     struct name name;
     struct diag inner = {.count = 0};
     struct str location = field_of(list, fields, ROLE_FILE);
-    struct str kind = field_of(list, fields, ROLE_KIND);
-    bool is_view = str_eq_nocase(kind, STR("view"));
+    struct str word = field_of(list, fields, ROLE_KIND);
+    enum catalog_object kind = catalog_kind_from_flag(str_eq_nocase(word, STR("view")));
     if (location.size == 0)
         return FAIL(diag, INVALID,
                     "%s:%zu: a name and a metadata file are needed; a header must call these "
                     "columns 'name' and 'metadata file'",
                     list->file, list->line);
-    if (kind.size > 0 && !is_view && !str_eq_nocase(kind, STR("table")))
+    if (word.size > 0 && !str_eq_nocase(word, str_from(catalog_kind_of(kind)->name)))
         return FAIL(diag, INVALID, "%s:%zu: '%.*s' is neither table nor view", list->file,
-                    list->line, STR_ARG(kind));
+                    list->line, STR_ARG(word));
     for (size_t i = 3; i < fields->count && !list->has_header; i++)
         if (fields->at[i].size > 0)
             return FAIL(diag, INVALID,
@@ -241,7 +243,7 @@ static status add_object(const struct list *list, const struct fields *fields, s
     if (!is_ok(parsed))
         return FAIL(diag, INVALID, "%s:%zu: %s", list->file, list->line,
                     diag_message(&inner, parsed.code));
-    return import_add(list->plan, is_view, &name, location, STR(""), diag);
+    return import_add(list->plan, kind, &name, location, STR(""), diag);
 }
 
 /* L3 */
@@ -268,7 +270,7 @@ static void say_what_was_read(struct list *list, char separator)
 
 static status read_line(struct list *list, struct str line, struct diag *diag)
 {
-    struct fields fields;
+    struct line_fields fields;
     bool is_first = list->plan->read_as.size == 0;
     if (is_first && !list->has_header && is_header(list, line))
         return OK;
@@ -349,7 +351,7 @@ status import_write_list(const struct import_plan *plan, const char *file, struc
          * the list invalid. */
         if (item->outcome != IMPORT_FAILED && item->location.size > 0)
             fprintf(stream, "%.*s\t%.*s\t%s\n", STR_ARG(item->target), STR_ARG(item->location),
-                    item->is_view ? "view" : "table");
+                    catalog_kind_of(item->kind)->name);
     }
     bool broken = ferror(stream) != 0;
     if (to_stdout ? fflush(stream) != 0 : fclose(stream) != 0)

@@ -34,7 +34,7 @@ struct version {
     bool is_read;
     /* from the contents, once the file was read */
     struct str defect; /* why it is unusable; empty: it is usable */
-    bool is_view;
+    enum catalog_object kind;
     bool is_own;        /* its location is this folder's table */
     struct str uuid;    /* empty: the file has none */
     int64_t written_ms; /* last-updated-ms */
@@ -188,7 +188,7 @@ static status parse_version(struct search *search, struct version *version, stru
     TRY(json_parse(&search->scratch, bytes, &limits, diag, &metadata));
     if (!json_is(metadata, JSON_OBJECT))
         return FAIL(diag, INVALID, "it is no metadata file");
-    version->is_view = json_as_str(json_get(metadata, "view-uuid"), &uuid);
+    version->kind = catalog_kind_from_flag(json_as_str(json_get(metadata, "view-uuid"), &uuid));
     (void)json_as_str(json_get(metadata, "table-uuid"), &uuid);
     (void)json_as_str(json_get(metadata, "location"), &location);
     struct str own = str_slice(search->folder, 0, search->folder.size - strlen("/metadata"));
@@ -340,7 +340,7 @@ static status choose(struct search *search, struct arena *arena, struct import_n
             out->reason = say_undecided(search, arena, newest, each);
     }
     out->file = arena_copy(arena, newest->name);
-    out->is_view = newest->is_view;
+    out->kind = newest->kind;
     return OK;
 }
 

@@ -50,7 +50,7 @@ static struct str target_text(const struct import_plan *plan, struct str source)
     return arena_printf(plan->arena, "%.*s.%.*s", STR_ARG(plan->prefix), STR_ARG(source));
 }
 
-status import_add(struct import_plan *plan, bool is_view, const struct name *name,
+status import_add(struct import_plan *plan, enum catalog_object kind, const struct name *name,
                   struct str location, struct str reason, struct diag *diag)
 {
     struct str source = name_text(plan->arena, name);
@@ -61,7 +61,7 @@ status import_add(struct import_plan *plan, bool is_view, const struct name *nam
     void *items = plan->items;
     TRY(grow(plan->arena, &items, &plan->capacity, plan->count, sizeof(*plan->items), diag));
     plan->items = items;
-    struct import_item item = {.is_view = is_view,
+    struct import_item item = {.kind = kind,
                                .source = source,
                                .target = target_text(plan, source),
                                .location = arena_copy(plan->arena, location),

@@ -39,7 +39,7 @@ static void print_json_report(const struct import_run *run, const size_t *counts
         const struct import_item *item = &plan->items[i];
         jw_object(&w);
         jw_key(&w, "kind");
-        jw_cstr(&w, item->is_view ? "view" : "table");
+        jw_cstr(&w, catalog_kind_of(item->kind)->name);
         jw_key(&w, "source");
         jw_str(&w, item->source);
         jw_key(&w, "name");
@@ -73,7 +73,7 @@ static void print_rows(const struct import_run *run)
         if (!is_bad && !run->dry_run)
             continue;
         const struct str cells[4] = {str_from(outcome_names[item->outcome]),
-                                     item->is_view ? STR("view") : STR("table"), item->target,
+                                     str_from(catalog_kind_of(item->kind)->name), item->target,
                                      item->reason.size > 0 ? item->reason : item->location};
         table_row(&table, cells);
     }

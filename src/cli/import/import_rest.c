@@ -12,7 +12,7 @@
 struct walk {
     struct import_plan *plan;
     struct remote *remote;
-    bool is_view;
+    enum catalog_object kind;
 };
 
 static status visit_object(void *context, const struct json *item, struct diag *diag)
@@ -23,22 +23,23 @@ static status visit_object(void *context, const struct json *item, struct diag *
     if (!json_as_str(json_get(item, "name"), &last) || last.size == 0 || name.count == 0)
         return FAIL(diag, INVALID, "the catalog lists an object without a name");
     name.levels[name.count++] = last;
-    return import_add(walk->plan, walk->is_view, &name, STR(""), STR(""), diag);
+    return import_add(walk->plan, walk->kind, &name, STR(""), STR(""), diag);
 }
 
-static status list_objects(struct walk *walk, const struct name *name, bool is_view,
+static status list_objects(struct walk *walk, const struct name *name, enum catalog_object kind,
                            struct diag *diag)
 {
     struct arena *arena = walk->plan->arena;
     struct diag inner = {.count = 0};
     struct str path = arena_printf(
         arena, "%.*s/%s", STR_ARG(remote_namespace_path(walk->remote, arena, name, name->count)),
-        is_view ? "views" : "tables");
-    walk->is_view = is_view;
+        kind == CATALOG_OBJECT_VIEW ? "views" : "tables");
+    walk->kind = kind;
     status listed =
         remote_list(walk->remote, path, "identifiers", arena, visit_object, walk, &inner);
-    bool no_views = is_view && (status_class_of(listed.code) == CLASS_NOT_FOUND ||
-                                listed.code == STATUS_INVALID);
+    bool no_views =
+        kind == CATALOG_OBJECT_VIEW &&
+        (status_class_of(listed.code) == CLASS_NOT_FOUND || listed.code == STATUS_INVALID);
     if (is_ok(listed) || no_views)
         return OK;
     if (diag != NULL)
@@ -71,8 +72,8 @@ static status visit_namespace(void *context, const struct json *levels, struct d
     if (name.count == 0)
         return FAIL(diag, INVALID, "the catalog lists a namespace without a name");
     TRY(add_namespace(walk, &name, diag));
-    TRY(list_objects(walk, &name, false, diag));
-    TRY(list_objects(walk, &name, true, diag));
+    TRY(list_objects(walk, &name, CATALOG_OBJECT_TABLE, diag));
+    TRY(list_objects(walk, &name, CATALOG_OBJECT_VIEW, diag));
     return list_below(walk, &name, diag);
 }
 

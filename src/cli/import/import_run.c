@@ -76,12 +76,12 @@ static bool is_in_log(const struct json *metadata, struct str location)
 }
 
 static status load(struct remote *remote, struct worker *worker, const struct name *name,
-                   bool is_view, struct diag *diag, struct remote_reply *out)
+                   enum catalog_object kind, struct diag *diag, struct remote_reply *out)
 {
-    struct str object =
-        remote_object_path(remote, &worker->arena, name, is_view ? "views" : "tables");
-    struct str path =
-        arena_printf(&worker->arena, "%.*s%s", STR_ARG(object), is_view ? "" : "?snapshots=refs");
+    struct str object = remote_object_path(remote, &worker->arena, name,
+                                           kind == CATALOG_OBJECT_VIEW ? "views" : "tables");
+    struct str path = arena_printf(&worker->arena, "%.*s%s", STR_ARG(object),
+                                   kind == CATALOG_OBJECT_VIEW ? "" : "?snapshots=refs");
     TRY(remote_call(remote, "GET", path, STR(""), &worker->arena, diag, out));
     if (out->http != 200 && out->http != 404)
         return remote_refused(out, "GET", path, diag);
@@ -97,7 +97,7 @@ static status find_location(struct worker *worker, struct import_item *item, str
     if (item->location.size > 0)
         return OK;
     TRY(name_parse_object(&worker->arena, item->source, diag, &name));
-    TRY(load(&worker->source, worker, &name, item->is_view, diag, &reply));
+    TRY(load(&worker->source, worker, &name, item->kind, diag, &reply));
     if (reply.http == 404)
         return FAIL(diag, NOT_FOUND, "it is gone from the source since it was listed");
     if (!json_as_str(json_get(reply.json, "metadata-location"), &location) || location.size == 0)
@@ -131,7 +131,7 @@ static status send_register(struct worker *worker, const struct import_item *ite
     struct str path =
         arena_printf(arena, "%.*s/%s",
                      STR_ARG(remote_namespace_path(&worker->target, arena, name, name->count - 1)),
-                     item->is_view ? "register-view" : "register");
+                     item->kind == CATALOG_OBJECT_VIEW ? "register-view" : "register");
     TRY(remote_call(&worker->target, "POST", path, buf_view(&body), arena, diag, out));
     if (out->http != 200 && out->http != 409)
         return remote_refused(out, "POST", path, diag);
@@ -145,7 +145,7 @@ static status compare(struct worker *worker, const struct import_item *item,
 {
     struct remote_reply reply;
     struct str there = STR("");
-    TRY(load(&worker->target, worker, name, item->is_view, diag, &reply));
+    TRY(load(&worker->target, worker, name, item->kind, diag, &reply));
     *out = IMPORT_PENDING;
     if (reply.http == 404)
         return OK;
@@ -182,7 +182,7 @@ static status import_one(struct worker *worker, struct import_item *item, struct
         *out = IMPORT_REGISTERED;
     if (*out == IMPORT_PENDING)
         return remote_refused(&reply, "POST", item->target, diag);
-    if (*out != IMPORT_DIFFERENT || !run->overwrite || item->is_view)
+    if (*out != IMPORT_DIFFERENT || !run->overwrite || item->kind == CATALOG_OBJECT_VIEW)
         return OK;
     if (!run->dry_run)
         TRY(send_register(worker, item, &name, true, diag, &reply));
@@ -211,7 +211,7 @@ static void keep_outcome(struct shared *shared, struct import_item *item,
     shared->unreachable = unreachable ? shared->unreachable + 1 : 0;
     if (shared->resume != NULL && is_success(outcome)) {
         fprintf(shared->resume, "%.*s\t%.*s\t%s\n", STR_ARG(item->target), STR_ARG(item->location),
-                item->is_view ? "view" : "table");
+                catalog_kind_of(item->kind)->name);
         (void)fflush(shared->resume);
     }
 }
@@ -412,7 +412,7 @@ static int by_target(const void *a, const void *b)
 {
     const struct import_item *x = a;
     const struct import_item *y = b;
-    return x->is_view != y->is_view ? x->is_view - y->is_view : str_cmp(x->target, y->target);
+    return x->kind != y->kind ? (int)x->kind - (int)y->kind : str_cmp(x->target, y->target);
 }
 
 /* An object of another catalog has no location yet, so its name is enough. */

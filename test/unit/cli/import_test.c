@@ -98,10 +98,10 @@ static void list_with_tabs_and_blanks(void **state)
                       "\"say \"\"hi\"\"\".t\tfile:///lake/u.json\ttable");
     assert_true(is_ok(import_from_list(&world->plan, world->file, &diag)));
     assert_int_equal(world->plan.count, 3);
-    assert_true(world->plan.items[0].is_view);
+    assert_int_equal(world->plan.items[0].kind, CATALOG_OBJECT_VIEW);
     assert_true(str_is(world->plan.items[0].location, "file:///lake/with blank.json"));
     assert_true(str_is(world->plan.items[1].target, "a.\"x.y\".t"));
-    assert_false(world->plan.items[1].is_view);
+    assert_int_equal(world->plan.items[1].kind, CATALOG_OBJECT_TABLE);
     assert_true(str_is(world->plan.items[2].target, "\"say \"\"hi\"\"\".t"));
     assert_true(str_is(world->plan.items[2].location, "file:///lake/u.json"));
 }
@@ -169,7 +169,8 @@ static void check_sheet(struct world *world, size_t i)
     assert_true(str_is(plan.items[0].location, "file:///l/t, 1.json"));
     assert_true(str_is(plan.items[1].source, "a.v"));
     assert_true(str_is(plan.items[1].location, "file:///l/v.json"));
-    assert_true(!plan.items[0].is_view && plan.items[1].is_view);
+    assert_int_equal(plan.items[0].kind, CATALOG_OBJECT_TABLE);
+    assert_int_equal(plan.items[1].kind, CATALOG_OBJECT_VIEW);
     assert_non_null(
         memmem(plan.read_as.data, plan.read_as.size, sheets[i].read_as, strlen(sheets[i].read_as)));
     unlink(world->file);
@@ -225,8 +226,8 @@ static void add(struct world *world, const char *text)
 {
     struct diag diag = {.count = 0};
     struct name name = name_of(world, text);
-    assert_true(
-        is_ok(import_add(&world->plan, false, &name, STR("file:///l/m.json"), STR(""), &diag)));
+    assert_true(is_ok(import_add(&world->plan, CATALOG_OBJECT_TABLE, &name, STR("file:///l/m.json"),
+                                 STR(""), &diag)));
 }
 
 static void namespaces_parents_first_and_each_once(void **state)
