@@ -35,6 +35,7 @@ static size_t blocks_of(const struct name_filter *filter, size_t layer)
 
 static uint64_t *block_of(const struct name_filter *filter, size_t layer, struct hash128 hash)
 {
+    ASSERT(layer < filter->layer_count && filter->layer_count <= NAME_FILTER_LAYERS);
     return filter->layers[layer] + hash.low % blocks_of(filter, layer) * BLOCK_WORDS;
 }
 
@@ -93,5 +94,6 @@ status name_filter_add(struct name_filter *filter, struct str name, struct diag 
     for (unsigned word = 0; word < BLOCK_WORDS; word++)
         block[word] |= bit_of(hash, word);
     filter->in_last++;
+    ASSERT(is_in_layers(filter, hash)); /* a name that is forgotten would be deleted */
     return OK;
 }

@@ -43,6 +43,7 @@ static struct hash128 fingerprint(struct str name)
 /* The slot that holds the fingerprint, or the empty one where it belongs. */
 static struct hash128 *find_slot(const struct name_set *set, struct hash128 hash)
 {
+    ASSERT(set->count < set->capacity && (set->capacity & (set->capacity - 1)) == 0);
     size_t at = (size_t)hash.low & (set->capacity - 1);
     while (!is_empty(&set->slots[at]) &&
            (set->slots[at].low != hash.low || set->slots[at].high != hash.high))
@@ -82,6 +83,7 @@ status name_set_add(struct name_set *set, struct str name, struct diag *diag, bo
         *find_slot(set, hash) = hash;
         set->count++;
     }
+    ASSERT(set->count * 2 <= set->capacity);
     *out_new = !known;
     return OK;
 }

@@ -107,6 +107,7 @@ static status know(struct referenced_files *referenced, struct str inside)
 
 static bool is_in_slice(const struct referenced_files *referenced, struct str location)
 {
+    ASSERT(referenced->slice < referenced->slice_count);
     return referenced->slice_count == 1 ||
            str_hash(location) % referenced->slice_count == referenced->slice;
 }

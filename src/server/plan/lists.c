@@ -17,6 +17,7 @@ status plan__exhausted(const struct plan_scan *scan)
 static status keep_delete(void *context, const struct scan_file *file, struct scan_delete *delete,
                           struct diag *diag)
 {
+    ASSERT(file->entry.content != MANIFEST_FILE_DATA);
     struct plan_scan *scan = context;
     struct plan_delete *kept = ARENA_NEW(&scan->work, struct plan_delete);
     struct buf json;

@@ -26,6 +26,7 @@ static bool write_reference(void *context, struct scan_delete *file)
         buf_str(&page->deletes, kept->json);
         kept->page_index = ++page->delete_count;
     }
+    ASSERT(kept->page_index > 0 && kept->page_index <= page->delete_count);
     buf_str(page->out, page->references++ == 0 ? STR(",\"delete-file-references\":[") : STR(","));
     buf_u64(page->out, kept->page_index - 1);
     return page->out->failed == STATUS_OK;
@@ -35,6 +36,8 @@ static status write_task(struct page *page, const struct scan_file *file)
 {
     const struct manifest_entry *entry = &file->entry;
     struct plan_scan *scan = page->scan;
+    ASSERT(entry->content == MANIFEST_FILE_DATA && file->residual != NULL);
+    ASSERT(entry->record_count >= 0 && page->rows >= 0);
     if (page->files > 0)
         buf_byte(page->out, ',');
     buf_str(page->out, STR("{\"data-file\":"));

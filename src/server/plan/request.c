@@ -40,6 +40,7 @@ static status read_range(struct plan_scan *scan, int64_t start, int64_t end)
 {
     size_t capacity = 0;
     int64_t id = end;
+    ASSERT(scan->incremental && scan->snapshot_count == 0);
     while (id != start) {
         const struct json *snapshot;
         TRY(need_snapshot(scan, id, &snapshot));
@@ -170,6 +171,7 @@ static status read_stats(struct plan_scan *scan, bool case_sensitive)
             scan->stats.items[scan->stats.count++] =
                 (struct plan_stat){.id = field->id, .type = lake_type_of(field)};
     }
+    ASSERT(scan->stats.count <= json_size(list));
     sort_stats(&scan->stats);
     return OK;
 }

@@ -30,6 +30,7 @@ static status write_tokens(const struct plan_scan *scan, const struct scan_posit
     bool split = repeats_request(scan);
     for (size_t i = 0; split && i < manifests->count; i++) {
         const struct scan_manifest *at = &manifests->items[i];
+        ASSERT(i == 0 || at[-1].number < at->number); /* else tokens would overlap */
         uint64_t more = (uint64_t)at->line.added_files + (uint64_t)at->line.existing_files;
         if (at->number < next->manifest)
             continue;

@@ -148,6 +148,7 @@ static status sort_prints(struct buf *prints, struct diag *diag)
     struct print *all = BUF_ITEMS(*prints, struct print);
     size_t count = BUF_COUNT(*prints, struct print);
     size_t kept = 0;
+    ASSERT(prints->size % sizeof(*all) == 0 || prints->failed != STATUS_OK);
     TRY(buf_finish(prints, "the files of a snapshot", diag));
     if (count > 0)
         qsort(all, count, sizeof(*all), compare_prints);
@@ -396,6 +397,7 @@ static status compare(struct comparison *c)
     TRY(each_manifest(c, check->parent_list, read_if_left));
     TRY(sort_prints(&c->files, c->diag));
     TRY(each_manifest(c, check->list, read_if_new));
+    ASSERT(c->files_found <= BUF_COUNT(c->files, struct print));
     size_t lost = BUF_COUNT(c->files, struct print) - c->files_found;
     return lost == 0 ? OK
                      : FAIL(c->diag, COMMIT_FAILED, "it drops or changes %zu of its parent's files",

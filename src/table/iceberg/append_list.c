@@ -69,6 +69,7 @@ static status add_own(struct manifest_list_writer *writer, struct manifest_list 
         }
         TRY(manifest_list_next(list, diag, &file, &found));
     }
+    ASSERT(rows >= 0 && rows <= INT64_MAX / 2);
     *out_rows = rows;
     return OK;
 }

@@ -197,6 +197,7 @@ static void copy_metrics(struct data_reader *reader, struct copier *copier, stru
     file->metric_count = metric_count(reader);
     file->metrics = copy(copier, reader->metrics.data, reader->metrics.size);
     for (size_t i = 0; i < file->metric_count && !copier->failed; i++) {
+        ASSERT(i == 0 || file->metrics[i - 1].id < file->metrics[i].id); /* for data_metric_find */
         file->metrics[i].lower = copy_text(copier, file->metrics[i].lower);
         file->metrics[i].upper = copy_text(copier, file->metrics[i].upper);
     }
@@ -284,6 +285,7 @@ static status copy_file(struct data_reader *reader, const struct manifest_entry 
  * list. A list of version 2 has no row ids. Then the manifest's files have none either. */
 static void inherit_row_id(struct data_reader *reader, struct manifest_entry *entry)
 {
+    ASSERT(entry->record_count >= 0 && entry->record_count <= INT64_MAX - reader->next_row_id);
     if (entry->status_of == MANIFEST_DELETED)
         return;
     if (!reader->line.has_first_row_id) {
@@ -316,6 +318,7 @@ static status inherit_numbers(const struct data_reader *reader, struct manifest_
 status data_reader_view(struct data_reader *reader, struct diag *diag, struct manifest_entry *out,
                         bool *out_found)
 {
+    ASSERT(reader->next_row_id >= 0);
     TRY(manifest_next(reader->manifest, diag, out, out_found));
     if (!*out_found)
         return OK;
@@ -345,6 +348,7 @@ status data_reader_next(struct data_reader *reader, struct arena *arena, struct 
 
 bool data_reader_tell(const struct data_reader *reader, struct data_position *out)
 {
+    ASSERT(reader->next_row_id >= reader->line.first_row_id);
     *out = (struct data_position){manifest_tell(reader->manifest),
                                   reader->next_row_id - reader->line.first_row_id};
     return !manifest_at_end(reader->manifest);

@@ -83,6 +83,7 @@ static bool begins_otherwise(struct str a, struct str b, size_t at)
 
 static bool widen(struct manifest_writer *writer, size_t part, const struct lake_value *value)
 {
+    ASSERT(part < writer->head.spec->part_count);
     struct lake_type type = writer->head.spec->parts[part].type;
     struct part_range *range = &writer->ranges[part];
     if (lake_value_is_nan(type, value)) {
@@ -155,6 +156,7 @@ status manifest_value_of(const struct manifest_spec *spec, size_t part,
                          const struct data_file *file, struct diag *diag,
                          struct manifest_value *out)
 {
+    ASSERT(part < spec->part_count);
     const struct avro_datum *datum = find_part(file, part, spec->parts[part].id);
     *out = (struct manifest_value){.is_null = datum == NULL || datum->kind == AVRO_DATUM_NULL};
     if (out->is_null || lake_value_from_datum(spec->parts[part].type, datum, &out->value))
@@ -422,6 +424,7 @@ static status make_summaries(struct manifest_writer *writer, struct diag *diag)
                                                  .has_upper = range->has_bounds};
         if (!range->has_bounds)
             continue;
+        ASSERT(lake_value_compare(spec->parts[i].type, &range->lower, &range->upper) <= 0);
         buf_init(&lower, writer->arena, MANIFEST_BYTES_MAX);
         buf_init(&upper, writer->arena, MANIFEST_BYTES_MAX);
         lake_value_write_bound(spec->parts[i].type, &range->lower, &lower);
@@ -438,6 +441,7 @@ static status make_summaries(struct manifest_writer *writer, struct diag *diag)
 status manifest_writer_finish(struct manifest_writer *writer, struct diag *diag,
                               struct str *out_bytes, struct manifest_file *out_line)
 {
+    ASSERT(writer->line.min_sequence_number <= writer->line.sequence_number);
     TRY(avro_writer_finish(&writer->avro, diag, out_bytes));
     TRY(make_summaries(writer, diag));
     writer->line.length_bytes = (int64_t)out_bytes->size;

@@ -144,6 +144,7 @@ size_t manifest__decimal_size(uint32_t precision)
 static void write_fixed(struct buf *out, const struct manifest_part *part, bool is_named_before)
 {
     struct lake_type type = part->type;
+    ASSERT(type.kind == SCHEMA_UUID || type.kind == SCHEMA_FIXED || type.kind == SCHEMA_DECIMAL);
     size_t size = type.kind == SCHEMA_UUID    ? 16
                   : type.kind == SCHEMA_FIXED ? type.size
                                               : manifest__decimal_size(type.precision);
@@ -280,6 +281,7 @@ static void write_fields(struct buf *out, const struct entry_fields *fields, siz
 void manifest__write_schema(const struct manifest_spec *spec, int32_t format_version,
                             struct buf *out)
 {
+    ASSERT(format_version >= 1 && format_version <= 3);
     write_fields(out, entry_head, COUNTOF(entry_head), format_version);
     manifest__write_parts(spec, out);
     write_fields(out, entry_rest, COUNTOF(entry_rest), format_version);

@@ -18,6 +18,7 @@ static status put(struct moved_deletes_target *targets, size_t count, uint64_t f
         uint64_t end = start + targets[i].rows;
         if (first < end) {
             uint64_t until = u64_min(last, end - 1);
+            ASSERT(start <= first && until - start < targets[i].rows);
             TRY(positions_add_range(&targets[i].deleted, first - start, until - start, diag));
             first = until + 1;
         }
@@ -49,6 +50,7 @@ status moved_deletes_map(const struct positions *deleted, const struct positions
                 has_gap = positions_next(&gaps, &gap, &gap_last);
                 continue;
             }
+            ASSERT(gone <= at);
             uint64_t end = has_gap && gap <= last ? gap : last + 1;
             if (at < end)
                 TRY(put(targets, target_count, first + at - gone, first + end - 1 - gone, diag));

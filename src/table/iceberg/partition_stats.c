@@ -89,6 +89,7 @@ static status join_specs(struct partition_stats *stats, const struct table *tabl
         TRY(manifest_spec_make(stats->arena, table, table->specs[i].id, diag, &spec));
         join_spec(&stats->all, spec, table->specs[i].fields);
     }
+    ASSERT(stats->all.part_count <= room);
     qsort(stats->all.parts, stats->all.part_count, sizeof(*stats->all.parts), compare_parts);
     return OK;
 }
@@ -197,6 +198,7 @@ static status find_row(struct partition_stats *stats, const struct data_file *fi
                        struct diag *diag, struct row **out)
 {
     struct row *read = &stats->read;
+    ASSERT(stats->count < stats->slot_count); /* else the search would not end */
     buf_clear(&stats->key);
     TRY(read_partition(stats, file, diag, read, &stats->key));
     read->key = buf_view(&stats->key);

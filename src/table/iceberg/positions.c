@@ -72,6 +72,8 @@ static struct positions_container *container_need(struct positions *set, uint64_
     size_t index = find(set, key);
     if (index < set->container_count && set->containers[index].key == key)
         return &set->containers[index];
+    ASSERT(index == 0 || set->containers[index - 1].key < key); /* I1 */
+    ASSERT(index == set->container_count || set->containers[index].key > key);
     if (!make_room(set))
         return NULL;
     struct positions_container *container = &set->containers[index];
@@ -98,6 +100,7 @@ static uint32_t find_bit(const uint64_t *words, uint32_t at, bool value)
 
 static void set_bits(struct positions_container *container, uint32_t first, uint32_t last)
 {
+    ASSERT(container->is_bitmap && first <= last && last < CONTAINER_POSITIONS);
     for (uint32_t word = first / 64; word <= last / 64; word++) {
         uint64_t mask = UINT64_MAX;
         if (word == first / 64)
@@ -111,6 +114,7 @@ static void set_bits(struct positions_container *container, uint32_t first, uint
 
 static bool make_bitmap(struct positions *set, struct positions_container *container)
 {
+    ASSERT(!container->is_bitmap);
     const uint16_t *list = container->list;
     uint32_t count = container->count;
     uint64_t *words = ARENA_ARRAY(set->arena, uint64_t, CONTAINER_WORDS);
@@ -120,6 +124,7 @@ static bool make_bitmap(struct positions *set, struct positions_container *conta
         (struct positions_container){.key = container->key, .is_bitmap = true, .words = words};
     for (uint32_t i = 0; i < count; i++)
         set_bits(container, list[i], list[i]);
+    ASSERT(container->count == count); /* I3 */
     return true;
 }
 
@@ -166,6 +171,7 @@ static uint32_t list_find(const struct positions_container *container, uint32_t 
 
 static bool list_grow(struct positions *set, struct positions_container *container, uint32_t count)
 {
+    ASSERT(!container->is_bitmap && count <= CONTAINER_LIST_MAX); /* I2 */
     uint32_t capacity = container->capacity == 0 ? LIST_CAPACITY_MIN : container->capacity;
     while (capacity < count)
         capacity *= 2;
@@ -190,6 +196,7 @@ static bool add_run(struct positions *set, struct positions_container *container
         uint32_t from = appends ? end : list_find(container, first);
         uint32_t to = appends ? end : list_find(container, last + 1);
         uint32_t size = last - first + 1;
+        ASSERT(from <= to && to <= end && to - from <= size);
         uint32_t count = container->count - (to - from) + size;
         if (count <= CONTAINER_LIST_MAX) {
             if (!list_grow(set, container, count))
@@ -271,6 +278,7 @@ bool positions_remove(struct positions *set, uint64_t position)
         uint16_t *at = container->list + list_find(container, low);
         memmove(at, at + 1, (size_t)(container->list + container->count - at - 1) * sizeof(*at));
     }
+    ASSERT(container->count > 0);
     container->count--;
     return true;
 }

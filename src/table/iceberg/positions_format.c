@@ -48,6 +48,7 @@ static status read_list(struct positions *set, struct cursor *at, uint64_t base,
                         struct diag *diag)
 {
     int32_t before = -1;
+    ASSERT(count > 0 && count <= CONTAINER_LIST_MAX);
     for (uint32_t i = 0; i < count; i++) {
         uint32_t position = read_u16(at);
         if (at->failed)
@@ -207,6 +208,7 @@ static uint32_t container_bytes(const struct positions_container *container)
 
 static void write_list(const struct positions_container *container, struct buf *out)
 {
+    ASSERT(!container->is_bitmap && container->count <= CONTAINER_LIST_MAX);
     char *to = buf_reserve(out, container->count * (size_t)2);
     if (to == NULL)
         return;
@@ -222,6 +224,8 @@ static void write_container(const struct positions_container *container, struct 
     uint32_t at = 0;
     uint32_t first = 0;
     uint32_t last = 0;
+    size_t start = out->size;
+    ASSERT(container->count > 0 && container->count <= CONTAINER_POSITIONS);
     if (is_runs(container)) {
         put_u16(out, count_runs(container));
         while (positions__run(container, &at, &first, &last)) {
@@ -239,6 +243,7 @@ static void write_container(const struct positions_container *container, struct 
                 put_u16(out, position);
         }
     }
+    ASSERT(out->failed != STATUS_OK || out->size - start == container_bytes(container));
 }
 
 /* The containers of a 32-bit bitmap: neighbours in the set, without the empty ones. */
@@ -250,6 +255,7 @@ struct bitmap_part {
 
 static struct bitmap_part part_from(const struct positions *set, size_t index)
 {
+    ASSERT(index < set->container_count);
     const struct positions_container *at = set->containers + index;
     const struct positions_container *all = set->containers + set->container_count;
     struct bitmap_part part = {.at = at, .end = at};
@@ -274,6 +280,7 @@ static void write_flags(const struct bitmap_part *part, struct buf *out)
             flags = 0;
         }
     }
+    ASSERT(index == part->count);
 }
 
 static void write_offsets(const struct bitmap_part *part, uint32_t offset, struct buf *out)
@@ -289,6 +296,7 @@ static void write_offsets(const struct bitmap_part *part, uint32_t offset, struc
 static void write_bitmap(const struct bitmap_part *part, struct buf *out)
 {
     size_t start = out->size;
+    ASSERT(part->count > 0 && part->count <= CONTAINERS_MAX);
     if (part->has_runs) {
         buf_u32le(out, COOKIE_RUNS | (part->count - 1) << 16);
         write_flags(part, out);

@@ -117,6 +117,7 @@ status puffin_open(struct arena *arena, struct str file, struct diag *diag, stru
     struct str text;
     size_t end = 0;
     TRY(find_footer(file, diag, &text, &end));
+    ASSERT(end >= MAGIC_BYTES && end < file.size);
     TRY(json_parse(arena, text, &limits, diag, &footer));
     TRY(json_need_array(footer, "blobs", "a Puffin file", diag, &blobs));
     *out = (struct puffin){.file = file, .blob_count = json_size(blobs)};
@@ -134,6 +135,7 @@ status puffin_open(struct arena *arena, struct str file, struct diag *diag, stru
 status puffin_read(const struct puffin *puffin, const struct puffin_blob *blob, struct arena *arena,
                    struct diag *diag, struct str *out)
 {
+    ASSERT(blob->offset + blob->size_bytes <= puffin->file.size); /* read_blob has checked it */
     struct str packed = str_slice(puffin->file, blob->offset, blob->offset + blob->size_bytes);
     if (blob->codec.data == NULL) {
         *out = packed;
@@ -206,6 +208,7 @@ static void describe(struct json_writer *json, const struct puffin_blob *blob)
 void puffin_add(struct puffin_writer *writer, struct puffin_blob *blob, struct str bytes)
 {
     struct json_writer json;
+    ASSERT(writer->file.size >= MAGIC_BYTES || writer->file.failed != STATUS_OK);
     blob->offset = writer->file.size;
     blob->size_bytes = bytes.size;
     blob->codec = (struct str){NULL, 0};

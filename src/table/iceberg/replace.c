@@ -39,6 +39,7 @@ static int by_number(const void *left, const void *right)
 
 static size_t slot_of(const struct paths *paths, struct str path)
 {
+    ASSERT(paths->slot_count > paths->count); /* else the search might not end */
     size_t slot = (size_t)str_hash(path) & (paths->slot_count - 1);
     while (paths->slots[slot] != 0 && !str_eq(paths->files[paths->slots[slot] - 1].path, path))
         slot = (slot + 1) & (paths->slot_count - 1);
@@ -132,6 +133,7 @@ static bool is_data_removed(struct run *run, const struct data_entry *entry)
     run->removed.differs[number] |= wanted != 0 && wanted != entry->snapshot_id;
     run->removed.found_count += !run->removed.found[number];
     run->removed.found[number] = true;
+    ASSERT(run->removed.found_count <= run->removed.count);
     return true;
 }
 
@@ -189,6 +191,7 @@ static status each_entry(struct run *run, const struct manifest_file *line, stru
 
 static status write_entry(struct run *run, struct data_entry *entry, void *context)
 {
+    ASSERT(entry->status_of != MANIFEST_DELETED);
     struct filter *filter = context;
     bool removes = filter->removes(run, entry);
     filter->removed += removes;
@@ -231,6 +234,7 @@ static status write_again(struct run *run, const struct manifest_file *line, str
     if (is_emptied)
         filter.manifest = run->emptied;
     TRY(each_entry(run, line, bytes, write_entry, &filter));
+    ASSERT(filter.removed > 0 && is_emptied == (filter.kept == 0)); /* as the first pass found */
     if (filter.removed + filter.kept != line->added_files + line->existing_files)
         return FAIL(run->diag, INVALID,
                     "a manifest has %lld files, its list counts %lld; nothing was changed: %.*s",
@@ -305,6 +309,7 @@ static status add_alike(struct run *run, size_t first, bool *done)
     enum manifest_content content =
         like->content == MANIFEST_FILE_DATA ? MANIFEST_DATA : MANIFEST_DELETES;
     struct manifest_writer *manifest = NULL;
+    ASSERT(!done[first]);
     for (size_t i = first; i < run->request->added_count; i++) {
         if (done[i] || !belong_together(&added[i].file, like))
             continue;
@@ -320,6 +325,11 @@ static status add_alike(struct run *run, size_t first, bool *done)
     return snapshot_writer_end(&run->writer, manifest, run->diag);
 }
 
+static int64_t count_files(const struct snapshot_counts *counts)
+{
+    return counts->data_files + counts->position_files + counts->vectors + counts->equality_files;
+}
+
 static status add_files(struct run *run, struct arena *arena)
 {
     size_t count = run->request->added_count;
@@ -329,6 +339,7 @@ static status add_files(struct run *run, struct arena *arena)
     for (size_t i = 0; i < count; i++)
         if (!done[i])
             TRY(add_alike(run, i, done));
+    ASSERT(count_files(&run->writer.added) == (int64_t)count);
     return OK;
 }
 
@@ -336,6 +347,7 @@ static status add_files(struct run *run, struct arena *arena)
 
 static status filter_deletes(struct run *run, const struct manifest_file *lines, size_t count)
 {
+    ASSERT(run->emptied == NULL); /* else its data would not count for the oldest */
     run->oldest_data = snapshot_writer_oldest_data(&run->writer);
     for (size_t i = 0; i < count; i++) {
         if (lines[i].content != MANIFEST_DELETES || !has_live_files(&lines[i]))
@@ -357,6 +369,7 @@ static status collect_missing(struct run *run, struct arena *arena, struct repla
     for (size_t i = 0; i < removed->count; i++)
         if (!removed->found[i] || removed->differs[i])
             out->gone[out->gone_count++] = &removed->files[i];
+    ASSERT(out->gone_count >= removed->count - removed->found_count);
     return OK;
 }
 
@@ -374,8 +387,10 @@ static status replace_all(struct run *run, struct arena *arena, struct replaced 
     TRY(collect_missing(run, arena, out));
     if (out->gone_count > 0)
         return OK;
+    ASSERT(run->removed.found_count == run->removed.count);
     TRY(add_files(run, arena));
     TRY(filter_deletes(run, lines, count));
+    ASSERT(run->emptied == NULL);
     out->removed_delete_files = run->writer.removed.position_files + run->writer.removed.vectors +
                                 run->writer.removed.equality_files;
     return snapshot_writer_finish(&run->writer, request->operation, request->properties,

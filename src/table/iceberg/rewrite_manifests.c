@@ -85,6 +85,7 @@ static bool could_be_better(const struct run *run, const struct part *parts, siz
                             uint64_t bytes)
 {
     uint64_t target = run->request->target_bytes;
+    ASSERT(count > 0 && target > 0);
     if (count > (bytes + target - 1) / target)
         return true;
     for (size_t i = 1; i < count; i++)
@@ -229,6 +230,7 @@ static status write_entries(struct run *run, const struct manifest_file *like,
         if (manifest == NULL)
             TRY(snapshot_writer_begin(&run->writer, like->spec_id, like->content, run->diag,
                                       &manifest));
+        ASSERT(entries[i]->entry.status_of == MANIFEST_EXISTING);
         TRY(manifest_writer_add(manifest, &entries[i]->entry, run->diag));
     }
     return snapshot_writer_end(&run->writer, manifest, run->diag);
@@ -244,6 +246,8 @@ static status rewrite_chosen(struct run *run, struct arena *arena)
     for (size_t i = 0; i < run->part_count; i++) {
         if (!run->parts[i].is_chosen)
             continue;
+        ASSERT(like == NULL || (like->spec_id == run->parts[i].line->spec_id &&
+                                like->content == run->parts[i].line->content));
         like = run->parts[i].line;
         TRY(snapshot_writer_spec(&run->writer, like->spec_id, run->diag, &spec));
         TRY(read_entries(run, like, arena, spec, &entries));
@@ -293,6 +297,14 @@ static status finish(struct run *run, struct rewritten_manifests *out)
     return OK;
 }
 
+static int64_t count_written(const struct run *run)
+{
+    int64_t count = 0;
+    for (size_t i = 0; i < BUF_COUNT(run->writer.made, struct manifest_file); i++)
+        count += BUF_ITEMS(run->writer.made, struct manifest_file)[i].existing_files;
+    return count;
+}
+
 static status rewrite(struct run *run, struct rewritten_manifests *out)
 {
     struct arena arena; /* of the entries */
@@ -300,6 +312,7 @@ static status rewrite(struct run *run, struct rewritten_manifests *out)
     status result = rewrite_chosen(run, &arena);
     arena_deinit(&arena);
     TRY(result);
+    ASSERT(count_written(run) == run->writer.entries_processed);
     out->replaced = ARENA_ARRAY(run->arena, struct str, run->part_count);
     if (out->replaced == NULL)
         return exhausted(run);
@@ -313,6 +326,9 @@ static status rewrite(struct run *run, struct rewritten_manifests *out)
         else
             TRY(snapshot_writer_keep(&run->writer, run->parts[i].line, run->diag));
     }
+    ASSERT((int64_t)out->replaced_count == run->writer.manifests_replaced);
+    ASSERT(out->replaced_count + BUF_COUNT(run->writer.kept, struct manifest_file) ==
+           run->part_count);
     return finish(run, out);
 }
 

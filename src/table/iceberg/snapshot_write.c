@@ -108,6 +108,8 @@ status snapshot_writer_end(struct snapshot_writer *writer, struct manifest_write
     struct manifest_file line;
     struct lake_file file;
     TRY(manifest_writer_finish(manifest, diag, &file.bytes, &line));
+    ASSERT(line.sequence_number == writer->sequence_number);
+    ASSERT(line.snapshot_id == writer->base.snapshot_id);
     file.location = file_name(writer, NULL, (int64_t)BUF_COUNT(writer->files, struct lake_file));
     TRY(add_file(writer, &file, diag));
     line.path = file.location;
@@ -130,6 +132,7 @@ status snapshot_writer_keep(struct snapshot_writer *writer, const struct manifes
                             struct diag *diag)
 {
     struct manifest_file kept;
+    ASSERT(line->added_files >= 0 && line->existing_files >= 0);
     TRY(copy_line(writer->arena, line, diag, &kept));
     buf_append(&writer->kept, &kept, sizeof(kept));
     return buf_finish(&writer->kept, "the manifests of a snapshot", diag);
@@ -208,6 +211,7 @@ static void put_number(struct json_writer *json, const char *key, int64_t value)
 {
     char text[24];
     int size = snprintf(text, sizeof(text), "%lld", (long long)value);
+    ASSERT(size > 0 && (size_t)size < sizeof(text));
     jw_key(json, key);
     jw_str(json, (struct str){text, (size_t)size});
 }
@@ -516,6 +520,7 @@ static status count_entry(void *context, const struct data_entry *entry, struct 
                              [MANIFEST_EXISTING] = &line->existing_rows,
                              [MANIFEST_DELETED] = &line->deleted_rows};
     (void)diag;
+    ASSERT((size_t)entry->status_of < COUNTOF(files) && entry->file.record_count >= 0);
     ++*files[entry->status_of];
     *rows[entry->status_of] += entry->file.record_count;
     return OK;

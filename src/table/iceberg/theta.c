@@ -104,6 +104,7 @@ status theta_init(struct theta *theta, struct arena *arena, struct diag *diag)
 
 static void put(struct theta *theta, uint64_t hash)
 {
+    ASSERT(hash != 0 && hash < theta->limit && theta->count < COUNT_MAX); /* I1, I2 */
     size_t at = hash % SLOTS;
     while (theta->slots[at] != 0 && theta->slots[at] != hash)
         at = (at + 1) % SLOTS;
@@ -126,6 +127,7 @@ static void trim(struct theta *theta)
         if (theta->slots[i] != 0 && theta->slots[i] < theta->limit)
             theta->order[count++] = theta->slots[i];
     }
+    ASSERT(count <= theta->count && theta->count <= COUNT_MAX);
     qsort(theta->order, count, sizeof(*theta->order), compare);
     if (count > THETA_ENTRIES)
         theta->limit = theta->order[THETA_ENTRIES];
@@ -178,6 +180,7 @@ void theta_write(struct theta *theta, struct buf *out)
     uint32_t flags = FLAG_READ_ONLY | FLAG_COMPACT | FLAG_ORDERED;
     uint32_t bits = 0;
     trim(theta);
+    ASSERT(theta->count <= THETA_ENTRIES);
     uint32_t words = preamble_words(theta);
     bool is_empty = words == 1 && theta->count == 0;
     flags |= is_empty ? FLAG_EMPTY : words == 1 ? FLAG_SINGLE : 0;
@@ -230,6 +233,7 @@ status theta_read(struct theta *theta, struct str bytes, struct diag *diag)
     uint64_t count = 0;
     uint64_t limit = 0;
     TRY(read_preamble(&at, diag, &count, &limit));
+    ASSERT(limit > 0 && count <= UINT32_MAX);
     if (cursor_left(&at) != count * sizeof(uint64_t))
         return damaged(diag, "its size differs from the one in its header");
     theta->limit = u64_min(theta->limit, limit);

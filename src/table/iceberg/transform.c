@@ -157,6 +157,7 @@ size_t lake_utf8_count(struct str text)
 static bool truncate(struct lake_type source, uint32_t width, const struct lake_value *value,
                      struct lake_value *out)
 {
+    ASSERT(width > 0);
     int64_t wide = (int64_t)width;
     if (source.kind == SCHEMA_DECIMAL) {
         lake_i128 rest = value->decimal % wide;
@@ -193,6 +194,7 @@ static bool apply_time(enum lake_transform_kind kind, struct lake_type source, i
         *out = date_part(kind, value);
         return true;
     }
+    ASSERT(per_second > 0);
     int64_t hours = i64_floor_div(value, per_second * 3600);
     *out = kind == LAKE_HOUR ? hours : date_part(kind, i64_floor_div(hours, HOURS_PER_DAY));
     return true;

@@ -190,6 +190,7 @@ static bool parse_uuid(struct arena *arena, struct str text, struct str *out)
         if (!dash)
             plain[size++] = text.data[i];
     }
+    ASSERT(size == 32);
     digits = (struct str){plain, size};
     return parse_hex(arena, digits, out);
 }
@@ -430,6 +431,7 @@ size_t lake_decimal_bytes(lake_i128 value, unsigned char out[16])
             break;
         size--;
     }
+    ASSERT(size >= 1 && size <= DECIMAL_BYTES);
     memcpy(out, all + (DECIMAL_BYTES - size), size);
     return size;
 }

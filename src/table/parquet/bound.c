@@ -40,6 +40,7 @@ static double real(struct str bytes)
 static struct str keep_number(struct arena *arena, uint64_t value, size_t size)
 {
     char bytes[8];
+    ASSERT(size <= sizeof(bytes));
     for (size_t i = 0; i < sizeof(bytes); i++)
         bytes[i] = (char)(value >> (8 * i));
     return arena_copy(arena, (struct str){bytes, size});
@@ -191,6 +192,7 @@ bool bound_is_sound(const struct parquet_column *column, struct str bound)
         return false;
     if (column->physical == PARQUET_BYTE_ARRAY || column->physical == PARQUET_FIXED)
         return column->logical != PARQUET_DECIMAL || bound.size > 0;
+    ASSERT((size_t)column->physical < COUNTOF(sizes));
     if (bound.size != sizes[column->physical])
         return false;
     return !bound_is_real(column) || !__builtin_isnan(real(bound));

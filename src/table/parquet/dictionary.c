@@ -48,6 +48,7 @@ static bool grow(struct parquet_writer *writer, struct dictionary *dictionary)
     size_t old_count = dictionary->slots.capacity / sizeof(*old);
     size_t count = u64_max(old_count * 2, SLOTS_MIN);
     struct slot *slots = parquet_alloc(writer, count * sizeof(*slots));
+    ASSERT((count & (count - 1)) == 0);
     if (slots == NULL)
         return false;
     for (size_t i = 0; i < old_count; i++) {
@@ -66,6 +67,7 @@ static bool grow(struct parquet_writer *writer, struct dictionary *dictionary)
 static bool add(struct parquet_writer *writer, struct dictionary *dictionary, struct slot *slot,
                 uint64_t key, struct str value)
 {
+    ASSERT(slot->number == 0 && dictionary->count < ENTRIES_MAX);
     if (dictionary->entries.size + value.size > BYTES_MAX)
         return false;
     *slot = (struct slot){key, (uint32_t)dictionary->entries.size, ++dictionary->count};

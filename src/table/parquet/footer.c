@@ -226,6 +226,7 @@ static void add_offset_index(struct maker *maker, const struct parquet_pages *pa
         offset += size;
         row += page->row_count;
     }
+    ASSERT(places == NULL || at == count);
     struct thrift_value list = thrift_of_list(1, THRIFT_STRUCT, places, at);
     struct thrift_value root = thrift_of_struct(0, &list, 1);
     thrift_write(&maker->index, &root);
@@ -246,6 +247,7 @@ static struct thrift_value add_chunk(struct maker *maker, const struct leaf *lea
         unpacked += add_page(maker, page);
         *(page->has_indexes ? &indexed : &plain) += 1;
     }
+    ASSERT(maker->made.size_bytes - start == (int64_t)pages->size_bytes);
     *unpacked_total += unpacked;
     struct thrift_value encodings[] = {i32(0, ENCODING_RLE),
                                        has_dictionary ? i32(0, ENCODING_DICTIONARY) : none,
@@ -360,6 +362,7 @@ status parquet_make(struct arena *arena, const struct parquet_content *content, 
         return FAIL(diag, NOMEM, "could not write the schema of a Parquet file");
     const struct parquet_field *end = add_field(&maker, content->fields, path, 0);
     ASSERT(end == content->fields + content->field_count);
+    ASSERT(maker.element_count <= 2 * content->field_count);
     if (!add_groups_and_tail(&maker))
         return FAIL(diag, NOMEM, "could not write the footer of a Parquet file");
     *out = maker.made;

@@ -215,6 +215,7 @@ static bool shows_nans(struct str created_by)
 
 int64_t metrics_nans(const struct parquet_file *file, size_t row_group, size_t column)
 {
+    ASSERT(column < file->column_count);
     const struct parquet_column *about = &file->columns[column];
     struct parquet_chunk chunk = parquet_chunk(file, row_group, column);
     if (chunk.nans >= 0)
@@ -298,6 +299,7 @@ static size_t drop_doubles(struct data_metric *metrics, size_t count)
         size_t next = i + 1;
         while (next < count && metrics[next].id == metrics[i].id)
             next++;
+        ASSERT(next == count || metrics[next].id > metrics[i].id);
         if (next == i + 1)
             metrics[kept++] = metrics[i];
         i = next;

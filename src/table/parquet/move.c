@@ -138,6 +138,7 @@ static int64_t sum(const struct thrift_value *chunks, size_t count, int16_t id)
 struct thrift_value move_group(struct mover *mover, const struct parquet_file *file, size_t group,
                                const struct thrift_value *chunks, size_t count, int64_t shift)
 {
+    ASSERT(group < file->row_group_count);
     const struct thrift_value *from =
         &thrift_field(&file->footer, FILE_ROW_GROUPS, THRIFT_LIST)->parts[group];
     const struct thrift_value *sorting = thrift_field(from, GROUP_SORTING, THRIFT_LIST);
@@ -240,6 +241,7 @@ status move_footer(struct arena *arena, const struct move_part *parts, size_t co
             rows += parts[i].file->row_groups[parts[i].first_group + k].rows;
         }
     }
+    ASSERT(count > 0 && (done == group_count || mover.no_memory));
     struct thrift_value footer = make_footer(&mover, &parts[0], rows, groups, group_count);
     if (mover.no_memory)
         return FAIL(diag, NOMEM, "could not write a Parquet footer of %zu row groups", group_count);

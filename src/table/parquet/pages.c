@@ -251,6 +251,7 @@ static char *write_levels(const struct parquet_pages *pages, size_t which, uint8
     const uint8_t *levels = (const uint8_t *)pages->levels.data;
     size_t count = pages->levels.size / 2;
     char *end = to + sizeof(uint32_t);
+    ASSERT(count > 0 && which < 2);
     if (max == 0)
         return to;
     if (memcmp(levels, levels + 2, 2 * (count - 1)) == 0) {
@@ -327,6 +328,7 @@ void parquet_pages_end(struct parquet_writer *writer, struct parquet_pages *page
         return;
     uint16_t *numbers = (void *)writer->numbers.data;
     size_t value_count = count_values(pages);
+    ASSERT(value_count <= count);
     char *to = write_levels(pages, 1, pages->shape.repetition_max, numbers, writer->plain.data);
     to = write_levels(pages, 0, pages->shape.definition_max, numbers, to);
     to = write_values(writer, pages, value_count, numbers, to);

@@ -115,6 +115,7 @@ static void read_converted(int64_t converted, struct parquet_column *column)
 static void read_leaf(struct schema_reader *reader, const struct thrift_value *element,
                       struct str path, bool is_repeated)
 {
+    ASSERT(reader->column_count < reader->element_count);
     struct parquet_column *column = &reader->columns[reader->column_count++];
     int64_t physical = thrift_int(element, SCHEMA_TYPE, -1);
     int64_t size = thrift_int(element, SCHEMA_TYPE_SIZE, 0);
@@ -182,6 +183,7 @@ static size_t find_lineage(struct parquet_file *file)
         else
             break;
     }
+    ASSERT(count == (size_t)file->has_row_id + file->has_last_updated); /* I4 */
     return count;
 }
 
@@ -353,6 +355,7 @@ status parquet_open(struct arena *arena, struct str tail, int64_t file_size_byte
         return wrong(diag, "its footer is cut off");
     struct parquet_file file = {
         .tail = tail, .size_bytes = file_size_bytes, .footer_offset = file_size_bytes - needed};
+    ASSERT(needed >= PARQUET_END_BYTES && file.footer_offset >= (int64_t)sizeof(magic));
     size_t used;
     struct str footer = {tail.data + tail.size - needed, (size_t)needed - PARQUET_END_BYTES};
     TRY(thrift_read(arena, footer, diag, &file.footer, &used));

@@ -57,7 +57,8 @@ status position_file_write(struct str data_file, const struct positions *rows, s
     parquet_writer_init(&writer, allocator_heap(), PARQUET_ZSTD, ZSTD_LEVEL);
     for (size_t i = 0; i < COUNTOF(chunks); i++) {
         struct parquet_shape shape;
-        ASSERT(parquet_shape_of(fields[i + 1].type, &shape));
+        bool has_shape = parquet_shape_of(fields[i + 1].type, &shape);
+        ASSERT(has_shape);
         chunks[i] = parquet_pages_create(&writer, shape);
     }
     if (!writer.failed)

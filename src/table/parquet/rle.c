@@ -21,6 +21,7 @@ size_t rle_bytes_max(size_t count, uint32_t width)
 
 char *rle_write_run(uint16_t number, size_t count, uint32_t width, char *to)
 {
+    ASSERT(count > 0 && width <= RLE_WIDTH_MAX);
     size_t header = count << 1;
     for (; header > 127; header >>= 7)
         *to++ = (char)(header | 128);
@@ -80,6 +81,7 @@ char *rle_write(const uint16_t *numbers, size_t count, uint32_t width, char *to)
 
 void rle_read(struct str bytes, uint32_t width, uint16_t *out, size_t count)
 {
+    ASSERT(width >= 1 && width <= RLE_WIDTH_MAX);
     struct cursor cursor = cursor_of(bytes);
     for (size_t at = 0; at < count;) {
         uint64_t header = cursor_varint(&cursor);

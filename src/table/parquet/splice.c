@@ -175,6 +175,7 @@ static struct thrift_value lineage_chunk(struct splicer *splicer, const struct s
                                          size_t group, const struct thrift_value *chunks,
                                          size_t which, int64_t shift)
 {
+    ASSERT(splicer->with_lineage && which < LINEAGE_COLUMNS);
     const struct parquet_row_group *rows = &input->file->row_groups[group];
     size_t column = find_lineage(input->file, which);
     if (column < input->file->column_count && parquet_chunk(input->file, group, column).nulls == 0)
@@ -270,6 +271,7 @@ static void move_groups(struct splicer *splicer)
                 take_group(splicer, input, k, at - range->offset);
         at += range->size_bytes;
     }
+    ASSERT(at == splicer->mover.tail_offset); /* I1 */
 }
 
 /* --- the footer --- */
@@ -448,6 +450,8 @@ status splice_plan(struct arena *arena, const struct splice_input *inputs, size_
                                .size_bytes = splicer.mover.tail_offset + (int64_t)splicer.tail.size,
                                .first_rows = splicer.first_rows};
     TRY(parquet_open(arena, plan.tail, plan.size_bytes, diag, &plan.output));
+    ASSERT(plan.output.row_group_count == splicer.group_count);
+    ASSERT(plan.output.footer_offset >= splicer.mover.tail_offset);
     *out = plan;
     return OK;
 }

@@ -136,6 +136,7 @@ static struct scan_chain *find_chain(const struct scan_deletes *deletes, unsigne
 
 static void link_in(struct scan_chain **buckets, size_t count, struct scan_chain *chain)
 {
+    ASSERT(count > 0 && chain->first != NULL);
     struct scan_chain **bucket = &buckets[chain->first->key.low % count];
     chain->next = *bucket;
     *bucket = chain;
@@ -173,6 +174,7 @@ status scan_deletes_add(struct scan_deletes *deletes, struct scan_delete *file, 
     chain->first = file;
     link_in(deletes->buckets, deletes->bucket_count, chain);
     deletes->chain_count++;
+    ASSERT(deletes->chain_count <= deletes->bucket_count);
     return OK;
 }
 
@@ -204,6 +206,7 @@ static void find_positions(struct finder *finder, struct scan_delete *file)
 {
     struct str path = finder->data->path;
     for (; file != NULL && finder->goes_on; file = file->next) {
+        ASSERT(file->content == MANIFEST_FILE_POSITION_DELETES);
         bool outside = file->path_lower.data != NULL &&
                        (str_cmp(path, file->path_lower) < 0 || str_cmp(path, file->path_upper) > 0);
         if (file->sequence_number >= finder->data->sequence_number && !outside)
@@ -244,6 +247,7 @@ static bool column_meets(struct finder *finder, const struct scan_key_column *de
 static void find_equalities(struct finder *finder, struct scan_delete *file)
 {
     for (; file != NULL && finder->goes_on; file = file->next) {
+        ASSERT(file->content == MANIFEST_FILE_EQUALITY_DELETES);
         bool meets = file->sequence_number > finder->data->sequence_number;
         for (size_t i = 0; i < file->column_count && meets && finder->data->metrics != NULL; i++)
             meets = column_meets(finder, &file->columns[i]);

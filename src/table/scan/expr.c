@@ -40,6 +40,7 @@ static status exhausted(struct scan_binder *binder)
 const struct scan_expr *scan_expr_join(struct arena *arena, enum scan_expr_kind kind,
                                        const struct scan_expr *left, const struct scan_expr *right)
 {
+    ASSERT(kind == SCAN_AND || kind == SCAN_OR);
     enum scan_expr_kind neutral = kind == SCAN_AND ? SCAN_TRUE : SCAN_FALSE;
     enum scan_expr_kind final = kind == SCAN_AND ? SCAN_FALSE : SCAN_TRUE;
     if (left->kind == neutral || right->kind == final)
@@ -201,6 +202,7 @@ static status read_term(struct scan_binder *binder, const struct json *json, str
 static status add_predicate(struct scan_binder *binder, const struct scan_predicate *made,
                             const struct scan_expr **out)
 {
+    ASSERT((made->test.op <= SCAN_NOT_NAN) == (made->test.count == 0));
     if (binder->predicate_count == SCAN_PREDICATES_MAX)
         return FAIL(binder->diag, ILLEGAL_ARGUMENT,
                     "A filter has more than %d predicates; \"in\" takes any number of values",
@@ -224,6 +226,7 @@ static status add_predicate(struct scan_binder *binder, const struct scan_predic
 static status out_of_range(struct scan_binder *binder, struct scan_predicate *made,
                            enum lake_fit fit, const struct scan_expr **out)
 {
+    ASSERT(fit != LAKE_FITS);
     enum scan_op op = made->test.op;
     bool less = op == SCAN_LT || op == SCAN_LT_EQ;
     bool greater = op == SCAN_GT || op == SCAN_GT_EQ;

@@ -56,6 +56,7 @@ void scan_file_write(const struct manifest_entry *entry, const struct scan_spec 
                      const struct scan_slot *slots, struct buf *out)
 {
     static const char *const contents[] = {"data", "position-deletes", "equality-deletes"};
+    ASSERT((size_t)entry->content < COUNTOF(contents));
     buf_str(out, STR("{\"spec-id\":"));
     buf_i64(out, spec->id);
     buf_str(out, STR(",\"partition\":"));

@@ -41,6 +41,7 @@ status scan_tuple_read(const struct scan_spec *spec, const struct avro_value *pa
     struct avro_datum *fields = spec->fields;
     struct avro_flat flat;
     size_t count = 0;
+    ASSERT(spec->part_count <= SCAN_PARTS_MAX);
     if (spec->part_count == 0)
         return OK;
     for (size_t i = 0; i < spec->part_count; i++)
@@ -190,6 +191,7 @@ size_t scan_manifest_ranges(const struct scan_spec *spec, const struct avro_valu
 bool scan_ranges_may_have(const struct scan_spec *spec, const struct scan_range *ranges,
                           size_t count, const struct scan_slot *slots)
 {
+    ASSERT(count <= spec->part_count);
     for (size_t i = 0; i < count; i++) {
         const struct scan_slot *slot = &slots[i];
         const struct scan_test equal = {SCAN_EQ, spec->parts[i].type, &slot->value, 1};
@@ -255,6 +257,7 @@ static const struct scan_expr *reduce_predicate(const struct reducer *reducer,
     const struct projections *list = &reducer->filter->predicates[expr->predicate->index];
     for (size_t i = 0; i < list->count; i++) {
         const struct projection *projection = &list->items[i];
+        ASSERT(projection->part < reducer->spec->part_count);
         const struct scan_slot *slot = &reducer->slots[projection->part];
         if (!slot->known)
             continue;
@@ -365,8 +368,10 @@ static void read_map(const struct avro_value *value, enum metric_map map,
 void scan_metrics_read(const struct manifest_entry *entry, struct scan_metric *metrics,
                        size_t count)
 {
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
+        ASSERT(i == 0 || metrics[i - 1].id <= metrics[i].id); /* for find_metric */
         metrics[i] = (struct scan_metric){.id = metrics[i].id};
+    }
     read_map(&entry->value_counts, MAP_VALUES, metrics, count);
     read_map(&entry->null_counts, MAP_NULLS, metrics, count);
     read_map(&entry->nan_counts, MAP_NANS, metrics, count);

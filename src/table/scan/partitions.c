@@ -82,6 +82,7 @@ static bool add_to_box(struct scan_partitions *set, const struct scan_partition 
 static bool may_have(const struct scan_partition *partition, const struct scan_range *ranges,
                      size_t count)
 {
+    ASSERT(count <= partition->count);
     for (size_t i = 0; i < count; i++) {
         struct scan_spec one = {.parts = &partition->spec->parts[i], .part_count = 1};
         struct scan_slot slot;
@@ -149,6 +150,7 @@ static status insert(struct scan_partitions *set, struct scan_partition like, st
     *made = like;
     if (!add_to_box(set, made))
         return exhausted(diag);
+    ASSERT(set->count < set->capacity);
     made->index = set->count;
     link_in(set, made);
     *out = set->items[set->count++] = made;

@@ -34,6 +34,7 @@ static bool is_discrete(struct lake_type type)
 static bool neighbour(struct lake_type type, const struct lake_value *value, int by,
                       struct lake_value *out)
 {
+    ASSERT((by == 1 || by == -1) && is_discrete(type));
     if (type.kind == SCHEMA_DECIMAL)
         return !__builtin_add_overflow(value->decimal, (lake_i128)by, &out->decimal);
     return !__builtin_add_overflow(value->i64, (int64_t)by, &out->i64);
@@ -95,6 +96,7 @@ static bool transform_moved(struct arena *arena, const struct lake_transform *tr
 {
     struct scan_predicate moved = *predicate;
     struct lake_value value;
+    ASSERT(predicate->test.count == 1);
     if (by != 0 && !neighbour(predicate->source, &predicate->test.values[0], by, &value))
         return false;
     if (by != 0)
@@ -106,6 +108,7 @@ static bool transform_moved(struct arena *arena, const struct lake_transform *tr
 static bool project_prefix(struct arena *arena, const struct lake_transform *transform,
                            const struct scan_predicate *predicate, struct scan_test *out)
 {
+    ASSERT(predicate->test.count == 1 && predicate->test.type.kind == SCHEMA_STRING);
     bool positive = predicate->test.op == SCAN_STARTS_WITH;
     size_t length = lake_utf8_count(predicate->test.values[0].bytes);
     if (transform->kind != LAKE_TRUNCATE)
@@ -140,6 +143,7 @@ static bool add_stored(struct arena *arena, struct scan_test *test)
 
 static bool raise_value(struct arena *arena, struct scan_test *test)
 {
+    ASSERT(test->count == 1);
     struct lake_value *value = ARENA_NEW(arena, struct lake_value);
     if (value == NULL)
         return false;
@@ -314,6 +318,7 @@ bool scan_test_value(const struct scan_test *test, const struct lake_value *valu
     /* Engines order NaN differently. So a NaN partition may match any comparison by order. */
     if (is_nan)
         return test->op != SCAN_EQ && test->op != SCAN_IN;
+    ASSERT(test->count == 1 || test->op == SCAN_IN || test->op == SCAN_NOT_IN);
     int order = test->count == 1 ? lake_value_compare(test->type, value, &test->values[0]) : 0;
     switch ((int)test->op) {
     case SCAN_LT: return order < 0;
@@ -366,6 +371,7 @@ static bool range_has_prefix(const struct scan_test *test, const struct scan_ran
 
 static bool range_compare(const struct scan_test *test, const struct scan_range *range)
 {
+    ASSERT(test->count == 1);
     bool zero = is_zero_float(test);
     bool below = test->op == SCAN_LT || test->op == SCAN_LT_EQ;
     bool strict = (test->op == SCAN_LT || test->op == SCAN_GT) && !zero;

@@ -16,6 +16,7 @@ static const struct schema_field *find_source(const struct scan_schemas *schemas
 static void read_part(const struct spec_field *field, const struct schema_field *source,
                       struct scan_spec *spec)
 {
+    ASSERT(spec->part_count < SCAN_PARTS_MAX);
     struct scan_part *out = &spec->parts[spec->part_count++];
     out->field_id = field->field_id;
     out->source_id = field->source_id;

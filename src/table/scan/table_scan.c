@@ -126,6 +126,7 @@ static void expect(struct table_scan *scan, struct scan_manifests *list, size_t 
     struct str paths[LAKE_EXPECTED_MAX];
     uint64_t bytes = 0;
     size_t count = 0;
+    ASSERT(first < list->count);
     if (reader->expect == NULL || first < list->expected)
         return;
     for (; first + count < list->count && count < COUNTOF(paths) && bytes < EXPECTED_BYTES;
@@ -173,6 +174,7 @@ static status find_residual(struct table_scan *scan, struct scan_file *file)
 
 static status wants_data(struct table_scan *scan, struct scan_file *file, bool *out)
 {
+    ASSERT(file->entry.content == MANIFEST_FILE_DATA);
     *out = !is_outside(scan, file);
     scan->outside_files += !*out;
     if (!*out || scan->options.filter == NULL)
@@ -187,6 +189,7 @@ static status wants_data(struct table_scan *scan, struct scan_file *file, bool *
 static status wants_delete(struct table_scan *scan, struct scan_file *file, struct arena *scratch,
                            bool *out)
 {
+    ASSERT(file->entry.content != MANIFEST_FILE_DATA);
     const struct scan_filter *filter = scan->options.filter;
     *out = !is_outside(scan, file);
     if (filter != NULL) {
@@ -201,6 +204,7 @@ static status wants_delete(struct table_scan *scan, struct scan_file *file, stru
 
 static status open_next(struct table_scan *scan)
 {
+    ASSERT(scan->open.reader == NULL && scan->at < scan->streamed.count);
     const struct scan_manifest *manifest = &scan->streamed.items[scan->at];
     arena_rewind(&scan->open_arena, KEPT_BYTES);
     scan->residual = NULL;

@@ -86,6 +86,7 @@ static bool take_word(struct where *where, const char *word)
 /* Reads up to the next quote of this kind. Two quotes stand for one. */
 static status take_quoted(struct where *where, char quote, struct buf *out)
 {
+    ASSERT(where->rest.size > 0 && where->rest.data[0] == quote);
     where->rest = str_from_pos(where->rest, 1);
     for (;;) {
         ptrdiff_t end = str_find(where->rest, quote);

@@ -85,6 +85,7 @@ static void *keep(const struct finisher *f, const void *data, size_t size)
 static bool keep_file(const struct finisher *f, struct parquet_made *made, bool joins,
                       struct rows_file *file)
 {
+    ASSERT(made->piece_count >= 2); /* the magic and the tail */
     struct data_file *entry = &file->entry;
     struct str *tail = &made->pieces[made->piece_count - 1];
     for (size_t i = 0; i < entry->metric_count; i++) {
@@ -129,6 +130,7 @@ static status make_file(struct finisher *f, const struct rows_partition *partiti
     TRY(parquet_make(f->scratch, &content, f->diag, &made));
     TRY(parquet_open(f->scratch, made.pieces[made.piece_count - 1], made.size_bytes, f->diag,
                      &opened));
+    ASSERT(opened.row_group_count == count && first_row + (size_t)opened.rows <= partition->rows);
     struct str name =
         arena_printf(f->scratch, "%.*s-%05zu.parquet", UUID_TEXT_SIZE, f->uuid, f->file_count);
     file->entry = (struct data_file){
@@ -172,6 +174,7 @@ static status finish_partition(struct finisher *f, struct rows_partition *partit
         first_row = rows;
         count = 0;
     }
+    ASSERT(count == 0 && rows == partition->rows && left_bytes == 0); /* all are in files */
     if (partition->size_bytes <= JOINED_BYTES_MAX)
         rows__release(batch, partition);
     return OK;
@@ -193,11 +196,13 @@ status rows__make_files(struct rows_batch *batch, struct uuid uuid, struct diag 
         return no_memory(diag);
     uuid_format(uuid, f.uuid);
     list_fields(&f, batch->schema.root);
+    ASSERT(f.field_count <= batch->schema.node_count + 1);
     if (batch->is_grown)
         TRY(write_schema(&f, &schema));
     TRY(plan_metrics(&f, schema));
     for (struct rows_partition *at = batch->first; at != NULL; at = at->next)
         TRY(finish_partition(&f, at));
+    ASSERT(f.file_count <= files_max);
     *out = (struct rows_made){f.files, f.file_count, schema, batch->schema.last_id};
     return OK;
 }

@@ -28,6 +28,7 @@ static status no_memory(struct diag *diag)
 /* Takes a character, as a small letter if it is a Latin, Greek or Cyrillic one. */
 static uint32_t take_small(struct str *text)
 {
+    ASSERT(text->size > 0);
     const unsigned char *at = (const unsigned char *)text->data;
     bool has_two = at[0] >= 0xc2 && at[0] < 0xe0 && text->size > 1;
     uint32_t c = has_two ? (at[0] & 0x1fU) << 6 | (at[1] & 0x3fU) : at[0];

@@ -19,6 +19,7 @@ enum { KEPT_BYTES = 1 << 20, LEVELS_MAX = 2 * PARQUET_DEPTH_MAX };
  * become optional. */
 static void map_levels(const struct rows_node *node, uint8_t *map)
 {
+    ASSERT(node->before != NULL && node->before->definition <= node->definition);
     if (node->parent != NULL)
         map_levels(node->parent, map);
     map[node->before->definition] = node->definition;
@@ -124,6 +125,7 @@ static void fill_nulls(struct rows_batch *batch, const struct rows_schema *grown
 static void adopt_group(struct rows_batch *batch, const struct rows_schema *grown,
                         struct rows_group *group, bool is_open, struct arena *arena)
 {
+    ASSERT(group->chunk_count == batch->schema.leaf_count);
     const size_t size = sizeof(struct parquet_pages *);
     struct parquet_writer *writer = &batch->writer;
     struct parquet_pages **old = group->chunks;
@@ -198,6 +200,7 @@ static bool rank(const struct rows_partition *partition, struct ranked *out)
         at = out[i].key + out[i].size;
         is_sorted = is_sorted && (i == 0 || by_key(&out[i - 1], &out[i]) < 0);
     }
+    ASSERT(at == partition->sort_keys.data + partition->sort_keys.size); /* a key for each row */
     if (!is_sorted)
         qsort(out, partition->rows, sizeof(*out), by_key);
     return is_sorted;
@@ -273,6 +276,7 @@ void rows__sort(struct rows_batch *batch, struct rows_partition *partition)
     struct ranked *order = parquet_alloc(writer, partition->rows * sizeof(*order));
     uint32_t *numbers = (void *)partition->numbers.data;
     size_t group_count = 0;
+    ASSERT(numbers == NULL || partition->numbers.size == partition->rows * sizeof(*numbers));
     for (const struct rows_group *group = partition->first; group != NULL; group = group->next)
         group_count++;
     if (order != NULL && !rank(partition, order)) {

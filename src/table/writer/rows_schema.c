@@ -100,6 +100,7 @@ static struct rows_node *attach(struct rows_schema *schema, struct rows_node *pa
     node->depth = parent->depth + 1;
     node->position = parent->child_count;
     node->child_count = node->child_capacity = 0;
+    ASSERT(parent->child_count < parent->child_capacity);
     uint32_t place = place_of(parent, node->name);
     for (uint32_t i = parent->child_count; i > place; i--)
         parent->by_name[i] = parent->by_name[i - 1];
@@ -119,6 +120,7 @@ struct rows_node *rows__node_add(struct rows_schema *schema, struct rows_node *p
 
 void rows__node_cut(struct rows_schema *schema, struct rows_node *parent, uint32_t position)
 {
+    ASSERT(position <= parent->child_count);
     while (parent->child_count > position) {
         struct rows_node *node = parent->children[parent->child_count - 1];
         rows__node_cut(schema, node, 0);
@@ -248,6 +250,7 @@ static void lay_out(struct rows_schema *schema, struct rows_node *node, bool has
     if (has_leaves && parquet_shape_of(node->type, &node->shape)) {
         node->shape.definition_max = node->definition;
         node->shape.repetition_max = node->repetition;
+        ASSERT(schema->leaf_count < schema->node_count);
         schema->leaves[schema->leaf_count++] = node;
         schema->has_guesses |= node->is_guessed;
     }

@@ -165,6 +165,7 @@ static status pass_unknown(const struct shredder *s, const struct rows_node *par
 static status shred_struct(struct shredder *s, const struct rows_node *node,
                            const struct json *object, uint8_t repetition, uint32_t done)
 {
+    ASSERT(node->type.kind == SCHEMA_STRUCT && node->child_count > 0);
     struct json_iter iter = json_iter(object);
     struct json_item *members = s->batch->members[node->depth];
     uint64_t visit = ++s->batch->visits;
@@ -202,6 +203,7 @@ static int by_bytes(const void *left, const void *right)
 static status check_keys(struct shredder *s, const struct rows_node *map,
                          const struct parquet_cell *cell, size_t count)
 {
+    ASSERT(map->type.kind == SCHEMA_MAP && count > 0);
     const struct rows_node *key = map->children[0];
     struct str *keys = ARENA_ARRAY(&s->batch->scratch, struct str, count);
     if (keys == NULL)
@@ -304,6 +306,7 @@ status shred__begin(struct shredder *s, const struct rows_schema *schema,
 
 status shred__end(struct shredder *s)
 {
+    ASSERT(s->next <= s->end);
     if (s->value_bytes > VALUE_BYTES_MAX)
         return FAIL(s->diag, INVALID, "the values of the row have more than %d bytes",
                     VALUE_BYTES_MAX);

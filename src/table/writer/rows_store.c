@@ -195,6 +195,7 @@ static bool grow_slots(struct rows_batch *batch)
 
 static struct rows_partition *add_partition(struct rows_batch *batch, uint64_t hash)
 {
+    ASSERT(batch->partition_count < batch->slot_count);
     struct rows_partition *partition = ARENA_NEW(&batch->arena, struct rows_partition);
     struct avro_datum *values = ARENA_ARRAY(&batch->arena, struct avro_datum, batch->part_count);
     if (partition == NULL || values == NULL)
@@ -235,6 +236,7 @@ static struct rows_partition *find_partition(struct rows_batch *batch)
 static bool open_group(struct rows_batch *batch, struct rows_partition *partition)
 {
     uint32_t count = batch->schema.leaf_count;
+    ASSERT(!partition->is_open && count > 0); /* I2 */
     struct rows_group *group = ARENA_NEW(&batch->arena, struct rows_group);
     if (group == NULL)
         return false;
@@ -254,6 +256,7 @@ static void end_pages(struct rows_batch *batch, struct rows_partition *partition
 {
     struct rows_group *group = partition->last;
     uint64_t size = 0;
+    ASSERT(partition->is_open && group->rows > 0); /* I2 */
     for (uint32_t i = 0; i < group->chunk_count; i++) {
         struct parquet_pages *chunk = group->chunks[i];
         (closes ? parquet_pages_close : parquet_pages_end)(&batch->writer, chunk);
@@ -288,6 +291,7 @@ static void end_full_pages(struct rows_batch *batch, struct rows_partition *part
 /* How many bytes of a partition may wait for their pages. */
 static uint64_t page_bytes_of(const struct rows_batch *batch)
 {
+    ASSERT(batch->partition_count > 0);
     uint64_t leaves = batch->schema.leaf_count;
     uint64_t most = u64_max(1 << 20, leaves << 14), least = u64_max(32 << 10, leaves << 10);
     uint64_t share = u64_max(u64_min(WAITING_BYTES / batch->partition_count, most), least);
@@ -327,6 +331,7 @@ void rows__store(struct rows_batch *batch)
     struct rows_partition *partition = find_partition(batch);
     if (partition == NULL || (!partition->is_open && !open_group(batch, partition)))
         return;
+    ASSERT(partition->last->chunk_count == batch->schema.leaf_count);
     struct parquet_pages **chunks = partition->last->chunks;
     uint64_t bytes = 2 * (uint64_t)(end - first);
     for (const struct parquet_cell *cell = first; cell < end; cell++) {

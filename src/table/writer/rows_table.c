@@ -49,6 +49,7 @@ static status count(struct planner *p, struct tally *tally, const struct json_it
 static status count_parts(struct planner *p, struct tally *tally, const struct json_item *item,
                           uint32_t depth)
 {
+    ASSERT(depth <= ROWS_DEPTH_MAX && p->tally_count <= TALLIES_MAX);
     struct json_iter iter = json_iter(item->value);
     struct json_item part;
     struct tally *expected = tally->first;
@@ -334,6 +335,7 @@ static status grow_by_counts(struct planner *p)
 /* The extras are added first, so that they win. They are then moved behind the rows' fields. */
 static void move_to_end(struct rows_node *root, uint32_t count)
 {
+    ASSERT(count <= root->child_count);
     for (; count > 0; count--) {
         struct rows_node *first = root->children[0];
         for (uint32_t i = 1; i < root->child_count; i++)

@@ -180,6 +180,7 @@ bool rows__fits_double(int64_t value)
 
 static double power_of_ten(int32_t exponent)
 {
+    ASSERT(exponent >= 0 && exponent <= 22);
     double power = 1; /* exact up to 10^22 */
     for (int32_t i = 0; i < exponent; i++)
         power *= 10;

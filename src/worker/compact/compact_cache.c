@@ -87,6 +87,7 @@ static status fetch_next(void *context, size_t index, struct diag *diag)
 {
     struct batch *batch = context;
     struct str bytes;
+    ASSERT(index < LAKE_EXPECTED_MAX && batch->bytes[index].data == NULL);
     TRY(fetch(batch->cache, batch->paths[index], MANIFEST_BYTES_MAX, &batch->arenas[index], diag,
               &bytes));
     batch->bytes[index] = bytes;

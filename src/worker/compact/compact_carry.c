@@ -20,6 +20,7 @@ static status carry_moved(struct compact_made *made, const struct positions *del
                           struct moved_deletes_target *targets, struct arena *arena,
                           struct diag *diag)
 {
+    ASSERT(!made->in_order && made->moves != NULL);
     const struct positions **sets = ARENA_ARRAY(arena, const struct positions *, made->input_count);
     struct positions rows;
     if (sets == NULL)
@@ -70,6 +71,7 @@ static status write_vector(struct compact_job *job, const struct data_file *data
 {
     const struct moved_deletes_vector vector = {.file = data, .rows = rows};
     struct str path, bytes;
+    ASSERT(positions_count(rows) <= (uint64_t)data->record_count);
     TRY(compact_name_file(job, "puffin", arena, diag, &path));
     TRY(moved_deletes_write(&vector, 1, path, arena, diag, &bytes, out));
     return put(job, path, bytes, arena, diag);
@@ -79,6 +81,7 @@ static status write_vector(struct compact_job *job, const struct data_file *data
 static status describe(const struct data_file *data, struct str path, uint64_t size_bytes,
                        uint64_t rows, struct arena *arena, struct diag *diag, struct data_file *out)
 {
+    ASSERT(rows > 0 && rows <= (uint64_t)data->record_count);
     struct data_metric *metric = ARENA_NEW(arena, struct data_metric);
     if (metric == NULL)
         return exhausted(diag);
@@ -122,6 +125,7 @@ status compact_carry(struct compact_job *job, struct compact_made *made,
     struct moved_deletes_target *targets;
     uint64_t rows = 0;
     size_t count = 0;
+    ASSERT(!made->is_lost && deleted != NULL);
     for (size_t i = 0; i < made->input_count; i++)
         rows += positions_count(&deleted[i]);
     *out_count = 0;

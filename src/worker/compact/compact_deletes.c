@@ -39,6 +39,7 @@ size_t compact_find_input(const struct compact_made *made, struct str path)
 static status add_rows(const struct sink *sink, size_t input, uint64_t first, uint64_t last,
                        struct diag *diag)
 {
+    ASSERT(input < sink->made->input_count && first <= last);
     uint64_t rows = sink->made->inputs[input]->rows;
     return first >= rows
                ? OK
@@ -63,6 +64,7 @@ static status read_vector(const struct compact_job *job, const struct data_entry
     struct positions rows;
     struct str location, blob;
     uint64_t first, last;
+    ASSERT(file->has_content_offset);
     positions_init(&rows, arena);
     if (file->content_offset < 0 || file->content_size_bytes < 0)
         return FAIL(diag, INVALID, "A deletion vector has no offset in its file");
@@ -104,6 +106,7 @@ static status fetch_file(void *context, size_t index, struct diag *diag)
 static status read_batch(struct batch *batch, struct sink *sink, struct arena *arena,
                          struct diag *diag)
 {
+    ASSERT(batch->count > 0 && batch->count <= BATCH_FILES);
     struct compact_job *job = batch->job;
     struct env *env = job->task->env;
     struct str folder = compact_scratch(job, "deletes", arena);
@@ -131,6 +134,7 @@ status compact_add_deleted(struct compact_job *job, const struct compact_made *m
     struct sink sink = {.made = made, .sets = sets};
     struct batch batch = {.job = job};
     for (size_t i = 0; i < count; i++) {
+        ASSERT(entries[i]->file.content == MANIFEST_FILE_POSITION_DELETES);
         if (!entries[i]->file.has_content_offset) {
             batch.entries[batch.count++] = entries[i];
             batch.bytes += (uint64_t)i64_max(entries[i]->file.size_bytes, 0);
@@ -164,6 +168,7 @@ status compact_collect_deletes(const struct compact_job *job, const struct compa
                                struct diag *diag, const struct data_entry ***out, size_t *out_count)
 {
     struct collection all = {.content = content, .result = OK, .diag = diag};
+    ASSERT(content != MANIFEST_FILE_DATA);
     positions_init(&all.seen, arena);
     for (size_t i = 0; i < made->input_count; i++)
         compact_each_delete(&job->snapshot, made->inputs[i], collect, &all);
@@ -176,6 +181,7 @@ status compact_collect_deletes(const struct compact_job *job, const struct compa
     for (uint64_t at, last; positions_next(&cursor, &at, &last);)
         for (; at <= last; at++)
             (*out)[(*out_count)++] = &job->snapshot.deletes[at]->entry;
+    ASSERT(*out_count <= job->snapshot.delete_count);
     return OK;
 }
 

@@ -49,6 +49,7 @@ static status read_tail(const struct compact_job *job, struct str path, const ch
 {
     struct object_store *store = job->table.store;
     struct str location;
+    ASSERT(wanted >= PARQUET_END_BYTES && wanted <= size_bytes);
     if (local != NULL)
         return read_local_tail(job->task->env, local, size_bytes, wanted, arena, diag, out);
     TRY(remote_table_file(&job->table, arena, path, diag, &location));
@@ -86,6 +87,7 @@ status compact_describe(const struct compact_job *job, const struct parquet_file
                         struct str path, const struct scan_partition *partition,
                         struct arena *arena, struct diag *diag, struct data_file *out)
 {
+    ASSERT(partition->count == partition->spec->part_count);
     *out = (struct data_file){.content = MANIFEST_FILE_DATA,
                               .spec_id = partition->spec->id,
                               .path = path,
@@ -108,6 +110,7 @@ status compact_made_init(const struct compact_job *job, const struct compact_gro
                          struct arena *arena, struct diag *diag, struct compact_made *out)
 {
     size_t count = group->file_count;
+    ASSERT(count > 0);
     *out = (struct compact_made){.way = group->way, .input_count = count, .arena = arena};
     out->inputs = ARENA_ARRAY(arena, const struct compact_source *, count);
     out->first_rows = ARENA_ARRAY(arena, int64_t, count);
@@ -117,6 +120,7 @@ status compact_made_init(const struct compact_job *job, const struct compact_gro
         out->by_path == NULL)
         return FAIL(diag, NOMEM, "no memory to compact %zu files", count);
     for (size_t i = 0; i < count; i++) {
+        ASSERT(group->files[i].index < job->snapshot.file_count);
         out->inputs[i] = &job->snapshot.files[group->files[i].index];
         positions_init(&out->deleted[i], arena);
         out->by_path[i] = i;

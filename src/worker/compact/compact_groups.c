@@ -77,11 +77,14 @@ static status run_group(struct compact_job *job, const struct compact_group *gro
 
 static status run_one(struct batch *batch, size_t index, struct diag *diag)
 {
+    ASSERT(index < batch->count && !batch->done[index] && !batch->groups[index].is_trial);
     struct compact_job *job = batch->job;
     struct arena *arena = &batch->arenas[index];
     TRY(worker_task_check(job->task, diag));
     TRY(run_group(job, &batch->groups[index], arena, diag, &batch->made[index],
                   &batch->done[index]));
+    ASSERT(!batch->done[index] ||
+           batch->made[index].input_count == batch->groups[index].file_count);
     pthread_mutex_lock(&job->lock);
     job->report.groups_done++;
     job->report.spent_bytes += batch->groups[index].size_bytes;
@@ -220,6 +223,7 @@ status compact_run_groups(struct compact_job *job, const struct compact_plan *pl
         if (job->plans_anew)
             break;
         count = job->partial_progress ? size_batch(plan, i) : plan->group_count;
+        ASSERT(count > 0 && count <= plan->group_count - i);
         job->is_last_batch = i + count == plan->group_count;
         result = run_batch(job, &plan->groups[i], count, &arena, diag);
         arena_reset(&arena);

@@ -32,6 +32,7 @@ static status write_constants(const struct bring *bring, const struct scan_parti
     const struct scan_spec *spec = partition->spec;
     struct json_writer w;
     struct buf json;
+    ASSERT(partition->count == spec->part_count);
     buf_init(&json, bring->arena, 1 << 20);
     json_writer_init(&w, &json);
     jw_object(&w);
@@ -98,6 +99,7 @@ static status fetch_equalities(struct bring *bring, struct engine_rewrite *work)
     if (equalities == NULL)
         return exhausted(bring->diag);
     for (size_t i = 0; i < count; i++) {
+        ASSERT(files[i]->file.content == MANIFEST_FILE_EQUALITY_DELETES);
         equalities[i] = (struct engine_equality){
             .path = arena_printf(bring->arena, "%s/equality-%zu.parquet", bring->folder, i),
             .sequence_number = files[i]->sequence_number,

@@ -73,6 +73,7 @@ static status take_live(void *context, const struct scan_file *file, struct diag
         find(look->planned, look->plan->delete_count, id_of(entry->path, entry->content_offset));
     for (const struct place *at = known; at != NULL && at < end && by_id(at, known) == 0; at++)
         out->is_live[at->number] = true;
+    ASSERT(entry->content != MANIFEST_FILE_DATA);
     bool is_late = entry->sequence_number > look->plan->sequence_number;
     bool is_by_key = entry->content == MANIFEST_FILE_EQUALITY_DELETES;
     out->is_other |= known == NULL && !is_late;
@@ -155,6 +156,7 @@ static bool find_target(const struct compact_made *made, const struct data_file 
 
 static status begin_late(struct compact_made *made, struct diag *diag)
 {
+    ASSERT(made->late == NULL);
     struct compact_read_late *late = ARENA_NEW(made->arena, struct compact_read_late);
     struct positions *rows = ARENA_ARRAY(made->arena, struct positions, made->input_count);
     if (late == NULL || rows == NULL)
@@ -174,6 +176,8 @@ static void forget_gone(struct compact_made *made, const struct place *live, siz
     const struct compact_read_late *late = made->late;
     bool all = false;
     for (size_t i = 0; i < late->count; i++) {
+        ASSERT(i == 0 || by_id(&late->files[i - 1], &late->files[i]) <= 0);
+        ASSERT(late->files[i].number <= made->input_count);
         if (find(live, count, late->files[i].id) != NULL)
             continue;
         all |= late->files[i].number == made->input_count;
@@ -248,6 +252,7 @@ static bool has_lost_deletes(const struct compact_job *job, const struct compact
                              const struct compact_made *made, size_t input)
 {
     struct check check = {.head = head};
+    ASSERT(input < made->input_count && made->late != NULL);
     compact_each_delete(&job->snapshot, made->inputs[input], check_live, &check);
     return check.lacks_keys ||
            (check.lacks_positions &&

@@ -80,6 +80,7 @@ static status find_tuple(struct compact_places *places, const struct str *keys, 
 
 static status add_partition(struct compact_places *places, struct diag *diag)
 {
+    ASSERT(places->count <= PLACES_MAX);
     const struct scan_spec *spec = places->spec;
     struct scan_partition *made = &places->all[places->count];
     if (places->count == PLACES_MAX)
@@ -117,6 +118,7 @@ static status find_place(void *context, const struct str *keys, uint32_t *out, s
         TRY(add_partition(places, diag));
         places->table[at] = (uint32_t)places->count;
     }
+    ASSERT(places->table[at] > 0 && places->table[at] <= places->count);
     *out = places->last = places->table[at] - 1;
     return OK;
 }

@@ -48,6 +48,7 @@ bool compact_is_candidate(const struct compact_rules *rules, const struct compac
 
 uint64_t compact_outputs(const struct compact_rules *rules, uint64_t size_bytes)
 {
+    ASSERT(rules->target_bytes > 0);
     uint64_t whole = size_bytes / rules->target_bytes;
     uint64_t rest = size_bytes % rules->target_bytes;
     if (whole == 0)
@@ -73,6 +74,7 @@ static struct run run_of(const struct compact_rules *rules, struct compact_file 
                          size_t count)
 {
     struct run run = {.files = files, .count = count, .all_known = true};
+    ASSERT(count > 0);
     for (size_t i = 0; i < count; i++) {
         run.bytes += files[i].size_bytes;
         run.rows += files[i].rows;
@@ -136,6 +138,10 @@ static void add_group(struct planner *planner, enum compact_way way, const struc
                       uint64_t outputs)
 {
     struct compact_plan *plan = planner->plan;
+    ASSERT(run->count > 0 && outputs > 0);
+    ASSERT(way == COMPACT_PART ||
+           str_eq(run->files->partition, run->files[run->count - 1].partition)); /* P1 */
+    ASSERT(way != COMPACT_SPLICE || (run->count > 1 && !run->must_decode));
     planner->bytes += run->bytes;
     plan->groups[plan->group_count++] = (struct compact_group){.way = way,
                                                                .files = run->files,
@@ -285,7 +291,18 @@ static void put_in_order(const struct planner *planner)
         taken += plan->groups[i].file_count;
         plan->groups[kept++] = plan->groups[i];
     }
+    ASSERT(taken <= rules->files_max);
     plan->group_count = kept;
+}
+
+static uint64_t count_files(const struct compact_plan *plan)
+{
+    uint64_t count = 0;
+    for (size_t i = 0; i < plan->group_count; i++)
+        count += plan->groups[i].file_count;
+    for (size_t i = 0; i < COUNTOF(plan->left); i++)
+        count += plan->left[i];
+    return count;
 }
 
 status compact_plan_make(const struct compact_rules *rules, struct compact_file *files,
@@ -311,11 +328,13 @@ status compact_plan_make(const struct compact_rules *rules, struct compact_file 
         qsort(files, candidates, sizeof *files, by_partition);
     add_partitions(&planner, files, candidates);
     put_in_order(&planner);
+    ASSERT(count_files(out) == file_count); /* each is in one group, or left for one reason */
     return OK;
 }
 
 const char *compact_left_name(enum compact_left left)
 {
     static const char *const names[] = {"good-size", "too-few", "no-gain", "over-limit"};
+    ASSERT((size_t)left < COUNTOF(names));
     return names[left];
 }

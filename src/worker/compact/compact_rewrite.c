@@ -103,6 +103,7 @@ static status set_parting(struct rewrite *rewrite)
     uint32_t place;
     if (rewrite->group->way != COMPACT_PART)
         return OK;
+    ASSERT(job->rules.changes_spec);
     while (spec->id != job->rules.output_spec) /* the spec exists, compact.c has checked it */
         spec++;
     TRY(compact_places_open(spec, rewrite->arena, rewrite->diag, parting));
@@ -121,6 +122,7 @@ static status set_options(struct rewrite *rewrite)
     const struct table *table = job->table.metadata;
     struct engine_rewrite *work = &rewrite->work;
     const struct parquet_layout layout = parquet_layout_of(table->properties);
+    ASSERT(rewrite->group->outputs > 0);
     TRY(write_json_of(rewrite, table->schema_json, &work->schema));
     TRY(set_order(rewrite));
     work->codec = layout.codec;
@@ -157,6 +159,7 @@ static status keep_outputs(struct rewrite *rewrite)
     struct compact_job *job = rewrite->job;
     struct compact_made *made = rewrite->made;
     size_t count = rewrite->result.output_count;
+    ASSERT(!rewrite->group->is_trial && made->output_count == 0);
     rewrite->paths = ARENA_ARRAY(rewrite->arena, struct str, count + 1);
     made->outputs = ARENA_ARRAY(rewrite->arena, struct data_file, count + 1);
     if (rewrite->paths == NULL || made->outputs == NULL)
@@ -189,6 +192,7 @@ static status keep_places(struct rewrite *rewrite)
     if (made->dropped == NULL)
         return exhausted(rewrite->diag);
     made->in_order = origins != NULL;
+    ASSERT(made->in_order || made->moves != NULL); /* else late deletes could not follow */
     for (size_t i = 0; i < made->input_count && origins != NULL; i++) {
         made->first_rows[i] = (int64_t)origins[i].first_row;
         made->dropped[i] = origins[i].dropped;

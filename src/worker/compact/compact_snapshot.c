@@ -40,6 +40,7 @@ static bool has_whole_partition(const struct table_scan *scan, const struct scan
 static status keep_delete(void *context, const struct scan_file *file, struct scan_delete *delete,
                           struct diag *diag)
 {
+    ASSERT(file->entry.content != MANIFEST_FILE_DATA);
     struct reader *reader = context;
     struct compact_snapshot *out = reader->out;
     struct compact_applied *kept = ARENA_NEW(reader->arena, struct compact_applied);
@@ -91,6 +92,7 @@ void compact_each_delete(const struct compact_snapshot *snapshot,
     const struct scan_subject data = {source->path, source->sequence_number, source->partition->id,
                                       NULL};
     struct relay relay = {take, context};
+    ASSERT(source->deletes == NULL || source->delete_count <= LISTED_MAX);
     if (source->deletes == NULL && source->delete_count > 0)
         scan_deletes_each(&snapshot->scan.index, &data, relay_delete, &relay);
     for (size_t i = 0; source->deletes != NULL && i < source->delete_count; i++)
@@ -102,6 +104,7 @@ void compact_each_delete(const struct compact_snapshot *snapshot,
 static bool list_delete(void *context, struct scan_delete *file)
 {
     struct reader *reader = context;
+    ASSERT(reader->found_count < COUNTOF(reader->found));
     reader->found[reader->found_count++] = file->user;
     return reader->found_count <= LISTED_MAX;
 }
@@ -157,6 +160,7 @@ static status take_data(struct reader *reader, const struct scan_file *file, str
     const struct manifest_entry *entry = &file->entry;
     struct compact_snapshot *out = reader->out;
     struct scan_partition *partition;
+    ASSERT(entry->content == MANIFEST_FILE_DATA && entry->record_count >= 0);
     if (entry->size_bytes < 0)
         return FAIL(diag, INVALID, "A manifest has a file of a negative size: %.*s",
                     STR_ARG(entry->path));

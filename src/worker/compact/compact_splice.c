@@ -16,6 +16,7 @@ struct splice {
 
 static const struct compact_source *source_of(const struct splice *splice, size_t index)
 {
+    ASSERT(index < splice->group->file_count);
     return &splice->job->snapshot.files[splice->group->files[index].index];
 }
 
@@ -39,6 +40,7 @@ static status compose(struct splice *splice, const struct splice_plan *plan, str
         return FAIL(diag, NOMEM, "no memory to join %zu files", plan->range_count);
     for (size_t i = 0; i < plan->range_count; i++) {
         const struct splice_range *range = &plan->ranges[i];
+        ASSERT(range->offset >= 0 && range->size_bytes >= 0);
         parts[i].offset = (uint64_t)range->offset;
         parts[i].size = (uint64_t)range->size_bytes;
         TRY(remote_table_file(&job->table, arena, source_of(splice, range->input)->path, diag,
@@ -67,6 +69,7 @@ static status join(struct splice *splice, struct arena *arena, struct diag *diag
                                           .first_row_id = out->inputs[i]->first_row_id,
                                           .sequence_number = out->inputs[i]->sequence_number};
     TRY(splice_plan(arena, inputs, count, job->table.metadata->format_version >= 3, diag, &plan));
+    ASSERT(plan.range_count == count && out->input_count == count); /* no input is left out */
     TRY(compact_name_file(job, "parquet", arena, diag, &path));
     TRY(compose(splice, &plan, path, arena, diag));
     out->output_count = 1;

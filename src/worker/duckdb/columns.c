@@ -173,6 +173,7 @@ static status read_column(struct reader *reader, unsigned depth, struct column *
 static status read_children(struct reader *reader, const struct column_element *element,
                             unsigned depth, struct column *out)
 {
+    ASSERT(reader->at <= reader->count);
     /* Each child is a later element. */
     if (element->child_count < 0 || (size_t)element->child_count > reader->count - reader->at)
         return FAIL(reader->diag, INVALID, "the file's schema ends early");
@@ -247,6 +248,7 @@ static bool has_ids(const struct column *column)
 static void map_level(const struct json *fields, struct column *parent)
 {
     static const char *const parts[2][2] = {{"element", NULL}, {"key", "value"}};
+    ASSERT(parent->kind == COLUMN_STRUCT || parent->child_count <= 2);
     for (size_t i = 0; i < parent->child_count; i++) {
         struct column *child = &parent->children[i];
         struct str name = child->name, known;

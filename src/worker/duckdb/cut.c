@@ -131,10 +131,12 @@ static uint64_t group_end(const struct cutter *c, const struct parquet_file *fil
 /* Adds row groups first..last, all from one source. */
 static status add_part(struct cutter *c, size_t first, size_t last, struct writing *to)
 {
+    ASSERT(first <= last && last < c->group_count);
     const struct source *source = c->groups[first].source;
     const struct parquet_file *file = &source->parquet;
     size_t count = last - first + 1, number = c->groups[first].number;
     int64_t *shifts = ARENA_ARRAY(c->arena, int64_t, count);
+    ASSERT(c->groups[last].source == source && to->part_count < c->cut->path_count);
     if (shifts == NULL)
         return exhausted(c);
     to->parts[to->part_count++] = (struct move_part){.file = file,
@@ -189,6 +191,7 @@ static status write_new(struct cutter *c, size_t first, size_t last, struct engi
 
 static status make_output(struct cutter *c, size_t first, size_t last, struct engine_output *out)
 {
+    ASSERT(first <= last && !c->groups[first].source->is_output);
     struct source *source = c->groups[first].source;
     const struct parquet_file *file = &source->parquet;
     if (c->groups[first].number > 0 || c->cut->drops_last)
@@ -214,6 +217,7 @@ static status make_output(struct cutter *c, size_t first, size_t last, struct en
  */
 static size_t count_outputs(uint64_t bytes, uint64_t target)
 {
+    ASSERT(target > 0);
     return u64_max((bytes + target / 2) / target, 1);
 }
 
@@ -248,6 +252,8 @@ static status cut_open(struct cutter *c, struct engine_result *out)
     if (firsts == NULL || outputs == NULL || c->piece == NULL)
         return exhausted(c);
     size_t count = choose_cuts(c, c->cut->target_size_bytes, firsts);
+    ASSERT(count <= last &&
+           (last == 0 || (count > 0 && firsts[0] == 0))); /* no group is left out */
     for (size_t i = count; i-- > 0; last = firsts[i]) {
         outputs[i].path = arena_printf(c->arena, "%s/%05zu.parquet", c->cut->folder, i);
         if (outputs[i].path.data == NULL)

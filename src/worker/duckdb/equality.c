@@ -69,6 +69,7 @@ static status look_at_deletes(struct equality *e, const struct engine_equality *
             inputs[count++] =
                 (struct engine_input){.path = one->path, .sequence_number = one->sequence_number};
     }
+    ASSERT(count > 0 && e->files->count + count <= e->engine->source_count);
     TRY(files_look(e->engine, inputs, count, e->rewrite->name_mapping, e->arena, e->diag, out));
     for (size_t i = 0; i < count; i++)
         e->sources[e->files->count + i] =

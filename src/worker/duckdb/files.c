@@ -126,6 +126,7 @@ static status end_file(struct look *look, struct file *file)
              str_eq(look->groups[group].constants, constants)))
         group++;
     if (group == look->group_count) {
+        ASSERT(look->group_count < look->count);
         struct file_group *new = &look->groups[look->group_count++];
         new->constants = constants;
         new->first = file->input;

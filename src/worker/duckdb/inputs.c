@@ -9,6 +9,7 @@
 static status add_sources(struct engine *engine, const struct engine_rewrite *rewrite,
                           struct arena *arena, struct diag *diag, struct inputs *inputs)
 {
+    ASSERT(inputs->files.count == rewrite->input_count);
     size_t count = inputs->files.count + rewrite->equality_count;
     inputs->sources = ARENA_ARRAY(arena, struct engine_source, count);
     if (inputs->sources == NULL)

@@ -67,6 +67,7 @@ static void write_identity(struct buf *sql, struct str type, struct str value)
 static bool write_bucket(struct buf *sql, uint32_t count, struct str type, struct str value)
 {
     static const char *const never[] = {"FLOAT", "DOUBLE", "BOOLEAN"};
+    ASSERT(count > 0); /* tarn_bucket divides by it */
     buf_printf(sql, "CASE WHEN %.*s IS NOT NULL THEN tarn_bucket(%.*s, '%.*s', %u) END",
                STR_ARG(value), STR_ARG(value), STR_ARG(type), count);
     return !is_any(type, never, COUNTOF(never));
@@ -77,6 +78,7 @@ static bool write_bucket(struct buf *sql, uint32_t count, struct str type, struc
 static void write_multiple(struct buf *sql, uint32_t width, const char *before, struct str value,
                            const char *behind)
 {
+    ASSERT(width > 0);
     buf_printf(sql, "(%s%.*s%s - (%s%.*s%s %% %u + %u) %% %u)", before, STR_ARG(value), behind,
                before, STR_ARG(value), behind, width, width, width);
 }
@@ -208,6 +210,7 @@ static status read_sample(struct engine *engine, struct buf *sql, struct arena *
 static status make_cells(struct arena *arena, struct diag *diag, struct str **keys, size_t rows,
                          struct order_curve *curve)
 {
+    ASSERT(curve->cells > 1 && rows <= SAMPLE_ROWS);
     size_t bounds = curve->cells - 1;
     curve->bounds = ARENA_ARRAY(arena, struct str, curve->columns * bounds);
     if (curve->bounds == NULL)
@@ -252,6 +255,7 @@ static status prepare_curve(struct engine *engine, const struct engine_rewrite *
 
 uint32_t order_cell(const struct order_curve *curve, size_t column, struct str key)
 {
+    ASSERT(column < curve->columns);
     const struct str *bounds = &curve->bounds[column * (curve->cells - 1)];
     uint32_t low = 0, high = (uint32_t)curve->cells - 1;
     while (low < high) {
@@ -271,6 +275,7 @@ uint32_t order_cell(const struct order_curve *curve, size_t column, struct str k
  */
 uint64_t order_hilbert(uint32_t *cells, size_t columns, unsigned bits)
 {
+    ASSERT(columns > 0 && bits > 0 && columns * bits <= 64);
     uint32_t top = 1U << (bits - 1), flips = 0;
     for (uint32_t bit = top; bit > 1; bit >>= 1) {
         for (size_t i = 0; i < columns; i++) {

@@ -43,6 +43,7 @@ static status take_chunk(struct parting *p, const struct engine_rows *rows)
     struct str keys[KEYS_MAX];
     char bytes[KEYS_MAX][VALUE_BYTES_MAX];
     size_t count = p->keys.child_count;
+    ASSERT(count <= KEYS_MAX);
     const struct library *library = &rows->engine->library;
     for (size_t i = 0; i < count; i++)
         columns[i] = values_of(library, rows->chunk, i, p->keys.children[i].type);

@@ -122,6 +122,7 @@ static status write_struct(struct projector *p, const struct column *to, const s
 static status write_list(struct projector *p, const struct column *to, const struct column *from,
                          struct str value, unsigned depth)
 {
+    ASSERT(to->child_count == 1 && from->child_count == 1);
     struct str element = arena_printf(p->arena, "x%u", depth);
     if (element.data == NULL)
         return FAIL(p->diag, NOMEM, "out of memory");
@@ -134,6 +135,7 @@ static status write_list(struct projector *p, const struct column *to, const str
 static status write_map(struct projector *p, const struct column *to, const struct column *from,
                         struct str value, unsigned depth)
 {
+    ASSERT(to->child_count == 2 && from->child_count == 2);
     struct str key = arena_printf(p->arena, "struct_extract_at(x%u, 1)", depth);
     struct str content = arena_printf(p->arena, "struct_extract_at(x%u, 2)", depth);
     if (key.data == NULL || content.data == NULL)

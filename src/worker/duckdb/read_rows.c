@@ -68,6 +68,7 @@ static status take_chunk(const struct reading *reading, const struct engine_rows
     struct engine_cell cells[ENGINE_READ_COLUMNS_MAX];
     char bytes[ENGINE_READ_COLUMNS_MAX][VALUE_BYTES_MAX];
     size_t count = read->column_count;
+    ASSERT(count == reading->inputs.table.child_count);
     for (size_t i = 0; i < count; i++)
         columns[i] = values_of(library, rows->chunk, i, reading->inputs.table.children[i].type);
     const uint64_t *identities =

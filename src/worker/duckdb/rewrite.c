@@ -71,6 +71,7 @@ static status choose_codec(struct job *job)
 static status row_memory(struct job *job, uint64_t *out)
 {
     struct buf sql;
+    ASSERT(job->inputs.files.count > 0);
     buf_init(&sql, job->arena, SQL_BYTES_MAX);
     buf_str(&sql, STR("SELECT (sum(row_group_bytes) / greatest(sum(row_group_num_rows), 1))::BIGINT"
                       " FROM parquet_metadata("));
@@ -149,6 +150,7 @@ static void write_dictionary(const struct job *job, struct buf *sql)
 
 static void write_options(struct job *job, struct buf *sql)
 {
+    ASSERT(job->row_group_rows > 0 && job->row_group_rows % VECTOR_ROWS == 0);
     int32_t level = job->rewrite->codec_level;
     buf_printf(
         sql, " (FORMAT parquet, COMPRESSION '%.*s', ROW_GROUP_SIZE %llu, WRITE_BLOOM_FILTER false",
@@ -180,6 +182,7 @@ static uint64_t count_dropped(const struct engine_source *source, uint64_t rows)
     struct positions_cursor cursor = positions_from(source->dropped, 0);
     while (positions_next(&cursor, &first, &last) && first < rows)
         count += u64_min(last, rows - 1) - first + 1;
+    ASSERT(count <= rows);
     return count;
 }
 
@@ -192,6 +195,7 @@ static status find_origins(struct job *job, uint64_t *out_rows)
     *out_rows = 0;
     for (size_t i = 0; i < job->inputs.files.count; i++) {
         const struct file *file = &job->inputs.files.files[i];
+        ASSERT((size_t)(file->input - job->rewrite->inputs) < job->inputs.files.count);
         job->origins[file->input - job->rewrite->inputs] = (struct engine_origin){
             .first_row = *out_rows, .dropped = job->inputs.sources[i].dropped};
         *out_rows += file->rows - count_dropped(&job->inputs.sources[i], file->rows);
@@ -280,6 +284,7 @@ static status write_slice(void *context, size_t index, struct engine *engine, st
     struct job job = *written->job;
     struct files files = {job.inputs.files.files + slice->first, slice->count};
     struct arena arena;
+    ASSERT(slice->count > 0 && slice->first + slice->count <= job.inputs.files.count);
     arena_init(&arena, allocator_heap(), engine->memory_bytes);
     job.engine = engine;
     job.arena = &arena;
@@ -302,6 +307,7 @@ static status write_files(struct job *job, size_t place, const char *folder, str
 {
     struct env *env = env_linux();
     size_t count = choose_slices(job, out->slices);
+    ASSERT(count > 0 && count <= SLICES_MAX && out->count == 0);
     for (size_t i = 0; i < count; i++) {
         out->paths[i] = arena_printf(job->arena, "%s/all-%zu.parquet", folder, i).data;
         if (out->paths[i] == NULL)
@@ -339,6 +345,7 @@ static status write_place(struct job *job, size_t place, uint64_t first, struct 
     TRY(write_files(job, place, folder.data, &written));
     if (written.count == 0)
         return OK;
+    ASSERT(written.count == 1 || !traces_moves(rewrite)); /* only the first file is traced */
     if (traces_moves(rewrite))
         TRY(moves_write(job->engine, rewrite, &job->scan, str_from(written.paths[0]), first,
                         job->arena, job->diag));
@@ -372,6 +379,7 @@ static status add_outputs(struct job *job, size_t place, const struct engine_res
             return FAIL(job->diag, NOMEM, "out of memory");
         job->outputs[out->output_count++] = output;
     }
+    ASSERT(out->output_count <= job->output_capacity);
     out->rows += made->rows;
     return OK;
 }

@@ -49,6 +49,7 @@ static void write_where(const struct scan *scan, const struct run *run, struct b
 static status write_run(const struct scan *scan, const struct run *run, struct arena *arena,
                         struct diag *diag, struct buf *sql)
 {
+    ASSERT(run->first <= run->last && run->last < scan->files->count);
     const struct file *files = scan->files->files;
     const struct file_group *group = files[run->first].group;
     const struct column *table = scan->table;

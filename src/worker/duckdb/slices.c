@@ -30,6 +30,7 @@ bool slices_choose(const struct files *files, size_t count, struct slice *out)
         if (out[i].count == 0 || at - begin > total / count / 4 * 5)
             return false;
     }
+    ASSERT(count > 0 && out[count - 1].first + out[count - 1].count == files->count);
     return true;
 }
 

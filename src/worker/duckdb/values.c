@@ -12,7 +12,8 @@ static size_t decimal_width(struct str type)
     uint64_t precision = 0;
     struct str digits = str_from_pos(type, sizeof("DECIMAL(") - 1);
     ptrdiff_t comma = str_find(digits, ',');
-    ASSERT(comma > 0 && str_to_u64(str_slice(digits, 0, (size_t)comma), &precision));
+    bool is_number = comma > 0 && str_to_u64(str_slice(digits, 0, (size_t)comma), &precision);
+    ASSERT(is_number);
     return precision <= 4 ? 2 : precision <= 9 ? 4 : precision <= 18 ? 8 : 16;
 }
 
@@ -57,6 +58,7 @@ static struct str uuid(const unsigned char *from, char *bytes)
 /* Converts a little-endian number to the shortest big-endian one. */
 static struct str decimal(const unsigned char *from, size_t width, char *bytes)
 {
+    ASSERT(width >= 2 && width <= sizeof(lake_i128));
     lake_i128 value = (from[width - 1] & 0x80) != 0 ? -1 : 0;
     memcpy(&value, from, width);
     return (struct str){bytes, lake_decimal_bytes(value, (unsigned char *)bytes)};

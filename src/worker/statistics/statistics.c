@@ -33,6 +33,7 @@ static status read_files(struct statistics *work, const struct compact_group *fi
     struct engine_rewrite read = {.schema = work->schema};
     struct compact_made made;
     uint64_t rows = 0;
+    ASSERT(work->column_count > 0 && files->file_count <= BATCH_FILES);
     TRY(env->ops->mkdir(env, folder, diag));
     TRY(compact_made_init(&work->job, files, arena, diag, &made));
     TRY(compact_bring(&work->job, &made, folder, arena, diag, &read));
@@ -83,6 +84,7 @@ static void next_batch(struct statistics *work, size_t *at, struct compact_group
         out->files[out->file_count++] = (struct compact_file){.index = *at};
         out->size_bytes += file->size_bytes;
     }
+    ASSERT(out->file_count > 0 || *at == snapshot->file_count); /* no file is passed over */
 }
 
 static void leave_columns(struct statistics *work, uint64_t files, const char *why)
@@ -153,6 +155,7 @@ static status put(struct statistics *work, const char *kind, const char *ending,
 
 static void write_blob(struct json_writer *w, const struct puffin_blob *blob)
 {
+    ASSERT(blob->field_count == 1 && blob->property_count == 1);
     jw_object(w);
     jw_key(w, "type");
     jw_str(w, blob->type);
@@ -187,6 +190,7 @@ static void write_file(struct json_writer *w, const struct statistics *work, str
 static status add_sketch(struct statistics *work, size_t column, struct puffin_writer *puffin,
                          struct json_writer *blobs, struct diag *diag, uint64_t *out_end)
 {
+    ASSERT(column < work->column_count);
     struct arena *arena = work->job.task->arena;
     struct theta *sketch = &work->sketches[column];
     const struct puffin_property ndv = {STR("ndv"),
@@ -226,6 +230,7 @@ static status write_sketches(struct statistics *work, struct diag *diag, struct 
     jw_end(&blobs);
     TRY(buf_finish(&described, "statistics", diag));
     TRY(puffin_finish(&puffin, diag, &file));
+    ASSERT(end > 0 && end < file.size);
     TRY(put(work, "statistics", "puffin", file, diag, &work->path));
     jw_object(w);
     jw_key(w, "action");

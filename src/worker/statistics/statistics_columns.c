@@ -43,6 +43,7 @@ static bool has_values(const struct schema_field *field)
 static status add_column(struct statistics *work, const struct schema_field *field,
                          struct diag *diag)
 {
+    ASSERT(has_values(field));
     size_t at = work->column_count++;
     work->columns[at] = (struct statistics_column){field->id, field->name, field->json};
     return theta_init(&work->sketches[at], work->job.task->arena, diag);
@@ -136,5 +137,6 @@ status statistics_choose_columns(struct statistics *work, struct diag *diag)
         if (has_values(field) && (!known_only || statistics_has_column(work, field->id)))
             TRY(add_column(work, field, diag));
     }
+    ASSERT(work->column_count <= count);
     return write_schema(work, diag);
 }

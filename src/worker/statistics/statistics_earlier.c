@@ -97,6 +97,7 @@ static status read_sketches(struct statistics *work, struct arena *arena, struct
     struct puffin puffin;
     struct str path;
     struct str file;
+    ASSERT(work->earlier != NULL);
     TRY(json_need_str(work->earlier, "statistics-path", "statistics", diag, &path));
     TRY(reader->read(reader, path, FILE_BYTES_MAX, arena, diag, &file));
     TRY(puffin_open(arena, file, diag, &puffin));
@@ -122,6 +123,7 @@ status statistics_find_earlier(struct statistics *work, struct diag *diag)
     if (work->newer == NULL)
         return FAIL(diag, NOMEM, "no memory for the table's history");
     walk_back(work);
+    ASSERT(work->newer_count <= work->history->snapshot_count);
     qsort(work->newer, work->newer_count, sizeof *work->newer, compare_ids);
     if (work->earlier == NULL)
         return OK;

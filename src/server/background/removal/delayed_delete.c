@@ -64,6 +64,7 @@ static struct item *take_due(struct delayed_delete *delayed, uint64_t now_ns)
         taken = item;
         count++;
     }
+    ASSERT(count <= delayed->count);
     delayed->count -= count;
     pthread_mutex_unlock(&delayed->background.lock);
     return taken;
@@ -85,6 +86,7 @@ static void delete_together(struct delayed_delete *delayed, const struct item *i
     size_t count = 0;
     for (const struct item *item = items; item != NULL; item = item->next)
         locations[count++] = (struct str){item->location, item->size};
+    ASSERT(count > 0 && count <= TOGETHER_MAX);
     status result = items->store->ops->remove_many(items->store, locations, count, &diag);
     if (!is_ok(result))
         LOG(delayed->log, WARN, "sweep.failed",

@@ -34,6 +34,7 @@ void delete_batch_deinit(struct delete_batch *batch)
 
 status delete_batch_add(struct delete_batch *batch, struct str location)
 {
+    ASSERT(batch->count < DELETE_BATCH_FILES);
     struct str copy = arena_copy(&batch->arena, location);
     if (copy.data == NULL)
         return FAIL(batch->diag, NOMEM, "could not delete files: no memory for their names");
@@ -75,6 +76,7 @@ static status check_time(const struct delete_batch *batch, uint64_t until_ns)
  * and left. */
 static status delete_each(struct delete_batch *batch, uint64_t until_ns)
 {
+    ASSERT(!batch->referenced->unsure);
     for (size_t i = 0; i < batch->count; i++) {
         struct diag diag = {.count = 0};
         TRY(check_time(batch, until_ns));
@@ -93,6 +95,7 @@ static status delete_each(struct delete_batch *batch, uint64_t until_ns)
 
 static status delete_all(struct delete_batch *batch, uint64_t until_ns)
 {
+    ASSERT(!batch->referenced->unsure && batch->count <= DELETE_BATCH_FILES);
     struct object_store *store = batch->store;
     size_t step = store->ops->removes_singly ? 1 : batch->count;
     for (size_t i = 0; i < batch->count; i += step) {

@@ -181,6 +181,7 @@ static struct waiting *find_waiting(struct drop_queue *queue, const struct catal
 static uint64_t retry_later(struct drop_queue *queue, struct waiting *waiting,
                             const struct catalog_drop_job *job, uint64_t began_ns)
 {
+    ASSERT(queue->waiting_count <= WAITING_MAX);
     uint64_t now_ns = queue->env->ops->monotonic_ns(queue->env);
     if (waiting == NULL && queue->waiting_count < WAITING_MAX) {
         waiting = &queue->waiting[queue->waiting_count++];
@@ -252,6 +253,7 @@ struct group {
 static status apply_group(struct command *command, struct command_context *context)
 {
     struct group *group = command->user;
+    ASSERT(group->count > 1 && group->count <= GROUP_MAX);
     for (struct step *step = group->steps; step < group->steps + group->count; step++)
         TRY(catalog_drop_step(&context->catalog, &step->job, ROWS_MAX / GROUP_MAX, &step->done));
     return OK;
@@ -282,6 +284,7 @@ static void try_jobs(struct drop_queue *queue, const struct round *round)
         const struct catalog_drop_job *job = &round->jobs[i];
         bool is_alone = job->purge || job->progress.removed > 0 ||
                         find_waiting(queue, job) != NULL || purgers_have(&queue->purgers, job);
+        ASSERT(group.count < GROUP_MAX);
         if (!is_alone)
             group.steps[group.count++] = (struct step){.job = *job};
         if (is_alone || group.count == GROUP_MAX || i + 1 == round->job_count)

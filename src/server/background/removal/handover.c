@@ -70,6 +70,7 @@ static status end_badly(struct question *question, bool is_hopeless, const char 
 
 static void next_queue(struct handover *handover)
 {
+    ASSERT(handover->queue.size > 0);
     handover->queue = str_is(handover->queue, HANDOVER_QUEUE) ? STR("") : STR(HANDOVER_QUEUE);
     handover->failures = 0;
 }
@@ -107,6 +108,7 @@ static status write_input(const struct question *question, struct jobs_context *
     const struct json *endpoint = json_get(handover->referenced->warehouse->storage, "endpoint");
     struct json_writer w;
     struct buf input;
+    ASSERT((size_t)question->find < COUNTOF(find_names));
     buf_init(&input, jobs->arena, JOBS_INPUT_MAX);
     json_writer_init(&w, &input);
     jw_object(&w);
@@ -227,6 +229,7 @@ static bool is_plausible(struct question *question, struct str location)
 static status take_files(struct question *question, const struct object_page *page)
 {
     struct handover *handover = question->handover;
+    ASSERT(!question->has_ended && page->count <= INBOX_FILES_MAX);
     for (size_t i = 0; i < page->count; i++)
         if (!is_plausible(question, page->entries[i].location))
             return end_badly(question, true,
@@ -307,6 +310,7 @@ static status step(struct question *question, bool *out_is_idle)
     struct news news = {.is_served = true};
     struct object_page page;
     bool is_informed = false;
+    ASSERT(question->is_made && !question->has_ended);
     TRY(look(question, &news));
     if (question->has_ended)
         return OK;
@@ -349,6 +353,7 @@ static status follow(struct question *question)
 static status judge(const struct question *question, enum handover_outcome *out)
 {
     struct handover *handover = question->handover;
+    ASSERT(question->has_ended && handover->failures < FAILURES_MAX);
     *out = HANDOVER_DONE;
     if (!question->has_failed) {
         handover->failures = 0;

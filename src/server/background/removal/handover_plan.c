@@ -172,6 +172,7 @@ static status weigh(struct plan *plan, uint64_t *out)
 {
     uint64_t files = 0, manifests = 1;
     for (size_t i = 0; i < plan->newest_count; i++) {
+        ASSERT(plan->newest[i] < plan->handover->source_count);
         plan->files = plan->manifests = 0;
         TRY(each_line(plan, &plan->handover->sources[plan->newest[i]], weigh_line));
         files = u64_max(files, plan->files);
@@ -267,6 +268,7 @@ static status pass_over(struct plan *plan)
 {
     struct handover *handover = plan->handover;
     struct str bytes;
+    ASSERT(handover->queue.size > 0); /* H1: only if a worker reads them */
     for (size_t i = 0; i < handover->source_count; i++) {
         const struct inbox_source *source = &handover->sources[i];
         if (!source->is_needed)

@@ -57,6 +57,7 @@ void inbox_take(struct inboxes *inboxes, struct inbox *inbox, struct arena *aren
 {
     arena_deinit(arena);
     pthread_mutex_lock(&inboxes->lock);
+    ASSERT(inbox->page.count == 0 || inbox->fetched == inbox->source_count);
     *arena = inbox->arena;
     *out = inbox->page;
     *out_is_informed = inbox->fetched == inbox->source_count;
@@ -88,6 +89,7 @@ static status find(struct inboxes *inboxes, const struct inbox_request *request,
 static status write_sources(struct inbox *inbox, uint64_t from, struct diag *diag, struct buf *out)
 {
     struct json_writer w;
+    ASSERT(inbox->fetched <= inbox->source_count);
     if (from > inbox->fetched)
         return FAIL(diag, INVALID, "\"from\" leaves out sources: the next is %zu", inbox->fetched);
     size_t end = u64_min(from + INBOX_REQUEST_MAX, inbox->source_count);
@@ -156,6 +158,7 @@ static status put(struct inbox *inbox, uint64_t from, const struct object_page *
         return FAIL(diag, NOMEM, "could not take the names of files: no memory");
     page->count += files->count;
     inbox->received += files->count;
+    ASSERT(page->count <= INBOX_FILES_MAX && page->count <= inbox->received);
     return OK;
 }
 

@@ -123,6 +123,7 @@ static status count_page(struct search *search, const struct object_page *page)
 
 static status remove_page(struct search *search, const struct object_page *page)
 {
+    ASSERT(!search->rules->dry_run && search->report.orphans > 0);
     for (size_t i = 0; i < page->count; i++)
         if (is_orphan(search, &page->entries[i]))
             TRY(delete_batch_add(&search->batch, page->entries[i].location));
@@ -161,6 +162,7 @@ static status look_at_tables(struct search *search, uint64_t slice, uint64_t sli
 {
     const struct orphan_job *job = search->job;
     struct referenced_files *referenced = &search->referenced;
+    ASSERT(slice < slice_count && search->batch.count == 0);
     referenced_files_deinit(referenced);
     referenced_files_init(referenced, job->host->shrink, job->store, job->warehouse, search->diag);
     referenced->folder = job->folder;
@@ -251,6 +253,7 @@ static status remove_reported(void *context, const struct object_page *page)
 {
     struct search *search = context;
     struct delete_batch *batch = &search->batch;
+    ASSERT(!search->rules->dry_run && batch->count == 0);
     for (size_t i = 0; i < page->count && batch->removed + batch->count < search->report.orphans;
          i++)
         if (is_orphan(search, &page->entries[i]))

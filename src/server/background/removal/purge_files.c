@@ -138,6 +138,7 @@ static status is_foreign(struct purge *purge, struct str file, bool *out)
 static status remove_own(struct purge *purge, struct str location, struct str inside)
 {
     bool stays = false;
+    ASSERT(purge->now.progress.step < CATALOG_PURGE_ROWS);
     if (referenced_files_has(&purge->shared, inside))
         return OK;
     TRY(is_foreign(purge, inside, &stays));
@@ -173,6 +174,7 @@ static status read_file(struct purge *purge, struct arena *arena, struct str loc
 {
     struct diag diag = {.count = 0};
     struct str inside;
+    ASSERT(purge->view == NULL); /* I5 */
     *out_found = false;
     arena_reset(arena);
     status result = find_in_store(purge, location, &diag, &inside);
@@ -250,6 +252,7 @@ static status remove_data_files(void *context, const struct manifest_file *line)
     struct diag diag = {.count = 0};
     struct str bytes;
     bool fresh = false, found = false, is_sound = false;
+    ASSERT(purge->now.progress.step == CATALOG_PURGE_DATA);
     TRY(add_seen(purge, &purge->manifests, line->path, &fresh));
     if (!fresh || is_shared(purge, line->path))
         return OK;
@@ -269,6 +272,7 @@ static status remove_manifest(void *context, const struct manifest_file *line)
 {
     struct purge *purge = context;
     bool fresh = false;
+    ASSERT(purge->now.progress.step == CATALOG_PURGE_MANIFESTS); /* I1 */
     TRY(add_seen(purge, &purge->manifests, line->path, &fresh));
     return fresh ? remove_file(purge, line->path) : OK;
 }
@@ -294,6 +298,7 @@ static status visit_content(struct purge *purge, const struct catalog_file *file
 
 static status remove_named(struct purge *purge, const struct catalog_file *file)
 {
+    ASSERT(purge->now.progress.step > CATALOG_PURGE_MANIFESTS); /* I1 */
     return file->kind == CATALOG_FILE_MANIFEST ? OK : remove_file(purge, file->location);
 }
 
@@ -332,6 +337,7 @@ static status advance(struct purge *purge, bool is_end)
 {
     struct catalog_purge_progress *progress = &purge->now.progress;
     uint64_t removed = purge->batch.removed;
+    ASSERT(purge->batch.count == 0 && progress->step < CATALOG_PURGE_ROWS); /* I4 */
     progress->removed += removed;
     progress->kept |= purge->batch.left > 0;
     purge->batch.removed = 0;
@@ -355,6 +361,7 @@ static status run_some(struct purge *purge, const struct step *step, struct aren
         return FAIL(purge->diag, NOMEM, "could not list the files of a table");
     TRY(referenced_tables_names(purge->host, purge->job, step->which, progress->position,
                                 NAMES_AT_ONCE, arena, purge->diag, names, &count));
+    ASSERT(count <= NAMES_AT_ONCE);
     TRY(do_names(purge, step, names, count));
     progress->position += count;
     *out_end = count < NAMES_AT_ONCE;
@@ -374,6 +381,7 @@ static status refuse(struct purge *purge, const char *why)
 /* Ends the try after a pass that has left files (I1). */
 static status end_early(struct purge *purge)
 {
+    ASSERT(purge->now.progress.kept);
     uint64_t count = purge->unread + purge->batch.left;
     if (count > 0)
         return FAIL(purge->diag, UNAVAILABLE,
@@ -388,6 +396,7 @@ static status run_steps(struct purge *purge)
 {
     struct arena arena;
     status result = OK;
+    ASSERT(!purge->shared.unsure); /* I6 */
     arena_init(&arena, allocator_heap(), ROW_ARENA_BYTES_MAX);
     while (is_ok(result) && purge->now.progress.step < CATALOG_PURGE_ROWS) {
         bool end = false;
@@ -451,6 +460,7 @@ static void add_candidates_of(struct purge *purge, const struct catalog_file *fi
 
 static status find_candidates(struct purge *purge)
 {
+    ASSERT(purge->now.progress.step == CATALOG_PURGE_DATA);
     struct catalog_file *names = ARENA_ARRAY(&purge->arena, struct catalog_file, NAMES_AT_ONCE);
     size_t count = NAMES_AT_ONCE;
     struct arena arena;

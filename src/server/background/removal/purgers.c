@@ -89,6 +89,7 @@ static status host_check(struct purge_host *self, struct diag *diag)
 
 static bool is_next(const struct purger *purger)
 {
+    ASSERT(purger->ticket != 0);
     for (const struct purger *other = purger->all->each; other < purger->all->each + PURGERS;
          other++)
         if (other->ticket != 0 && other->ticket < purger->ticket &&
@@ -149,6 +150,7 @@ static void *purger_main(void *argument)
 {
     struct purger *purger = argument;
     purger->outcome = delete_files(purger);
+    ASSERT(purger->ticket == 0); /* else the other purges of the warehouse would wait for ever */
     return NULL;
 }
 

@@ -58,6 +58,7 @@ static status add_some(struct referenced_files *referenced, struct purge_host *h
                        const struct catalog_drop_job *object, enum catalog_files_which which,
                        uint64_t *position, struct arena *arena)
 {
+    ASSERT(*position != UINT64_MAX && !referenced->unsure);
     struct catalog_file *names = ARENA_ARRAY(arena, struct catalog_file, NAMES_AT_ONCE);
     size_t count = 0;
     if (names == NULL)
