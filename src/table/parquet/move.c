@@ -77,11 +77,17 @@ static void move_index(struct mover *mover, const struct parquet_file *file,
                        struct thrift_value *fields, uint32_t *count, int64_t shift)
 {
     struct thrift_value chunk = thrift_of_struct(0, fields, *count);
-    int64_t offset = thrift_int(&chunk, CHUNK_OFFSET_INDEX, 0) - shift;
+    int64_t moved = thrift_int(&chunk, CHUNK_OFFSET_INDEX, 0), offset;
     int64_t size = thrift_int(&chunk, CHUNK_OFFSET_INDEX_BYTES, 0);
-    int64_t from_end = file->size_bytes - offset;
-    if (offset + shift <= 0)
+    if (moved <= 0)
         return;
+    /* Of a field that a chunk has twice, parquet_open has checked only the first. */
+    if (__builtin_sub_overflow(moved, shift, &offset) || offset <= 0 || size < 0 ||
+        size > file->footer_offset - offset) {
+        mover->is_damaged = true;
+        return;
+    }
+    int64_t from_end = file->size_bytes - offset;
     if (from_end > (int64_t)file->tail.size) {
         if (shift != 0)
             move_fields(fields, count, CHUNK_META, 0, 0);

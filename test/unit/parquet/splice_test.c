@@ -10,6 +10,7 @@
 #include "parquet_support.h"
 #include "table/parquet/format.h"
 #include "table/parquet/metrics.h"
+#include "table/parquet/move.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -355,6 +356,29 @@ static void test_memory_failing(void **state)
     teardown(&world);
 }
 
+/* The first offset has a type that is dropped, so the second one counts. */
+static void test_a_second_offset_is_checked(void **state)
+{
+    struct world world;
+    struct thrift_value fields[THRIFT_FIELDS_MAX] = {
+        thrift_of_int(CHUNK_OFFSET_INDEX, THRIFT_I32, 0),
+        thrift_of_int(CHUNK_OFFSET_INDEX, THRIFT_I64, 1 << 30)};
+    struct buf tail;
+    (void)state;
+    setup(&world, pyarrow_files);
+    struct parquet_file *file = &world.files[0];
+    struct thrift_value *chunk = (void *)(uintptr_t)chunk_of(file, 0, 0);
+    memcpy(fields + 2, chunk->parts, chunk->count * sizeof(*fields));
+    *chunk = thrift_of_struct(0, fields, chunk->count + 2);
+    buf_init(&tail, &world.arena, 1 << 20);
+    move_finish(&tail, &file->footer);
+    int64_t size_bytes = file->footer_offset + (int64_t)tail.size;
+    assert_true(is_ok(parquet_open(&world.arena, buf_view(&tail), size_bytes, NULL, file)));
+    assert_int_equal(splice_plan(&world.arena, world.inputs, FILES, false, NULL, &world.plan).code,
+                     STATUS_INVALID);
+    teardown(&world);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -367,6 +391,7 @@ int main(void)
         cmocka_unit_test(test_a_short_tail_costs_the_page_index),
         cmocka_unit_test(test_refusals),
         cmocka_unit_test(test_memory_failing),
+        cmocka_unit_test(test_a_second_offset_is_checked),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
