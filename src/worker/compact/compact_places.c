@@ -97,6 +97,8 @@ static status add_partition(struct compact_places *places, struct diag *diag)
     for (size_t i = 0; i < spec->part_count; i++) {
         set_datum(&spec->parts[i], places->arena, &places->slots[i]);
         made->values[i] = places->slots[i].datum;
+        if (made->values[i].kind == AVRO_DATUM_BYTES && made->values[i].bytes.data == NULL)
+            return exhausted(diag);
     }
     places->count++;
     return OK;

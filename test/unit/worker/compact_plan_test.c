@@ -5,6 +5,7 @@
 #include "worker/compact/compact_plan.h"
 
 #include "base/prng.h"
+#include "worker/compact/compact_internal.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -309,6 +310,34 @@ static void wrong_options_are_refused(void **state)
     end(world);
 }
 
+static void a_partition_has_its_value_or_fails(void **state)
+{
+    static const char text[200000];
+    const struct str value = {text, sizeof text};
+    struct scan_part part = {.source_id = 1,
+                             .transform = {.kind = LAKE_IDENTITY},
+                             .known = true,
+                             .source = {.kind = SCHEMA_STRING},
+                             .type = {.kind = SCHEMA_STRING}};
+    const struct scan_spec spec = {.part_count = 1, .parts = &part};
+    status result = {STATUS_NOMEM};
+    (void)state;
+    for (size_t budget = sizeof text; !is_ok(result); budget += sizeof text / 4) {
+        struct engine_parting parting;
+        struct arena arena;
+        uint32_t place = 0;
+        arena_init(&arena, allocator_heap(), budget);
+        result = compact_places_open(&spec, &arena, NULL, &parting);
+        if (is_ok(result))
+            result = parting.place(parting.context, &value, &place, NULL);
+        if (is_ok(result))
+            assert_true(str_eq(compact_places_get(&parting, place)->values[0].bytes, value));
+        else
+            assert_int_equal(result.code, STATUS_NOMEM);
+        arena_deinit(&arena);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -323,6 +352,7 @@ int main(void)
         cmocka_unit_test(keys_keep_partitions_apart),
         cmocka_unit_test(planning_comes_to_an_end),
         cmocka_unit_test(wrong_options_are_refused),
+        cmocka_unit_test(a_partition_has_its_value_or_fails),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
