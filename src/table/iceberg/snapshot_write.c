@@ -547,6 +547,11 @@ static status keep_line(struct lake_reader *reader, const struct manifest_file *
     struct manifest_file kept;
     if (line->is_encrypted)
         return FAIL(diag, UNSUPPORTED, "cannot read the manifests of encrypted tables");
+    /* With a sum that wraps, a manifest would look empty and be left out of the next snapshot. */
+    if (is_counted(line) && (line->added_files > INT64_MAX - line->existing_files ||
+                             line->added_rows > INT64_MAX - line->existing_rows))
+        return FAIL(diag, INVALID, "a manifest list has impossible counts for %.*s",
+                    STR_ARG(str_cut(line->path, 400)));
     TRY(copy_line(arena, line, diag, &kept));
     if (!is_counted(&kept))
         TRY(count_files(reader, &kept, arena->allocator, diag));

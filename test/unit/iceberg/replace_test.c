@@ -715,6 +715,30 @@ static void test_deletes_have_no_row_ids(void **state)
     }
 }
 
+static void test_impossible_counts_lose_no_manifest(void **state)
+{
+    static struct model table;
+    const struct manifest_list_head head = {.format_version = 2};
+    struct replace request = {.operation = "replace"};
+    struct manifest_list_writer writer;
+    struct manifest_file *lines = NULL;
+    struct replaced out;
+    size_t count = 0;
+    (void)state;
+    fill(&table, 2);
+    request.base = base_of(&table);
+    assert_true(is_ok(snapshot_read_lines(&table.reader, request.base.parent, &table.arena, NULL,
+                                          &lines, &count)));
+    lines[0].existing_files = INT64_MAX;
+    manifest_list_begin(&writer, &table.arena, 1 << 20, &head);
+    assert_true(is_ok(manifest_list_add(&writer, &lines[0], NULL)));
+    assert_true(
+        is_ok(manifest_list_finish(&writer, NULL, &table.files[table.file_count - 1].bytes)));
+    assert_int_equal(replace_files(&request, &table.reader, &table.arena, NULL, &out).code,
+                     STATUS_INVALID);
+    arena_deinit(&table.arena);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -731,6 +755,7 @@ int main(void)
         cmocka_unit_test(test_what_version_1_may_leave_out),
         cmocka_unit_test(test_version_1_has_no_deletes),
         cmocka_unit_test(test_deletes_have_no_row_ids),
+        cmocka_unit_test(test_impossible_counts_lose_no_manifest),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
