@@ -115,6 +115,24 @@ static void read_equalities(struct drive *drive)
     drive->rewrite.equality_count = count;
 }
 
+static status same_place(void *context, const struct str *keys, uint32_t *out, struct diag *diag)
+{
+    (void)context;
+    (void)keys;
+    (void)diag;
+    *out = 0;
+    return OK;
+}
+
+/* "parted-by": field ids. All rows go to one partition. */
+static void read_parting(struct drive *drive)
+{
+    struct engine_parting *parting = ARENA_NEW(drive->arena, struct engine_parting);
+    parting->key_ids = read_ids(drive, json_get(drive->request, "parted-by"), &parting->key_count);
+    parting->place = same_place;
+    drive->rewrite.parting = parting->key_count > 0 ? parting : NULL;
+}
+
 static status read_request(struct drive *drive)
 {
     const struct json *request = drive->request;
@@ -137,6 +155,7 @@ static status read_request(struct drive *drive)
     rewrite->codec = text_of(request, "codec");
     rewrite->codec_level = (int32_t)number_of(request, "codec-level", 0);
     read_equalities(drive);
+    read_parting(drive);
     return read_inputs(drive);
 }
 

@@ -330,6 +330,19 @@ def test_refusals(engine, folder):
     assert len(engine.rows(schema((1, "a", "long")), [path])) == 3
 
 
+def test_a_footer_that_miscounts_rows(engine, folder):
+    """The library reads all row groups, whatever the footer says of their sum."""
+    path = write(folder / "miscounted.parquet", [with_id(1, "a", LONG)], [list(range(1000000))])
+    whole, count = path.read_bytes(), b"\x16\x80\x89\x7a\x19\x1c"  # before the row groups
+    assert whole.count(count) == 1
+    order = {"order-id": 1, "fields": [sort_field(1)]}
+    traced = {"sort-order": order, "moves": str(folder / "moves")}
+    for wrong in b"\x82\x80\x00", b"\x81\x80\x00":  # 1 and -1
+        path.write_bytes(whole.replace(count, count[:1] + wrong + count[4:]))
+        for options in {}, traced, {"parted-by": [1]}:
+            assert engine.refused(schema((1, "a", "long")), [path], **options)
+
+
 def test_files_of_others(engine, folder):
     """Files without ids, by the table's mapping; columns that only the partition's path has."""
     nested = pa.struct([pa.field("x", LONG), pa.field("old", TEXT)])

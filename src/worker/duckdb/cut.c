@@ -63,6 +63,8 @@ static status read_footer(struct cutter *c, struct source *source)
         struct str read = {tail, got},
                    end = str_from_pos(read, got - u64_min(got, PARQUET_END_BYTES));
         int64_t needed;
+        if (end.size < PARQUET_END_BYTES)
+            return FAIL(c->diag, IO, "a file that was just written has become shorter");
         TRY(parquet_tail_size(end, (int64_t)size, c->diag, &needed));
         if (needed <= wanted)
             return parquet_open(c->arena, read, (int64_t)size, c->diag, &source->parquet);

@@ -7,6 +7,7 @@
  */
 #include "worker/duckdb/files.h"
 
+#include "worker/duckdb/scan.h"
 #include "worker/duckdb/sql.h"
 
 #include <stdlib.h>
@@ -85,6 +86,8 @@ static status read_sizes(struct look *look)
         if (is_ok(result)) {
             look->by_path[at].rows = (uint64_t)engine__i64(&rows, 1);
             look->by_path[at].size_bytes = (uint64_t)engine__i64(&rows, 2);
+            if (look->by_path[at].rows >> SCAN_ROW_BITS != 0)
+                result = FAIL(look->diag, INVALID, "a Parquet file has an impossible row count");
         }
     }
     engine__close(&rows);

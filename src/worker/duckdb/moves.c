@@ -35,6 +35,8 @@ static status write_rows(struct moves_file *out, struct engine_rows *rows,
             library->vector_get_data(library->data_chunk_get_vector(rows->chunk, 0));
         size_t size = rows->size * sizeof *out->piece;
         for (uint64_t i = 0; i < rows->size; i++) {
+            if (from[i] >> scan->row_bits >= scan->files->count)
+                return FAIL(diag, INVALID, "a Parquet file has more rows than its footer says");
             const struct file *file = &scan->files->files[from[i] >> scan->row_bits];
             uint64_t input = (uint64_t)(file->input - inputs);
             out->piece[i] = input << SCAN_ROW_BITS | (from[i] & in_file);

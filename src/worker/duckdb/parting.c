@@ -50,12 +50,15 @@ static status take_chunk(struct parting *p, const struct engine_rows *rows)
     const struct values identities = values_of(library, rows->chunk, count, STR("BIGINT"));
     for (uint64_t row = 0; row < rows->size; row++) {
         uint64_t identity = ((const uint64_t *)(const void *)identities.data)[row];
+        uint64_t file = identity >> SCAN_ROW_BITS;
+        uint64_t position = identity & ((UINT64_C(1) << SCAN_ROW_BITS) - 1);
         uint32_t place;
+        if (file >= p->scan->files->count || position >= p->scan->files->files[file].rows)
+            return FAIL(p->diag, INVALID, "a Parquet file has more rows than its footer says");
         for (size_t i = 0; i < count; i++)
             keys[i] = values_at(&columns[i], row, bytes[i]);
         TRY(p->how->place(p->how->context, keys, &place, p->diag));
-        p->places[identity >> SCAN_ROW_BITS][identity & ((UINT64_C(1) << SCAN_ROW_BITS) - 1)] =
-            place;
+        p->places[file][position] = place;
         p->place_count = u64_max(p->place_count, (uint64_t)place + 1);
     }
     return OK;

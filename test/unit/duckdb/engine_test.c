@@ -5,6 +5,7 @@
  */
 #include "failing_allocator.h"
 #include "worker/duckdb/columns.h"
+#include "worker/duckdb/cut.h"
 #include "worker/duckdb/order.h"
 
 #include <dlfcn.h>
@@ -14,6 +15,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -125,6 +127,24 @@ static void test_columns_without_memory(void **state)
     }
 }
 
+static void test_a_short_file_is_not_cut(void **state)
+{
+    char path[] = "/tmp/tarn-cut-XXXXXX";
+    const char *const paths[] = {path};
+    const struct cut cut = {
+        .paths = paths, .path_count = 1, .folder = "/nowhere", .target_size_bytes = 1};
+    struct engine_result result;
+    struct arena arena;
+    (void)state;
+    int file = mkstemp(path);
+    assert_int_equal(write(file, "PAR1", 4), 4);
+    assert_int_equal(close(file), 0);
+    arena_init(&arena, allocator_heap(), ARENA_BYTES);
+    assert_int_equal(cut_files(&cut, &arena, NULL, &result).code, STATUS_IO);
+    assert_int_equal(unlink(path), 0);
+    arena_deinit(&arena);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -132,6 +152,7 @@ int main(void)
         cmocka_unit_test(test_curve_visits_neighbours),
         cmocka_unit_test(test_columns_of_damaged_footers),
         cmocka_unit_test(test_columns_without_memory),
+        cmocka_unit_test(test_a_short_file_is_not_cut),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
