@@ -80,6 +80,7 @@ static status find_tuple(struct compact_places *places, const struct str *keys, 
 
 static status add_partition(struct compact_places *places, struct diag *diag)
 {
+    ASSERT(places->count <= PLACES_MAX);
     const struct scan_spec *spec = places->spec;
     struct scan_partition *made = &places->all[places->count];
     if (places->count == PLACES_MAX)
@@ -96,6 +97,8 @@ static status add_partition(struct compact_places *places, struct diag *diag)
     for (size_t i = 0; i < spec->part_count; i++) {
         set_datum(&spec->parts[i], places->arena, &places->slots[i]);
         made->values[i] = places->slots[i].datum;
+        if (made->values[i].kind == AVRO_DATUM_BYTES && made->values[i].bytes.data == NULL)
+            return exhausted(diag);
     }
     places->count++;
     return OK;
@@ -117,6 +120,7 @@ static status find_place(void *context, const struct str *keys, uint32_t *out, s
         TRY(add_partition(places, diag));
         places->table[at] = (uint32_t)places->count;
     }
+    ASSERT(places->table[at] > 0 && places->table[at] <= places->count);
     *out = places->last = places->table[at] - 1;
     return OK;
 }
