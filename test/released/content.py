@@ -257,6 +257,16 @@ def history(m: Maker, catalog: RestCatalog, count: int) -> None:
                  "blob-metadata": [blob]}})
 
 
+def expired(m: Maker, catalog: RestCatalog) -> None:
+    """An expiry that has taken a part of a pack; the files wait for the end of their grace time."""
+    table = catalog.create_table(("shop", "expired"), schema=rows(0).schema, properties={
+        "write.metadata.previous-versions-max": "1",
+        "write.metadata.delete-after-commit.enabled": "true"})
+    for i in range(42):
+        table.append(rows(i, 1))
+    m.cli("table", "expire", "shop.expired", "--older-than", "1ms", "--keep", "25")
+
+
 def duckdb_tables(m: Maker) -> None:
     """Delete files beside data files, in versions 2 and 3, as DuckDB writes them."""
     for version in (2, 3):
@@ -571,6 +581,7 @@ def fill(m: Maker, snapshots: int) -> list[dict[str, Any]]:
     views(m)
     say(f"a history of {snapshots} snapshots")
     history(m, catalog, snapshots)
+    expired(m, catalog)
     dropped_and_protected(m, catalog)
     for step in (policies, jobs, keys):
         say(step.__name__)

@@ -318,7 +318,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
     parser.add_argument("--again", action="store_true",
                         help="replace the folders of a release that nobody has got yet")
-    parser.add_argument("--snapshots", type=int, default=30, help="of the longest history")
+    parser.add_argument("--snapshots", type=int, default=75, help="of the longest history")
     parser.add_argument("--binary", default=str(ROOT / "build/tarn"))
     options = parser.parse_args()
     number = release_number()
@@ -333,7 +333,7 @@ def main() -> None:
         release = Release(options.binary, place, scratch)
         release.single(options.snapshots)
         release.killed()
-        release.cluster(min(options.snapshots, 30))
+        release.cluster(min(options.snapshots, 45))
         say("packing")
         pack(scratch, home / ARCHIVE)
         say("interfaces")

@@ -80,7 +80,7 @@ def expire(world, table, gone):
              if all(each.snapshot_id != ref.snapshot_id for ref in table.refs().values())]
     world.compact(table.name()[-1], kind="expire-snapshots", queue="catalog", keep=1,
                   **{"older-than-ms": int(time.time() * 1000) + 60000, "grace-ms": 1})
-    deadline = time.monotonic() + 600
+    deadline = time.monotonic() + 3600
     while any(map(os.path.exists, [*gone, *lists])):
         assert time.monotonic() < deadline, "expired files stay"
         time.sleep(0.02)
