@@ -101,6 +101,7 @@ struct wal {
     bool lacked_room;           /* there was no space for the last spare */
     struct wal_segment making;  /* the spare being filled; its file is NULL: none */
     uint64_t making_offset;     /* bytes of it that are filled */
+    uint64_t seen_room;         /* tail_room at the last wal_prepare */
     struct env_file *filling;   /* the first segment, while it is filled in use */
     _Atomic uint64_t filled_to; /* of the active segment: up to there zeros or frames are written */
     _Atomic uint32_t spare_count;

@@ -8,14 +8,16 @@
  *     filled while appends go on. `filled_to` is the border. A thread that writes at or behind it,
  *     for an append or to fill, holds fill_mutex and moves the border, so zeros never overwrite a
  *     frame. Reserved bytes read as zeros, so a crash changes nothing.
- * F3  While an eighth of the active segment is still unused, each call of wal_prepare writes a
- *     small piece: so new nodes do not keep the disk busy with zeros, and a node that ends does not
- *     wait for them. After that a missing spare is made at once. An unfinished spare is shorter
- *     than a segment: the next wal_open removes it.
+ * F3  While less than an eighth of the active segment is used, each call of wal_prepare writes a
+ *     piece: so new nodes do not keep the disk busy with zeros, and a node that ends does not wait
+ *     for them. After that a missing spare is made at once. An unfinished spare is shorter than a
+ *     segment: the next wal_open removes it.
+ * F4  Under load the pieces are large. Each write of zeros costs a commit of the file system's
+ *     journal, and an append waits for that. Small pieces cost one client a third of its rate.
  */
 #include "replica/storage/wal_internal.h"
 
-enum { PIECE_SIZE = 256 << 10 };
+enum { PIECE_SIZE = 256 << 10, BUSY_PIECE_SIZE = 16 << 20, BUSY_APPENDED = 4 * WAL_BLOCK };
 
 /* Writes zeros from *offset on, `step` bytes at most and never behind the segment's end. */
 static status write_zeros(struct wal *wal, struct env_file *file, uint64_t step, uint64_t *offset,
@@ -62,7 +64,7 @@ status wal__write_tail(struct wal *wal, uint64_t offset, const void *data, size_
 }
 
 /* Fills one piece of the active segment; *out_done when there is nothing left to fill. */
-static status fill_piece(struct wal *wal, struct diag *diag, bool *out_done)
+static status fill_piece(struct wal *wal, uint64_t piece, struct diag *diag, bool *out_done)
 {
     ASSERT(pthread_mutex_lock(&wal->fill_mutex) == 0);
     uint64_t offset = atomic_load(&wal->filled_to);
@@ -70,7 +72,7 @@ static status fill_piece(struct wal *wal, struct diag *diag, bool *out_done)
     *out_done = offset >= wal->segment_size_bytes;
     if (!*out_done) {
         ASSERT(wal->filling != NULL); /* only the first segment is filled in use */
-        result = write_zeros(wal, wal->filling, PIECE_SIZE, &offset, diag);
+        result = write_zeros(wal, wal->filling, piece, &offset, diag);
         atomic_store(&wal->filled_to, offset);
     }
     ASSERT(pthread_mutex_unlock(&wal->fill_mutex) == 0);
@@ -207,16 +209,19 @@ static status check_room(struct wal *wal, struct diag *diag)
 
 static status prepare_some(struct wal *wal, struct diag *diag)
 {
-    bool is_pressed = atomic_load(&wal->tail_room) < wal->segment_size_bytes / 8 * 7;
+    uint64_t room = atomic_load(&wal->tail_room);
+    uint64_t piece = room + BUSY_APPENDED <= wal->seen_room ? BUSY_PIECE_SIZE : PIECE_SIZE;
+    wal->seen_room = room;
+    bool is_pressed = room < wal->segment_size_bytes / 8 * 7;
     bool has_spares = atomic_load(&wal->spare_count) >= wal->options.spare_segments;
     bool done = is_pressed && !has_spares;
     if (!done)
-        TRY(judge(wal, fill_piece(wal, diag, &done)));
+        TRY(judge(wal, fill_piece(wal, piece, diag, &done)));
     if (!done || has_spares)
         return OK;
     TRY(check_room(wal, diag));
     status result = make_some(wal, &wal->making, &wal->making_offset,
-                              is_pressed ? wal->segment_size_bytes : PIECE_SIZE, diag);
+                              is_pressed ? wal->segment_size_bytes : piece, diag);
     wal->lacked_room = result.code == STATUS_NOSPACE;
     return result;
 }

@@ -515,6 +515,21 @@ static void zeros_take_their_time_until_they_are_needed(void **state)
     assert_int_equal(wal_stats(w->wal).spares, 1);
 }
 
+/* Each write of zeros holds up an append, so a busy log wants few of them. */
+static void zeros_come_in_large_pieces_under_load(void **state)
+{
+    struct world *w = *state;
+    w->options.segment_size_bytes = 4 << 20;
+    open_wal(w);
+    OKAY(w, append_one(w, hard_state(1, 1)));
+    for (uint64_t i = 1; i <= 12; i++) {
+        OKAY(w, append_one(w, entry(i, 1, filler(100))));
+        if (i % 4 == 0)
+            OKAY(w, wal_prepare(w->wal, &w->diag));
+    }
+    assert_int_equal(wal_stats(w->wal).spares, 1);
+}
+
 /* Prepares piece by piece until there is a spare or the disk is full. */
 static status prepare_all(struct world *w)
 {
@@ -688,6 +703,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(half_a_segment_is_not_begun, setup, teardown),
         cmocka_unit_test_setup_teardown(zeros_take_their_time_until_they_are_needed, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(zeros_come_in_large_pieces_under_load, setup, teardown),
         cmocka_unit_test_setup_teardown(zeros_are_written_where_no_space_can_be_reserved, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(reading_some_ends_behind_the_limit, setup, teardown),
