@@ -13,7 +13,7 @@
  *     for them. After that a missing spare is made at once. An unfinished spare is shorter than a
  *     segment: the next wal_open removes it.
  * F4  Under load the pieces are large. Each write of zeros costs a commit of the file system's
- *     journal, and an append waits for that. Small pieces cost one client a third of its rate.
+ *     journal, and an append waits for that. A busy log so gets its zeros sooner.
  */
 #include "replica/storage/wal_internal.h"
 

@@ -86,7 +86,7 @@ struct policy_queue {
     struct str name; /* empty: those of tarn's own queue */
     bool has_above;
     uint64_t above_files;
-    struct str user; /* who has said so; empty: nobody in particular */
+    struct str user; /* the owner of the policy or task; empty: it has no owner */
 };
 /* Reads "engine-queue" and "engine-above-files" of a policy's config or a task's input.
  * INVALID_POLICY. */
