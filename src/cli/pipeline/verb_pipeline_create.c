@@ -14,7 +14,7 @@
 
 #include <stdlib.h>
 
-enum form { TEXT, LIST, PEM, NEGATED, COUNT, DURATION, SIZE };
+enum form { TEXT, LIST, ASSIGNMENTS, PEM, NEGATED, COUNT, DURATION, SIZE };
 static const struct member {
     const char *flag, *name;
     enum form form;
@@ -25,11 +25,22 @@ static const struct member {
                {"security", "security", TEXT},
                {"sasl-mechanism", "sasl-mechanism", TEXT},
                {"sasl-user", "sasl-user", TEXT},
+               {"token-url", "token-url", TEXT},
+               {"token-scope", "token-scope", TEXT},
+               {"aws-region", "aws-region", TEXT},
+               {"kafka-setting", "kafka-settings", ASSIGNMENTS},
                {"kafka-ca-cert", "ca-certificate", PEM},
                {"kafka-cert", "client-certificate", PEM},
                {"format", "format", TEXT},
                {"registry", "registry", TEXT},
                {"registry-user", "registry-user", TEXT},
+               {"registry-api", "registry-api", TEXT},
+               {"registry-context", "registry-context", TEXT},
+               {"registry-token-url", "registry-token-url", TEXT},
+               {"registry-token-scope", "registry-token-scope", TEXT},
+               {"key-format", "key-format", TEXT},
+               {"time-unit", "time-unit", TEXT},
+               {"on-reject", "on-reject", TEXT},
                {"csv-columns", "csv-columns", LIST},
                {"csv-delimiter", "csv-delimiter", TEXT},
                {"route-by", "route-by", TEXT},
@@ -40,10 +51,11 @@ static const struct member {
                {"key", "key", LIST},
                {"partition-by", "partition-by", LIST},
                {"sort-by", "sort-by", LIST},
+               {"property", "properties", ASSIGNMENTS},
                {"freshness", "freshness-ms", DURATION},
                {"file-size", "file-bytes", SIZE},
                {"tasks", "tasks", COUNT}};
-enum { OTHER_MEMBERS = 5 }; /* name, namespace, table, properties, secrets */
+enum { OTHER_MEMBERS = 4 }; /* name, namespace, table, secrets */
 
 struct draft {
     struct cli *cli;
@@ -114,6 +126,11 @@ static status write_member(struct draft *draft, const struct member *member, con
         return FAIL(draft->diag, USAGE, "--%s takes a size as 128MiB, not '%s'", member->flag,
                     value);
     begin(draft, member->name);
+    if (member->form == ASSIGNMENTS) {
+        const char *all[ARGS_MAX];
+        size_t count = args_all(draft->cli->args, member->flag, all);
+        return verb_write_assignments(&draft->w, all, count, draft->diag);
+    }
     if (member->form == LIST)
         write_list(draft, member->flag);
     else if (member->form == NEGATED)
@@ -128,13 +145,7 @@ static status write_member(struct draft *draft, const struct member *member, con
 static status write_table(struct draft *draft)
 {
     const char *table = args_get(draft->cli->args, "table");
-    const char *properties[ARGS_MAX];
-    size_t count = args_all(draft->cli->args, "property", properties);
     struct name name;
-    if (count > 0) {
-        begin(draft, "properties");
-        TRY(verb_write_assignments(&draft->w, properties, count, draft->diag));
-    }
     if (table == NULL)
         return draft->file != NULL ? OK
                                    : FAIL(draft->diag, USAGE,
@@ -147,13 +158,23 @@ static status write_table(struct draft *draft)
     return OK;
 }
 
-/* The variable counts only if the definition has the user that the password belongs to. */
-static status read_password(struct draft *draft, const char *flag, const char *variable,
-                            const char *user, const char **out)
+/* The variable counts only if the definition has the flag or the member that the secret is for. */
+static const struct secret {
+    const char *flag, *name, *variable, *for_flag, *for_member;
+} secrets[] = {{"sasl-password", "sasl-password", "TARN_SASL_PASSWORD", "sasl-user", "sasl-user"},
+               {"registry-password", "registry-password", "TARN_REGISTRY_PASSWORD", "registry-user",
+                "registry-user"},
+               {"registry-token", "registry-token", "TARN_REGISTRY_TOKEN", "registry", "registry"},
+               {"kafka-key-password", "client-key-password", "TARN_KAFKA_KEY_PASSWORD",
+                "kafka-cert", "client-certificate"}};
+
+static status read_secret(struct draft *draft, const struct secret *secret, const char **out)
 {
+    const char *flag = secret->flag, *variable = secret->variable;
     const char *given = args_get(draft->cli->args, flag);
-    bool has_user = args_has(draft->cli->args, user) || json_get(draft->file, user) != NULL;
-    *out = has_user ? getenv(variable) : NULL;
+    bool is_needed = args_has(draft->cli->args, secret->for_flag) ||
+                     json_get(draft->file, secret->for_member) != NULL;
+    *out = is_needed ? getenv(variable) : NULL;
     if (given == NULL)
         return OK;
     if (given[0] != '@')
@@ -165,27 +186,30 @@ static status read_password(struct draft *draft, const char *flag, const char *v
 
 static status write_secrets(struct draft *draft)
 {
-    static const char *const names[] = {"sasl-password", "registry-password", "client-key"};
     const char *key_file = args_get(draft->cli->args, "kafka-key");
-    const char *sasl, *registry, *given[COUNTOF(names) + 1] = {NULL};
-    struct str key = STR("");
+    const char *given[COUNTOF(secrets) + 2] = {NULL};
+    struct str values[COUNTOF(secrets) + 1];
     size_t count = 0;
-    TRY(read_password(draft, names[0], "TARN_SASL_PASSWORD", "sasl-user", &sasl));
-    TRY(read_password(draft, names[1], "TARN_REGISTRY_PASSWORD", "registry-user", &registry));
-    if (key_file != NULL)
-        TRY(read_file(draft, key_file, &key));
-    const struct str values[] = {str_from(sasl == NULL ? "" : sasl),
-                                 str_from(registry == NULL ? "" : registry), key};
-    if (values[0].size + values[1].size + values[2].size == 0)
+    for (size_t i = 0; i < COUNTOF(secrets); i++) {
+        const char *value;
+        TRY(read_secret(draft, &secrets[i], &value));
+        if (value != NULL && value[0] != '\0') {
+            values[count] = str_from(value);
+            given[count++] = secrets[i].name;
+        }
+    }
+    if (key_file != NULL) {
+        TRY(read_file(draft, key_file, &values[count]));
+        given[count++] = "client-key";
+    }
+    if (count == 0)
         return OK;
     begin(draft, "secrets");
     jw_object(&draft->w);
-    for (size_t i = 0; i < COUNTOF(names); i++)
-        if (values[i].size > 0) {
-            given[count++] = names[i];
-            jw_key(&draft->w, names[i]);
-            jw_str(&draft->w, values[i]);
-        }
+    for (size_t i = 0; i < count; i++) {
+        jw_key(&draft->w, given[i]);
+        jw_str(&draft->w, values[i]);
+    }
     if (json_is(json_get(draft->file, "secrets"), JSON_OBJECT))
         (void)jw_members(&draft->w, json_get(draft->file, "secrets"), given);
     jw_end(&draft->w);

@@ -156,23 +156,57 @@ static void write_format(struct handover *handover)
     }
 }
 
+static void write_login(struct handover *handover)
+{
+#define MODULES "org.apache.flink.kafka.shaded.org.apache.kafka.common.security."
+    const struct pipeline_definition *d = &handover->definition;
+    struct arena *arena = handover->cli->arena;
+    struct buf *sql = &handover->sql;
+    struct str module = STR(""), handler = STR("");
+    switch (d->sasl_mechanism) {
+    case PIPELINE_PLAIN:
+    case PIPELINE_SCRAM_256:
+    case PIPELINE_SCRAM_512:
+        module = arena_printf(
+            arena, MODULES "%sLoginModule required username=\"%.*s\" password=\"YOUR-PASSWORD\";",
+            d->sasl_mechanism == PIPELINE_PLAIN ? "plain.Plain" : "scram.Scram",
+            STR_ARG(d->sasl_user));
+        break;
+    case PIPELINE_OAUTHBEARER:
+        module =
+            arena_printf(arena,
+                         MODULES "oauthbearer.OAuthBearerLoginModule required clientId=\"%.*s\" "
+                                 "clientSecret=\"YOUR-SECRET\" scope=\"%.*s\";",
+                         STR_ARG(d->sasl_user), STR_ARG(d->token_scope));
+        write_option(sql, "properties.sasl.oauthbearer.token.endpoint.url", d->token_url);
+        write_option(sql, "properties.sasl.login.callback.handler.class",
+                     STR(MODULES "oauthbearer.OAuthBearerLoginCallbackHandler"));
+        break;
+    case PIPELINE_GSSAPI:
+        module = STR("com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true "
+                     "keyTab=\"YOUR-KEYTAB\" principal=\"YOUR-PRINCIPAL\" serviceName=\"kafka\";");
+        break;
+    case PIPELINE_AWS_MSK_IAM:
+        module = STR("software.amazon.msk.auth.iam.IAMLoginModule required;");
+        handler = STR("software.amazon.msk.auth.iam.IAMClientCallbackHandler");
+        break;
+    }
+    write_option(sql, "properties.sasl.mechanism",
+                 str_from(pipeline_mechanism_name(d->sasl_mechanism)));
+    write_option(sql, "properties.sasl.jaas.config", module);
+    if (handler.size > 0)
+        write_option(sql, "properties.sasl.client.callback.handler.class", handler);
+#undef MODULES
+}
+
 static void write_security(struct handover *handover)
 {
     static const char *const protocols[] = {"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"};
     const struct pipeline_definition *d = &handover->definition;
     struct buf *sql = &handover->sql;
     write_option(sql, "properties.security.protocol", str_from(protocols[d->security]));
-    if (d->sasl_user.size > 0) {
-        write_option(sql, "properties.sasl.mechanism", d->sasl_mechanism);
-        write_option(
-            sql, "properties.sasl.jaas.config",
-            arena_printf(handover->cli->arena,
-                         "org.apache.flink.kafka.shaded.org.apache.kafka.common.security."
-                         "%sLoginModule required username=\"%.*s\" "
-                         "password=\"YOUR-PASSWORD\";",
-                         str_is(d->sasl_mechanism, "PLAIN") ? "plain.Plain" : "scram.Scram",
-                         STR_ARG(d->sasl_user)));
-    }
+    if (d->security == PIPELINE_SASL || d->security == PIPELINE_SASL_TLS)
+        write_login(handover);
     if (d->ca_certificate.size > 0) {
         write_option(sql, "properties.ssl.truststore.type", STR("PEM"));
         write_option(sql, "properties.ssl.truststore.location", STR("YOUR-CA-FILE"));

@@ -12,41 +12,29 @@ enum { TEXT_MAX = 4096, PEM_MAX = 16384, TABLE_MAX = 255, COLUMNS_MAX = 1000, LE
 
 static const char *const formats[] = {"json", "avro", "protobuf", "csv", "bytes", "debezium", NULL};
 static const char *const securities[] = {"plaintext", "tls", "sasl", "sasl-tls", NULL};
-static const char *const mechanisms[] = {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", NULL};
+static const char *const mechanisms[] = {
+    "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", "GSSAPI", "AWS_MSK_IAM", NULL};
+static const char *const registry_apis[] = {"confluent", "apicurio", "glue", NULL};
+static const char *const key_formats[] = {"auto", "string", "bytes",  "short", "int",
+                                          "long", "float",  "double", "uuid",  NULL};
+static const char *const time_units[] = {"", "s", "ms", "us", "ns", NULL};
+static const char *const on_rejects[] = {"table", "stop", NULL};
 static const char *const parts[] = {"topic", "partition", "offset", "timestamp",
                                     "key",   "headers",   NULL};
+/* The first list of each pair is what release 0.2 knew. */
 static const char *const secrets[] = {"sasl-password", "client-key", "registry-password", NULL};
-static const char *const members[] = {"name",
-                                      "brokers",
-                                      "topics",
-                                      "topic-pattern",
-                                      "start",
-                                      "security",
-                                      "sasl-mechanism",
-                                      "sasl-user",
-                                      "ca-certificate",
-                                      "client-certificate",
-                                      "format",
-                                      "registry",
-                                      "registry-user",
-                                      "csv-columns",
-                                      "csv-delimiter",
-                                      "secrets",
-                                      "namespace",
-                                      "table",
-                                      "route-by",
-                                      "rejected-table",
-                                      "create-tables",
-                                      "evolve-schema",
-                                      "columns",
-                                      "key",
-                                      "partition-by",
-                                      "sort-by",
-                                      "properties",
-                                      "freshness-ms",
-                                      "file-bytes",
-                                      "tasks",
-                                      NULL};
+static const char *const later_secrets[] = {"client-key-password", "registry-token", NULL};
+/* clang-format off */
+static const char *const members[] = {
+    "name", "brokers", "topics", "topic-pattern", "start", "security", "sasl-mechanism",
+    "sasl-user", "ca-certificate", "client-certificate", "format", "registry", "registry-user",
+    "csv-columns", "csv-delimiter", "secrets", "namespace", "table", "route-by", "rejected-table",
+    "create-tables", "evolve-schema", "columns", "key", "partition-by", "sort-by", "properties",
+    "freshness-ms", "file-bytes", "tasks", NULL};
+static const char *const later_members[] = {
+    "token-url", "token-scope", "aws-region", "kafka-settings", "registry-api", "registry-context",
+    "registry-token-url", "registry-token-scope", "key-format", "time-unit", "on-reject", NULL};
+/* clang-format on */
 
 struct reading {
     const struct json *object;
@@ -57,6 +45,11 @@ struct reading {
 const char *pipeline_part_name(enum pipeline_part part)
 {
     return parts[part];
+}
+
+const char *pipeline_mechanism_name(enum pipeline_mechanism mechanism)
+{
+    return mechanisms[mechanism];
 }
 
 /* --- members --- */
@@ -76,17 +69,18 @@ static status refuse_word(const struct reading *r, const char *key, struct str w
     struct buf list;
     buf_init(&list, r->arena, TEXT_MAX);
     for (size_t i = 0; words[i] != NULL; i++)
-        buf_printf(&list, "%s%s", i > 0 ? ", " : "", words[i]);
+        buf_printf(&list, "%s%s", list.size > 0 ? ", " : "", words[i]);
     return FAIL(r->diag, INVALID, "\"%s\" of a pipeline cannot have \"%.*s\": use one of %.*s", key,
                 STR_ARG(str_cut(word, 80)), STR_ARG(buf_view(&list)));
 }
 
-static status check_members(const struct json *object, const char *const *known, struct diag *diag)
+static status check_members(const struct json *object, const char *const *known,
+                            const char *const *later, struct diag *diag)
 {
     const struct json *value;
     struct str key;
     for (struct json_iter iter = json_iter(object); json_next(&iter, &key, &value);)
-        if (place_of(known, key) < 0)
+        if (place_of(known, key) < 0 && place_of(later, key) < 0)
             return FAIL(diag, INVALID, "a pipeline has no field \"%.*s\"",
                         STR_ARG(str_cut(key, 80)));
     return OK;
@@ -145,6 +139,14 @@ static status read_number(const struct reading *r, const char *key, uint64_t lea
         return OK;
     return FAIL(r->diag, INVALID, "\"%s\" of a pipeline is a number from %" PRIu64 " to %" PRIu64,
                 key, least, most);
+}
+
+static status read_url(const struct reading *r, const char *key, struct str *out)
+{
+    TRY(read_text(r, key, TEXT_MAX, out));
+    if (out->size > 0 && !str_starts(*out, STR("http://")) && !str_starts(*out, STR("https://")))
+        return FAIL(r->diag, INVALID, "\"%s\" of a pipeline is an http or https URL", key);
+    return OK;
 }
 
 /* --- names --- */
@@ -261,21 +263,45 @@ static status read_start(const struct reading *r, struct pipeline_definition *d)
     return OK;
 }
 
-static status read_security(const struct reading *r, struct pipeline_definition *d)
+static status read_login(const struct reading *r, struct pipeline_definition *d)
 {
-    int security, mechanism;
-    TRY(read_word(r, "security", securities, &security));
+    bool has_sasl = d->security == PIPELINE_SASL || d->security == PIPELINE_SASL_TLS;
+    int mechanism;
     TRY(read_word(r, "sasl-mechanism", mechanisms, &mechanism));
     TRY(read_text(r, "sasl-user", TEXT_MAX, &d->sasl_user));
+    TRY(read_url(r, "token-url", &d->token_url));
+    TRY(read_text(r, "token-scope", TEXT_MAX, &d->token_scope));
+    TRY(read_text(r, "aws-region", TABLE_MAX, &d->aws_region));
+    d->sasl_mechanism = (enum pipeline_mechanism)mechanism;
+    if (!has_sasl && d->sasl_mechanism >= PIPELINE_OAUTHBEARER)
+        return FAIL(r->diag, INVALID, "%s needs the \"security\" sasl or sasl-tls",
+                    mechanisms[mechanism]);
+    if (d->sasl_mechanism == PIPELINE_GSSAPI && d->sasl_user.size > 0)
+        return FAIL(r->diag, INVALID,
+                    "GSSAPI uses the worker's principal: leave out \"sasl-user\"");
+    if (d->sasl_mechanism < PIPELINE_GSSAPI && has_sasl != (d->sasl_user.size > 0))
+        return FAIL(r->diag, INVALID,
+                    "\"sasl-user\" and the \"security\" sasl or sasl-tls need each other");
+    if ((d->sasl_mechanism == PIPELINE_OAUTHBEARER) != (d->token_url.size > 0))
+        return FAIL(r->diag, INVALID,
+                    "\"token-url\" and the \"sasl-mechanism\" OAUTHBEARER need each other");
+    if (d->token_scope.size > 0 && d->token_url.size == 0)
+        return FAIL(r->diag, INVALID, "\"token-scope\" needs \"token-url\"");
+    if (d->aws_region.size > 0 && d->sasl_mechanism != PIPELINE_AWS_MSK_IAM)
+        return FAIL(r->diag, INVALID, "\"aws-region\" needs the \"sasl-mechanism\" AWS_MSK_IAM");
+    return OK;
+}
+
+static status read_security(const struct reading *r, struct pipeline_definition *d)
+{
+    int security;
+    TRY(read_word(r, "security", securities, &security));
     TRY(read_text(r, "ca-certificate", PEM_MAX, &d->ca_certificate));
     TRY(read_text(r, "client-certificate", PEM_MAX, &d->client_certificate));
     d->security = (enum pipeline_security)security;
-    d->sasl_mechanism = str_from(mechanisms[mechanism]);
-    bool has_sasl = d->security == PIPELINE_SASL || d->security == PIPELINE_SASL_TLS;
+    TRY(read_login(r, d));
+    d->kafka_settings = json_get(r->object, "kafka-settings");
     bool has_tls = d->security == PIPELINE_TLS || d->security == PIPELINE_SASL_TLS;
-    if (has_sasl != (d->sasl_user.size > 0))
-        return FAIL(r->diag, INVALID,
-                    "\"sasl-user\" and the \"security\" sasl or sasl-tls need each other");
     if (!has_tls && d->client_certificate.size > 0)
         return FAIL(r->diag, INVALID,
                     "\"client-certificate\" needs the \"security\" tls or sasl-tls");
@@ -287,26 +313,48 @@ static status read_secrets(const struct reading *r, struct pipeline_definition *
     const struct reading inner = {json_get(r->object, "secrets"), r->arena, r->diag};
     if (!json_is_null(inner.object) && !json_is(inner.object, JSON_OBJECT))
         return FAIL(r->diag, INVALID, "\"secrets\" of a pipeline is an object");
-    TRY(check_members(inner.object, secrets, r->diag));
+    TRY(check_members(inner.object, secrets, later_secrets, r->diag));
     TRY(read_text(&inner, "sasl-password", TEXT_MAX, &d->sasl_password));
     TRY(read_text(&inner, "client-key", PEM_MAX, &d->client_key));
+    TRY(read_text(&inner, "client-key-password", TEXT_MAX, &d->client_key_password));
+    TRY(read_text(&inner, "registry-token", PEM_MAX, &d->registry_token));
     return read_text(&inner, "registry-password", TEXT_MAX, &d->registry_password);
+}
+
+static status read_registry(const struct reading *r, struct pipeline_definition *d)
+{
+    int api;
+    TRY(read_url(r, "registry", &d->registry));
+    TRY(read_text(r, "registry-user", TEXT_MAX, &d->registry_user));
+    TRY(read_word(r, "registry-api", registry_apis, &api));
+    TRY(read_text(r, "registry-context", TABLE_MAX, &d->registry_context));
+    TRY(read_url(r, "registry-token-url", &d->registry_token_url));
+    TRY(read_text(r, "registry-token-scope", TEXT_MAX, &d->registry_token_scope));
+    d->registry_api = (enum pipeline_registry_api)api;
+    if (d->registry.size == 0 &&
+        (api != 0 || d->registry_context.size > 0 || d->registry_token_url.size > 0))
+        return FAIL(r->diag, INVALID,
+                    "the settings of a schema registry need \"registry\", its URL");
+    if (d->registry_token_url.size > 0 && d->registry_user.size == 0)
+        return FAIL(r->diag, INVALID,
+                    "\"registry-token-url\" needs \"registry-user\", the client's id");
+    return OK;
 }
 
 static status read_format(const struct reading *r, struct pipeline_definition *d)
 {
     struct str delimiter;
-    int format;
+    int format, key_format, time_unit;
     TRY(read_word(r, "format", formats, &format));
-    TRY(read_text(r, "registry", TEXT_MAX, &d->registry));
-    TRY(read_text(r, "registry-user", TEXT_MAX, &d->registry_user));
+    TRY(read_word(r, "key-format", key_formats, &key_format));
+    TRY(read_word(r, "time-unit", time_units, &time_unit));
+    TRY(read_registry(r, d));
     TRY(read_texts(r, "csv-columns", COLUMNS_MAX, &d->csv_columns));
     TRY(read_text(r, "csv-delimiter", 1, &delimiter));
     d->format = (enum pipeline_format)format;
     d->csv_delimiter = delimiter.size > 0 ? delimiter.data[0] : ',';
-    if (d->registry.size > 0 && !str_starts(d->registry, STR("http://")) &&
-        !str_starts(d->registry, STR("https://")))
-        return FAIL(r->diag, INVALID, "\"registry\" of a pipeline is an http or https URL");
+    d->key_format = (enum pipeline_key_format)key_format;
+    d->time_unit = (enum pipeline_time_unit)time_unit;
     if ((d->format == PIPELINE_AVRO || d->format == PIPELINE_PROTOBUF) && d->registry.size == 0)
         return FAIL(r->diag, INVALID, "the format %s needs \"registry\", a schema registry's URL",
                     formats[format]);
@@ -371,6 +419,9 @@ static status read_columns(const struct reading *r, struct pipeline_definition *
 static status read_tables(const struct reading *r, struct pipeline_definition *d)
 {
     bool found;
+    int on_reject;
+    TRY(read_word(r, "on-reject", on_rejects, &on_reject));
+    d->stops_on_reject = on_reject == 1;
     TRY(read_names(r, d));
     TRY(read_columns(r, d));
     TRY(json_opt_bool(r->object, "create-tables", "a pipeline", r->diag, &d->creates, &found));
@@ -396,7 +447,7 @@ status pipeline_definition_read(const struct json *object, struct arena *arena, 
                                     .tasks = 1};
     if (!json_is(object, JSON_OBJECT))
         return FAIL(diag, INVALID, "a pipeline is a JSON object");
-    TRY(check_members(object, members, diag));
+    TRY(check_members(object, members, later_members, diag));
     TRY(read_text(&r, "name", PIPELINE_NAME_MAX, &d.name));
     if (!pipeline_is_topic(d.name))
         return FAIL(diag, INVALID,
@@ -412,4 +463,14 @@ status pipeline_definition_read(const struct json *object, struct arena *arena, 
     TRY(read_tables(&r, &d));
     *out = d;
     return OK;
+}
+
+bool pipeline_definition_is_of_0_2(const struct json *object)
+{
+    static const char *const none[] = {NULL};
+    struct str mechanism = STR("PLAIN");
+    (void)json_as_str(json_get(object, "sasl-mechanism"), &mechanism);
+    return place_of(mechanisms, mechanism) < PIPELINE_OAUTHBEARER &&
+           is_ok(check_members(object, members, none, NULL)) &&
+           is_ok(check_members(json_get(object, "secrets"), secrets, none, NULL));
 }

@@ -32,6 +32,35 @@ enum pipeline_format {
     PIPELINE_DEBEZIUM
 };
 enum pipeline_security { PIPELINE_PLAINTEXT, PIPELINE_TLS, PIPELINE_SASL, PIPELINE_SASL_TLS };
+enum pipeline_mechanism {
+    PIPELINE_PLAIN,
+    PIPELINE_SCRAM_256,
+    PIPELINE_SCRAM_512,
+    PIPELINE_OAUTHBEARER,
+    PIPELINE_GSSAPI,
+    PIPELINE_AWS_MSK_IAM
+};
+enum pipeline_registry_api { PIPELINE_CONFLUENT, PIPELINE_APICURIO, PIPELINE_GLUE };
+/* How a message's key is written. The binary forms are those of Kafka's serializers. */
+enum pipeline_key_format {
+    PIPELINE_KEY_AUTO,
+    PIPELINE_KEY_STRING,
+    PIPELINE_KEY_BYTES,
+    PIPELINE_KEY_SHORT,
+    PIPELINE_KEY_INT,
+    PIPELINE_KEY_LONG,
+    PIPELINE_KEY_FLOAT,
+    PIPELINE_KEY_DOUBLE,
+    PIPELINE_KEY_UUID
+};
+/* What a number counts that stands for a time. */
+enum pipeline_time_unit {
+    PIPELINE_UNIT_UNSET,
+    PIPELINE_SECONDS,
+    PIPELINE_MILLISECONDS,
+    PIPELINE_MICROSECONDS,
+    PIPELINE_NANOSECONDS
+};
 /* Where a partition is read from when the pipeline has no offset for it. */
 enum pipeline_start { PIPELINE_EARLIEST, PIPELINE_LATEST, PIPELINE_AT_TIME };
 /* The parts of a message that can become columns, in their order. */
@@ -56,22 +85,32 @@ struct pipeline_definition {
     enum pipeline_start start;
     uint64_t start_ms;
     enum pipeline_security security;
-    struct str sasl_mechanism, sasl_user;
+    enum pipeline_mechanism sasl_mechanism;
+    struct str sasl_user;              /* empty with SASL: the worker's own identity */
+    struct str token_url, token_scope; /* OAUTHBEARER */
+    struct str aws_region;             /* AWS_MSK_IAM; empty: it is in the brokers' names */
     struct str ca_certificate, client_certificate; /* PEM */
+    const struct json *kafka_settings;             /* texts by librdkafka's names */
 
     enum pipeline_format format;
     struct str registry, registry_user; /* the URL of a schema registry */
-    const struct json *csv_columns;     /* names */
+    enum pipeline_registry_api registry_api;
+    struct str registry_context;
+    struct str registry_token_url, registry_token_scope; /* OAuth, with the user and the password */
+    enum pipeline_key_format key_format;
+    enum pipeline_time_unit time_unit;
+    const struct json *csv_columns; /* names */
     char csv_delimiter;
 
     /* The member "secrets". The server stores it sealed, and gives it only to workers. */
-    struct str sasl_password, client_key, registry_password;
+    struct str sasl_password, client_key, client_key_password, registry_password, registry_token;
 
     const struct json *namespace; /* its levels */
     struct str table;             /* may have the marks above */
     struct str route_by;          /* a top-level field of the rows */
     struct str rejected_table;    /* for messages that cannot be understood; in the arena */
     bool creates, evolves;        /* tables are made; their schemas are changed */
+    bool stops_on_reject;         /* a message that would be rejected is a question */
     bool parts[PIPELINE_PARTS];
     const struct json *key; /* names of columns: rows replace those with the same key */
     /* For tables that the pipeline makes. */
@@ -87,6 +126,8 @@ struct pipeline_definition {
 /* INVALID: the message names the member. An unknown member is refused. */
 status pipeline_definition_read(const struct json *object, struct arena *arena, struct diag *diag,
                                 struct pipeline_definition *out);
+/* Whether programs before release 0.3.3 can read the definition, which must be valid. */
+bool pipeline_definition_is_of_0_2(const struct json *object);
 /* Whether the text is a name that Kafka allows for a topic. */
 bool pipeline_is_topic(struct str name);
 /* Whether the pipeline may write to the table of this name in its namespace. */
@@ -97,5 +138,6 @@ bool pipeline_has_table(const struct pipeline_definition *definition, struct str
  */
 struct str pipeline_table_name(const struct pipeline_definition *definition, struct str topic,
                                struct str route, struct arena *arena);
+const char *pipeline_mechanism_name(enum pipeline_mechanism mechanism);
 /* "offset": its name in the member "columns". Its column is named "_kafka_offset". */
 const char *pipeline_part_name(enum pipeline_part part);

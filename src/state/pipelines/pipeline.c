@@ -4,6 +4,7 @@
  */
 #include "state/catalog/ident.h"
 #include "state/catalog/lookup.h"
+#include "state/kv/cluster_version.h"
 #include "state/pipelines/streams_internal.h"
 
 /* --- the definition --- */
@@ -53,6 +54,9 @@ static status take_definition(struct streams_context *context, const struct json
     struct json_writer w;
     struct buf text;
     TRY(pipeline_definition_read(given, catalog->arena, catalog->diag, &pipeline->definition));
+    if (!pipeline_definition_is_of_0_2(given))
+        TRY(cluster_version_need(catalog->view, CLUSTER_VERSION_0_3_3,
+                                 "a pipeline with these fields", catalog->diag));
     buf_init(&text, catalog->arena, PIPELINE_DEFINITION_MAX);
     json_writer_init(&w, &text);
     jw_object(&w);

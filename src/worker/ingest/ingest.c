@@ -238,7 +238,7 @@ static status connect_source(struct ingest *ingest, struct diag *diag)
         .ca_certificate = d->ca_certificate,
         .client_certificate = d->client_certificate,
         .client_key = d->client_key,
-        .sasl_mechanism = d->sasl_mechanism,
+        .sasl_mechanism = str_from(pipeline_mechanism_name(d->sasl_mechanism)),
         .sasl_user = d->sasl_user,
         .sasl_password = d->sasl_password,
         .fetch_bytes = FETCH_BYTES};
