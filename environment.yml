@@ -21,6 +21,7 @@ dependencies:
   - isa-l
   - libcurl
   - libnghttp2
+  - librdkafka
   - libuv
   - lmdb
   - lz4-c

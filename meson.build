@@ -145,6 +145,29 @@ if not llhttp_dep.found()
     include_directories: llhttp_include)
 endif
 
+# tools/librdkafka unpacks this one. With a sanitizer it is not optimized, which saves a minute.
+rdkafka_root = unpacked / 'librdkafka'
+rdkafka_is_own = fs.exists(rdkafka_root / 'sources.txt')
+if rdkafka_is_own
+  rdkafka_sources = ['src/io/kafka/cyrus.c']
+  foreach file : fs.read(rdkafka_root / 'sources.txt').split()
+    rdkafka_sources += rdkafka_root / file
+  endforeach
+  rdkafka_dep = declare_dependency(
+    link_with: static_library('rdkafka', rdkafka_sources,
+      c_args: ['-w', '-std=gnu11', '-fno-sanitize=undefined', '-fno-strict-aliasing', '-g0']
+        + cc.get_supported_arguments('-ftrivial-auto-var-init=uninitialized', '-fzero-call-used-regs=skip',
+                                     '-fstrict-flex-arrays=0', '-Wno-jump-misses-init')
+        + (sanitized ? ['-O0'] : []),
+      include_directories: include_directories(rdkafka_root / 'src'),
+      dependencies: [openssl_dep, zlib_dep, zstd_dep, lz4_dep, threads_dep, dl_dep,
+                     cc.find_library('m')],
+      override_options: ['warning_level=0']),
+    include_directories: include_directories(rdkafka_root / 'include', is_system: true))
+else
+  rdkafka_dep = dependency('rdkafka', version: '>=2.8')
+endif
+
 # --- the tree ---
 
 inc = include_directories('src')

@@ -16,7 +16,6 @@ fuzz_targets = {
   'json': [base_dep],
   'jwt': [auth_dep],
   # 'NAME': [the dependencies of NAME_fuzz.c],
-  'kafka': [kafka_dep],
   'kv_payload': [kv_dep],
   'location': [catalog_dep],
   'node_wire': [node_dep],

@@ -58,7 +58,7 @@ def test_a_damaged_batch_stops_it(group: Any) -> None:
             at = file.read().index(b'"id": 7') + 6
             os.pwrite(file.fileno(), b"8", at)
             here.pipeline("t", topic)
-            here.until_problem("t", "its checksum is wrong")
+            here.until_problem("t", "a batch of messages is damaged")
             os.pwrite(file.fileno(), b"7", at)
         here.committed("t", 15)
         expect(ids(here.rows("t")) == list(range(15)), "each once")
@@ -99,7 +99,7 @@ def test_fetches_that_always_fail_are_told(group: Any) -> None:
     is_broken, gate.change = True, change
     with lake(group) as here:
         here.pipeline("t", "mocked", brokers=gate.address)
-        here.until_problem("t", "could not read the topic mocked: broker")
+        here.until_problem("t", "cannot read the topic mocked: broker")
         is_broken = False
         here.committed("t", 40)
     producer.close()

@@ -189,7 +189,7 @@ def test_tls_and_sasl(group: Any) -> None:
             ("authentication", {**sasl, **guess}),
             ("authentication", {**sasl, **guess, "sasl_mechanism": "SCRAM-SHA-512"}),
             ("certificate is refused", {**sasl, "ca_certificate": ""}),
-            ("hostname mismatch", {**sasl, "brokers": by_name}),
+            ("has this name of the broker", {**sasl, "brokers": by_name}),
             ("security is that of the listener", {"brokers": sasl["brokers"]}),
             ("security is that of the listener", {"security": "tls", "ca_certificate": authority}),
             ("may need sasl", {"brokers": sasl["brokers"], "security": "tls",

@@ -1,134 +1,93 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * kafka_internal.h - what a client knows of the cluster.
+ * kafka_internal.h - what the files of this folder share.
  *
- * A broker answers the requests of one connection in their order, so a question would wait behind a
- * fetch that waits for messages. Therefore each broker has two links.
+ * A broker answers the requests of a connection in turn, and holds a fetch back while it has no
+ * messages. So there are two clients of the library: one fetches, and the other asks.
  */
-#include "io/kafka/batches.h"
-#include "io/kafka/link.h"
+#include "base/buf.h"
+#include "io/kafka/kafka.h"
 
-enum {
-    KAFKA_WAIT_MS = 2000,
-    KAFKA_PAUSE_MS = 100, /* before something that has failed is asked again */
-    KAFKA_BROKERS_MAX = DIAL_WAIT_MAX - 1,
-    KAFKA_NO_BROKER = -1
+#include <librdkafka/rdkafka.h>
+
+enum { KAFKA_ERROR_MAX = 480, KAFKA_WAIT_MS_LEAST = 2000, KAFKA_WAIT_MS_MOST = 60000 };
+
+struct kafka_handle {
+    rd_kafka_topic_t *topic;
+    void **tags; /* by partition; NULL: it is not started */
+    size_t tag_count;
 };
-
-struct kafka_partition {
-    int32_t leader, epoch; /* by the metadata */
-    bool is_started;
-    struct kafka_place place;
-    int32_t asked_of; /* the broker of the last fetch */
-    int64_t asked;    /* its offset */
-    int64_t ahead;    /* -1, or where a part ends that was just received */
+struct kafka_client {
+    rd_kafka_t *native;
+    rd_kafka_queue_t *messages;
+    struct kafka_handle *handles;
+    size_t handle_count;
+    char error[KAFKA_ERROR_MAX]; /* the last one; empty: none since an answer */
+    bool is_refused;             /* that error is not one of slowness */
 };
-
-struct kafka_known_topic {
-    struct str name;
-    struct kafka_partition *partitions;
-    size_t partition_count;
-};
-
-/* A part, and whose it is. */
-struct kafka_fetched {
-    struct kafka_known_topic *topic;
-    size_t partition;
-    struct kafka_part part;
-};
-
-enum kafka_turn { TURN_NONE, TURN_WANTED, TURN_SENT, TURN_ANSWERED };
-
-struct kafka_broker {
-    int32_t id; /* KAFKA_NO_BROKER: an address of the options, which is only asked for metadata */
-    bool is_listed;
-    struct link asking, fetching;
-    enum kafka_turn turn; /* in the present question */
-    struct cursor answer; /* TURN_ANSWERED */
-    uint32_t fetch_count;
-    uint32_t unanswered; /* fetches since the last good answer */
-    struct arena arena;  /* of `fetched`; the batches are in the link */
-    struct buf fetched;
-    size_t visited;
-};
-
-/* Offsets on their way to Kafka. */
-struct kafka_telling {
-    struct link link;
-    struct arena arena;
-    struct kafka_position *positions; /* NULL: no offset waits to be sent */
-    size_t count;
-    bool is_sent, knows_coordinator;
-    uint32_t tries;
-    uint64_t retry_ms;
-};
-
 struct kafka {
-    struct link_setup setup;
-    struct arena arena; /* what lasts as long as the client */
-    struct str group;
-    uint64_t fetch_bytes;
-    struct kafka_broker *brokers[KAFKA_BROKERS_MAX];
-    size_t broker_count;
-    size_t informant;                      /* the broker that is asked for metadata first */
-    struct buf topics;                     /* pointers, in the order of their names */
-    uint64_t refresh_ms, refresh_pause_ms; /* of metadata for partitions without a leader */
-    struct unpacker unpacker;
-    struct kafka_telling telling;
+    struct source base;
+    struct kafka_options options;
+    struct kafka_client reading, asking;
+    rd_kafka_queue_t *answers;
+    int wait_ms;    /* for an answer; it follows the broker's pace */
+    int32_t broker; /* that has answered last */
 };
-#define KAFKA_TOPICS(kafka) BUF_ITEMS((kafka)->topics, struct kafka_known_topic *)
-#define KAFKA_TOPIC_COUNT(kafka) BUF_COUNT((kafka)->topics, struct kafka_known_topic *)
 
-/* --- kafka.c --- */
-
-static inline uint64_t kafka__now_ms(const struct kafka *kafka)
+static inline struct kafka *kafka__of(struct source *source)
 {
-    return link_now_ms(&kafka->setup);
+    return CONTAINER_OF(source, struct kafka, base);
 }
-struct kafka_broker *kafka__broker(const struct kafka *kafka, int32_t id); /* or NULL */
-struct kafka_broker *kafka__add_broker(struct kafka *kafka, int32_t id);   /* NULL: no room */
-void kafka__remove_broker(struct kafka *kafka, size_t index);
-struct kafka_known_topic *kafka__topic(const struct kafka *kafka, struct str name); /* or NULL */
-status kafka__add_topic(struct kafka *kafka, struct str name, struct diag *diag,
-                        struct kafka_known_topic **out);
-/* NULL: it was never named. */
-struct kafka_partition *kafka__partition(const struct kafka *kafka, struct str topic,
-                                         int32_t number);
-/* The result is valid until the next call. */
-status kafka__add_partition(struct kafka *kafka, const struct kafka_position *position,
-                            struct diag *diag, struct kafka_partition **out);
 
-/* Steps the links for fetches, or those for questions. Waits if none of them has news. */
-void kafka__pump(struct kafka *kafka, bool fetches, uint64_t until_ms);
+/* A position is an offset in the bytes of this machine. A negative offset is no position. */
+static inline struct source_position kafka__position(int64_t offset)
+{
+    struct source_position position = {.size = offset < 0 ? 0 : sizeof(offset)};
+    memcpy(position.bytes, &offset, sizeof(offset));
+    return position;
+}
 
-struct kafka_question {
-    void (*send)(struct kafka *kafka, struct kafka_broker *broker, const void *context);
-    const void *context;
-    bool one_is_enough;
-};
-/* Forgets the answers to the last question. */
-void kafka__new_question(struct kafka *kafka);
-/* Asks the brokers whose turn is TURN_WANTED. False: the time is over. */
-bool kafka__ask(struct kafka *kafka, const struct kafka_question *question, uint64_t until_ms);
-/* UNAVAILABLE: "could not `what`", and why. */
-status kafka__no_answer(const struct kafka *kafka, const char *what, struct diag *diag);
+static inline int64_t kafka__offset(const struct source_position *position)
+{
+    int64_t offset;
+    ASSERT(position->size == sizeof(offset));
+    memcpy(&offset, position->bytes, sizeof(offset));
+    return offset;
+}
 
-/* --- metadata.c --- */
+/* --- client.c --- */
 
-/* Takes brokers and leaders from broker->answer. That broker may be removed. */
-status kafka__read_metadata(struct kafka *kafka, struct kafka_broker *broker, struct arena *arena,
-                            struct diag *diag, struct kafka_cluster *out);
-/* Learns the leaders of the known topics, if a broker answers in time. */
-void kafka__refresh(struct kafka *kafka, uint64_t until_ms);
+/* Finds or adds a topic. The result holds until the next call. */
+status kafka__handle(struct kafka_client *client, struct str topic, struct diag *diag,
+                     struct kafka_handle **out);
+void kafka__note(struct kafka_client *client, const char *error);
+/* UNAVAILABLE, with the asking client's last error, or else with this one. */
+status kafka__no_answer(struct kafka *kafka, const char *what, rd_kafka_resp_err_t error,
+                        struct diag *diag);
 
-/* --- fetch.c --- */
+/* --- login.c --- */
 
-/* Makes the answer to a fetch the broker's `fetched`, and sends the next fetch. */
-void kafka__take_answer(struct kafka *kafka, struct kafka_broker *broker, struct cursor at);
-/* False: something is left to visit. */
-bool kafka__visit_fetched(struct kafka *kafka, struct kafka_visitor *visitor);
+bool kafka__has_tokens(const struct kafka_options *options);
+/* Fills in the region from the brokers' names. INVALID. */
+status kafka__check_login(struct kafka_options *options, struct diag *diag);
+/* Runs on a thread of the library. `options` does not change. */
+void kafka__refresh_token(rd_kafka_t *client, const struct kafka_options *options);
 
-/* --- offsets.c --- */
+/* --- ask.c, read.c: as in struct source_ops --- */
 
-void kafka__tell_on(struct kafka *kafka);
+status kafka__describe(struct source *self, const struct str *names, size_t name_count,
+                       struct arena *arena, struct diag *diag, struct source_cluster *out);
+status kafka__find(struct source *self, int64_t time_ms, struct source_place *places, size_t count,
+                   struct diag *diag);
+status kafka__keeps_deletes_ms(struct source *self, struct str topic, struct diag *diag,
+                               uint64_t *out);
+void kafka__tell(struct source *self, const struct source_place *places, size_t count);
+status kafka__start(struct source *self, const struct source_place *from, void *tag,
+                    struct diag *diag);
+void kafka__stop(struct source *self, struct str topic, int32_t partition);
+size_t kafka__read(struct source *self, uint32_t wait_ms, source_visit *visit, void *context);
+status kafka__peek(struct source *self, const struct source_place *at, source_visit *visit,
+                   void *context, struct diag *diag);
+bool kafka__header(const struct source_message *message, size_t index, struct str *out_name,
+                   struct str *out_value);

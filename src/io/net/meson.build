@@ -1,7 +1,6 @@
 net_lib = static_library('net',
   'address.c', 'bcrypt.c', 'digest.c', 'log_sink.c', 'pool.c', 'process_metrics.c', 'seal.c',
   'signature.c', 'tls.c', 'tls_cert.c', 'trace.c',
-  'client/dial.c', 'client/scram.c',
   'http/authorities.c', 'http/grpc.c', 'http/http1_answer.c', 'http/http1_conn.c',
   'http/http1_head.c', 'http/http1_stream.c', 'http/http2_answer.c', 'http/http2_conn.c',
   'http/http2_memory.c', 'http/http2_send.c', 'http/http2_stream.c', 'http/http_accept.c',

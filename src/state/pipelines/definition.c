@@ -263,6 +263,67 @@ static status read_start(const struct reading *r, struct pipeline_definition *d)
     return OK;
 }
 
+/* Settings of librdkafka that cannot make it skip a message, read a file or run a program. */
+static const struct kafka_setting {
+    const char *name;
+    uint64_t least, most; /* most == 0: it is a text */
+} kafka_settings[] = {{"broker.address.family"},
+                      {"client.dns.lookup"},
+                      {"client.id"},
+                      {"client.rack"},
+                      {"connections.max.idle.ms", 0, INT32_MAX},
+                      {"fetch.max.bytes", 1000000, 128 << 20},
+                      {"fetch.min.bytes", 1, 100000000},
+                      {"fetch.wait.max.ms", 0, 30000},
+                      {"max.partition.fetch.bytes", 1, 128 << 20},
+                      {"metadata.max.age.ms", 1000, 86400000},
+                      {"reconnect.backoff.max.ms", 100, 3600000},
+                      {"sasl.kerberos.service.name"},
+                      {"sasl.oauthbearer.extensions"},
+                      {"socket.connection.setup.timeout.ms", 1000, 300000},
+                      {"socket.receive.buffer.bytes", 0, 100000000},
+                      {"socket.timeout.ms", 1000, 300000},
+                      {"ssl.cipher.suites"},
+                      {"ssl.endpoint.identification.algorithm"},
+                      {"topic.metadata.refresh.interval.ms", 1000, 3600000}};
+
+static status check_kafka_setting(const struct reading *r, struct str name,
+                                  const struct json *value)
+{
+    const char *names[COUNTOF(kafka_settings) + 1] = {NULL};
+    struct str text;
+    uint64_t number;
+    for (size_t i = 0; i < COUNTOF(kafka_settings); i++)
+        names[i] = kafka_settings[i].name;
+    int place = place_of(names, name);
+    if (place < 0)
+        return FAIL(r->diag, INVALID,
+                    "\"kafka-settings\" cannot have \"%.*s\": docs/streams-brokers.md lists the "
+                    "settings that keep exactly-once",
+                    STR_ARG(str_cut(name, 80)));
+    const struct kafka_setting *setting = &kafka_settings[place];
+    if (!json_as_str(value, &text) || text.size == 0 || !is_text(text, TEXT_MAX))
+        return FAIL(r->diag, INVALID, "the setting %s is a text of 1 to %d bytes", setting->name,
+                    TEXT_MAX);
+    if (setting->most > 0 &&
+        (!str_to_u64(text, &number) || number < setting->least || number > setting->most))
+        return FAIL(r->diag, INVALID, "the setting %s is a number from %" PRIu64 " to %" PRIu64,
+                    setting->name, setting->least, setting->most);
+    return OK;
+}
+
+static status read_kafka_settings(const struct reading *r, struct pipeline_definition *d)
+{
+    const struct json *value;
+    struct str name;
+    d->kafka_settings = json_get(r->object, "kafka-settings");
+    if (!json_is_null(d->kafka_settings) && !json_is(d->kafka_settings, JSON_OBJECT))
+        return FAIL(r->diag, INVALID, "\"kafka-settings\" of a pipeline is an object of texts");
+    for (struct json_iter iter = json_iter(d->kafka_settings); json_next(&iter, &name, &value);)
+        TRY(check_kafka_setting(r, name, value));
+    return OK;
+}
+
 static status read_login(const struct reading *r, struct pipeline_definition *d)
 {
     bool has_sasl = d->security == PIPELINE_SASL || d->security == PIPELINE_SASL_TLS;
@@ -300,7 +361,7 @@ static status read_security(const struct reading *r, struct pipeline_definition 
     TRY(read_text(r, "client-certificate", PEM_MAX, &d->client_certificate));
     d->security = (enum pipeline_security)security;
     TRY(read_login(r, d));
-    d->kafka_settings = json_get(r->object, "kafka-settings");
+    TRY(read_kafka_settings(r, d));
     bool has_tls = d->security == PIPELINE_TLS || d->security == PIPELINE_SASL_TLS;
     if (!has_tls && d->client_certificate.size > 0)
         return FAIL(r->diag, INVALID,

@@ -15,8 +15,8 @@ enum {
     COMMIT_MS_LEAST = 400, /* of the freshness, kept for the commit itself */
     SURVEY_MS_LEAST = 1000,
     SURVEY_MS_MOST = 5000,
+    SURVEY_SHARE = 4, /* of a slow broker: the time between two surveys over that of one */
     WEIGH_BYTES = 256 << 10,
-    FETCH_BYTES = 4 << 20,
     STEP_BYTES = 256 << 20,
     SCRAP_KEEP_BYTES = 1 << 20
 };
@@ -32,26 +32,23 @@ struct loop {
     uint64_t survey_ms; /* when the next survey is due */
 };
 
-static uint64_t now_ms(const struct ingest *ingest)
-{
-    return ingest->task->env->ops->monotonic_ns(ingest->task->env) / 1000000;
-}
-
 /* --- messages --- */
 
 static status take_message(struct loop *loop, struct ingest_partition *partition,
-                           const struct kafka_message *from)
+                           const struct source_message *from)
 {
     struct ingest *ingest = loop->ingest;
-    if (from->offset < partition->position) { /* the anchor, or one that was not there before */
-        struct ingest_mark mark = ingest__mark_of(from);
-        if (mark.offset != partition->anchor.offset || mark.hash != partition->anchor.hash)
+    const struct ingest_mark mark = ingest__mark_of(from, partition->topic);
+    if (ingest__compare(ingest, &from->at, &partition->position) < 0) {
+        /* The anchor, or a message that was not there before. */
+        if (ingest__compare(ingest, &mark.at, &partition->anchor.at) != 0 ||
+            mark.hash != partition->anchor.hash)
             ingest->changed = partition;
         return OK;
     }
     const struct ingest_message message = {.topic = partition->topic->name,
                                            .partition = partition->number,
-                                           .offset = from->offset,
+                                           .offset = from->number,
                                            .time_ms = from->time_ms,
                                            .key = from->key,
                                            .value = from->value,
@@ -59,10 +56,11 @@ static status take_message(struct loop *loop, struct ingest_partition *partition
                                            .live = from};
     TRY(ingest__take(ingest, &message, loop->diag));
     arena_rewind(&ingest->scrap, SCRAP_KEEP_BYTES);
-    if (partition->anchor.offset < 0)
-        partition->anchor = ingest__mark_of(from);
+    if (!source_is_position(&partition->anchor.at))
+        partition->anchor = mark;
+    partition->last = mark;
     partition->last_ms = from->time_ms;
-    partition->position = from->offset + 1;
+    partition->position = from->next;
     partition->bytes += from->key.size + from->value.size;
     ingest->counts.messages++;
     if (from->time_ms > 0 &&
@@ -73,12 +71,10 @@ static status take_message(struct loop *loop, struct ingest_partition *partition
         loop->unweighed = 0;
         ingest__weigh(ingest);
     }
-    if (from->ends_batch || ingest->is_full) /* only then a commit can follow */
-        partition->last = ingest__mark_of(from);
     return OK;
 }
 
-static bool visit(void *context, const struct kafka_message *message)
+static bool visit(void *context, const struct source_message *message)
 {
     struct loop *loop = context;
     struct ingest *ingest = loop->ingest;
@@ -86,12 +82,13 @@ static bool visit(void *context, const struct kafka_message *message)
     if (!is_ok(loop->result)) /* nothing behind a failure may be taken (I2) */
         return false;
     switch (message->event) {
-    case KAFKA_MESSAGE: loop->result = take_message(loop, partition, message); break;
-    case KAFKA_AT_END: /* offsets without messages: those of transactions */
-        partition->position = i64_max(partition->position, message->offset);
+    case SOURCE_MESSAGE: loop->result = take_message(loop, partition, message); break;
+    case SOURCE_AT_END: /* offsets without messages: those of transactions */
+        if (ingest__compare(ingest, &message->next, &partition->position) > 0)
+            partition->position = message->next;
         break;
-    case KAFKA_OUT_OF_RANGE: ingest->is_out_of_range = true; break;
-    case KAFKA_BROKEN:
+    case SOURCE_OUT_OF_RANGE: ingest->is_out_of_range = true; break;
+    case SOURCE_BROKEN:
         loop->result = FAIL(loop->diag, UNAVAILABLE, "could not read the topic %s: %.*s",
                             partition->topic->name.data, STR_ARG(str_cut(message->value, 300)));
         break;
@@ -109,7 +106,7 @@ static bool has_moved(const struct ingest *ingest)
     if (ingest->counts.messages > 0)
         return true;
     while ((partition = ingest__next(ingest, &iter)) != NULL)
-        if (partition->is_started && partition->position > partition->committed)
+        if (ingest__has_moved(ingest, partition))
             return true;
     return false;
 }
@@ -122,7 +119,8 @@ static bool is_commit_due(const struct loop *loop)
     uint64_t wait = promised - u64_min(margin, promised * 3 / 4);
     if (ingest->commit_count == 0)
         wait = u64_min(wait, FIRST_COMMIT_MS);
-    return ingest->is_full || ingest->is_out_of_range || now_ms(ingest) >= loop->idle_ms + wait;
+    return ingest->is_full || ingest->is_out_of_range ||
+           ingest__now_ms(ingest) >= loop->idle_ms + wait;
 }
 
 /* A broker that does not answer is a problem to report. What was read stays in memory. */
@@ -144,7 +142,9 @@ static status survey(struct loop *loop)
         u64_min(u64_max(ingest->definition.freshness_ms / 2, SURVEY_MS_LEAST), SURVEY_MS_MOST);
     char before[INGEST_PROBLEM_MAX];
     memcpy(before, ingest->problem, sizeof(before));
+    uint64_t began_ms = ingest__now_ms(ingest);
     status surveyed = ingest__survey(ingest, loop->diag);
+    pace = u64_max(pace, SURVEY_SHARE * (ingest__now_ms(ingest) - began_ms));
     TRY(tolerate(loop, surveyed));
     if (strcmp(before, ingest->problem) != 0 && ingest->problem[0] != '\0') {
         worker_task_log(ingest->task, LOG_WARN, "%s", ingest->problem);
@@ -154,7 +154,8 @@ static status survey(struct loop *loop)
     TRY(ingest__report(ingest, is_ok(surveyed), loop->diag));
     if (is_ok(surveyed))
         TRY(ingest__follow(ingest, loop->diag));
-    loop->survey_ms = now_ms(ingest) + (ingest->problem[0] == '\0' ? pace : SURVEY_MS_LEAST);
+    loop->survey_ms =
+        ingest__now_ms(ingest) + (ingest->problem[0] == '\0' ? pace : SURVEY_MS_LEAST);
     return OK;
 }
 
@@ -177,7 +178,7 @@ static status commit_traced(struct ingest *ingest, struct diag *diag)
 static status commit(struct loop *loop)
 {
     struct ingest *ingest = loop->ingest;
-    uint64_t began_ms = now_ms(ingest);
+    uint64_t began_ms = ingest__now_ms(ingest);
     status checked = ingest__check_topics(ingest, loop->diag);
     while (checked.code == STATUS_UNAVAILABLE) {
         diag_reset(loop->diag);
@@ -191,7 +192,7 @@ static status commit(struct loop *loop)
     TRY(commit_traced(ingest, loop->diag));
     ingest__advance(ingest);
     loop->idle_ms = began_ms;
-    loop->commit_ms = now_ms(ingest) - began_ms;
+    loop->commit_ms = ingest__now_ms(ingest) - began_ms;
     /* The commit may have given partitions to other tasks. */
     TRY(ingest__report(ingest, false, loop->diag));
     return ingest__follow(ingest, loop->diag);
@@ -201,12 +202,12 @@ static status turn(struct loop *loop)
 {
     struct ingest *ingest = loop->ingest;
     TRY(worker_task_check(ingest->task, loop->diag));
-    if (now_ms(ingest) >= loop->survey_ms)
+    if (ingest__now_ms(ingest) >= loop->survey_ms)
         TRY(survey(loop));
-    uint64_t began_ms = now_ms(ingest);
+    uint64_t began_ms = ingest__now_ms(ingest);
     if (!has_moved(ingest) && (ingest->commit_count == 0 || began_ms > loop->idle_ms))
         loop->idle_ms = began_ms - (ingest->commit_count == 0 ? 0 : loop->commit_ms);
-    (void)kafka_read(ingest->kafka, READ_WAIT_MS, visit, loop);
+    ingest->is_drained |= ingest->source->ops->read(ingest->source, READ_WAIT_MS, visit, loop) == 0;
     TRY(loop->result);
     bool is_due = ingest->replay_wanted != 0 || is_commit_due(loop);
     if (ingest->changed == NULL && is_due && has_moved(ingest))
@@ -226,33 +227,19 @@ static status turn(struct loop *loop)
 
 /* --- the task --- */
 
-static status connect_source(struct ingest *ingest, struct diag *diag)
+static status open_decoder(struct ingest *ingest, struct diag *diag)
 {
     const struct pipeline_definition *d = &ingest->definition;
-    const struct kafka_options options = {
-        .env = ingest->task->env,
-        .brokers = d->brokers,
-        .group = arena_printf(ingest->arena, "tarn.%.*s.%.*s", STR_ARG(ingest->warehouse),
-                              STR_ARG(d->name)),
-        .has_tls = d->security == PIPELINE_TLS || d->security == PIPELINE_SASL_TLS,
-        .ca_certificate = d->ca_certificate,
-        .client_certificate = d->client_certificate,
-        .client_key = d->client_key,
-        .sasl_mechanism = str_from(pipeline_mechanism_name(d->sasl_mechanism)),
-        .sasl_user = d->sasl_user,
-        .sasl_password = d->sasl_password,
-        .fetch_bytes = FETCH_BYTES};
     if (d->registry.size > 0)
         TRY(registry_open(d, diag, &ingest->registry));
-    TRY(format_create(d, ingest->registry, diag, &ingest->decoder));
-    return kafka_open(&options, diag, &ingest->kafka);
+    return format_create(d, ingest->registry, diag, &ingest->decoder);
 }
 
 static status run(struct ingest *ingest, struct diag *diag)
 {
     struct loop loop = {.ingest = ingest, .diag = diag};
     TRY(ingest__introduce(ingest, diag));
-    TRY(connect_source(ingest, diag));
+    TRY(open_decoder(ingest, diag));
     worker_task_span_end(ingest->task, OK);
     worker_task_progress(ingest->task, "reads", 0, 0, "commits");
     for (;;)
@@ -283,7 +270,8 @@ static status run_once(struct worker_task *task, struct diag *diag, bool *out_st
     status result = run(&ingest, diag);
     complain(&ingest, result, diag);
     ingest__clear_sinks(&ingest, true);
-    kafka_close(ingest.kafka);
+    if (ingest.source != NULL)
+        ingest.source->ops->close(ingest.source);
     format_destroy(ingest.decoder);
     registry_close(ingest.registry);
     arena_deinit(&ingest.scrap);

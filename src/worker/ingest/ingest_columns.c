@@ -19,8 +19,8 @@ static void write_bytes(struct json_writer *w, const char *key, const char *othe
 }
 
 /* [{"key": "trace", "value": "a1"}]: Kafka's headers have an order, and may repeat a key. */
-static status write_headers(struct str headers, struct arena *arena, struct diag *diag,
-                            struct str *out)
+static status write_headers(const struct source_message *message, struct arena *arena,
+                            struct diag *diag, struct str *out)
 {
     struct str name, value;
     struct json_writer w;
@@ -28,7 +28,7 @@ static status write_headers(struct str headers, struct arena *arena, struct diag
     size_t count = 0;
     buf_init(&text, arena, SIZE_MAX);
     json_writer_init(&w, &text);
-    for (; kafka_next_header(&headers, &name, &value); count++) {
+    for (; message->source->ops->header(message, count, &name, &value); count++) {
         if (count == 0)
             jw_array(&w);
         jw_object(&w);
@@ -51,7 +51,7 @@ status ingest__keep(const struct ingest_message *message, bool copies, struct ar
         if (texts[i]->data != NULL && (*texts[i] = arena_copy(arena, *texts[i])).data == NULL)
             return ingest__no_memory(diag);
     if (message->live != NULL)
-        TRY(write_headers(message->live->headers, arena, diag, &kept.headers));
+        TRY(write_headers(message->live, arena, diag, &kept.headers));
     kept.live = NULL;
     *out = kept;
     return OK;

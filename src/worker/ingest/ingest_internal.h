@@ -7,20 +7,21 @@
  *     where it has read. So the task can forget everything at any time, and does after any failure.
  * I2  Each message between the two offsets is in a table of the commit or in the rejected table,
  *     unless it says nothing about rows.
- * I3  Before a commit, one message of each topic is read again. If it has changed, the topic is
- *     another one, and the pipeline stops with a question.
+ * I3  Before a commit, each topic's id is asked for again; without ids, one of its messages is read
+ *     again. If that has changed, the topic is another one, and the pipeline stops with a question.
  */
-#include "io/kafka/kafka.h"
+#include "io/source/source.h"
 #include "table/writer/rows.h"
 #include "worker/decode/format.h"
 #include "worker/ingest/upsert.h"
 
 enum { INGEST_PROBLEM_MAX = 600, INGEST_EXTRAS_MAX = 10 };
 
-/* Identifies a message: its offset, and a hash of its time and bytes. */
+/* Identifies a message: its position, a hash of its time and bytes, and its topic's id. */
 struct ingest_mark {
-    int64_t offset; /* -1: there is no mark */
+    struct source_position at; /* none: there is no mark */
     uint64_t hash;
+    uint64_t topic_id; /* 0: unknown */
 };
 struct ingest_partition {
     struct ingest_topic *topic;
@@ -29,11 +30,13 @@ struct ingest_partition {
     bool is_own;     /* of this task */
     bool is_started; /* its messages are being fetched */
     bool has_leader;
-    int64_t first, end, at_time; /* Kafka's last answers; negative: none */
-    int64_t committed;           /* the catalog's next offset */
-    int64_t position;            /* the next offset behind what was read */
-    struct ingest_mark anchor;   /* of the last committed message; or of the first one read */
-    struct ingest_mark last;     /* of the last message read */
+    struct source_position first, end, at_time; /* the broker's last answers; may be none */
+    struct source_position committed;           /* the catalog's next position; may be none */
+    struct source_position position;            /* the next one behind what was read */
+    struct source_position waits_at; /* no message has come here, although the end is behind it, */
+    uint64_t waits_since_ms;         /* since this time */
+    struct ingest_mark anchor;       /* of the last committed message; or of the first one read */
+    struct ingest_mark last;         /* of the last message read */
     int64_t last_ms;
     uint64_t bytes; /* read since the commit */
 };
@@ -41,6 +44,7 @@ struct ingest_topic {
     struct str name;
     struct buf partitions; /* struct ingest_partition *[], by number */
     bool is_missing;
+    uint64_t id;              /* as the source has first told it; 0: unknown */
     struct ingest_sink *sink; /* of its messages, if the table does not depend on them; or NULL */
 };
 
@@ -48,10 +52,10 @@ struct ingest_topic {
 struct ingest_message {
     struct str topic;
     int32_t partition;
-    int64_t offset, time_ms;          /* time_ms -1: none */
-    struct str key, value, headers;   /* data == NULL: null; the headers are JSON */
-    struct ingest_topic *source;      /* may be NULL */
-    const struct kafka_message *live; /* has the headers instead; may be NULL */
+    int64_t offset, time_ms;           /* time_ms -1: none */
+    struct str key, value, headers;    /* data == NULL: null; the headers are JSON */
+    struct ingest_topic *source;       /* may be NULL */
+    const struct source_message *live; /* has the headers instead; may be NULL */
 };
 
 /* The parts of a message that become columns. */
@@ -98,7 +102,7 @@ struct ingest {
     struct arena scrap;  /* until the next message */
     struct str warehouse, path;
     struct pipeline_definition definition;
-    struct kafka *kafka;
+    struct source *source;
     struct format_registry *registry;
     struct format_decoder *decoder;
 
@@ -114,6 +118,7 @@ struct ingest {
     uint64_t replay_wanted;
     struct ingest_replay replay;
     bool is_full;         /* commit before another message is taken */
+    bool is_drained;      /* since the last survey, a read has found no message */
     bool is_out_of_range; /* commit, then start over */
     bool is_healthy;      /* it has committed, or has nothing to read */
     bool starts_over;     /* the failure only asks to read again from the catalog's offsets */
@@ -140,17 +145,35 @@ static inline status ingest__start_over(struct ingest *ingest, const char *why, 
     return FAIL(diag, COMMIT_FAILED, "%s", why);
 }
 
+static inline int ingest__compare(const struct ingest *ingest, const struct source_position *a,
+                                  const struct source_position *b)
+{
+    return source_compare(ingest->source, a, b);
+}
+/* Whether the partition was read beyond what is committed. */
+static inline bool ingest__has_moved(const struct ingest *ingest,
+                                     const struct ingest_partition *partition)
+{
+    return partition->is_started &&
+           ingest__compare(ingest, &partition->position, &partition->committed) > 0;
+}
+static inline uint64_t ingest__now_ms(const struct ingest *ingest)
+{
+    return ingest->task->env->ops->monotonic_ns(ingest->task->env) / 1000000;
+}
+
 /* --- ingest_source.c: partitions --- */
 
 /* Finds or adds a partition. */
 status ingest__partition(struct ingest *ingest, struct str topic, int64_t number, struct diag *diag,
                          struct ingest_partition **out);
-/* Asks Kafka for the topics, and for the offsets of new and own partitions. Notes a problem if a
+/* Asks the source for the topics, and for the ends of new and own partitions. Notes a problem if a
  * topic cannot be read. */
 status ingest__survey(struct ingest *ingest, struct diag *diag);
 /* Starts and stops fetching, as the catalog has given the partitions. */
 status ingest__follow(struct ingest *ingest, struct diag *diag);
-struct ingest_mark ingest__mark_of(const struct kafka_message *message);
+struct ingest_mark ingest__mark_of(const struct source_message *message,
+                                   const struct ingest_topic *topic);
 /* I3. Sets `changed` if a topic fails the test. */
 status ingest__check_topics(struct ingest *ingest, struct diag *diag);
 /* The positions have been committed. */
@@ -158,7 +181,7 @@ void ingest__advance(struct ingest *ingest);
 
 /* --- ingest_report.c: the catalog's pipeline --- */
 
-/* The first report, which fetches the definition. */
+/* The first report, which fetches the definition. Opens the source. */
 status ingest__introduce(struct ingest *ingest, struct diag *diag);
 /* Tells offsets (after a survey), problem and question, and takes the task's partitions from the
  * answer. */

@@ -3,6 +3,7 @@
  * ingest_report.c - a task's reports to the catalog, and the catalog's answers. The
  * protocol is in docs/streams-api.md.
  */
+#include "worker/ingest/ingest_connect.h"
 #include "worker/ingest/ingest_internal.h"
 
 #include <inttypes.h>
@@ -33,25 +34,55 @@ static void begin_partition(struct json_writer *w, const struct ingest_partition
     write_i64(w, "partition", partition->number);
 }
 
-/* --- marks: "offset:hash" --- */
+/* --- positions: the catalog has the source's text of them as a number --- */
 
-static void write_mark(struct json_writer *w, struct ingest_mark mark)
+static void write_position(const struct ingest *ingest, struct json_writer *w, const char *key,
+                           const struct source_position *position)
 {
-    char text[48];
-    if (mark.offset < 0)
+    char room[SOURCE_POSITION_TEXT_MAX];
+    jw_key(w, key);
+    jw_raw(w, ingest->source->ops->format(position, room));
+}
+
+static struct source_position position_of(const struct ingest *ingest, int64_t number)
+{
+    char text[24];
+    (void)snprintf(text, sizeof(text), "%" PRId64, number);
+    return ingest->source->ops->parse(str_from(text));
+}
+
+static const struct source_position *earlier(const struct ingest *ingest,
+                                             const struct source_position *a,
+                                             const struct source_position *b)
+{
+    return ingest__compare(ingest, a, b) <= 0 ? a : b;
+}
+
+/* --- marks: "position:hash", and ":id" where the topic has one --- */
+
+static void write_mark(const struct ingest *ingest, struct json_writer *w,
+                       const struct ingest_mark *mark)
+{
+    char room[SOURCE_POSITION_TEXT_MAX], text[SOURCE_POSITION_TEXT_MAX + 44];
+    if (!source_is_position(&mark->at))
         return;
-    (void)snprintf(text, sizeof(text), "%" PRId64 ":%" PRIu64, mark.offset, mark.hash);
+    struct str at = ingest->source->ops->format(&mark->at, room);
+    int size = snprintf(text, sizeof(text), "%.*s:%" PRIu64, STR_ARG(at), mark->hash);
+    if (mark->topic_id != 0)
+        (void)snprintf(text + size, sizeof(text) - (size_t)size, ":%" PRIu64, mark->topic_id);
     write_text(w, "mark", str_from(text));
 }
 
-static struct ingest_mark read_mark(const struct json *given)
+static struct ingest_mark read_mark(const struct ingest *ingest, const struct json *given)
 {
-    struct ingest_mark mark;
-    struct str rest, offset;
-    if (json_as_str(given, &rest) && str_split(&rest, ':', &offset) &&
-        str_to_i64(offset, &mark.offset) && str_to_u64(rest, &mark.hash))
+    struct ingest_mark mark = {.hash = 0};
+    struct str rest, at, hash;
+    if (!json_as_str(given, &rest) || !str_split(&rest, ':', &at) ||
+        !str_split(&rest, ':', &hash) || !str_to_u64(hash, &mark.hash))
         return mark;
-    return (struct ingest_mark){.offset = -1};
+    (void)str_to_u64(rest, &mark.topic_id);
+    mark.at = ingest->source->ops->parse(at);
+    return mark;
 }
 
 /* --- the commit --- */
@@ -65,12 +96,12 @@ void ingest__write_offsets(const struct ingest *ingest, struct json_writer *w)
     jw_key(w, "offsets");
     jw_array(w);
     while ((partition = ingest__next(ingest, &iter)) != NULL) {
-        if (!partition->is_started || partition->position == partition->committed)
+        if (!ingest__has_moved(ingest, partition))
             continue;
         begin_partition(w, partition);
-        write_i64(w, "from", partition->committed);
-        write_i64(w, "next", partition->position);
-        write_mark(w, partition->last);
+        write_position(ingest, w, "from", &partition->committed);
+        write_position(ingest, w, "next", &partition->position);
+        write_mark(ingest, w, &partition->last);
         if (partition->last_ms > 0)
             write_i64(w, "timestamp-ms", partition->last_ms);
         write_u64(w, "bytes", partition->bytes);
@@ -100,15 +131,17 @@ static void write_survey(const struct ingest *ingest, struct json_writer *w)
     jw_array(w);
     while ((p = ingest__next(ingest, &iter)) != NULL) {
         bool has_time = needs_time && !p->is_known;
-        if (p->first < 0 || p->end < 0 || (has_time && p->at_time == KAFKA_NO_ANSWER))
+        if (!source_is_position(&p->first) || !source_is_position(&p->end) ||
+            (has_time && !source_is_position(&p->at_time)))
             continue;
         begin_partition(w, p);
         /* Nothing is lost yet if retention has removed only what the task has in memory. */
-        bool is_held = p->is_started && p->position >= p->first;
-        write_i64(w, "first", is_held ? i64_min(p->first, p->committed) : p->first);
-        write_i64(w, "end", p->end);
+        bool is_held = p->is_started && ingest__compare(ingest, &p->position, &p->first) >= 0;
+        write_position(ingest, w, "first",
+                       is_held ? earlier(ingest, &p->first, &p->committed) : &p->first);
+        write_position(ingest, w, "end", &p->end);
         if (has_time)
-            write_i64(w, "at-time", p->at_time >= 0 ? i64_min(p->at_time, p->end) : p->end);
+            write_position(ingest, w, "at-time", earlier(ingest, &p->at_time, &p->end));
         jw_end(w);
     }
     jw_end(w);
@@ -154,18 +187,19 @@ static status take_known(struct ingest *ingest, const struct json *known, struct
 static status take_own(struct ingest *ingest, const struct json *item, struct diag *diag)
 {
     struct ingest_partition *partition;
-    int64_t number, next;
+    int64_t number, offset;
     struct str topic;
     TRY(json_need_str(item, "topic", "a partition", diag, &topic));
     TRY(json_need_i64(item, "partition", "a partition", diag, &number));
-    TRY(json_need_i64(item, "next", "a partition", diag, &next));
+    TRY(json_need_i64(item, "next", "a partition", diag, &offset));
+    const struct source_position next = position_of(ingest, offset);
     TRY(ingest__partition(ingest, topic, number, diag, &partition));
     partition->is_own = partition->is_known = true;
-    if (partition->is_started && next != partition->committed)
+    if (partition->is_started && ingest__compare(ingest, &next, &partition->committed) != 0)
         return ingest__start_over(ingest, "the catalog has other offsets", diag);
     if (!partition->is_started) {
         partition->committed = partition->position = next;
-        partition->anchor = read_mark(json_get(item, "mark"));
+        partition->anchor = read_mark(ingest, json_get(item, "mark"));
     }
     return OK;
 }
@@ -184,8 +218,7 @@ static status take_answer(struct ingest *ingest, const struct json *answer, stru
     while (json_next(&own, NULL, &item))
         TRY(take_own(ingest, item, diag));
     for (iter = (struct ingest_iter){0}; (partition = ingest__next(ingest, &iter)) != NULL;)
-        if (partition->is_started && !partition->is_own &&
-            partition->position != partition->committed)
+        if (!partition->is_own && ingest__has_moved(ingest, partition))
             return ingest__start_over(ingest, "a partition was given to another task", diag);
     return OK;
 }
@@ -197,7 +230,8 @@ static bool is_well(struct ingest *ingest)
     const struct ingest_partition *partition;
     bool is_at_end = ingest->cluster_id.size > 0;
     while ((partition = ingest__next(ingest, &iter)) != NULL)
-        is_at_end &= !partition->is_own || partition->committed >= partition->end;
+        is_at_end &= !partition->is_own ||
+                     ingest__compare(ingest, &partition->committed, &partition->end) >= 0;
     ingest->is_healthy |= is_at_end && ingest->replay_wanted == 0;
     return ingest->is_healthy;
 }
@@ -258,5 +292,7 @@ status ingest__introduce(struct ingest *ingest, struct diag *diag)
     TRY(send_report(ingest, false, ingest->arena, diag, &reply));
     TRY(pipeline_definition_read(json_get(reply.json, "definition"), ingest->arena, diag,
                                  &ingest->definition));
+    TRY(ingest_connect(&ingest->definition, ingest->warehouse, task->memory_bytes, diag,
+                       &ingest->source));
     return take_answer(ingest, reply.json, diag);
 }

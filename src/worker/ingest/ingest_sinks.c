@@ -432,7 +432,7 @@ static bool add_text(struct ingest *ingest, const struct ingest_message *message
     struct ingest_extras *extras = &ingest->extras;
     if (sink == NULL || sink->batch == NULL || sink->key != NULL ||
         ingest->definition.format != PIPELINE_JSON ||
-        (ingest->definition.parts[PIPELINE_PART_HEADERS] && message->live->headers.size > 0))
+        (ingest->definition.parts[PIPELINE_PART_HEADERS] && source_has_headers(message->live)))
         return false;
     if (sink->text_pause > 0) {
         sink->text_pause--;

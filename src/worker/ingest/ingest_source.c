@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * ingest_source.c - the partitions of a pipeline as Kafka has them: finds them, starts and stops
+ * ingest_source.c - the partitions of a pipeline as its source has them: finds them, starts and stops
  * fetching, and notices a topic that was made anew.
  */
 #include "base/hash.h"
@@ -9,7 +9,10 @@
 #include <regex.h>
 #include <stdio.h>
 
-enum { MARK_BYTES = 128 }; /* stored marks depend on it */
+enum {
+    MARK_BYTES = 128, /* stored marks depend on it */
+    SILENCE_MS = 10000
+};
 
 /* --- the list --- */
 
@@ -52,8 +55,7 @@ status ingest__partition(struct ingest *ingest, struct str name, int64_t number,
         if (ingest->partition_count++ == PIPELINE_PARTITIONS_MAX)
             return FAIL(diag, TOO_LARGE, "a pipeline reads at most %d partitions: make several",
                         PIPELINE_PARTITIONS_MAX);
-        *made = (struct ingest_partition){
-            .topic = topic, .number = (int32_t)at, .first = -1, .end = -1, .at_time = -1};
+        *made = (struct ingest_partition){.topic = topic, .number = (int32_t)at};
         buf_append(&topic->partitions, &made, sizeof(made));
         TRY(buf_finish(&topic->partitions, "the partitions", diag));
     }
@@ -61,9 +63,15 @@ status ingest__partition(struct ingest *ingest, struct str name, int64_t number,
     return OK;
 }
 
-static struct kafka_position position_of(const struct ingest_partition *partition, int64_t offset)
+static struct source_place place_of(const struct ingest_partition *partition,
+                                    struct source_position position)
 {
-    return (struct kafka_position){partition->topic->name, partition->number, offset};
+    return (struct source_place){partition->topic->name, partition->number, position};
+}
+
+static void forget_ends(struct ingest_partition *partition)
+{
+    partition->first = partition->end = (struct source_position){.size = 0};
 }
 
 /* --- surveys --- */
@@ -75,7 +83,26 @@ static void note_problem(struct ingest *ingest, struct str topic, const char *wh
                        STR_ARG(topic), why);
 }
 
-static status note_topic(struct ingest *ingest, const struct kafka_topic *seen, struct diag *diag)
+static bool has_committed(const struct ingest *ingest, const struct ingest_partition *partition)
+{
+    const struct source_position zero = ingest->source->ops->parse(STR("0"));
+    return ingest__compare(ingest, &partition->committed, &zero) > 0;
+}
+
+/* I3. A topic that the task has not read from yet may be another one by now. */
+static void note_id(struct ingest *ingest, struct ingest_topic *topic, uint64_t id)
+{
+    struct ingest_partition **all = BUF_ITEMS(topic->partitions, struct ingest_partition *);
+    for (size_t i = 0; i < BUF_COUNT(topic->partitions, void *) && id != 0; i++) {
+        uint64_t known = all[i]->is_started ? topic->id : all[i]->anchor.topic_id;
+        if (all[i]->is_own && known != 0 && known != id)
+            ingest->changed = all[i];
+    }
+    if (id != 0 && ingest->changed == NULL)
+        topic->id = id;
+}
+
+static status note_topic(struct ingest *ingest, const struct source_topic *seen, struct diag *diag)
 {
     struct ingest_topic *known = find_topic(ingest, seen->name);
     if (known != NULL)
@@ -89,17 +116,19 @@ static status note_topic(struct ingest *ingest, const struct kafka_topic *seen, 
         if (!partition->has_leader)
             note_problem(ingest, seen->name, "a partition has no leader");
     }
+    if (seen->partition_count > 0)
+        note_id(ingest, find_topic(ingest, seen->name), seen->id);
     /* Kafka never takes partitions from a topic. */
     if (known != NULL && seen->partition_count > 0) {
         struct ingest_partition **all = BUF_ITEMS(known->partitions, struct ingest_partition *);
         for (size_t i = seen->partition_count; i < BUF_COUNT(known->partitions, void *); i++)
-            if (all[i]->is_own && all[i]->committed > 0)
+            if (all[i]->is_own && has_committed(ingest, all[i]))
                 ingest->changed = all[i];
     }
     return OK;
 }
 
-static status note_matching(struct ingest *ingest, const struct kafka_cluster *cluster,
+static status note_matching(struct ingest *ingest, const struct source_cluster *cluster,
                             struct diag *diag)
 {
     struct str text = ingest->definition.topic_pattern;
@@ -112,7 +141,7 @@ static status note_matching(struct ingest *ingest, const struct kafka_cluster *c
     for (size_t i = 0; i < INGEST_TOPIC_COUNT(ingest); i++)
         INGEST_TOPICS(ingest)[i]->is_missing = true;
     for (size_t i = 0; i < cluster->topic_count && is_ok(result); i++) {
-        const struct kafka_topic *topic = &cluster->topics[i];
+        const struct source_topic *topic = &cluster->topics[i];
         if (!str_starts(topic->name, STR("__")) && pipeline_is_topic(topic->name) &&
             regexec(&pattern, topic->name.data, 0, NULL, 0) == 0)
             result = note_topic(ingest, topic, diag);
@@ -127,12 +156,12 @@ static status list_topics(struct ingest *ingest, struct diag *diag)
 {
     size_t count = json_size(ingest->definition.topics);
     struct str *names = ARENA_ARRAY(&ingest->step, struct str, count + 1);
-    struct kafka_cluster cluster;
+    struct source_cluster cluster;
     if (names == NULL)
         return ingest__no_memory(diag);
     for (size_t i = 0; i < count; i++)
         (void)json_as_str(json_at(ingest->definition.topics, i), &names[i]);
-    TRY(kafka_describe(ingest->kafka, names, count, &ingest->step, diag, &cluster));
+    TRY(ingest->source->ops->describe(ingest->source, names, count, &ingest->step, diag, &cluster));
     if (!str_eq(cluster.id, ingest->cluster_id) &&
         (ingest->cluster_id = arena_copy(ingest->arena, cluster.id)).data == NULL)
         return ingest__no_memory(diag);
@@ -150,25 +179,51 @@ static bool is_asked(const struct ingest_partition *partition)
     return partition->has_leader && (partition->is_own || !partition->is_known);
 }
 
-/* Sets the member at `place` of each partition that is asked about. */
-static status find_offsets(struct ingest *ingest, int64_t time_ms, size_t place, struct diag *diag)
+/* Sets the member at `member` of each partition that is asked about. */
+static status find_positions(struct ingest *ingest, int64_t time_ms, size_t member,
+                             struct diag *diag)
 {
-    struct kafka_position *positions =
-        ARENA_ARRAY(&ingest->step, struct kafka_position, ingest->partition_count + 1);
+    struct source_place *places =
+        ARENA_ARRAY(&ingest->step, struct source_place, ingest->partition_count + 1);
     struct ingest_iter iter = {0};
     struct ingest_partition *partition;
     size_t count = 0;
-    if (positions == NULL)
+    if (places == NULL)
         return ingest__no_memory(diag);
     while ((partition = ingest__next(ingest, &iter)) != NULL)
         if (is_asked(partition))
-            positions[count++] = position_of(partition, 0);
-    TRY(kafka_find(ingest->kafka, time_ms, positions, count, diag));
+            places[count++] = place_of(partition, (struct source_position){.size = 0});
+    TRY(ingest->source->ops->find(ingest->source, time_ms, places, count, diag));
     iter = (struct ingest_iter){0};
     for (count = 0; (partition = ingest__next(ingest, &iter)) != NULL;)
         if (is_asked(partition))
-            memcpy((char *)partition + place, &positions[count++].offset, sizeof(int64_t));
+            memcpy((char *)partition + member, &places[count++].position,
+                   sizeof(struct source_position));
     return OK;
+}
+
+/* Whatever keeps messages away, and whether or not the client knows it, shows in this way. */
+static void note_silence(struct ingest *ingest)
+{
+    uint64_t now_ms = ingest__now_ms(ingest);
+    struct ingest_iter iter = {0};
+    struct ingest_partition *p;
+    while ((p = ingest__next(ingest, &iter)) != NULL) {
+        if (!p->is_started || !source_is_position(&p->end))
+            continue;
+        if (!ingest->is_drained || ingest__compare(ingest, &p->position, &p->end) >= 0) {
+            p->waits_at.size = 0;
+        } else if (ingest__compare(ingest, &p->position, &p->waits_at) != 0) {
+            p->waits_at = p->position;
+            p->waits_since_ms = now_ms;
+        } else if (now_ms - p->waits_since_ms >= SILENCE_MS) {
+            const char *why = ingest->source->ops->trouble(ingest->source);
+            note_problem(ingest, p->topic->name,
+                         why[0] != '\0' ? why
+                                        : "the broker has messages, and is slow to send them");
+        }
+    }
+    ingest->is_drained = false;
 }
 
 status ingest__survey(struct ingest *ingest, struct diag *diag)
@@ -180,17 +235,18 @@ status ingest__survey(struct ingest *ingest, struct diag *diag)
     ingest->problem[0] = '\0';
     while ((partition = ingest__next(ingest, &iter)) != NULL) {
         partition->has_leader = false;
-        partition->first = partition->end = -1;
+        forget_ends(partition);
     }
     TRY(list_topics(ingest, diag));
     for (iter = (struct ingest_iter){0}; (partition = ingest__next(ingest, &iter)) != NULL;)
         has_new |= !partition->is_known;
     /* In this order first <= end, whatever retention does meanwhile. */
-    TRY(find_offsets(ingest, KAFKA_FIRST, offsetof(struct ingest_partition, first), diag));
-    TRY(find_offsets(ingest, KAFKA_END, offsetof(struct ingest_partition, end), diag));
+    TRY(find_positions(ingest, SOURCE_FIRST, offsetof(struct ingest_partition, first), diag));
+    TRY(find_positions(ingest, SOURCE_END, offsetof(struct ingest_partition, end), diag));
     if (has_new && ingest->definition.start == PIPELINE_AT_TIME)
-        TRY(find_offsets(ingest, (int64_t)ingest->definition.start_ms,
-                         offsetof(struct ingest_partition, at_time), diag));
+        TRY(find_positions(ingest, (int64_t)ingest->definition.start_ms,
+                           offsetof(struct ingest_partition, at_time), diag));
+    note_silence(ingest);
     return OK;
 }
 
@@ -198,20 +254,24 @@ status ingest__survey(struct ingest *ingest, struct diag *diag)
 
 status ingest__follow(struct ingest *ingest, struct diag *diag)
 {
+    struct source *source = ingest->source;
     struct ingest_iter iter = {0};
     struct ingest_partition *p;
     while ((p = ingest__next(ingest, &iter)) != NULL) {
         if (p->is_started && !p->is_own) {
-            kafka_stop(ingest->kafka, p->topic->name, p->number);
+            source->ops->stop(source, p->topic->name, p->number);
             p->is_started = false;
-            p->first = p->end = -1;
+            forget_ends(p);
         }
-        if (p->is_started || !p->is_own || p->committed < 0 || p->first < 0 || p->end < 0)
+        if (p->is_started || !p->is_own || !source_is_position(&p->committed) ||
+            !source_is_position(&p->first) || !source_is_position(&p->end))
             continue;
+        note_id(ingest, p->topic, p->topic->id);
         /* The last committed message is read again, to see that it is the same. */
-        bool has_anchor = p->anchor.offset >= p->first && p->anchor.offset < p->committed;
-        struct kafka_position from = position_of(p, has_anchor ? p->anchor.offset : p->committed);
-        TRY(kafka_start(ingest->kafka, &from, p, diag));
+        bool has_anchor = ingest__compare(ingest, &p->anchor.at, &p->first) >= 0 &&
+                          ingest__compare(ingest, &p->anchor.at, &p->committed) < 0;
+        const struct source_place from = place_of(p, has_anchor ? p->anchor.at : p->committed);
+        TRY(source->ops->start(source, &from, p, diag));
         p->is_started = true;
         p->position = p->committed;
         p->last = p->anchor;
@@ -221,8 +281,8 @@ status ingest__follow(struct ingest *ingest, struct diag *diag)
 
 void ingest__advance(struct ingest *ingest)
 {
-    struct kafka_position *positions =
-        ARENA_ARRAY(&ingest->step, struct kafka_position, ingest->partition_count + 1);
+    struct source_place *places =
+        ARENA_ARRAY(&ingest->step, struct source_place, ingest->partition_count + 1);
     struct ingest_iter iter = {0};
     struct ingest_partition *partition;
     size_t count = 0;
@@ -232,48 +292,55 @@ void ingest__advance(struct ingest *ingest)
         partition->committed = partition->position;
         partition->anchor = partition->last;
         partition->bytes = 0;
-        if (positions != NULL)
-            positions[count++] = position_of(partition, partition->committed);
+        if (places != NULL)
+            places[count++] = place_of(partition, partition->committed);
     }
-    kafka_tell(ingest->kafka, positions, count);
+    ingest->source->ops->tell(ingest->source, places, count);
 }
 
 /* --- marks --- */
 
-struct ingest_mark ingest__mark_of(const struct kafka_message *message)
+struct ingest_mark ingest__mark_of(const struct source_message *message,
+                                   const struct ingest_topic *topic)
 {
     struct str bytes = message->value.size > 0 ? message->value : message->key;
     uint64_t seed = (uint64_t)message->time_ms * 31 + bytes.size;
     bytes = bytes.size == 0 ? STR("") : (struct str){bytes.data, u64_min(bytes.size, MARK_BYTES)};
-    return (struct ingest_mark){message->offset, hash128(bytes, seed).low};
+    return (struct ingest_mark){message->at, hash128(bytes, seed).low, topic->id};
 }
 
 struct looking {
-    struct ingest_mark anchor;
+    const struct ingest *ingest;
+    const struct ingest_partition *partition;
     bool is_other, is_outside;
 };
 
 /* Compaction may have removed the message: then a later one comes, which tells nothing. */
-static bool look(void *context, const struct kafka_message *message)
+static bool look(void *context, const struct source_message *message)
 {
     struct looking *looking = context;
-    looking->is_outside = message->event == KAFKA_OUT_OF_RANGE;
-    if (message->event == KAFKA_MESSAGE && message->offset == looking->anchor.offset)
-        looking->is_other = ingest__mark_of(message).hash != looking->anchor.hash;
-    if (message->event == KAFKA_AT_END)
-        looking->is_other = message->offset <= looking->anchor.offset;
+    const struct ingest_mark *anchor = &looking->partition->anchor;
+    looking->is_outside = message->event == SOURCE_OUT_OF_RANGE;
+    if (message->event == SOURCE_MESSAGE &&
+        ingest__compare(looking->ingest, &message->at, &anchor->at) == 0)
+        looking->is_other =
+            ingest__mark_of(message, looking->partition->topic).hash != anchor->hash;
+    if (message->event == SOURCE_AT_END)
+        looking->is_other = ingest__compare(looking->ingest, &message->next, &anchor->at) <= 0;
     return false;
 }
 
 static status check_partition(struct ingest *ingest, struct ingest_partition *partition,
                               struct diag *diag)
 {
-    struct kafka_position at = position_of(partition, partition->anchor.offset);
-    struct looking looking = {.anchor = partition->anchor};
-    TRY(kafka_peek(ingest->kafka, &at, look, &looking, diag));
+    struct source *source = ingest->source;
+    struct source_place at = place_of(partition, partition->anchor.at);
+    struct looking looking = {ingest, partition};
+    TRY(source->ops->peek(source, &at, look, &looking, diag));
     if (looking.is_outside) { /* removed by retention, or behind the end */
-        TRY(kafka_find(ingest->kafka, KAFKA_END, &at, 1, diag));
-        looking.is_other = at.offset >= 0 && at.offset < partition->position;
+        TRY(source->ops->find(source, SOURCE_END, &at, 1, diag));
+        looking.is_other = source_is_position(&at.position) &&
+                           ingest__compare(ingest, &at.position, &partition->position) < 0;
     }
     if (looking.is_other)
         ingest->changed = partition;
@@ -281,20 +348,37 @@ static status check_partition(struct ingest *ingest, struct ingest_partition *pa
 }
 
 /* The partitions of a topic take turns. */
+static status check_messages(struct ingest *ingest, const struct ingest_topic *topic,
+                             struct diag *diag)
+{
+    struct ingest_partition **all = BUF_ITEMS(topic->partitions, struct ingest_partition *);
+    size_t count = BUF_COUNT(topic->partitions, void *);
+    for (size_t i = 0; i < count; i++) {
+        struct ingest_partition *p = all[(i + ingest->commit_count) % count];
+        if (p->has_leader && ingest__has_moved(ingest, p) && source_is_position(&p->anchor.at))
+            return check_partition(ingest, p, diag);
+    }
+    return OK;
+}
+
 status ingest__check_topics(struct ingest *ingest, struct diag *diag)
 {
-    for (size_t t = 0; t < INGEST_TOPIC_COUNT(ingest); t++) {
-        const struct ingest_topic *topic = INGEST_TOPICS(ingest)[t];
-        struct ingest_partition **all = BUF_ITEMS(topic->partitions, struct ingest_partition *);
-        size_t count = BUF_COUNT(topic->partitions, void *);
-        for (size_t i = 0; i < count && !topic->is_missing; i++) {
-            struct ingest_partition *p = all[(i + ingest->commit_count) % count];
-            if (!p->is_started || !p->has_leader || p->position == p->committed ||
-                p->anchor.offset < 0)
-                continue;
-            TRY(check_partition(ingest, p, diag));
-            break;
-        }
+    size_t count = INGEST_TOPIC_COUNT(ingest);
+    struct str *names = ARENA_ARRAY(&ingest->step, struct str, count + 1);
+    struct source_cluster cluster;
+    if (names == NULL)
+        return ingest__no_memory(diag);
+    for (size_t i = 0; i < count; i++)
+        names[i] = INGEST_TOPICS(ingest)[i]->name;
+    TRY(ingest->source->ops->describe(ingest->source, names, count, &ingest->step, diag, &cluster));
+    for (size_t i = 0; i < cluster.topic_count; i++) {
+        const struct source_topic *seen = &cluster.topics[i];
+        struct ingest_topic *topic = find_topic(ingest, seen->name);
+        if (topic == NULL || seen->is_missing)
+            continue;
+        if (topic->id == 0 || seen->id == 0)
+            TRY(check_messages(ingest, topic, diag));
+        note_id(ingest, topic, seen->id);
     }
     return OK;
 }

@@ -1,0 +1,211 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * read.c - fetches messages, with the library's consumer of single partitions.
+ *
+ * The library goes on behind a batch that it cannot read, but tells so first, in the same queue. So
+ * each of its errors ends the reading, unless it is known to leave the next offset where it is.
+ */
+#include "io/env/env.h"
+#include "io/kafka/kafka_internal.h"
+
+#include <stdio.h>
+
+enum { PARTITION_MAX = 1 << 20, PEEK_STEP_MS = 50, PEEK_MS_LEAST = 10000 };
+
+struct visiting {
+    struct kafka *kafka;
+    struct kafka_client *client;
+    source_visit *visit;
+    void *context;
+    const struct kafka_handle *handle; /* of the last message */
+    size_t count;
+};
+
+/* --- partitions --- */
+
+static status start_at(struct kafka_client *client, const struct source_place *from, void *tag,
+                       struct diag *diag)
+{
+    size_t partition = (size_t)from->partition;
+    struct kafka_handle *handle;
+    ASSERT(tag != NULL);
+    if (from->partition < 0 || partition >= PARTITION_MAX)
+        return FAIL(diag, INVALID, "a topic has no partition %d", from->partition);
+    TRY(kafka__handle(client, from->topic, diag, &handle));
+    if (partition >= handle->tag_count) {
+        void **tags = mem_realloc(handle->tags, (partition + 1) * sizeof(*tags));
+        if (tags == NULL)
+            return FAIL(diag, NOMEM, "could not read a partition: no memory");
+        while (handle->tag_count <= partition)
+            tags[handle->tag_count++] = NULL;
+        handle->tags = tags;
+    }
+    ASSERT(handle->tags[partition] == NULL);
+    if (rd_kafka_consume_start_queue(handle->topic, from->partition, kafka__offset(&from->position),
+                                     client->messages) != 0)
+        return FAIL(diag, UNAVAILABLE, "could not read a partition: %s",
+                    rd_kafka_err2str(rd_kafka_last_error()));
+    handle->tags[partition] = tag;
+    return OK;
+}
+
+static void stop_at(struct kafka_client *client, struct str topic, int32_t partition)
+{
+    for (size_t i = 0; i < client->handle_count; i++) {
+        struct kafka_handle *handle = &client->handles[i];
+        if (!str_is(topic, rd_kafka_topic_name(handle->topic)) ||
+            (size_t)partition >= handle->tag_count || handle->tags[partition] == NULL)
+            continue;
+        (void)rd_kafka_consume_stop(handle->topic, partition);
+        handle->tags[partition] = NULL;
+    }
+}
+
+status kafka__start(struct source *self, const struct source_place *from, void *tag,
+                    struct diag *diag)
+{
+    struct kafka_handle *handle;
+    TRY(kafka__handle(&kafka__of(self)->asking, from->topic, diag, &handle)); /* for its id */
+    return start_at(&kafka__of(self)->reading, from, tag, diag);
+}
+
+void kafka__stop(struct source *self, struct str topic, int32_t partition)
+{
+    stop_at(&kafka__of(self)->reading, topic, partition);
+}
+
+/* --- messages --- */
+
+/* NULL: the partition is not started. */
+static void *tag_of(struct visiting *v, const rd_kafka_message_t *native)
+{
+    if (v->handle == NULL || v->handle->topic != native->rkt) {
+        v->handle = NULL;
+        for (size_t i = 0; i < v->client->handle_count && v->handle == NULL; i++)
+            v->handle = v->client->handles[i].topic == native->rkt ? &v->client->handles[i] : NULL;
+    }
+    bool is_known = v->handle != NULL && (size_t)native->partition < v->handle->tag_count;
+    return is_known ? v->handle->tags[native->partition] : NULL;
+}
+
+static bool is_out_of_range(rd_kafka_resp_err_t error)
+{
+    return error == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET ||
+           error == RD_KAFKA_RESP_ERR_OFFSET_OUT_OF_RANGE ||
+           error == RD_KAFKA_RESP_ERR__LOG_TRUNCATION;
+}
+
+/* A broker's refusal, or a topic that is away: the library asks for the same offset again. */
+static bool is_asked_again(rd_kafka_resp_err_t error)
+{
+    return error >= RD_KAFKA_RESP_ERR_UNKNOWN || error == RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC ||
+           error == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION;
+}
+
+/* False: it is no event. */
+static bool translate_error(struct kafka_client *client, const rd_kafka_message_t *native,
+                            struct source_message *out)
+{
+    char text[KAFKA_ERROR_MAX];
+    if (native->err == RD_KAFKA_RESP_ERR__PARTITION_EOF) {
+        out->event = SOURCE_AT_END;
+        out->next = out->at;
+        return true;
+    }
+    out->event = is_out_of_range(native->err) ? SOURCE_OUT_OF_RANGE : SOURCE_BROKEN;
+    (void)snprintf(text, sizeof(text), "%s%s",
+                   out->event == SOURCE_BROKEN && !is_asked_again(native->err)
+                       ? "a batch of messages is damaged: "
+                       : "",
+                   rd_kafka_message_errstr(native));
+    kafka__note(client, text);
+    out->value = str_from(client->error);
+    return out->event == SOURCE_OUT_OF_RANGE || !is_asked_again(native->err);
+}
+
+static void take(rd_kafka_message_t *native, void *context)
+{
+    struct visiting *v = context;
+    struct source_message message = {
+        .event = SOURCE_MESSAGE,
+        .tag = tag_of(v, native),
+        .at = kafka__position(native->offset),
+        .next = kafka__position(native->offset < INT64_MAX ? native->offset + 1 : -1),
+        .number = native->offset,
+        .key = {native->key, native->key_len},
+        .value = {native->payload, native->len},
+        .source = &v->kafka->base,
+        .native = native};
+    if (message.tag == NULL)
+        return;
+    if (native->err == RD_KAFKA_RESP_ERR_NO_ERROR) {
+        message.time_ms = rd_kafka_message_timestamp(native, NULL);
+        v->client->error[0] = '\0';
+    } else if (!translate_error(v->client, native, &message)) {
+        return;
+    }
+    if (message.event == SOURCE_MESSAGE && (message.at.size == 0 || message.next.size == 0)) {
+        message.event = SOURCE_BROKEN;
+        message.value = STR("a message has an offset that Kafka does not allow");
+    }
+    v->count++;
+    if (!v->visit(v->context, &message))
+        rd_kafka_yield(v->client->native);
+}
+
+size_t kafka__read(struct source *self, uint32_t wait_ms, source_visit *visit, void *context)
+{
+    struct kafka *kafka = kafka__of(self);
+    struct visiting v = {kafka, &kafka->reading, visit, context};
+    (void)rd_kafka_poll(kafka->reading.native, 0);
+    (void)rd_kafka_consume_callback_queue(kafka->reading.messages, (int)wait_ms, take, &v);
+    return v.count;
+}
+
+struct peeking {
+    source_visit *visit;
+    void *context;
+};
+
+static bool take_one(void *context, const struct source_message *message)
+{
+    const struct peeking *peeking = context;
+    (void)peeking->visit(peeking->context, message);
+    return false;
+}
+
+status kafka__peek(struct source *self, const struct source_place *at, source_visit *visit,
+                   void *context, struct diag *diag)
+{
+    struct kafka *kafka = kafka__of(self);
+    struct env *env = env_linux();
+    struct peeking peeking = {visit, context};
+    struct visiting v = {kafka, &kafka->asking, take_one, &peeking};
+    uint64_t end_ns =
+        env->ops->monotonic_ns(env) + (uint64_t)i64_max(kafka->wait_ms, PEEK_MS_LEAST) * 1000000;
+    /* What an earlier peek has left would count as a full queue. It has no tag any more. */
+    (void)rd_kafka_consume_callback_queue(kafka->asking.messages, 0, take, &v);
+    v.handle = NULL;
+    TRY(start_at(&kafka->asking, at, kafka, diag));
+    while (v.count == 0 && env->ops->monotonic_ns(env) < end_ns)
+        (void)rd_kafka_consume_callback_queue(kafka->asking.messages, PEEK_STEP_MS, take, &v);
+    stop_at(&kafka->asking, at->topic, at->partition);
+    return v.count > 0
+               ? OK
+               : kafka__no_answer(kafka, "read from Kafka", RD_KAFKA_RESP_ERR__TIMED_OUT, diag);
+}
+
+bool kafka__header(const struct source_message *message, size_t index, struct str *out_name,
+                   struct str *out_value)
+{
+    rd_kafka_headers_t *headers;
+    const void *value;
+    const char *name;
+    size_t size;
+    if (rd_kafka_message_headers(message->native, &headers) != RD_KAFKA_RESP_ERR_NO_ERROR ||
+        rd_kafka_header_get_all(headers, index, &name, &value, &size) != RD_KAFKA_RESP_ERR_NO_ERROR)
+        return false;
+    *out_name = str_from(name);
+    *out_value = (struct str){value, size};
+    return true;
+}
