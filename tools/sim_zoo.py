@@ -66,9 +66,10 @@ def link_world(build, here, bug, binary):
     """The simulator of whole replicas as the build links it, with the bug's files in front."""
     command = subprocess.run(["ninja", "-C", str(build), "-t", "commands", "sim/tarn-sim"],
                              check=True, capture_output=True, text=True).stdout.splitlines()[-1]
-    files = sorted(file for name in ("jobs", "streams", "coord")
-                   for file in (ROOT / "src" / name).glob("*.c"))
+    files = sorted(file for file in (ROOT / "src/state").rglob("*.c"))
     changed = [f for f in files if re.search(rf"_BUG [!=]= {bug}\b", f.read_text())]
+    if not changed:
+        sys.exit(f"no file of src/state has the bug {bug}")
     objects = compile_all(changed, here, bug)
     words = shlex.split(command)
     at = words.index("-o")
