@@ -7,6 +7,7 @@ import json
 import os
 import socket
 import threading
+import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -25,6 +26,7 @@ class Gate:
     def __init__(self, port: int) -> None:
         self.port, self.is_open = port, True
         self.change: Callable[[bytes], bytes] = lambda data: data
+        self.has_passed_messages = False
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
         threading.Thread(target=self._accept, daemon=True).start()
@@ -43,6 +45,7 @@ class Gate:
     def _copy(self, source: socket.socket, sink: socket.socket) -> None:
         with contextlib.suppress(OSError):
             while (data := source.recv(1 << 16)) and self.is_open:
+                self.has_passed_messages |= b'{"id"' in data
                 sink.sendall(self.change(data))
         with contextlib.suppress(OSError):
             sink.shutdown(socket.SHUT_RDWR)
@@ -85,24 +88,41 @@ def test_three_brokers_of_librdkafka(group: Any) -> None:
     producer.close()
 
 
-def test_fetches_that_always_fail_are_told(group: Any) -> None:
-    """The gate stands in the broker's place, and ends each connection that has messages."""
+@contextlib.contextmanager
+def behind_a_gate(change: Callable[[bytes], bytes]) -> Iterator[str]:
+    """A mock broker that names the gate as its address. Gives that address."""
     producer, port = mocked(1)
     gate = Gate(port)
     theirs, ours = (b"127.0.0.1" + number.to_bytes(4, "big")
                     for number in (port, gate.listener.getsockname()[1]))
+    gate.change = lambda data: change(data).replace(theirs, ours)
+    yield gate.address
+    producer.close()
 
+
+def test_fetches_that_always_fail_are_told(group: Any) -> None:
+    """The gate ends each connection that has messages."""
     def change(data: bytes) -> bytes:
         if is_broken and b'{"id"' in data:
             raise OSError("cut")
-        return data.replace(theirs, ours)
-    is_broken, gate.change = True, change
-    with lake(group) as here:
-        here.pipeline("t", "mocked", brokers=gate.address)
+        return data
+    is_broken = True
+    with behind_a_gate(change) as address, lake(group) as here:
+        here.pipeline("t", "mocked", brokers=address)
         here.until_problem("t", "cannot read the topic mocked: broker")
         is_broken = False
         here.committed("t", 40)
-    producer.close()
+
+
+def test_a_slow_broker_is_waited_for(group: Any) -> None:
+    """As one with tiered storage or a quota: each answer with messages takes 3 s."""
+    def change(data: bytes) -> bytes:
+        time.sleep(3 if b'{"id"' in data else 0)
+        return data
+    with behind_a_gate(change) as address, lake(group) as here:
+        here.pipeline("t", "mocked", brokers=address)
+        here.committed("t", 40)
+        expect("task.failed" not in here.workers[0].said(), here.workers[0].said())
 
 
 @contextlib.contextmanager
@@ -116,7 +136,9 @@ def cluster(folder: str) -> Iterator[tuple[list[Broker], list[Gate]]]:
             broker.listeners["GATE"] = f"127.0.0.1:{gate.port}"
             broker.advertised["GATE"] = gate.address
             broker.settings += ("listener.security.protocol.map="
-                                "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,GATE:PLAINTEXT\n")
+                                "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,GATE:PLAINTEXT\n"
+                                f"broker.rack=zone{broker.number}\nreplica.selector.class="
+                                "org.apache.kafka.common.replica.RackAwareReplicaSelector\n")
             stack.callback(broker.kill)
             broker.start()
         yield brokers, gates
@@ -131,6 +153,18 @@ def until_partition(broker: Broker, topic: str, what: str, **wanted: Any) -> Non
             sorted(seen) == value if isinstance(seen := getattr(found.partitions[0], key), list)
             else seen == value for key, value in wanted.items())
     wait_for(is_so, what, PATIENCE_S)
+
+
+def it_reads_in_its_zone(here: Lake, gates: list[Gate]) -> None:
+    admin = here.broker.admin()
+    near = NewTopic("near", 1, replica_assignment=[[2, 3]])
+    admin.create_topics([near])["near"].result(PATIENCE_S)
+    here.broker.produce("near", numbered(0, 5))
+    here.pipeline("near", "near", brokers=gates[0].address, kafka_settings={"client.rack": "zone3"})
+    here.committed("near", 5)
+    used = [gate.has_passed_messages for gate in gates]
+    expect(used == [False, False, True], f"only the follower sends messages: {used}")
+    here.manage("DELETE", "/near")
 
 
 def leaders_are_killed(here: Lake, brokers: list[Broker], address: str) -> None:
@@ -176,5 +210,6 @@ def test_a_cluster_of_real_brokers(group: Any) -> None:
     if not ALL:
         raise Skip("needs TARN_ALL=1")
     with cluster(group.folder) as (brokers, gates), lake(group, brokers[0]) as here:
+        it_reads_in_its_zone(here, gates)
         leaders_are_killed(here, brokers, gates[1].address)
         an_election_is_unclean(here, brokers, gates)

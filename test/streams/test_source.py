@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """How a pipeline reads: where it begins, what it leaves out, and when it stops with a question."""
 
+import subprocess
 from typing import Any
 
 from confluent_kafka import Consumer, TopicPartition
@@ -148,6 +149,23 @@ def test_a_topic_made_anew_under_a_worker_stops_it(group: Any) -> None:
         goes_on_from_the_start(here)
 
 
+def test_a_topic_made_anew_is_known_by_its_id(group: Any) -> None:
+    """The new topic has no message at the offset of the last one that was committed."""
+    with lake(group) as here:
+        topic = here.topic()
+        here.broker.produce(topic, numbered(0, 5))
+        here.pipeline("t", topic)
+        here.committed("t", 5)
+        here.manage("POST", "/t/pause", {})
+        make_anew(here, topic)
+        admin = here.broker.admin()
+        for done in admin.delete_records([TopicPartition(topic, 0, 5)]).values():
+            done.result(120)
+        here.manage("POST", "/t/resume", {})
+        blocked(here, "topic-changed")
+        expect(ids(here.rows("t")) == list(range(5)), "nothing of the new topic")
+
+
 def test_a_rewind_reads_again(group: Any) -> None:
     with lake(group) as here:
         topic = here.topic(2)
@@ -174,13 +192,21 @@ def test_tls_and_sasl(group: Any) -> None:
         here.pipeline("mutual", topic, brokers=here.broker.listeners["SSL"], security="tls",
                       ca_certificate=authority, client_certificate=pem(here.broker, f"{USER}.crt"),
                       secrets={"client-key": pem(here.broker, f"{USER}.key")})
+        locked = subprocess.run(["openssl", "pkey", "-aes256", "-passout", f"pass:{PASSWORD}"],
+                                input=pem(here.broker, f"{USER}.key"), text=True, check=True,
+                                capture_output=True).stdout
+        here.pipeline("locked", topic, security="tls", ca_certificate=authority,
+                      brokers=here.broker.listeners["SSL"].replace("127.0.0.1", "localhost"),
+                      kafka_settings={"ssl.endpoint.identification.algorithm": "none"},
+                      client_certificate=pem(here.broker, f"{USER}.crt"),
+                      secrets={"client-key": locked, "client-key-password": PASSWORD})
         sasl = {"brokers": here.broker.listeners["SASL_SSL"], "security": "sasl-tls",
                 "sasl_user": USER, "ca_certificate": authority,
                 "secrets": {"sasl-password": PASSWORD}}
         mechanisms = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")
         for name in mechanisms:
             here.pipeline(name, topic, **sasl, sasl_mechanism=name, table=name.replace("-", "_"))
-        for name in ("mutual", *mechanisms):
+        for name in ("mutual", "locked", *mechanisms):
             expect(PASSWORD not in str(here.committed(name, 3)), "a secret is shown")
             here.manage("DELETE", f"/{name}")
         guess = {"secrets": {"sasl-password": "guess"}}

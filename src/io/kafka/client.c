@@ -177,8 +177,8 @@ static const char *cause_in(const char *text)
     if (has(text, "Invalid response size") ||
         (has(text, "Disconnected") &&
          (has(text, "APIVERSION_QUERY") || has(text, "SSL_HANDSHAKE"))))
-        return "it ends the connection at once: check that the pipeline's security is that of the "
-               "listener";
+        return "it ends the connection at once: if it is up, check that the pipeline's security is "
+               "that of the listener";
     if (has(text, "Disconnected") && has(text, "in state UP"))
         return "it has closed the connection; if it always does, it may need SASL";
     return NULL;
@@ -191,6 +191,8 @@ static void note_failure(struct kafka_client *client, const char *text)
     struct str name = {text, what == NULL ? 0 : (size_t)(what - text)};
     ptrdiff_t slash = str_rfind(name, '/');
     char whole[2 * KAFKA_ERROR_MAX];
+    if (str_is(name, "GroupCoordinator")) /* reading does not need it */
+        return;
     if (slash < 0 || str_find(name, ' ') >= 0) {
         kafka__note(client, text);
         return;
