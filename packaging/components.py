@@ -22,6 +22,7 @@ COMMON_LICENCES = pathlib.Path("/usr/share/common-licenses")
 # DuckDB's library comes as a file, with other parts in it.
 DUCKDB_LICENCE = ("MIT AND Apache-2.0 AND BSD-2-Clause AND BSD-3-Clause AND BSL-1.0 AND ICU AND "
                   "PostgreSQL AND Zlib")
+LIBRDKAFKA_LICENCE = "BSD-2-Clause AND BSD-3-Clause AND MIT AND Apache-2.0 AND ISC AND Zlib"
 DUCKDB_PLATFORMS = {"x86_64": "x64", "aarch64": "arm64"}
 
 
@@ -77,6 +78,15 @@ def duckdb_entry(arch: str, folder: pathlib.Path, version: str) -> dict[str, str
             "source": f"pkg:npm/%40duckdb/{package}@{version}", "licence_file": file}
 
 
+def librdkafka_entry(folder: pathlib.Path) -> dict[str, str]:
+    file = "licenses/librdkafka.txt"
+    unpacked = HERE.parent / "build-libraries" / "librdkafka"
+    shutil.copy(unpacked / "LICENSES.txt", folder / file)
+    version, package = (unpacked / "version").read_text().split()
+    return {"name": "librdkafka", "version": version, "licence": LIBRDKAFKA_LICENCE,
+            "source": f"pkg:npm/{package.replace('@', '%40', 1)}", "licence_file": file}
+
+
 def main(arguments: list[str]) -> None:
     if len(arguments) != 2:
         sys.exit(__doc__)
@@ -97,6 +107,7 @@ def main(arguments: list[str]) -> None:
                        "licence_file": file})
     version = (build / "duckdb" / "duckdb.version").read_text().strip()
     listed.append(duckdb_entry(arguments[0], folder, version))
+    listed.append(librdkafka_entry(folder))
     listed.sort(key=lambda entry: entry["name"])
     (folder / "components.json").write_text(json.dumps(listed, indent=2) + "\n")
 
