@@ -155,7 +155,8 @@ if rdkafka_is_own
   endforeach
   rdkafka_dep = declare_dependency(
     link_with: static_library('rdkafka', rdkafka_sources,
-      c_args: ['-w', '-std=gnu11', '-fno-sanitize=undefined', '-fno-strict-aliasing', '-g0']
+      c_args: ['-w', '-std=gnu11', '-fno-sanitize=undefined', '-fno-strict-aliasing', '-g0',
+               '-DXXH_NAMESPACE=rd_']  # it has a copy of xxHash
         + cc.get_supported_arguments('-ftrivial-auto-var-init=uninitialized', '-fzero-call-used-regs=skip',
                                      '-fstrict-flex-arrays=0', '-Wno-jump-misses-init')
         + (sanitized ? ['-O0'] : []),
