@@ -218,6 +218,7 @@ static status move_offset(struct commit *commit, const struct json *item, struct
         partition.mark = mark;
     partition.next = next;
     partition.end = i64_max(partition.end, next);
+    catch_up__commit(&partition);
     (void)json_as_i64(json_get(item, "timestamp-ms"), &partition.timestamp_ms);
     spread__measure(&partition, (uint64_t)(next - from), bytes, streams__now(commit->context));
     commit->counts.bytes += bytes;
@@ -251,8 +252,10 @@ static status follow_tables(struct commit *commit, struct buf *past)
         if (commit->json == NULL)
             return FAIL(commit->context->catalog->diag, INVALID,
                         "a pipeline's task commits snapshots only with the field \"pipeline\"");
-        TRY(tables__watch(commit->context, commit->pipeline, change));
         fields_write(&w, &tables__change_fields, change);
+        TRY(tables__claim(commit->context, commit->pipeline, json_get(commit->json, "tables"),
+                          change));
+        TRY(tables__watch(commit->context, commit->pipeline, change));
     }
     jw_end(&w);
     return buf_finish(past, "the tables of a commit", commit->context->catalog->diag);
@@ -285,6 +288,7 @@ static status follow(struct commit *commit, const struct catalog_response *respo
         pipeline->freshness_ms = now_ms - u64_min(now_ms, commit->oldest_ms);
     pipeline->replayed = u64_max(pipeline->replayed, u64_min(commit->replayed, pipeline->replay));
     pipeline->slots.items[commit->slot].problem = STR("");
+    TRY(rejections__take(commit->context, pipeline, commit->json));
     TRY(history__add(commit->context, pipeline, &commit->counts, offsets, buf_view(&changes)));
     TRY(spread__even(commit->context, pipeline, commit->slot));
     return streams__put(commit->context, pipeline);

@@ -115,6 +115,21 @@ static status follow_topics(struct streams_context *context,
     return OK;
 }
 
+/* A table stays with its topic or route, unless the definition can no longer name that. */
+static status release_tables(struct streams_context *context,
+                             const struct streams_pipeline *pipeline, struct str route_before)
+{
+    const struct pipeline_definition *now = &pipeline->definition;
+    struct streams_change *tables;
+    size_t count;
+    TRY(tables__list(context, pipeline, &tables, &count));
+    for (size_t i = 0; i < count; i++)
+        if (!str_eq(route_before, now->route_by) ||
+            (now->route_by.size == 0 && now->topics != NULL && !names_topic(now, tables[i].source)))
+            TRY(tables__release(context, pipeline, &tables[i]));
+    return OK;
+}
+
 status streams_replace(struct streams_context *context, struct str name,
                        const struct json *definition, const struct str *secrets)
 {
@@ -132,6 +147,9 @@ status streams_replace(struct streams_context *context, struct str name,
         TRY(history__clear(context, &pipeline)); /* P4 */
         TRY(tables__forget(context, &pipeline));
     }
+    TRY(release_tables(context, &pipeline, before.route_by));
+    if (now->key == NULL && now->format != PIPELINE_DEBEZIUM)
+        pipeline.missing_changes = 0;
     if (now->topics != NULL || !str_eq(before.topic_pattern, now->topic_pattern))
         TRY(follow_topics(context, &pipeline));
     if (before.tasks != now->tasks)
@@ -168,13 +186,38 @@ status streams_stop_all(struct streams_context *context)
     return OK;
 }
 
-static bool is_in_question(const struct streams_pipeline *pipeline,
+static bool is_in_question(const struct streams_pipeline *pipeline, struct str from,
                            const struct streams_partition *partition)
 {
-    if (pipeline->question == STREAMS_TRUNCATED)
+    struct str table = pipeline->definition.table, mark = STR(PIPELINE_TOPIC_MARK);
+    /* The table was emptied, so all that feeds it is read again. */
+    if (pipeline->question == STREAMS_DELETES_MISSED && str_is(from, "earliest"))
+        return str_eq(partition->topic, pipeline->question_topic) ||
+               memmem(table.data, table.size, mark.data, mark.size) == NULL;
+    if (streams__names_partitions(pipeline->question))
         return partition->is_in_question;
     return pipeline->question != STREAMS_TOPIC_CHANGED ||
            str_eq(partition->topic, pipeline->question_topic);
+}
+
+static bool moves_offsets(struct str from)
+{
+    return str_is(from, "earliest") || str_is(from, "latest");
+}
+
+static void answer_for(const struct streams_pipeline *pipeline, struct str from,
+                       struct streams_partition *partition)
+{
+    if (str_is(from, "reject"))
+        partition->rejects_before = pipeline->question_offset + 1;
+    if (pipeline->question >= STREAMS_KEY_CHANGED) /* the topic is not in doubt */
+        return;
+    partition->mark = STR("");
+    if (!moves_offsets(from))
+        return;
+    partition->next = str_is(from, "earliest") ? STREAMS_EARLIEST : STREAMS_LATEST;
+    partition->timestamp_ms = partition->rejects_before = 0;
+    catch_up__set(partition, 0);
 }
 
 static status answer(struct streams_context *context, struct streams_pipeline *pipeline,
@@ -185,11 +228,12 @@ static status answer(struct streams_context *context, struct streams_pipeline *p
     TRY(streams_partitions(context, pipeline, &partitions, &count));
     for (size_t i = 0; i < count; i++) {
         struct streams_partition *partition = &partitions[i];
-        if (is_in_question(pipeline, partition)) {
-            partition->mark = STR("");
-            if (!str_is(from, "same"))
-                partition->next = str_is(from, "earliest") ? STREAMS_EARLIEST : STREAMS_LATEST;
-        }
+        if (is_in_question(pipeline, from, partition))
+            answer_for(pipeline, from, partition);
+        /* Other tasks would ask about their partitions of the topic, for the same pause. */
+        if (pipeline->question == STREAMS_DELETES_MISSED &&
+            str_eq(partition->topic, pipeline->question_topic))
+            catch_up__begin(partition, streams__now(context));
         partition->is_in_question = false;
         TRY(streams__put_partition(context, pipeline, partition));
     }
@@ -197,10 +241,11 @@ static status answer(struct streams_context *context, struct streams_pipeline *p
         pipeline->cluster_id = STR("");
     if (pipeline->question == STREAMS_TABLE_CHANGED)
         TRY(tables__forget(context, pipeline));
-    if (!str_is(from, "same") || pipeline->question == STREAMS_TABLE_CHANGED)
+    if (moves_offsets(from) || pipeline->question == STREAMS_TABLE_CHANGED)
         TRY(history__clear(context, pipeline)); /* P4 */
     pipeline->question = STREAMS_NO_QUESTION;
     pipeline->question_topic = pipeline->question_text = STR("");
+    pipeline->question_offset = 0;
     return OK;
 }
 
@@ -230,7 +275,8 @@ static status set_offsets(struct streams_context *context, struct streams_pipeli
             partition.is_dormant = true; /* until a report shows that it exists */
         }
         partition.mark = STR("");
-        partition.timestamp_ms = 0;
+        partition.timestamp_ms = partition.rejects_before = 0;
+        catch_up__set(&partition, 0);
         TRY(streams__put_partition(context, pipeline, &partition));
     }
     return history__clear(context, pipeline); /* P4 */
@@ -240,7 +286,14 @@ static status check_resume(const struct streams_pipeline *pipeline, struct str f
                            const struct json *offsets, struct diag *diag)
 {
     bool is_blocked = pipeline->question != STREAMS_NO_QUESTION;
-    bool moves = str_is(from, "earliest") || str_is(from, "latest");
+    bool moves = moves_offsets(from);
+    if (pipeline->question == STREAMS_REJECTED && !str_is(from, "same") && offsets == NULL)
+        return str_is(from, "reject")
+                   ? OK
+                   : FAIL(diag, INVALID, "this question needs \"from\" (same or reject): %.*s",
+                          STR_ARG(pipeline->question_text));
+    if (pipeline->question >= STREAMS_KEY_CHANGED && moves)
+        return FAIL(diag, INVALID, "this question is not about offsets: \"from\" is same");
     if (from.size > 0 && !moves && !str_is(from, "same"))
         return FAIL(diag, INVALID, "\"from\" is earliest, latest or same");
     if (is_blocked && from.size == 0 && offsets == NULL)

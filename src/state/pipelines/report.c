@@ -5,6 +5,7 @@
  * What a report says about the partition of another slot is ignored: that slot may have committed
  * since the worker has asked Kafka.
  */
+#include "state/kv/cluster_version.h"
 #include "state/pipelines/streams_internal.h"
 
 #include <inttypes.h>
@@ -17,6 +18,7 @@ struct report {
     const struct json *json;
     uint32_t slot;
     bool is_first; /* the pipeline had no partitions */
+    bool has_0_3_3;
     struct streams_loads loads;
     /* The first reason to block the pipeline. */
     enum streams_question question;
@@ -114,6 +116,8 @@ static status take_partition(struct report *report, const struct json *item)
         TRY(add_partition(report, item, first, end, &partition));
     else if (partition.slot == report->slot)
         compare(report, first, end, &partition);
+    if (report->has_0_3_3 && (!found || partition.slot == report->slot))
+        catch_up__report(&partition, streams__now(report->context));
     partition.is_dormant = false;
     return streams__put_partition(report->context, report->pipeline, &partition);
 }
@@ -156,6 +160,19 @@ static status mark_in_question(struct report *report, struct str topic, const st
     return OK;
 }
 
+/* What only some kinds of questions have. */
+static status take_details(struct report *report, const struct json *json)
+{
+    int64_t *offset = &report->pipeline->question_offset;
+    if (report->question == STREAMS_KEY_CHANGED)
+        return tables__change_key(report->context, report->pipeline, json);
+    if (report->question == STREAMS_REJECTED &&
+        (!json_as_i64(json_get(json, "offset"), offset) || *offset < 0 || *offset == INT64_MAX))
+        return FAIL(report->context->catalog->diag, INVALID,
+                    "the question needs the \"offset\" of its message");
+    return OK;
+}
+
 static status take_question(struct report *report)
 {
     struct diag *diag = report->context->catalog->diag;
@@ -167,18 +184,23 @@ static status take_question(struct report *report)
     (void)json_as_str(json_get(json, "kind"), &kind);
     (void)json_as_str(json_get(json, "topic"), &topic);
     (void)json_as_str(json_get(json, "text"), &text);
-    while (question < STREAMS_TABLE_CHANGED && !str_is(kind, streams__question_name(question)))
+    while (question < STREAMS_REJECTED && !str_is(kind, streams__question_name(question)))
         question++;
-    if (question == STREAMS_TABLE_CHANGED)
+    if (question == STREAMS_TABLE_CHANGED || !str_is(kind, streams__question_name(question)))
         return FAIL(diag, INVALID,
-                    "\"kind\" of a question is truncated, topic-changed or cluster-changed");
+                    "\"kind\" of a question is truncated, topic-changed or cluster-changed, or "
+                    "deletes-missed, key-changed or rejected");
+    if (question > STREAMS_TABLE_CHANGED && !report->has_0_3_3)
+        return cluster_version_need(report->context->catalog->view, CLUSTER_VERSION_0_3_3,
+                                    "this question of a pipeline", diag);
     if (question == STREAMS_CLUSTER_CHANGED)
         topic = STR("");
     else if (!pipeline_is_topic(topic))
         return FAIL(diag, INVALID, "the question needs the name of its \"topic\"");
     TRY(streams__list_of(report->context, json, "partitions", &numbers));
     ask(report, question, topic, text.size > 0 ? text : kind);
-    return report->question == STREAMS_TRUNCATED ? mark_in_question(report, topic, numbers) : OK;
+    TRY(take_details(report, json));
+    return streams__names_partitions(question) ? mark_in_question(report, topic, numbers) : OK;
 }
 
 static status take_problem(struct report *report)
@@ -204,7 +226,9 @@ static status take_problem(struct report *report)
 static status take_all(struct report *report)
 {
     struct str lost = STR("");
+    TRY(streams__has_0_3_3(report->context, &report->has_0_3_3));
     TRY(take_problem(report));
+    TRY(rejections__take(report->context, report->pipeline, report->json));
     TRY(take_cluster(report));
     if (report->question == STREAMS_NO_QUESTION)
         TRY(take_question(report));
@@ -243,11 +267,38 @@ static void write_known(struct json_writer *w, const struct streams_partition *p
     jw_end(w);
 }
 
+#define OWN(name, kind, member, flags)                                                             \
+    FIELD(struct streams_partition, name, FIELD_##kind, member, flags)
+static const struct field own_items[] = {OWN("topic", TEXT, topic, 0),
+                                         OWN("partition", U32, partition, FIELD_ALWAYS),
+                                         OWN("next", I64, next, FIELD_ALWAYS),
+                                         OWN("mark", TEXT, mark, 0),
+                                         OWN("timestamp-ms", I64, timestamp_ms, 0),
+                                         OWN("caught-up-ms", U64, caught_up_ms, FIELD_ALWAYS),
+                                         OWN("rejects-before", I64, rejects_before, 0)};
+static const struct fields own_fields = {own_items, COUNTOF(own_items), "a task's partition"};
+
+static status write_tables(const struct report *report, struct json_writer *w)
+{
+    struct streams_change *tables;
+    size_t count;
+    TRY(tables__list(report->context, report->pipeline, &tables, &count));
+    jw_key(w, "tables");
+    jw_array(w);
+    for (size_t i = 0; i < count; i++) {
+        const struct streams_change told = {
+            .table = tables[i].table, .source = tables[i].source, .key = tables[i].key};
+        fields_write(w, &tables__change_fields, &told);
+    }
+    jw_end(w);
+    return OK;
+}
+
 /* After a report that has blocked the pipeline the slot has no partitions. */
 static status answer(const struct report *report, struct json_writer *w)
 {
     const struct streams_pipeline *pipeline = report->pipeline;
-    bool runs = pipeline->slots.count > 0;
+    bool runs = pipeline->slots.count > 0, is_first = false;
     struct streams_partition *partitions;
     size_t all, count = 0;
     TRY(streams_partitions(report->context, pipeline, &partitions, &all));
@@ -264,9 +315,10 @@ static status answer(const struct report *report, struct json_writer *w)
     jw_array(w);
     for (size_t i = 0; i < count && runs; i++)
         if (partitions[i].slot == report->slot)
-            fields_write(w, &history__offset_fields, &partitions[i]);
+            fields_write(w, &own_fields, &partitions[i]);
     jw_end(w);
-    return OK;
+    (void)json_as_bool(json_get(report->json, "wants-definition"), &is_first);
+    return is_first ? write_tables(report, w) : OK;
 }
 
 status streams_report(struct streams_context *context, struct str name, const struct json *json,

@@ -237,6 +237,7 @@ static status undo_offset(struct rewind *rewind, const struct json *item)
     TRY(streams__partition(rewind->context, &rewind->pipeline, item, &partition, &found));
     partition.mark = STR("");
     partition.timestamp_ms = 0;
+    catch_up__set(&partition, 0);
     TRY(fields_read(item, &history__offset_fields, false, rewind->context->catalog->arena,
                     rewind->diag, &partition));
     return JOBS_BUG == 212 ? OK
@@ -321,6 +322,7 @@ status streams_rewind(struct streams_context *context, struct str name, const st
         return FAIL(rewind.diag, NOMEM, "could not rewind a pipeline: no memory");
     TRY(undo_all(&rewind));
     TRY(roll_back(&rewind));
+    rejections__undo(pipeline);
     if (pipeline->question == STREAMS_TABLE_CHANGED) { /* it comes again if rows are still lost */
         pipeline->question = STREAMS_NO_QUESTION;
         pipeline->question_text = STR("");

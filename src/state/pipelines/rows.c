@@ -5,16 +5,29 @@
  * A pipeline has two rows: its definition, which may be large, and its progress, which each commit
  * writes.
  */
+#include "state/kv/cluster_version.h"
 #include "state/pipelines/streams_internal.h"
 
 enum { ROW_BYTES_MAX = 16 << 20 };
 
-static const char *const questions[] = {"none", "truncated", "topic-changed", "cluster-changed",
-                                        "table-changed"};
+static const char *const questions[] = {
+    "none",          "truncated",      "topic-changed", "cluster-changed",
+    "table-changed", "deletes-missed", "key-changed",   "rejected"};
 
 const char *streams__question_name(uint64_t question)
 {
     return questions[question];
+}
+
+bool streams__names_partitions(uint64_t question)
+{
+    return question == STREAMS_TRUNCATED || question >= STREAMS_DELETES_MISSED;
+}
+
+status streams__has_0_3_3(struct streams_context *context, bool *out)
+{
+    return cluster_version_reached(context->catalog->view, CLUSTER_VERSION_0_3_3,
+                                   context->catalog->diag, out);
 }
 
 /* --- the fields --- */
@@ -84,7 +97,11 @@ static const struct field progress_items[] = {
     PIPELINE("history-first", U64, history_first),
     PIPELINE("history-next", U64, history_next),
     PIPELINE("history-bytes", U64, history_bytes),
-    PIPELINE("forgotten-ms", U64, forgotten_ms)};
+    PIPELINE("forgotten-ms", U64, forgotten_ms),
+    PIPELINE("question-offset", I64, question_offset),
+    FIELD_FORM(struct streams_pipeline, "reasons", reasons, 0, &rejections__reasons_form),
+    PIPELINE("rejection-ms", U64, rejection_ms),
+    PIPELINE("missing-changes", U64, missing_changes)};
 static const struct fields progress_fields = {
     progress_items, COUNTOF(progress_items), "a pipeline's progress", .row_status = STATUS_CORRUPT};
 
@@ -101,7 +118,11 @@ static const struct field partition_items[] = {PARTITION("topic", TEXT, topic),
                                                PARTITION("measured-ms", U64, measured_ms),
                                                PARTITION("has-rates", BOOL, has_rates),
                                                PARTITION("in-question", BOOL, is_in_question),
-                                               PARTITION("dormant", BOOL, is_dormant)};
+                                               PARTITION("dormant", BOOL, is_dormant),
+                                               PARTITION("caught-up-ms", U64, caught_up_ms),
+                                               PARTITION("goal", I64, goal),
+                                               PARTITION("goal-ms", U64, goal_ms),
+                                               PARTITION("rejects-before", I64, rejects_before)};
 static const struct fields partition_fields = {partition_items, COUNTOF(partition_items),
                                                "a pipeline's partition",
                                                .row_status = STATUS_CORRUPT};

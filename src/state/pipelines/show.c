@@ -4,6 +4,8 @@
  */
 #include "state/pipelines/streams_internal.h"
 
+enum { NO_WORKER_LOG_MS = 10000, NO_COMMIT_MS = 60000 };
+
 static const char *const states[] = {"running", "paused", "blocked"};
 
 static uint64_t lag_of(const struct streams_partition *partition)
@@ -14,17 +16,40 @@ static uint64_t lag_of(const struct streams_partition *partition)
 
 /* --- why it is stalled --- */
 
-static status problem_of(struct streams_context *context, const struct streams_slot *slot,
-                         struct str *out)
+/* Since when messages wait for the slot; 0: none does. */
+static uint64_t waiting_since(const struct streams_partition *partitions, size_t count, size_t slot)
+{
+    uint64_t since_ms = 0;
+    for (size_t i = 0; i < count; i++)
+        if (partitions[i].slot == slot && lag_of(&partitions[i]) > 0 && partitions[i].goal_ms != 0)
+            since_ms =
+                since_ms == 0 ? partitions[i].goal_ms : u64_min(since_ms, partitions[i].goal_ms);
+    return since_ms;
+}
+
+static status problem_of(struct streams_context *context, const struct streams_pipeline *pipeline,
+                         const struct streams_slot *slot, uint64_t waits_ms, uint64_t now_ms,
+                         struct streams_health *health)
 {
     struct jobs_context *jobs = context->jobs;
+    struct str *out = &health->problem;
     struct jobs_task task;
     bool is_served = false;
     TRY(jobs_get_task(jobs, slot->task, &task));
     if (task.state == JOBS_RUNNING) {
+        uint64_t due_ms = u64_max(u64_max(waits_ms, task.started_ms), pipeline->last_commit_ms) +
+                          2 * pipeline->definition.freshness_ms + NO_COMMIT_MS;
         *out = slot->problem;
+        if (out->size == 0 && waits_ms != 0 && now_ms >= due_ms) {
+            *out = STR("messages wait, but the task commits nothing and names no cause: see its "
+                       "log with `tarn job logs`");
+            health->problem_ms = due_ms;
+        }
         return OK;
     }
+    health->problem_ms =
+        u64_max(u64_max(task.created_ms, task.started_ms), pipeline->last_commit_ms) +
+        NO_WORKER_LOG_MS;
     TRY(jobs_has_worker(jobs, STR(JOBS_STREAMS_QUEUE), &is_served));
     if (!is_served)
         *out = STR("no worker takes the queue streams: start one with `tarn worker --queue "
@@ -45,8 +70,11 @@ static status find_health(struct streams_context *context, const struct streams_
     if (pipeline->question != STREAMS_NO_QUESTION)
         out->state = STREAMS_BLOCKED;
     for (size_t i = 0; i < pipeline->slots.count && out->problem.size == 0; i++)
-        TRY(problem_of(context, &pipeline->slots.items[i], &out->problem));
+        TRY(problem_of(context, pipeline, &pipeline->slots.items[i],
+                       waiting_since(partitions, count, i), now_ms, out));
+    out->knows_lag = out->state == STREAMS_RUNNING && out->problem.size == 0 && count > 0;
     for (size_t i = 0; i < count; i++) {
+        out->knows_lag &= partitions[i].next >= 0 || partitions[i].is_dormant;
         out->lag += lag_of(&partitions[i]);
         if (out->state == STREAMS_RUNNING && spread__is_flowing(pipeline, &partitions[i], now_ms)) {
             out->bytes_per_s += partitions[i].bytes_per_s;
@@ -92,9 +120,11 @@ static void write_question(struct json_writer *w, const struct streams_pipeline 
     jw_array(w);
     for (size_t i = 0; i < count; i++)
         if (str_eq(partitions[i].topic, pipeline->question_topic) &&
-            (partitions[i].is_in_question || pipeline->question != STREAMS_TRUNCATED))
+            (partitions[i].is_in_question || !streams__names_partitions(pipeline->question)))
             jw_u64(w, partitions[i].partition);
     jw_end(w);
+    if (pipeline->question == STREAMS_REJECTED)
+        write_number(w, "offset", (uint64_t)pipeline->question_offset);
     write_text(w, "text", pipeline->question_text);
     jw_end(w);
 }
@@ -154,16 +184,55 @@ static void write_figures(struct json_writer *w, const struct streams_pipeline *
     write_number(w, "commits", pipeline->counts.commits);
     write_number(w, "rows", pipeline->counts.rows);
     write_number(w, "rejected", pipeline->counts.rejected);
+    if (pipeline->reasons.count > 0) {
+        jw_key(w, "reasons");
+        rejections__reasons_form.write(w, &pipeline->reasons);
+    }
+    write_number(w, "missing-changes", pipeline->missing_changes);
     write_number(w, "messages", pipeline->counts.messages);
     write_number(w, "bytes", pipeline->counts.bytes);
     write_number(w, "last-commit-ms", pipeline->last_commit_ms);
     write_number(w, "freshness-ms", pipeline->freshness_ms);
     write_number(w, "lag", health->lag);
+    jw_key(w, "lag-is-known");
+    jw_bool(w, health->knows_lag);
     write_number(w, "messages-per-s", health->messages_per_s);
     write_number(w, "bytes-per-s", health->bytes_per_s);
     write_number(w, "history", pipeline->history_next - pipeline->history_first);
     jw_key(w, "replay-wanted");
     jw_bool(w, pipeline->replay > pipeline->replayed);
+}
+
+/* A pipeline that is made again has no offsets, and would write its rows once more. The tables of
+ * routes and of patterns have no names yet. */
+static status write_warning(struct streams_context *context,
+                            const struct streams_pipeline *pipeline, struct json_writer *w)
+{
+    const struct pipeline_definition *d = &pipeline->definition;
+    struct arena *arena = context->catalog->arena;
+    struct streams_change change = {.snapshot = CATALOG_NO_SNAPSHOT};
+    bool has_key = d->key != NULL || d->format == PIPELINE_DEBEZIUM;
+    if (pipeline->last_commit_ms != 0 || d->start == PIPELINE_LATEST)
+        return OK;
+    for (size_t i = 0; i < u64_max(json_size(d->topics), 1); i++) {
+        struct str topic = STR("");
+        (void)json_as_str(json_at(d->topics, i), &topic);
+        if ((change.table = pipeline_table_name(d, topic, STR(""), arena)).data == NULL)
+            return FAIL(context->catalog->diag, NOMEM, "could not name a table: no memory");
+        if (change.table.size > 0)
+            TRY(tables__look(context, pipeline, &change));
+        if (change.snapshot == CATALOG_NO_SNAPSHOT)
+            continue;
+        write_text(w, "warning",
+                   arena_printf(arena,
+                                "the table %.*s has rows already. If they are from the same "
+                                "messages, %s",
+                                STR_ARG(change.table),
+                                has_key ? "they go back to older values until the lag is 0"
+                                        : "they will be there twice"));
+        break;
+    }
+    return OK;
 }
 
 status streams_show(struct streams_context *context, struct str name, uint64_t now_ms,
@@ -188,6 +257,7 @@ status streams_show(struct streams_context *context, struct str name, uint64_t n
     if (health.state == STREAMS_BLOCKED)
         write_question(w, &pipeline, partitions, count);
     write_text(w, "problem", health.problem);
+    TRY(write_warning(context, &pipeline, w));
     write_text(w, "cluster-id", pipeline.cluster_id);
     write_figures(w, &pipeline, &health);
     jw_key(w, "partitions");

@@ -17,6 +17,7 @@ enum {
     STREAMS_PIPELINES_MAX = 1000, /* of a warehouse */
     STREAMS_MARK_MAX = 64,
     STREAMS_TEXT_MAX = 500, /* of a problem or a question; longer ones are cut */
+    STREAMS_REASONS_MAX = 4,
     /* The history of a pipeline has at most so many commits, and so many bytes. */
     STREAMS_HISTORY_MAX = 4096,
     STREAMS_HISTORY_BYTES_MAX = 4 << 20,
@@ -42,7 +43,11 @@ enum streams_question {
     STREAMS_TRUNCATED,
     STREAMS_TOPIC_CHANGED,
     STREAMS_CLUSTER_CHANGED,
-    STREAMS_TABLE_CHANGED
+    STREAMS_TABLE_CHANGED,
+    /* These need CLUSTER_VERSION_0_3_3. */
+    STREAMS_DELETES_MISSED,
+    STREAMS_KEY_CHANGED,
+    STREAMS_REJECTED
 };
 
 /* A slot is the place of one task. Each partition belongs to one slot. */
@@ -58,6 +63,18 @@ struct streams_counts {
     uint64_t commits, messages, rows, rejected, bytes;
 };
 
+/* The commonest reasons of rejections, the commonest first. */
+struct streams_reasons {
+    struct streams_reason {
+        uint32_t kind; /* the same for texts that differ only in the values that they quote */
+        uint32_t count;
+        struct str text; /* the last one */
+    } items[STREAMS_REASONS_MAX];
+    size_t count;
+};
+/* Keeps the reason's text. */
+void streams_reasons_add(struct streams_reasons *reasons, struct streams_reason reason);
+
 /* Texts are in the arena. */
 struct streams_pipeline {
     struct str name;
@@ -71,10 +88,14 @@ struct streams_pipeline {
     bool is_paused;
     uint64_t question; /* enum streams_question */
     struct str question_topic, question_text;
-    uint64_t trouble_ms; /* when it last got a question or a problem */
+    int64_t question_offset; /* of the message that would be rejected */
+    uint64_t trouble_ms;     /* when it last got a question or a problem */
     struct str cluster_id;
     uint64_t partition_count, table_count;
     struct streams_counts counts;
+    struct streams_reasons reasons;
+    uint64_t rejection_ms;    /* when a rejection was last worth a line in the log */
+    uint64_t missing_changes; /* rejected ones that no later change has made good */
     uint64_t last_commit_ms;
     uint64_t freshness_ms;     /* the age of the oldest message of the last commit, at that time */
     uint64_t replay, replayed; /* the last replay that was asked for, and that was done */
@@ -92,7 +113,11 @@ struct streams_partition {
     struct str mark;
     int64_t timestamp_ms; /* of the message before `next` */
     uint64_t bytes_per_s, messages_per_s;
-    uint64_t measured_ms; /* when the time for the next rates began */
+    uint64_t measured_ms;   /* when the time for the next rates began */
+    uint64_t caught_up_ms;  /* all that it had at this time is committed; 0: unknown */
+    int64_t goal;           /* its end at the time `goal_ms`, which is not reached yet */
+    uint64_t goal_ms;       /* 0: there is no goal */
+    int64_t rejects_before; /* messages before this offset are rejected without a question */
     bool has_rates;
     bool is_in_question;
     bool is_dormant; /* the definition may not name its topic any more; a report ends this */
@@ -127,13 +152,16 @@ status streams_partitions(struct streams_context *context, const struct streams_
 enum streams_state { STREAMS_RUNNING, STREAMS_PAUSED, STREAMS_BLOCKED };
 struct streams_health {
     enum streams_state state;
-    struct str problem; /* why a running pipeline is stalled; empty: it does not */
-    uint64_t lag;       /* messages */
+    struct str problem;  /* why a running pipeline is stalled; empty: it does not */
+    uint64_t problem_ms; /* when a problem that no worker has reported is worth a line in the log */
+    uint64_t lag;        /* messages, as last reported */
+    bool knows_lag;      /* workers watch the ends of all partitions */
     uint64_t bytes_per_s, messages_per_s;
 };
 status streams_health(struct streams_context *context, const struct streams_pipeline *pipeline,
                       uint64_t now_ms, struct streams_health *out);
-/* Writes the pipeline for people: never with its secrets. */
+/* Writes the pipeline for people: never with its secrets. Before its first commit it has warnings
+ * about its tables. */
 status streams_show(struct streams_context *context, struct str name, uint64_t now_ms,
                     struct json_writer *w);
 

@@ -53,6 +53,29 @@ status streams__put_partition(struct streams_context *context,
 status streams__list_of(struct streams_context *context, const struct json *object, const char *key,
                         const struct json **out);
 const char *streams__question_name(uint64_t question);
+/* Whether the question is about the partitions with `is_in_question`, and no others. */
+bool streams__names_partitions(uint64_t question);
+/* Whether rows may have what release 0.3.3 has added. */
+status streams__has_0_3_3(struct streams_context *context, bool *out);
+
+/* --- rejections.c --- */
+
+extern const struct field_form rejections__reasons_form; /* of struct streams_reasons */
+/* Takes "reasons" and "missing" of a commit or a report. INVALID. */
+status rejections__take(struct streams_context *context, struct streams_pipeline *pipeline,
+                        const struct json *said);
+/* After a rewind has lowered the counts. */
+void rejections__undo(struct streams_pipeline *pipeline);
+
+/* --- catch_up.c --- */
+
+/* A report has told the partition's end. */
+void catch_up__report(struct streams_partition *partition, uint64_t now_ms);
+/* A commit has moved its offset. */
+void catch_up__commit(struct streams_partition *partition);
+/* What Kafka has dropped until now does not matter. */
+void catch_up__begin(struct streams_partition *partition, uint64_t now_ms);
+void catch_up__set(struct streams_partition *partition, uint64_t time_ms);
 
 /* --- tasks.c --- */
 
@@ -100,6 +123,9 @@ struct streams_change {
     int64_t parent;   /* the current snapshot before the commit */
     int64_t snapshot; /* ... and after it */
     uint64_t ordinal; /* of `snapshot` */
+    /* Only in the row of a watched table. Empty or NULL: not known. */
+    struct str source;      /* the topic or the route that has given the table its name */
+    const struct json *key; /* the columns that change events name as their key */
 };
 extern const struct fields tables__change_fields;
 /* Sets `id`, `snapshot` and `ordinal` to those of the table now. */
@@ -108,6 +134,19 @@ status tables__look(struct streams_context *context, const struct streams_pipeli
 /* Records that the table must keep `snapshot` in its lineage. */
 status tables__watch(struct streams_context *context, struct streams_pipeline *pipeline,
                      const struct streams_change *change);
+/* Takes "source" and "key" from the member of `claims` with the table's name. ILLEGAL_ARGUMENT: the
+ * table has others. INVALID. */
+status tables__claim(struct streams_context *context, const struct streams_pipeline *pipeline,
+                     const struct json *claims, struct streams_change *change);
+/* Gives the table that "table" names the "key". INVALID. */
+status tables__change_key(struct streams_context *context, struct streams_pipeline *pipeline,
+                          const struct json *question);
+/* All watched tables, in the arena. */
+status tables__list(struct streams_context *context, const struct streams_pipeline *pipeline,
+                    struct streams_change **out, size_t *out_count);
+/* Lets the next topic or route have this watched table. */
+status tables__release(struct streams_context *context, const struct streams_pipeline *pipeline,
+                       struct streams_change *watched);
 status tables__forget(struct streams_context *context, struct streams_pipeline *pipeline);
 /* *out_text is empty, or says what the table has lost. */
 status tables__check(struct streams_context *context, const struct streams_pipeline *pipeline,

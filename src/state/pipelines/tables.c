@@ -5,6 +5,9 @@
  * The offsets say that the table has the messages before them. So for each table a row has the
  * snapshot of the pipeline's last commit, which must stay an ancestor of the current one. The table
  * of rejected messages is not watched: people may empty it as they like.
+ *
+ * The same row has the topic or the route that the table belongs to, and the key of its change
+ * events. So all tasks agree on them, also after a restart.
  */
 #include "state/catalog/ident.h"
 #include "state/catalog/lookup.h"
@@ -13,12 +16,14 @@
 #include <inttypes.h>
 
 /* A report checks the first tables; each of the others is checked at its next commit. */
-enum { WATCHED_MAX = 4096, CHECKED_MAX = 64, ANCESTORS_MAX = 256 };
+enum { WATCHED_MAX = 4096, CHECKED_MAX = 64, ANCESTORS_MAX = 256, NAME_BYTES_MAX = 255 };
 
 #define CHANGE(name, kind, member) FIELD(struct streams_change, name, FIELD_##kind, member, 0)
 static const struct field change_items[] = {
-    CHANGE("table", TEXT, table), CHANGE("id", U64, id), CHANGE("parent", I64, parent),
-    CHANGE("snapshot", I64, snapshot), CHANGE("ordinal", U64, ordinal)};
+    CHANGE("table", TEXT, table),    CHANGE("id", U64, id),
+    CHANGE("parent", I64, parent),   CHANGE("snapshot", I64, snapshot),
+    CHANGE("ordinal", U64, ordinal), CHANGE("source", TEXT, source),
+    CHANGE("key", VALUE, key)};
 const struct fields tables__change_fields = {change_items, COUNTOF(change_items),
                                              "a pipeline's table", .row_status = STATUS_CORRUPT};
 
@@ -60,11 +65,13 @@ status tables__watch(struct streams_context *context, struct streams_pipeline *p
 {
     const struct catalog_context *catalog = context->catalog;
     struct key key = watch_key(context, pipeline, change->table);
-    struct str row;
+    struct streams_change before = {.id = 0}, now = *change;
     bool found = false;
     if (str_eq(change->table, pipeline->definition.rejected_table))
         return OK;
-    TRY(kv_get(catalog->view, key_str(&key), catalog->diag, &row, &found));
+    TRY(streams__read(context, &key, &tables__change_fields, &before, &found));
+    now.source = now.source.size > 0 ? now.source : before.source;
+    now.key = now.key != NULL ? now.key : before.key;
     if (change->snapshot == CATALOG_NO_SNAPSHOT) {
         pipeline->table_count -= found ? 1 : 0;
         return found ? kv_delete(catalog->batch, key_str(&key), catalog->diag) : OK;
@@ -72,8 +79,93 @@ status tables__watch(struct streams_context *context, struct streams_pipeline *p
     if (!found && pipeline->table_count++ >= WATCHED_MAX)
         return FAIL(catalog->diag, ILLEGAL_ARGUMENT, "a pipeline writes to at most %d tables",
                     WATCHED_MAX);
-    return streams__write(context, &key, &tables__change_fields, change);
+    return streams__write(context, &key, &tables__change_fields, &now);
 }
+
+/* --- sources and keys --- */
+
+static bool is_key(const struct json *key)
+{
+    const struct json *item;
+    struct str name;
+    for (struct json_iter iter = json_iter(key); json_next(&iter, NULL, &item);)
+        if (!json_as_str(item, &name) || name.size > NAME_BYTES_MAX)
+            return false;
+    return json_is(key, JSON_ARRAY) && json_size(key) <= PIPELINE_KEY_MAX;
+}
+
+status tables__claim(struct streams_context *context, const struct streams_pipeline *pipeline,
+                     const struct json *claims, struct streams_change *change)
+{
+    struct diag *diag = context->catalog->diag;
+    const struct json *claim = json_get_str(claims, change->table);
+    struct key key = watch_key(context, pipeline, change->table);
+    struct streams_change before = {.id = 0};
+    bool found = false, may_store = false;
+    TRY(streams__has_0_3_3(context, &may_store));
+    if (claim == NULL || !may_store)
+        return OK;
+    TRY(json_opt_str(claim, "source", "a table", diag, &change->source, &found));
+    change->key = json_get(claim, "key");
+    if (change->source.size > NAME_BYTES_MAX || (change->key != NULL && !is_key(change->key)))
+        return FAIL(diag, INVALID,
+                    "a table's \"source\" is a name, and its \"key\" a list of names");
+    TRY(streams__read(context, &key, &tables__change_fields, &before, &found));
+    if ((before.source.size > 0 && change->source.size > 0 &&
+         !str_eq(before.source, change->source)) ||
+        (before.key != NULL && change->key != NULL && !json_equal(before.key, change->key)))
+        return FAIL(diag, ILLEGAL_ARGUMENT,
+                    "another task has written to the table %.*s from another source, or with "
+                    "another key",
+                    STR_ARG(change->table));
+    return OK;
+}
+
+status tables__change_key(struct streams_context *context, struct streams_pipeline *pipeline,
+                          const struct json *question)
+{
+    struct streams_change watched = {.table = STR("")};
+    const struct json *columns = json_get(question, "key");
+    bool found = false;
+    (void)json_as_str(json_get(question, "table"), &watched.table);
+    if (!is_key(columns) || watched.table.size > NAME_BYTES_MAX ||
+        !pipeline_has_table(&pipeline->definition, watched.table))
+        return FAIL(context->catalog->diag, INVALID,
+                    "the question needs a \"table\" of the pipeline, and its new \"key\"");
+    struct key key = watch_key(context, pipeline, watched.table);
+    TRY(streams__read(context, &key, &tables__change_fields, &watched, &found));
+    if (!found) { /* the pipeline has no rows there that it could lose */
+        TRY(tables__look(context, pipeline, &watched));
+        if (watched.id == 0 || pipeline->table_count >= WATCHED_MAX)
+            return OK;
+        watched.snapshot = CATALOG_NO_SNAPSHOT;
+        watched.ordinal = 0;
+        pipeline->table_count++;
+    }
+    watched.key = columns;
+    return streams__write(context, &key, &tables__change_fields, &watched);
+}
+
+status tables__list(struct streams_context *context, const struct streams_pipeline *pipeline,
+                    struct streams_change **out, size_t *out_count)
+{
+    struct key prefix = streams__key(context, pipeline, KEY_PIPELINE_TABLE);
+    void *rows = NULL;
+    TRY(streams__read_all(context, &prefix, &tables__change_fields, sizeof(**out),
+                          (size_t)u64_min(pipeline->table_count, WATCHED_MAX), &rows, out_count));
+    *out = rows;
+    return OK;
+}
+
+status tables__release(struct streams_context *context, const struct streams_pipeline *pipeline,
+                       struct streams_change *watched)
+{
+    struct key key = watch_key(context, pipeline, watched->table);
+    watched->source = STR("");
+    return streams__write(context, &key, &tables__change_fields, watched);
+}
+
+/* --- lost rows --- */
 
 status tables__forget(struct streams_context *context, struct streams_pipeline *pipeline)
 {
