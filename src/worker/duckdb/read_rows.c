@@ -17,6 +17,11 @@ struct reading {
     struct diag *diag;
 };
 
+static bool is_collection(const struct schema_field *field)
+{
+    return field->type == SCHEMA_LIST || field->type == SCHEMA_MAP;
+}
+
 /* The library cannot write `fixed`, but reads it as it reads `binary`. */
 static void write_field(const struct schema_field *field, struct json_writer *json)
 {
@@ -27,7 +32,10 @@ static void write_field(const struct schema_field *field, struct json_writer *js
     jw_key(json, "name");
     jw_str(json, field->name);
     jw_key(json, "type");
-    jw_str(json, field->type == SCHEMA_FIXED ? STR("binary") : field->type_text);
+    if (is_collection(field))
+        jw_value(json, json_get(field->json, "type"));
+    else
+        jw_str(json, field->type == SCHEMA_FIXED ? STR("binary") : field->type_text);
     if (initial != NULL) {
         jw_key(json, "initial-default");
         jw_value(json, initial);
@@ -47,11 +55,12 @@ static status write_schema(struct reading *reading, struct arena *arena, struct 
     jw_array(&json);
     for (size_t i = 0; i < read->column_count; i++) {
         const struct schema_field *field = read->columns[i];
-        if (field->parent_id != -1 || lake_class_of(field->type) == LAKE_CLASS_NONE)
+        reading->types[i] =
+            is_collection(field) ? lake_type_simple(SCHEMA_STRING) : lake_type_of(field);
+        if (field->parent_id != -1 || lake_class_of(reading->types[i].kind) == LAKE_CLASS_NONE)
             return FAIL(reading->diag, UNSUPPORTED,
                         "cannot read %.*s, which is no top-level column of a simple type",
                         STR_ARG(field->full_name));
-        reading->types[i] = lake_type_of(field);
         write_field(field, &json);
     }
     jw_end(&json);
@@ -70,7 +79,10 @@ static status take_chunk(const struct reading *reading, const struct engine_rows
     size_t count = read->column_count;
     ASSERT(count == reading->inputs.table.child_count);
     for (size_t i = 0; i < count; i++)
-        columns[i] = values_of(library, rows->chunk, i, reading->inputs.table.children[i].type);
+        columns[i] =
+            values_of(library, rows->chunk, i,
+                      is_collection(read->columns[i]) ? STR("VARCHAR")
+                                                      : reading->inputs.table.children[i].type);
     const uint64_t *identities =
         library->vector_get_data(library->data_chunk_get_vector(rows->chunk, count));
     for (uint64_t at = 0; at < rows->size; at++) {
@@ -102,7 +114,12 @@ static status take_rows(struct engine *engine, const struct reading *reading, st
     struct buf sql;
     bool found = true;
     buf_init(&sql, arena, SQL_BYTES_MAX);
+    buf_str(&sql, STR("SELECT "));
+    for (size_t i = 0; i < reading->read->column_count; i++)
+        buf_printf(&sql, is_collection(reading->read->columns[i]) ? "to_json(o%zu)," : "o%zu,", i);
+    buf_printf(&sql, "o%zu FROM (", scan_identity(&scan));
     TRY(scan_write(&scan, arena, reading->diag, &sql));
+    buf_byte(&sql, ')');
     TRY(engine__query(engine, &sql, reading->diag, &rows));
     status result = engine__next_chunk(&rows, reading->diag, &found);
     while (is_ok(result) && found) {

@@ -20,7 +20,8 @@ struct engine_row {
 typedef status engine_take_row(void *context, const struct engine_row *row, struct diag *diag);
 
 struct engine_read {
-    /* Top-level fields of the table's current schema, of simple types; at least one. */
+    /* Top-level fields of the table's current schema; at least one. They have simple types, or are
+     * lists and maps, which come as the library's JSON text. */
     const struct schema_field *const *columns;
     size_t column_count;
     struct str name_mapping; /* as in struct engine_rewrite */
