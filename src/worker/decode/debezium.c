@@ -25,10 +25,10 @@ status debezium_read(const struct json *event, struct diag *diag, struct debeziu
     if (!json_as_str(json_get(event, "op"), &op))
         return FAIL(diag, INVALID,
                     "the message has no \"op\", so it is not a change event of Debezium");
-    if (str_is(op, "t"))
-        return FAIL(diag, INVALID,
-                    "the source table was truncated; that is not applied, so its earlier rows are "
-                    "still in the table");
+    if (str_is(op, "t")) {
+        *out = (struct debezium_change){.op = 't'};
+        return OK;
+    }
     if (str_is(op, "m"))
         return FAIL(diag, INVALID, "the event is a message in the database's log, and has no row");
     if (!str_is(op, "c") && !str_is(op, "r") && !str_is(op, "u") && !str_is(op, "d"))
@@ -69,7 +69,7 @@ static bool is_placeholder_text(const struct json *value)
     return false;
 }
 
-static bool is_placeholder(const struct json *value)
+bool debezium_is_placeholder(const struct json *value)
 {
     struct json_iter iter = json_iter(value);
     const struct json *item = value;
@@ -86,11 +86,11 @@ static bool is_placeholder(const struct json *value)
     return true;
 }
 
-static bool has_placeholder(const struct json *row)
+bool debezium_has_placeholder(const struct json *row)
 {
     const struct json *value;
     for (struct json_iter iter = json_iter(row); json_next(&iter, NULL, &value);)
-        if (is_placeholder(value))
+        if (debezium_is_placeholder(value))
             return true;
     return false;
 }
@@ -100,20 +100,16 @@ status debezium_row(const struct debezium_change *change, struct row_text *text,
 {
     const struct json *value;
     struct str name;
-    if (!has_placeholder(change->after)) {
+    if (change->before == NULL || !debezium_has_placeholder(change->after)) {
         *out = change->after;
         return OK;
     }
     buf_byte(&text->out, '{');
     for (struct json_iter iter = json_iter(change->after); json_next(&iter, &name, &value);) {
-        if (is_placeholder(value)) {
+        if (debezium_is_placeholder(value)) {
             TRY(row_spend(text, json_size(change->before) / 16));
-            value = json_get_str(change->before, name);
-            if (json_is_null(value) || is_placeholder(value))
-                return FAIL(text->diag, INVALID,
-                            "the event lacks the value of \"%.*s\" (" PLACEHOLDER
-                            "); set REPLICA IDENTITY FULL on the source table",
-                            STR_ARG(str_cut(name, 200)));
+            const struct json *before = json_get_str(change->before, name);
+            value = json_is_null(before) ? value : before;
         }
         row_field(text, name);
         json_write(&text->out, value);

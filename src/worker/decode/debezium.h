@@ -6,16 +6,19 @@
 #include "worker/decode/row_text.h"
 
 struct debezium_change {
-    char op;                   /* c, r, u or d */
+    char op;                   /* c, r, u or d; t: the table is truncated, and there are no rows */
     const struct json *before; /* an object or NULL */
     const struct json *after;  /* an object; NULL for d */
 };
-/* INVALID: it is no change of one row. */
+/* INVALID: it is no change of rows. */
 status debezium_read(const struct json *event, struct diag *diag, struct debezium_change *out);
 /* Refuses an update that changes a column of `key`, since the old row would stay. */
 status debezium_check_key(const struct debezium_change *change, const struct json *key,
                           struct diag *diag);
 /* The row after the change. A value that the database did not send is taken from the row before.
- * INVALID: it is not there either. */
+ * If it is not there either, its placeholder stays, and must not be stored. */
 status debezium_row(const struct debezium_change *change, struct row_text *text,
                     struct arena *arena, const struct json **out);
+/* Whether the value stands for one that the database did not send. */
+bool debezium_is_placeholder(const struct json *value);
+bool debezium_has_placeholder(const struct json *row);

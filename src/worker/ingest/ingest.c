@@ -46,6 +46,7 @@ static status take_message(struct loop *loop, struct ingest_partition *partition
             ingest->changed = partition;
         return OK;
     }
+    TRY(ingest__check_gap(ingest, partition, &from->at, loop->diag));
     const struct ingest_message message = {.topic = partition->topic->name,
                                            .partition = partition->number,
                                            .offset = from->number,
@@ -84,7 +85,9 @@ static bool visit(void *context, const struct source_message *message)
     switch (message->event) {
     case SOURCE_MESSAGE: loop->result = take_message(loop, partition, message); break;
     case SOURCE_AT_END: /* offsets without messages: those of transactions */
-        if (ingest__compare(ingest, &message->next, &partition->position) > 0)
+        loop->result = ingest__check_gap(ingest, partition, &message->next, loop->diag);
+        if (is_ok(loop->result) &&
+            ingest__compare(ingest, &message->next, &partition->position) > 0)
             partition->position = message->next;
         break;
     case SOURCE_OUT_OF_RANGE: ingest->is_out_of_range = true; break;
@@ -151,6 +154,7 @@ static status survey(struct loop *loop)
         LOG(ingest->task->log, WARN, "pipeline.stalled", "a pipeline cannot read",
             TEXT("pipeline", ingest->definition.name), CSTR("why", ingest->problem));
     }
+    TRY(ingest__missing_recount(ingest, loop->diag));
     TRY(ingest__report(ingest, is_ok(surveyed), loop->diag));
     if (is_ok(surveyed))
         TRY(ingest__follow(ingest, loop->diag));
@@ -189,6 +193,9 @@ static status commit(struct loop *loop)
     TRY(checked);
     if (ingest->changed != NULL)
         return OK;
+    if (ingest__truncate_needs_survey(ingest))
+        TRY(survey(loop));
+    TRY(ingest__truncate_confirm(ingest, loop->diag));
     TRY(commit_traced(ingest, loop->diag));
     ingest__advance(ingest);
     loop->idle_ms = began_ms;
@@ -196,6 +203,22 @@ static status commit(struct loop *loop)
     /* The commit may have given partitions to other tasks. */
     TRY(ingest__report(ingest, false, loop->diag));
     return ingest__follow(ingest, loop->diag);
+}
+
+/* The messages before the one in question are committed first. They may raise another question. */
+static status commit_before_question(struct loop *loop)
+{
+    struct ingest *ingest = loop->ingest;
+    const struct ingest_question question = ingest->question;
+    const struct diag why = *loop->diag;
+    ingest->question = (struct ingest_question){.kind = NULL};
+    diag_reset(loop->diag);
+    TRY(commit(loop));
+    if (ingest->changed != NULL)
+        return OK;
+    ingest->question = question;
+    *loop->diag = why;
+    return loop->result;
 }
 
 static status turn(struct loop *loop)
@@ -208,7 +231,10 @@ static status turn(struct loop *loop)
     if (!has_moved(ingest) && (ingest->commit_count == 0 || began_ms > loop->idle_ms))
         loop->idle_ms = began_ms - (ingest->commit_count == 0 ? 0 : loop->commit_ms);
     ingest->is_drained |= ingest->source->ops->read(ingest->source, READ_WAIT_MS, visit, loop) == 0;
-    TRY(loop->result);
+    if (ingest->question.is_next && has_moved(ingest))
+        TRY(commit_before_question(loop));
+    else
+        TRY(loop->result);
     bool is_due = ingest->replay_wanted != 0 || is_commit_due(loop);
     if (ingest->changed == NULL && is_due && has_moved(ingest))
         TRY(commit(loop));
@@ -250,8 +276,13 @@ static status run(struct ingest *ingest, struct diag *diag)
 static void complain(struct ingest *ingest, status failure, const struct diag *diag)
 {
     struct diag ignored = {.count = 0};
-    if (ingest->starts_over || failure.code == STATUS_FENCED || failure.code == STATUS_CANCELLED ||
-        ingest->path.size == 0)
+    bool asks = ingest->question.kind != NULL;
+    /* A cluster whose version does not have the question gets it as a problem. */
+    if (asks &&
+        is_ok(ingest__tell_question(ingest, str_from(diag_message(diag, failure.code)), &ignored)))
+        return;
+    if (ingest->starts_over || (failure.code == STATUS_FENCED && !asks) ||
+        failure.code == STATUS_CANCELLED || ingest->path.size == 0)
         return;
     (void)snprintf(ingest->problem, sizeof(ingest->problem), "%s",
                    diag_message(diag, failure.code));
@@ -266,7 +297,12 @@ static status run_once(struct worker_task *task, struct diag *diag, bool *out_st
     arena_init(&arena, allocator_heap(), STEP_BYTES);
     arena_init(&ingest.step, allocator_heap(), u64_max(task->memory_bytes, STEP_BYTES));
     arena_init(&ingest.scrap, allocator_heap(), task->memory_bytes);
+    arena_init(&ingest.batch, allocator_heap(), task->memory_bytes);
+    arena_init(&ingest.missing.scrap, allocator_heap(), task->memory_bytes);
     buf_init(&ingest.topics, &arena, SIZE_MAX);
+    buf_init(&ingest.claims, &arena, SIZE_MAX);
+    task->env->ops->random(task->env, &ingest.id_seed, sizeof ingest.id_seed);
+    ingest__clear_sinks(&ingest, true);
     status result = run(&ingest, diag);
     complain(&ingest, result, diag);
     ingest__clear_sinks(&ingest, true);
@@ -274,6 +310,8 @@ static status run_once(struct worker_task *task, struct diag *diag, bool *out_st
         ingest.source->ops->close(ingest.source);
     format_destroy(ingest.decoder);
     registry_close(ingest.registry);
+    arena_deinit(&ingest.missing.scrap);
+    arena_deinit(&ingest.batch);
     arena_deinit(&ingest.scrap);
     arena_deinit(&ingest.step);
     arena_deinit(&arena);

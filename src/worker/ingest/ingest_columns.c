@@ -103,3 +103,63 @@ void ingest__rejected_extras(const struct ingest_message *message, struct str pi
     add_bytes(out, STR("reason"), SCHEMA_STRING, reason);
     add_number(out, STR("rejected_at"), SCHEMA_TIMESTAMPTZ, false, now_ms * 1000);
 }
+
+/* --- messages in the rejected table --- */
+
+enum { TOPIC, PARTITION, OFFSET, TIME, KEY, HEADERS, VALUE, PIPELINE, REASON };
+static const char *const stored_names[INGEST_STORED_COLUMNS] = {
+    "_kafka_topic",     "_kafka_partition", "_kafka_offset",
+    "_kafka_timestamp", "_kafka_key",       "_kafka_headers",
+    "_kafka_value",     "pipeline",         "reason"};
+const enum schema_type ingest__stored_types[INGEST_STORED_COLUMNS] = {
+    SCHEMA_STRING, SCHEMA_INT,    SCHEMA_LONG,   SCHEMA_TIMESTAMPTZ, SCHEMA_BINARY,
+    SCHEMA_STRING, SCHEMA_BINARY, SCHEMA_STRING, SCHEMA_STRING};
+
+status ingest__stored_names(struct arena *arena, struct diag *diag, const struct json **out)
+{
+    const struct json_limits limits = json_limits_request();
+    struct buf text;
+    buf_init(&text, arena, SIZE_MAX);
+    for (size_t i = 0; i < INGEST_STORED_COLUMNS; i++)
+        buf_printf(&text, "%c\"%s\"", i == 0 ? '[' : ',', stored_names[i]);
+    buf_byte(&text, ']');
+    TRY(buf_finish(&text, "the columns of the rejected table", diag));
+    return json_parse(arena, buf_view(&text), &limits, diag, out);
+}
+
+status ingest__stored_fields(const struct schema *schema, struct diag *diag,
+                             const struct schema_field **out)
+{
+    for (size_t i = 0; i < INGEST_STORED_COLUMNS; i++) {
+        out[i] = schema_field_by_name(schema, str_from(stored_names[i]));
+        if (out[i] == NULL || out[i]->type != ingest__stored_types[i])
+            return FAIL(diag, UNSUPPORTED, "cannot replay: the rejected table lacks its column %s",
+                        stored_names[i]);
+    }
+    return OK;
+}
+
+static struct str bytes_of(const struct engine_cell *cell)
+{
+    if (cell->is_null)
+        return (struct str){NULL, 0};
+    return cell->value.bytes.size == 0 ? STR("") : cell->value.bytes;
+}
+
+struct str ingest__stored_message(const struct engine_cell *cells, struct ingest_message *out)
+{
+    *out = (struct ingest_message){
+        .topic = cells[TOPIC].is_null ? STR("") : bytes_of(&cells[TOPIC]),
+        .partition = cells[PARTITION].is_null ? -1 : (int32_t)cells[PARTITION].value.i64,
+        .offset = cells[OFFSET].is_null ? -1 : cells[OFFSET].value.i64,
+        .time_ms = cells[TIME].is_null ? -1 : cells[TIME].value.i64 / 1000,
+        .key = bytes_of(&cells[KEY]),
+        .value = bytes_of(&cells[VALUE]),
+        .headers = bytes_of(&cells[HEADERS])};
+    return bytes_of(&cells[PIPELINE]);
+}
+
+struct str ingest__stored_reason(const struct engine_cell *cells)
+{
+    return bytes_of(&cells[REASON]);
+}

@@ -135,6 +135,62 @@ static status settle_schema(struct attempt *a, struct change *change)
     return table_with_schema(now, schema, a->arena, a->diag, &change->head.metadata);
 }
 
+/* Iceberg's identifier fields are required columns, so a key with another one leaves none. */
+static void write_identifiers(const struct schema *schema, const struct json *key,
+                              struct json_writer *w)
+{
+    int32_t ids[PIPELINE_KEY_MAX];
+    size_t count = 0;
+    struct str name;
+    for (; count < COUNTOF(ids) && json_as_str(json_at(key, count), &name); count++) {
+        const struct schema_field *field = schema_field_by_name(schema, name);
+        if (field == NULL || !field->required || !field->is_primitive ||
+            field->type == SCHEMA_FLOAT || field->type == SCHEMA_DOUBLE)
+            return;
+        ids[count] = field->id;
+    }
+    if (count == 0)
+        return;
+    jw_key(w, "identifier-field-ids");
+    jw_array(w);
+    for (size_t i = 0; i < count; i++)
+        jw_i64(w, ids[i]);
+    jw_end(w);
+}
+
+/* After the key of change events has changed, the old identifier fields may repeat. */
+static status settle_identifiers(struct attempt *a, struct change *change)
+{
+    static const char *const replaced[] = {"identifier-field-ids", "schema-id", NULL};
+    const struct json_limits limits = json_limits_document();
+    const struct ingest_sink *sink = change->sink;
+    const struct table *now = change->head.metadata;
+    const struct json *names, *schema;
+    struct json_writer w;
+    struct buf text;
+    bool grows = change->schema.size > 0;
+    if (sink->told_key == NULL || sink->batch == NULL || !a->ingest->definition.evolves ||
+        (!grows && (schema_id(sink->table.metadata->schema) != schema_id(now->schema) ||
+                    sink->table.metadata->last_column_id != now->last_column_id)))
+        return OK;
+    TRY(ingest__identifiers(now, a->arena, a->diag, &names));
+    if (json_size(names) == 0 || ingest__is_same_key(names, sink->told_key))
+        return OK;
+    buf_init(&text, a->arena, SIZE_MAX);
+    json_writer_init(&w, &text);
+    jw_object(&w);
+    (void)jw_members(&w, now->schema_json, replaced);
+    write_identifiers(now->schema, sink->told_key, &w);
+    jw_key(&w, "schema-id");
+    jw_i64(&w, grows ? schema_id(now->schema) : now->highest_schema_id + 1);
+    jw_end(&w);
+    TRY(buf_finish(&text, "a schema", a->diag));
+    TRY(json_parse(a->arena, buf_view(&text), &limits, a->diag, &schema));
+    change->schema = buf_view(&text);
+    /* The catalog may give it the id of an equal older schema. The snapshot needs neither. */
+    return grows ? table_with_schema(now, schema, a->arena, a->diag, &change->head.metadata) : OK;
+}
+
 /* --- snapshots --- */
 
 static struct data_entry entry_of(const struct change *change, size_t file)
@@ -176,6 +232,29 @@ static status keep_parent(struct attempt *a, const struct change *change,
     return OK;
 }
 
+/* After a truncate the index sees the table as empty. */
+static status replace_rows(struct attempt *a, struct change *change, struct snapshot_writer *writer,
+                           uint64_t *out_deleted)
+{
+    const struct ingest_sink *sink = change->sink;
+    struct ingest *ingest = a->ingest;
+    struct remote_table table = change->head;
+    struct table metadata = *table.metadata;
+    metadata.current = sink->empties ? NULL : metadata.current;
+    table.metadata = &metadata;
+    TRY(upsert_prepare(sink->upsert, &table, &sink->made, writer, a->diag, out_deleted));
+    if (!sink->is_rejected)
+        return OK;
+    ingest->missing.changes = upsert_count(sink->upsert);
+    ingest->missing.snapshot = change->base.snapshot_id;
+    ingest->missing.is_counted = true;
+    ingest->missing.look_ms =
+        u64_min(ingest->missing.look_ms, ingest__now_ms(ingest) + INGEST_RECOUNT_MS);
+    if (ingest->replay.is_running && upsert_deleted_print(sink->upsert) != ingest->replay.print)
+        return ingest__start_over(ingest, "the rejected table was changed meanwhile", a->diag);
+    return OK;
+}
+
 static status make_append(struct attempt *a, struct change *change)
 {
     const struct ingest_sink *sink = change->sink;
@@ -183,13 +262,15 @@ static status make_append(struct attempt *a, struct change *change)
     uint64_t deleted = 0;
     TRY(snapshot_writer_init(&writer, &change->base, a->arena, a->diag));
     TRY(add_files(change, &writer, a->diag));
+    if (sink->empties)
+        TRY(ingest__remove_all_files(&change->head, &writer, a->diag));
     if (sink->upsert != NULL)
-        TRY(upsert_prepare(sink->upsert, &change->head, &sink->made, &writer, a->diag, &deleted));
-    else
+        TRY(replace_rows(a, change, &writer, &deleted));
+    else if (!sink->empties)
         TRY(keep_parent(a, change, &writer));
-    const char *operation = deleted == 0            ? "append"
-                            : sink->made.file_count ? "overwrite"
-                                                    : "delete";
+    const char *operation = deleted == 0 && !sink->empties ? "append"
+                            : sink->made.file_count        ? "overwrite"
+                                                           : "delete";
     return snapshot_writer_finish(&writer, operation, a->properties, a->property_count, a->diag,
                                   &change->made);
 }
@@ -228,6 +309,7 @@ static status prepare(struct attempt *a, struct change *change)
         return ingest__start_over(ingest, "a table was dropped", a->diag);
     TRY(loaded);
     TRY(settle_schema(a, change));
+    TRY(settle_identifiers(a, change));
     change->base = remote_snapshot_base(ingest->task->env, &change->head);
     TRY(removes_files(ingest, change->sink) ? make_replacement(a, change) : make_append(a, change));
     return remote_snapshot_store(&change->head, &change->made, ingest->task->requests, a->arena,
@@ -373,7 +455,7 @@ static status commit_files(struct ingest *ingest, struct diag *diag, bool *out_m
 {
     struct env *env = ingest->task->env;
     for (size_t i = 0; i < ingest->sink_count; i++)
-        if (ingest->sinks[i]->changes > 0)
+        if (ingest->sinks[i]->changes > 0 && ingest->sinks[i]->batch != NULL)
             TRY(store_rows(ingest, ingest->sinks[i], diag));
     for (int tries = 1;; tries++) {
         uint32_t chance = 0;
@@ -394,7 +476,8 @@ static status commit_files(struct ingest *ingest, struct diag *diag, bool *out_m
 status ingest__commit(struct ingest *ingest, struct diag *diag)
 {
     bool may_be_made = false;
-    TRY(ingest__make_tables(ingest, diag));
+    TRY(ingest__take_waiting(ingest, diag));
+    TRY(ingest__missing_settle(ingest, diag));
     status result = commit_files(ingest, diag, &may_be_made);
     if (!is_ok(result) && !may_be_made)
         forget_rows(ingest);
@@ -402,11 +485,15 @@ status ingest__commit(struct ingest *ingest, struct diag *diag)
     for (size_t i = 0; i < ingest->sink_count; i++)
         if (ingest->sinks[i]->upsert != NULL && ingest->sinks[i]->changes > 0)
             TRY(upsert_committed(ingest->sinks[i]->upsert, &ingest->sinks[i]->made, diag));
-    if (ingest->counts.rejected > 0)
-        worker_task_log(ingest->task, LOG_WARN, "rejected %" PRIu64 " messages: see the table %.*s",
-                        ingest->counts.rejected, STR_ARG(ingest->definition.rejected_table));
+    for (size_t i = 0; i < ingest->sink_count; i++)
+        if (ingest->sinks[i]->changes > 0)
+            TRY(ingest__claims_keep(ingest, ingest->sinks[i], diag));
+    if (ingest->counts.reasons.count > 0)
+        worker_task_log(ingest->task, LOG_WARN,
+                        "rejected %" PRIu64 " messages: see the table %.*s. Mostly: %.*s",
+                        ingest->counts.rejected, STR_ARG(ingest->definition.rejected_table),
+                        STR_ARG(ingest->counts.reasons.items[0].text));
     ingest__clear_sinks(ingest, false);
-    ingest->counts = (struct ingest_counts){.messages = 0};
     ingest->replay = (struct ingest_replay){.files = NULL};
     ingest->is_healthy = true;
     worker_task_progress(ingest->task, "reads", ++ingest->commit_count, 0, "commits");

@@ -6,16 +6,22 @@
  * I1  The catalog has the only offsets. The task reads from there, and a commit names from where to
  *     where it has read. So the task can forget everything at any time, and does after any failure.
  * I2  Each message between the two offsets is in a table of the commit or in the rejected table,
- *     unless it says nothing about rows.
+ *     unless it says nothing about rows, or a later message has replaced its row.
  * I3  Before a commit, each topic's id is asked for again; without ids, one of its messages is read
  *     again. If that has changed, the topic is another one, and the pipeline stops with a question.
  */
 #include "io/source/source.h"
+#include "state/pipelines/streams.h"
 #include "table/writer/rows.h"
 #include "worker/decode/format.h"
 #include "worker/ingest/upsert.h"
 
-enum { INGEST_PROBLEM_MAX = 600, INGEST_EXTRAS_MAX = 10 };
+enum {
+    INGEST_PROBLEM_MAX = 600,
+    INGEST_EXTRAS_MAX = 10,
+    INGEST_STORED_COLUMNS = 9,
+    INGEST_RECOUNT_MS = 5000 /* of missing changes, which people may remove */
+};
 
 /* Identifies a message: its position, a hash of its time and bytes, and its topic's id. */
 struct ingest_mark {
@@ -38,13 +44,20 @@ struct ingest_partition {
     struct ingest_mark anchor;       /* of the last committed message; or of the first one read */
     struct ingest_mark last;         /* of the last message read */
     int64_t last_ms;
-    uint64_t bytes; /* read since the commit */
+    int64_t rejects_before; /* a person has let the messages before this offset be rejected */
+    uint64_t caught_up_ms;  /* the catalog's wall time at which it had nothing more; 0: unknown */
+    uint64_t at_end_ms;     /* the same, as this task has seen it */
+    uint64_t surveyed_ms;   /* the wall time of `end` */
+    uint64_t bytes;         /* read since the commit */
 };
 struct ingest_topic {
     struct str name;
     struct buf partitions; /* struct ingest_partition *[], by number */
     bool is_missing;
-    uint64_t id;              /* as the source has first told it; 0: unknown */
+    uint64_t id;               /* as the source has first told it; 0: unknown */
+    uint64_t keeps_deletes_ms; /* as the source has told it, or is assumed, */
+    uint64_t asks_again_ms;    /* until this time */
+    bool hides_settings;
     struct ingest_sink *sink; /* of its messages, if the table does not depend on them; or NULL */
 };
 
@@ -64,12 +77,26 @@ struct ingest_extras {
     size_t count;
 };
 
+/* Which row a message is about. */
+struct ingest_id {
+    struct hash128 hash;
+    bool is_row; /* false: that is not known, and the hash is the message's own */
+};
+struct ingest_decoded {
+    struct format_record record;
+    struct ingest_extras extras;
+    struct rows_input input;
+    struct ingest_id id; /* set by the caller */
+};
+
 /* A table, and the rows for it that are not committed. */
 struct ingest_sink {
     struct arena names; /* lives as long as the sink */
     struct str name;
     bool is_rejected;
     const struct json *key;
+    struct str source;           /* the topic or route that the table belongs to; empty: none */
+    const struct json *told_key; /* of its change events, which may be []; NULL: not known */
     struct upsert *upsert;
     uint32_t text_misses, text_pause; /* of rows_add_text: in a row, and messages to leave out */
     struct str uuid;                  /* of the table that `upsert` belongs to */
@@ -80,25 +107,65 @@ struct ingest_sink {
     bool is_missing;          /* the table does not exist */
     struct buf samples;       /* struct ingest_message[] that wait until it is made */
     uint64_t changes;         /* rows and deletes */
+    bool empties;             /* the commit removes all rows that the table has */
+    const struct ingest_partition *truncated_in; /* where a truncate was read; or NULL */
     struct rows_made made;
 };
 
 struct ingest_counts {
     uint64_t messages, rows, rejected;
     int64_t oldest_ms; /* 0: none */
+    struct streams_reasons reasons;
 };
-/* A part of a replay: its commit removes these files of the rejected table. */
+/* A part of a replay: its commit removes these files of the rejected table, or `count` rows. */
 struct replace_file;
 struct ingest_replay {
     const struct replace_file *files;
     size_t file_count;
     uint64_t ends; /* the number of the replay that this commit ends; 0: none */
+    bool is_running;
+    size_t count;
+    uint64_t print; /* of the places of these rows */
+};
+/* ingest_missing.c */
+struct ingest_missing {
+    bool is_checked;  /* the rejected table was looked at since the last commit */
+    bool is_followed; /* it has messages of this pipeline, or the batch has */
+    bool is_counted;  /* it has `changes` of them in its `snapshot` */
+    uint64_t changes;
+    int64_t snapshot;
+    uint64_t look_ms; /* when they are counted again */
+    struct arena scrap;
+};
+/* ingest_carry.c */
+struct ingest_carry {
+    struct ingest_recent **slots; /* a hash table of the rows that the batch has changed */
+    size_t count, slot_count;
+    struct buf held;  /* struct ingest_message[] */
+    struct buf holds; /* one for each row of these */
+    uint64_t held_max;
+};
+/* What the catalog keeps of a table, as in struct ingest_sink. */
+struct ingest_claim {
+    struct str table, source;
+    const struct json *key;
+};
+/* About one message. The failure that comes with it has its text. */
+struct ingest_question {
+    const char *kind; /* NULL: there is none */
+    struct str topic;
+    int32_t partition;
+    int64_t offset;
+    struct str table; /* ... and its new key; or NULL */
+    const struct json *key;
+    bool is_next; /* the positions are not beyond the message, so they may be committed */
 };
 
 struct ingest {
     struct worker_task *task;
     struct arena *arena; /* until the task starts over */
     struct arena step;   /* until the next report or commit */
+    struct arena batch;  /* until the next commit */
     struct arena scrap;  /* until the next message */
     struct str warehouse, path;
     struct pipeline_definition definition;
@@ -112,6 +179,12 @@ struct ingest {
     struct ingest_sink *sinks[PIPELINE_TABLES_MAX];
     size_t sink_count;
     struct ingest_extras extras; /* of the present message */
+    struct ingest_sink *sampled; /* has taken that message as a sample; or NULL */
+    struct buf claims;           /* struct ingest_claim[] */
+    uint64_t id_seed;
+    struct ingest_missing missing;
+    struct ingest_carry carry;
+    struct ingest_question question;
 
     struct ingest_counts counts; /* since the last commit */
     uint64_t commit_count;
@@ -162,6 +235,34 @@ static inline uint64_t ingest__now_ms(const struct ingest *ingest)
     return ingest->task->env->ops->monotonic_ns(ingest->task->env) / 1000000;
 }
 
+static inline uint64_t ingest__wall_ms(const struct ingest *ingest)
+{
+    return ingest->task->env->ops->wall_ns(ingest->task->env) / 1000000;
+}
+
+static inline bool ingest__reads_events(const struct ingest *ingest)
+{
+    return ingest->definition.format == PIPELINE_DEBEZIUM;
+}
+static inline bool ingest__has_keys(const struct ingest *ingest)
+{
+    return ingest->definition.key != NULL || ingest__reads_events(ingest);
+}
+/* Not for a message from the rejected table. */
+static inline struct ingest_partition *ingest__partition_of(const struct ingest_message *message)
+{
+    return BUF_ITEMS(message->source->partitions, struct ingest_partition *)[message->partition];
+}
+static inline struct str ingest__id_key(const struct ingest_id *id)
+{
+    return (struct str){(const char *)&id->hash, sizeof id->hash};
+}
+/* A failure of the catalog or of a table is never the message's fault. */
+static inline status ingest__not_the_message(status result)
+{
+    return result.code == STATUS_INVALID ? (status){STATUS_UNSUPPORTED} : result;
+}
+
 /* --- ingest_source.c: partitions --- */
 
 /* Finds or adds a partition. */
@@ -176,6 +277,10 @@ struct ingest_mark ingest__mark_of(const struct source_message *message,
                                    const struct ingest_topic *topic);
 /* I3. Sets `changed` if a topic fails the test. */
 status ingest__check_topics(struct ingest *ingest, struct diag *diag);
+/* The partition has no messages from its position to `next`. Fails with `question` if deletes may
+ * have been there. */
+status ingest__check_gap(struct ingest *ingest, struct ingest_partition *partition,
+                         const struct source_position *next, struct diag *diag);
 /* The positions have been committed. */
 void ingest__advance(struct ingest *ingest);
 
@@ -189,10 +294,122 @@ status ingest__report(struct ingest *ingest, bool has_surveyed, struct diag *dia
 /* Writes the member "pipeline" of a commit. */
 void ingest__write_offsets(const struct ingest *ingest, struct json_writer *w);
 
+/* --- ingest_tell.c --- */
+
+status ingest__tell_question(struct ingest *ingest, struct str text, struct diag *diag);
+/* upsert_hooks.is_slow; the context is the task's `struct ingest`. */
+void ingest__tell_indexing(void *context, const struct remote_table *table, uint64_t rows);
+
+/* --- ingest_place.c: a message's way --- */
+
+/* Adds a message to its table, or to the rejected table. A failure may come with `question`. */
+status ingest__take(struct ingest *ingest, const struct ingest_message *message, struct diag *diag);
+/* Makes the tables and reads the values that messages wait for, and adds those messages. */
+status ingest__take_waiting(struct ingest *ingest, struct diag *diag);
+
+/* --- ingest_decode.c --- */
+
+status ingest__decode(struct ingest *ingest, const struct ingest_message *message,
+                      struct arena *arena, struct diag *diag, struct ingest_decoded *out);
+/* The topic or the route that is part of the table's name; empty: none is. INVALID. */
+status ingest__source_of(const struct ingest *ingest, const struct ingest_message *message,
+                         const struct json *row, struct arena *arena, struct diag *diag,
+                         struct str *out);
+/* Without `is_row` the id has no hash. */
+status ingest__row_id(const struct ingest *ingest, const struct ingest_message *message,
+                      const struct ingest_decoded *row, struct arena *arena, struct diag *diag,
+                      struct ingest_id *out);
+/* For any message. If its value tells no row, it is about the row that its key would delete. */
+status ingest__identify(struct ingest *ingest, const struct ingest_message *message,
+                        struct arena *arena, struct diag *diag, struct ingest_id *out);
+
+/* --- ingest_claims.c --- */
+
+/* `tables` of the first answer, which must live as long as `arena`. */
+status ingest__claims_read(struct ingest *ingest, const struct json *tables, struct diag *diag);
+/* Writes the member "tables" of a commit. */
+void ingest__claims_write(const struct ingest *ingest, struct json_writer *w);
+/* After a commit of the sink, which may be closed now. */
+status ingest__claims_keep(struct ingest *ingest, const struct ingest_sink *sink,
+                           struct diag *diag);
+/* INVALID: the table is another source's. */
+status ingest__claim_source(struct ingest *ingest, struct ingest_sink *sink, struct str source,
+                            struct diag *diag);
+/* Sets the sink's key. If the event tells another, that is a question, or in a replay INVALID. */
+status ingest__claim_key(struct ingest *ingest, struct ingest_sink *sink,
+                         const struct ingest_message *message, const struct json *told,
+                         struct diag *diag);
+/* Lists of names, in any order. NULL is an empty one. */
+bool ingest__is_same_key(const struct json *a, const struct json *b);
+/* The names of the table's identifier fields. */
+status ingest__identifiers(const struct table *table, struct arena *arena, struct diag *diag,
+                           const struct json **out);
+
+/* --- ingest_missing.c: only for pipelines with keys --- */
+
+/* Sets `is_followed` for the batch. */
+status ingest__missing_check(struct ingest *ingest, struct diag *diag);
+/* Counts again, if that is due. */
+status ingest__missing_recount(struct ingest *ingest, struct diag *diag);
+/* As ingest__reject. */
+status ingest__missing_add(struct ingest *ingest, const struct ingest_message *message,
+                           const struct ingest_id *id, struct str reason, struct diag *diag);
+/* The commit deletes the rejected messages that the row has by now. */
+status ingest__missing_clear(struct ingest *ingest, const struct ingest_id *id, struct diag *diag);
+/* Before a commit: finds out whether it changes the rejected table. */
+status ingest__missing_settle(struct ingest *ingest, struct diag *diag);
+/* Sets `file`, which is not to be followed, for the ids that have committed rejected messages. */
+status ingest__missing_find(struct ingest *ingest, struct upsert_wanted *wanted, size_t count,
+                            struct diag *diag);
+struct ingest_stored {
+    struct ingest_message message;
+    struct ingest_id id;
+    uint64_t print; /* table_place_print */
+};
+typedef status ingest_visit(void *context, const struct ingest_stored *stored, struct diag *diag);
+/* Lends the pipeline's committed rejected messages to `visit`. */
+status ingest__missing_visit(struct ingest *ingest, ingest_visit *visit, void *context,
+                             struct diag *diag);
+
+/* --- ingest_carry.c: only for change events --- */
+
+/* Puts values in the place of the row's placeholders, or holds the message. `key` is from
+ * rows_key. INVALID: a value is not known. */
+status ingest__carry(struct ingest *ingest, struct ingest_sink *sink,
+                     const struct ingest_message *message, struct ingest_decoded *row,
+                     struct str key, struct diag *diag, bool *out_is_held);
+/* The batch has this change. `row` NULL: a delete. */
+status ingest__carry_note(struct ingest *ingest, const struct ingest_message *message,
+                          const struct ingest_id *id, const struct json *row, struct diag *diag);
+status ingest__carry_note_rejected(struct ingest *ingest, const struct ingest_message *message,
+                                   const struct ingest_id *id, struct diag *diag);
+/* After a truncate. Also clears the topic's rejected messages of this batch. */
+status ingest__carry_forget_topic(struct ingest *ingest, struct str topic, struct diag *diag);
+/* Whether a message of the row is held. Then the next ones must be, too. */
+bool ingest__carry_holds(const struct ingest *ingest, const struct ingest_id *id);
+status ingest__carry_hold(struct ingest *ingest, const struct ingest_message *message,
+                          struct diag *diag);
+bool ingest__carry_is_due(const struct ingest *ingest);
+/* Reads what the held messages lack, and gives them back, to be taken again in their order. */
+status ingest__carry_release(struct ingest *ingest, struct diag *diag, struct buf *out);
+
+/* --- ingest_truncate.c --- */
+
+/* INVALID: the truncate cannot be applied. */
+status ingest__truncate_check(struct ingest *ingest, const struct ingest_sink *sink,
+                              const struct ingest_message *message, struct diag *diag);
+/* No message may wait. */
+status ingest__truncate(struct ingest *ingest, struct ingest_sink *sink,
+                        const struct ingest_message *message, struct diag *diag);
+/* Before a commit, and after a survey if one is needed: the other partitions are still empty. */
+bool ingest__truncate_needs_survey(const struct ingest *ingest);
+status ingest__truncate_confirm(struct ingest *ingest, struct diag *diag);
+/* Gives the writer manifests that remove all files of its parent. */
+status ingest__remove_all_files(const struct remote_table *table, struct snapshot_writer *writer,
+                                struct diag *diag);
+
 /* --- ingest_sinks.c: tables --- */
 
-/* Adds a message to its table, or to the rejected table. */
-status ingest__take(struct ingest *ingest, const struct ingest_message *message, struct diag *diag);
 /* Adds a message to the rejected table. */
 status ingest__reject(struct ingest *ingest, const struct ingest_message *message,
                       struct str pipeline, struct str reason, struct diag *diag);
@@ -201,11 +418,14 @@ status ingest__sink(struct ingest *ingest, struct str name, struct diag *diag,
 /* Loads the sink's table into `arena`. */
 status ingest__load(struct ingest *ingest, const struct ingest_sink *sink, struct arena *arena,
                     struct diag *diag, struct remote_table *out);
-/* Makes the tables that messages wait for, and adds those messages. */
-status ingest__make_tables(struct ingest *ingest, struct diag *diag);
+/* Sets `batch`, or `is_missing`. */
+status ingest__begin_batch(struct ingest *ingest, struct ingest_sink *sink, struct diag *diag);
+/* Also begins the batch. Another task may have been first. */
+status ingest__create_table(struct ingest *ingest, struct ingest_sink *sink, struct str request,
+                            struct diag *diag);
 /* Sets is_full if a file is large enough, or the memory is used up. */
 void ingest__weigh(struct ingest *ingest);
-/* Frees the rows of all sinks; with `closes` the sinks, too. */
+/* Frees all that is kept until a commit; with `closes` the sinks, too. */
 void ingest__clear_sinks(struct ingest *ingest, bool closes);
 
 /* --- ingest_columns.c: the parts of a message as columns --- */
@@ -220,10 +440,19 @@ void ingest__extras(const struct ingest_message *message, const bool *parts,
 /* The columns of the rejected table. */
 void ingest__rejected_extras(const struct ingest_message *message, struct str pipeline,
                              struct str reason, int64_t now_ms, struct ingest_extras *out);
+/* The columns that are read from the rejected table. UNSUPPORTED: it lacks one. */
+extern const enum schema_type ingest__stored_types[INGEST_STORED_COLUMNS];
+status ingest__stored_names(struct arena *arena, struct diag *diag, const struct json **out);
+status ingest__stored_fields(const struct schema *schema, struct diag *diag,
+                             const struct schema_field **out);
+/* Borrows from the cells of these columns. Returns the name of the message's pipeline. */
+struct str ingest__stored_message(const struct engine_cell *cells, struct ingest_message *out);
+struct str ingest__stored_reason(const struct engine_cell *cells);
 
-/* --- ingest_commit.c, ingest_replay.c --- */
+/* --- ingest_commit.c, ingest_replay.c, ingest_replay_rows.c --- */
 
 /* Commits all sinks and all offsets in one entry, and frees the rows. */
 status ingest__commit(struct ingest *ingest, struct diag *diag);
 /* Takes the messages of the rejected table again. Nothing may wait for a commit. */
 status ingest__replay(struct ingest *ingest, struct diag *diag);
+status ingest__replay_rows(struct ingest *ingest, struct diag *diag);

@@ -4,47 +4,22 @@
  *
  * One commit adds the rows of some files of the rejected table to their tables, removes these
  * files, and adds the messages that were rejected again. So a replay may be interrupted anywhere,
- * and no message is taken twice.
+ * and no message is taken twice. A pipeline with a key goes by rows instead: ingest_replay_rows.c.
  */
 #include "table/iceberg/replace.h"
 #include "worker/ingest/ingest_internal.h"
 #include "worker/ingest/table_rows.h"
 
-enum { TOPIC, PARTITION, OFFSET, TIME, KEY, HEADERS, VALUE, PIPELINE, REASON, COLUMNS };
-static const struct {
-    const char *name;
-    enum schema_type type;
-} columns[COLUMNS] = {{"_kafka_topic", SCHEMA_STRING}, {"_kafka_partition", SCHEMA_INT},
-                      {"_kafka_offset", SCHEMA_LONG},  {"_kafka_timestamp", SCHEMA_TIMESTAMPTZ},
-                      {"_kafka_key", SCHEMA_BINARY},   {"_kafka_headers", SCHEMA_STRING},
-                      {"_kafka_value", SCHEMA_BINARY}, {"pipeline", SCHEMA_STRING},
-                      {"reason", SCHEMA_STRING}};
-
-static struct str bytes_of(const struct engine_cell *cell)
-{
-    if (cell->is_null)
-        return (struct str){NULL, 0};
-    return cell->value.bytes.size == 0 ? STR("") : cell->value.bytes;
-}
-
 static status take_row(void *context, const struct engine_row *row, struct diag *diag)
 {
     struct ingest *ingest = context;
-    const struct engine_cell *cells = row->cells;
-    const struct ingest_message message = {
-        .topic = cells[TOPIC].is_null ? STR("") : bytes_of(&cells[TOPIC]),
-        .partition = cells[PARTITION].is_null ? -1 : (int32_t)cells[PARTITION].value.i64,
-        .offset = cells[OFFSET].is_null ? -1 : cells[OFFSET].value.i64,
-        .time_ms = cells[TIME].is_null ? -1 : cells[TIME].value.i64 / 1000,
-        .key = bytes_of(&cells[KEY]),
-        .value = bytes_of(&cells[VALUE]),
-        .headers = bytes_of(&cells[HEADERS])};
-    struct str pipeline = bytes_of(&cells[PIPELINE]);
+    struct ingest_message message;
+    struct str pipeline = ingest__stored_message(row->cells, &message);
     arena_rewind(&ingest->scrap, 1 << 20);
     if (str_eq(pipeline, ingest->definition.name))
         return ingest__take(ingest, &message, diag);
     /* Another pipeline shares the table. */
-    TRY(ingest__reject(ingest, &message, pipeline, bytes_of(&cells[REASON]), diag));
+    TRY(ingest__reject(ingest, &message, pipeline, ingest__stored_reason(row->cells), diag));
     ingest->counts.rejected--;
     return OK;
 }
@@ -53,29 +28,26 @@ static status replay_files(struct ingest *ingest, struct table_rows *rows,
                            const struct table_list *list, struct arena *arena, struct diag *diag)
 {
     struct replace_file *taken = ARENA_ARRAY(arena, struct replace_file, list->file_count + 1);
-    const struct schema_field *fields[COLUMNS];
+    const struct schema_field *fields[INGEST_STORED_COLUMNS];
     struct table_read read = {.file_count = 1,
                               .columns = fields,
-                              .column_count = COLUMNS,
+                              .column_count = INGEST_STORED_COLUMNS,
                               .take = take_row,
                               .context = ingest};
     struct ingest_sink *rejected;
     if (taken == NULL)
         return ingest__no_memory(diag);
-    for (size_t i = 0; i < COLUMNS; i++) {
-        fields[i] = schema_field_by_name(list->schema, str_from(columns[i].name));
-        if (fields[i] == NULL || fields[i]->type != columns[i].type)
-            return FAIL(diag, UNSUPPORTED, "cannot replay: the rejected table lacks its column %s",
-                        columns[i].name);
-    }
+    TRY(ingest__stored_fields(list->schema, diag, fields));
     for (size_t i = 0, from = 0; i < list->file_count; i++) {
         const struct data_entry *entry = &list->files[i].data->entry;
         taken[i] = (struct replace_file){entry->file.path, entry->sequence_number, 0};
         worker_task_progress(ingest->task, "replays", i, list->file_count, "files");
         TRY(ingest__sink(ingest, ingest->definition.rejected_table, diag, &rejected));
         read.files = &list->files[i];
+        ingest->replay.is_running = true;
         TRY(table_rows_visit(rows, &read, diag));
-        ingest->replay = (struct ingest_replay){&taken[from], i + 1 - from, 0};
+        ingest->replay = (struct ingest_replay){
+            .files = &taken[from], .file_count = i + 1 - from, .is_running = true};
         ingest__weigh(ingest);
         if (ingest->is_full && i + 1 < list->file_count) {
             TRY(ingest__commit(ingest, diag));
@@ -99,13 +71,10 @@ static status replay_table(struct ingest *ingest, struct table_rows *rows, struc
         TRY(replay_files(ingest, rows, &list, arena, diag));
     }
     ingest->replay.ends = ingest->replay_wanted;
-    TRY(ingest__commit(ingest, diag));
-    ingest->replay_wanted = 0;
-    worker_task_log(ingest->task, LOG_INFO, "has replayed the rejected messages");
-    return OK;
+    return ingest__commit(ingest, diag);
 }
 
-status ingest__replay(struct ingest *ingest, struct diag *diag)
+static status replay_by_files(struct ingest *ingest, struct diag *diag)
 {
     struct remote_table table = {.store = NULL};
     struct table_rows *rows;
@@ -118,4 +87,13 @@ status ingest__replay(struct ingest *ingest, struct diag *diag)
     remote_table_close(&table);
     arena_deinit(&arena);
     return result;
+}
+
+status ingest__replay(struct ingest *ingest, struct diag *diag)
+{
+    TRY(ingest__has_keys(ingest) ? ingest__replay_rows(ingest, diag)
+                                 : replay_by_files(ingest, diag));
+    ingest->replay_wanted = 0;
+    worker_task_log(ingest->task, LOG_INFO, "has replayed the rejected messages");
+    return OK;
 }

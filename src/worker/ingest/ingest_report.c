@@ -85,6 +85,33 @@ static struct ingest_mark read_mark(const struct ingest *ingest, const struct js
     return mark;
 }
 
+/* --- rejections --- */
+
+static void write_missing(const struct ingest *ingest, struct json_writer *w)
+{
+    if (!ingest->missing.is_counted)
+        return;
+    jw_key(w, "missing");
+    jw_object(w);
+    write_u64(w, "changes", ingest->missing.changes);
+    write_i64(w, "snapshot", ingest->missing.snapshot);
+    jw_end(w);
+}
+
+static void write_reasons(const struct streams_reasons *reasons, struct json_writer *w)
+{
+    jw_key(w, "reasons");
+    jw_array(w);
+    for (size_t i = 0; i < reasons->count; i++) {
+        jw_object(w);
+        write_u64(w, "kind", reasons->items[i].kind);
+        write_u64(w, "count", reasons->items[i].count);
+        write_text(w, "text", reasons->items[i].text);
+        jw_end(w);
+    }
+    jw_end(w);
+}
+
 /* --- the commit --- */
 
 void ingest__write_offsets(const struct ingest *ingest, struct json_writer *w)
@@ -111,6 +138,9 @@ void ingest__write_offsets(const struct ingest *ingest, struct json_writer *w)
     write_u64(w, "messages", ingest->counts.messages);
     write_u64(w, "rows", ingest->counts.rows);
     write_u64(w, "rejected", ingest->counts.rejected);
+    write_reasons(&ingest->counts.reasons, w);
+    write_missing(ingest, w);
+    ingest__claims_write(ingest, w);
     if (ingest->counts.oldest_ms > 0)
         write_i64(w, "oldest-ms", ingest->counts.oldest_ms);
     if (ingest->replay.ends != 0)
@@ -195,9 +225,12 @@ static status take_own(struct ingest *ingest, const struct json *item, struct di
     const struct source_position next = position_of(ingest, offset);
     TRY(ingest__partition(ingest, topic, number, diag, &partition));
     partition->is_own = partition->is_known = true;
+    (void)json_as_u64(json_get(item, "caught-up-ms"), &partition->caught_up_ms);
     if (partition->is_started && ingest__compare(ingest, &next, &partition->committed) != 0)
         return ingest__start_over(ingest, "the catalog has other offsets", diag);
     if (!partition->is_started) {
+        ingest->missing.is_checked = false; /* another task may have rejected its messages */
+        (void)json_as_i64(json_get(item, "rejects-before"), &partition->rejects_before);
         partition->committed = partition->position = next;
         partition->anchor = read_mark(ingest, json_get(item, "mark"));
     }
@@ -258,6 +291,7 @@ static status send_report(struct ingest *ingest, bool has_surveyed, struct arena
         jw_key(&w, "keeps-problem");
         jw_bool(&w, true);
     }
+    write_missing(ingest, &w);
     if (ingest->changed != NULL)
         write_question(ingest->changed, &w);
     jw_end(&w);
@@ -292,6 +326,7 @@ status ingest__introduce(struct ingest *ingest, struct diag *diag)
     TRY(send_report(ingest, false, ingest->arena, diag, &reply));
     TRY(pipeline_definition_read(json_get(reply.json, "definition"), ingest->arena, diag,
                                  &ingest->definition));
+    TRY(ingest__claims_read(ingest, json_get(reply.json, "tables"), diag));
     TRY(ingest_connect(&ingest->definition, ingest->warehouse, task->memory_bytes, diag,
                        &ingest->source));
     return take_answer(ingest, reply.json, diag);

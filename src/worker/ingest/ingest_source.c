@@ -1,17 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * ingest_source.c - the partitions of a pipeline as its source has them: finds them, starts and stops
- * fetching, and notices a topic that was made anew.
+ * fetching, and notices a topic that was made anew or has dropped deletes.
  */
 #include "base/hash.h"
 #include "worker/ingest/ingest_internal.h"
 
+#include <inttypes.h>
 #include <regex.h>
 #include <stdio.h>
 
 enum {
     MARK_BYTES = 128, /* stored marks depend on it */
-    SILENCE_MS = 10000
+    SILENCE_MS = 10000,
+    AT_END_MS = 15000, /* a partition that was at its end counts so until a later survey */
+    SETTINGS_MS = 300000,
+    KEEPS_DELETES_MS = 86400000 /* Kafka's default */
 };
 
 /* --- the list --- */
@@ -234,6 +238,10 @@ status ingest__survey(struct ingest *ingest, struct diag *diag)
     arena_reset(&ingest->step);
     ingest->problem[0] = '\0';
     while ((partition = ingest__next(ingest, &iter)) != NULL) {
+        if (partition->is_started && source_is_position(&partition->end) &&
+            ingest__compare(ingest, &partition->position, &partition->end) >= 0)
+            partition->at_end_ms = partition->surveyed_ms + AT_END_MS;
+        partition->surveyed_ms = ingest__wall_ms(ingest);
         partition->has_leader = false;
         forget_ends(partition);
     }
@@ -296,6 +304,54 @@ void ingest__advance(struct ingest *ingest)
             places[count++] = place_of(partition, partition->committed);
     }
     ingest->source->ops->tell(ingest->source, places, count);
+}
+
+/* --- gaps --- */
+
+static status learn_retention(struct ingest *ingest, struct ingest_topic *topic, struct diag *diag)
+{
+    if (ingest__now_ms(ingest) < topic->asks_again_ms)
+        return OK;
+    status told = ingest->source->ops->keeps_deletes_ms(ingest->source, topic->name, diag,
+                                                        &topic->keeps_deletes_ms);
+    topic->hides_settings = told.code == STATUS_DENIED || told.code == STATUS_UNSUPPORTED;
+    if (topic->hides_settings) {
+        diag_reset(diag);
+        topic->keeps_deletes_ms = KEEPS_DELETES_MS;
+    } else {
+        TRY(told);
+    }
+    topic->asks_again_ms = ingest__now_ms(ingest) + SETTINGS_MS;
+    return OK;
+}
+
+/* A delete that was not read is younger than the last time at which all was read. */
+status ingest__check_gap(struct ingest *ingest, struct ingest_partition *partition,
+                         const struct source_position *next, struct diag *diag)
+{
+    struct ingest_topic *topic = partition->topic;
+    if (!ingest__has_keys(ingest) || partition->caught_up_ms == 0 ||
+        ingest__compare(ingest, next, &partition->position) <= 0)
+        return OK;
+    uint64_t since_ms = u64_max(partition->caught_up_ms, partition->at_end_ms);
+    uint64_t now_ms = ingest__wall_ms(ingest);
+    if (now_ms <= since_ms)
+        return OK;
+    TRY(learn_retention(ingest, topic, diag));
+    if (now_ms - since_ms <= topic->keeps_deletes_ms)
+        return OK;
+    ingest->question = (struct ingest_question){.kind = "deletes-missed",
+                                                .topic = topic->name,
+                                                .partition = partition->number,
+                                                .is_next = true};
+    return FAIL(diag, FENCED,
+                "Kafka may have dropped deletes that no table has: partition %d of %s lacks "
+                "offsets, and was last read to its end %" PRIu64 " s ago. %s for %" PRIu64 " s",
+                partition->number, topic->name.data, (now_ms - since_ms) / 1000,
+                topic->hides_settings ? "The broker does not tell the topic's settings; by "
+                                        "default a compacted one keeps deletes"
+                                      : "The topic is compacted, and keeps deletes",
+                topic->keeps_deletes_ms / 1000);
 }
 
 /* --- marks --- */

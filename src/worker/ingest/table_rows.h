@@ -84,3 +84,8 @@ status table_rows_visit(struct table_rows *rows, const struct table_read *read, 
 
 /* The `id` of the entry that this file has or will have. */
 struct hash128 table_entry_id(const struct data_file *file);
+/* A hash of a row's place. Sums of these compare sets of rows. */
+static inline uint64_t table_place_print(struct hash128 file, uint64_t position)
+{
+    return hash128((struct str){(const char *)&file, sizeof file}, position).low;
+}

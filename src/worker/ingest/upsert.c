@@ -2,16 +2,19 @@
 /*
  * upsert.c - finds the rows that a batch of changes deletes. upsert_internal.h has the invariants.
  *
- * The changes are sorted by key. Of each key the last change counts: the rows of its other changes,
- * and all of its rows that the index has, are deleted.
+ * The changes are sorted by key. A put or a delete deletes the rows of the key's earlier changes,
+ * and all of its rows that the index has.
  */
 #include "worker/ingest/upsert_internal.h"
 
-enum { NO_ROW = -1, FIRST_CAPACITY = 1024 };
+#include <stdlib.h>
+
+enum { NO_ROW = -1, KEEPS = 1, FIRST_CAPACITY = 1024 };
 
 struct upsert {
     struct upsert_files files;
-    /* `file` is the number of the change, `position` that of its row in the batch, or NO_ROW. */
+    /* `file` is twice the number of the change, plus KEEPS if earlier rows stay. `position` is the
+     * number of its row in the batch, or NO_ROW. */
     struct key_entry *pending;
     size_t pending_count, pending_capacity, put_count;
 
@@ -20,6 +23,7 @@ struct upsert {
     uint64_t *places; /* of each row of the batch */
     uint64_t *doomed; /* the places of the rows to delete */
     size_t doomed_count, doomed_capacity;
+    uint64_t print;           /* of the doomed rows that the index has */
     struct known_file **made; /* the batch's files */
     struct upsert_change *changes;
     size_t change_count;
@@ -37,6 +41,7 @@ static void end_attempt(struct upsert *upsert)
     mem_free(upsert->doomed);
     upsert->doomed = NULL;
     upsert->doomed_count = upsert->doomed_capacity = upsert->change_count = 0;
+    upsert->print = 0;
     upsert->is_prepared = false;
 }
 
@@ -53,6 +58,11 @@ status upsert_open(struct worker_task *task, const struct json *key, uint64_t me
     else
         upsert_close(upsert);
     return result;
+}
+
+void upsert_set_hooks(struct upsert *upsert, struct upsert_hooks hooks)
+{
+    upsert->files.hooks = hooks;
 }
 
 void upsert_close(struct upsert *upsert)
@@ -78,31 +88,50 @@ static bool grow(void **items, size_t item_bytes, size_t *capacity)
     return true;
 }
 
-static status add_change(struct upsert *upsert, struct str key, uint32_t number, struct diag *diag)
+static status add_change(struct upsert *upsert, struct str key, uint32_t number, uint32_t flags,
+                         struct diag *diag)
 {
     size_t count = upsert->pending_count;
-    if (count == UINT32_MAX)
-        return FAIL(diag, TOO_LARGE, "cannot commit 2^32 changes at once");
+    if (count == INT32_MAX)
+        return FAIL(diag, TOO_LARGE, "cannot commit 2^31 changes at once");
     if (count == upsert->pending_capacity &&
         !grow((void **)&upsert->pending, sizeof *upsert->pending, &upsert->pending_capacity))
         return exhausted(diag);
     upsert->pending[upsert->pending_count++] =
-        (struct key_entry){hash128(key, upsert->files.seed), (uint32_t)count, number};
+        (struct key_entry){hash128(key, upsert->files.seed), (uint32_t)count * 2 + flags, number};
+    return OK;
+}
+
+static status add_row(struct upsert *upsert, struct str key, uint32_t number, uint32_t flags,
+                      struct diag *diag)
+{
+    if (number != upsert->put_count)
+        return FAIL(diag, INTERNAL, "row %zu of a batch has no key", upsert->put_count);
+    TRY(add_change(upsert, key, number, flags, diag));
+    upsert->put_count++;
     return OK;
 }
 
 status upsert_put(struct upsert *upsert, struct str key, uint32_t number, struct diag *diag)
 {
-    if (number != upsert->put_count)
-        return FAIL(diag, INTERNAL, "row %zu of a batch has no key", upsert->put_count);
-    TRY(add_change(upsert, key, number, diag));
-    upsert->put_count++;
-    return OK;
+    return add_row(upsert, key, number, 0, diag);
+}
+
+status upsert_add(struct upsert *upsert, struct str key, uint32_t number, struct diag *diag)
+{
+    return add_row(upsert, key, number, KEEPS, diag);
 }
 
 status upsert_delete(struct upsert *upsert, struct str key, struct diag *diag)
 {
-    return add_change(upsert, key, (uint32_t)NO_ROW, diag);
+    return add_change(upsert, key, (uint32_t)NO_ROW, 0, diag);
+}
+
+void upsert_forget(struct upsert *upsert)
+{
+    mem_free(upsert->pending);
+    upsert->pending = NULL;
+    upsert->pending_count = upsert->pending_capacity = upsert->put_count = 0;
 }
 
 /* Counts what the commit will take for them, too: two places, and room to sort one. */
@@ -111,11 +140,22 @@ uint64_t upsert_pending_bytes(const struct upsert *upsert)
     return upsert->pending_count * (sizeof *upsert->pending + 3 * sizeof *upsert->places);
 }
 
-static bool is_last_of_key(const struct upsert *upsert, size_t i)
+static int by_key(const void *left, const void *right)
+{
+    const struct hash128 *a = &((const struct key_entry *)left)->key;
+    const struct hash128 *b = &((const struct key_entry *)right)->key;
+    if (a->high != b->high)
+        return a->high < b->high ? -1 : 1;
+    return (a->low > b->low) - (a->low < b->low);
+}
+
+/* For a walk over the sorted changes from the last to the first, with `is_replaced` of the step
+ * before: whether a later change of the key deletes the row of this one. */
+static bool is_replaced_at(const struct upsert *upsert, size_t i, bool is_replaced)
 {
     const struct key_entry *change = &upsert->pending[i];
-    return i + 1 == upsert->pending_count || change[0].key.high != change[1].key.high ||
-           change[0].key.low != change[1].key.low;
+    return i + 1 < upsert->pending_count && by_key(&change[0], &change[1]) == 0 &&
+           (is_replaced || (change[1].file & KEEPS) == 0);
 }
 
 /* --- the rows to delete --- */
@@ -132,7 +172,29 @@ static status doom(struct upsert *upsert, uint64_t place, struct diag *diag)
 
 static status take_found(void *context, const struct key_entry *entry, struct diag *diag)
 {
-    return doom(context, (uint64_t)entry->file << 32 | entry->position, diag);
+    struct upsert *upsert = context;
+    upsert->print +=
+        table_place_print(upsert__find(&upsert->files, entry->file)->id, entry->position);
+    return doom(upsert, (uint64_t)entry->file << 32 | entry->position, diag);
+}
+
+/* The changes are sorted. */
+static status find_replaced(struct upsert *upsert, key_index_take *take, void *context,
+                            struct diag *diag)
+{
+    const struct key_entry *wanted = upsert->pending;
+    size_t count = 0;
+    for (size_t i = 0; i < upsert->pending_count; i++)
+        count += (upsert->pending[i].file & KEEPS) == 0;
+    if (count < upsert->pending_count) {
+        struct key_entry *some = ARENA_ARRAY(&upsert->arena, struct key_entry, count + 1);
+        if ((wanted = some) == NULL)
+            return exhausted(diag);
+        for (size_t i = 0; i < upsert->pending_count; i++)
+            if ((upsert->pending[i].file & KEEPS) == 0)
+                *some++ = upsert->pending[i];
+    }
+    return key_index_find(upsert->files.index, wanted, count, take, context, diag);
 }
 
 /* Gives the batch's files their numbers. If the commit fails, no list has them, and they are
@@ -189,14 +251,15 @@ static status sort_doomed(struct upsert *upsert, struct diag *diag)
 
 static status find_doomed(struct upsert *upsert, struct diag *diag)
 {
+    bool is_replaced = false;
     key_entries_sort(upsert->pending, upsert->pending_count);
-    for (size_t i = 0; i < upsert->pending_count; i++) {
+    for (size_t i = upsert->pending_count; i-- > 0;) {
         uint32_t number = upsert->pending[i].position;
-        if (number != (uint32_t)NO_ROW && !is_last_of_key(upsert, i))
+        is_replaced = is_replaced_at(upsert, i, is_replaced);
+        if (number != (uint32_t)NO_ROW && is_replaced)
             TRY(doom(upsert, upsert->places[number], diag));
     }
-    TRY(key_index_find(upsert->files.index, upsert->pending, upsert->pending_count, take_found,
-                       upsert, diag));
+    TRY(find_replaced(upsert, take_found, upsert, diag));
     return sort_doomed(upsert, diag);
 }
 
@@ -290,21 +353,107 @@ static status note_change(const struct upsert_change *change, struct diag *diag)
 
 status upsert_committed(struct upsert *upsert, const struct rows_made *made, struct diag *diag)
 {
+    bool is_replaced = false;
     (void)made;
     ASSERT(upsert->is_prepared);
     for (size_t i = 0; i < upsert->change_count; i++)
         TRY(note_change(&upsert->changes[i], diag));
-    for (size_t i = 0; i < upsert->pending_count; i++) {
+    for (size_t i = upsert->pending_count; i-- > 0;) {
         const struct key_entry *change = &upsert->pending[i];
-        if (change->position == (uint32_t)NO_ROW || !is_last_of_key(upsert, i))
+        is_replaced = is_replaced_at(upsert, i, is_replaced);
+        if (change->position == (uint32_t)NO_ROW || is_replaced)
             continue;
         uint64_t place = upsert->places[change->position];
         const struct key_entry entry = {change->key, (uint32_t)(place >> 32), (uint32_t)place};
         TRY(key_index_add(upsert->files.index, &entry, diag));
     }
-    mem_free(upsert->pending);
-    upsert->pending = NULL;
-    upsert->pending_count = upsert->pending_capacity = upsert->put_count = 0;
+    upsert_forget(upsert);
     end_attempt(upsert);
     return OK;
+}
+
+uint64_t upsert_deleted_print(const struct upsert *upsert)
+{
+    return upsert->print;
+}
+
+/* --- between commits --- */
+
+status upsert_follow(struct upsert *upsert, const struct remote_table *table, struct diag *diag,
+                     struct table_list *out)
+{
+    ASSERT(!upsert->is_prepared);
+    return upsert__follow(&upsert->files, table, diag, out);
+}
+
+struct table_rows *upsert_rows(struct upsert *upsert)
+{
+    return upsert->files.rows;
+}
+
+uint64_t upsert_count(const struct upsert *upsert)
+{
+    uint64_t count = 0, first, last;
+    for (size_t i = 0; i < upsert->files.count; i++) {
+        const struct known_file *known = upsert->files.known[i];
+        struct positions_cursor cursor = positions_from(&known->keyless, 0);
+        count += (uint64_t)known->rows - positions_count(&known->deleted);
+        while (positions_next(&cursor, &first, &last))
+            for (; first <= last; first++)
+                count -= !positions_has(&known->deleted, first);
+    }
+    return count;
+}
+
+static status note_found(void *context, const struct key_entry *entry, struct diag *diag)
+{
+    (void)entry;
+    (void)diag;
+    *(bool *)context = true;
+    return OK;
+}
+
+status upsert_deletes_any(struct upsert *upsert, struct diag *diag, bool *out)
+{
+    *out = false;
+    key_entries_sort(upsert->pending, upsert->pending_count);
+    return find_replaced(upsert, note_found, out, diag);
+}
+
+struct search {
+    const struct upsert *upsert;
+    struct upsert_wanted *wanted;
+    struct key_entry *sorted; /* `position` is the index in `wanted` */
+    size_t count;
+};
+
+static status take_wanted(void *context, const struct key_entry *entry, struct diag *diag)
+{
+    const struct search *search = context;
+    const struct key_entry *found =
+        bsearch(entry, search->sorted, search->count, sizeof *entry, by_key);
+    (void)diag;
+    ASSERT(found != NULL);
+    search->wanted[found->position].file =
+        upsert__find(&search->upsert->files, entry->file)->listed;
+    search->wanted[found->position].position = entry->position;
+    return OK;
+}
+
+status upsert_find(struct upsert *upsert, struct upsert_wanted *wanted, size_t count,
+                   struct diag *diag)
+{
+    struct search search = {upsert, wanted, mem_alloc((count + 1) * sizeof *search.sorted), count};
+    if (search.sorted == NULL)
+        return exhausted(diag);
+    for (size_t i = 0; i < count; i++) {
+        search.sorted[i] =
+            (struct key_entry){hash128(wanted[i].key, upsert->files.seed), 0, (uint32_t)i};
+        wanted[i].file = NULL;
+    }
+    key_entries_sort(search.sorted, count);
+    status result =
+        key_index_find(upsert->files.index, search.sorted, count, take_wanted, &search, diag);
+    mem_free(search.sorted);
+    return result;
 }

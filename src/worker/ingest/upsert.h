@@ -11,7 +11,7 @@
  * commit itself, or to forget what was not committed, the caller closes it.
  */
 #include "table/writer/rows.h"
-#include "worker/snapshot_commit.h"
+#include "worker/ingest/table_rows.h"
 
 struct upsert;
 /* `key` has the names of top-level columns and must outlive the result. The index lies in a folder
@@ -21,10 +21,28 @@ status upsert_open(struct worker_task *task, const struct json *key, uint64_t me
                    struct diag *diag, struct upsert **out);
 void upsert_close(struct upsert *upsert); /* may be NULL */
 
+/* All may be NULL. */
+struct upsert_hooks {
+    /* Computes a row's key from the columns that `key` names, which must have these types. A row
+     * for which it writes nothing has no key. */
+    status (*key_of)(void *context, const struct engine_cell *cells, struct diag *diag,
+                     struct buf *out);
+    const enum schema_type *types;
+    /* Reading the keys of so many rows takes a while. */
+    void (*is_slow)(void *context, const struct remote_table *table, uint64_t rows);
+    void *context;
+};
+/* Before the first use. */
+void upsert_set_hooks(struct upsert *upsert, struct upsert_hooks hooks);
+
 /* `key` is from rows_key; `number` is that of the row in its batch. Every row of the batch is
  * put, in their order. */
 status upsert_put(struct upsert *upsert, struct str key, uint32_t number, struct diag *diag);
+/* As upsert_put, but the earlier rows of the key stay. */
+status upsert_add(struct upsert *upsert, struct str key, uint32_t number, struct diag *diag);
 status upsert_delete(struct upsert *upsert, struct str key, struct diag *diag);
+/* Forgets the changes since the last commit. No attempt may have been made with them. */
+void upsert_forget(struct upsert *upsert);
 /* The memory that the changes since the last commit take. */
 uint64_t upsert_pending_bytes(const struct upsert *upsert);
 
@@ -43,3 +61,24 @@ status upsert_prepare(struct upsert *upsert, const struct remote_table *table,
                       struct diag *diag, uint64_t *out_deleted);
 /* The snapshot of the last upsert_prepare is committed. `made` is the same. */
 status upsert_committed(struct upsert *upsert, const struct rows_made *made, struct diag *diag);
+/* The sum of table_place_print of the table's rows that the last upsert_prepare deletes. */
+uint64_t upsert_deleted_print(const struct upsert *upsert);
+
+/* --- between commits: the rows that the table has --- */
+
+/* Brings the index up to the table, which must stay loaded for upsert_find and upsert_rows. */
+status upsert_follow(struct upsert *upsert, const struct remote_table *table, struct diag *diag,
+                     struct table_list *out);
+struct table_rows *upsert_rows(struct upsert *upsert);
+/* The live rows that have a key. After upsert_prepare: those of its snapshot. */
+uint64_t upsert_count(const struct upsert *upsert);
+/* Whether the changes since the last commit delete a row of the table. */
+status upsert_deletes_any(struct upsert *upsert, struct diag *diag, bool *out);
+struct upsert_wanted {
+    struct str key;
+    const struct table_file *file; /* of one of the key's rows; NULL: it has none */
+    uint32_t position;
+};
+/* Of equal keys only one is found. */
+status upsert_find(struct upsert *upsert, struct upsert_wanted *wanted, size_t count,
+                   struct diag *diag);

@@ -12,7 +12,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-enum { FIRST_CAPACITY = 64, KEY_BYTES_MAX = 1 << 30, LOG_ROWS_MIN = 1 << 20 };
+enum { FIRST_CAPACITY = 64, KEY_BYTES_MAX = 1 << 30, LOG_ROWS_MIN = 1 << 20, SLOW_MS = 2000 };
 
 static status exhausted(struct diag *diag)
 {
@@ -75,6 +75,7 @@ status upsert__know(struct upsert_files *files, const struct data_file *file, st
                                  .size_bytes = file->size_bytes};
     arena_init(&known->arena, allocator, files->task->memory_bytes);
     positions_init(&known->deleted, &known->arena);
+    positions_init(&known->keyless, &known->arena);
     files->known[files->count++] = files->by_number[slot_of(files, known->number)] = known;
     *out = known;
     return OK;
@@ -159,6 +160,7 @@ void upsert__files_close(struct upsert_files *files)
 
 struct follow {
     struct upsert_files *files;
+    const struct remote_table *table;
     const struct table_list *list;
     struct arena *arena;
     struct diag *diag;
@@ -170,6 +172,8 @@ struct follow {
     size_t fresh_count;
     struct buf key;
     uint64_t rows_read, rows_wanted;
+    uint64_t began_ns;
+    bool is_slow;
 };
 
 /* Widening a column changes no key, except that a date becomes a timestamp. */
@@ -188,6 +192,10 @@ static status find_columns(struct follow *follow, uint64_t *out_print)
             *out_print = follow->column_count = 0;
             return OK;
         }
+        const enum schema_type *types = follow->files->hooks.types;
+        if (types != NULL && field->type != types[follow->column_count])
+            return FAIL(follow->diag, UNSUPPORTED, "the column %.*s of %.*s has another type",
+                        STR_ARG(name), STR_ARG(follow->table->location));
         const int32_t facts[] = {field->id, field->type == SCHEMA_DATE};
         *out_print = hash128((struct str){(const char *)facts, sizeof facts}, *out_print).low;
         follow->types[follow->column_count] = lake_type_of(field);
@@ -309,9 +317,41 @@ static status read_new_deletes(struct follow *follow)
 
 /* --- keys --- */
 
+static void check_pace(struct follow *follow)
+{
+    const struct upsert_hooks *hooks = &follow->files->hooks;
+    struct env *env = follow->files->task->env;
+    if (follow->is_slow || hooks->is_slow == NULL)
+        return;
+    follow->is_slow = follow->rows_wanted >= LOG_ROWS_MIN ||
+                      (env->ops->monotonic_ns(env) - follow->began_ns) / 1000000 >= SLOW_MS;
+    if (follow->is_slow)
+        hooks->is_slow(hooks->context, follow->table, follow->rows_wanted);
+}
+
+/* Leaves the key empty if the row has none. */
+static status write_key(struct follow *follow, const struct engine_row *row, struct diag *diag)
+{
+    const struct upsert_hooks *hooks = &follow->files->hooks;
+    if (hooks->key_of != NULL) {
+        TRY(hooks->key_of(hooks->context, row->cells, diag, &follow->key));
+        return follow->key.size > 0
+                   ? OK
+                   : positions_add(&follow->fresh[row->input]->keyless, row->position, diag);
+    }
+    for (size_t i = 0; i < follow->column_count; i++) {
+        if (row->cells[i].is_null) { /* no message has such a key */
+            buf_clear(&follow->key);
+            break;
+        }
+        lake_value_key(follow->types[i], &row->cells[i].value, &follow->key);
+    }
+    return OK;
+}
+
 static status take_key(void *context, const struct engine_row *row, struct diag *diag)
 {
-    enum { PROGRESS_ROWS = 1 << 16, LOG_ROWS = 1 << 24 };
+    enum { PACE_ROWS = 1 << 10, PROGRESS_ROWS = 1 << 16, LOG_ROWS = 1 << 24 };
     struct follow *follow = context;
     struct upsert_files *files = follow->files;
     const struct known_file *known = follow->fresh[row->input];
@@ -321,16 +361,16 @@ static status take_key(void *context, const struct engine_row *row, struct diag 
     if (++follow->rows_read % PROGRESS_ROWS == 0)
         worker_task_progress(files->task, "indexing keys", follow->rows_read, follow->rows_wanted,
                              "rows");
+    if (follow->rows_read % PACE_ROWS == 0)
+        check_pace(follow);
     if (follow->rows_read % LOG_ROWS == 0)
         worker_task_log(files->task, LOG_INFO, "indexed %" PRIu64 " of %" PRIu64 " keys",
                         follow->rows_read, follow->rows_wanted);
     buf_clear(&follow->key);
-    for (size_t i = 0; i < follow->column_count; i++) {
-        if (row->cells[i].is_null) /* no message has such a key */
-            return OK;
-        lake_value_key(follow->types[i], &row->cells[i].value, &follow->key);
-    }
+    TRY(write_key(follow, row, diag));
     TRY(buf_finish(&follow->key, "a row's key", diag));
+    if (follow->key.size == 0)
+        return OK;
     const struct key_entry entry = {hash128(buf_view(&follow->key), files->seed), known->number,
                                     (uint32_t)row->position};
     return key_index_add(files->index, &entry, diag);
@@ -356,7 +396,8 @@ static status read_keys(struct follow *follow, const struct remote_table *table)
                                     .column_count = follow->column_count,
                                     .take = take_key,
                                     .context = follow};
-    uint64_t began_ns = task->env->ops->monotonic_ns(task->env);
+    follow->began_ns = task->env->ops->monotonic_ns(task->env);
+    check_pace(follow);
     worker_task_progress(task, "indexing keys", 0, follow->rows_wanted, "rows");
     if (follow->rows_wanted >= LOG_ROWS_MIN)
         worker_task_log(task, LOG_INFO, "reading the keys of %" PRIu64 " rows in %zu files of %.*s",
@@ -365,7 +406,7 @@ static status read_keys(struct follow *follow, const struct remote_table *table)
     worker_task_progress(task, "indexing keys", follow->rows_read, follow->rows_wanted, "rows");
     worker_task_log(task, LOG_INFO, "indexed %" PRIu64 " keys of %zu files in %" PRIu64 " ms",
                     follow->rows_read, count,
-                    (task->env->ops->monotonic_ns(task->env) - began_ns) / 1000000);
+                    (task->env->ops->monotonic_ns(task->env) - follow->began_ns) / 1000000);
     return OK;
 }
 
@@ -390,6 +431,10 @@ static status follow_list(struct follow *follow, const struct remote_table *tabl
         follow->known[i]->listed = &list->files[i];
         follow->fresh[follow->fresh_count++] = follow->known[i];
     }
+    for (size_t i = 0; i < follow->fresh_count && follow->column_count == 0; i++)
+        if (follow->fresh[i]->rows > 0)
+            TRY(positions_add_range(&follow->fresh[i]->keyless, 0,
+                                    (uint64_t)follow->fresh[i]->rows - 1, follow->diag));
     TRY(read_new_deletes(follow));
     return follow->fresh_count > 0 && follow->column_count > 0 ? read_keys(follow, table) : OK;
 }
@@ -398,7 +443,8 @@ status upsert__follow(struct upsert_files *files, const struct remote_table *tab
                       struct diag *diag, struct table_list *out)
 {
     struct arena arena;
-    struct follow follow = {.files = files, .list = out, .arena = &arena, .diag = diag};
+    struct follow follow = {
+        .files = files, .table = table, .list = out, .arena = &arena, .diag = diag};
     TRY(table_rows_list(files->rows, table, diag, out));
     arena_init(&arena, allocator_heap(), files->task->memory_bytes);
     buf_init(&follow.key, &arena, KEY_BYTES_MAX);

@@ -21,6 +21,7 @@ struct known_file {
     int64_t rows, size_bytes;
     struct arena arena; /* of what follows */
     struct positions deleted;
+    struct positions keyless; /* rows for which the hook `key_of` has no key */
     uint64_t *delete_ids; /* the lower half of the ids of the delete files that `deleted` is from */
     size_t delete_count, delete_capacity;
     const struct table_file *listed; /* in the last list; NULL: it was not there */
@@ -30,6 +31,7 @@ struct known_file {
 struct upsert_files {
     struct worker_task *task;
     const struct json *key;
+    struct upsert_hooks hooks;
     uint64_t seed;      /* of the keys' hashes: random, so that nobody can choose keys to collide */
     uint64_t key_print; /* changes when the values of the key's columns do */
     struct table_rows *rows;

@@ -1,0 +1,444 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * ingest_carry.c - carries the values that an update lacks over from the row that it replaces.
+ *
+ * PostgreSQL leaves a large value out of an update that does not change it.
+ *
+ * V1  For each row that the batch has changed, its last state is in memory.
+ * V2  An update of another row is held back, and all later messages of that row with it. Then the
+ *     values of many such rows are read from the table at once.
+ * V3  If the row's last change was rejected, the table's value may be old. So the update is
+ *     rejected too, and a replay takes both in their order.
+ */
+#include "base/base64.h"
+#include "worker/decode/debezium.h"
+#include "worker/ingest/ingest_internal.h"
+
+#include <stdlib.h>
+
+enum { FIRST_SLOTS = 1024, HELD_LEAST = 64, HELD_MOST = 1 << 16, NAME_SHOWN = 200 };
+
+struct ingest_recent {
+    struct ingest_id id;
+    uint64_t topic; /* a hash */
+    enum { UNKNOWN, HAS_ROW, HAS_NO_ROW, IS_REJECTED } state;
+    struct str row;    /* JSON with the values that can be large */
+    struct hold *hold; /* NULL: its messages are not held */
+};
+struct hold {
+    struct ingest_recent *recent;
+    struct ingest_sink *sink;
+    struct str key;     /* from rows_key */
+    struct str *lacked; /* names of columns */
+    size_t lacked_count;
+};
+
+/* --- the rows of the batch --- */
+
+static struct ingest_recent **slot_of(const struct ingest_carry *carry, struct hash128 id)
+{
+    size_t mask = carry->slot_count - 1, at = id.low & mask;
+    while (carry->slots[at] != NULL &&
+           (carry->slots[at]->id.hash.low != id.low || carry->slots[at]->id.hash.high != id.high))
+        at = (at + 1) & mask;
+    return &carry->slots[at];
+}
+
+static struct ingest_recent *find(const struct ingest *ingest, const struct ingest_id *id)
+{
+    return ingest->carry.count == 0 ? NULL : *slot_of(&ingest->carry, id->hash);
+}
+
+static status grow(struct ingest *ingest, struct diag *diag)
+{
+    struct ingest_carry *carry = &ingest->carry, grown = *carry;
+    grown.slot_count = u64_max(carry->slot_count * 2, FIRST_SLOTS);
+    grown.slots = ARENA_ARRAY(&ingest->batch, struct ingest_recent *, grown.slot_count);
+    if (grown.slots == NULL)
+        return ingest__no_memory(diag);
+    for (size_t i = 0; i < carry->slot_count; i++)
+        if (carry->slots[i] != NULL)
+            *slot_of(&grown, carry->slots[i]->id.hash) = carry->slots[i];
+    *carry = grown;
+    return OK;
+}
+
+static status enter(struct ingest *ingest, const struct ingest_message *message,
+                    const struct ingest_id *id, struct diag *diag, struct ingest_recent **out)
+{
+    if (ingest->carry.count * 2 >= ingest->carry.slot_count)
+        TRY(grow(ingest, diag));
+    struct ingest_recent **slot = slot_of(&ingest->carry, id->hash);
+    if (*slot == NULL && (*slot = ARENA_NEW(&ingest->batch, struct ingest_recent)) != NULL)
+        ingest->carry.count++;
+    if ((*out = *slot) == NULL)
+        return ingest__no_memory(diag);
+    (*out)->id = *id;
+    (*out)->topic = hash128(message->topic, 0).low;
+    return OK;
+}
+
+static status keep_row(struct ingest *ingest, struct ingest_recent *recent, const struct buf *text,
+                       struct diag *diag)
+{
+    TRY(buf_finish(text, "a row", diag));
+    recent->state = HAS_ROW;
+    recent->row = arena_copy(&ingest->batch, buf_view(text));
+    return recent->row.data == NULL ? ingest__no_memory(diag) : OK;
+}
+
+status ingest__carry_note(struct ingest *ingest, const struct ingest_message *message,
+                          const struct ingest_id *id, const struct json *row, struct diag *diag)
+{
+    struct ingest_recent *recent;
+    const struct json *value;
+    struct json_writer w;
+    struct buf text;
+    struct str name;
+    TRY(enter(ingest, message, id, diag, &recent));
+    recent->state = HAS_NO_ROW;
+    if (row == NULL)
+        return OK;
+    buf_init(&text, &ingest->scrap, SIZE_MAX);
+    json_writer_init(&w, &text);
+    jw_object(&w);
+    for (struct json_iter iter = json_iter(row); json_next(&iter, &name, &value);)
+        if (json_kind_of(value) >= JSON_STRING) {
+            jw_key_str(&w, name);
+            jw_value(&w, value);
+        }
+    jw_end(&w);
+    return keep_row(ingest, recent, &text, diag);
+}
+
+status ingest__carry_note_rejected(struct ingest *ingest, const struct ingest_message *message,
+                                   const struct ingest_id *id, struct diag *diag)
+{
+    struct ingest_recent *recent;
+    TRY(enter(ingest, message, id, diag, &recent));
+    recent->state = IS_REJECTED;
+    return OK;
+}
+
+status ingest__carry_forget_topic(struct ingest *ingest, struct str topic, struct diag *diag)
+{
+    uint64_t hash = hash128(topic, 0).low;
+    for (size_t i = 0; i < ingest->carry.slot_count; i++) {
+        struct ingest_recent *recent = ingest->carry.slots[i];
+        if (recent == NULL || recent->topic != hash)
+            continue;
+        if (recent->state == IS_REJECTED)
+            TRY(ingest__missing_clear(ingest, &recent->id, diag));
+        recent->state = HAS_NO_ROW;
+    }
+    return OK;
+}
+
+/* --- holding messages back --- */
+
+bool ingest__carry_holds(const struct ingest *ingest, const struct ingest_id *id)
+{
+    const struct ingest_recent *recent = id->is_row ? find(ingest, id) : NULL;
+    return recent != NULL && recent->hold != NULL;
+}
+
+status ingest__carry_hold(struct ingest *ingest, const struct ingest_message *message,
+                          struct diag *diag)
+{
+    struct ingest_message kept;
+    TRY(ingest__keep(message, true, &ingest->batch, diag, &kept));
+    buf_append(&ingest->carry.held, &kept, sizeof kept);
+    return buf_finish(&ingest->carry.held, "updates that lack values", diag);
+}
+
+bool ingest__carry_is_due(const struct ingest *ingest)
+{
+    return BUF_COUNT(ingest->carry.held, struct ingest_message) >=
+           u64_max(ingest->carry.held_max, HELD_LEAST);
+}
+
+static status begin_hold(struct ingest *ingest, struct ingest_sink *sink, const struct json *row,
+                         struct str key, struct ingest_recent *recent, struct diag *diag)
+{
+    struct hold *hold = ARENA_NEW(&ingest->batch, struct hold);
+    const struct json *value;
+    size_t capacity = 0;
+    struct str name;
+    if (hold == NULL || (key = arena_copy(&ingest->batch, key)).data == NULL)
+        return ingest__no_memory(diag);
+    *hold = (struct hold){recent, sink, key};
+    for (struct json_iter iter = json_iter(row); json_next(&iter, &name, &value);) {
+        if (!debezium_is_placeholder(value))
+            continue;
+        if (!ARENA_GROW(&ingest->batch, hold->lacked, hold->lacked_count, capacity) ||
+            (hold->lacked[hold->lacked_count++] = arena_copy(&ingest->batch, name)).data == NULL)
+            return ingest__no_memory(diag);
+    }
+    recent->hold = hold;
+    buf_append(&ingest->carry.holds, (const void *)&hold, sizeof hold);
+    return buf_finish(&ingest->carry.holds, "updates that lack values", diag);
+}
+
+/* --- completing a row --- */
+
+static status refuse(const struct ingest_recent *recent, struct str name, struct diag *diag)
+{
+    name = str_cut(name, NAME_SHOWN);
+    if (recent != NULL && recent->state == IS_REJECTED)
+        return FAIL(diag, INVALID,
+                    "the event lacks the value of %.*s, and waits for an earlier change of its row "
+                    "that was rejected",
+                    STR_ARG(name));
+    return FAIL(diag, INVALID,
+                "the event lacks the value of %.*s, and no earlier row gives it; set REPLICA "
+                "IDENTITY FULL on the source table, and update the row",
+                STR_ARG(name));
+}
+
+/* A large value is never null: so a null in the earlier row is not the value. */
+static status merge(struct ingest *ingest, const struct ingest_recent *recent,
+                    struct ingest_decoded *row, struct diag *diag)
+{
+    const struct json *before = NULL, *value;
+    struct json_writer w;
+    struct buf text;
+    struct str name;
+    if (recent != NULL && recent->state == HAS_ROW)
+        TRY(row_parse(recent->row, &ingest->scrap, diag, &before));
+    buf_init(&text, &ingest->scrap, SIZE_MAX);
+    json_writer_init(&w, &text);
+    jw_object(&w);
+    for (struct json_iter iter = json_iter(row->input.row); json_next(&iter, &name, &value);) {
+        if (debezium_is_placeholder(value)) {
+            value = json_get_str(before, name);
+            if (json_is_null(value) || debezium_is_placeholder(value))
+                return refuse(recent, name, diag);
+        }
+        jw_key_str(&w, name);
+        jw_value(&w, value);
+    }
+    jw_end(&w);
+    TRY(buf_finish(&text, "a row", diag));
+    return row_parse(buf_view(&text), &ingest->scrap, diag, &row->input.row);
+}
+
+status ingest__carry(struct ingest *ingest, struct ingest_sink *sink,
+                     const struct ingest_message *message, struct ingest_decoded *row,
+                     struct str key, struct diag *diag, bool *out_is_held)
+{
+    struct ingest_recent *recent = NULL;
+    if (!debezium_has_placeholder(row->input.row))
+        return OK;
+    if (row->id.is_row)
+        TRY(enter(ingest, message, &row->id, diag, &recent));
+    if (recent == NULL || recent->state != UNKNOWN)
+        return merge(ingest, recent, row, diag);
+    *out_is_held = true;
+    TRY(begin_hold(ingest, sink, row->input.row, key, recent, diag));
+    return ingest__carry_hold(ingest, message, diag);
+}
+
+/* --- reading earlier rows from a table --- */
+
+struct place {
+    const struct table_file *file;
+    uint32_t position;
+    struct hold *hold;
+};
+struct reading {
+    struct ingest *ingest;
+    struct ingest_sink *sink;
+    struct arena *arena;
+    const struct schema_field *columns[ENGINE_READ_COLUMNS_MAX];
+    size_t column_count;
+    struct place *places; /* sorted */
+    size_t place_count;
+    const struct table_file **files; /* those that are read */
+};
+
+/* The engine's JSON of other collections does not have the forms that rows take. */
+static bool can_read(const struct schema *schema, const struct schema_field *field)
+{
+    if (field->type != SCHEMA_LIST && field->type != SCHEMA_MAP)
+        return lake_class_of(field->type) != LAKE_CLASS_NONE;
+    for (size_t i = 0; i < schema_field_count(schema); i++) {
+        const struct schema_field *part = schema_field_at(schema, i);
+        if (part->parent_id == field->id && part->type != SCHEMA_STRING &&
+            part->type != SCHEMA_INT && part->type != SCHEMA_LONG && part->type != SCHEMA_UUID)
+            return false;
+    }
+    return true;
+}
+
+static void choose_columns(struct reading *r, const struct schema *schema, const struct hold *hold)
+{
+    for (size_t i = 0; i < hold->lacked_count && r->column_count < COUNTOF(r->columns); i++) {
+        const struct schema_field *field = schema_field_by_name(schema, hold->lacked[i]);
+        size_t at = 0;
+        while (at < r->column_count && r->columns[at] != field)
+            at++;
+        if (at == r->column_count && field != NULL && field->parent_id == -1 &&
+            can_read(schema, field))
+            r->columns[r->column_count++] = field;
+    }
+}
+
+static int by_place(const void *left, const void *right)
+{
+    const struct place *a = left, *b = right;
+    if (a->file != b->file)
+        return a->file < b->file ? -1 : 1;
+    return (a->position > b->position) - (a->position < b->position);
+}
+
+static void write_cell(const struct schema_field *field, const struct lake_value *value,
+                       struct buf *out)
+{
+    if (field->type == SCHEMA_LIST || field->type == SCHEMA_MAP) {
+        buf_str(out, value->bytes);
+    } else if (field->type == SCHEMA_BINARY || field->type == SCHEMA_FIXED) {
+        struct str text = base64_encode(out->arena, value->bytes.data, value->bytes.size);
+        json_write_string(out, text.data == NULL ? STR("") : text);
+        out->failed = text.data == NULL ? STATUS_NOMEM : out->failed;
+    } else {
+        lake_value_write(lake_type_of(field), value, out);
+    }
+}
+
+static status take_row(void *context, const struct engine_row *row, struct diag *diag)
+{
+    const struct reading *r = context;
+    const struct place wanted = {r->files[row->input], (uint32_t)row->position};
+    const struct place *place =
+        bsearch(&wanted, r->places, r->place_count, sizeof wanted, by_place);
+    struct arena arena;
+    struct buf text;
+    if (place == NULL)
+        return OK;
+    arena_init(&arena, allocator_heap(), r->ingest->task->memory_bytes);
+    buf_init(&text, &arena, SIZE_MAX);
+    buf_byte(&text, '{');
+    for (size_t i = 0; i < r->column_count; i++) {
+        if (row->cells[i].is_null)
+            continue;
+        buf_str(&text, text.size > 1 ? STR(",") : STR(""));
+        json_write_string(&text, r->columns[i]->name);
+        buf_byte(&text, ':');
+        write_cell(r->columns[i], &row->cells[i].value, &text);
+    }
+    buf_byte(&text, '}');
+    status result = keep_row(r->ingest, place->hold->recent, &text, diag);
+    arena_deinit(&arena);
+    return result;
+}
+
+/* The engine leaves out all other rows, as if they were deleted. */
+static status read_places(struct reading *r, struct diag *diag)
+{
+    struct table_file *files = ARENA_ARRAY(r->arena, struct table_file, r->place_count);
+    struct positions **others = ARENA_ARRAY(r->arena, struct positions *, r->place_count);
+    size_t count = 0;
+    r->files = ARENA_ARRAY(r->arena, const struct table_file *, r->place_count);
+    if (files == NULL || others == NULL || r->files == NULL)
+        return ingest__no_memory(diag);
+    qsort(r->places, r->place_count, sizeof *r->places, by_place);
+    for (size_t i = 0; i < r->place_count; i++) {
+        const struct table_file *file = r->places[i].file;
+        if (count == 0 || r->files[count - 1] != file) {
+            r->files[count] = file;
+            files[count] = *file;
+            if ((others[count] = ARENA_NEW(r->arena, struct positions)) == NULL)
+                return ingest__no_memory(diag);
+            positions_init(others[count], r->arena);
+            TRY(positions_add_range(others[count++], 0,
+                                    (uint64_t)file->data->entry.file.record_count - 1, diag));
+        }
+        (void)positions_remove(others[count - 1], r->places[i].position);
+    }
+    const struct table_read read = {.files = files,
+                                    .file_count = count,
+                                    .deleted = (const struct positions *const *)others,
+                                    .columns = r->columns,
+                                    .column_count = r->column_count,
+                                    .take = take_row,
+                                    .context = r};
+    status result = table_rows_visit(upsert_rows(r->sink->upsert), &read, diag);
+    table_rows_rest(upsert_rows(r->sink->upsert));
+    return result;
+}
+
+static status read_table(struct reading *r, struct remote_table *table, struct diag *diag)
+{
+    struct hold **holds = BUF_ITEMS(r->ingest->carry.holds, struct hold *);
+    size_t all = BUF_COUNT(r->ingest->carry.holds, struct hold *), count = 0;
+    struct upsert_wanted *wanted = ARENA_ARRAY(r->arena, struct upsert_wanted, all);
+    struct table_list list;
+    if (wanted == NULL || (r->places = ARENA_ARRAY(r->arena, struct place, all)) == NULL)
+        return ingest__no_memory(diag);
+    for (size_t i = 0; i < all; i++)
+        if (holds[i]->sink == r->sink && holds[i]->recent->state == HAS_NO_ROW) {
+            r->places[count].hold = holds[i];
+            wanted[count++].key = holds[i]->key;
+        }
+    if (count == 0 || r->sink->empties)
+        return OK;
+    status loaded = ingest__load(r->ingest, r->sink, r->arena, diag, table);
+    if (loaded.code == STATUS_NO_SUCH_TABLE)
+        return ingest__start_over(r->ingest, "a table was dropped", diag);
+    TRY(loaded);
+    TRY(upsert_follow(r->sink->upsert, table, diag, &list));
+    TRY(upsert_find(r->sink->upsert, wanted, count, diag));
+    for (size_t i = 0; i < count; i++) {
+        struct hold *hold = r->places[i].hold;
+        if (wanted[i].file == NULL)
+            continue;
+        r->places[r->place_count++] = (struct place){wanted[i].file, wanted[i].position, hold};
+        choose_columns(r, list.schema, hold);
+    }
+    return r->column_count == 0 ? OK : read_places(r, diag);
+}
+
+/* V3. A replay has all rejected messages of its rows in hand. */
+static status find_rejected(struct ingest *ingest, struct arena *arena, struct diag *diag)
+{
+    struct hold **holds = BUF_ITEMS(ingest->carry.holds, struct hold *);
+    size_t count = BUF_COUNT(ingest->carry.holds, struct hold *);
+    struct upsert_wanted *wanted = ARENA_ARRAY(arena, struct upsert_wanted, count);
+    if (wanted == NULL)
+        return ingest__no_memory(diag);
+    for (size_t i = 0; i < count; i++)
+        wanted[i].key = ingest__id_key(&holds[i]->recent->id);
+    if (!ingest->replay.is_running)
+        TRY(ingest__missing_find(ingest, wanted, count, diag));
+    for (size_t i = 0; i < count; i++) {
+        holds[i]->recent->state = wanted[i].file != NULL ? IS_REJECTED : HAS_NO_ROW;
+        holds[i]->recent->hold = NULL;
+    }
+    return OK;
+}
+
+status ingest__carry_release(struct ingest *ingest, struct diag *diag, struct buf *out)
+{
+    struct ingest_carry *carry = &ingest->carry;
+    size_t count = BUF_COUNT(carry->held, struct ingest_message), before = ingest->batch.used_bytes;
+    struct arena arena;
+    *out = carry->held;
+    if (count == 0)
+        return OK;
+    arena_init(&arena, allocator_heap(), ingest->task->memory_bytes);
+    status result = find_rejected(ingest, &arena, diag);
+    for (size_t i = 0; i < ingest->sink_count && is_ok(result); i++, arena_reset(&arena)) {
+        struct reading reading = {.ingest = ingest, .sink = ingest->sinks[i], .arena = &arena};
+        struct remote_table table = {.store = NULL};
+        result = read_table(&reading, &table, diag);
+        remote_table_close(&table);
+    }
+    arena_deinit(&arena);
+    /* The next values, if they are like these, take a sixteenth of the memory. */
+    uint64_t fit =
+        ingest->task->memory_bytes / 16 / ((ingest->batch.used_bytes - before) / count + 1);
+    carry->held_max = u64_min(u64_min(fit, u64_max(carry->held_max, count * 16)), HELD_MOST);
+    buf_init(&carry->held, &ingest->batch, SIZE_MAX);
+    buf_clear(&carry->holds);
+    return result;
+}
