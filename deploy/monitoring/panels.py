@@ -158,6 +158,8 @@ WORK = {
               "max by (pipeline) (clamp_min(deriv(tarn_pipeline_read_bytes{…}[…]), 0))"),
         graph("Rejected messages", "short", "{{pipeline}}",
               "max by (pipeline) (tarn_pipeline_rejected_messages{…})"),
+        graph("Changes that tables lack", "short", "{{pipeline}}",
+              "max by (pipeline) (tarn_pipeline_missing_changes{…})"),
     ],
 }
 

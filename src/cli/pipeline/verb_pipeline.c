@@ -101,6 +101,17 @@ static struct str state_of(const struct json *pipeline)
     return json_get(pipeline, "problem") != NULL ? STR("stalled") : reply_text(pipeline, "state");
 }
 
+/* `object` is the pipeline or one of its partitions. */
+static struct str lag_of(struct cli *cli, const struct json *pipeline, const struct json *object)
+{
+    uint64_t lag = reply_number(object, "lag");
+    bool is_known = true;
+    (void)json_as_bool(json_get(pipeline, "lag-is-known"), &is_known);
+    if (!is_known && lag == 0)
+        return STR("?");
+    return arena_printf(cli->arena, "%" PRIu64 "%s", lag, is_known ? "" : "+");
+}
+
 /* --- why it is stalled --- */
 
 static void propose_answers(struct cli *cli, FILE *file, struct str name, struct str kind)
@@ -117,7 +128,12 @@ static void propose_answers(struct cli *cli, FILE *file, struct str name, struct
         {"cluster-changed", "--from earliest", "read all topics from their beginning"},
         {"cluster-changed", "--from latest", "read only new messages"},
         {"table-changed", "--from same", "go on without the lost rows"},
-        {"table-changed", "--from earliest", "read all again; rows that are left come twice"}};
+        {"table-changed", "--from earliest", "read all again; rows that are left come twice"},
+        {"deletes-missed", "--from same", "go on; rows that were deleted meanwhile may stay"},
+        {"deletes-missed", "--from earliest", "after you have emptied the table: read all again"},
+        {"key-changed", "--from same", "go on with the new key"},
+        {"rejected", "--from same", "try again, after you have changed the table or the pipeline"},
+        {"rejected", "--from reject", "put the message into the rejected table, and go on"}};
     const char *flag = pipeline__warehouse_flag(cli);
     if (str_is(kind, "table-changed"))
         fprintf(file,
@@ -130,12 +146,41 @@ static void propose_answers(struct cli *cli, FILE *file, struct str name, struct
                     answers[i].words, flag, answers[i].effect);
 }
 
+static void explain_rejections(struct cli *cli, FILE *file, const struct json *pipeline)
+{
+    const struct json *commonest = json_at(json_get(pipeline, "reasons"), 0);
+    struct str name = reply_text(pipeline, "name");
+    if (commonest != NULL) {
+        fprintf(file,
+                "%.*s has rejected messages: %" PRIu64 " of %" PRIu64 " like this: ", STR_ARG(name),
+                reply_number(commonest, "count"), reply_number(pipeline, "rejected"));
+        print_safe(file, reply_text(commonest, "text"));
+        fputc('\n', file);
+    }
+    if (reply_number(pipeline, "missing-changes") > 0)
+        fprintf(file,
+                "%.*s has tables that differ from their source. Rejected changes that they lack: "
+                "%" PRIu64 ". Remove the cause, then run `tarn pipeline replay %.*s%s`\n",
+                STR_ARG(name), reply_number(pipeline, "missing-changes"), STR_ARG(name),
+                pipeline__warehouse_flag(cli));
+}
+
+static void warn(FILE *file, const struct json *pipeline)
+{
+    if (reply_text(pipeline, "warning").size == 0)
+        return;
+    fputs("warning: ", file);
+    print_safe(file, reply_text(pipeline, "warning"));
+    fputc('\n', file);
+}
+
 static void explain(struct cli *cli, FILE *file, const struct json *pipeline)
 {
     const struct json *question = json_get(pipeline, "question");
     struct str name = reply_text(pipeline, "name");
     struct str why =
         question != NULL ? reply_text(question, "text") : reply_text(pipeline, "problem");
+    explain_rejections(cli, file, pipeline);
     if (why.size > 0) {
         print_safe(file, name);
         fputs(question != NULL ? " is blocked: " : " is stalled: ", file);
@@ -156,6 +201,7 @@ int pipeline__done(struct cli *cli, const char *action, const char *name, const 
         return CLI_OK;
     }
     int exit_code = print_done(cli, action, name);
+    warn(cli->err, reply->json);
     if (cli->format != CLI_JSON && !cli->dry_run && json_get(reply->json, "question") != NULL)
         explain(cli, cli->err, reply->json);
     return exit_code;
@@ -183,7 +229,7 @@ int cli_pipeline_ls(struct cli *cli)
         const struct json *definition = json_get(item, "definition");
         const struct str cells[] = {reply_text(item, "name"),      state_of(item),
                                     source_of(cli, definition),    table_of(cli, definition),
-                                    number(cli, item, "rows"),     number(cli, item, "lag"),
+                                    number(cli, item, "rows"),     lag_of(cli, item, item),
                                     number(cli, item, "rejected"), last_commit(cli, item)};
         table_row(&table, cells);
     }
@@ -218,7 +264,7 @@ static void print_tasks(struct cli *cli, const struct json *pipeline)
 
 int cli_pipeline_get(struct cli *cli)
 {
-    static const char *const counts[] = {"commits", "messages", "rows", "rejected", "lag"};
+    static const char *const counts[] = {"commits", "messages", "rows", "rejected"};
     struct reply reply;
     int exit_code = get(cli, &reply);
     if (exit_code == CLI_OK && cli->format == CLI_JSON)
@@ -235,6 +281,7 @@ int cli_pipeline_get(struct cli *cli)
     print_line(cli, "table", table_of(cli, definition));
     for (size_t i = 0; i < COUNTOF(counts); i++)
         print_line(cli, counts[i], number(cli, pipeline, counts[i]));
+    print_line(cli, "lag", lag_of(cli, pipeline, pipeline));
     print_line(cli, "rate",
                arena_printf(cli->arena, "%" PRIu64 " messages/s, %" PRIu64 " bytes/s",
                             reply_number(pipeline, "messages-per-s"),
@@ -244,6 +291,7 @@ int cli_pipeline_get(struct cli *cli)
         print_line(cli, "freshness", duration(cli, reply_number(pipeline, "freshness-ms")));
     print_line(cli, "replay", reply_flag(pipeline, "replay-wanted") ? STR("wanted") : STR(""));
     print_tasks(cli, pipeline);
+    warn(cli->out, pipeline);
     explain(cli, cli->out, pipeline);
     return CLI_OK;
 }
@@ -262,7 +310,7 @@ static int print_lag(struct cli *cli, const struct json *pipeline)
                                     number(cli, item, "partition"),
                                     number(cli, item, "task"),
                                     number(cli, item, "next"),
-                                    number(cli, item, "lag"),
+                                    lag_of(cli, pipeline, item),
                                     number(cli, item, "messages-per-s"),
                                     number(cli, item, "bytes-per-s"),
                                     is_known ? duration(cli, reply_number(item, "behind-ms"))
@@ -271,8 +319,8 @@ static int print_lag(struct cli *cli, const struct json *pipeline)
             table_row(&table, cells);
     }
     int exit_code = table_print(&table);
-    fprintf(cli->out, "in all: lag %" PRIu64 ", %" PRIu64 " messages/s, last commit %.*s\n",
-            reply_number(pipeline, "lag"), reply_number(pipeline, "messages-per-s"),
+    fprintf(cli->out, "in all: lag %.*s, %" PRIu64 " messages/s, last commit %.*s\n",
+            STR_ARG(lag_of(cli, pipeline, pipeline)), reply_number(pipeline, "messages-per-s"),
             STR_ARG(last_commit(cli, pipeline)));
     explain(cli, cli->out, pipeline);
     return exit_code;

@@ -10,12 +10,13 @@ static const uint64_t every_ns = UINT64_C(2000000000);
 static const enum metric_id gauges[] = {METRIC_PIPELINE_LAG,      METRIC_PIPELINE_ROWS,
                                         METRIC_PIPELINE_REJECTED, METRIC_PIPELINE_BYTES,
                                         METRIC_PIPELINE_COMMITS,  METRIC_PIPELINE_COMMIT_AGE,
-                                        METRIC_PIPELINE_STATE};
+                                        METRIC_PIPELINE_MISSING,  METRIC_PIPELINE_STATE};
 
 struct seen {
     struct str name; /* "warehouse/pipeline" */
     struct streams_counts counts;
-    uint64_t lag, age_ms;
+    uint64_t lag, age_ms, missing_changes;
+    bool knows_lag;
     uint32_t state; /* a value of LABEL_PIPELINE_STATE */
 };
 
@@ -48,10 +49,13 @@ static void set_metrics(struct metrics *metrics, const struct seen *seen, bool r
                                               seen->counts.bytes,
                                               seen->counts.commits,
                                               seen->age_ms * 1000000,
+                                              seen->missing_changes,
                                               1};
     for (size_t i = 0; i < COUNTOF(gauges); i++) {
         uint32_t state = gauges[i] == METRIC_PIPELINE_STATE ? seen->state : 0;
         if (gauges[i] == METRIC_PIPELINE_COMMIT_AGE && seen->counts.commits == 0)
+            continue;
+        if (gauges[i] == METRIC_PIPELINE_LAG && seen->lag == 0 && !seen->knows_lag)
             continue;
         if (resets)
             metric_set(metrics, gauges[i], metric_labels(name, state, 0), 0);
@@ -60,13 +64,33 @@ static void set_metrics(struct metrics *metrics, const struct seen *seen, bool r
     }
 }
 
-static void log_trouble(struct pass *pass, struct str name, const struct streams_pipeline *pipeline)
+static bool is_news(struct pass *pass, uint64_t time_ms)
+{
+    if (time_ms <= pass->scheduler->streams_logged_ms)
+        return false;
+    pass->logged_ms = u64_max(pass->logged_ms, time_ms);
+    return true;
+}
+
+static void log_rejections(struct pass *pass, struct str name,
+                           const struct streams_pipeline *pipeline)
+{
+    if (pipeline->reasons.count > 0 && is_news(pass, pipeline->rejection_ms))
+        LOG(pass->scheduler->log, WARN, "pipeline.rejected", "a pipeline has rejected messages",
+            TEXT("pipeline", name), U64("rejected", pipeline->counts.rejected),
+            U64("missing_changes", pipeline->missing_changes),
+            TEXT("mostly", pipeline->reasons.items[0].text));
+}
+
+static void log_trouble(struct pass *pass, struct str name, const struct streams_pipeline *pipeline,
+                        const struct streams_health *health)
 {
     struct scheduler *scheduler = pass->scheduler;
     struct str why = STR("");
-    if (pipeline->trouble_ms <= scheduler->streams_logged_ms)
+    if (health->problem_ms <= pass->now_ms && is_news(pass, health->problem_ms))
+        why = health->problem;
+    if (!is_news(pass, pipeline->trouble_ms) && why.size == 0)
         return;
-    pass->logged_ms = u64_max(pass->logged_ms, pipeline->trouble_ms);
     for (size_t i = 0; i < pipeline->slots.count && why.size == 0; i++)
         why = pipeline->slots.items[i].problem;
     if (pipeline->question != STREAMS_NO_QUESTION)
@@ -92,9 +116,12 @@ static status look_at(struct pass *pass, struct streams_context *context, struct
         (struct seen){.name = name,
                       .counts = pipeline.counts,
                       .lag = health.lag,
+                      .knows_lag = health.knows_lag,
+                      .missing_changes = pipeline.missing_changes,
                       .age_ms = pass->now_ms - u64_min(pass->now_ms, pipeline.last_commit_ms),
                       .state = health.problem.size > 0 ? STALLED : (uint32_t)health.state};
-    log_trouble(pass, name, &pipeline);
+    log_trouble(pass, name, &pipeline, &health);
+    log_rejections(pass, name, &pipeline);
     return OK;
 }
 

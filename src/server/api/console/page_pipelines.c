@@ -51,6 +51,13 @@ static struct str state_of(const struct json *pipeline)
                                                                                   : state;
 }
 
+static bool is_lag_unknown(const struct json *pipeline)
+{
+    bool is_known = true;
+    (void)json_as_bool(json_get(pipeline, "lag-is-known"), &is_known);
+    return !is_known && html_number_at(pipeline, "lag") == 0;
+}
+
 /* --- the list --- */
 
 static void write_list(struct visit *visit, struct str warehouse, const struct json *list,
@@ -58,10 +65,11 @@ static void write_list(struct visit *visit, struct str warehouse, const struct j
 {
     static const struct html_field fields[] = {{"Pipeline", NULL, AS_TEXT},
                                                {"State", NULL, AS_TEXT},
-                                               {"Lag", "lag", AS_COUNT},
+                                               {"Lag", NULL, AS_COUNT},
                                                {"Messages/s", "messages-per-s", AS_COUNT},
                                                {"Rows", "rows", AS_COUNT},
                                                {"Rejected", "rejected", AS_COUNT},
+                                               {"Missing changes", "missing-changes", AS_COUNT},
                                                {"Last commit", "last-commit-ms", AS_TIME},
                                                {NULL}};
     struct html_table table = {&visit->body, "Pipelines", fields};
@@ -79,7 +87,9 @@ static void write_list(struct visit *visit, struct str warehouse, const struct j
         frame_link(table.out, "pipeline", warehouse, name, name);
         html(table.out, "</td><td>");
         html_state(table.out, state_of(pipeline));
-        html(table.out, "</td>");
+        html(table.out, "</td><td class=\"number\">%s</td>",
+             is_lag_unknown(pipeline) ? "unknown"
+                                      : words_of_count(html_number_at(pipeline, "lag")).text);
         html_cells(&table, pipeline);
     }
     html_table_end(&table, "No pipelines.");
@@ -194,6 +204,22 @@ static void write_tasks(struct buf *out, const struct json *tasks)
     html_table_end(&table, "No tasks.");
 }
 
+static void write_rejections(struct buf *out, const struct json *pipeline)
+{
+    static const struct html_field fields[] = {
+        {"Reason", "text", AS_TEXT}, {"Messages", "count", AS_COUNT}, {NULL}};
+    struct html_table table = {out, "Reasons of rejections", fields};
+    if (html_number_at(pipeline, "missing-changes") > 0)
+        html(out,
+             "<p class=\"alert bad\"><strong>Its tables differ from their source.</strong> "
+             "Rejected changes that they lack: %s.</p>",
+             words_of_count(html_number_at(pipeline, "missing-changes")).text);
+    if (json_get(pipeline, "reasons") == NULL)
+        return;
+    html(out, "<h2>Reasons of rejections</h2>");
+    html_list(&table, json_get(pipeline, "reasons"), "No message was rejected.");
+}
+
 void page_pipeline(struct visit *visit)
 {
     static const struct html_field tiles[] = {
@@ -219,7 +245,7 @@ void page_pipeline(struct visit *visit)
     html(out, "<p class=\"alert %s\"><strong>The pipeline is %.*s%s</strong> %.*s</p>",
          str_is(state, "running") ? "good" : (str_is(state, "paused") ? "warn" : "bad"),
          STR_ARG(state), why.size > 0 ? ":" : ".", STR_ARG(why));
-    html_facts(out, "tiles", pipeline, tiles);
+    html_facts(out, "tiles", pipeline, is_lag_unknown(pipeline) ? tiles + 1 : tiles);
     if (html_number_at(pipeline, "last-commit-ms") > 0)
         html(out, "<p class=\"note\">The last commit was at %s. Its oldest message was %s old.</p>",
              words_of_time(html_number_at(pipeline, "last-commit-ms")).text,
@@ -227,6 +253,7 @@ void page_pipeline(struct visit *visit)
     if (html_text_at(pipeline, "owner").size > 0)
         html(out, "<p class=\"note\">It writes with the rights of %.*s.</p>",
              STR_ARG(html_text_at(pipeline, "owner")));
+    write_rejections(out, pipeline);
     write_partitions(visit, json_get(pipeline, "partitions"));
     write_tasks(out, json_get(pipeline, "tasks"));
     html_members(out, "Definition", json_get(pipeline, "definition"));
