@@ -189,8 +189,8 @@ const struct flag *flag_as_shown(const struct cli_command *command, const struct
     static const struct flag of_pipelines[] = {
         {"table", 0, "NAMESPACE.NAME", "the table; its name may have {topic} or {route}"},
         {"file", 0, "FILE", "JSON file with the definition; flags win; - reads standard input"},
-        {"from", 0, "earliest|latest|same|reject",
-         "the answer to the question of a blocked pipeline"},
+        {"from", 0, "ANSWER",
+         "to a question: earliest, latest, same or reject; to unfilled columns: filled"},
         {"force", 0, "", "also roll back what other writers have committed since"},
         {"follow", 'f', "", "show it again every two seconds until stopped"}};
     static const struct flag of_bundles[] = {
