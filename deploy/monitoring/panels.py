@@ -160,6 +160,8 @@ WORK = {
               "max by (pipeline) (tarn_pipeline_rejected_messages{…})"),
         graph("Changes that tables lack", "short", "{{pipeline}}",
               "max by (pipeline) (tarn_pipeline_missing_changes{…})"),
+        graph("Tables with unfilled columns", "short", "{{pipeline}}",
+              "max by (pipeline) (tarn_pipeline_unfilled_tables{…})"),
     ],
 }
 

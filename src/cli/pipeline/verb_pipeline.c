@@ -165,6 +165,30 @@ static void explain_rejections(struct cli *cli, FILE *file, const struct json *p
                 pipeline__warehouse_flag(cli));
 }
 
+static void explain_unfilled(struct cli *cli, FILE *file, const struct json *pipeline)
+{
+    struct json_iter iter = json_iter(json_get(pipeline, "unfilled"));
+    struct str name = reply_text(pipeline, "name");
+    const struct json *item;
+    if (iter.left == 0)
+        return;
+    fprintf(file,
+            "%.*s has tables that may differ from their source. These columns were added with a "
+            "default or renamed, and earlier rows got no events:\n",
+            STR_ARG(name));
+    while (json_next(&iter, NULL, &item)) {
+        fputs("  ", file);
+        print_safe(file, reply_text(item, "table"));
+        fputs(": ", file);
+        print_safe(file, reply_text(item, "columns"));
+        fputc('\n', file);
+    }
+    fprintf(file,
+            "Fill them or take a new snapshot, then run `tarn pipeline resume %.*s --from "
+            "filled%s`\n",
+            STR_ARG(name), pipeline__warehouse_flag(cli));
+}
+
 static void warn(FILE *file, const struct json *pipeline)
 {
     if (reply_text(pipeline, "warning").size == 0)
@@ -181,6 +205,7 @@ static void explain(struct cli *cli, FILE *file, const struct json *pipeline)
     struct str why =
         question != NULL ? reply_text(question, "text") : reply_text(pipeline, "problem");
     explain_rejections(cli, file, pipeline);
+    explain_unfilled(cli, file, pipeline);
     if (why.size > 0) {
         print_safe(file, name);
         fputs(question != NULL ? " is blocked: " : " is stalled: ", file);

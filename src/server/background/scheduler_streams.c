@@ -7,15 +7,15 @@
 
 enum { PIPELINES_MAX = 1000, PIPELINE_ARENA_BYTES = 64 << 20 };
 static const uint64_t every_ns = UINT64_C(2000000000);
-static const enum metric_id gauges[] = {METRIC_PIPELINE_LAG,      METRIC_PIPELINE_ROWS,
-                                        METRIC_PIPELINE_REJECTED, METRIC_PIPELINE_BYTES,
-                                        METRIC_PIPELINE_COMMITS,  METRIC_PIPELINE_COMMIT_AGE,
-                                        METRIC_PIPELINE_MISSING,  METRIC_PIPELINE_STATE};
+static const enum metric_id gauges[] = {
+    METRIC_PIPELINE_LAG,     METRIC_PIPELINE_ROWS,     METRIC_PIPELINE_REJECTED,
+    METRIC_PIPELINE_BYTES,   METRIC_PIPELINE_COMMITS,  METRIC_PIPELINE_COMMIT_AGE,
+    METRIC_PIPELINE_MISSING, METRIC_PIPELINE_UNFILLED, METRIC_PIPELINE_STATE};
 
 struct seen {
     struct str name; /* "warehouse/pipeline" */
     struct streams_counts counts;
-    uint64_t lag, age_ms, missing_changes;
+    uint64_t lag, age_ms, missing_changes, unfilled_tables;
     bool knows_lag;
     uint32_t state; /* a value of LABEL_PIPELINE_STATE */
 };
@@ -50,6 +50,7 @@ static void set_metrics(struct metrics *metrics, const struct seen *seen, bool r
                                               seen->counts.commits,
                                               seen->age_ms * 1000000,
                                               seen->missing_changes,
+                                              seen->unfilled_tables,
                                               1};
     for (size_t i = 0; i < COUNTOF(gauges); i++) {
         uint32_t state = gauges[i] == METRIC_PIPELINE_STATE ? seen->state : 0;
@@ -72,14 +73,18 @@ static bool is_news(struct pass *pass, uint64_t time_ms)
     return true;
 }
 
-static void log_rejections(struct pass *pass, struct str name,
-                           const struct streams_pipeline *pipeline)
+static void log_differences(struct pass *pass, struct str name,
+                            const struct streams_pipeline *pipeline)
 {
     if (pipeline->reasons.count > 0 && is_news(pass, pipeline->rejection_ms))
         LOG(pass->scheduler->log, WARN, "pipeline.rejected", "a pipeline has rejected messages",
             TEXT("pipeline", name), U64("rejected", pipeline->counts.rejected),
             U64("missing_changes", pipeline->missing_changes),
             TEXT("mostly", pipeline->reasons.items[0].text));
+    if (pipeline->unfilled_tables > 0 && is_news(pass, pipeline->unfilled_ms))
+        LOG(pass->scheduler->log, WARN, "pipeline.unfilled",
+            "the source of a pipeline has a new column, whose values earlier rows may lack",
+            TEXT("pipeline", name), U64("tables", pipeline->unfilled_tables));
 }
 
 static void log_trouble(struct pass *pass, struct str name, const struct streams_pipeline *pipeline,
@@ -118,10 +123,11 @@ static status look_at(struct pass *pass, struct streams_context *context, struct
                       .lag = health.lag,
                       .knows_lag = health.knows_lag,
                       .missing_changes = pipeline.missing_changes,
+                      .unfilled_tables = pipeline.unfilled_tables,
                       .age_ms = pass->now_ms - u64_min(pass->now_ms, pipeline.last_commit_ms),
                       .state = health.problem.size > 0 ? STALLED : (uint32_t)health.state};
     log_trouble(pass, name, &pipeline, &health);
-    log_rejections(pass, name, &pipeline);
+    log_differences(pass, name, &pipeline);
     return OK;
 }
 

@@ -325,6 +325,8 @@ status streams_resume(struct streams_context *context, struct str name, const st
     if (request != NULL)
         TRY(json_opt_str(request, "from", "the request", diag, &from, &found));
     TRY(streams__list_of(context, request, "offsets", &offsets));
+    if (str_is(from, "filled") && offsets == NULL) /* whatever its state is, that stays */
+        return tables__are_filled(context, &pipeline);
     TRY(check_resume(&pipeline, from, offsets, diag));
     if (pipeline.slots.count > 0)
         return OK;

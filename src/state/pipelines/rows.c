@@ -101,7 +101,9 @@ static const struct field progress_items[] = {
     PIPELINE("question-offset", I64, question_offset),
     FIELD_FORM(struct streams_pipeline, "reasons", reasons, 0, &rejections__reasons_form),
     PIPELINE("rejection-ms", U64, rejection_ms),
-    PIPELINE("missing-changes", U64, missing_changes)};
+    PIPELINE("missing-changes", U64, missing_changes),
+    PIPELINE("unfilled-tables", U64, unfilled_tables),
+    PIPELINE("unfilled-ms", U64, unfilled_ms)};
 static const struct fields progress_fields = {
     progress_items, COUNTOF(progress_items), "a pipeline's progress", .row_status = STATUS_CORRUPT};
 

@@ -203,6 +203,28 @@ static void write_figures(struct json_writer *w, const struct streams_pipeline *
     jw_bool(w, pipeline->replay > pipeline->replayed);
 }
 
+static status write_unfilled(struct streams_context *context,
+                             const struct streams_pipeline *pipeline, struct json_writer *w)
+{
+    struct streams_change *tables;
+    size_t count;
+    if (pipeline->unfilled_tables == 0)
+        return OK;
+    TRY(tables__list(context, pipeline, &tables, &count));
+    jw_key(w, "unfilled");
+    jw_array(w);
+    for (size_t i = 0; i < count; i++) {
+        if (tables[i].unfilled.size == 0)
+            continue;
+        jw_object(w);
+        write_text(w, "table", tables[i].table);
+        write_text(w, "columns", tables[i].unfilled);
+        jw_end(w);
+    }
+    jw_end(w);
+    return OK;
+}
+
 /* A pipeline that is made again has no offsets, and would write its rows once more. The tables of
  * routes and of patterns have no names yet. */
 static status write_warning(struct streams_context *context,
@@ -258,6 +280,7 @@ status streams_show(struct streams_context *context, struct str name, uint64_t n
         write_question(w, &pipeline, partitions, count);
     write_text(w, "problem", health.problem);
     TRY(write_warning(context, &pipeline, w));
+    TRY(write_unfilled(context, &pipeline, w));
     write_text(w, "cluster-id", pipeline.cluster_id);
     write_figures(w, &pipeline, &health);
     jw_key(w, "partitions");

@@ -96,6 +96,8 @@ struct streams_pipeline {
     struct streams_reasons reasons;
     uint64_t rejection_ms;    /* when a rejection was last worth a line in the log */
     uint64_t missing_changes; /* rejected ones that no later change has made good */
+    uint64_t unfilled_tables; /* those with columns whose values earlier rows may lack */
+    uint64_t unfilled_ms;     /* when a table has last got such a column */
     uint64_t last_commit_ms;
     uint64_t freshness_ms;     /* the age of the oldest message of the last commit, at that time */
     uint64_t replay, replayed; /* the last replay that was asked for, and that was done */

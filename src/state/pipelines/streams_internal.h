@@ -126,6 +126,8 @@ struct streams_change {
     /* Only in the row of a watched table. Empty or NULL: not known. */
     struct str source;      /* the topic or the route that has given the table its name */
     const struct json *key; /* the columns that change events name as their key */
+    struct str unfilled;    /* "a, b": columns whose values earlier rows may lack */
+    bool is_emptied;        /* by this commit; never stored */
 };
 extern const struct fields tables__change_fields;
 /* Sets `id`, `snapshot` and `ordinal` to those of the table now. */
@@ -134,7 +136,7 @@ status tables__look(struct streams_context *context, const struct streams_pipeli
 /* Records that the table must keep `snapshot` in its lineage. */
 status tables__watch(struct streams_context *context, struct streams_pipeline *pipeline,
                      const struct streams_change *change);
-/* Takes "source" and "key" from the member of `claims` with the table's name. ILLEGAL_ARGUMENT: the
+/* Takes "source", "key", "unfilled" and "emptied" from the member of `claims` with the table's name. ILLEGAL_ARGUMENT: the
  * table has others. INVALID. */
 status tables__claim(struct streams_context *context, const struct streams_pipeline *pipeline,
                      const struct json *claims, struct streams_change *change);
@@ -147,6 +149,8 @@ status tables__list(struct streams_context *context, const struct streams_pipeli
 /* Lets the next topic or route have this watched table. */
 status tables__release(struct streams_context *context, const struct streams_pipeline *pipeline,
                        struct streams_change *watched);
+/* A person says that no table has unfilled columns any more. */
+status tables__are_filled(struct streams_context *context, struct streams_pipeline *pipeline);
 status tables__forget(struct streams_context *context, struct streams_pipeline *pipeline);
 /* *out_text is empty, or says what the table has lost. */
 status tables__check(struct streams_context *context, const struct streams_pipeline *pipeline,

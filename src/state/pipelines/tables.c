@@ -7,7 +7,8 @@
  * of rejected messages is not watched: people may empty it as they like.
  *
  * The same row has the topic or the route that the table belongs to, and the key of its change
- * events. So all tasks agree on them, also after a restart.
+ * events. So all tasks agree on them, also after a restart. And it has the columns that the source
+ * has filled without events.
  */
 #include "state/catalog/ident.h"
 #include "state/catalog/lookup.h"
@@ -23,7 +24,7 @@ static const struct field change_items[] = {
     CHANGE("table", TEXT, table),    CHANGE("id", U64, id),
     CHANGE("parent", I64, parent),   CHANGE("snapshot", I64, snapshot),
     CHANGE("ordinal", U64, ordinal), CHANGE("source", TEXT, source),
-    CHANGE("key", VALUE, key)};
+    CHANGE("key", VALUE, key),       CHANGE("unfilled", TEXT, unfilled)};
 const struct fields tables__change_fields = {change_items, COUNTOF(change_items),
                                              "a pipeline's table", .row_status = STATUS_CORRUPT};
 
@@ -60,6 +61,26 @@ status tables__look(struct streams_context *context, const struct streams_pipeli
     return OK;
 }
 
+static status join_unfilled(struct streams_context *context, struct streams_pipeline *pipeline,
+                            struct str before, struct streams_change *now)
+{
+    pipeline->unfilled_tables -= before.size > 0 ? 1 : 0;
+    if (now->is_emptied || now->snapshot == CATALOG_NO_SNAPSHOT)
+        before = STR("");
+    if (now->unfilled.size > 0)
+        pipeline->unfilled_ms = streams__now(context);
+    if (now->unfilled.size == 0 || str_eq(before, now->unfilled))
+        now->unfilled = before;
+    else if (before.size > 0)
+        now->unfilled = arena_printf(context->catalog->arena, "%.*s, %.*s", STR_ARG(before),
+                                     STR_ARG(now->unfilled));
+    if (before.size > 0 && now->unfilled.data == NULL)
+        return FAIL(context->catalog->diag, NOMEM, "could not list columns: no memory");
+    now->unfilled = str_cut(now->unfilled, STREAMS_TEXT_MAX);
+    pipeline->unfilled_tables += now->unfilled.size > 0 && now->snapshot != CATALOG_NO_SNAPSHOT;
+    return OK;
+}
+
 status tables__watch(struct streams_context *context, struct streams_pipeline *pipeline,
                      const struct streams_change *change)
 {
@@ -72,6 +93,7 @@ status tables__watch(struct streams_context *context, struct streams_pipeline *p
     TRY(streams__read(context, &key, &tables__change_fields, &before, &found));
     now.source = now.source.size > 0 ? now.source : before.source;
     now.key = now.key != NULL ? now.key : before.key;
+    TRY(join_unfilled(context, pipeline, before.unfilled, &now));
     if (change->snapshot == CATALOG_NO_SNAPSHOT) {
         pipeline->table_count -= found ? 1 : 0;
         return found ? kv_delete(catalog->batch, key_str(&key), catalog->diag) : OK;
@@ -106,6 +128,8 @@ status tables__claim(struct streams_context *context, const struct streams_pipel
     if (claim == NULL || !may_store)
         return OK;
     TRY(json_opt_str(claim, "source", "a table", diag, &change->source, &found));
+    TRY(json_opt_str(claim, "unfilled", "a table", diag, &change->unfilled, &found));
+    (void)json_as_bool(json_get(claim, "emptied"), &change->is_emptied);
     change->key = json_get(claim, "key");
     if (change->source.size > NAME_BYTES_MAX || (change->key != NULL && !is_key(change->key)))
         return FAIL(diag, INVALID,
@@ -165,12 +189,28 @@ status tables__release(struct streams_context *context, const struct streams_pip
     return streams__write(context, &key, &tables__change_fields, watched);
 }
 
+status tables__are_filled(struct streams_context *context, struct streams_pipeline *pipeline)
+{
+    struct streams_change *tables;
+    size_t count;
+    TRY(tables__list(context, pipeline, &tables, &count));
+    for (size_t i = 0; i < count; i++) {
+        struct key key = watch_key(context, pipeline, tables[i].table);
+        if (tables[i].unfilled.size == 0)
+            continue;
+        tables[i].unfilled = STR("");
+        TRY(streams__write(context, &key, &tables__change_fields, &tables[i]));
+    }
+    pipeline->unfilled_tables = 0;
+    return streams__put(context, pipeline);
+}
+
 /* --- lost rows --- */
 
 status tables__forget(struct streams_context *context, struct streams_pipeline *pipeline)
 {
     struct key prefix = streams__key(context, pipeline, KEY_PIPELINE_TABLE);
-    pipeline->table_count = 0;
+    pipeline->table_count = pipeline->unfilled_tables = 0;
     return streams__delete_all(context, &prefix);
 }
 

@@ -49,7 +49,7 @@ void ingest__claims_write(const struct ingest *ingest, struct json_writer *w)
     jw_object(w);
     for (size_t i = 0; i < ingest->sink_count; i++) {
         const struct ingest_sink *sink = ingest->sinks[i];
-        if (sink->changes == 0 || (sink->source.size == 0 && sink->told_key == NULL))
+        if (sink->changes == 0 || sink->is_rejected)
             continue;
         jw_key_str(w, sink->name);
         jw_object(w);
@@ -60,6 +60,14 @@ void ingest__claims_write(const struct ingest *ingest, struct json_writer *w)
         if (sink->told_key != NULL) {
             jw_key(w, "key");
             jw_value(w, sink->told_key);
+        }
+        if (sink->empties) {
+            jw_key(w, "emptied");
+            jw_bool(w, true);
+        }
+        if (sink->columns.unfilled.size > 0) {
+            jw_key(w, "unfilled");
+            jw_str(w, buf_view(&sink->columns.unfilled));
         }
         jw_end(w);
     }

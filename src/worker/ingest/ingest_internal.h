@@ -89,6 +89,14 @@ struct ingest_decoded {
     struct ingest_id id; /* set by the caller */
 };
 
+/* Of a table's change events. */
+struct ingest_columns {
+    struct buf known;    /* uint64_t[]: hashes of their names */
+    uint64_t last_print; /* of the last event's names; 0: there was none */
+    size_t last_count;
+    struct buf unfilled; /* "a, b": earlier rows may lack their values. Empty after a commit */
+};
+
 /* A table, and the rows for it that are not committed. */
 struct ingest_sink {
     struct arena names; /* lives as long as the sink */
@@ -97,6 +105,7 @@ struct ingest_sink {
     const struct json *key;
     struct str source;           /* the topic or route that the table belongs to; empty: none */
     const struct json *told_key; /* of its change events, which may be []; NULL: not known */
+    struct ingest_columns columns;
     struct upsert *upsert;
     uint32_t text_misses, text_pause; /* of rows_add_text: in a row, and messages to leave out */
     struct str uuid;                  /* of the table that `upsert` belongs to */
@@ -392,6 +401,13 @@ status ingest__carry_hold(struct ingest *ingest, const struct ingest_message *me
 bool ingest__carry_is_due(const struct ingest *ingest);
 /* Reads what the held messages lack, and gives them back, to be taken again in their order. */
 status ingest__carry_release(struct ingest *ingest, struct diag *diag, struct buf *out);
+
+/* --- ingest_unfilled.c: only for change events --- */
+
+/* For each new row, in the order of the topic, after the sink's batch was begun. */
+status ingest__watch_columns(struct ingest *ingest, struct ingest_sink *sink,
+                             const struct ingest_message *message, const struct json *row,
+                             struct diag *diag);
 
 /* --- ingest_truncate.c --- */
 

@@ -279,10 +279,12 @@ static status place(struct ingest *ingest, const struct ingest_message *message,
     row.id.is_row = false;
     if (ingest__reads_events(ingest) || ingest->missing.is_followed)
         TRY(ingest__row_id(ingest, message, &row, &ingest->scrap, diag, &row.id));
-    if (ingest__carry_holds(ingest, &row.id))
-        return ingest__carry_hold(ingest, message, diag);
     if (sink->batch == NULL && !sink->is_missing)
         TRY(ingest__not_the_message(ingest__begin_batch(ingest, sink, diag)));
+    if (ingest__reads_events(ingest) && message->live != NULL && row.record.action == FORMAT_ROW)
+        TRY(ingest__watch_columns(ingest, sink, message, row.record.row, diag));
+    if (ingest__carry_holds(ingest, &row.id))
+        return ingest__carry_hold(ingest, message, diag);
     return sink->is_missing ? wait_for_table(ingest, sink, message, diag)
                             : add_row(ingest, sink, message, &row, diag);
 }

@@ -34,6 +34,8 @@ static status open_sink(struct ingest *ingest, struct str name, struct diag *dia
     arena_init(&sink->names, allocator_heap(), NAMES_BYTES);
     arena_init(&sink->arena, allocator_heap(), ingest->task->memory_bytes);
     buf_init(&sink->samples, &sink->arena, SIZE_MAX);
+    buf_init(&sink->columns.known, &sink->names, SIZE_MAX);
+    buf_init(&sink->columns.unfilled, &sink->names, SIZE_MAX);
     sink->name = arena_copy(&sink->names, name);
     sink->is_rejected = is_rejected;
     ingest->is_full |= has_no_room(ingest);
@@ -65,6 +67,8 @@ void ingest__clear_sinks(struct ingest *ingest, bool closes)
         sink->batch = NULL;
         sink->is_missing = sink->empties = false;
         sink->truncated_in = NULL;
+        if (sink->changes > 0)
+            buf_clear(&sink->columns.unfilled);
         sink->changes = 0;
         sink->made = (struct rows_made){.files = NULL};
         if (!closes)

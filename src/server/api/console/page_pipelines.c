@@ -220,6 +220,18 @@ static void write_rejections(struct buf *out, const struct json *pipeline)
     html_list(&table, json_get(pipeline, "reasons"), "No message was rejected.");
 }
 
+static void write_unfilled(struct buf *out, const struct json *unfilled)
+{
+    static const struct html_field fields[] = {
+        {"Table", "table", AS_TEXT}, {"Columns", "columns", AS_TEXT}, {NULL}};
+    struct html_table table = {out, "Unfilled columns", fields};
+    if (unfilled == NULL)
+        return;
+    html(out, "<h2>Unfilled columns</h2><p class=\"alert warn\">The source has added these columns "
+              "with a default, or renamed them. Earlier rows may lack their values.</p>");
+    html_list(&table, unfilled, "No columns.");
+}
+
 void page_pipeline(struct visit *visit)
 {
     static const struct html_field tiles[] = {
@@ -254,6 +266,7 @@ void page_pipeline(struct visit *visit)
         html(out, "<p class=\"note\">It writes with the rights of %.*s.</p>",
              STR_ARG(html_text_at(pipeline, "owner")));
     write_rejections(out, pipeline);
+    write_unfilled(out, json_get(pipeline, "unfilled"));
     write_partitions(visit, json_get(pipeline, "partitions"));
     write_tasks(out, json_get(pipeline, "tasks"));
     html_members(out, "Definition", json_get(pipeline, "definition"));
