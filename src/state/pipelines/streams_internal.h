@@ -136,8 +136,8 @@ status tables__look(struct streams_context *context, const struct streams_pipeli
 /* Records that the table must keep `snapshot` in its lineage. */
 status tables__watch(struct streams_context *context, struct streams_pipeline *pipeline,
                      const struct streams_change *change);
-/* Takes "source", "key", "unfilled" and "emptied" from the member of `claims` with the table's name. ILLEGAL_ARGUMENT: the
- * table has others. INVALID. */
+/* Takes "source", "key", "unfilled" and "emptied" from the member of `claims` with the table's
+ * name. ILLEGAL_ARGUMENT: the table has another source or key. INVALID. */
 status tables__claim(struct streams_context *context, const struct streams_pipeline *pipeline,
                      const struct json *claims, struct streams_change *change);
 /* Gives the table that "table" names the "key". INVALID. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * ingest_source.c - the partitions of a pipeline as its source has them: finds them, starts and stops
- * fetching, and notices a topic that was made anew or has dropped deletes.
+ * ingest_source.c - the partitions of a pipeline as its source has them: finds them, starts and
+ * stops fetching, and notices a topic that was made anew or has dropped deletes.
  */
 #include "base/hash.h"
 #include "worker/ingest/ingest_internal.h"
