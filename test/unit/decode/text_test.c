@@ -3,6 +3,7 @@
  * text_test.c - JSON, Kafka Connect's envelope, CSV, raw bytes, keys and change events.
  */
 #include "bed.h"
+#include "worker/decode/debezium.h"
 
 #define T(text) bed_text(bed, (text))
 
@@ -168,7 +169,7 @@ static void change_events(void **state)
     row_is(bed, "{'op':'c','after':{'n':2}}", "{'n':2}");
     assert_null(bed->record.key);
     refused(bed, "{'op':'u','after':{'n':2}}", "has no key");
-    refused(bed, "{'op':'t'}", "truncated");
+    bed_expect(bed, (struct str){NULL, 0}, bed_text(bed, "{'op':'t'}"), FORMAT_TRUNCATE, NULL);
     refused(bed, "{'op':'m'}", "no row");
     refused(bed, "{'op':'c','after':'{}'}", "not a row");
     refused(bed, "{'id':1}", "not a change event");
@@ -181,7 +182,7 @@ static void change_events(void **state)
     refused(bed, "{'op':'u','before':{'n':1},'after':{'n':2}}", "the old row would stay");
 }
 
-static void an_unavailable_value_overwrites_nothing(void **state)
+static void an_unavailable_value_is_filled_or_marked(void **state)
 {
     static const char *const forms[] = {
         "'__debezium_unavailable_value'", "'X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=='",
@@ -196,10 +197,10 @@ static void an_unavailable_value_overwrites_nothing(void **state)
             struct str event = arena_printf(
                 &bed->arena, "{'op':'u','before':{'id':1,'a':%s},'after':{'id':1,'a':%s}}",
                 befores[b], forms[i]);
-            if (b < 2)
-                refused(bed, event.data, "REPLICA IDENTITY FULL");
-            else
-                row_is(bed, event.data, "{'id':1,'a':'old'}");
+            struct str row =
+                arena_printf(&bed->arena, "{'id':1,'a':%s}", b < 2 ? forms[i] : "'old'");
+            row_is(bed, event.data, row.data);
+            assert_int_equal(debezium_has_placeholder(bed->record.row), b < 2);
         }
     }
 }
@@ -214,6 +215,6 @@ int main(void)
                                        BED_TEST(raw_bytes),
                                        BED_TEST(a_null_value_deletes_by_the_key),
                                        BED_TEST(change_events),
-                                       BED_TEST(an_unavailable_value_overwrites_nothing)};
+                                       BED_TEST(an_unavailable_value_is_filled_or_marked)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
