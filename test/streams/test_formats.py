@@ -192,7 +192,7 @@ EVENT_COUNT = 7
 
 
 def expect_sales(here: Lake, table: str, has_types: bool) -> None:
-    here.committed(table, EVENT_COUNT)
+    expect(here.committed(table, EVENT_COUNT)["rejected"] == 0, "no event is rejected")
     second, third = here.rows(table, "id")
     expect((second["id"], second["new"], second["big"]) == (2, 7, "x" * 2100), second)
     wanted = {"id": 3, "doc": '{"a": 1}', "tags": [1, 2], "zoned": NOON_UTC, "new": None}
@@ -201,7 +201,6 @@ def expect_sales(here: Lake, table: str, has_types: bool) -> None:
                    "hour": NOON.time(), "at": NOON, "uuid": ID}
     expect({name: third[name] for name in wanted} == wanted, third)
     expect(here.table(table).schema().identifier_field_names() == {"id"}, "the key")
-    expect_reasons(here, table, "REPLICA IDENTITY FULL")
 
 
 def test_captured_change_events(group: Any) -> None:
@@ -241,7 +240,10 @@ def test_debezium_on_postgresql(group: Any) -> None:
         source.sql(SNAPSHOT)
         for table in converters:
             here.broker.create_topic(f"{table}.public.sales")
-        source.connect(here.broker, converters)
+        source.connect(here.broker, {
+            table: {"skipped.operations": "none",
+                    **{f"{part}.converter{name}": value for name, value in converter.items()
+                       for part in ("key", "value")}} for table, converter in converters.items()})
         source.sql(CHANGES)
         if os.environ.get("TARN_CAPTURE"):
             capture(here, "typed.public.sales")
@@ -252,4 +254,4 @@ def test_debezium_on_postgresql(group: Any) -> None:
         source.sql("TRUNCATE sales")
         for table in converters:
             here.committed(table, EVENT_COUNT + 1)
-            expect_reasons(here, table, "REPLICA IDENTITY FULL", "truncated")
+            expect(here.rows(table) == [], "the table is empty")
