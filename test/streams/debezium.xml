@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The class path of Kafka Connect with Debezium's connector for PostgreSQL. -->
+<!-- The class path of Kafka Connect with Debezium's connectors for PostgreSQL and MariaDB. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>tarn.test</groupId>
@@ -15,6 +15,9 @@
     </dependency>
     <dependency>
       <groupId>io.debezium</groupId><artifactId>debezium-connector-postgres</artifactId><version>3.7.1.Final</version>
+    </dependency>
+    <dependency>
+      <groupId>io.debezium</groupId><artifactId>debezium-connector-mariadb</artifactId><version>3.7.1.Final</version>
     </dependency>
   </dependencies>
 </project>

@@ -6,6 +6,7 @@
 #include "state/catalog/lookup.h"
 #include "state/catalog/table/lineage.h"
 #include "state/command/command.h"
+#include "state/kv/cluster_version.h"
 
 #include <inttypes.h>
 #include <setjmp.h>
@@ -543,6 +544,38 @@ static void a_deleted_pipeline_leaves_no_rows(void **state)
     assert_int_equal(head(scene, "t"), 1);
 }
 
+/* --- tables that differ from their source --- */
+
+static status claim(struct scene *scene, int from, const char *table)
+{
+    return ask(scene, COMMIT, 0,
+               "{'table-changes':[%s],'pipeline':{'name':'p','rejected':1,'tables':{'t':{%s}},"
+               "'reasons':[{'kind':1,'count':1,'text':'why'}],'offsets':[{'topic':'c',"
+               "'partition':0,'from':%d,'next':%d}]}}",
+               snapshot(scene, "t", "append"), table, from, from + 1);
+}
+
+static void claims_and_reasons_wait_for_the_cluster_version(void **state)
+{
+    struct scene *scene = *state;
+    start(scene, TOPIC, PART(0, 0, 9));
+    DONE(claim(scene, 0, "'source':'x','unfilled':'z'"));
+    DONE(ask(scene, SHOW, -1, "{}"));
+    assert_null(json_get(scene->answer, "reasons"));
+    assert_null(json_get(scene->answer, "unfilled"));
+    struct jobs_context context = fixture_begin(&scene->jobs);
+    DONE(fixture_end(&scene->jobs, &context,
+                     cluster_version_put(context.batch, CLUSTER_VERSION_0_3_3, NULL)));
+    DONE(claim(scene, 1, "'source':'c','key':['id'],'unfilled':'a'"));
+    DONE(claim(scene, 2, "'unfilled':'b'"));
+    assert_string_equal(shown(scene, "unfilled", "columns"), "\"a, b\"");
+    assert_string_equal(shown(scene, "reasons", "count"), "2");
+    REFUSED(claim(scene, 3, "'source':'d'"), "another source");
+    REFUSED(claim(scene, 3, "'key':['n']"), "another key");
+    DONE(claim(scene, 3, "'emptied':true"));
+    assert_string_equal(shown(scene, "unfilled", "columns"), "");
+}
+
 #define STORY(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -561,6 +594,7 @@ int main(void)
                                        STORY(its_task_is_never_parked),
                                        STORY(a_new_leader_waits_for_one_short_lease),
                                        STORY(pipelines_leave_room_for_other_queues),
-                                       STORY(a_deleted_pipeline_leaves_no_rows)};
+                                       STORY(a_deleted_pipeline_leaves_no_rows),
+                                       STORY(claims_and_reasons_wait_for_the_cluster_version)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

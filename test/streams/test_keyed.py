@@ -1,0 +1,204 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A table with a key equals its source, or its pipeline says that it does not."""
+
+import json
+import subprocess
+import urllib.request
+from typing import Any
+
+import pyarrow
+from confluent_kafka.admin import NewTopic
+from harness import expect, request, wait_for
+from world import PATIENCE_S, PIPELINES, Lake, ids, lake
+
+LACKS = "__debezium_unavailable_value"
+PLANS = pyarrow.schema([("id", pyarrow.int64()), ("plan", pyarrow.string())])
+
+
+def put(key: int, **row: Any) -> dict[str, Any]:
+    return {"key": str(key), "value": json.dumps({"id": key, **row}) if row else None}
+
+
+def event(op: str, key: int = 0, by: tuple[str, ...] = ("id",), **row: Any) -> dict[str, Any]:
+    row = {"id": key, **row}
+    return {"key": None if op == "t" else json.dumps({name: row[name] for name in by}),
+            "value": json.dumps({"op": op, "after": None if op in "dt" else row}), "partition": 0}
+
+
+def tarn(here: Lake, *words: str) -> str:
+    done = subprocess.run([here.group.binary, "pipeline", *words, "--uri", here.uri], check=False,
+                          capture_output=True, text=True, timeout=PATIENCE_S)
+    expect(done.returncode == 0, done.stderr)
+    return done.stdout + done.stderr
+
+
+def metrics(here: Lake) -> str:
+    with urllib.request.urlopen(f"http://127.0.0.1:{here.node.admin}/metrics") as answer:
+        return str(answer.read().decode())
+
+
+def asked(here: Lake, kind: str) -> Any:
+    seen = here.until("t", lambda seen: seen["state"] == "blocked", "it asks")
+    expect(seen["question"]["kind"] == kind, seen)
+    return seen
+
+
+def replay(here: Lake) -> Any:
+    here.manage("POST", "/t/replay")
+    return here.until("t", lambda seen: not seen["replay-wanted"], "the replay ends")
+
+
+def add_city(here: Lake) -> None:
+    with here.table("t").update_schema() as schema:
+        schema.union_by_name(pyarrow.schema([("city", pyarrow.string())]))
+
+
+def test_rejected_changes_are_told_until_their_rows_are_right(group: Any) -> None:
+    with lake(group) as here:
+        topic = here.topic()
+        here.catalog().create_table("db.t", PLANS)
+        here.broker.produce(topic, [*(put(key, plan="old", city="Oslo") for key in (1, 2, 3)),
+                                    put(3, plan="newer", city="Bergen")])
+        here.pipeline("t", topic, key=["id"], evolve_schema=False)
+        seen = here.committed("t", 4)
+        expect(seen["missing-changes"] == 4 and seen["reasons"][0]["count"] == 4, seen)
+        for said in (tarn(here, "ls"), tarn(here, "get", "t")):
+            expect("city" in said and "differ from their source" in said, said)
+        wait_for(lambda: 'missing_changes{pipeline="lake/t"} 4' in metrics(here), "the metric")
+        wait_for(lambda: "pipeline.rejected" in here.node.said(), "the log tells")
+        here.workers[0].kill()
+        here.workers[0].launch()
+        here.broker.produce(topic, [put(1), put(2, plan="paid")])
+        expect(here.committed("t", 6)["missing-changes"] == 2, "two rows are right again")
+        expect(replay(here)["missing-changes"] == 2, "the cause is still there")
+        add_city(here)
+        expect(replay(here)["missing-changes"] == 0, "nothing is missing")
+        rows = [tuple(row.values()) for row in here.rows("t", "id")]
+        expect(rows == [(2, "paid", None), (3, "newer", "Bergen")], rows)
+        expect("differ" not in tarn(here, "get", "t"), "it says no more")
+
+
+def test_on_reject_stop_asks_for_each_message(group: Any) -> None:
+    with lake(group) as here:
+        topic = here.topic()
+        here.catalog().create_table("db.t", PLANS)
+        here.broker.produce(topic, [put(1, plan="a"), "junk", put(2, plan="b"),
+                                    put(3, plan="c", city="Oslo"), put(4, plan="d")])
+        here.pipeline("t", topic, key=["id"], evolve_schema=False, on_reject="stop")
+        seen = asked(here, "rejected")
+        expect((seen["question"]["offset"], seen["rejected"], ids(here.rows("t"))) == (1, 0, [1]),
+               seen)
+        code, _ = request(here.node.api, "POST", PIPELINES + "/t/resume", {"from": "latest"})
+        expect(code == 400, code)
+        tarn(here, "resume", "t", "--from", "reject")
+        expect(asked(here, "rejected")["question"]["offset"] == 3, "it asks again")
+        add_city(here)
+        tarn(here, "resume", "t", "--from", "same")
+        expect(here.committed("t", 5)["rejected"] == 1, "only the junk is rejected")
+        expect(ids(here.rows("t")) == [1, 2, 3, 4], here.rows("t"))
+
+
+def test_values_that_an_update_lacks_and_truncates(group: Any) -> None:
+    with lake(group) as here:
+        topic = here.topic()
+        here.pipeline("t", topic, format="debezium")
+        here.broker.produce(topic, [
+            *(event("c", key, n=0, big=f"big {key}", tags=[f"t{key}"]) for key in (1, 2, 3)),
+            event("u", 1, n=1, big=LACKS, tags=[LACKS])])
+        here.committed("t", 4)
+        here.broker.produce(topic, [
+            event("u", 2, n=1, big=LACKS, tags=[LACKS]), event("u", 2, n=2, big=LACKS, tags=["x"]),
+            event("u", 3, n="no number", big="new", tags=[]),
+            event("u", 3, n=2, big=LACKS, tags=[]),
+            event("u", 4, n=1, big=LACKS, tags=[])])
+        seen = here.committed("t", 9)
+        rows = [tuple(row.values()) for row in here.rows("t", "id")]
+        expect(rows == [(1, 1, "big 1", ["t1"]), (2, 2, "big 2", ["x"]), (3, 0, "big 3", ["t3"])],
+               rows)
+        expect(seen["missing-changes"] == 3, seen)
+        here.broker.produce(topic, [event("c", 5, n=0, big="", tags=[]), event("t"),
+                                    event("c", 2, n=9, big="", tags=[])])
+        expect(here.committed("t", 12)["missing-changes"] == 0, "a truncate outdoes them")
+        expect(here.sql("SELECT id, n FROM lake.db.t") == [(2, 9)], here.rows("t"))
+        here.broker.produce(topic, [event("t")])
+        here.committed("t", 13)
+        expect(here.rows("t") == [], here.rows("t"))
+
+
+def test_what_cannot_be_applied_is_told(group: Any) -> None:
+    """A truncate without an order, two topics with one table's name, and a renamed column."""
+    with lake(group) as here:
+        first = here.broker.create_topic("told.a-b", 2)
+        second = here.broker.create_topic("told.a_b")
+        here.broker.produce(first, [event("c", 1, a="x"), {**event("c", 2, a="x"), "partition": 1}])
+        here.pipeline("t", None, topics=[first, second], table="{topic}", format="debezium")
+        here.committed("t", 2)
+        here.workers[0].kill()
+        here.workers[0].launch()
+        here.broker.produce(second, [event("c", 1, a="other")])
+        here.broker.produce(first, [event("t"), event("c", 3, b="x")])
+        seen = here.committed("t", 5)
+        reasons = str(seen["reasons"])
+        expect(seen["missing-changes"] == 2 and "no order" in reasons and "share" in reasons, seen)
+        expect([row["a"] for row in here.rows("told_a_b", "id")] == ["x", "x", None], "rows stay")
+        expect("told_a_b: b" in tarn(here, "get", "t"), seen)
+        tarn(here, "resume", "t", "--from", "filled")
+        expect("unfilled" not in here.manage("GET", "/t"), "the columns are filled")
+
+
+def test_a_changed_key_is_asked_about(group: Any) -> None:
+    with lake(group) as here:
+        topic, both = here.topic(), ("id", "tenant")
+        here.broker.produce(topic, [event("c", 1, tenant=1, n=0),
+                                    event("c", 1, both, tenant=2, n=0),
+                                    event("u", 1, both, tenant=1, n=1)])
+        here.pipeline("t", topic, format="debezium")
+        expect(asked(here, "key-changed")["messages"] == 1, "what came before is committed")
+        here.manage("POST", "/t/resume", {"from": "same"})
+        here.committed("t", 3)
+        expect([row["n"] for row in here.rows("t", "tenant")] == [1, 0], here.rows("t"))
+        expect(here.table("t").schema().identifier_field_names() != {"id"}, "id repeats")
+
+
+def test_a_pause_longer_than_deletes_are_kept_is_asked_about(group: Any) -> None:
+    """The marker of a transaction is a gap in the offsets, as a dropped tombstone is."""
+    with lake(group) as here:
+        admin, producer = here.broker.admin(), here.broker.producer(transactional_id="gaps")
+        settings = {"t": {"cleanup.policy": "compact", "delete.retention.ms": "1"},
+                    "keeps": {"cleanup.policy": "compact"}, "plain": {"delete.retention.ms": "1"}}
+        for made in admin.create_topics([NewTopic(f"gaps-{name}", 1, 1, config=config)
+                                         for name, config in settings.items()]).values():
+            made.result(PATIENCE_S)
+        for name in settings:
+            here.broker.produce(f"gaps-{name}", [put(1, plan="a")])
+            here.pipeline(name, f"gaps-{name}", key=["id"])
+        for name in settings:
+            here.committed(name, 1)
+            here.manage("POST", f"/{name}/pause")
+        producer.init_transactions(PATIENCE_S)
+        producer.begin_transaction()
+        for name in settings:
+            producer.produce(f"gaps-{name}", **put(2, plan="b"))
+        producer.commit_transaction(PATIENCE_S)
+        for name in settings:
+            here.manage("POST", f"/{name}/resume")
+        asked(here, "deletes-missed")
+        here.manage("POST", "/t/resume", {"from": "same"})
+        for name in settings:
+            here.committed(name, 3)
+            expect(ids(here.rows(name)) == [1, 2], name)
+
+
+def test_an_unknown_lag_and_a_table_with_rows_are_told(group: Any) -> None:
+    with lake(group, workers=0) as here:
+        here.catalog().create_table("db.t", PLANS).append(
+            pyarrow.table({"id": [1], "plan": ["a"]}, PLANS))
+        said = tarn(here, "create", "t", "--brokers", here.broker.address, "--topic", here.topic(),
+                    "--table", "db.t")
+        expect("warning: the table t has rows already" in said, said)
+        expect("?" in tarn(here, "ls").split(), tarn(here, "ls"))
+        wait_for(lambda: "tarn_pipeline_rows{" in metrics(here), "the pipeline has metrics")
+        expect("tarn_pipeline_lag_messages{" not in metrics(here), "the lag is absent")
+        here.worker()
+        here.until("t", lambda seen: seen["lag-is-known"], "the lag is known")
+        wait_for(lambda: 'lag_messages{pipeline="lake/t"} 0' in metrics(here), "the lag is 0")
