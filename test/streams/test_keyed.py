@@ -7,6 +7,7 @@ import urllib.request
 from typing import Any
 
 import pyarrow
+from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import NewTopic
 from harness import expect, request, wait_for
 from world import PATIENCE_S, PIPELINES, Lake, ids, lake
@@ -180,6 +181,10 @@ def test_a_pause_longer_than_deletes_are_kept_is_asked_about(group: Any) -> None
         for name in settings:
             producer.produce(f"gaps-{name}", **put(2, plan="b"))
         producer.commit_transaction(PATIENCE_S)
+        reader = Consumer({"bootstrap.servers": here.broker.address, "group.id": "gaps"})
+        wait_for(lambda: reader.get_watermark_offsets(TopicPartition("gaps-t", 0))[1] == 3,
+                 "the marker is written", PATIENCE_S)
+        reader.close()
         for name in settings:
             here.manage("POST", f"/{name}/resume")
         asked(here, "deletes-missed")
