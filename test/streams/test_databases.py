@@ -107,6 +107,14 @@ class Table:
         return {key: columns for key, columns in found.items() if columns}
 
 
+def until_commit(here: Lake, before: int) -> None:
+    seen = here.until("db", lambda seen: seen["commits"] > before or seen["state"] == "blocked",
+                      "it commits")
+    if seen["state"] == "blocked":
+        expect(seen["question"]["kind"] == "key-changed", seen["question"])
+        here.manage("POST", "/db/resume", {"from": "same"})
+
+
 def until_read(here: Lake, source: debezium.Database, prefix: str) -> Any:
     """Follows each change of a key. The last change of the database is a row of `done`."""
     source.sql("INSERT INTO done VALUES (1)")
@@ -169,11 +177,7 @@ def follow(group: Any, kind: type[debezium.Database], prefix: str) -> None:
             before = here.manage("GET", "/db")["commits"]
             source.sql("".join(table.changes(30) + table.alter() + table.changes(10)
                                for table in tables))
-            seen = here.until("db", lambda seen, before=before: seen["commits"] > before or
-                              seen["state"] == "blocked", "it commits")
-            if seen["state"] == "blocked":
-                expect(seen["question"]["kind"] == "key-changed", seen["question"])
-                here.manage("POST", "/db/resume", {"from": "same"})
+            until_commit(here, before)
             source.sql("".join(table.changes(10) for table in tables))
             if kill == "worker":
                 here.workers[0].kill()
