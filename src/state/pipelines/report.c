@@ -274,7 +274,7 @@ static const struct field own_items[] = {OWN("topic", TEXT, topic, 0),
                                          OWN("next", I64, next, FIELD_ALWAYS),
                                          OWN("mark", TEXT, mark, 0),
                                          OWN("timestamp-ms", I64, timestamp_ms, 0),
-                                         OWN("caught-up-ms", U64, caught_up_ms, FIELD_ALWAYS),
+                                         OWN("caught-up-ms", U64, caught_up_ms, 0),
                                          OWN("rejects-before", I64, rejects_before, 0)};
 static const struct fields own_fields = {own_items, COUNTOF(own_items), "a task's partition"};
 
@@ -302,9 +302,12 @@ static status answer(const struct report *report, struct json_writer *w)
     struct streams_partition *partitions;
     size_t all, count = 0;
     TRY(streams_partitions(report->context, pipeline, &partitions, &all));
-    for (size_t i = 0; i < all; i++)
+    for (size_t i = 0; i < all; i++) {
+        if (pipeline->definition.key == NULL && pipeline->definition.format != PIPELINE_DEBEZIUM)
+            partitions[i].caught_up_ms = 0; /* it has no deletes to miss */
         if (!partitions[i].is_dormant)
             partitions[count++] = partitions[i];
+    }
     jw_key(w, "id");
     jw_u64(w, pipeline->id);
     jw_key(w, "replay");
