@@ -147,6 +147,29 @@ def test_what_cannot_be_applied_is_told(group: Any) -> None:
         expect("unfilled" not in here.manage("GET", "/t"), "the columns are filled")
 
 
+def test_a_drop_and_a_later_new_column_are_no_rename(group: Any) -> None:
+    def typed(key: int, **row: Any) -> dict[str, Any]:
+        fields = [{"field": name, "type": "int32", "optional": name != "id"}
+                  for name in ("id", *row)]
+        schema = {"type": "struct", "optional": False, "fields": [
+            {"field": "after", "type": "struct", "optional": True, "fields": fields},
+            {"field": "op", "type": "string", "optional": False}]}
+        plain = event("c", key, **row)
+        return {**plain,
+                "value": json.dumps({"schema": schema, "payload": json.loads(plain["value"])})}
+    with lake(group) as here:
+        topic = here.topic()
+        here.broker.produce(topic, [typed(1, a=1), typed(2)])
+        here.pipeline("t", topic, format="debezium")
+        here.committed("t", 2)
+        for count, column, unfilled in ((3, "b", None), (4, "c", [{"table": "t", "columns": "c"}])):
+            here.manage("POST", "/t/pause")
+            here.broker.produce(topic, [typed(count, **{column: 1})])
+            here.manage("POST", "/t/resume")
+            seen = here.committed("t", count)
+            expect(seen.get("unfilled") == unfilled and seen["rejected"] == 0, seen)
+
+
 def test_a_changed_key_is_asked_about(group: Any) -> None:
     with lake(group) as here:
         topic, both = here.topic(), ("id", "tenant")

@@ -286,8 +286,10 @@ static status write_tables(const struct report *report, struct json_writer *w)
     jw_key(w, "tables");
     jw_array(w);
     for (size_t i = 0; i < count; i++) {
-        const struct streams_change told = {
-            .table = tables[i].table, .source = tables[i].source, .key = tables[i].key};
+        const struct streams_change told = {.table = tables[i].table,
+                                            .source = tables[i].source,
+                                            .key = tables[i].key,
+                                            .event_columns = tables[i].event_columns};
         fields_write(w, &tables__change_fields, &told);
     }
     jw_end(w);

@@ -127,6 +127,7 @@ struct streams_change {
     struct str source;      /* the topic or the route that has given the table its name */
     const struct json *key; /* the columns that change events name as their key */
     struct str unfilled;    /* "a, b": columns whose values earlier rows may lack */
+    uint64_t event_columns; /* how many its last change event had; 0: not known */
     bool is_emptied;        /* by this commit; never stored */
 };
 extern const struct fields tables__change_fields;
@@ -136,8 +137,8 @@ status tables__look(struct streams_context *context, const struct streams_pipeli
 /* Records that the table must keep `snapshot` in its lineage. */
 status tables__watch(struct streams_context *context, struct streams_pipeline *pipeline,
                      const struct streams_change *change);
-/* Takes "source", "key", "unfilled" and "emptied" from the member of `claims` with the table's
- * name. ILLEGAL_ARGUMENT: the table has another source or key. INVALID. */
+/* Takes what the member of `claims` with the table's name says about its source and
+ * its columns. ILLEGAL_ARGUMENT: the table has another source or key. INVALID. */
 status tables__claim(struct streams_context *context, const struct streams_pipeline *pipeline,
                      const struct json *claims, struct streams_change *change);
 /* Gives the table that "table" names the "key". INVALID. */

@@ -20,11 +20,15 @@
 enum { WATCHED_MAX = 4096, CHECKED_MAX = 64, ANCESTORS_MAX = 256, NAME_BYTES_MAX = 255 };
 
 #define CHANGE(name, kind, member) FIELD(struct streams_change, name, FIELD_##kind, member, 0)
-static const struct field change_items[] = {
-    CHANGE("table", TEXT, table),    CHANGE("id", U64, id),
-    CHANGE("parent", I64, parent),   CHANGE("snapshot", I64, snapshot),
-    CHANGE("ordinal", U64, ordinal), CHANGE("source", TEXT, source),
-    CHANGE("key", VALUE, key),       CHANGE("unfilled", TEXT, unfilled)};
+static const struct field change_items[] = {CHANGE("table", TEXT, table),
+                                            CHANGE("id", U64, id),
+                                            CHANGE("parent", I64, parent),
+                                            CHANGE("snapshot", I64, snapshot),
+                                            CHANGE("ordinal", U64, ordinal),
+                                            CHANGE("source", TEXT, source),
+                                            CHANGE("key", VALUE, key),
+                                            CHANGE("unfilled", TEXT, unfilled),
+                                            CHANGE("event-columns", U64, event_columns)};
 const struct fields tables__change_fields = {change_items, COUNTOF(change_items),
                                              "a pipeline's table", .row_status = STATUS_CORRUPT};
 
@@ -93,6 +97,7 @@ status tables__watch(struct streams_context *context, struct streams_pipeline *p
     TRY(streams__read(context, &key, &tables__change_fields, &before, &found));
     now.source = now.source.size > 0 ? now.source : before.source;
     now.key = now.key != NULL ? now.key : before.key;
+    now.event_columns = now.event_columns > 0 ? now.event_columns : before.event_columns;
     TRY(join_unfilled(context, pipeline, before.unfilled, &now));
     if (change->snapshot == CATALOG_NO_SNAPSHOT) {
         pipeline->table_count -= found ? 1 : 0;
@@ -129,6 +134,8 @@ status tables__claim(struct streams_context *context, const struct streams_pipel
         return OK;
     TRY(json_opt_str(claim, "source", "a table", diag, &change->source, &found));
     TRY(json_opt_str(claim, "unfilled", "a table", diag, &change->unfilled, &found));
+    (void)json_as_u64(json_get(claim, "event-columns"), &change->event_columns);
+    change->event_columns = u64_min(change->event_columns, UINT32_MAX);
     (void)json_as_bool(json_get(claim, "emptied"), &change->is_emptied);
     change->key = json_get(claim, "key");
     if (change->source.size > NAME_BYTES_MAX || (change->key != NULL && !is_key(change->key)))

@@ -157,6 +157,7 @@ struct ingest_carry {
 /* What the catalog keeps of a table, as in struct ingest_sink. */
 struct ingest_claim {
     struct str table, source;
+    uint64_t event_columns; /* of its last committed event; 0: not known */
     const struct json *key;
 };
 /* About one message. The failure that comes with it has its text. */
@@ -336,6 +337,7 @@ status ingest__identify(struct ingest *ingest, const struct ingest_message *mess
 
 /* `tables` of the first answer, which must live as long as `arena`. */
 status ingest__claims_read(struct ingest *ingest, const struct json *tables, struct diag *diag);
+uint64_t ingest__claimed_columns(const struct ingest *ingest, const struct ingest_sink *sink);
 /* Writes the member "tables" of a commit. */
 void ingest__claims_write(const struct ingest *ingest, struct json_writer *w);
 /* After a commit of the sink, which may be closed now. */

@@ -25,8 +25,9 @@ static void know(struct ingest_columns *columns, struct str name)
         buf_append(&columns->known, &hash, sizeof hash);
 }
 
-/* Before the first event, the table stands for the one before it. */
-static void know_table(struct ingest_sink *sink)
+/* Before the first event, the table stands for the one before it. It also has the columns that the
+ * source has dropped, so the catalog's count is the better one. */
+static void know_table(const struct ingest *ingest, struct ingest_sink *sink)
 {
     if (sink->is_missing || sink->empties || sink->table.metadata->current == NULL)
         return;
@@ -38,6 +39,8 @@ static void know_table(struct ingest_sink *sink)
         know(&sink->columns, field->name);
         sink->columns.last_count++;
     }
+    if (ingest__claimed_columns(ingest, sink) > 0)
+        sink->columns.last_count = ingest__claimed_columns(ingest, sink);
 }
 
 static void note_new(struct ingest *ingest, struct ingest_columns *columns, struct str event,
@@ -80,7 +83,7 @@ status ingest__watch_columns(struct ingest *ingest, struct ingest_sink *sink,
         columns->known.size + json_size(row) * sizeof print > KNOWN_BYTES_MAX)
         return OK;
     if (columns->last_print == 0)
-        know_table(sink);
+        know_table(ingest, sink);
     if (columns->last_count > 0)
         note_new(ingest, columns, message->value, row);
     for (struct json_iter iter = json_iter(row); json_next(&iter, &name, &value);)
