@@ -332,6 +332,10 @@ static status apply_event(const struct call *c, struct str key, const struct dec
     struct row_text text = new_text(c);
     struct debezium_change change;
     TRY(debezium_read(event->json, c->diag, &change));
+    if (change.op == 't') {
+        out->action = FORMAT_TRUNCATE;
+        return OK;
+    }
     TRY(type_of_member(c, event, change.op == 'd' ? "before" : "after", &out->type));
     if (named_key == NULL && key.data != NULL)
         TRY(read_key_names(c, key, &out->key));

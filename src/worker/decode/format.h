@@ -19,9 +19,10 @@ struct format_registry {
 };
 
 enum format_action {
-    FORMAT_ROW,    /* the row is added; with a key it replaces the row of that key */
-    FORMAT_DELETE, /* the row of this key is deleted; `row` has at least the key's columns */
-    FORMAT_SKIP    /* the message says nothing about rows */
+    FORMAT_ROW,     /* the row is added; with a key it replaces the row of that key */
+    FORMAT_DELETE,  /* the row of this key is deleted; `row` has at least the key's columns */
+    FORMAT_SKIP,    /* the message says nothing about rows */
+    FORMAT_TRUNCATE /* all earlier rows of the table are deleted; `row` is NULL */
 };
 struct format_record {
     enum format_action action;
