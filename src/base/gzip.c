@@ -9,7 +9,8 @@
 #include <limits.h>
 #include <zlib.h>
 
-enum { GZIP_WINDOW_BITS = 15 + 16, RATIO_MAX = 1000, PIECE_BYTES = 64 << 10 };
+/* With 32, zlib also knows its own wrapper (RFC 1950). */
+enum { GZIP_WINDOW_BITS = 15 + 32, RATIO_MAX = 1000, PIECE_BYTES = 64 << 10 };
 
 bool gzip_is(struct str bytes)
 {

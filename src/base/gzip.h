@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * gzip.h - decompresses whole objects that are compressed with gzip.
+ * gzip.h - decompresses whole objects that are compressed with gzip or zlib.
  */
 #include "base/arena.h"
 
