@@ -18,7 +18,7 @@ enum { BOUND_LENGTH = 512 }; /* code points or bytes */
 _Static_assert(4 * (BOUND_LENGTH + 3) <= PARQUET_BOUND_BYTES, "a kept prefix is cut again");
 
 /* ConvertedType, and the fields of the union LogicalType. */
-enum { AS_TEXT, AS_MAP, AS_LIST = 3, AS_DECIMAL = 5, AS_DATE, AS_MICROS = 10 };
+enum { AS_TEXT, AS_MAP, AS_LIST = 3, AS_DECIMAL = 5, AS_DATE, AS_TIME_MICROS = 8, AS_MICROS = 10 };
 enum { IS_STRING = 1, IS_MAP, IS_LIST, IS_DECIMAL = 5, IS_DATE, IS_TIME, IS_TIMESTAMP };
 enum { IS_UUID = 14, UNIT_MICROS = 2, UNIT_NANOS };
 
@@ -96,7 +96,10 @@ static void annotate(struct maker *maker, struct lake_type type, struct thrift_v
         parts[SCHEMA_PRECISION] = i32(SCHEMA_PRECISION, type.precision);
     } else if (lake_class_of(type.kind) == LAKE_CLASS_I64 && type.kind > SCHEMA_DATE) {
         logical = time_type(maker, type.kind);
-        converted = type.kind == SCHEMA_TIMESTAMPTZ ? AS_MICROS : -1;
+        /* LogicalTypes.md asks for these also where the time is local. Nanoseconds have none. */
+        converted = type.kind == SCHEMA_TIME ? AS_TIME_MICROS
+                    : type.kind == SCHEMA_TIMESTAMPTZ || type.kind == SCHEMA_TIMESTAMP ? AS_MICROS
+                                                                                       : -1;
     }
     if (logical.id == 0)
         return;
