@@ -191,6 +191,13 @@ void rows_destroy(struct rows_batch *batch)
 
 /* --- rows --- */
 
+static void note_type(struct rows_batch *batch, const struct json *type)
+{
+    batch->has_type = type != NULL;
+    if (UNLIKELY(batch->schema.sent != type))
+        rows__note_type(&batch->schema, type);
+}
+
 static status begin_row(struct rows_batch *batch, const struct rows_input *input, struct diag *diag)
 {
     ASSERT(!batch->is_finished);
@@ -198,6 +205,9 @@ static status begin_row(struct rows_batch *batch, const struct rows_input *input
         arena_rewind(&batch->scratch, KEPT_BYTES);
     if (!json_is(input->row, JSON_OBJECT))
         return FAIL(diag, INVALID, "a row must be a JSON object");
+    if (!batch->has_extras)
+        rows__find_extras(batch, &batch->schema, input);
+    note_type(batch, input->type);
     return checked(batch, OK, diag);
 }
 
@@ -227,6 +237,7 @@ static status try_copy(struct rows_batch *batch, const struct rows_input *input,
     if (!rows__schema_lay_out(copy))
         return FAIL(diag, NOMEM, "could not copy a schema");
     rows__find_extras(batch, copy, input);
+    rows__note_type(copy, input->type);
     return prepare(batch, copy, input, diag);
 }
 
@@ -252,8 +263,6 @@ status rows_add(struct rows_batch *batch, const struct rows_input *input, struct
     TRY(begin_row(batch, input, diag));
     if (batch->rows == INT32_MAX)
         return FAIL(diag, NOMEM, "could not add a row: the batch is full");
-    if (!batch->has_extras)
-        rows__find_extras(batch, &batch->schema, input);
     if (!batch->options.evolves)
         result = prepare(batch, &batch->schema, input, diag);
     else if (is_new_type(batch, input->type) || !is_ok(prepare(batch, &batch->schema, input, NULL)))
@@ -270,12 +279,26 @@ bool rows_add_text(struct rows_batch *batch, struct str text, const struct rows_
         arena_rewind(&batch->scratch, KEPT_BYTES);
     if (!batch->has_extras)
         rows__find_extras(batch, &batch->schema, input);
+    note_type(batch, NULL);
     if (batch->rows == INT32_MAX || !rows__shred_text(batch, text, input) ||
         (batch->part_count + batch->sort_count > 0 && !is_ok(rows__place(batch, NULL))) ||
         batch->writer.failed)
         return false;
     rows__store(batch);
     return !batch->writer.failed;
+}
+
+static TN_COLD status refuse_key(const struct rows_node *node, const struct json_item *item,
+                                 struct arena *arena, struct diag *diag)
+{
+    struct str shown = rows__show(item, arena);
+    struct buf type;
+    buf_init(&type, arena, 64);
+    rows__type_write(node->type, &type);
+    return FAIL(diag, INVALID,
+                "the field %.*s of the key has the type %.*s, in which %.*s could not be told from "
+                "another key",
+                STR_ARG(node->name), STR_ARG(buf_view(&type)), STR_ARG(shown));
 }
 
 static status add_key(struct rows_batch *batch, const struct rows_input *input, struct str name,
@@ -288,23 +311,26 @@ static status add_key(struct rows_batch *batch, const struct rows_input *input, 
     if (node == NULL)
         return FAIL(diag, INVALID, "the table has no column %.*s for the key", STR_ARG(name));
     struct lake_type type = node->type;
-    bool is_absent = item.value == NULL;
+    bool is_absent = item.value == NULL, has_type = input->type != NULL;
     for (size_t i = 0; i < input->extra_count; i++) {
         if (!str_eq(input->extras[i].name, name))
             continue;
         item = rows__extra_item(&input->extras[i], type, arena);
         is_absent = false;
+        has_type = true;
     }
     if (is_absent && node->has_default)
         value = node->write_default;
     else if (item.kind == JSON_NULL)
         return FAIL(diag, INVALID, "the field %.*s is part of the key, but has no value",
                     STR_ARG(name));
-    else if (!rows__convert(&type, &item, arena, &value) &&
+    else if (!rows__take(batch, node, &type, &item, &value) &&
              !(batch->options.evolves && !node->keeps_type &&
                rows__widen(node->type, &item, arena, &type) &&
-               rows__convert(&type, &item, arena, &value)))
+               rows__take(batch, node, &type, &item, &value)))
         return rows__refuse(node, &item, arena, diag);
+    else if (!rows__is_own_key(batch, node, &item, has_type))
+        return refuse_key(node, &item, arena, diag);
     lake_value_key(type, &value, out);
     return OK;
 }

@@ -22,10 +22,21 @@ struct rows_extra {
 struct rows_input {
     const struct json *row; /* an object */
     /* The row's type, where its format has one: an Iceberg struct whose ids mean nothing. New
-     * columns get their types from it. NULL: from the values. Equal types have one address. */
+     * columns get their types from it. NULL: from the values. Equal types have one address.
+     * It also says which texts are base64, unless it has "loose": true. A struct with "union": true
+     * stands for the one field that a value has. */
     const struct json *type;
     const struct rows_extra *extras; /* the same names and types for all rows of a batch */
     size_t extra_count;
+};
+
+/* What a number counts that stands for a time. */
+enum rows_unit {
+    ROWS_UNIT_UNSET, /* milliseconds, where they give a probable time */
+    ROWS_SECONDS,
+    ROWS_MILLISECONDS,
+    ROWS_MICROSECONDS,
+    ROWS_NANOSECONDS
 };
 
 struct rows_options {
@@ -35,6 +46,8 @@ struct rows_options {
     uint64_t file_bytes;          /* a larger partition gets several files */
     bool tells_places;            /* rows_file.numbers is wanted */
     struct allocator *allocator;  /* NULL: the heap */
+    enum rows_unit time_unit;
+    bool has_base64_decimals; /* rows without a type may have them, as those of Kafka Connect */
 };
 struct rows_batch;
 /* UNSUPPORTED: this table cannot be written, for example by an unknown transform. NOMEM. */
@@ -52,7 +65,7 @@ status rows_add(struct rows_batch *batch, const struct rows_input *input, struct
  * rows, and for those with fewer than three members, which may be envelopes of a row. */
 bool rows_add_text(struct rows_batch *batch, struct str text, const struct rows_input *input);
 /* Appends lake_value_key of each key column, as rows_add would store it. The row needs no other
- * fields. INVALID: a key column is null or does not fit. */
+ * fields. INVALID: a key column is null or does not fit, or another key would be stored as the same. */
 status rows_key(struct rows_batch *batch, const struct rows_input *input, struct diag *diag,
                 struct buf *out);
 

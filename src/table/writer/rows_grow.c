@@ -10,7 +10,11 @@
  */
 #include "table/writer/rows_internal.h"
 
-enum { FIELD_ID_MAX = INT32_MAX - 1000 }; /* the last ids are reserved */
+enum {
+    FIELD_ID_MAX = INT32_MAX - 1000, /* the last ids are reserved */
+    OPEN_COLUMNS_MAX = 100,          /* of a struct whose objects have ever new names */
+    OPEN_FIELDS_MIN = 16
+};
 
 struct grower {
     struct rows_schema *schema;
@@ -229,14 +233,65 @@ static void make_optional(const struct grower *g, struct rows_node *node)
 
 static status grow(const struct grower *g, struct rows_node *node, const struct json_item *item);
 
+static bool has_data_names(const struct json_item *item)
+{
+    struct json_iter iter = json_iter(item->value);
+    struct str name;
+    const struct json *value;
+    while (item->kind == JSON_OBJECT && json_next(&iter, &name, &value))
+        if (!rows__is_data_name(name))
+            return false;
+    return item->kind == JSON_OBJECT;
+}
+
+/* Adds a map with its key. */
+static status add_map(const struct grower *g, struct rows_node *parent, struct str name,
+                      struct rows_node **out)
+{
+    struct rows_node *key;
+    TRY(add(g, parent, name, lake_type_simple(SCHEMA_MAP), out));
+    TRY(add(g, *out, STR("key"), lake_type_simple(SCHEMA_STRING), &key));
+    key->is_required = g->schema->is_changed = true;
+    return OK;
+}
+
+/* Whether the struct is wide, and the object has a new name but few of the old ones. */
+static bool has_ever_new_names(const struct rows_node *node, const struct json *object)
+{
+    struct json_item member;
+    size_t known = 0;
+    bool has_new = false;
+    if (node->parent == NULL || node->before == NULL || node->child_count < OPEN_FIELDS_MIN ||
+        node->before->leaf_count < OPEN_COLUMNS_MAX)
+        return false;
+    for (struct json_iter iter = json_iter(object); json_next_item(&iter, &member);) {
+        bool is_known = rows__node_child(node, member.key) != NULL;
+        known += is_known;
+        has_new |= !is_known && rows__has_type(&member);
+    }
+    return has_new && 2 * known < node->child_count;
+}
+
+/* Iceberg cannot turn a struct into a map. So the struct gets a map for all further names. */
+static status add_others(const struct grower *g, struct rows_node *node, const struct json *object)
+{
+    struct rows_node *value;
+    if (node->others != NULL || rows__node_child(node, ROWS_OTHERS) != NULL ||
+        !has_ever_new_names(node, object))
+        return OK;
+    TRY(add_map(g, node, ROWS_OTHERS, &node->others));
+    return add(g, node->others, STR("value"), lake_type_simple(SCHEMA_STRING), &value);
+}
+
 static status grow_child(const struct grower *g, struct rows_node *parent, struct str name,
                          const struct json_item *item)
 {
     struct rows_node *node = rows__node_child(parent, name);
     if (node == NULL) {
-        if (!rows__has_type(item))
+        if (parent->others != NULL || !rows__has_type(item))
             return OK;
-        TRY(add(g, parent, name, rows__guess(item), &node));
+        TRY(has_data_names(item) ? add_map(g, parent, name, &node)
+                                 : add(g, parent, name, rows__guess(item), &node));
         node->is_guessed = g->schema->is_changed = true;
     }
     return node->is_extra ? OK : grow(g, node, item);
@@ -253,6 +308,8 @@ static status grow_parts(const struct grower *g, struct rows_node *node,
             json_get_str(item->value, child->name) == NULL)
             make_optional(g, child);
     }
+    if (node->type.kind == SCHEMA_STRUCT)
+        TRY(add_others(g, node, item->value));
     while (json_next_item(&iter, &part))
         TRY(grow_child(g, node,
                        node->type.kind == SCHEMA_STRUCT ? part.key

@@ -14,6 +14,7 @@ enum {
     ROWS_NAME_MAX = 255  /* bytes */
 };
 enum { ROWS_EXTRAS_MAX = 32, ROWS_MEMBERS = 16, ROWS_NONE = -1 };
+#define ROWS_OTHERS STR("_other") /* the name of rows_node.others */
 
 /* --- rows_value.c: single values --- */
 
@@ -29,13 +30,32 @@ struct lake_type rows__guess(const struct json_item *item);
 bool rows__has_type(const struct json_item *item);
 bool rows__fits_double(int64_t value);
 bool rows__fits_digits(lake_i128 value, uint32_t digits);
-/* Whether the text is a timestamp of RFC 3339, which has a zone. */
-bool rows__is_instant(struct str text);
+/* Whether a member's name is rather a value: a number, a date, an address, a UUID or a hash. */
+bool rows__is_data_name(struct str name);
+enum rows_fit { ROWS_UNFIT, ROWS_NEAR, ROWS_EXACT };
+/* A number times 10^places, rounded down. `places` is at most 9. */
+enum rows_fit rows__scale(const struct json_item *item, int32_t places, struct arena *arena,
+                          lake_i128 *out);
 /* The item that gives an extra's value to a column of this type. */
 struct json_item rows__extra_item(const struct rows_extra *extra, struct lake_type column,
                                   struct arena *arena);
 /* For messages: the start of a value. */
 struct str rows__show(const struct json_item *item, struct arena *arena);
+
+/* --- rows_time.c: dates, times and timestamps --- */
+
+static inline bool rows__is_time(enum schema_type kind)
+{
+    return kind == SCHEMA_DATE || kind == SCHEMA_TIME || kind == SCHEMA_TIMESTAMP ||
+           kind == SCHEMA_TIMESTAMPTZ || kind == SCHEMA_TIMESTAMP_NS ||
+           kind == SCHEMA_TIMESTAMPTZ_NS;
+}
+enum rows_fit rows__time(enum schema_type kind, const struct json_item *item, enum rows_unit unit,
+                         struct arena *arena, int64_t *out);
+/* Whether the text is a timestamp with a zone, of which microseconds keep every digit. */
+bool rows__is_instant(struct str text);
+/* Whether the text of a timestamp has a zone. */
+bool rows__has_zone(struct str text);
 
 /* --- rows_schema.c: the schema as a tree --- */
 
@@ -57,6 +77,10 @@ struct rows_node {
     struct rows_node *parent, *follower; /* the next child of the parent, or else its first */
     struct rows_node **children, **by_name;
     uint32_t child_count, child_capacity;
+
+    /* The type that the current row has here, where it changes how a value is read; or NULL. */
+    const struct json *sent;
+    struct rows_node *others; /* of a struct: its map for members that have no field; or NULL */
 
     int32_t id;
     uint32_t depth; /* 1 for a top-level field */
@@ -81,6 +105,7 @@ struct rows_schema {
     uint32_t leaf_count, node_count, column_count;
     int32_t last_id, format_version;
     const struct table *table; /* for the names of its partition fields; may be NULL */
+    const struct json *sent;   /* the type that rows_node.sent is from */
     bool has_guesses;
     bool is_changed; /* it differs from its original */
 };
@@ -104,6 +129,8 @@ static inline bool rows__is_nested(const struct rows_node *node)
 {
     return node->type.kind >= SCHEMA_STRUCT;
 }
+/* Sets `sent` of a node that is laid out. */
+void rows__node_set_sent(struct rows_node *node, const struct json *sent);
 /* Writes a primitive type without quotes. */
 void rows__type_write(struct lake_type type, struct buf *out);
 /* Reads a primitive type. False: rows cannot have values of it. */
@@ -186,6 +213,7 @@ struct rows_batch {
     /* The current row. */
     struct parquet_bytes cells, text;
     struct buf key, sort_key;
+    bool has_type;
     uint64_t visits;
     struct json_item members[PARQUET_DEPTH_MAX][ROWS_MEMBERS]; /* of a struct at each depth */
 
@@ -195,6 +223,20 @@ struct rows_batch {
     uint64_t page_bytes, group_bytes; /* limits */
     uint64_t rows, largest_bytes;
 };
+
+/* --- rows_sent.c: values as their sender meant them --- */
+
+/* Sets rows_node.sent for the rows of this type, which may be NULL. */
+void rows__note_type(struct rows_schema *schema, const struct json *type);
+bool rows__is_loose(const struct json *type);
+/* As rows__convert, with all that the batch knows of the sender. `type` is the node's, or wider. */
+bool rows__take(struct rows_batch *batch, const struct rows_node *node,
+                const struct lake_type *type, const struct json_item *item, struct lake_value *out);
+/* For a value that rows__take has taken: whether no other key gives the same. */
+bool rows__is_own_key(struct rows_batch *batch, const struct rows_node *node,
+                      const struct json_item *item, bool has_type);
+/* The end of the message for a value that was not taken; may be empty. */
+const char *rows__advice(const struct rows_node *node, const struct json_item *item);
 
 /* --- rows_shred.c: a row as cells --- */
 

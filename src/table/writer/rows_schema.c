@@ -230,6 +230,23 @@ static int plain_kind_of(struct lake_type type)
     }
 }
 
+void rows__node_set_sent(struct rows_node *node, const struct json *sent)
+{
+    ASSERT(node->leaf_count == 1);
+    node->sent = sent;
+    node->plain_kind =
+        sent == NULL && node->source == ROWS_NONE ? plain_kind_of(node->type) : ROWS_NONE;
+}
+
+static struct rows_node *find_others(const struct rows_node *node)
+{
+    struct rows_node *map = node->parent == NULL ? NULL : rows__node_child(node, ROWS_OTHERS);
+    bool fits = map != NULL && map->type.kind == SCHEMA_MAP && map->child_count == 2 &&
+                map->children[0]->type.kind == SCHEMA_STRING &&
+                map->children[1]->type.kind == SCHEMA_STRING;
+    return fits ? map : NULL;
+}
+
 static bool is_plain_name(struct str name)
 {
     for (size_t i = 0; i < name.size; i++)
@@ -244,6 +261,8 @@ static void lay_out(struct rows_schema *schema, struct rows_node *node, bool has
     has_leaves = has_leaves && is_written(node);
     node->first_leaf = schema->leaf_count;
     node->is_binary = node->type.kind == SCHEMA_BINARY || node->type.kind == SCHEMA_FIXED;
+    node->sent = NULL;
+    node->others = find_others(node);
     node->has_plain_name = is_plain_name(node->name);
     node->plain_kind =
         has_leaves && node->source == ROWS_NONE ? plain_kind_of(node->type) : ROWS_NONE;
@@ -268,6 +287,7 @@ bool rows__schema_lay_out(struct rows_schema *schema)
 {
     schema->leaves = ARENA_ARRAY(&schema->arena, struct rows_node *, schema->node_count);
     schema->leaf_count = 0;
+    schema->sent = NULL;
     if (schema->leaves != NULL)
         lay_out(schema, schema->root, true);
     ASSERT(schema->leaf_count <= UINT16_MAX);

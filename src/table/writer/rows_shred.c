@@ -31,8 +31,9 @@ status rows__refuse(const struct rows_node *node, const struct json_item *item, 
     struct str shown = rows__show(item, arena);
     buf_init(&type, arena, 64);
     rows__type_write(node->type, &type);
-    return FAIL(diag, INVALID, "the field %.*s has the type %.*s, which cannot take %.*s",
-                STR_ARG(name_of(node)), STR_ARG(buf_view(&type)), STR_ARG(shown));
+    return FAIL(diag, INVALID, "the field %.*s has the type %.*s, which cannot take %.*s%s",
+                STR_ARG(name_of(node)), STR_ARG(buf_view(&type)), STR_ARG(shown),
+                rows__advice(node, item));
 }
 
 static TN_COLD status refuse_unknown(const struct shredder *s, const struct rows_node *parent,
@@ -133,7 +134,7 @@ status shred__converted(struct shredder *s, const struct rows_node *node,
 {
     struct lake_value value;
     if (item->kind == JSON_NULL || rows__is_nested(node) || node->leaf_count == 0 ||
-        !rows__convert(&node->type, item, &s->batch->scratch, &value))
+        !rows__take(s->batch, node, &node->type, item, &value))
         return shred_other(s, node, item, repetition);
     return put_value(s, node, &value, repetition);
 }
@@ -161,6 +162,27 @@ static status pass_unknown(const struct shredder *s, const struct rows_node *par
     return counts ? refuse_unknown(s, parent, member->key, member) : OK;
 }
 
+/* Puts the members that have no field into the struct's map for them. */
+static TN_COLD status shred_others(struct shredder *s, const struct rows_node *node,
+                                   const struct json *object, uint64_t visit, uint8_t repetition)
+{
+    struct rows_node *map = node->others;
+    struct json_item member;
+    if (map->visit == visit)
+        return FAIL(s->diag, INVALID, "the row has the field %.*s, and others that belong into it",
+                    STR_ARG(name_of(map)));
+    map->visit = visit;
+    for (struct json_iter iter = json_iter(object); json_next_item(&iter, &member);) {
+        struct json_item key = {.kind = JSON_STRING, .value = object, .text = member.key};
+        if (member.kind == JSON_NULL || rows__node_child(node, member.key) != NULL)
+            continue;
+        TRY(shred__item(s, map->children[0], &key, repetition));
+        TRY(shred__item(s, map->children[1], &member, repetition));
+        repetition = map->children[1]->repetition;
+    }
+    return OK;
+}
+
 /* `done` of its fields have their cells already. */
 static status shred_struct(struct shredder *s, const struct rows_node *node,
                            const struct json *object, uint8_t repetition, uint32_t done)
@@ -170,6 +192,7 @@ static status shred_struct(struct shredder *s, const struct rows_node *node,
     struct json_item *members = s->batch->members[node->depth];
     uint64_t visit = ++s->batch->visits;
     struct rows_node *expected = node->children[0]; /* members mostly have the fields' order */
+    bool has_others = false;
     while (iter.left > 0) {
         const struct json_item *end = members + json_next_items(&iter, members, ROWS_MEMBERS);
         for (const struct json_item *member = members; member < end; member++) {
@@ -177,7 +200,9 @@ static status shred_struct(struct shredder *s, const struct rows_node *node,
                                           ? expected
                                           : rows__node_child(node, member->key);
             if (UNLIKELY(child == NULL)) {
-                TRY(pass_unknown(s, node, member));
+                if (node->others == NULL)
+                    TRY(pass_unknown(s, node, member));
+                has_others |= node->others != NULL && member->kind != JSON_NULL;
                 continue;
             }
             expected = child->follower;
@@ -191,6 +216,8 @@ static status shred_struct(struct shredder *s, const struct rows_node *node,
             TRY(shred__item(s, child, member, repetition));
         }
     }
+    if (UNLIKELY(has_others))
+        TRY(shred_others(s, node, object, visit, repetition));
     return done == node->child_count ? OK : shred__missing(s, node, visit, repetition);
 }
 

@@ -4,21 +4,33 @@
  *
  * Samples with a type give their fields first. The values of the others are counted by their paths
  * and kinds, and each path gets the type of most of its values. So one bad message does not decide
- * the type of a column.
+ * the type of a column. Where the names of an object prove to be data, it becomes a map, and the
+ * samples are counted again.
  */
 #include "table/schema/partition.h"
 #include "table/writer/rows_internal.h"
 
-enum { TALLIES_MAX = 4 * ROWS_COLUMNS_MAX, REQUEST_BYTES_MAX = 64 << 20 };
+enum {
+    TALLIES_MAX = 4 * ROWS_COLUMNS_MAX,
+    REQUEST_BYTES_MAX = 64 << 20,
+    MAP_NAMES_MIN = 32, /* fewer rare names are optional fields */
+    MAP_RARITY = 20,    /* a rare name is in at most one of so many objects */
+    COUNTS_MAX = 4      /* of the samples: maps are found inside so many maps */
+};
 
 /* The values at one path of the samples. */
 struct tally {
     struct str name;
     struct tally *first, *next; /* members, in the order in which they were seen */
     struct tally *element;
-    size_t kinds[SCHEMA_MAP + 1];       /* by rows__guess */
-    size_t instants, dates, timestamps; /* among the strings */
-    bool wants_time;                    /* a transform of times reads it */
+    size_t kinds[SCHEMA_MAP + 1];              /* by rows__guess */
+    size_t instants, dates, timestamps, zoned; /* among the strings */
+    size_t long_numbers;                       /* fractions with more digits than a double has */
+    size_t words; /* NaN and the infinities, which also stand for a missing text */
+    size_t values;
+    bool is_map; /* all members are counted in `element` */
+    bool is_key;
+    bool wants_time; /* a transform of times reads it */
 };
 /* An entry of partition_by or sort_by. */
 struct term {
@@ -32,6 +44,7 @@ struct planner {
     struct diag *diag;
     struct tally root;
     size_t tally_count;
+    bool has_loose_type;
     struct rows_schema schema;
     struct buf out;
 };
@@ -54,7 +67,9 @@ static status count_parts(struct planner *p, struct tally *tally, const struct j
     struct json_item part;
     struct tally *expected = tally->first;
     while (depth < ROWS_DEPTH_MAX && json_next_item(&iter, &part)) {
-        struct tally **place = item->kind == JSON_ARRAY ? &tally->element
+        if (tally->is_map)
+            part.key = STR("");
+        struct tally **place = item->kind == JSON_ARRAY || tally->is_map ? &tally->element
                                : expected != NULL && str_eq(expected->name, part.key)
                                    ? &expected
                                    : &tally->first;
@@ -82,8 +97,14 @@ static status count(struct planner *p, struct tally *tally, const struct json_it
     struct lake_value value;
     if (item->kind == JSON_NULL)
         return OK;
-    tally->kinds[rows__guess(item).kind]++;
-    if (item->kind == JSON_STRING) {
+    const struct lake_type guess = rows__guess(item);
+    tally->values++;
+    tally->kinds[guess.kind]++;
+    tally->words += guess.kind == SCHEMA_DOUBLE && item->kind == JSON_STRING;
+    if (guess.kind == SCHEMA_DOUBLE)
+        tally->long_numbers += !rows__convert(&guess, item, p->arena, &value);
+    if (guess.kind == SCHEMA_STRING) {
+        tally->zoned += rows__has_zone(item->text);
         tally->instants += rows__is_instant(item->text);
         tally->dates += lake_date_parse(item->text, &value.i64);
         tally->timestamps += rows__convert(&timestamp, item, p->arena, &value);
@@ -91,6 +112,60 @@ static status count(struct planner *p, struct tally *tally, const struct json_it
     return item->kind == JSON_ARRAY || item->kind == JSON_OBJECT
                ? count_parts(p, tally, item, depth)
                : OK;
+}
+
+static bool is_map(const struct planner *p, const struct tally *tally)
+{
+    size_t names = 0, data_names = 0, rare = 0, objects = tally->kinds[SCHEMA_STRUCT];
+    for (const struct tally *member = tally->first; member != NULL; member = member->next) {
+        names++;
+        data_names += rows__is_data_name(member->name);
+        rare += objects > 1 && member->values == 1;
+        rare += member->values > 1 && member->values * MAP_RARITY <= objects;
+    }
+    if (tally == &p->root || names == 0 || 2 * objects <= tally->values)
+        return false;
+    return data_names == names || (rare >= MAP_NAMES_MIN && 4 * rare >= 3 * names);
+}
+
+/* Marks the outermost new maps. Returns whether there is one. */
+static bool find_maps(const struct planner *p, struct tally *tally)
+{
+    if (!tally->is_map && is_map(p, tally)) {
+        *tally = (struct tally){.name = tally->name, .next = tally->next, .is_map = true};
+        return true;
+    }
+    bool found = tally->element != NULL && find_maps(p, tally->element);
+    for (struct tally *member = tally->first; member != NULL; member = member->next)
+        found |= find_maps(p, member);
+    return found;
+}
+
+/* Returns how many tallies are below this one. */
+static size_t forget_counts(struct tally *tally)
+{
+    size_t below = tally->element == NULL ? 0 : 1 + forget_counts(tally->element);
+    *tally = (struct tally){.name = tally->name,
+                            .first = tally->first,
+                            .next = tally->next,
+                            .element = tally->element,
+                            .is_map = tally->is_map};
+    for (struct tally *member = tally->first; member != NULL; member = member->next)
+        below += 1 + forget_counts(member);
+    return below;
+}
+
+static status count_samples(struct planner *p)
+{
+    for (int round = 0; round == 0 || (round < COUNTS_MAX && find_maps(p, &p->root)); round++) {
+        p->tally_count = forget_counts(&p->root);
+        for (size_t i = 0; i < p->table->sample_count; i++) {
+            struct json_item row = json_item_of(p->table->samples[i].row);
+            if (rows__is_loose(p->table->samples[i].type) && row.kind == JSON_OBJECT)
+                TRY(count(p, &p->root, &row, 0));
+        }
+    }
+    return OK;
 }
 
 static struct tally *find_tally(struct tally *parent, struct str path)
@@ -109,30 +184,42 @@ static struct tally *find_tally(struct tally *parent, struct str path)
 static const char *text_type(const struct tally *tally)
 {
     size_t texts = tally->kinds[SCHEMA_STRING];
-    if (tally->instants == texts)
+    if (tally->instants == texts && !tally->is_key)
         return "timestamptz";
     if (!tally->wants_time || 2 * tally->timestamps <= texts)
         return "string";
     return tally->dates == tally->timestamps ? "date"
-           : tally->instants > 0             ? "timestamptz"
+           : tally->zoned > 0                ? "timestamptz"
                                              : "timestamp";
 }
 
 static const char *number_type(const struct tally *tally)
 {
+    if (tally->wants_time)
+        return "timestamptz";
     if (tally->kinds[SCHEMA_DOUBLE] > 0)
-        return "double";
-    if (tally->kinds[SCHEMA_DECIMAL] > 0)
-        return "decimal(38, 0)";
-    return tally->wants_time ? "timestamptz" : "long";
+        return tally->long_numbers > 0 ? "string" : "double";
+    return tally->kinds[SCHEMA_DECIMAL] > 0 ? "decimal(38, 0)" : "long";
+}
+
+static size_t numbers_of(const struct tally *tally)
+{
+    const size_t *kinds = tally->kinds;
+    size_t numbers = kinds[SCHEMA_LONG] + kinds[SCHEMA_DOUBLE] + kinds[SCHEMA_DECIMAL];
+    return numbers == tally->words && kinds[SCHEMA_STRING] > 0 ? 0 : numbers;
+}
+
+static size_t most_of(const struct tally *tally)
+{
+    const size_t *kinds = tally->kinds;
+    return u64_max(u64_max(u64_max(numbers_of(tally), kinds[SCHEMA_BOOLEAN]), kinds[SCHEMA_STRING]),
+                   u64_max(kinds[SCHEMA_LIST], kinds[SCHEMA_STRUCT]));
 }
 
 static void write_tally(const struct tally *tally, struct buf *out)
 {
     const size_t *kinds = tally->kinds;
-    size_t numbers = kinds[SCHEMA_LONG] + kinds[SCHEMA_DOUBLE] + kinds[SCHEMA_DECIMAL];
-    size_t most = u64_max(u64_max(u64_max(numbers, kinds[SCHEMA_BOOLEAN]), kinds[SCHEMA_STRING]),
-                          u64_max(kinds[SCHEMA_LIST], kinds[SCHEMA_STRUCT]));
+    size_t numbers = numbers_of(tally), most = most_of(tally);
     if (most == 0) {
         buf_str(out, STR("\"unknown\"")); /* adds no field */
     } else if (most == kinds[SCHEMA_STRING] || most == numbers || most == kinds[SCHEMA_BOOLEAN]) {
@@ -140,6 +227,14 @@ static void write_tally(const struct tally *tally, struct buf *out)
                    most == kinds[SCHEMA_STRING] ? text_type(tally)
                    : most == numbers            ? number_type(tally)
                                                 : "boolean");
+    } else if (most == kinds[SCHEMA_STRUCT] && tally->is_map) {
+        /* The values of different names need not be alike. A string takes them all. */
+        buf_str(out, STR("{\"type\":\"map\",\"key\":\"string\",\"value\":"));
+        if (tally->element == NULL || most_of(tally->element) < tally->element->values)
+            buf_str(out, STR("\"string\""));
+        else
+            write_tally(tally->element, out);
+        buf_byte(out, '}');
     } else if (most == kinds[SCHEMA_STRUCT]) {
         buf_str(out, STR("{\"type\":\"struct\",\"fields\":["));
         for (const struct tally *member = tally->first; member != NULL; member = member->next) {
@@ -318,6 +413,34 @@ static status write_key(struct planner *p)
     return OK;
 }
 
+static void note_keys(struct planner *p)
+{
+    struct json_item name;
+    for (struct json_iter iter = json_iter(p->table->key); json_next_item(&iter, &name);) {
+        struct tally *tally = name.kind == JSON_STRING ? find_tally(&p->root, name.text) : NULL;
+        if (tally != NULL)
+            tally->is_key = true;
+    }
+}
+
+/* A loose type knows no times in numbers, and its numbers may be a key. There the values decide. */
+static void overrule(struct rows_node *node, const struct tally *tally)
+{
+    for (const struct tally *member = tally->first; member != NULL; member = member->next) {
+        struct rows_node *child = rows__node_child(node, member->name);
+        if (child == NULL)
+            continue;
+        enum schema_type kind = child->type.kind;
+        bool is_number = kind == SCHEMA_DOUBLE || kind == SCHEMA_LONG;
+        if (kind == SCHEMA_STRUCT)
+            overrule(child, member);
+        else if (is_number && numbers_of(member) > 0 && (member->wants_time || member->is_key))
+            (void)rows__type_read(str_from(number_type(member)), &child->type);
+        else if (kind == SCHEMA_STRING && member->kinds[SCHEMA_STRING] > 0 && member->wants_time)
+            (void)rows__type_read(str_from(text_type(member)), &child->type);
+    }
+}
+
 static status grow_by_counts(struct planner *p)
 {
     struct json_limits limits = json_limits_document();
@@ -325,6 +448,9 @@ static status grow_by_counts(struct planner *p)
     struct buf text;
     TRY(note_times(p, p->table->partition_by, false));
     TRY(note_times(p, p->table->sort_by, true));
+    note_keys(p);
+    if (p->has_loose_type)
+        overrule(p->schema.root, &p->root);
     buf_init(&text, p->arena, REQUEST_BYTES_MAX);
     write_tally(&p->root, &text);
     TRY(buf_finish(&text, "the fields of a table", p->diag));
@@ -352,13 +478,12 @@ static status find_fields(struct planner *p)
     uint32_t extra_count = p->schema.root->child_count;
     for (size_t i = 0; i < p->table->sample_count; i++) {
         const struct rows_input *sample = &p->table->samples[i];
-        struct json_item row = json_item_of(sample->row);
-        if (sample->type == NULL && row.kind == JSON_OBJECT)
-            TRY(count(p, &p->root, &row, 0));
-        else if (sample->type != type)
+        p->has_loose_type |= sample->type != NULL && rows__is_loose(sample->type);
+        if (sample->type != type)
             TRY(rows__grow_by_type(&p->schema, sample->type, p->diag));
         type = sample->type;
     }
+    TRY(count_samples(p));
     TRY(grow_by_counts(p));
     move_to_end(p->schema.root, extra_count);
     if (p->schema.root->child_count == 0)

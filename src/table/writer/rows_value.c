@@ -2,8 +2,8 @@
 /*
  * rows_value.c - JSON values as values of Iceberg's types. docs/streams-schemas.md has the rules.
  *
- * I1  A value is stored as it was sent, or it is refused. The exceptions: a fraction becomes the
- *     nearest double, and digits of a second beyond the type's unit are cut.
+ * I1  A value is stored as it was sent, or it is refused. The exceptions: a fraction with no more
+ *     digits than doubles are written with becomes the nearest double, and those of rows_time.c.
  */
 #include "table/writer/rows_internal.h"
 
@@ -13,16 +13,12 @@
 
 enum {
     DIGITS_MAX = 38,
-    DOUBLE_DIGITS = 15, /* so many digits survive in a double */
+    DOUBLE_DIGITS = 15,     /* so many digits survive in a double */
+    DOUBLE_DIGITS_MAX = 17, /* no double needs more */
     NUMBER_BYTES_MAX = 1024,
     TEXT_BYTES_MAX = 256 << 20,
     SHOWN_BYTES = 100,
-    MICROS = 1000000,
-    NANOS = 1000000000,
-    /* The years 1 to 9999. A number beyond them has another unit than we think. */
-    DAY_MIN = -719162,
-    DAY_MAX = 2932896,
-    DAY_MS = 86400000
+    MICROS = 1000000
 };
 
 static bool is_digit(char c)
@@ -153,6 +149,27 @@ static bool scale_number(const struct number *number, uint32_t scale, uint32_t p
     return true;
 }
 
+enum rows_fit rows__scale(const struct json_item *item, int32_t places, struct arena *arena,
+                          lake_i128 *out)
+{
+    struct number number;
+    if (item->kind == JSON_INT && !item->is_large && places >= 0) {
+        for (*out = item->i64; places > 0; places--)
+            *out *= 10;
+        return ROWS_EXACT;
+    }
+    if (!number_of(item, arena, &number) || number.count > DIGITS_MAX)
+        return ROWS_UNFIT;
+    number.exponent += places;
+    bool is_cut = number.count > 0 && number.exponent < 0;
+    for (; number.count > 0 && number.exponent < 0; number.exponent++, number.count--)
+        number.digits /= 10;
+    if (!scale_number(&number, 0, DIGITS_MAX, out))
+        return ROWS_UNFIT;
+    *out -= is_cut && number.is_negative;
+    return is_cut ? ROWS_NEAR : ROWS_EXACT;
+}
+
 bool rows__fits_digits(lake_i128 value, uint32_t digits)
 {
     lake_i128 limit = 1;
@@ -187,14 +204,30 @@ static double power_of_ten(int32_t exponent)
     return power;
 }
 
+static bool read_not_finite(struct str text, double *out)
+{
+    bool is_negative = str_starts(text, STR("-"));
+    text = str_from_pos(text, is_negative || str_starts(text, STR("+")));
+    *out = str_eq_nocase(text, STR("nan")) ? (double)NAN : is_negative ? -HUGE_VAL : HUGE_VAL;
+    return isnan(*out) || str_eq_nocase(text, STR("inf")) || str_eq_nocase(text, STR("infinity"));
+}
+
+/* Whether the double, written with as many digits as the number has, is that number. */
+static bool has_digits(double value, const struct number *number)
+{
+    char text[NUMBER_BYTES_MAX + 16];
+    struct number back;
+    (void)snprintf(text, sizeof(text), "%.*e", (int)number->count - 1, value);
+    return read_number(str_from(text), &back) && back.count == number->count &&
+           back.digits == number->digits && back.exponent == number->exponent;
+}
+
 static bool text_to_double(struct str text, struct arena *arena, double *out)
 {
     struct number number;
     lake_i128 whole;
-    if (!read_number(text, &number)) {
-        *out = str_is(text, "NaN") ? (double)NAN : str_is(text, "Infinity") ? HUGE_VAL : -HUGE_VAL;
-        return str_is(text, "NaN") || str_is(text, "Infinity") || str_is(text, "-Infinity");
-    }
+    if (!read_number(text, &number))
+        return read_not_finite(text, out);
     if (number.count <= DOUBLE_DIGITS && number.exponent <= 0 && number.exponent >= -22) {
         /* Both operands are exact, so the one rounding gives the nearest double. */
         double value = (double)(int64_t)number.digits / power_of_ten(-number.exponent);
@@ -205,6 +238,8 @@ static bool text_to_double(struct str text, struct arena *arena, double *out)
     if (text.data == NULL || !json_number_read(text.data, out) ||
         (number.count > 0 && fpclassify(*out) == FP_ZERO))
         return false;
+    if (number.count > DOUBLE_DIGITS_MAX || (number.count > DOUBLE_DIGITS && number.exponent == 0))
+        return has_digits(*out, &number);
     return !number.is_integer ||
            (scale_number(&number, 0, DIGITS_MAX, &whole) && (lake_i128)*out == whole);
 }
@@ -275,102 +310,6 @@ static bool to_float(const struct json_item *item, struct arena *arena, double *
     return item->kind != JSON_INT || is_same(*out, value);
 }
 
-/* --- times --- */
-
-/* Drops the digits of a second beyond the unit, and makes a "t" capital. */
-static struct str plain_time(struct str text, int64_t per_second, char room[64])
-{
-    size_t size = 0;
-    int64_t unit = -1; /* before the fraction */
-    for (size_t i = 0; i < text.size && size < 64; i++) {
-        char c = text.data[i];
-        unit = c == '.' ? per_second : is_digit(c) && unit >= 0 ? unit / 10 : -1;
-        if (unit != 0)
-            room[size++] = c == 't' ? 'T' : c;
-    }
-    return (struct str){room, size < 64 ? size : 0};
-}
-
-static inline uint32_t two_digits(const char *at)
-{
-    return is_digit(at[0]) && is_digit(at[1]) ? (uint32_t)((at[0] - '0') * 10 + at[1] - '0')
-                                              : 10000;
-}
-
-/* The usual form, "2024-02-28T10:00:00.123Z", several times faster than lake_timestamp_parse.
- * False: the text has another form, or it is not from the years 1970 to 2099. */
-static bool read_usual_timestamp(struct str text, uint32_t per_second, int64_t *out)
-{
-    static const uint16_t starts[] = {0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334, 365};
-    const char *at = text.data;
-    if (text.size < 20 || at[4] != '-' || at[7] != '-' || at[10] != 'T' || at[13] != ':' ||
-        at[16] != ':' || at[text.size - 1] != 'Z' ||
-        (text.size > 20 && (at[19] != '.' || text.size == 21)))
-        return false;
-    uint32_t year = two_digits(at) * 100 + two_digits(at + 2), month = two_digits(at + 5) - 1;
-    uint32_t day = two_digits(at + 8) - 1, hour = two_digits(at + 11);
-    uint32_t minute = two_digits(at + 14), second = two_digits(at + 17), fraction = 0;
-    if (year < 1970 || year > 2099 || month > 11 || hour > 23 || minute > 59 || second > 59 ||
-        day >= (uint32_t)(starts[month + 1] - starts[month]))
-        return false;
-    for (uint32_t i = 20, unit = per_second / 10; i + 1 < text.size; i++, unit /= 10) {
-        if (!is_digit(at[i]))
-            return false;
-        fraction += unit * (uint32_t)(at[i] - '0');
-    }
-    int64_t days = (year - 1970) * 365 + (year - 1969) / 4 + starts[month] + day +
-                   (year % 4 == 0 && month > 1);
-    *out = (days * 86400 + hour * 3600 + minute * 60 + second) * per_second + fraction;
-    return true;
-}
-
-static bool read_timestamp(struct str text, uint32_t per_second, int64_t *out)
-{
-    char room[64];
-    int64_t days;
-    if (lake_date_parse(text, &days))
-        return !__builtin_mul_overflow(days, (int64_t)per_second * 86400, out);
-    return lake_timestamp_parse(plain_time(text, per_second, room), per_second, true, out);
-}
-
-static bool to_timestamp(const struct json_item *item, uint32_t per_second, struct arena *arena,
-                         int64_t *out)
-{
-    int64_t ms;
-    if (item->kind == JSON_STRING)
-        return read_usual_timestamp(item->text, per_second, out) ||
-               read_timestamp(item->text, per_second, out);
-    return to_integer(item, arena, (int64_t)DAY_MIN * DAY_MS, (int64_t)(DAY_MAX + 1) * DAY_MS - 1,
-                      &ms) &&
-           !__builtin_mul_overflow(ms, (int64_t)per_second / 1000, out);
-}
-
-bool rows__is_instant(struct str text)
-{
-    int64_t value;
-    if (read_usual_timestamp(text, MICROS, &value))
-        return true;
-    if (text.size < 20 || text.data[4] != '-' || text.data[16] != ':')
-        return false;
-    char last = text.data[text.size - 1], sign = text.data[text.size - 6];
-    return (last == 'Z' || last == 'z' || sign == '+' || sign == '-') &&
-           read_timestamp(text, MICROS, &value);
-}
-
-static bool to_time(const struct json_item *item, int64_t *out)
-{
-    char room[64];
-    return item->kind == JSON_STRING &&
-           lake_time_parse(plain_time(item->text, MICROS, room), MICROS, out);
-}
-
-static bool to_date(const struct json_item *item, struct arena *arena, int64_t *out)
-{
-    if (item->kind != JSON_STRING)
-        return to_integer(item, arena, DAY_MIN, DAY_MAX, out);
-    return lake_date_parse(item->text, out) && *out >= INT32_MIN && *out <= INT32_MAX;
-}
-
 /* --- bytes --- */
 
 static int base64_digit(char c)
@@ -423,12 +362,17 @@ static bool to_uuid(const struct json_item *item, struct arena *arena, struct st
 
 static bool to_boolean(const struct json_item *item, int64_t *out)
 {
+    static const char *const words[] = {"false", "true", "f", "t", "0", "1", "no", "yes"};
     if (item->kind != JSON_STRING) {
         *out = item->i64;
-        return item->kind == JSON_BOOL;
+        return item->kind == JSON_BOOL || (item->kind == JSON_INT && (*out == 0 || *out == 1));
     }
-    *out = str_eq_nocase(item->text, STR("true"));
-    return *out != 0 || str_eq_nocase(item->text, STR("false"));
+    for (size_t i = 0; i < COUNTOF(words); i++) {
+        *out = (int64_t)(i % 2);
+        if (str_eq_nocase(item->text, str_from(words[i])))
+            return true;
+    }
+    return false;
 }
 
 static bool to_decimal(const struct lake_type *type, const struct json_item *item,
@@ -449,12 +393,13 @@ bool rows__convert(const struct lake_type *type, const struct json_item *item, s
     case SCHEMA_FLOAT: return to_float(item, arena, &out->f64);
     case SCHEMA_DOUBLE: return to_double(item, arena, &out->f64);
     case SCHEMA_DECIMAL: return to_decimal(type, item, arena, &out->decimal);
-    case SCHEMA_DATE: return to_date(item, arena, &out->i64);
-    case SCHEMA_TIME: return to_time(item, &out->i64);
+    case SCHEMA_DATE:
+    case SCHEMA_TIME:
     case SCHEMA_TIMESTAMP:
-    case SCHEMA_TIMESTAMPTZ: return to_timestamp(item, MICROS, arena, &out->i64);
+    case SCHEMA_TIMESTAMPTZ:
     case SCHEMA_TIMESTAMP_NS:
-    case SCHEMA_TIMESTAMPTZ_NS: return to_timestamp(item, NANOS, arena, &out->i64);
+    case SCHEMA_TIMESTAMPTZ_NS:
+        return rows__time(type->kind, item, ROWS_UNIT_UNSET, arena, &out->i64) != ROWS_UNFIT;
     case SCHEMA_STRING:
         out->bytes = item->kind == JSON_STRING ? item->text : text_of(item, arena);
         return item->kind == JSON_STRING || out->bytes.size > 0;
@@ -496,7 +441,26 @@ struct lake_type rows__guess(const struct json_item *item)
     if (item->is_large ||
         (item->kind == JSON_NUMBER_TEXT && read_number(item->text, &number) && number.is_integer))
         return (struct lake_type){.kind = SCHEMA_DECIMAL, .precision = DIGITS_MAX};
+    /* The decoder gives these texts for the words that JSON lacks. */
+    if (item->kind == JSON_STRING && (str_is(item->text, "NaN") || str_is(item->text, "Infinity") ||
+                                      str_is(item->text, "-Infinity")))
+        return lake_type_simple(SCHEMA_DOUBLE);
     return lake_type_simple(kinds[item->kind]);
+}
+
+bool rows__is_data_name(struct str name)
+{
+    enum { HASH_DIGITS_MIN = 16 };
+    size_t digits = 0, letters = 0;
+    for (size_t i = 0; i < name.size; i++) {
+        char c = name.data[i];
+        bool is_hex = (c | 32) >= 'a' && (c | 32) <= 'f';
+        if (!is_digit(c) && !is_hex && memchr("-+:. TZ", c, 7) == NULL)
+            return false;
+        digits += is_digit(c);
+        letters += is_hex;
+    }
+    return digits > 0 && (letters > 0 ? digits + letters >= HASH_DIGITS_MIN : name.data[0] < 'A');
 }
 
 bool rows__has_type(const struct json_item *item)

@@ -25,7 +25,8 @@
 
 struct shape {
     const char *fields, *identifiers, *parts, *sorts, *properties, *key;
-    bool evolves;
+    bool evolves, has_base64_decimals;
+    enum rows_unit unit;
 };
 struct world {
     struct arena arena;
@@ -96,7 +97,9 @@ static struct rows_options options_of(struct world *w, struct shape t)
     return (struct rows_options){.metadata = parsed_table(&w->arena, parse(w, text.data)),
                                  .evolves = t.evolves,
                                  .key = parse(w, t.key),
-                                 .tells_places = true};
+                                 .tells_places = true,
+                                 .time_unit = t.unit,
+                                 .has_base64_decimals = t.has_base64_decimals};
 }
 
 static void begin(struct world *w, struct shape table)
@@ -179,7 +182,10 @@ static const char *bound(struct world *w, int32_t id, struct lake_type type, boo
 /* A type, a value, and what is stored; NULL: it is refused. */
 static const char *const values[][3] = {
     {"boolean", "'TRUE'", "true"},
-    {"boolean", "1", NULL},
+    {"boolean", "1", "true"},
+    {"boolean", "'t'", "true"},
+    {"boolean", "'0'", "false"},
+    {"boolean", "2", NULL},
     {"int", "-2147483648", "-2147483648"},
     {"int", "2147483648", NULL},
     {"long", "12.0", "12"},
@@ -204,6 +210,10 @@ static const char *const values[][3] = {
     {"double", "'-Infinity'", "'-Infinity'"},
     {"double", "9007199254740993", NULL},
     {"double", "18446744073709551615", NULL},
+    {"double", "9007199254740993.0", NULL},
+    {"double", "0.12345678901234567891", NULL},
+    {"double", "0.1000000000000000055511", "0.10000000000000001"},
+    {"double", "'-inf'", "'-Infinity'"},
     {"double", "1e999", NULL},
     {"double", "1e-999", NULL},
     {"decimal(5, 2)", "-12.5", "'-12.50'"},
@@ -219,7 +229,22 @@ static const char *const values[][3] = {
     {"date", "'2024-02-29T10:00:00Z'", NULL},
     {"date", "1700000000", NULL},
     {"time", "'10:00:01.1234567'", "'10:00:01.123456'"},
+    {"date", "240229", NULL},
+    {"date", "'infinity'", "'9999-12-31'"},
+    {"date", "'-infinity'", "'0001-01-01'"},
     {"time", "5", NULL},
+    {"time", "'24:00'", "'23:59:59.999999'"},
+    {"time", "'24:00:01'", NULL},
+    {"time", "'838:59:59.000000'", NULL},
+    {"timestamp", "'infinity'", "'9999-12-31T23:59:59.999999'"},
+    {"timestamp", "'-infinity'", "'0001-01-01T00:00:00.000000'"},
+    {"timestamp_ns", "'infinity'", "'2262-04-10T23:59:59.999999999'"},
+    {"timestamp", "'2024-03-01 10:00:00.5 UTC'", "'2024-03-01T10:00:00.500000'"},
+    {"timestamp", "'2024-03-01 10:00:00,25 +0200'", "'2024-03-01T08:00:00.250000'"},
+    {"timestamp", "'2024-03-01 10:00:00 +0100 CET'", "'2024-03-01T09:00:00.000000'"},
+    {"timestamp", "'2024-03-01T10:00+01:00[Europe/Oslo]'", "'2024-03-01T09:00:00.000000'"},
+    {"timestamp", "'2024-03-01 10:00:00 CST'", NULL},
+    {"timestamp", "'2024-03-01 10:00:0 5'", NULL},
     {"timestamp", "'2024-03-01 10:00:00+02:00'", "'2024-03-01T08:00:00.000000'"},
     {"timestamp", "'2024-03-01T10:00:00.1234569Z'", "'2024-03-01T10:00:00.123456'"},
     {"timestamp", "'2024-02-29T10:00:00Z'", "'2024-02-29T10:00:00.000000'"},
@@ -229,7 +254,13 @@ static const char *const values[][3] = {
     {"timestamp", "'2024-00-10T10:00:00Z'", NULL},
     {"timestamp", "'2024-01-10T24:00:00Z'", NULL},
     {"timestamp", "'2024-01-10T10:00:00.Z'", NULL},
-    {"timestamptz", "1500", "'1970-01-01T00:00:01.500000+00:00'"},
+    {"timestamp", "1704103200123.5", "'2024-01-01T10:00:00.123500'"},
+    {"timestamp", "0", "'1970-01-01T00:00:00.000000'"},
+    {"timestamp", "253402214400000", "'9999-12-31T00:00:00.000000'"},
+    {"timestamp", "1704103200", NULL},
+    {"timestamp", "86400000000", NULL},
+    {"timestamp", "31536000000000", NULL},
+    {"timestamp", "'1704103200000'", NULL},
     {"timestamptz", "1700000000000000", NULL},
     {"timestamp_ns", "'1999-12-31T23:59:59.1234567891Z'", "'1999-12-31T23:59:59.123456789'"},
     {"timestamp_ns", "'2300-01-01T00:00:00Z'", NULL},
@@ -452,7 +483,7 @@ static void test_extras_and_keys(void **state)
     table.evolves = true;
     begin(w, table);
     assert_string_equal(key_of(w, "{'id':4294967296}"), "'0000000001000000026162'");
-    assert_string_equal(key_of(w, "{'id':'1.0','k':'z','x':[]}"), "'0100000000000000026162'");
+    assert_string_equal(key_of(w, "{'id':1.0,'k':'z','x':[]}"), "'0100000000000000026162'");
     has(key_of(w, "{'id':null}"), "id is part of the key");
     add(w, "{'o':'loses','at':{'a':1}}");
     extras[0].value.bytes = STR("\xff");
@@ -465,7 +496,8 @@ static void test_partitions_have_folders(void **state)
 {
     struct world *w = *state;
     struct shape table = {.fields = FIELD(1, "t", "'timestamptz'") "," FIELD(2, "s", "'string'"),
-                          .parts = PART(1, "t_hour", "hour") "," PART(2, "s", "identity")};
+                          .parts = PART(1, "t_hour", "hour") "," PART(2, "s", "identity"),
+                          .unit = ROWS_MILLISECONDS};
     begin(w, table);
     add(w, "{'t':-1,'s':'Europe/Oslo é'}");
     add(w, "{'s':'a/../b\\n%2e'}");
@@ -519,7 +551,7 @@ static void test_memory_is_near_the_size_of_the_files(void **state)
 static const char *request(struct world *w, struct rows_table table, const char *const *rows,
                            const char **out_schema)
 {
-    struct rows_input samples[4];
+    struct rows_input samples[64];
     struct str text = STR("");
     table.name = STR("t");
     table.samples = samples;
@@ -563,13 +595,152 @@ static void test_a_table_takes_most_samples(void **state)
     has(made, "'properties':{'a':'b'}");
     has(request(w, (struct rows_table){.key = parse(w, "['no']")}, rows, &schema), "field no of");
     has(request(w, (struct rows_table){.key = parse(w, "['x']")}, rows, &schema), "not fit a key");
-    has(request(w, (struct rows_table){.sort_by = parse(w, "['day(x)']")}, rows, &schema),
-        "x has the type double");
+    has(request(w, (struct rows_table){.sort_by = parse(w, "['day(s.b)']")}, rows, &schema),
+        "s.b has the type string");
     has(request(w, (struct rows_table){.partition_by = parse(w, "['week(at)']")}, rows, &schema),
         "cannot understand");
     w->input = (struct rows_input){.type = parse(w, STRUCT(REQUIRED(0, "id", "'int'")))};
     (void)request(w, (struct rows_table){.key = NULL}, rows, &schema);
     assert_string_equal(schema, "1 id int");
+}
+
+/* --- what was meant --- */
+
+/* What a column stores of {'a': value}, or the refusal. */
+static const char *stored(struct world *w, struct shape table, const char *type, const char *value)
+{
+    struct schema *schema;
+    table.fields = arena_printf(&w->arena, FIELD(1, "a", "'%s'"), type).data;
+    begin(w, table);
+    const char *row = arena_printf(&w->arena, "{'a':%s}", value).data;
+    const char *refusal = table.key != NULL ? key_of(w, row) : "'";
+    if (*refusal != '\'' || *(refusal = try_row(w, row)) != '\0')
+        return refusal;
+    assert_string_equal(finish(w), "");
+    const struct json *json = parse(w, arena_printf(&w->arena, STRUCT("%s"), table.fields).data);
+    assert_true(is_ok(schema_parse(&w->arena, json, NULL, &schema)));
+    return bound(w, 1, lake_type_of(schema_field_at(schema, 0)), false);
+}
+
+static void test_numbers_count_the_unit_that_is_set(void **state)
+{
+    struct world *w = *state;
+    const struct shape seconds = {.unit = ROWS_SECONDS}, nanos = {.unit = ROWS_NANOSECONDS};
+    has(stored(w, (struct shape){0}, "timestamp", "1704103200"), "say in 'time-unit'");
+    has(stored(w, seconds, "timestamp", "1704103200.25"), "'2024-01-01T10:00:00.250000'");
+    has(stored(w, seconds, "timestamp", "'-1'"), "'1969-12-31T23:59:59.000000'");
+    has(stored(w, seconds, "timestamp", "1704103200000"), "cannot take");
+    has(stored(w, seconds, "time", "3601"), "'01:00:01.000000'");
+    has(stored(w, nanos, "timestamp", "-1"), "'1969-12-31T23:59:59.999999'");
+    has(stored(w, nanos, "timestamp_ns", "1704103200000000001"), "10:00:00.000000001'");
+}
+
+static void test_a_value_is_read_by_the_type_of_its_row(void **state)
+{
+#define UNION "{'union':true,'fields':[{'name':'i','type':'int'},{'name':'b','type':'binary'}]}"
+    /* The column, the type of the row, its value, and what is stored. */
+    static const char *const cases[][4] = {
+        {"string", "'binary'", "'aGk='", "'hi'"},
+        {"string", "'binary'", "'/w=='", "which is bytes in base64"},
+        {"long", "'binary'", "'1234'", "which is bytes in base64"},
+        {"binary", "'string'", "'abcd'", "'61626364'"},
+        {"binary", "'decimal(4, 0)'", "'1234'", "cannot take"},
+        {"binary", "'fixed[2]'", "'AAE='", "'0001'"},
+        {"long", UNION, "{'i':7}", "7"},
+        {"string", UNION, "{'b':'aGk='}", "'hi'"}};
+    struct world *w = *state;
+    for (size_t i = 0; i < 2 * COUNTOF(cases); i++) {
+        const char *const *one = cases[i / 2];
+        w->input.type = parse(w, arena_printf(&w->arena, STRUCT(FIELD(0, "a", "%s")), one[1]).data);
+        const char *found = stored(w, (struct shape){.evolves = i % 2}, one[0], one[2]);
+        if (strncmp(found, "the field", 9) == 0 && strlen(one[3]) > 10)
+            has(found, one[3]);
+        else
+            assert_string_equal(found, one[3]);
+    }
+    begin(w, (struct shape){.fields = FIELD(1, "a", "'string'")});
+    add(w, "{'a':{'i':7}}");
+    w->input.type = NULL; /* the type of one row says nothing about the next */
+    add(w, "{'a':{'i':7}}");
+    (void)finish(w);
+    assert_string_equal(bound(w, 1, lake_type_simple(SCHEMA_STRING), false), "'7'");
+    assert_string_equal(bound(w, 1, lake_type_simple(SCHEMA_STRING), true), "'{\\'i\\':7}'");
+    const struct shape connect = {.has_base64_decimals = true};
+    has(stored(w, connect, "decimal(9, 2)", "'1234'"), "cannot take");
+    has(stored(w, connect, "decimal(9, 2)", "'1.25'"), "'1.25'");
+    w->input.type = parse(w, "{'loose':true,'fields':[" FIELD(0, "a", "'string'") "]}");
+    assert_string_equal(stored(w, (struct shape){0}, "binary", "'AAE='"), "'0001'");
+}
+
+static void test_two_keys_never_become_one(void **state)
+{
+    /* A column, a key, and another that it would store as the same. */
+    static const char *const cases[][3] = {
+        {"long", "1", "'1'"},
+        {"string", "'1'", "1"},
+        {"boolean", "true", "'TRUE'"},
+        {"timestamp", "'2024-01-01T00:00:00.000001000Z'", "'2024-01-01T00:00:00.0000011Z'"},
+        {"timestamp", "'2024-01-01 00:00:00'", "'2024-01-01 00:00:00.0000001'"},
+        {"timestamp", "1704103200000", "1704103200000.0001"},
+        {"timestamp", "'9999-12-31T23:59:59.999999'", "'infinity'"},
+        {"date", "'0001-01-01'", "'-infinity'"},
+        {"time", "'23:59:59.999999'", "'24:00:00'"}};
+    const struct shape table = {.key = "['a']"};
+    struct world *w = *state;
+    for (size_t i = 0; i < COUNTOF(cases); i++) {
+        assert_null(strstr(stored(w, table, cases[i][0], cases[i][1]), "the field"));
+        has(stored(w, table, cases[i][0], cases[i][2]), "could not be told from another key");
+    }
+    w->input.type = parse(w, STRUCT(FIELD(0, "a", "'string'")));
+    assert_string_equal(stored(w, table, "long", "'1'"), "1");
+    has(stored(w, table, "long", "'1.0'"), "could not be told from another key");
+}
+
+static void test_a_guess_loses_nothing(void **state)
+{
+    static const char *const rows[] = {
+        "{'id':'2024-01-01T00:00:00Z','ns':'2024-01-01T00:00:00.123456789Z','x':1,'name':'NaN',"
+        "'long':0.12345678901234567891,'utc':'2024-01-01 00:00:00 UTC','n':{'17':1},'y':'NaN'}",
+        "{'x':'NaN','name':'NaN','long':1.5,'n':{'2024-01-01':'a'}}", "{'name':'Ada'}", NULL};
+    struct world *w = *state;
+    const char *schema = "";
+    (void)request(w, (struct rows_table){.key = parse(w, "['id']")}, rows, &schema);
+    assert_string_equal(schema, "1 id string!, 2 ns string, 3 x double, 4 name string, "
+                                "5 long string, 6 utc timestamptz, 7 n map, 8 n.key string!, "
+                                "9 n.value string, 10 y double");
+    begin(w, (struct shape){.evolves = true});
+    add(w, rows[0]);
+    has(finish(w), "22 ns string, 23 x long, 24 name double, 25 long string, 26 utc timestamptz, "
+                   "27 n map, 28 n.key string!, 29 n.value long");
+    w->input.type = parse(w, "{'loose':true,'fields':[{'name':'id','type':'double'},"
+                             "{'name':'ts','type':'long'},{'name':'x','type':'double'}]}");
+    (void)request(
+        w, (struct rows_table){.key = parse(w, "['id']"), .partition_by = parse(w, "['day(ts)']")},
+        (const char *const[]){"{'id':1,'ts':5,'x':10,'more':true}", NULL}, &schema);
+    assert_string_equal(schema, "1 id long!, 2 ts timestamptz, 3 x double, 4 more boolean");
+}
+
+static void test_ever_new_names_do_not_use_up_the_columns(void **state)
+{
+    struct world *w = *state;
+    const char *rows[41] = {NULL}, *schema = "";
+    for (size_t i = 0; i + 1 < COUNTOF(rows); i++)
+        rows[i] = arena_printf(&w->arena, "{'m':{'user%zu':{'n':1}},'s':{'a':1}}", i).data;
+    (void)request(w, (struct rows_table){.key = NULL}, rows, &schema);
+    assert_string_equal(schema, "1 m map, 2 m.key string!, 3 m.value struct, 4 m.value.n long, "
+                                "5 s struct, 6 s.a long");
+    begin(w, (struct shape){.fields = FIELD(1, "m", STRUCT(FIELD(2, "a", "'long'"))),
+                            .properties = "'write.metadata.metrics.default':'full'",
+                            .evolves = true});
+    for (int i = 0; i < 1100; i++)
+        add(w, arena_printf(&w->arena, "{'m':{'a':1,'u%d':%d,'no':null}}", i, i).data);
+    has(try_row(w, "{'m':{'_other':{'a':'b'},'new':1}}"), "others that belong into it");
+    has(finish(w), "119 m.u98 long, 120 m._other map, 121 m._other.key string!, "
+                   "122 m._other.value string");
+    assert_int_equal(w->made.last_column_id, 122);
+    assert_string_equal(bound(w, 119, lake_type_simple(SCHEMA_LONG), true), "98");
+    const struct data_metric *keys = data_metric_find(&w->made.files[0].entry, 121);
+    assert_true(keys != NULL && keys->values - keys->nulls == 1001);
 }
 
 /* --- memory --- */
@@ -679,6 +850,11 @@ int main(void)
         TEST(test_partitions_have_folders),
         TEST(test_memory_is_near_the_size_of_the_files),
         TEST(test_a_table_takes_most_samples),
+        TEST(test_numbers_count_the_unit_that_is_set),
+        TEST(test_a_value_is_read_by_the_type_of_its_row),
+        TEST(test_two_keys_never_become_one),
+        TEST(test_a_guess_loses_nothing),
+        TEST(test_ever_new_names_do_not_use_up_the_columns),
         TEST(test_every_failing_allocation_is_reported),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
