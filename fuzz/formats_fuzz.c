@@ -3,9 +3,9 @@
  * formats_fuzz.c - any schema and any message in each format: a record or a refusal, and the same
  * once the schema is remembered.
  *
- * An input is a letter for the format, and then the schema, the key and the value, with "\n--\n"
- * between them. The registry has that schema under every id. A capital letter gives the pipeline a
- * key.
+ * An input is a letter for the format, and then the schema, the key, the value and the headers,
+ * with "\n--\n" between them. The registry has that schema under every id. A capital letter gives the pipeline a
+ * key. With k, the size of the schema chooses the key's format.
  */
 #include "worker/decode/format.h"
 
@@ -15,9 +15,16 @@ static const struct {
     char letter;
     enum pipeline_format format;
     const char *schema_type;
-} kinds[] = {{'a', PIPELINE_AVRO, "AVRO"},     {'p', PIPELINE_PROTOBUF, "PROTOBUF"},
-             {'c', PIPELINE_CSV, "AVRO"},      {'j', PIPELINE_JSON, "JSON"},
-             {'d', PIPELINE_DEBEZIUM, "AVRO"}, {'e', PIPELINE_DEBEZIUM, "PROTOBUF"}};
+    enum pipeline_registry_api api;
+} kinds[] = {{'a', PIPELINE_AVRO, "AVRO"},
+             {'p', PIPELINE_PROTOBUF, "PROTOBUF"},
+             {'c', PIPELINE_CSV, "AVRO"},
+             {'j', PIPELINE_JSON, "JSON"},
+             {'d', PIPELINE_DEBEZIUM, "AVRO"},
+             {'e', PIPELINE_DEBEZIUM, "PROTOBUF"},
+             {'g', PIPELINE_PROTOBUF, "PROTOBUF", PIPELINE_GLUE},
+             {'r', PIPELINE_AVRO, "", PIPELINE_APICURIO},
+             {'k', PIPELINE_JSON, "JSON"}};
 
 struct one_schema {
     struct format_registry base;
@@ -32,8 +39,15 @@ static status get(struct format_registry *self, struct str path, struct arena *a
     struct buf body;
     if (!str_is_utf8(schema->text))
         return FAIL(diag, NOT_FOUND, "%.*s", STR_ARG(path));
+    if (str_starts(path, STR("/ids/"))) {
+        *out_body = str_ends(path, STR("/references")) ? STR("[]") : schema->text;
+        return OK;
+    }
     buf_init(&body, arena, SIZE_MAX);
-    buf_printf(&body, "{\"schemaType\":\"%s\",\"schema\":", schema->type);
+    buf_printf(&body,
+               path.data[0] == '/' ? "{\"schemaType\":\"%s\",\"schema\":"
+                                   : "{\"DataFormat\":\"%s\",\"SchemaDefinition\":",
+               schema->type);
     json_write_string(&body, schema->text);
     buf_byte(&body, '}');
     *out_body = buf_view(&body);
@@ -62,17 +76,20 @@ static const struct json *parsed(struct arena *arena, struct str text)
 }
 
 static void decode_twice(struct format_decoder *decoder, struct str key, struct str value,
-                         struct arena *arena)
+                         struct str headers, struct arena *arena)
 {
     struct format_record once = {0}, again = {0};
     struct diag diag = {.count = 0};
-    status result = format_decode(decoder, key, value, arena, &diag, &once);
-    ASSERT(is_ok(result) || (result.code == STATUS_INVALID && diag.count > 0));
+    status result = format_decode_with(decoder, key, value, headers, arena, &diag, &once);
+    ASSERT(is_ok(result) || ((result.code == STATUS_INVALID || result.code == STATUS_UNAVAILABLE) &&
+                             diag.count > 0));
     ASSERT(str_is_utf8(str_from(diag_message(&diag, result.code))));
-    ASSERT(format_decode(decoder, key, value, arena, NULL, &again).code == result.code);
+    ASSERT(format_decode_with(decoder, key, value, headers, arena, NULL, &again).code ==
+           result.code);
     ASSERT(once.action == again.action && once.type == again.type);
     ASSERT(json_equal(once.row, again.row) && json_equal(once.key, again.key));
-    ASSERT(!is_ok(result) || once.action == FORMAT_SKIP || json_is(once.row, JSON_OBJECT));
+    ASSERT(!is_ok(result) || once.action == FORMAT_SKIP || once.action == FORMAT_TRUNCATE ||
+           json_is(once.row, JSON_OBJECT));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -84,17 +101,22 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     struct str rest = {(const char *)data + 1, size - 1};
     struct one_schema registry = {{get}, kinds[kind].schema_type, next_part(&rest)};
-    struct pipeline_definition definition = {.format = kinds[kind].format, .csv_delimiter = ','};
+    struct pipeline_definition definition = {
+        .format = kinds[kind].format, .csv_delimiter = ',', .registry_api = kinds[kind].api};
     struct format_decoder *decoder = NULL;
     struct arena arena;
     arena_init(&arena, allocator_heap(), 1 << 30);
     if (definition.format == PIPELINE_CSV)
         definition.csv_columns = parsed(&arena, STR("[\"id\",\"b\",\"c\"]"));
+    if (kinds[kind].letter == 'k')
+        definition.key_format =
+            (enum pipeline_key_format)(registry.text.size % (PIPELINE_KEY_UUID + 1));
     if (data[0] < 'a')
         definition.key = parsed(&arena, STR("[\"id\"]"));
     ASSERT(is_ok(format_create(&definition, &registry.base, NULL, &decoder)));
     struct str key = next_part(&rest);
-    decode_twice(decoder, key, rest, &arena);
+    struct str value = next_part(&rest);
+    decode_twice(decoder, key, value, rest, &arena);
     format_destroy(decoder);
     arena_deinit(&arena);
     return 0;

@@ -75,11 +75,30 @@ void connect_set_meaning(struct shape *shape, const struct json *name,
     struct str text;
     if (!json_as_str(name, &text))
         return;
+    shape->is_mysql = str_is(text, "io.debezium.connector.mysql.Source") ||
+                      str_is(text, "io.debezium.connector.mariadb.Source");
     for (size_t i = 0; i < COUNTOF(logical_types); i++) {
         if (logical_types[i].kind == shape->kind && str_is(text, logical_types[i].name) &&
             fits(shape, logical_types[i].meaning, parameters)) {
             shape->meaning = logical_types[i].meaning;
             shape->per_second = logical_types[i].per_second;
+            shape->has_infinities = true;
+        }
+    }
+}
+
+void connect_note_source(struct shape *event)
+{
+    bool is_mysql = false;
+    for (size_t i = 0; event->kind == SHAPE_STRUCT && i < event->part_count; i++)
+        is_mysql |= shape_core(event->parts[i].shape)->is_mysql;
+    for (size_t i = 0; is_mysql && i < event->part_count; i++) {
+        const struct shape *row = shape_core(event->parts[i].shape);
+        bool is_row =
+            str_is(event->parts[i].name, "before") || str_is(event->parts[i].name, "after");
+        for (size_t k = 0; is_row && row->kind == SHAPE_STRUCT && k < row->part_count; k++) {
+            struct shape *column = shape_core(row->parts[k].shape);
+            column->is_mysql = column->meaning == MEANS_TIME;
         }
     }
 }

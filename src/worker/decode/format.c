@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * format.c - from a message to a record: chooses the decoder, and applies keys and change events.
- *
- * Confluent's header is a zero byte and the id of a schema, in four big-endian bytes. No JSON text
- * begins with a zero byte.
  */
 #include "worker/decode/format.h"
 
@@ -12,7 +9,6 @@
 #include "worker/decode/schemas.h"
 
 enum {
-    HEADER_SIZE = 5,
     SCRATCH_BYTES_MAX = 1 << 30, /* the limits of a row keep it below this */
     SCRATCH_KEPT_BYTES = 1 << 20
 };
@@ -22,6 +18,7 @@ struct format_decoder {
     const struct json *fixed_type; /* of csv and bytes */
     struct arena scratch;          /* for one message */
     struct schemas schemas;
+    size_t number_key_size; /* of a key that was the key of its row as a binary number; or 0 */
 };
 
 /* One call of format_decode. */
@@ -29,12 +26,14 @@ struct call {
     struct format_decoder *decoder;
     struct arena *arena;
     struct diag *diag;
+    struct framing framing;
 };
 /* A key or a value. Without a schema it is JSON as it was sent. */
 struct decoded {
     const struct json *json;
     struct known_schema *schema;
     struct shape *shape;
+    const struct json *type; /* of a key that is one value */
 };
 
 /* --- the decoder --- */
@@ -43,7 +42,8 @@ static status make_fixed_type(struct format_decoder *d, struct diag *diag)
 {
     struct shape_maker maker = {.arena = &d->scratch, .diag = diag};
     struct shape text = {.kind = SHAPE_STRING};
-    struct shape row = {.kind = d->definition->format == PIPELINE_CSV ? SHAPE_STRUCT : SHAPE_BYTES};
+    struct shape row = {.kind = d->definition->format == PIPELINE_CSV ? SHAPE_STRUCT : SHAPE_BYTES,
+                        .is_loose = true};
     struct json_iter iter = json_iter(d->definition->csv_columns);
     const struct json *column;
     struct buf type;
@@ -69,7 +69,7 @@ status format_create_with(struct allocator *allocator, const struct pipeline_def
         return FAIL(diag, NOMEM, "could not allocate a decoder");
     d->definition = definition;
     arena_init(&d->scratch, allocator, SCRATCH_BYTES_MAX);
-    schemas_init(&d->schemas, registry, &d->scratch);
+    schemas_init(&d->schemas, definition, registry, &d->scratch);
     status result =
         format == PIPELINE_CSV || format == PIPELINE_BYTES ? make_fixed_type(d, diag) : OK;
     if (is_ok(result))
@@ -103,9 +103,14 @@ static struct row_text new_text(const struct call *c)
     return text;
 }
 
-static bool has_header(struct str bytes)
+/* With the schema "bytes", Confluent's serializers leave out Avro's length. They go by the class of
+ * the value, so a decimal has it. */
+static bool is_bare_bytes(const struct decoded *decoded)
 {
-    return bytes.size >= HEADER_SIZE && bytes.data[0] == 0;
+    const struct known_schema *schema = decoded->schema;
+    return schema->language == LANGUAGE_AVRO && decoded->shape->kind == SHAPE_BYTES &&
+           decoded->shape->meaning == MEANS_ITSELF &&
+           (schema->id.kind == ID_NUMBER || schema->id.kind == ID_GUID);
 }
 
 /* Writes the value of `out->shape`, from `payload` or else from `bytes`, as a row. */
@@ -118,6 +123,8 @@ static status decode_shaped(const struct call *c, struct str bytes, const struct
         buf_str(&text.out, STR("{\"value\":"));
     if (payload != NULL)
         TRY(connect_row(&text, out->shape, payload));
+    else if (is_bare_bytes(out))
+        TRY(row_bytes(&text, out->shape, bytes));
     else if (out->schema->language == LANGUAGE_AVRO)
         TRY(avro_row(&text, out->shape, bytes));
     else
@@ -139,7 +146,7 @@ static status open_envelope(const struct call *c, struct decoded *out)
                         json_get(json_at(json_get(schema, "fields"), 0), "field") != NULL);
     if (!is_connects && !json_is_null(schema))
         return OK;
-    out->json = payload;
+    *out = (struct decoded){.json = payload};
     if (!is_connects || json_is_null(payload))
         return OK;
     TRY(schemas_of_connect(&c->decoder->schemas, schema, c->diag, &out->schema));
@@ -149,38 +156,56 @@ static status open_envelope(const struct call *c, struct decoded *out)
 
 static status decode_json(const struct call *c, struct str bytes, struct decoded *out)
 {
-    if (has_header(bytes))
-        bytes = str_from_pos(bytes, HEADER_SIZE);
-    TRY(row_parse(bytes, c->arena, c->diag, &out->json));
+    struct row_text text = new_text(c);
+    TRY(json_text_parse(&text, bytes, c->arena, &out->json));
     return json_size(out->json) == 2 ? open_envelope(c, out) : OK;
 }
 
-/* The registry, not the definition, says in which language a schema is. */
-static status decode_registered(const struct call *c, struct str bytes, struct decoded *out)
+static bool begins_json(struct str bytes, const char *start)
 {
-    struct cursor at = cursor_of(bytes);
+    bytes = str_from_pos(bytes, str_starts(bytes, STR("\xef\xbb\xbf")) ? 3 : 0);
+    return str_starts(str_trim(bytes), str_from(start));
+}
+
+/* JSON needs no schema. So where the registry has none that helps, the values give the types. */
+static status pass_schema(const struct call *c, status failure, struct str bytes,
+                          struct decoded *out)
+{
+    if (failure.code != STATUS_INVALID)
+        return failure;
+    if (c->diag != NULL)
+        diag_reset(c->diag);
+    *out = (struct decoded){0};
+    return decode_json(c, bytes, out);
+}
+
+/* The registry, not the definition, says in which language a schema is. */
+static status decode_registered(const struct call *c, struct frame *frame, struct decoded *out)
+{
     struct known_schema *schema = NULL;
-    if (!has_header(bytes))
-        return FAIL(c->diag, INVALID,
-                    "the message does not begin with a zero byte and the id of a schema");
-    (void)cursor_u8(&at);
-    TRY(schemas_by_id(&c->decoder->schemas, __builtin_bswap32(cursor_u32le(&at)), c->diag,
-                      &schema));
-    if (schema->language == LANGUAGE_JSON)
-        return decode_json(c, bytes, out);
+    const struct json *type;
+    status result = schemas_by_id(&c->decoder->schemas, &frame->id, c->diag, &schema);
+    if (!is_ok(result))
+        return c->decoder->definition->format == PIPELINE_JSON && begins_json(frame->payload, "{")
+                   ? pass_schema(c, result, frame->payload, out)
+                   : result;
     out->schema = schema;
     out->shape = schema->shape;
     if (schema->language == LANGUAGE_PROTOBUF)
-        TRY(proto_choose(schema->shape, &at, c->diag, &out->shape));
+        TRY(proto_choose(schema->shape, frame, c->diag, &out->shape));
     /* The type says best what is wrong with a schema, so it is made first. */
-    const struct json *type;
-    TRY(schemas_type(&c->decoder->schemas, schema, out->shape, c->diag, &type));
-    return decode_shaped(c, cursor_bytes(&at, cursor_left(&at)), NULL, out);
+    if (out->shape != NULL)
+        result = schemas_type(&c->decoder->schemas, schema, out->shape, c->diag, &type);
+    if (schema->language == LANGUAGE_JSON)
+        return is_ok(result) ? decode_json(c, frame->payload, out)
+                             : pass_schema(c, result, frame->payload, out);
+    TRY(result);
+    return decode_shaped(c, frame->payload, NULL, out);
 }
 
-static bool is_registered(const struct call *c, struct str bytes)
+static bool is_registered(const struct call *c, const struct frame *frame)
 {
-    return c->decoder->schemas.registry != NULL && has_header(bytes);
+    return c->decoder->schemas.registry != NULL && frame->id.kind != ID_NONE;
 }
 
 static status decode_csv(const struct call *c, const struct json *columns, struct str line,
@@ -204,25 +229,26 @@ static status decode_bytes(const struct call *c, struct str bytes, struct decode
 static status decode_value(const struct call *c, struct str bytes, struct decoded *out)
 {
     const struct pipeline_definition *definition = c->decoder->definition;
-    switch (definition->format) {
-    case PIPELINE_JSON: break;
-    case PIPELINE_CSV: return decode_csv(c, definition->csv_columns, bytes, out);
-    case PIPELINE_BYTES: return decode_bytes(c, bytes, out);
-    case PIPELINE_AVRO:
-    case PIPELINE_PROTOBUF: return decode_registered(c, bytes, out);
-    case PIPELINE_DEBEZIUM:
-        if (is_registered(c, bytes))
-            return decode_registered(c, bytes, out);
-        if (has_header(bytes) && !str_starts(str_from_pos(bytes, HEADER_SIZE), STR("{")))
-            return FAIL(c->diag, INVALID,
-                        "the message has the id of a schema, but the pipeline has no \"registry\"");
-    }
-    return decode_json(c, bytes, out);
+    enum pipeline_format format = definition->format;
+    struct frame frame;
+    if (format == PIPELINE_CSV)
+        return decode_csv(c, definition->csv_columns, bytes, out);
+    if (format == PIPELINE_BYTES)
+        return decode_bytes(c, bytes, out);
+    TRY(framing_read(&c->framing, false, bytes, &frame));
+    if (is_registered(c, &frame))
+        return decode_registered(c, &frame, out);
+    if (format == PIPELINE_AVRO || format == PIPELINE_PROTOBUF)
+        return framing_refuse(&c->framing, bytes);
+    if (format == PIPELINE_DEBEZIUM && frame.id.kind != ID_NONE && !begins_json(frame.payload, "{"))
+        return FAIL(c->diag, INVALID,
+                    "the message has the id of a schema, but the pipeline has no \"registry\"");
+    return decode_json(c, frame.payload, out);
 }
 
 static status type_of(const struct call *c, const struct decoded *decoded, const struct json **out)
 {
-    *out = c->decoder->fixed_type;
+    *out = decoded->type != NULL ? decoded->type : c->decoder->fixed_type;
     if (decoded->shape == NULL)
         return OK;
     return schemas_type(&c->decoder->schemas, decoded->schema, decoded->shape, c->diag, out);
@@ -230,47 +256,74 @@ static status type_of(const struct call *c, const struct decoded *decoded, const
 
 /* --- deleting by the key of a message --- */
 
-/* The row of a key that is one value: `value`, or else the text `plain`. */
-static status single_key(const struct call *c, const struct json *value, struct str plain,
-                         struct decoded *out)
+/* The row of a key that is one value: `value` of the shape `sent`, or else the bytes `plain`. It has
+ * a type, since a producer may send the key 7 of a row as the text "7". */
+static status single_key(const struct call *c, const struct json *value, struct shape *sent,
+                         struct str plain, struct decoded *out)
 {
-    const struct json *columns = c->decoder->definition->key;
-    struct row_text text = new_text(c);
-    struct str name;
-    if (json_size(columns) != 1 || !json_as_str(json_at(columns, 0), &name))
+    const struct pipeline_definition *definition = c->decoder->definition;
+    struct row_text text = new_text(c), type = new_text(c);
+    struct shape shape = {.kind = SHAPE_STRING};
+    struct shape_part column = {.shape = sent != NULL ? sent : &shape};
+    struct shape row = {.kind = SHAPE_STRUCT,
+                        .parts = &column,
+                        .part_count = 1,
+                        .is_loose = sent == NULL && definition->key_format == PIPELINE_KEY_AUTO};
+    if (json_size(definition->key) != 1 || !json_as_str(json_at(definition->key, 0), &column.name))
         return FAIL(c->diag, INVALID, "the key of the message is one value, not the key's columns");
     buf_byte(&text.out, '{');
-    row_field(&text, name);
+    row_field(&text, column.name);
     if (value != NULL)
         json_write(&text.out, value);
     else
-        TRY(row_string(&text, plain));
+        TRY(plain_key_row(&text, definition->key_format, plain, &shape));
     buf_byte(&text.out, '}');
     *out = (struct decoded){0};
+    TRY(shape_write_type(&row, c->diag, &type.out));
+    TRY(schemas_keep(&c->decoder->schemas, buf_view(&type.out), c->diag, &out->type));
     return row_finish(&text, c->arena, &out->json);
+}
+
+/* The bytes of a number may happen to be digits, or to look like the id of a schema. Rows show
+ * whether keys are such numbers. */
+static void watch_key(struct format_decoder *decoder, struct str key, const struct json *row)
+{
+    struct str name;
+    if (key.size <= sizeof(int64_t) && json_size(decoder->definition->key) == 1 &&
+        json_as_str(json_at(decoder->definition->key, 0), &name) &&
+        plain_key_is_number(key, json_get_str(row, name)))
+        decoder->number_key_size = key.size;
 }
 
 static status decode_key(const struct call *c, struct str key, struct decoded *out)
 {
     const struct pipeline_definition *definition = c->decoder->definition;
     bool is_json = definition->format == PIPELINE_JSON || definition->format == PIPELINE_DEBEZIUM;
-    size_t column_count = json_size(definition->key);
-    struct str start = str_trim(has_header(key) ? str_from_pos(key, HEADER_SIZE) : key);
+    struct frame frame;
     if (key.data == NULL)
         return FAIL(c->diag, INVALID, "the message deletes a row, but has no key");
+    if (definition->key_format != PIPELINE_KEY_AUTO)
+        return single_key(c, NULL, NULL, key, out);
     if (definition->format == PIPELINE_BYTES)
         return decode_bytes(c, key, out);
-    if (definition->format == PIPELINE_CSV && column_count > 1)
+    if (definition->format == PIPELINE_CSV && json_size(definition->key) > 1)
         return decode_csv(c, definition->key, key, out);
-    if (is_registered(c, key))
-        TRY(decode_registered(c, key, out));
-    else if (is_json && (str_starts(start, STR("{")) || str_starts(start, STR("\""))))
-        TRY(decode_json(c, key, out));
+    if (key.size > 0 && key.size == c->decoder->number_key_size)
+        return FAIL(c->diag, INVALID,
+                    "the keys of earlier messages were binary numbers; set \"key-format\" to %s",
+                    key.size == 2   ? "short"
+                    : key.size == 4 ? "int"
+                                    : "long");
+    TRY(framing_read(&c->framing, true, key, &frame));
+    if (is_registered(c, &frame) && (frame.id.kind != ID_NUMBER || frame.id.number != 0))
+        TRY(decode_registered(c, &frame, out));
+    else if (is_json && (begins_json(frame.payload, "{") || begins_json(frame.payload, "\"")))
+        TRY(decode_json(c, frame.payload, out));
     else
-        return single_key(c, NULL, key, out);
+        return single_key(c, NULL, NULL, key, out);
     if (out->shape != NULL && !shape_is_row(out->shape))
-        return single_key(c, json_get(out->json, "value"), key, out);
-    return json_is(out->json, JSON_OBJECT) ? OK : single_key(c, out->json, key, out);
+        return single_key(c, json_get(out->json, "value"), out->shape, key, out);
+    return json_is(out->json, JSON_OBJECT) ? OK : single_key(c, out->json, NULL, key, out);
 }
 
 static status delete_by_key(const struct call *c, struct str key, struct format_record *out)
@@ -368,6 +421,8 @@ static status decode(const struct call *c, struct str key, struct str value,
     if (LIKELY(json_is(decoded.json, JSON_OBJECT))) {
         if (definition->format == PIPELINE_DEBEZIUM)
             return apply_event(c, key, &decoded, out);
+        if (definition->key != NULL)
+            watch_key(c->decoder, key, decoded.json);
         out->row = decoded.json;
         return type_of(c, &decoded, &out->type);
     }
@@ -381,15 +436,26 @@ static status decode(const struct call *c, struct str key, struct str value,
     return OK;
 }
 
-status format_decode(struct format_decoder *decoder, struct str key, struct str value,
-                     struct arena *arena, struct diag *diag, struct format_record *out)
+status format_decode_with(struct format_decoder *decoder, struct str key, struct str value,
+                          struct str headers, struct arena *arena, struct diag *diag,
+                          struct format_record *out)
 {
-    const struct call call = {decoder, arena, diag};
+    struct call call = {decoder, arena, diag, {decoder->definition, NULL, &decoder->scratch, diag}};
     struct format_record record = {.action = FORMAT_ROW};
-    status result = decode(&call, key, value, &record);
+    status result = OK;
+    if (headers.size > 0 && decoder->schemas.registry != NULL)
+        result = row_parse(headers, &decoder->scratch, diag, &call.framing.headers);
+    if (is_ok(result))
+        result = decode(&call, key, value, &record);
     if (decoder->scratch.chunks != NULL)
         arena_rewind(&decoder->scratch, SCRATCH_KEPT_BYTES);
     if (is_ok(result))
         *out = record;
     return result;
+}
+
+status format_decode(struct format_decoder *decoder, struct str key, struct str value,
+                     struct arena *arena, struct diag *diag, struct format_record *out)
+{
+    return format_decode_with(decoder, key, value, STR(""), arena, diag, out);
 }

@@ -10,10 +10,10 @@
  */
 #include "state/pipelines/definition.h"
 
-/* A schema registry with Confluent's API. */
+/* A schema registry, with the API that the definition names. */
 struct format_registry {
-    /* GET of a path, as "/schemas/ids/7". NOT_FOUND: the registry has answered so. UNAVAILABLE,
-     * DENIED: there is no answer about the schema. */
+    /* GET of a path, as "/schemas/ids/7"; for Glue, GetSchemaVersion of an id. NOT_FOUND: the
+     * registry has answered so. UNAVAILABLE, DENIED: there is no answer about the schema. */
     status (*get)(struct format_registry *self, struct str path, struct arena *arena,
                   struct diag *diag, struct str *out_body);
 };
@@ -47,3 +47,8 @@ void format_destroy(struct format_decoder *decoder); /* may be NULL */
  */
 status format_decode(struct format_decoder *decoder, struct str key, struct str value,
                      struct arena *arena, struct diag *diag, struct format_record *out);
+/* The same for a message with headers, which matter only with a registry. They are JSON:
+ * [{"key": "a", "value": "text"}, {"key": "b", "value-base64": "AAE="}]. Empty: there are none. */
+status format_decode_with(struct format_decoder *decoder, struct str key, struct str value,
+                          struct str headers, struct arena *arena, struct diag *diag,
+                          struct format_record *out);

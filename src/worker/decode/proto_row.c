@@ -34,21 +34,6 @@ static int64_t unzigzag(uint64_t raw)
     return (int64_t)(raw >> 1) ^ -(int64_t)(raw & 1);
 }
 
-status proto_choose(struct shape *file, struct cursor *at, struct diag *diag, struct shape **out)
-{
-    uint64_t count = (uint64_t)unzigzag(cursor_varint(at));
-    struct shape *shape = count == 0 ? file->first_inner : file; /* none stands for [0] */
-    for (uint64_t i = 0; i < count && shape != NULL; i++) {
-        uint64_t index = (uint64_t)unzigzag(cursor_varint(at));
-        for (shape = shape->first_inner; index > 0 && shape != NULL; index--)
-            shape = shape->next;
-    }
-    if (shape == NULL || at->failed)
-        return FAIL(diag, INVALID, "the message indexes name no message of the schema");
-    *out = shape;
-    return OK;
-}
-
 /* --- gathering --- */
 
 static void read_item(struct cursor *at, uint64_t tag, int depth, struct item *out);
@@ -327,10 +312,23 @@ static status write_duration(struct row_text *row, int64_t seconds, int64_t nano
     return OK;
 }
 
-/* The fields are those of known_files in proto_schema.c. */
+/* A part that is 0 is not known. Such a date has its form of ISO 8601, which only a string takes. */
+static void write_date(struct row_text *row, int year, int month, int day)
+{
+    if (year == 0 && month == 0 && day == 0)
+        buf_str(&row->out, STR("null"));
+    else if (year == 0)
+        buf_printf(&row->out, "\"--%02d-%02d\"", month, day);
+    else if (day == 0)
+        buf_printf(&row->out, "\"%04d-%02d\"", year, month);
+    else
+        buf_printf(&row->out, "\"%04d-%02d-%02d\"", year, month, day);
+}
+
+/* The fields are those in proto_known.c. */
 static status write_known(struct row_text *row, const struct shape *shape, const struct slot *slots)
 {
-    int64_t n[4] = {0}, micros = 0;
+    int64_t n[4] = {0};
     if (shape->meaning == MEANS_WRAPPER)
         return write_field(row, shape->parts, slots);
     ASSERT(shape->part_count <= COUNTOF(n));
@@ -341,15 +339,15 @@ static status write_known(struct row_text *row, const struct shape *shape, const
     if (shape->meaning == MEANS_DURATION)
         return write_duration(row, n[0], n[1]);
     if (shape->meaning == MEANS_DATE) {
-        buf_printf(&row->out, "\"%04d-%02d-%02d\"", (int)n[0], (int)n[1], (int)n[2]);
+        write_date(row, (int)n[0], (int)n[1], (int)n[2]);
         return OK;
     }
-    int64_t seconds = shape->meaning == MEANS_TIME ? (n[0] * 60 + n[1]) * 60 + n[2] : n[0];
+    bool is_time = shape->meaning == MEANS_TIME;
     int64_t nanos = n[shape->part_count - 1];
-    if (nanos < 0 || nanos >= NANOS || __builtin_mul_overflow(seconds, 1000000, &micros) ||
-        __builtin_add_overflow(micros, nanos / 1000, &micros))
+    if (nanos < 0 || nanos >= NANOS ||
+        (is_time && (n[0] < 0 || n[0] > 24 || n[1] < 0 || n[1] > 59 || n[2] < 0 || n[2] > 60)))
         return row_refuse(row, "the time is out of range");
-    return row_integer(row, shape, micros);
+    return row_seconds(row, shape, is_time ? (n[0] * 60 + n[1]) * 60 + n[2] : n[0], nanos);
 }
 
 /* Struct and ListValue are their only field. Value is the field that is set; its first is null. */

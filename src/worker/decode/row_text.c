@@ -15,7 +15,6 @@
 enum {
     MICROS = 1000000,
     NANOS = 1000000000,
-    SECONDS_PER_DAY = 86400,
     PARSED_PER_BYTE = 64 /* no JSON text takes more memory for each of its bytes */
 };
 
@@ -132,21 +131,47 @@ status row_make_key(struct row_text *row, size_t start)
 
 /* --- numbers --- */
 
-static status write_time(struct row_text *row, int64_t value, int64_t per_second)
+/* 1 or -1 for the numbers that Debezium gives PostgreSQL's infinities; else 0. A timestamp has those
+ * of the JDBC driver, in any unit. The days of a date have overflowed: from the log in one way, and
+ * from a snapshot in another, which varies by a day with the zone. */
+static int infinity_of(const struct shape *shape, int64_t value)
 {
-    if (value < 0 || value / per_second >= SECONDS_PER_DAY)
-        return row_refuse(row, "the time is not within a day");
-    int64_t micros = per_second == NANOS ? value / 1000 : value * (MICROS / per_second);
-    lake_time_write(micros, MICROS, &row->out);
-    return OK;
+    if (shape->meaning == MEANS_DATE)
+        return (value == -2147472692 || llabs(value + 622191234) <= 1) -
+               (value == -2147472691 || llabs(value + 625821271) <= 1);
+    if (shape->meaning == MEANS_TIME)
+        return 0;
+    return (value == INT64_C(9223372036825200000)) - (value == INT64_C(-9223372036832400000));
 }
 
-static status write_timestamp(struct row_text *row, const struct shape *shape, int64_t value)
+/* MySQL's times are durations. A time column refuses such a text, and a string takes it. */
+static void write_time(struct row_text *row, int64_t seconds, int64_t nanos, bool is_negative)
 {
-    int64_t per_second = i64_max(shape->per_second, MICROS);
-    if (__builtin_mul_overflow(value, per_second / shape->per_second, &value))
+    buf_printf(&row->out, "\"%s%02lld:%02d:%02d.%06d", is_negative ? "-" : "",
+               (long long)(seconds / 3600), (int)(seconds / 60 % 60), (int)(seconds % 60),
+               (int)(nanos / 1000));
+    if (nanos % 1000 != 0)
+        buf_printf(&row->out, "%03d", (int)(nanos % 1000));
+    buf_byte(&row->out, '"');
+}
+
+status row_seconds(struct row_text *row, const struct shape *shape, int64_t seconds, int64_t nanos)
+{
+    ASSERT(nanos >= 0 && nanos < NANOS);
+    int64_t micros;
+    if (shape->meaning == MEANS_TIME) {
+        bool borrows = seconds < 0 && nanos > 0;
+        write_time(row, llabs(seconds + borrows), borrows ? NANOS - nanos : nanos, seconds < 0);
+        return OK;
+    }
+    if (__builtin_mul_overflow(seconds, MICROS, &micros) ||
+        __builtin_add_overflow(micros, nanos / 1000, &micros))
         return row_refuse(row, "the timestamp is out of range");
-    lake_timestamp_write(value, per_second, shape->meaning == MEANS_TIMESTAMPTZ, &row->out);
+    buf_byte(&row->out, '"');
+    lake_timestamp_write(micros, MICROS, false, &row->out);
+    if (nanos % 1000 != 0 || shape->per_second == NANOS)
+        buf_printf(&row->out, "%03d", (int)(nanos % 1000));
+    buf_str(&row->out, shape->meaning == MEANS_TIMESTAMPTZ ? STR("+00:00\"") : STR("\""));
     return OK;
 }
 
@@ -154,18 +179,21 @@ status row_integer(struct row_text *row, const struct shape *shape, int64_t valu
 {
     if (shape->kind == SHAPE_INT && !shape->is_unsigned && (value < INT32_MIN || value > INT32_MAX))
         return row_refuse(row, "the number has more than 32 bits");
+    int infinity = shape->has_infinities ? infinity_of(shape, value) : 0;
     if (shape->meaning == MEANS_ITSELF) {
         buf_i64(&row->out, value);
-        return OK;
-    }
-    buf_byte(&row->out, '"');
-    if (shape->meaning == MEANS_DATE)
+    } else if (infinity != 0) {
+        buf_str(&row->out, infinity > 0 ? STR("\"infinity\"") : STR("\"-infinity\""));
+    } else if (shape->meaning == MEANS_DATE) {
+        buf_byte(&row->out, '"');
         lake_date_write(value, &row->out);
-    else if (shape->meaning == MEANS_TIME)
-        TRY(write_time(row, value, shape->per_second));
-    else
-        TRY(write_timestamp(row, shape, value));
-    buf_byte(&row->out, '"');
+        buf_byte(&row->out, '"');
+    } else {
+        int64_t rest = value % shape->per_second;
+        return row_seconds(row, shape, i64_floor_div(value, shape->per_second),
+                           (rest < 0 ? rest + shape->per_second : rest) *
+                               (NANOS / shape->per_second));
+    }
     return OK;
 }
 
@@ -194,6 +222,9 @@ void row_real(struct row_text *row, double value)
     }
     /* 17 digits are always exact. People read JSON text, so there 15 are tried first. */
     (void)snprintf(text, sizeof(text), "%.*g", row->is_in_text ? 15 : 17, value);
+    if (!row->is_in_text && fabs(value) >= (double)1e17L &&
+        fabs(value) < (double)1e19L) /* a long keeps each digit */
+        (void)snprintf(text, sizeof(text), "%.1f", value);
     if (row->is_in_text && islessgreater(strtod(text, NULL), value))
         (void)snprintf(text, sizeof(text), "%.17g", value);
     buf_str(&row->out, str_from(text));

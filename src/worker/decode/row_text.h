@@ -54,6 +54,8 @@ status row_make_key(struct row_text *row, size_t start);
 status row_integer(struct row_text *row, const struct shape *shape, int64_t value);
 status row_bytes(struct row_text *row, const struct shape *shape, struct str bytes);
 void row_real(struct row_text *row, double value);
+/* A time or a timestamp. `nanos` is from 0 to below a second. */
+status row_seconds(struct row_text *row, const struct shape *shape, int64_t seconds, int64_t nanos);
 status row_string(struct row_text *row, struct str text);
 /* `bytes` are the unscaled value: big-endian two's complement. */
 status row_decimal(struct row_text *row, struct str bytes, int64_t scale);

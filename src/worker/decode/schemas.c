@@ -1,18 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * schemas.c - fetches schemas with their references, and remembers them.
+ * schemas.c - makes the shapes and the types of schemas, and remembers them.
  *
  * I1  Only what is true of a schema for ever is remembered: its shape, or why it has none. That the
  *     registry lacks it, or is down, is not.
- * I2  An answer that is not a registry's is UNAVAILABLE, never INVALID.
  */
 #include "worker/decode/schemas.h"
 
-#include "base/percent.h"
 #include "worker/decode/decoders.h"
+#include "worker/decode/schema_fetch.h"
 
 /* The limits of texts and shapes keep a schema below this. */
-enum { SCHEMA_BYTES_MAX = 512 << 20, TYPE_BYTES_MAX = 16 << 20, SUBJECT_MAX = 4096 };
+enum { SCHEMA_BYTES_MAX = 512 << 20, TYPE_BYTES_MAX = 16 << 20 };
 
 struct kept_json {
     struct hash128 key;
@@ -20,9 +19,11 @@ struct kept_json {
     struct kept_json *next;
 };
 
-void schemas_init(struct schemas *schemas, struct format_registry *registry, struct arena *scratch)
+void schemas_init(struct schemas *schemas, const struct pipeline_definition *definition,
+                  struct format_registry *registry, struct arena *scratch)
 {
     memset(schemas, 0, sizeof(*schemas));
+    schemas->definition = definition;
     schemas->registry = registry;
     schemas->scratch = scratch;
     arena_init(&schemas->kept_arena, scratch->allocator, SCHEMAS_KEPT_BYTES_MAX + SCHEMA_BYTES_MAX);
@@ -46,89 +47,6 @@ static bool same_key(struct hash128 a, struct hash128 b)
     return a.low == b.low && a.high == b.high;
 }
 
-/* --- the registry --- */
-
-/* A schema's text comes after those of its references. */
-struct fetching {
-    struct schemas *schemas;
-    struct known_schema *schema;
-    struct diag *diag;
-    struct str paths[SCHEMA_REFERENCES_MAX + 1], texts[SCHEMA_REFERENCES_MAX + 1];
-    size_t path_count, text_count, bytes;
-};
-
-static status fetch(struct fetching *f, struct str path);
-
-static status refuse_answer(struct fetching *f, struct str path)
-{
-    return FAIL(f->diag, UNAVAILABLE,
-                "the answer to GET %.*s is not a schema; check the URL in \"registry\"",
-                STR_ARG(path));
-}
-
-static status fetch_reference(struct fetching *f, struct str from, const struct json *reference)
-{
-    struct str subject;
-    int32_t version;
-    struct buf path;
-    if (!json_as_str(json_get(reference, "subject"), &subject) || subject.size > SUBJECT_MAX ||
-        !json_as_i32(json_get(reference, "version"), &version))
-        return refuse_answer(f, from);
-    buf_init(&path, &f->schema->arena, 4 * SUBJECT_MAX);
-    buf_str(&path, STR("/subjects/"));
-    percent_encode(&path, subject, false);
-    /* Old messages need a version even after somebody has deleted it. */
-    buf_printf(&path, "/versions/%d?deleted=true", version);
-    TRY(buf_finish(&path, "the path of a schema", f->diag));
-    for (size_t i = 0; i < f->path_count; i++)
-        if (str_eq(f->paths[i], buf_view(&path)))
-            return OK;
-    return fetch(f, buf_view(&path));
-}
-
-static status read_language(struct fetching *f, const struct json *answer)
-{
-    static const char *const names[] = {"AVRO", "PROTOBUF", "JSON"};
-    struct str name = STR("AVRO");
-    (void)json_as_str(json_get(answer, "schemaType"), &name);
-    for (size_t i = 0; i < COUNTOF(names); i++) {
-        f->schema->language = (enum schema_language)i;
-        if (str_is(name, names[i]))
-            return OK;
-    }
-    return FAIL(f->diag, INVALID, "its type %.*s is not known", STR_ARG(str_cut(name, 40)));
-}
-
-static status fetch(struct fetching *f, struct str path)
-{
-    const struct json_limits limits = json_limits_request();
-    struct format_registry *registry = f->schemas->registry;
-    const struct json *answer = NULL, *reference;
-    struct str body, text;
-    if (f->path_count == COUNTOF(f->paths))
-        return FAIL(f->diag, INVALID, "it has more than %d references", SCHEMA_REFERENCES_MAX);
-    f->paths[f->path_count++] = path;
-    TRY(registry->get(registry, path, f->schemas->scratch, f->diag, &body));
-    f->bytes += body.size;
-    if (f->bytes > SCHEMA_TEXT_MAX)
-        return FAIL(f->diag, INVALID, "with its references it has more than %d bytes",
-                    SCHEMA_TEXT_MAX);
-    status result = json_parse(&f->schema->arena, body, &limits, NULL, &answer);
-    if (result.code == STATUS_NOMEM)
-        return FAIL(f->diag, NOMEM, "could not allocate a schema");
-    if (!is_ok(result) || !json_as_str(json_get(answer, "schema"), &text))
-        return refuse_answer(f, path);
-    if (f->path_count == 1)
-        TRY(read_language(f, answer));
-    struct json_iter iter = json_iter(json_get(answer, "references"));
-    while (f->schema->language != LANGUAGE_JSON && json_next(&iter, NULL, &reference))
-        TRY(fetch_reference(f, path, reference));
-    if (f->schema->language == LANGUAGE_PROTOBUF)
-        TRY(proto_text(text, &f->schema->arena, f->diag, &text));
-    f->texts[f->text_count++] = text;
-    return OK;
-}
-
 /* --- shapes --- */
 
 static status make_shape(struct known_schema *schema, const struct str *texts, size_t count,
@@ -136,27 +54,31 @@ static status make_shape(struct known_schema *schema, const struct str *texts, s
 {
     const struct json_limits limits = json_limits_document();
     struct shape_maker maker = {.arena = &schema->arena, .diag = diag};
-    if (schema->language == LANGUAGE_PROTOBUF)
-        return proto_shape(&maker, texts, count, &schema->shape);
-    for (size_t i = 0; i < count && schema->language != LANGUAGE_JSON; i++) {
+    if (schema->language == LANGUAGE_PROTOBUF) {
+        TRY(proto_shape(&maker, texts, count, &schema->shape));
+        return schema->id.kind == ID_VERSION ? proto_list_messages(&maker, schema->shape) : OK;
+    }
+    for (size_t i = 0; i < count; i++) {
         const struct json *json = NULL;
         TRY(json_parse(&schema->arena, texts[i], &limits, diag, &json));
         TRY(schema->language == LANGUAGE_AVRO ? avro_shape(&maker, json, &schema->shape)
                                               : connect_shape(&maker, json, &schema->shape));
     }
+    connect_note_source(schema->shape);
     return OK;
 }
 
 static status load_by_id(struct schemas *schemas, struct known_schema *schema, struct diag *diag)
 {
-    struct fetching f = {.schemas = schemas, .schema = schema, .diag = diag};
-    unsigned long long id = schema->key.low;
-    struct str path = arena_printf(&schema->arena, "/schemas/ids/%llu", id);
-    schema->title = arena_printf(&schema->arena, "the schema with id %llu", id).data;
-    if (path.data == NULL || schema->title == NULL)
-        return FAIL(diag, NOMEM, "could not allocate a schema");
-    TRY(fetch(&f, path));
-    return make_shape(schema, f.texts, f.text_count, diag);
+    struct fetched fetched;
+    TRY(schema_fetch(schemas, schema, diag, &fetched));
+    if (schema->language != LANGUAGE_JSON)
+        return make_shape(schema, fetched.texts, fetched.count, diag);
+    /* JSON can be read without its schema, so one that cannot be used only gives no types. */
+    struct shape_maker maker = {.arena = &schema->arena};
+    status result =
+        json_schema_shape(&maker, fetched.texts, fetched.names, fetched.count, &schema->shape);
+    return result.code == STATUS_NOMEM ? FAIL(diag, NOMEM, "could not allocate a schema") : OK;
 }
 
 /* Returns OK for a failure that is the schema's own, with its reason in the schema's arena. */
@@ -185,16 +107,16 @@ static void make_room(struct schemas *schemas, size_t bytes)
         destroy(schemas->known[--schemas->count]);
 }
 
-/* Appends a schema. `text` is Connect's; without it the key is an id. */
-static status load(struct schemas *schemas, struct hash128 key, const struct str *text,
-                   struct diag *diag)
+/* Appends a schema. `text` is Connect's; without it the id is asked for. */
+static status load(struct schemas *schemas, struct hash128 key, const struct schema_id *id,
+                   const struct str *text, struct diag *diag)
 {
     struct diag why = {.count = 0};
     struct known_schema *schema = mem_alloc(sizeof(*schema));
     if (schema == NULL)
         return FAIL(diag, NOMEM, "could not allocate a schema");
     *schema = (struct known_schema){
-        .key = key, .title = "the schema in the message", .language = LANGUAGE_CONNECT};
+        .key = key, .id = *id, .title = "the schema in the message", .language = LANGUAGE_CONNECT};
     arena_init(&schema->arena, schemas->scratch->allocator, SCHEMA_BYTES_MAX);
     status result =
         text != NULL ? make_shape(schema, text, 1, &why) : load_by_id(schemas, schema, &why);
@@ -208,14 +130,14 @@ static status load(struct schemas *schemas, struct hash128 key, const struct str
     return OK;
 }
 
-static status find(struct schemas *schemas, struct hash128 key, const struct str *text,
-                   struct diag *diag, struct known_schema **out)
+static status find(struct schemas *schemas, struct hash128 key, const struct schema_id *id,
+                   const struct str *text, struct diag *diag, struct known_schema **out)
 {
     size_t at = 0;
     while (at < schemas->count && !same_key(schemas->known[at]->key, key))
         at++;
     if (at == schemas->count) {
-        TRY(load(schemas, key, text, diag));
+        TRY(load(schemas, key, id, text, diag));
         at = schemas->count - 1;
     }
     struct known_schema *schema = schemas->known[at];
@@ -227,14 +149,23 @@ static status find(struct schemas *schemas, struct hash128 key, const struct str
     return OK;
 }
 
-status schemas_by_id(struct schemas *schemas, uint32_t id, struct diag *diag,
+status schemas_by_id(struct schemas *schemas, const struct schema_id *id, struct diag *diag,
                      struct known_schema **out)
 {
     ASSERT(schemas->registry != NULL);
-    /* A registry's ids are positive ints. It would not answer others with "no such schema". */
-    if (id == 0 || id > INT32_MAX)
-        return FAIL(diag, INVALID, "%u is not the id of a schema", id);
-    return find(schemas, (struct hash128){.low = id}, NULL, diag, out);
+    if (id->kind == ID_GUID || id->kind == ID_VERSION) {
+        struct str bytes = {(const char *)id->uuid.bytes, sizeof(id->uuid.bytes)};
+        return find(schemas, hash128(bytes, id->kind), id, NULL, diag, out);
+    }
+    /* A registry's ids are positive. It would not answer others with "no such schema". */
+    if (id->number == 0 || id->number > (id->kind == ID_NUMBER ? INT32_MAX : INT64_MAX))
+        return FAIL(diag, INVALID, "%llu is not the id of a schema%s",
+                    (unsigned long long)id->number,
+                    id->kind == ID_NUMBER && id->number == 0
+                        ? "; for ids of 8 bytes set \"registry-api\" to apicurio"
+                        : "");
+    return find(schemas, (struct hash128){.low = id->number, .high = id->kind}, id, NULL, diag,
+                out);
 }
 
 status schemas_of_connect(struct schemas *schemas, const struct json *json, struct diag *diag,
@@ -248,7 +179,7 @@ status schemas_of_connect(struct schemas *schemas, const struct json *json, stru
                     SCHEMA_TEXT_MAX);
     TRY(buf_finish(&buf, "a schema", diag));
     struct str text = buf_view(&buf);
-    return find(schemas, hash128(text, 0), &text, diag, out);
+    return find(schemas, hash128(text, 0), &(struct schema_id){ID_NONE}, &text, diag, out);
 }
 
 /* --- types --- */

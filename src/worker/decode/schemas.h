@@ -9,6 +9,7 @@
  */
 #include "base/hash.h"
 #include "worker/decode/format.h"
+#include "worker/decode/framing.h"
 #include "worker/decode/shape.h"
 
 enum {
@@ -23,15 +24,17 @@ enum {
 enum schema_language { LANGUAGE_AVRO, LANGUAGE_PROTOBUF, LANGUAGE_JSON, LANGUAGE_CONNECT };
 struct known_schema {
     struct hash128 key;
+    struct schema_id id;
     struct arena arena;
     const char *title; /* for messages */
     enum schema_language language;
-    struct shape *shape; /* NULL for JSON Schema, which is not read */
+    struct shape *shape; /* NULL: a JSON Schema that tells no types */
     const char *problem; /* why it cannot be used; NULL: it can */
 };
 
 struct kept_json;
 struct schemas {
+    const struct pipeline_definition *definition;
     struct format_registry *registry;
     struct arena *scratch;
     struct known_schema *known[SCHEMAS_MAX]; /* the last that was used is first */
@@ -41,12 +44,13 @@ struct schemas {
 };
 
 /* `registry` may be NULL. `scratch` is kept; nothing in it is needed after a call. */
-void schemas_init(struct schemas *schemas, struct format_registry *registry, struct arena *scratch);
+void schemas_init(struct schemas *schemas, const struct pipeline_definition *definition,
+                  struct format_registry *registry, struct arena *scratch);
 void schemas_deinit(struct schemas *schemas);
 
 /* INVALID: the registry does not know the id, or the schema cannot be used. UNAVAILABLE, DENIED,
  * NOMEM: nothing is known about it. */
-status schemas_by_id(struct schemas *schemas, uint32_t id, struct diag *diag,
+status schemas_by_id(struct schemas *schemas, const struct schema_id *id, struct diag *diag,
                      struct known_schema **out);
 /* For the member "schema" of Kafka Connect's JSON. INVALID, NOMEM. */
 status schemas_of_connect(struct schemas *schemas, const struct json *json, struct diag *diag,

@@ -149,7 +149,7 @@ static const char *name_of(const struct shape *shape)
                    : NULL;
     case MEANS_UUID: return "uuid";
     case MEANS_DATE: return "date";
-    case MEANS_TIME: return "time";
+    case MEANS_TIME: return shape->is_mysql ? "string" : "time";
     case MEANS_TIMESTAMP: return has_nanos ? "timestamp_ns" : "timestamp";
     case MEANS_TIMESTAMPTZ: return has_nanos ? "timestamptz_ns" : "timestamptz";
     case MEANS_DURATION: return "decimal(21, 9)";
@@ -176,7 +176,9 @@ static status write_struct(struct typing *t, const struct shape *shape,
         buf_byte(t->out, '}');
         comma = ",";
     }
-    buf_str(t->out, STR("]}"));
+    buf_str(t->out, shape->kind == SHAPE_UNION ? STR("],\"union\":true}")
+                    : shape->is_loose          ? STR("],\"loose\":true}")
+                                               : STR("]}"));
     return OK;
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * shape.h - one form for the schemas of Avro, Protobuf and Kafka Connect, and its Iceberg type.
+ * shape.h - one form for the schemas of Avro, Protobuf, JSON and Kafka Connect, and its type.
  *
  * A shape has a kind, which says how a value is stored, and a meaning, which says what it is: a
  * LONG may mean a timestamp. Shapes are a graph, since a struct may contain itself.
@@ -66,6 +66,9 @@ struct shape {
     uint32_t size;            /* of a FIXED */
     int32_t precision, scale; /* of a decimal */
     int64_t per_second;       /* of a time or a timestamp */
+    bool has_infinities;      /* a date or a timestamp of Kafka Connect */
+    bool is_mysql;            /* the source of a change event, or a time in its rows */
+    bool is_loose;            /* a struct whose strings may stand for anything, as in CSV */
 
     enum shape_coding coding;
     bool is_unsigned, is_map_entry;

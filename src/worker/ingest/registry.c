@@ -1,26 +1,30 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * registry.c - GET requests to a schema registry.
+ * registry.c - requests to a schema registry, with a password, a token or AWS's signature.
  *
- * I1  NOT_FOUND rejects a message, so only the registry's own word counts: a 404 with one of its
- *     error codes for a missing schema, subject or version. A wrong URL or a proxy gives a 404,
- *     too.
+ * I1  NOT_FOUND rejects a message, so only the registry's own word counts: an error of its API for a
+ *     missing schema, subject or version. A wrong URL or a proxy gives a 404, too.
  * I2  Such an answer is remembered for MISSING_MS, so that a run of bad messages costs one request.
- *
- * API: https://docs.confluent.io/platform/current/schema-registry/develop/api.html
+ * I3  Only the secrets of the definition are sent, never those of the worker: a user chooses the URL.
  */
 #include "worker/ingest/registry.h"
 
 #include "base/base64.h"
 #include "base/hash.h"
 #include "io/env/env.h"
+#include "io/net/digest.h"
 #include "io/net/http/http_client.h"
+#include "io/net/http/oauth_client.h"
+#include "io/object_store/sigv4.h"
 
 enum {
     ANSWER_BYTES_MAX = 8 << 20,
     TIMEOUT_MS = 10000,
     MISSING_MS = 10000,
     MISSING_MAX = 256,
+    HEADERS_MAX = 6,
+    TOKEN_BYTES_MAX = 1 << 20,
+    TOKEN_SECONDS_MAX = 86400,
     CODE_NO_SUBJECT = 40401,
     CODE_NO_SCHEMA = 40403 /* between them: no such version */
 };
@@ -36,47 +40,180 @@ struct registry {
      * it or from a public one, so there is a client for each. The first is the last that worked. */
     struct http_client *client, *other_client;
     struct missing missing[MISSING_MAX];
+    struct arena token_arena;
+    struct str token; /* from OAuth; it is used until token_end_ns */
+    uint64_t token_end_ns;
+};
+struct request {
+    struct http_client_request http;
+    struct http_header headers[HEADERS_MAX];
 };
 
-static status authorization_of(const struct pipeline_definition *definition, struct arena *arena,
-                               struct diag *diag, struct str *out)
+static status no_memory(struct diag *diag)
 {
-    struct str text = arena_printf(
-        arena, "%.*s:%.*s", STR_ARG(definition->registry_user),
-        (int)definition->registry_password.size,
-        definition->registry_password.size > 0 ? definition->registry_password.data : "");
+    return FAIL(diag, NOMEM, "could not allocate a request to the schema registry");
+}
+
+static status add_header(struct request *request, const char *name, struct str value,
+                         struct diag *diag)
+{
+    ASSERT(request->http.header_count < HEADERS_MAX);
+    request->headers[request->http.header_count++] = (struct http_header){str_from(name), value};
+    return value.data == NULL ? no_memory(diag) : OK;
+}
+
+static bool is_token(struct str text)
+{
+    for (size_t i = 0; i < text.size; i++)
+        if (text.data[i] <= ' ' || text.data[i] > '~')
+            return false;
+    return true;
+}
+
+/* --- Confluent and Apicurio --- */
+
+static status renew_token(struct registry *r, struct diag *diag)
+{
+    const struct pipeline_definition *d = r->definition;
+    const struct oauth_client client = {d->registry_token_url, d->registry_user,
+                                        d->registry_password, d->registry_token_scope,
+                                        d->ca_certificate};
+    struct env *env = env_linux();
+    uint64_t now_ns = env->ops->monotonic_ns(env);
+    struct oauth_token token;
+    struct diag why = {.count = 0};
+    if (now_ns < r->token_end_ns)
+        return OK;
+    arena_reset(&r->token_arena);
+    status result = oauth_client_token(&client, &r->token_arena, &why, &token);
+    if (!is_ok(result))
+        return diag_fail(diag, result.code == STATUS_DENIED ? STATUS_DENIED : STATUS_UNAVAILABLE,
+                         __FILE__, __LINE__, "could not get a token for the schema registry: %s",
+                         diag_message(&why, result.code));
+    r->token = token.text;
+    r->token_end_ns = now_ns + u64_min(token.lifetime_s, TOKEN_SECONDS_MAX) * UINT64_C(500000000);
+    return OK;
+}
+
+static status authorize(struct registry *r, struct request *request, struct arena *arena,
+                        struct diag *diag)
+{
+    const struct pipeline_definition *d = r->definition;
+    struct str text = str_trim(d->registry_token);
+    if (d->registry_token_url.size > 0) {
+        TRY(renew_token(r, diag));
+        text = r->token;
+    }
+    if (!is_token(text))
+        return FAIL(diag, DENIED, "the token for the schema registry has a blank or is not ASCII");
+    if (text.size > 0)
+        return add_header(request, "Authorization",
+                          arena_printf(arena, "Bearer %.*s", STR_ARG(text)), diag);
+    if (d->registry_user.size == 0)
+        return OK;
+    text =
+        arena_printf(arena, "%.*s:%.*s", STR_ARG(d->registry_user), (int)d->registry_password.size,
+                     d->registry_password.size > 0 ? d->registry_password.data : "");
     if (text.data != NULL)
         text = base64_encode(arena, text.data, text.size);
     if (text.data != NULL)
         text = arena_printf(arena, "Basic %.*s", STR_ARG(text));
-    if (text.data == NULL)
-        return FAIL(diag, NOMEM, "could not allocate a request to the schema registry");
-    *out = text;
-    return OK;
+    return add_header(request, "Authorization", text, diag);
 }
+
+static status make_get(struct registry *r, struct str base, struct str path, struct arena *arena,
+                       struct diag *diag, struct request *out)
+{
+    out->http.method = "GET";
+    out->http.url = arena_printf(arena, "%.*s%.*s", STR_ARG(base), STR_ARG(path)).data;
+    if (out->http.url == NULL)
+        return no_memory(diag);
+    TRY(add_header(out, "Accept",
+                   r->definition->registry_api == PIPELINE_APICURIO
+                       ? STR("*/*")
+                       : STR("application/vnd.schemaregistry.v1+json, application/json"),
+                   diag));
+    return authorize(r, out, arena, diag);
+}
+
+/* --- Glue --- */
+
+/* It follows "glue" or "glue-fips" in the names of AWS's endpoints, also of those in a VPC. */
+static struct str region_of(const struct pipeline_definition *definition, struct str host)
+{
+    struct str label;
+    while (host.size > 0 && str_split(&host, '.', &label))
+        if ((str_is(label, "glue") || str_is(label, "glue-fips")) && str_find(host, '.') > 0)
+            return str_slice(host, 0, (size_t)str_find(host, '.'));
+    return definition->aws_region.size > 0 ? definition->aws_region : STR("us-east-1");
+}
+
+static status sign(const struct sigv4_key *key, struct str path, uint64_t now_s,
+                   struct arena *arena, struct diag *diag, struct request *request)
+{
+    unsigned char hash[DIGEST_SHA256_SIZE];
+    char hex[2 * DIGEST_SHA256_SIZE];
+    struct sigv4_header headers[HEADERS_MAX];
+    struct str authorization;
+    TRY(digest_sha256(request->http.body, diag, hash));
+    for (size_t i = 0; i < sizeof(hex); i++)
+        hex[i] = "0123456789abcdef"[(i % 2 == 0 ? hash[i / 2] >> 4 : hash[i / 2]) & 15];
+    for (size_t i = 0; i < request->http.header_count; i++)
+        headers[i] = (struct sigv4_header){request->headers[i].name, request->headers[i].value};
+    const struct sigv4_request signed_part = {
+        STR("POST"), path, STR(""), headers, request->http.header_count, {hex, sizeof(hex)}};
+    TRY(sigv4_authorization(key, &signed_part, now_s, arena, diag, &authorization));
+    return add_header(request, "Authorization", authorization, diag);
+}
+
+static status make_post(const struct pipeline_definition *d, struct str base, struct str id,
+                        struct arena *arena, struct diag *diag, struct request *out)
+{
+    struct env *env = env_linux();
+    uint64_t now_s = env->ops->wall_ns(env) / 1000000000;
+    char date[SIGV4_DATE_SIZE];
+    struct str url = arena_printf(arena, "%.*s/", STR_ARG(base));
+    out->http.method = "POST";
+    out->http.url = url.data;
+    out->http.body = arena_printf(arena, "{\"SchemaVersionId\":\"%.*s\"}", STR_ARG(id));
+    if (url.data == NULL || out->http.body.data == NULL)
+        return no_memory(diag);
+    struct str rest = str_from_pos(url, (size_t)(str_find(url, '/') + 2));
+    struct str host = str_slice(rest, 0, (size_t)i64_max(str_find(rest, '/'), 0));
+    const struct sigv4_key key = {
+        SIGV4_AWS,          d->registry_user, d->registry_password, str_trim(d->registry_token),
+        region_of(d, host), STR("glue")};
+    if (key.access_key_id.size == 0 || key.secret_access_key.size == 0 ||
+        !is_token(key.access_key_id) || !is_token(key.session_token))
+        return FAIL(diag, DENIED,
+                    "Glue needs an access key in \"registry-user\", and its secret in "
+                    "\"registry-password\"; neither it nor \"registry-token\" may have a blank");
+    sigv4_date(now_s, date);
+    TRY(add_header(out, "Host", host, diag));
+    TRY(add_header(out, "Content-Type", STR("application/x-amz-json-1.1"), diag));
+    TRY(add_header(out, "X-Amz-Target", STR("AWSGlue.GetSchemaVersion"), diag));
+    TRY(add_header(out, "X-Amz-Date", arena_copy(arena, str_from(date)), diag));
+    if (key.session_token.size > 0)
+        TRY(add_header(out, "X-Amz-Security-Token", key.session_token, diag));
+    return sign(&key, str_from_pos(rest, host.size), now_s, arena, diag, out);
+}
+
+/* --- a request --- */
 
 static status call(struct registry *r, struct str path, struct arena *arena, struct diag *diag,
                    struct http_client_answer *out)
 {
-    struct http_header headers[2] = {
-        {STR("Accept"), STR("application/vnd.schemaregistry.v1+json, application/json")},
-        {STR("Authorization"), STR("")}};
+    struct request request = {.http.headers = request.headers};
     struct str base = r->definition->registry;
     while (str_ends(base, STR("/")))
         base.size--;
-    struct http_client_request request = {
-        .method = "GET",
-        .url = arena_printf(arena, "%.*s%.*s", STR_ARG(base), STR_ARG(path)).data,
-        .headers = headers,
-        .header_count = r->definition->registry_user.size > 0 ? 2 : 1};
-    if (request.url == NULL)
-        return FAIL(diag, NOMEM, "could not allocate a request to the schema registry");
-    if (request.header_count == 2)
-        TRY(authorization_of(r->definition, arena, diag, &headers[1].value));
+    TRY(r->definition->registry_api == PIPELINE_GLUE
+            ? make_post(r->definition, base, path, arena, diag, &request)
+            : make_get(r, base, path, arena, diag, &request));
     struct diag why = {.count = 0};
-    status result = http_client_call(r->client, &request, arena, &why, out);
+    status result = http_client_call(r->client, &request.http, arena, &why, out);
     if (result.code == STATUS_UNAVAILABLE && r->other_client != NULL &&
-        is_ok(http_client_call(r->other_client, &request, arena, NULL, out))) {
+        is_ok(http_client_call(r->other_client, &request.http, arena, NULL, out))) {
         struct http_client *worked = r->other_client;
         r->other_client = r->client;
         r->client = worked;
@@ -88,15 +225,48 @@ static status call(struct registry *r, struct str path, struct arena *arena, str
     return OK;
 }
 
-static bool says_missing(const struct http_client_answer *answer, struct arena *arena)
+/* The name of Apicurio's or Glue's error. Glue may put a namespace before it. */
+static struct str name_of(const struct json *error)
 {
-    const struct json_limits limits = json_limits_request();
-    const struct json *error = NULL;
+    struct str name = STR("");
+    if (!json_as_str(json_get(error, "__type"), &name))
+        (void)json_as_str(json_get(error, "name"), &name);
+    name = str_from_pos(name, (size_t)(str_rfind(name, '#') + 1));
+    return is_token(name) ? str_cut(name, 100) : STR("");
+}
+
+static bool says_missing(enum pipeline_registry_api api, int status_code, const struct json *error)
+{
+    struct str name = name_of(error);
     int64_t code = 0;
-    return answer->status_code == 404 &&
-           is_ok(json_parse(arena, answer->body, &limits, NULL, &error)) &&
-           json_as_i64(json_get(error, "error_code"), &code) && code >= CODE_NO_SUBJECT &&
-           code <= CODE_NO_SCHEMA;
+    if (api == PIPELINE_GLUE)
+        return status_code == 400 && str_is(name, "EntityNotFoundException");
+    if (api == PIPELINE_APICURIO)
+        return status_code == 404 && (str_is(name, "ArtifactNotFoundException") ||
+                                      str_is(name, "ContentNotFoundException") ||
+                                      str_is(name, "VersionNotFoundException"));
+    return status_code == 404 && json_as_i64(json_get(error, "error_code"), &code) &&
+           code >= CODE_NO_SUBJECT && code <= CODE_NO_SCHEMA;
+}
+
+static status refuse(struct registry *r, struct str path, int status_code, const struct json *error,
+                     struct diag *diag)
+{
+    const struct pipeline_definition *d = r->definition;
+    if (d->registry_api == PIPELINE_GLUE)
+        return FAIL(diag, UNAVAILABLE, "Glue answers GetSchemaVersion of %.*s with status %d %.*s",
+                    STR_ARG(path), status_code, STR_ARG(name_of(error)));
+    if (status_code != 401 && status_code != 403)
+        return FAIL(diag, UNAVAILABLE, "the schema registry answers GET %.*s with status %d%s",
+                    STR_ARG(path), status_code,
+                    status_code < 500 && status_code != 429 ? "; check the URL in \"registry\""
+                                                            : "");
+    r->token_end_ns = 0; /* it may have been revoked */
+    return FAIL(diag, DENIED, "the schema registry refuses GET %.*s with status %d; check %s",
+                STR_ARG(path), status_code,
+                d->registry_token.size > 0 && d->registry_token_url.size == 0
+                    ? "\"registry-token\""
+                    : "\"registry-user\" and \"registry-password\"");
 }
 
 static status get(struct format_registry *self, struct str path, struct arena *arena,
@@ -110,24 +280,17 @@ static status get(struct format_registry *self, struct str path, struct arena *a
     if (missing->path_hash == hash && env->ops->monotonic_ns(env) < missing->until_ns)
         return FAIL(diag, NOT_FOUND, "the schema registry does not have %.*s", STR_ARG(path));
     TRY(call(r, path, arena, diag, &answer));
-    if (says_missing(&answer, arena)) {
-        *missing =
-            (struct missing){hash, env->ops->monotonic_ns(env) + MISSING_MS * UINT64_C(1000000)};
-        return FAIL(diag, NOT_FOUND, "the schema registry does not have %.*s", STR_ARG(path));
+    if (answer.status_code == 200) {
+        *out_body = answer.body;
+        return OK;
     }
-    if (answer.status_code == 401 || answer.status_code == 403)
-        return FAIL(diag, DENIED,
-                    "the schema registry refuses GET %.*s with status %d; check \"registry-user\" "
-                    "and \"registry-password\"",
-                    STR_ARG(path), answer.status_code);
-    if (answer.status_code != 200)
-        return FAIL(diag, UNAVAILABLE, "the schema registry answers GET %.*s with status %d%s",
-                    STR_ARG(path), answer.status_code,
-                    answer.status_code < 500 && answer.status_code != 429
-                        ? "; check the URL in \"registry\""
-                        : "");
-    *out_body = answer.body;
-    return OK;
+    const struct json_limits limits = json_limits_request();
+    const struct json *error = NULL;
+    if (!is_ok(json_parse(arena, answer.body, &limits, NULL, &error)) ||
+        !says_missing(r->definition->registry_api, answer.status_code, error))
+        return refuse(r, path, answer.status_code, error, diag);
+    *missing = (struct missing){hash, env->ops->monotonic_ns(env) + MISSING_MS * UINT64_C(1000000)};
+    return FAIL(diag, NOT_FOUND, "the schema registry does not have %.*s", STR_ARG(path));
 }
 
 status registry_open(const struct pipeline_definition *definition, struct diag *diag,
@@ -141,6 +304,7 @@ status registry_open(const struct pipeline_definition *definition, struct diag *
         return FAIL(diag, NOMEM, "could not allocate the client of the schema registry");
     r->base.get = get;
     r->definition = definition;
+    arena_init(&r->token_arena, allocator_heap(), 8 * TOKEN_BYTES_MAX);
     status result = http_client_open(&config, diag, &r->client);
     if (is_ok(result) && config.tls.ca_text.size > 0 &&
         str_starts(definition->registry, STR("https://"))) {
@@ -161,5 +325,6 @@ void registry_close(struct format_registry *registry)
     struct registry *r = CONTAINER_OF(registry, struct registry, base);
     http_client_close(r->client);
     http_client_close(r->other_client);
+    arena_deinit(&r->token_arena);
     mem_free(r);
 }

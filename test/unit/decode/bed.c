@@ -16,6 +16,8 @@ static status get(struct format_registry *self, struct str path, struct arena *a
     if (answer == NULL && bed->any_answer.data == NULL)
         return FAIL(diag, NOT_FOUND, "the registry lacks %.*s", STR_ARG(path));
     buf_init(&body, arena, 8 << 20);
+    if (json_as_str(answer, out_body))
+        return OK;
     if (answer != NULL)
         json_write(&body, answer);
     else
@@ -92,7 +94,9 @@ void bed_open_schema(struct bed *bed, const char *format, const char *schema)
     struct buf answer;
     buf_init(&answer, &bed->arena, SIZE_MAX);
     buf_printf(&answer, "{\"schemaType\":\"%s\",\"schema\":",
-               strcmp(format, "avro") == 0 ? "AVRO" : "PROTOBUF");
+               strcmp(format, "avro") == 0   ? "AVRO"
+               : strcmp(format, "json") == 0 ? "JSON"
+                                             : "PROTOBUF");
     json_write_string(&answer, bed_text(bed, schema));
     buf_byte(&answer, '}');
     bed->any_answer = buf_view(&answer);
@@ -102,7 +106,8 @@ void bed_open_schema(struct bed *bed, const char *format, const char *schema)
 status bed_decode(struct bed *bed, struct str key, struct str value)
 {
     diag_reset(&bed->diag);
-    return format_decode(bed->decoder, key, value, &bed->arena, &bed->diag, &bed->record);
+    return format_decode_with(bed->decoder, key, value, bed->headers, &bed->arena, &bed->diag,
+                              &bed->record);
 }
 
 static const char *written(struct bed *bed, const struct json *json)

@@ -16,10 +16,11 @@
 
 struct bed {
     struct format_registry registry;
-    const struct json *answers; /* by path */
+    const struct json *answers; /* by path; a string is the bare text */
     struct str any_answer;      /* for other paths; data == NULL: they are not found */
     int32_t failure;            /* of every request */
     size_t asked;
+    struct str headers; /* of every message */
 
     struct arena arena;
     struct pipeline_definition definition;

@@ -145,6 +145,10 @@ static void protobuf_types_of_kafka_connect(void **state)
     row_is(bed, PROTO("\x0a\5\x0a\1\x7b\x18\2\x12\7\x08\xea\x0f\x10\3\x18\1\x1a\4\x08\1\x18\2"),
            "{'n':'1.23','d':'2026-03-01','t':'01:00:02.000000','z':null}");
     assert_string_equal(bed_type(bed), "{n:string,d:date,t:time,z:timestamptz}");
+    row_is(bed, PROTO("\x12\4\x10\3\x18\1"), "{'n':null,'d':'--03-01','t':null,'z':null}");
+    row_is(bed, PROTO("\x12\0\x1a\2\x08\x18"),
+           "{'n':null,'d':null,'t':'24:00:00.000000','z':null}");
+    refused(bed, PROTO("\x1a\2\x10\x3d"), "out of range"); /* 61 minutes */
     refused(bed, PROTO("\x22\x0a\x08\xff\xff\xff\xff\xff\xff\xff\xff\x7f"), "out of range");
 }
 

@@ -9,3 +9,6 @@ test('formats-text', executable('formats_text_test', 'text_test.c', link_with: f
 test('formats-binary', executable('formats_binary_test', 'binary_test.c', link_with: formats_bed,
     dependencies: [decode_dep, cmocka_dep]),
   suite: 'unit/decode', timeout: 120)
+test('formats-registries', executable('formats_registries_test', 'registries_test.c',
+    link_with: formats_bed, dependencies: [decode_dep, cmocka_dep]),
+  suite: 'unit/decode')

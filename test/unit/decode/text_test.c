@@ -32,6 +32,20 @@ static void json_objects(void **state)
                        "more than 67108864 bytes");
 }
 
+static void json_as_people_send_it(void **state)
+{
+    struct bed *bed = *state;
+    bed_open(bed, "{'format':'json'}");
+    row_is(bed, "\xef\xbb\xbf{'a':1}", "{'a':1}");
+    bed_expect(bed, NO_BYTES, STR("\xff\xfe{\0\"\0\xe9\0\x3d\xd8\0\xde\"\0:\0\x31\0}\0"),
+               FORMAT_ROW, "{'\xc3\xa9\xf0\x9f\x98\x80':1}");
+    bed_expect(bed, NO_BYTES, STR("\xfe\xff\0{\0}"), FORMAT_ROW, "{}");
+    row_is(bed, "{'a':[NaN, -Infinity],'b':'\\' NaN','c':Infinity}",
+           "{'a':['NaN','-Infinity'],'b':'\\' NaN','c':'Infinity'}");
+    refused(bed, "{NaN:1}", "malformed");
+    refused(bed, "{'a':NaNa}", "malformed");
+}
+
 static void a_message_that_never_fits_is_refused(void **state)
 {
     struct bed *bed = *state;
@@ -59,6 +73,7 @@ static const char *envelope(struct bed *bed, const char *field, const char *valu
 }
 
 #define CONNECT "'name':'org.apache.kafka.connect.data."
+#define DEBEZIUM "'name':'io.debezium.time."
 #define CENTS "'type':'bytes'," CONNECT "Decimal','parameters':{'scale':'2'}"
 
 static void connect_types(void **state)
@@ -78,7 +93,15 @@ static void connect_types(void **state)
         {CENTS, "7", "'7'", "decimal(38, 2)"},
         {"'type':'bytes'," CONNECT "Decimal','parameters':{'scale':'-2'}", "'Bw=='", "'700'",
          "string"},
-        {"'type':'int64','name':'io.debezium.time.NanoTime'", "1999", "'00:00:00.000001'", "time"},
+        {"'type':'int64','name':'io.debezium.time.NanoTime'", "1999", "'00:00:00.000001999'",
+         "time"},
+        {"'type':'int32'," CONNECT "Time'", "86400000", "'24:00:00.000000'", "time"},
+        {"'type':'int64'," DEBEZIUM "MicroTimestamp'", "9223372036825200000", "'infinity'",
+         "timestamp"},
+        {"'type':'int64'," DEBEZIUM "Timestamp'", "-9223372036832400000", "'-infinity'",
+         "timestamp"},
+        {"'type':'int32'," DEBEZIUM "Date'", "-2147472692", "'infinity'", "date"},
+        {"'type':'int32'," DEBEZIUM "Date'", "-2147472691", "'-infinity'", "date"},
         {"'type':'map','keys':{'type':'int32'},'values':{'type':'boolean'}", "[[1,true],[2,null]]",
          "{'1':true,'2':null}", "map<int,boolean>"},
         {"'type':'map','keys':{'type':'string'},'values':{" CENTS "}", "{'k':'AQ=='}",
@@ -95,8 +118,20 @@ static void connect_types(void **state)
     refused(bed, envelope(bed, CENTS, "'?'"), "not base64");
     refused(bed, envelope(bed, "'type':'int32'", "'1'"), "field \"a\": the value is not of");
     refused(bed, envelope(bed, "'type':'int32'", "1,'b':2"), "no such field");
-    refused(bed, envelope(bed, "'type':'int32'," CONNECT "Time'", "86400000"), "within a day");
     refused(bed, envelope(bed, "'type':'blob'", "1"), "no type \"blob\"");
+}
+
+static void the_times_of_mysql_are_text(void **state)
+{
+    struct bed *bed = *state;
+    bed_open(bed, "{'format':'debezium'}");
+    row_is(bed,
+           "{'schema':{'type':'struct','fields':[{'field':'after','type':'struct','fields':["
+           "{'field':'t','type':'int64'," DEBEZIUM "MicroTime'}]},{'field':'op','type':'string'},"
+           "{'field':'source','type':'struct','name':'io.debezium.connector.mysql.Source',"
+           "'fields':[]}]},'payload':{'op':'c','after':{'t':-3020398500000}}}",
+           "{'t':'-838:59:58.500000'}");
+    assert_string_equal(bed_type(bed), "{t:string}");
 }
 
 static void only_connects_envelope_is_opened(void **state)
@@ -156,6 +191,39 @@ static void a_null_value_deletes_by_the_key(void **state)
     bed_expect_refusal(bed, T("1"), NO_BYTES, "one value");
 }
 
+static void keys_in_binary_forms(void **state)
+{
+    static const struct {
+        enum pipeline_key_format format;
+        const char *key;
+        size_t size;
+        const char *row, *type;
+    } cases[] = {{PIPELINE_KEY_SHORT, "\xff\xfe", 2, "{'id':-2}", "{id:int}"},
+                 {PIPELINE_KEY_INT, "1234", 4, "{'id':825373492}", "{id:int}"},
+                 {PIPELINE_KEY_LONG, "\0\0\0\1\0\0\0\7", 8, "{'id':4294967303}", "{id:long}"},
+                 {PIPELINE_KEY_FLOAT, "\xbf\xc0\0\0", 4, "{'id':-1.5}", "{id:float}"},
+                 {PIPELINE_KEY_DOUBLE, "\x3f\xf8\0\0\0\0\0\0", 8, "{'id':1.5}", "{id:double}"},
+                 {PIPELINE_KEY_STRING, "\"a\"", 3, "{'id':'\\'a\\''}", "{id:string}"},
+                 {PIPELINE_KEY_BYTES, "\0\xff", 2, "{'id':'AP8='}", "{id:binary}"},
+                 {PIPELINE_KEY_UUID, "0123456789abcdef", 16,
+                  "{'id':'30313233-3435-3637-3839-616263646566'}", "{id:uuid}"}};
+    struct bed *bed = *state;
+    bed_open(bed, "{'format':'json','key':['id']}");
+    bed_expect_refusal(bed, STR("\0\0\0\7"), NO_BYTES, "\"key-format\"");
+    bed_expect_refusal(bed, STR("\0\0\0\0\0\0\0\7"), NO_BYTES, "\"key-format\"");
+    bed_expect(bed, T("1234"), NO_BYTES, FORMAT_DELETE, "{'id':'1234'}");
+    bed_expect(bed, STR("\0\0\0\7"), T("{'id':7}"), FORMAT_ROW, "{'id':7}");
+    bed_expect_refusal(bed, T("1234"), NO_BYTES, "set \"key-format\" to int");
+    for (size_t i = 0; i < COUNTOF(cases); i++) {
+        bed->definition.key_format = cases[i].format;
+        bed_expect(bed, (struct str){cases[i].key, cases[i].size}, NO_BYTES, FORMAT_DELETE,
+                   cases[i].row);
+        assert_string_equal(bed_type(bed), cases[i].type);
+    }
+    bed->definition.key_format = PIPELINE_KEY_LONG;
+    bed_expect_refusal(bed, T("7"), NO_BYTES, "has 1 bytes");
+}
+
 static void change_events(void **state)
 {
     struct bed *bed = *state;
@@ -208,7 +276,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {BED_TEST(json_objects),
                                        BED_TEST(a_message_that_never_fits_is_refused),
+                                       BED_TEST(json_as_people_send_it),
                                        BED_TEST(connect_types),
+                                       BED_TEST(the_times_of_mysql_are_text),
+                                       BED_TEST(keys_in_binary_forms),
                                        BED_TEST(only_connects_envelope_is_opened),
                                        BED_TEST(csv_lines),
                                        BED_TEST(raw_bytes),
