@@ -17,6 +17,10 @@ enum {
     TEXT_PAUSE_MAX = 64
 };
 
+_Static_assert((int)ROWS_SECONDS == PIPELINE_SECONDS &&
+                   (int)ROWS_NANOSECONDS == PIPELINE_NANOSECONDS,
+               "the units have one order");
+
 /* --- sinks --- */
 
 static status open_sink(struct ingest *ingest, struct str name, struct diag *diag,
@@ -137,7 +141,10 @@ static status begin_batch(struct ingest *ingest, struct ingest_sink *sink, struc
                                          .evolves = ingest->definition.evolves || sink->is_rejected,
                                          .key = sink->key,
                                          .file_bytes = ingest->definition.file_bytes * 5 / 4,
-                                         .tells_places = sink->key != NULL};
+                                         .tells_places = sink->key != NULL,
+                                         .time_unit = (enum rows_unit)ingest->definition.time_unit,
+                                         .has_base64_decimals =
+                                             ingest->definition.format == PIPELINE_DEBEZIUM};
     if (sink->key != NULL)
         TRY(open_index(ingest, sink, diag));
     return rows_create(&options, diag, &sink->batch);
@@ -235,15 +242,23 @@ struct decoded {
     struct rows_input input;
 };
 
+/* Whether the message has headers that are not JSON yet, and a column or the decoder reads them. */
+static bool needs_headers(const struct ingest *ingest, const struct ingest_message *message)
+{
+    return (ingest->definition.parts[PIPELINE_PART_HEADERS] || ingest->registry != NULL) &&
+           message->live != NULL && message->live->headers.size > 0;
+}
+
 static status decode(struct ingest *ingest, const struct ingest_message *message,
                      struct arena *arena, struct diag *diag, struct decoded *out)
 {
     struct ingest_message whole;
-    TRY(format_decode(ingest->decoder, message->key, message->value, arena, diag, &out->record));
-    if (ingest->definition.parts[PIPELINE_PART_HEADERS]) {
+    if (needs_headers(ingest, message)) {
         TRY(ingest__keep(message, false, arena, diag, &whole));
         message = &whole;
     }
+    TRY(format_decode_with(ingest->decoder, message->key, message->value, message->headers, arena,
+                           diag, &out->record));
     ingest__extras(message, ingest->definition.parts, &out->extras);
     out->input = (struct rows_input){out->record.row, out->record.type, out->extras.items,
                                      out->extras.count};
@@ -431,8 +446,7 @@ static bool add_text(struct ingest *ingest, const struct ingest_message *message
     struct ingest_sink *sink = message->source == NULL ? NULL : message->source->sink;
     struct ingest_extras *extras = &ingest->extras;
     if (sink == NULL || sink->batch == NULL || sink->key != NULL ||
-        ingest->definition.format != PIPELINE_JSON ||
-        (ingest->definition.parts[PIPELINE_PART_HEADERS] && message->live->headers.size > 0))
+        ingest->definition.format != PIPELINE_JSON || needs_headers(ingest, message))
         return false;
     if (sink->text_pause > 0) {
         sink->text_pause--;
