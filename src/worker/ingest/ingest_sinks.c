@@ -246,7 +246,7 @@ struct decoded {
 static bool needs_headers(const struct ingest *ingest, const struct ingest_message *message)
 {
     return (ingest->definition.parts[PIPELINE_PART_HEADERS] || ingest->registry != NULL) &&
-           message->live != NULL && message->live->headers.size > 0;
+           message->live != NULL && source_has_headers(message->live);
 }
 
 static status decode(struct ingest *ingest, const struct ingest_message *message,
