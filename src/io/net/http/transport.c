@@ -229,6 +229,16 @@ static void set_tls(CURL *curl, const struct transport *transport)
     }
     SET(curl, CURLOPT_SSLCERT, tls->cert);
     SET(curl, CURLOPT_SSLKEY, tls->key);
+    if (tls->cert_text.size > 0 && tls->key_text.size > 0) {
+        struct curl_blob cert = {(void *)(uintptr_t)tls->cert_text.data, tls->cert_text.size,
+                                 CURL_BLOB_COPY};
+        struct curl_blob key = {(void *)(uintptr_t)tls->key_text.data, tls->key_text.size,
+                                CURL_BLOB_COPY};
+        SET(curl, CURLOPT_SSLCERT_BLOB, &cert);
+        SET(curl, CURLOPT_SSLKEY_BLOB, &key);
+        /* Without a password OpenSSL would ask the terminal for one. */
+        SET(curl, CURLOPT_KEYPASSWD, tls->key_password != NULL ? tls->key_password : "");
+    }
     if (tls->is_unverified) {
         SET(curl, CURLOPT_SSL_VERIFYPEER, 0L);
         SET(curl, CURLOPT_SSL_VERIFYHOST, 0L);

@@ -14,6 +14,9 @@ struct transport_tls {
     /* The server's certificate is not checked. Only for a local port whose owner is known. */
     bool is_unverified;
     struct str ca_text; /* PEM, kept; if not empty, it is used in place of `ca` */
+    /* The same for `cert` and `key`. The password has a zero byte at its end; NULL: none. */
+    struct str cert_text, key_text;
+    const char *key_password;
 };
 
 struct transport;
