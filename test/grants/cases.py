@@ -294,6 +294,9 @@ WAREHOUSES = [
     Case("PIPELINE_REPLACE", f"PUT {W}/{{pipeline}}", "warehouse", "own", PIPELINE),
     Case("PIPELINE_REPLACE", f"PUT {W}/{{pipeline}}", "server", "own",
          PIPELINE | {"registry": "http://localhost:1"}),
+    Case("PIPELINE_REPLACE", f"PUT {W}/{{pipeline}}", "server", "own",
+         PIPELINE | {"registry": "http://registry.invalid", "registry-user": "u",
+                     "registry-token-url": "http://localhost:1"}),
     Case("PIPELINE_SHOW", f"GET {W}/{{pipeline}}", "warehouse", "own"),
     Case("PIPELINE_DELETE", f"DELETE {W}/{{pipeline}}", "warehouse", "own"),
     *(Case(f"PIPELINE_{verb.upper()}", f"POST {W}/{{pipeline}}/{verb}", "warehouse", "own", {})

@@ -113,15 +113,18 @@ static bool is_private(struct str address)
 bool manage__pipeline_is_private(const struct manage_call *call)
 {
     enum { ADDRESSES_BYTES_MAX = 4096 }; /* a definition with more is refused */
-    struct str brokers = STR(""), registry = STR(""), broker;
+    static const char *const urls[] = {"registry", "registry-token-url", "token-url"};
+    struct str brokers = STR(""), url, broker;
     (void)json_as_str(json_get(call->body, "brokers"), &brokers);
-    (void)json_as_str(json_get(call->body, "registry"), &registry);
     brokers = str_cut(brokers, ADDRESSES_BYTES_MAX);
     while (brokers.size > 0 && str_split(&brokers, ',', &broker))
         for (struct str part; broker.size > 0 && str_split(&broker, ' ', &part);)
             if (part.size > 0 && is_private(part))
                 return true;
-    return registry.size > 0 && is_private(registry);
+    for (size_t i = 0; i < COUNTOF(urls); i++)
+        if (json_as_str(json_get(call->body, urls[i]), &url) && url.size > 0 && is_private(url))
+            return true;
+    return false;
 }
 
 /* --- secrets --- */
