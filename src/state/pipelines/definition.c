@@ -399,6 +399,12 @@ static status read_registry(const struct reading *r, struct pipeline_definition 
     if (d->registry_token_url.size > 0 && d->registry_user.size == 0)
         return FAIL(r->diag, INVALID,
                     "\"registry-token-url\" needs \"registry-user\", the client's id");
+    if (d->registry_token_scope.size > 0 && d->registry_token_url.size == 0)
+        return FAIL(r->diag, INVALID, "\"registry-token-scope\" needs \"registry-token-url\"");
+    if (d->registry_context.size > 0 && d->registry_api != PIPELINE_CONFLUENT)
+        return FAIL(r->diag, INVALID, "only the \"registry-api\" confluent has contexts");
+    if (d->registry_token_url.size > 0 && d->registry_api == PIPELINE_GLUE)
+        return FAIL(r->diag, INVALID, "Glue takes an access key, not \"registry-token-url\"");
     return OK;
 }
 
