@@ -17,12 +17,16 @@
 #include "io/net/http/oauth_client.h"
 #include "io/object_store/sigv4.h"
 
+#include <stdio.h>
+
 enum {
     ANSWER_BYTES_MAX = 8 << 20,
     TIMEOUT_MS = 10000,
     MISSING_MS = 10000,
     MISSING_MAX = 256,
     HEADERS_MAX = 6,
+    CLIENTS_MAX = 4,
+    PASSWORD_BYTES_MAX = 4096 + 1,
     TOKEN_BYTES_MAX = 1 << 20,
     TOKEN_SECONDS_MAX = 86400,
     CODE_NO_SUBJECT = 40401,
@@ -36,9 +40,11 @@ struct missing {
 struct registry {
     struct format_registry base;
     const struct pipeline_definition *definition;
-    /* The definition's authority is that of the brokers. The registry's certificate may come from
-     * it or from a public one, so there is a client for each. The first is the last that worked. */
-    struct http_client *client, *other_client;
+    /* The definition's authority and certificate are for the brokers. The registry may share either
+     * or not, so there is a client for each case. The first is the last that worked. */
+    struct http_client *clients[CLIENTS_MAX];
+    size_t client_count;
+    char key_password[PASSWORD_BYTES_MAX];
     struct missing missing[MISSING_MAX];
     struct arena token_arena;
     struct str token; /* from OAuth; it is used until token_end_ns */
@@ -70,6 +76,15 @@ static bool is_token(struct str text)
     return true;
 }
 
+/* A token that was read from a file may have the end of its line. */
+static struct str token_of(const struct pipeline_definition *definition)
+{
+    struct str text = definition->registry_token;
+    while (str_ends(text, STR("\n")) || str_ends(text, STR("\r")))
+        text.size--;
+    return str_trim(text);
+}
+
 /* --- Confluent and Apicurio --- */
 
 static status renew_token(struct registry *r, struct diag *diag)
@@ -99,7 +114,7 @@ static status authorize(struct registry *r, struct request *request, struct aren
                         struct diag *diag)
 {
     const struct pipeline_definition *d = r->definition;
-    struct str text = str_trim(d->registry_token);
+    struct str text = token_of(d);
     if (d->registry_token_url.size > 0) {
         TRY(renew_token(r, diag));
         text = r->token;
@@ -180,9 +195,8 @@ static status make_post(const struct pipeline_definition *d, struct str base, st
         return no_memory(diag);
     struct str rest = str_from_pos(url, (size_t)(str_find(url, '/') + 2));
     struct str host = str_slice(rest, 0, (size_t)i64_max(str_find(rest, '/'), 0));
-    const struct sigv4_key key = {
-        SIGV4_AWS,          d->registry_user, d->registry_password, str_trim(d->registry_token),
-        region_of(d, host), STR("glue")};
+    const struct sigv4_key key = {SIGV4_AWS,   d->registry_user,   d->registry_password,
+                                  token_of(d), region_of(d, host), STR("glue")};
     if (key.access_key_id.size == 0 || key.secret_access_key.size == 0 ||
         !is_token(key.access_key_id) || !is_token(key.session_token))
         return FAIL(diag, DENIED,
@@ -210,14 +224,19 @@ static status call(struct registry *r, struct str path, struct arena *arena, str
     TRY(r->definition->registry_api == PIPELINE_GLUE
             ? make_post(r->definition, base, path, arena, diag, &request)
             : make_get(r, base, path, arena, diag, &request));
+    struct env *env = env_linux();
+    uint64_t end_ns = env->ops->monotonic_ns(env) + TIMEOUT_MS * UINT64_C(1000000);
     struct diag why = {.count = 0};
-    status result = http_client_call(r->client, &request.http, arena, &why, out);
-    if (result.code == STATUS_UNAVAILABLE && r->other_client != NULL &&
-        is_ok(http_client_call(r->other_client, &request.http, arena, NULL, out))) {
-        struct http_client *worked = r->other_client;
-        r->other_client = r->client;
-        r->client = worked;
-        return OK;
+    status result = http_client_call(r->clients[0], &request.http, arena, &why, out);
+    /* TLS 1.3 refuses a client's certificate only after the request was sent. All requests read. */
+    for (size_t i = 1; !is_ok(result) && i < r->client_count; i++) {
+        struct http_client *other = r->clients[i];
+        if (env->ops->monotonic_ns(env) < end_ns &&
+            is_ok(http_client_call(other, &request.http, arena, NULL, out))) {
+            r->clients[i] = r->clients[0];
+            r->clients[0] = other;
+            return OK;
+        }
     }
     if (!is_ok(result))
         return FAIL(diag, UNAVAILABLE, "could not ask the schema registry: %s",
@@ -293,24 +312,50 @@ static status get(struct format_registry *self, struct str path, struct arena *a
     return FAIL(diag, NOT_FOUND, "the schema registry does not have %.*s", STR_ARG(path));
 }
 
+/* Adds a client that trusts the definition's authority, and one that trusts the system's. */
+static status add_clients(struct registry *r, struct transport_tls tls, struct diag *diag)
+{
+    struct http_client_config config = {
+        .timeout_ms = TIMEOUT_MS, .body_bytes_max = ANSWER_BYTES_MAX, .tls = tls};
+    ASSERT(r->client_count + 2 <= CLIENTS_MAX);
+    if (tls.ca_text.size > 0) {
+        TRY(http_client_open(&config, diag, &r->clients[r->client_count]));
+        r->client_count++;
+    }
+    config.tls.ca_text = STR("");
+    TRY(http_client_open(&config, diag, &r->clients[r->client_count]));
+    r->client_count++;
+    return OK;
+}
+
+static status open_clients(struct registry *r, struct diag *diag)
+{
+    const struct pipeline_definition *d = r->definition;
+    if (!str_starts(d->registry, STR("https://")))
+        return add_clients(r, (struct transport_tls){0}, diag);
+    if (d->client_key_password.size > 0)
+        (void)snprintf(r->key_password, sizeof(r->key_password), "%.*s",
+                       STR_ARG(d->client_key_password));
+    if (d->client_certificate.size > 0)
+        TRY(add_clients(r,
+                        (struct transport_tls){.ca_text = d->ca_certificate,
+                                               .cert_text = d->client_certificate,
+                                               .key_text = d->client_key,
+                                               .key_password = r->key_password},
+                        diag));
+    return add_clients(r, (struct transport_tls){.ca_text = d->ca_certificate}, diag);
+}
+
 status registry_open(const struct pipeline_definition *definition, struct diag *diag,
                      struct format_registry **out)
 {
-    struct http_client_config config = {.timeout_ms = TIMEOUT_MS,
-                                        .body_bytes_max = ANSWER_BYTES_MAX,
-                                        .tls = {.ca_text = definition->ca_certificate}};
     struct registry *r = mem_zalloc(sizeof(*r));
     if (r == NULL)
         return FAIL(diag, NOMEM, "could not allocate the client of the schema registry");
     r->base.get = get;
     r->definition = definition;
     arena_init(&r->token_arena, allocator_heap(), 8 * TOKEN_BYTES_MAX);
-    status result = http_client_open(&config, diag, &r->client);
-    if (is_ok(result) && config.tls.ca_text.size > 0 &&
-        str_starts(definition->registry, STR("https://"))) {
-        config.tls.ca_text = STR("");
-        result = http_client_open(&config, diag, &r->other_client);
-    }
+    status result = open_clients(r, diag);
     if (is_ok(result))
         *out = &r->base;
     else
@@ -323,8 +368,8 @@ void registry_close(struct format_registry *registry)
     if (registry == NULL)
         return;
     struct registry *r = CONTAINER_OF(registry, struct registry, base);
-    http_client_close(r->client);
-    http_client_close(r->other_client);
+    for (size_t i = 0; i < r->client_count; i++)
+        http_client_close(r->clients[i]);
     arena_deinit(&r->token_arena);
     mem_free(r);
 }
