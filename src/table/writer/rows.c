@@ -7,6 +7,7 @@
  * I2  All memory comes through the writer. After a failed allocation each result is NOMEM, whatever
  *     the step has made of it.
  */
+#include "base/property.h"
 #include "table/parquet/layout.h"
 #include "table/schema/partition.h"
 #include "table/writer/rows_internal.h"
@@ -36,6 +37,8 @@ static void read_properties(struct rows_batch *batch)
     batch->writer.page_bytes = layout.page_bytes;
     batch->writer.page_rows = layout.page_rows;
     batch->group_bytes = layout.row_group_bytes;
+    batch->has_strict_keys =
+        property_flag(batch->options.metadata->properties, ROWS_STRICT_KEYS, false);
     if (batch->options.file_bytes == 0)
         batch->options.file_bytes = UINT64_MAX;
 }
@@ -288,17 +291,22 @@ bool rows_add_text(struct rows_batch *batch, struct str text, const struct rows_
     return !batch->writer.failed;
 }
 
-static TN_COLD status refuse_key(const struct rows_node *node, const struct json_item *item,
-                                 struct arena *arena, struct diag *diag)
+static TN_COLD status refuse_key(struct rows_batch *batch, const struct rows_node *node,
+                                 const struct json_item *item, struct diag *diag)
 {
+    const char *advice = rows__is_own_key(batch, node, item, false)
+                             ? "; if a text and the value that it spells are one key, set the "
+                               "table's property " ROWS_STRICT_KEYS " to false"
+                             : "";
+    struct arena *arena = &batch->scratch;
     struct str shown = rows__show(item, arena);
     struct buf type;
     buf_init(&type, arena, 64);
     rows__type_write(node->type, &type);
     return FAIL(diag, INVALID,
                 "the field %.*s of the key has the type %.*s, in which %.*s could not be told from "
-                "another key",
-                STR_ARG(node->name), STR_ARG(buf_view(&type)), STR_ARG(shown));
+                "another key%s",
+                STR_ARG(node->name), STR_ARG(buf_view(&type)), STR_ARG(shown), advice);
 }
 
 static status add_key(struct rows_batch *batch, const struct rows_input *input, struct str name,
@@ -311,13 +319,13 @@ static status add_key(struct rows_batch *batch, const struct rows_input *input, 
     if (node == NULL)
         return FAIL(diag, INVALID, "the table has no column %.*s for the key", STR_ARG(name));
     struct lake_type type = node->type;
-    bool is_absent = item.value == NULL, has_type = input->type != NULL;
+    bool is_absent = item.value == NULL, is_strict = batch->has_strict_keys && input->type == NULL;
     for (size_t i = 0; i < input->extra_count; i++) {
         if (!str_eq(input->extras[i].name, name))
             continue;
         item = rows__extra_item(&input->extras[i], type, arena);
         is_absent = false;
-        has_type = true;
+        is_strict = false;
     }
     if (is_absent && node->has_default)
         value = node->write_default;
@@ -329,8 +337,8 @@ static status add_key(struct rows_batch *batch, const struct rows_input *input, 
                rows__widen(node->type, &item, arena, &type) &&
                rows__take(batch, node, &type, &item, &value)))
         return rows__refuse(node, &item, arena, diag);
-    else if (!rows__is_own_key(batch, node, &item, has_type))
-        return refuse_key(node, &item, arena, diag);
+    else if (!rows__is_own_key(batch, node, &item, is_strict))
+        return refuse_key(batch, node, &item, diag);
     lake_value_key(type, &value, out);
     return OK;
 }

@@ -15,6 +15,8 @@ enum {
 };
 enum { ROWS_EXTRAS_MAX = 32, ROWS_MEMBERS = 16, ROWS_NONE = -1 };
 #define ROWS_OTHERS STR("_other") /* the name of rows_node.others */
+/* A table's property: the types of its key were guessed, so nobody has said that 1 is "1". */
+#define ROWS_STRICT_KEYS "tarn.strict-keys"
 
 /* --- rows_value.c: single values --- */
 
@@ -210,6 +212,8 @@ struct rows_batch {
     size_t source_count, part_count, sort_count;
     int32_t spec_id, sort_order_id;
 
+    bool has_strict_keys;
+
     /* The current row. */
     struct parquet_bytes cells, text;
     struct buf key, sort_key;
@@ -232,9 +236,10 @@ bool rows__is_loose(const struct json *type);
 /* As rows__convert, with all that the batch knows of the sender. `type` is the node's, or wider. */
 bool rows__take(struct rows_batch *batch, const struct rows_node *node,
                 const struct lake_type *type, const struct json_item *item, struct lake_value *out);
-/* For a value that rows__take has taken: whether no other key gives the same. */
+/* For a value that rows__take has taken: whether no other key gives the same. Where it is strict,
+ * 1 and "1" are two keys. */
 bool rows__is_own_key(struct rows_batch *batch, const struct rows_node *node,
-                      const struct json_item *item, bool has_type);
+                      const struct json_item *item, bool is_strict);
 /* The end of the message for a value that was not taken; may be empty. */
 const char *rows__advice(const struct rows_node *node, const struct json_item *item);
 

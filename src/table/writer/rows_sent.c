@@ -139,6 +139,8 @@ const char *rows__advice(const struct rows_node *node, const struct json_item *i
         return "; say in \"time-unit\" what its numbers count";
     if (kind == SCHEMA_TIME && item->kind == JSON_STRING)
         return "; a time that is not within a day needs a string column";
+    if (kind == SCHEMA_DATE && item->kind == JSON_STRING && item->text.size == strlen("2024-02"))
+        return "; a date without its day or its year needs a string column";
     if ((kind == SCHEMA_DOUBLE || kind == SCHEMA_FLOAT) && is_number)
         return " without losing digits";
     return "";
@@ -152,27 +154,25 @@ static bool is_plain_integer(struct str text)
            !str_is(text, "-0");
 }
 
-/* Without a type, 1 and "1" may both come. With one, a field is always text or never. */
 bool rows__is_own_key(struct rows_batch *batch, const struct rows_node *node,
-                      const struct json_item *whole, bool has_type)
+                      const struct json_item *whole, bool is_strict)
 {
     const struct json *sent = node->sent;
     struct json_item item = *whole;
     int64_t time;
     open_union(&sent, &item);
     bool is_text = item.kind == JSON_STRING;
-    if (is_set(node->sent, "union"))
-        has_type = false;
+    is_strict |= is_set(node->sent, "union"); /* its branches are different values */
     if (rows__is_time(node->type.kind))
         return rows__time(node->type.kind, &item, batch->options.time_unit, &batch->scratch,
                           &time) == ROWS_EXACT;
     switch ((int)node->type.kind) {
-    case SCHEMA_BOOLEAN: return item.kind == JSON_BOOL || has_type;
+    case SCHEMA_BOOLEAN: return item.kind == JSON_BOOL || !is_strict;
     case SCHEMA_INT:
-    case SCHEMA_LONG: return !is_text || (has_type && is_plain_integer(item.text));
+    case SCHEMA_LONG: return !is_text || (!is_strict && is_plain_integer(item.text));
     case SCHEMA_FLOAT:
-    case SCHEMA_DOUBLE: return !is_text || has_type;
-    case SCHEMA_STRING: return is_text || has_type;
+    case SCHEMA_DOUBLE: return !is_text || !is_strict;
+    case SCHEMA_STRING: return is_text || !is_strict;
     default: return true;
     }
 }

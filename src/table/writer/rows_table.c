@@ -44,7 +44,7 @@ struct planner {
     struct diag *diag;
     struct tally root;
     size_t tally_count;
-    bool has_loose_type;
+    bool has_loose_type, has_guessed_key;
     struct rows_schema schema;
     struct buf out;
 };
@@ -418,8 +418,10 @@ static void note_keys(struct planner *p)
     struct json_item name;
     for (struct json_iter iter = json_iter(p->table->key); json_next_item(&iter, &name);) {
         struct tally *tally = name.kind == JSON_STRING ? find_tally(&p->root, name.text) : NULL;
-        if (tally != NULL)
-            tally->is_key = true;
+        if (tally == NULL)
+            continue;
+        tally->is_key = true;
+        p->has_guessed_key |= rows__node_child(p->schema.root, name.text) == NULL;
     }
 }
 
@@ -491,6 +493,21 @@ static status find_fields(struct planner *p)
     return OK;
 }
 
+static void write_properties(struct planner *p)
+{
+    const struct json *properties = p->table->properties;
+    struct json_writer w;
+    buf_str(&p->out, STR(",\"properties\":"));
+    json_writer_init(&w, &p->out);
+    jw_object(&w);
+    (void)jw_members(&w, properties, NULL);
+    if (p->has_guessed_key && json_get(properties, ROWS_STRICT_KEYS) == NULL) {
+        jw_key(&w, ROWS_STRICT_KEYS);
+        jw_str(&w, STR("true"));
+    }
+    jw_end(&w);
+}
+
 static status plan(struct planner *p)
 {
     struct str version = STR("");
@@ -508,10 +525,7 @@ static status plan(struct planner *p)
     buf_byte(&p->out, '}');
     TRY(write_spec(p));
     TRY(write_order(p));
-    if (!json_is_null(p->table->properties)) {
-        buf_str(&p->out, STR(",\"properties\":"));
-        json_write(&p->out, p->table->properties);
-    }
+    write_properties(p);
     buf_byte(&p->out, '}');
     return buf_finish(&p->out, "the request for a table", p->diag);
 }

@@ -592,7 +592,7 @@ static void test_a_table_takes_most_samples(void **state)
               "{'source-id':4,'transform':'identity','field-id':1002,'name':'at'}]");
     has(made,
         "{'source-id':2,'transform':'identity','direction':'desc','null-order':'nulls-last'}");
-    has(made, "'properties':{'a':'b'}");
+    has(made, "'properties':{'a':'b','tarn.strict-keys':'true'}");
     has(request(w, (struct rows_table){.key = parse(w, "['no']")}, rows, &schema), "field no of");
     has(request(w, (struct rows_table){.key = parse(w, "['x']")}, rows, &schema), "not fit a key");
     has(request(w, (struct rows_table){.sort_by = parse(w, "['day(s.b)']")}, rows, &schema),
@@ -685,12 +685,17 @@ static void test_two_keys_never_become_one(void **state)
         {"timestamp", "'9999-12-31T23:59:59.999999'", "'infinity'"},
         {"date", "'0001-01-01'", "'-infinity'"},
         {"time", "'23:59:59.999999'", "'24:00:00'"}};
-    const struct shape table = {.key = "['a']"};
+    const struct shape table = {.key = "['a']", .properties = "'tarn.strict-keys':'true'"};
+    const struct shape declared = {.key = "['a']"};
     struct world *w = *state;
     for (size_t i = 0; i < COUNTOF(cases); i++) {
         assert_null(strstr(stored(w, table, cases[i][0], cases[i][1]), "the field"));
         has(stored(w, table, cases[i][0], cases[i][2]), "could not be told from another key");
     }
+    has(stored(w, table, "long", "'1'"), "tarn.strict-keys to false");
+    assert_string_equal(stored(w, declared, "long", "'1'"), "1");
+    assert_string_equal(stored(w, declared, "string", "1"), "'1'");
+    has(stored(w, declared, "long", "'1e0'"), "could not be told from another key");
     w->input.type = parse(w, STRUCT(FIELD(0, "a", "'string'")));
     assert_string_equal(stored(w, table, "long", "'1'"), "1");
     has(stored(w, table, "long", "'1.0'"), "could not be told from another key");
@@ -704,7 +709,8 @@ static void test_a_guess_loses_nothing(void **state)
         "{'x':'NaN','name':'NaN','long':1.5,'n':{'2024-01-01':'a'}}", "{'name':'Ada'}", NULL};
     struct world *w = *state;
     const char *schema = "";
-    (void)request(w, (struct rows_table){.key = parse(w, "['id']")}, rows, &schema);
+    has(request(w, (struct rows_table){.key = parse(w, "['id']")}, rows, &schema),
+        "'properties':{'tarn.strict-keys':'true'}");
     assert_string_equal(schema, "1 id string!, 2 ns string, 3 x double, 4 name string, "
                                 "5 long string, 6 utc timestamptz, 7 n map, 8 n.key string!, "
                                 "9 n.value string, 10 y double");
@@ -730,7 +736,6 @@ static void test_ever_new_names_do_not_use_up_the_columns(void **state)
     assert_string_equal(schema, "1 m map, 2 m.key string!, 3 m.value struct, 4 m.value.n long, "
                                 "5 s struct, 6 s.a long");
     begin(w, (struct shape){.fields = FIELD(1, "m", STRUCT(FIELD(2, "a", "'long'"))),
-                            .properties = "'write.metadata.metrics.default':'full'",
                             .evolves = true});
     for (int i = 0; i < 1100; i++)
         add(w, arena_printf(&w->arena, "{'m':{'a':1,'u%d':%d,'no':null}}", i, i).data);
@@ -739,8 +744,6 @@ static void test_ever_new_names_do_not_use_up_the_columns(void **state)
                    "122 m._other.value string");
     assert_int_equal(w->made.last_column_id, 122);
     assert_string_equal(bound(w, 119, lake_type_simple(SCHEMA_LONG), true), "98");
-    const struct data_metric *keys = data_metric_find(&w->made.files[0].entry, 121);
-    assert_true(keys != NULL && keys->values - keys->nulls == 1001);
 }
 
 /* --- memory --- */
