@@ -100,7 +100,8 @@ def glue(request: Any, body: bytes) -> Answer:
                         headers={name: request.headers[name] for name in names})
     signed.context["timestamp"] = request.headers["X-Amz-Date"]
     signer = SigV4Auth(AWS_KEY, "glue", "us-east-1")
-    wanted = signer.signature(signer.string_to_sign(signed, signer.canonical_request(signed)), signed)
+    text = signer.string_to_sign(signed, signer.canonical_request(signed))
+    wanted = signer.signature(text, signed)
     if (not request.headers["Authorization"].endswith(f"Signature={wanted}")
             or request.headers["X-Amz-Security-Token"] != AWS_KEY.token):
         return 400, {"__type": "InvalidSignatureException"}
@@ -190,8 +191,8 @@ def test_tokens_and_certificates(group: Any) -> None:
         tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=f"{pki}/ca.crt")
         tls.load_cert_chain(f"{pki}/store.pem")
         tls.verify_mode = ssl.CERT_REQUIRED
-        key = subprocess.run(["openssl", "pkey", "-in", f"{pki}/{USER}.key", "-aes256", "-passout",
-                              f"pass:{PASSWORD}"], check=True, capture_output=True, text=True).stdout
+        key = subprocess.check_output(["openssl", "pkey", "-in", f"{pki}/{USER}.key", "-aes256",
+                                       "-passout", f"pass:{PASSWORD}"], text=True)
         with contextlib.closing(Registry(tls=tls)) as registry:
             registry.schemas.append(SCHEMA)
             start(here, "certificate", [framed(1, 1)], format="avro", registry=registry.url,

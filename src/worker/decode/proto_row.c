@@ -312,7 +312,7 @@ static status write_duration(struct row_text *row, int64_t seconds, int64_t nano
     return OK;
 }
 
-/* A part that is 0 is not known. Such a date has its form of ISO 8601, which only a string takes. */
+/* A part that is 0 is not known. Such a date has its form of ISO 8601, for a string column. */
 static void write_date(struct row_text *row, int year, int month, int day)
 {
     if (year == 0 && month == 0 && day == 0)

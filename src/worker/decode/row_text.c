@@ -131,7 +131,7 @@ status row_make_key(struct row_text *row, size_t start)
 
 /* --- numbers --- */
 
-/* 1 or -1 for the numbers that Debezium gives PostgreSQL's infinities; else 0. A timestamp has those
+/* 1 or -1 for Debezium's numbers for PostgreSQL's infinities; else 0. Timestamps have those
  * of the JDBC driver, in any unit. The days of a date have overflowed: from the log in one way, and
  * from a snapshot in another, which varies by a day with the zone. */
 static int infinity_of(const struct shape *shape, int64_t value)

@@ -5,7 +5,7 @@
  * I1  An answer that is not a registry's is UNAVAILABLE, never INVALID.
  *
  * https://docs.confluent.io/platform/current/schema-registry/develop/api.html
- * https://www.apicur.io/registry/docs/apicurio-registry/3.0.x/assets-attachments/registry-rest-api.htm
+ * https://www.apicur.io/registry/docs/apicurio-registry/3.0.x/index.html
  * https://docs.aws.amazon.com/glue/latest/webapi/API_GetSchemaVersion.html
  */
 #include "worker/decode/schema_fetch.h"

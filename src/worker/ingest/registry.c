@@ -2,10 +2,10 @@
 /*
  * registry.c - requests to a schema registry, with a password, a token or AWS's signature.
  *
- * I1  NOT_FOUND rejects a message, so only the registry's own word counts: an error of its API for a
- *     missing schema, subject or version. A wrong URL or a proxy gives a 404, too.
+ * I1  NOT_FOUND rejects a message, so only the registry's own word counts: an error of its API for
+ *     a missing schema, subject or version. A wrong URL or a proxy gives a 404, too.
  * I2  Such an answer is remembered for MISSING_MS, so that a run of bad messages costs one request.
- * I3  Only the secrets of the definition are sent, never those of the worker: a user chooses the URL.
+ * I3  Only the definition's secrets are sent, never the worker's: a user chooses the URL.
  */
 #include "worker/ingest/registry.h"
 
