@@ -4,8 +4,8 @@
  * once the schema is remembered.
  *
  * An input is a letter for the format, and then the schema, the key, the value and the headers,
- * with "\n--\n" between them. The registry has that schema under every id. A capital letter gives the pipeline a
- * key. With k, the size of the schema chooses the key's format.
+ * with "\n--\n" between them. The registry has that schema under every id. A capital letter
+ * gives the pipeline a key. With k, the size of the schema chooses the key's format.
  */
 #include "worker/decode/format.h"
 

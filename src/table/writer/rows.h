@@ -65,7 +65,7 @@ status rows_add(struct rows_batch *batch, const struct rows_input *input, struct
  * rows, and for those with fewer than three members, which may be envelopes of a row. */
 bool rows_add_text(struct rows_batch *batch, struct str text, const struct rows_input *input);
 /* Appends lake_value_key of each key column, as rows_add would store it. The row needs no other
- * fields. INVALID: a key column is null or does not fit, or another key would be stored as the same. */
+ * fields. INVALID: a key column is null or does not fit, or cannot be told from another key. */
 status rows_key(struct rows_batch *batch, const struct rows_input *input, struct diag *diag,
                 struct buf *out);
 

@@ -256,8 +256,8 @@ static status type_of(const struct call *c, const struct decoded *decoded, const
 
 /* --- deleting by the key of a message --- */
 
-/* The row of a key that is one value: `value` of the shape `sent`, or else the bytes `plain`. It has
- * a type, since a producer may send the key 7 of a row as the text "7". */
+/* The row of a key that is one value: `value` of the shape `sent`, or else the bytes `plain`. It
+ * has a type, since a producer may send the key 7 of a row as the text "7". */
 static status single_key(const struct call *c, const struct json *value, struct shape *sent,
                          struct str plain, struct decoded *out)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * json_text.c - JSON as programs write it, beyond RFC 8259: with a byte order mark, in UTF-16 behind
- * one, and with NaN and Infinity, as Python and Jackson write them.
+ * json_text.c - JSON as programs write it, beyond RFC 8259: with a byte order mark, in UTF-16
+ * behind one, and with NaN and Infinity, as Python and Jackson write them.
  *
  * A text is only rewritten after it has failed to parse, so usual messages pay nothing.
  */
