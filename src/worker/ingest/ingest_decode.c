@@ -16,11 +16,12 @@ status ingest__decode(struct ingest *ingest, const struct ingest_message *messag
                       struct arena *arena, struct diag *diag, struct ingest_decoded *out)
 {
     struct ingest_message whole;
-    TRY(format_decode(ingest->decoder, message->key, message->value, arena, diag, &out->record));
-    if (ingest->definition.parts[PIPELINE_PART_HEADERS]) {
+    if (ingest__needs_headers(ingest, message)) {
         TRY(ingest__keep(message, false, arena, diag, &whole));
         message = &whole;
     }
+    TRY(format_decode_with(ingest->decoder, message->key, message->value, message->headers, arena,
+                           diag, &out->record));
     ingest__extras(message, ingest->definition.parts, &out->extras);
     out->input = (struct rows_input){out->record.row, out->record.type, out->extras.items,
                                      out->extras.count};

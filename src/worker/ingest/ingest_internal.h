@@ -263,6 +263,13 @@ static inline struct ingest_partition *ingest__partition_of(const struct ingest_
 {
     return BUF_ITEMS(message->source->partitions, struct ingest_partition *)[message->partition];
 }
+/* Whether the message has headers that are not JSON yet, and a column or the decoder reads them. */
+static inline bool ingest__needs_headers(const struct ingest *ingest,
+                                         const struct ingest_message *message)
+{
+    return (ingest->definition.parts[PIPELINE_PART_HEADERS] || ingest->registry != NULL) &&
+           message->live != NULL && source_has_headers(message->live);
+}
 static inline struct str ingest__id_key(const struct ingest_id *id)
 {
     return (struct str){(const char *)&id->hash, sizeof id->hash};

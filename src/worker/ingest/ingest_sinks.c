@@ -8,6 +8,10 @@
 
 enum { NAMES_BYTES = 1 << 20 };
 
+_Static_assert((int)ROWS_SECONDS == PIPELINE_SECONDS &&
+                   (int)ROWS_NANOSECONDS == PIPELINE_NANOSECONDS,
+               "the units have one order");
+
 /* --- sinks --- */
 
 /* One place stays free for the rejected table. */
@@ -149,7 +153,10 @@ status ingest__begin_batch(struct ingest *ingest, struct ingest_sink *sink, stru
                                          .evolves = ingest->definition.evolves || sink->is_rejected,
                                          .key = sink->key,
                                          .file_bytes = ingest->definition.file_bytes * 5 / 4,
-                                         .tells_places = sink->key != NULL || sink->upsert != NULL};
+                                         .tells_places = sink->key != NULL || sink->upsert != NULL,
+                                         .time_unit = (enum rows_unit)ingest->definition.time_unit,
+                                         .has_base64_decimals =
+                                             ingest->definition.format == PIPELINE_DEBEZIUM};
     if (sink->key != NULL)
         TRY(open_index(ingest, sink, diag));
     return rows_create(&options, diag, &sink->batch);
