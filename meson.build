@@ -157,8 +157,9 @@ if rdkafka_is_own
     link_with: static_library('rdkafka', rdkafka_sources,
       c_args: ['-w', '-std=gnu11', '-fno-sanitize=undefined', '-fno-strict-aliasing', '-g0',
                '-DXXH_NAMESPACE=rd_']  # it has a copy of xxHash
-        + cc.get_supported_arguments('-ftrivial-auto-var-init=uninitialized', '-fzero-call-used-regs=skip',
-                                     '-fstrict-flex-arrays=0', '-Wno-jump-misses-init')
+        + cc.get_supported_arguments('-ftrivial-auto-var-init=uninitialized',
+                                     '-fzero-call-used-regs=skip', '-fstrict-flex-arrays=0',
+                                     '-Wno-jump-misses-init')
         + (sanitized ? ['-O0'] : []),
       include_directories: include_directories(rdkafka_root / 'src'),
       dependencies: [openssl_dep, zlib_dep, zstd_dep, lz4_dep, threads_dep, dl_dep,

@@ -318,6 +318,17 @@ bool print_confirm(struct cli *cli, const char *action, const char *name, int *o
     return false;
 }
 
+void print_done_members(struct cli *cli, const char *action, const char *object,
+                        struct json_writer *w)
+{
+    jw_key(w, "done");
+    jw_cstr(w, action);
+    jw_key(w, "object");
+    jw_cstr(w, object);
+    jw_key(w, "dry-run");
+    jw_bool(w, cli->dry_run);
+}
+
 int print_done(struct cli *cli, const char *action, const char *object)
 {
     if (cli->format == CLI_JSON) {
@@ -326,12 +337,7 @@ int print_done(struct cli *cli, const char *action, const char *object)
         buf_init(&buf, cli->arena, SIZE_MAX);
         json_writer_init(&w, &buf);
         jw_object(&w);
-        jw_key(&w, "done");
-        jw_cstr(&w, action);
-        jw_key(&w, "object");
-        jw_cstr(&w, object);
-        jw_key(&w, "dry-run");
-        jw_bool(&w, cli->dry_run);
+        print_done_members(cli, action, object, &w);
         jw_end(&w);
         print_json(cli, buf_view(&buf));
         return CLI_OK;

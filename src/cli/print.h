@@ -57,3 +57,6 @@ void print_json_value(struct cli *cli, const struct json *value);
 bool print_confirm(struct cli *cli, const char *action, const char *name, int *out_exit);
 /* Prints one line about what was done, or with --dry-run would be done; with -o json, an object. */
 int print_done(struct cli *cli, const char *action, const char *object);
+/* The members of that object, for a command that tells more. */
+void print_done_members(struct cli *cli, const char *action, const char *object,
+                        struct json_writer *w);

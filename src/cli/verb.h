@@ -23,6 +23,7 @@ int verb_look_free(struct client *client, const struct name *name, const char *k
 int verb_refused(struct client *client, const char *method, struct str path,
                  const struct reply *reply, const struct name *name, const char *kind);
 int verb_print_properties(struct cli *cli, const struct json *properties);
+void verb_print_columns(struct cli *cli, const struct json *schema);
 /* {"key":"value",...} from KEY=VALUE words. USAGE. */
 status verb_write_assignments(struct json_writer *w, const char *const *words, size_t count,
                               struct diag *diag);

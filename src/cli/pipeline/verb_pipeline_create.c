@@ -217,12 +217,12 @@ static status write_secrets(struct draft *draft)
 }
 
 /* Parsers get no diag: their messages could quote a secret. */
-static status write_definition(struct cli *cli, struct buf *body, struct diag *diag)
+static status write_definition(struct cli *cli, struct buf *body, struct diag *diag,
+                               struct pipeline_definition *out)
 {
     struct draft draft = {.cli = cli, .diag = diag};
     struct json_limits limits = json_limits_request();
     const char *path = args_get(cli->args, "file");
-    struct pipeline_definition checked;
     const struct json *json;
     struct str text;
     if (path != NULL) {
@@ -246,7 +246,7 @@ static status write_definition(struct cli *cli, struct buf *body, struct diag *d
     TRY(buf_finish(body, "the definition", diag));
     if (!is_ok(json_parse(cli->arena, buf_view(body), &limits, NULL, &json)))
         return FAIL(diag, USAGE, "a flag is not UTF-8, or a property is given twice");
-    status read = pipeline_definition_read(json, cli->arena, diag, &checked);
+    status read = pipeline_definition_read(json, cli->arena, diag, out);
     return read.code == STATUS_INVALID ? (status){STATUS_USAGE} : read;
 }
 
@@ -270,21 +270,24 @@ int cli_pipeline_create(struct cli *cli)
     bool replaces = args_has(cli->args, "replace"), exists = false;
     struct diag diag = {.count = 0};
     struct reply reply = {.json = NULL};
+    struct pipeline_definition definition;
     struct buf body;
     buf_init(&body, cli->arena, SIZE_MAX);
-    status written = write_definition(cli, &body, &diag);
+    status written = write_definition(cli, &body, &diag, &definition);
     if (!is_ok(written))
         return print_status(cli, written, &diag, "`tarn help pipeline create` lists the flags");
     int exit_code = replaces || cli->dry_run ? find(cli, name, &exists) : CLI_OK;
     if (exit_code == CLI_OK && exists && !replaces)
         return print_problem(cli, CLI_CONFLICT, "the pipeline already exists", NULL, taken);
-    if (exit_code == CLI_OK && !cli->dry_run)
+    const char *action = exists ? "replaced pipeline" : "created pipeline";
+    if (exit_code == CLI_OK && cli->dry_run)
+        return pipeline__preview(cli, action, &definition);
+    if (exit_code == CLI_OK)
         exit_code = pipeline__call(cli, exists ? "PUT" : "POST", exists ? name : NULL, "",
                                    buf_view(&body), taken, &reply);
     if (exit_code == CLI_OK)
-        exit_code =
-            pipeline__done(cli, exists ? "replaced pipeline" : "created pipeline", name, &reply);
-    if (exit_code == CLI_OK && cli->format != CLI_JSON && !cli->dry_run && fflush(cli->out) == 0)
+        exit_code = pipeline__done(cli, action, name, &reply);
+    if (exit_code == CLI_OK && cli->format != CLI_JSON && fflush(cli->out) == 0)
         fprintf(cli->err, "`tarn pipeline lag %s --follow%s` shows its progress\n", name,
                 pipeline__warehouse_flag(cli));
     return exit_code;

@@ -177,7 +177,7 @@ static const struct json *by_id(const struct json *metadata, const char *id_key,
     return element_with(json_get(metadata, list), element_key, id);
 }
 
-static void print_columns(struct cli *cli, const struct json *schema)
+void verb_print_columns(struct cli *cli, const struct json *schema)
 {
     static const char *const titles[] = {"#id", "column", "type", "required", "doc"};
     struct print_table table;
@@ -241,7 +241,7 @@ int cli_table_schema(struct cli *cli)
         print_json_value(cli, schema);
         return CLI_OK;
     }
-    print_columns(cli, schema);
+    verb_print_columns(cli, schema);
     print_fields(cli, "partitioned by ", json_get(spec, "fields"), schema);
     print_fields(cli, "ordered by ", json_get(order, "fields"), schema);
     return CLI_OK;

@@ -22,7 +22,7 @@ bool kafka__has_tokens(const struct kafka_options *options)
     return is_msk(options) || str_is(options->sasl_mechanism, "OAUTHBEARER");
 }
 
-/* b-1.name.x1.c2.kafka.eu-west-1.amazonaws.com, boot-x1.c2.kafka-serverless.eu-west-1.amazonaws.com */
+/* As in b-1.name.x1.c2.kafka.eu-west-1.amazonaws.com */
 static struct str region_in(struct str brokers)
 {
     struct str label, before = STR("");

@@ -73,8 +73,8 @@ struct source_ops {
     /* No position if the text is none. */
     struct source_position (*parse)(struct str text);
 
-    /* Describes these topics and those that were named or started before; with no names, all topics.
-     * Only the former have ids. */
+    /* Describes these topics and those that were named or started before; with no names, all
+     * topics. Only the former have ids. */
     status (*describe)(struct source *self, const struct str *names, size_t name_count,
                        struct arena *arena, struct diag *diag, struct source_cluster *out);
     /*
@@ -88,10 +88,10 @@ struct source_ops {
      * UINT64_MAX: it drops none. DENIED, UNSUPPORTED: the broker does not tell. */
     status (*keeps_deletes_ms)(struct source *self, struct str topic, struct diag *diag,
                                uint64_t *out);
-    /* Tells the brokers what is committed, for tools that show a lag. Does not wait, and may fail. */
+    /* Tells the brokers what is committed, for tools that show a lag. Does not wait; may fail. */
     void (*tell)(struct source *self, const struct source_place *places, size_t count);
 
-    /* Begins to fetch a partition, which must not be started yet. Fetching goes on between reads. */
+    /* Begins to fetch a partition, which must not be started yet. It goes on between reads. */
     status (*start)(struct source *self, const struct source_place *from, void *tag,
                     struct diag *diag);
     /* Messages of the partition that were fetched already are dropped. */

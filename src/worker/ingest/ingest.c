@@ -34,6 +34,19 @@ struct loop {
 
 /* --- messages --- */
 
+struct ingest_message ingest__message_of(const struct ingest_partition *partition,
+                                         const struct source_message *from)
+{
+    return (struct ingest_message){.topic = partition->topic->name,
+                                   .partition = partition->number,
+                                   .offset = from->number,
+                                   .time_ms = from->time_ms,
+                                   .key = from->key,
+                                   .value = from->value,
+                                   .source = partition->topic,
+                                   .live = from};
+}
+
 static status take_message(struct loop *loop, struct ingest_partition *partition,
                            const struct source_message *from)
 {
@@ -47,14 +60,7 @@ static status take_message(struct loop *loop, struct ingest_partition *partition
         return OK;
     }
     TRY(ingest__check_gap(ingest, partition, &from->at, loop->diag));
-    const struct ingest_message message = {.topic = partition->topic->name,
-                                           .partition = partition->number,
-                                           .offset = from->number,
-                                           .time_ms = from->time_ms,
-                                           .key = from->key,
-                                           .value = from->value,
-                                           .source = partition->topic,
-                                           .live = from};
+    const struct ingest_message message = ingest__message_of(partition, from);
     TRY(ingest__take(ingest, &message, loop->diag));
     arena_rewind(&ingest->scrap, SCRAP_KEEP_BYTES);
     if (!source_is_position(&partition->anchor.at))
@@ -253,7 +259,7 @@ static status turn(struct loop *loop)
 
 /* --- the task --- */
 
-static status open_decoder(struct ingest *ingest, struct diag *diag)
+status ingest__open_decoder(struct ingest *ingest, struct diag *diag)
 {
     const struct pipeline_definition *d = &ingest->definition;
     if (d->registry.size > 0)
@@ -265,7 +271,7 @@ static status run(struct ingest *ingest, struct diag *diag)
 {
     struct loop loop = {.ingest = ingest, .diag = diag};
     TRY(ingest__introduce(ingest, diag));
-    TRY(open_decoder(ingest, diag));
+    TRY(ingest__open_decoder(ingest, diag));
     worker_task_span_end(ingest->task, OK);
     worker_task_progress(ingest->task, "reads", 0, 0, "commits");
     for (;;)
@@ -289,32 +295,43 @@ static void complain(struct ingest *ingest, status failure, const struct diag *d
     (void)is_ok(ingest__report(ingest, false, &ignored));
 }
 
+void ingest__init(struct ingest *ingest, struct worker_task *task, struct arena *arena)
+{
+    *ingest = (struct ingest){.task = task, .arena = arena};
+    arena_init(ingest->arena, allocator_heap(), STEP_BYTES);
+    arena_init(&ingest->step, allocator_heap(), u64_max(task->memory_bytes, STEP_BYTES));
+    arena_init(&ingest->scrap, allocator_heap(), task->memory_bytes);
+    arena_init(&ingest->batch, allocator_heap(), task->memory_bytes);
+    arena_init(&ingest->missing.scrap, allocator_heap(), task->memory_bytes);
+    buf_init(&ingest->topics, ingest->arena, SIZE_MAX);
+    buf_init(&ingest->claims, ingest->arena, SIZE_MAX);
+    task->env->ops->random(task->env, &ingest->id_seed, sizeof ingest->id_seed);
+    ingest__clear_sinks(ingest, true);
+}
+
+void ingest__deinit(struct ingest *ingest)
+{
+    ingest__clear_sinks(ingest, true);
+    if (ingest->source != NULL)
+        ingest->source->ops->close(ingest->source);
+    format_destroy(ingest->decoder);
+    registry_close(ingest->registry);
+    arena_deinit(&ingest->missing.scrap);
+    arena_deinit(&ingest->batch);
+    arena_deinit(&ingest->scrap);
+    arena_deinit(&ingest->step);
+    arena_deinit(ingest->arena);
+}
+
 static status run_once(struct worker_task *task, struct diag *diag, bool *out_starts_over)
 {
     struct arena arena;
-    struct ingest ingest = {.task = task, .arena = &arena};
+    struct ingest ingest;
     struct remote remote = *task->remote;
-    arena_init(&arena, allocator_heap(), STEP_BYTES);
-    arena_init(&ingest.step, allocator_heap(), u64_max(task->memory_bytes, STEP_BYTES));
-    arena_init(&ingest.scrap, allocator_heap(), task->memory_bytes);
-    arena_init(&ingest.batch, allocator_heap(), task->memory_bytes);
-    arena_init(&ingest.missing.scrap, allocator_heap(), task->memory_bytes);
-    buf_init(&ingest.topics, &arena, SIZE_MAX);
-    buf_init(&ingest.claims, &arena, SIZE_MAX);
-    task->env->ops->random(task->env, &ingest.id_seed, sizeof ingest.id_seed);
-    ingest__clear_sinks(&ingest, true);
+    ingest__init(&ingest, task, &arena);
     status result = run(&ingest, diag);
     complain(&ingest, result, diag);
-    ingest__clear_sinks(&ingest, true);
-    if (ingest.source != NULL)
-        ingest.source->ops->close(ingest.source);
-    format_destroy(ingest.decoder);
-    registry_close(ingest.registry);
-    arena_deinit(&ingest.missing.scrap);
-    arena_deinit(&ingest.batch);
-    arena_deinit(&ingest.scrap);
-    arena_deinit(&ingest.step);
-    arena_deinit(&arena);
+    ingest__deinit(&ingest);
     *task->remote = remote; /* its texts were in the arena */
     *out_starts_over = ingest.starts_over;
     return result;

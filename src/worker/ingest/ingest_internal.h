@@ -19,6 +19,8 @@
 enum {
     INGEST_PROBLEM_MAX = 600,
     INGEST_EXTRAS_MAX = 10,
+    INGEST_SAMPLES_MAX = 1000, /* messages that the schema of a new table is guessed from */
+    INGEST_SAMPLE_BYTES_MAX = 8 << 20,
     INGEST_STORED_COLUMNS = 9,
     INGEST_RECOUNT_MS = 5000 /* of missing changes, which people may remove */
 };
@@ -280,6 +282,16 @@ static inline status ingest__not_the_message(status result)
     return result.code == STATUS_INVALID ? (status){STATUS_UNSUPPORTED} : result;
 }
 
+/* --- ingest.c --- */
+
+/* `arena` is initialized, and freed with the rest. */
+void ingest__init(struct ingest *ingest, struct worker_task *task, struct arena *arena);
+void ingest__deinit(struct ingest *ingest);
+status ingest__open_decoder(struct ingest *ingest, struct diag *diag);
+/* Borrows all. */
+struct ingest_message ingest__message_of(const struct ingest_partition *partition,
+                                         const struct source_message *from);
+
 /* --- ingest_source.c: partitions --- */
 
 /* Finds or adds a partition. */
@@ -323,6 +335,14 @@ void ingest__tell_indexing(void *context, const struct remote_table *table, uint
 status ingest__take(struct ingest *ingest, const struct ingest_message *message, struct diag *diag);
 /* Makes the tables and reads the values that messages wait for, and adds those messages. */
 status ingest__take_waiting(struct ingest *ingest, struct diag *diag);
+
+status ingest__find_sink(struct ingest *ingest, const struct ingest_message *message,
+                         const struct json *row, struct diag *diag, struct ingest_sink **out);
+/* The request that makes a table for the sink's samples; empty: they have no row. */
+status ingest__guess_table(struct ingest *ingest, struct ingest_sink *sink, struct diag *diag,
+                           struct str *out_request);
+/* Why a message is rejected, as UTF-8 of a limited size. data == NULL: no memory. */
+struct str ingest__reason(struct diag *why, struct arena *arena);
 
 /* --- ingest_decode.c --- */
 
@@ -443,6 +463,8 @@ status ingest__sink(struct ingest *ingest, struct str name, struct diag *diag,
 /* Loads the sink's table into `arena`. */
 status ingest__load(struct ingest *ingest, const struct ingest_sink *sink, struct arena *arena,
                     struct diag *diag, struct remote_table *out);
+struct rows_options ingest__rows_options(const struct ingest *ingest,
+                                         const struct ingest_sink *sink);
 /* Sets `batch`, or `is_missing`. */
 status ingest__begin_batch(struct ingest *ingest, struct ingest_sink *sink, struct diag *diag);
 /* Also begins the batch. Another task may have been first. */

@@ -11,8 +11,6 @@
 #include <inttypes.h>
 
 enum {
-    SAMPLES_MAX = 1000, /* messages that the schema of a new table is guessed from */
-    SAMPLE_BYTES_MAX = 8 << 20,
     REASON_BYTES_MAX = 1000,
     KEY_BYTES_MAX = 1 << 20,
     TEXT_PAUSE_MAX = 64,
@@ -67,6 +65,17 @@ static status ask(struct ingest *ingest, const struct ingest_message *message, s
                 STR_ARG(str_cut(reason, STREAMS_TEXT_MAX / 2)));
 }
 
+/* A reason may quote bytes of the message. */
+struct str ingest__reason(struct diag *why, struct arena *arena)
+{
+    struct str text =
+        arena_copy(arena, str_cut(str_from(diag_message(why, STATUS_INVALID)), REASON_BYTES_MAX));
+    char *bytes = (char *)(uintptr_t)text.data;
+    for (size_t i = str_is_utf8(text) ? text.size : 0; i < text.size; i++)
+        bytes[i] = (unsigned char)bytes[i] < 0x80 ? bytes[i] : '?';
+    return text;
+}
+
 /* Rejects the message if `why` has its fault; other failures are the task's. */
 static status settle(struct ingest *ingest, const struct ingest_message *message, status result,
                      struct diag *why)
@@ -74,15 +83,10 @@ static status settle(struct ingest *ingest, const struct ingest_message *message
     struct ingest_id id = {.is_row = false};
     if (result.code != STATUS_INVALID)
         return result;
-    struct str text = arena_copy(&ingest->scrap, str_from(diag_message(why, result.code)));
+    struct str text = ingest__reason(why, &ingest->scrap);
     if (text.data == NULL)
         return ingest__no_memory(why);
     diag_reset(why);
-    /* A reason may quote bytes of the message. */
-    char *bytes = (char *)(uintptr_t)text.data;
-    text = str_cut(text, REASON_BYTES_MAX);
-    for (size_t i = str_is_utf8(text) ? text.size : 0; i < text.size; i++)
-        bytes[i] = (unsigned char)bytes[i] < 0x80 ? bytes[i] : '?';
     if (ingest__has_keys(ingest))
         TRY(ingest__identify(ingest, message, &ingest->scrap, why, &id));
     if (ingest__carry_holds(ingest, &id))
@@ -142,9 +146,8 @@ static status add_row(struct ingest *ingest, struct ingest_sink *sink,
 
 /* --- tables that are made from their rows --- */
 
-/* An empty request: the samples have no row. */
-static status guess_table(struct ingest *ingest, struct ingest_sink *sink, struct diag *diag,
-                          struct str *out_request)
+status ingest__guess_table(struct ingest *ingest, struct ingest_sink *sink, struct diag *diag,
+                           struct str *out_request)
 {
     const struct pipeline_definition *d = &ingest->definition;
     const struct ingest_message *samples = BUF_ITEMS(sink->samples, struct ingest_message);
@@ -182,7 +185,7 @@ static status make_table(struct ingest *ingest, struct ingest_sink *sink, struct
     size_t count = BUF_COUNT(sink->samples, struct ingest_message);
     struct diag why = {.count = 0};
     struct str request;
-    status guessed = guess_table(ingest, sink, &why, &request);
+    status guessed = ingest__guess_table(ingest, sink, &why, &request);
     if (is_ok(guessed) && request.size > 0)
         TRY(ingest__create_table(ingest, sink, request, diag));
     buf_init(&sink->samples, &sink->arena, SIZE_MAX);
@@ -240,8 +243,8 @@ static status wait_for_table(struct ingest *ingest, struct ingest_sink *sink,
 
 /* --- choosing the table --- */
 
-static status find_sink(struct ingest *ingest, const struct ingest_message *message,
-                        const struct json *row, struct diag *diag, struct ingest_sink **out)
+status ingest__find_sink(struct ingest *ingest, const struct ingest_message *message,
+                         const struct json *row, struct diag *diag, struct ingest_sink **out)
 {
     struct str source;
     if (message->source != NULL && (*out = message->source->sink) != NULL)
@@ -268,7 +271,7 @@ static status place(struct ingest *ingest, const struct ingest_message *message,
     TRY(ingest__decode(ingest, message, &ingest->scrap, diag, &row));
     if (row.record.action == FORMAT_SKIP)
         return OK;
-    TRY(find_sink(ingest, message, row.record.row, diag, &sink));
+    TRY(ingest__find_sink(ingest, message, row.record.row, diag, &sink));
     if (row.record.action == FORMAT_TRUNCATE) {
         TRY(ingest__truncate_check(ingest, sink, message, diag));
         *out_truncated = sink;
@@ -352,8 +355,8 @@ status ingest__take(struct ingest *ingest, const struct ingest_message *message,
     if (ingest->sampled != NULL) {
         struct ingest_sink *sink = ingest->sampled;
         ingest->sampled = NULL;
-        if (BUF_COUNT(sink->samples, struct ingest_message) >= SAMPLES_MAX ||
-            sink->arena.used_bytes >= SAMPLE_BYTES_MAX)
+        if (BUF_COUNT(sink->samples, struct ingest_message) >= INGEST_SAMPLES_MAX ||
+            sink->arena.used_bytes >= INGEST_SAMPLE_BYTES_MAX)
             TRY(make_table(ingest, sink, diag));
     }
     if (!ingest__carry_is_due(ingest))

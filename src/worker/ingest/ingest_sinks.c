@@ -140,6 +140,19 @@ static status open_index(struct ingest *ingest, struct ingest_sink *sink, struct
     return OK;
 }
 
+struct rows_options ingest__rows_options(const struct ingest *ingest,
+                                         const struct ingest_sink *sink)
+{
+    return (struct rows_options){.metadata = sink->table.metadata,
+                                 .evolves = ingest->definition.evolves || sink->is_rejected,
+                                 .key = sink->key,
+                                 .file_bytes = ingest->definition.file_bytes * 5 / 4,
+                                 .tells_places = sink->key != NULL || sink->upsert != NULL,
+                                 .time_unit = (enum rows_unit)ingest->definition.time_unit,
+                                 .has_base64_decimals =
+                                     ingest->definition.format == PIPELINE_DEBEZIUM};
+}
+
 status ingest__begin_batch(struct ingest *ingest, struct ingest_sink *sink, struct diag *diag)
 {
     status loaded = ingest__load(ingest, sink, &sink->arena, diag, &sink->table);
@@ -149,14 +162,7 @@ status ingest__begin_batch(struct ingest *ingest, struct ingest_sink *sink, stru
         return OK;
     }
     TRY(loaded);
-    const struct rows_options options = {.metadata = sink->table.metadata,
-                                         .evolves = ingest->definition.evolves || sink->is_rejected,
-                                         .key = sink->key,
-                                         .file_bytes = ingest->definition.file_bytes * 5 / 4,
-                                         .tells_places = sink->key != NULL || sink->upsert != NULL,
-                                         .time_unit = (enum rows_unit)ingest->definition.time_unit,
-                                         .has_base64_decimals =
-                                             ingest->definition.format == PIPELINE_DEBEZIUM};
+    const struct rows_options options = ingest__rows_options(ingest, sink);
     if (sink->key != NULL)
         TRY(open_index(ingest, sink, diag));
     return rows_create(&options, diag, &sink->batch);
