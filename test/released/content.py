@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a user does in a month, so that a data folder holds something of everything."""
 
+import contextlib
 import datetime
 import decimal
 import json
 import os
 import subprocess
+import tempfile
 import time
 import uuid
 from typing import Any
@@ -23,6 +25,7 @@ from pyiceberg.types import (DoubleType, LongType, NestedField, StringType, Time
                              TimestamptzType)
 from wire import bytes_text, etcd, exchange, quoted
 
+from broker import Broker
 from engines import duckdb_connection
 
 SECRET = "never+shown/again=="
@@ -449,6 +452,38 @@ def compacted(m: Maker, catalog: RestCatalog) -> None:
     assert len(list(table.scan().plan_files())) == 1, "no compaction came"
 
 
+def pipelines(m: Maker) -> None:
+    """One with rejections, a missing change and a table's key; one that asks about a message."""
+    def event(number: int, row: dict[str, Any]) -> dict[str, str]:
+        return {"key": json.dumps({"id": number}),
+                "value": json.dumps({"op": "c", "after": {"id": number, **row}})}
+
+    def has_ended() -> bool:
+        keyed, stops = (m.ask("GET", f"/management/v1/warehouse/lake/pipelines/{name}")
+                        for name in ("keyed", "stops"))
+        return bool(keyed.get("missing-changes") == 1 and stops["state"] == "blocked")
+
+    m.ask("POST", "/v1/lake/namespaces", {"namespace": ["fed"]})
+    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
+        broker = Broker(folder)
+        stack.callback(broker.kill)
+        broker.start()
+        broker.produce(broker.create_topic("orders", 1),
+                       [event(1, {"n": 1}), event(2, {"n": 2}), event(2, {"n": "two"})])
+        for words in ("keyed --table fed.{topic} --time-unit s --kafka-setting client.rack=a",
+                      "stops --table fed.stops --on-reject stop"):
+            m.cli("pipeline", "create", *words.split(), "--brokers", broker.address, "--topic",
+                  "orders", "--format", "debezium", "--freshness", "1s")
+        with subprocess.Popen([m.binary, "worker", "--uri", m.uri, "--queue", "streams"],
+                              stderr=subprocess.DEVNULL) as worker:
+            deadline = time.monotonic() + 120
+            while not has_ended() and time.monotonic() < deadline:
+                time.sleep(0.5)
+            m.cli("pipeline", "pause", "keyed")
+            worker.terminate()
+    assert has_ended(), "the pipelines have not read the topic"
+
+
 def webhooks(m: Maker) -> None:
     """One that is paused, one whose receiver is not there."""
     m.cli("webhook", "create", "index", f"http://{AWAY}:22198/hook", "--allow-private",
@@ -587,6 +622,8 @@ def fill(m: Maker, snapshots: int) -> list[dict[str, Any]]:
         say(step.__name__)
         step(m)
     compacted(m, catalog)
+    say("pipelines")
+    pipelines(m)
     # The suite commits to this one.
     m.ask("POST", "/v1/lake/namespaces", {"namespace": ["next"]})
     catalog.create_table(("next", "t"), schema=pa.schema([pa.field("id", pa.int64())])).append(
