@@ -56,12 +56,12 @@ static void set_metrics(struct metrics *metrics, const struct seen *seen, bool r
         uint32_t state = gauges[i] == METRIC_PIPELINE_STATE ? seen->state : 0;
         if (gauges[i] == METRIC_PIPELINE_COMMIT_AGE && seen->counts.commits == 0)
             continue;
-        if (gauges[i] == METRIC_PIPELINE_LAG && seen->lag == 0 && !seen->knows_lag)
-            continue;
+        bool is_unknown = gauges[i] == METRIC_PIPELINE_LAG && seen->lag == 0 && !seen->knows_lag;
+        int64_t value = is_unknown ? -1 : (int64_t)values[i];
         if (resets)
             metric_set(metrics, gauges[i], metric_labels(name, state, 0), 0);
         else
-            metric_gauge_add(metrics, gauges[i], metric_labels(name, state, 0), (int64_t)values[i]);
+            metric_gauge_add(metrics, gauges[i], metric_labels(name, state, 0), value);
     }
 }
 
