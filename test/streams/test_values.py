@@ -121,9 +121,10 @@ def test_times_and_json_as_people_send_them(group: Any) -> None:
 
 def test_keys_in_binary_forms_and_keys_that_differ(group: Any) -> None:
     # 825373492 has the bytes of the text "1234".
-    forms = {"int": (IntegerSerializer(), [1234, 825373492]),
-             "long": (struct.Struct(">q").pack, [7, -(1 << 40)]),
-             "double": (DoubleSerializer(), [0.5, 0.1])}
+    forms: dict[str, Any] = {
+        "int": (IntegerSerializer(), [1234, 825373492]),
+        "long": (struct.Struct(">q").pack, [7, -(1 << 40)]),
+        "double": (DoubleSerializer(), [0.5, 0.1])}
     with roomy_lake(group) as here:
         # Iceberg allows no double as an identifier field, so a pipeline does not make this table.
         here.catalog().create_table("db.double", pyarrow.schema({"id": pyarrow.float64()}))
