@@ -31,6 +31,8 @@ def _load_demo():
 demo = _load_demo()
 PATIENCE_S = 60  # for an answer that must come, on a machine that is busy with other things
 Skip = runner.Skip
+with open(os.path.join(ROOT, "src", "state", "kv", "cluster_version.def")) as _table:
+    NEWEST = sum(line.startswith("CLUSTER_VERSION(") for line in _table)  # of today's program
 
 
 def expect(condition, text):

@@ -7,9 +7,8 @@ import pathlib
 import time
 import urllib.request
 
-from harness import expect, make_namespace, namespaces, wait_for
+from harness import NEWEST, expect, make_namespace, namespaces, wait_for
 
-NEWEST = 5
 HOLD = ["--hold-version", "2"]
 
 

@@ -8,8 +8,8 @@ from harness import ROOT, TARN, expect
 WITHOUT_ACCESS, WITH_ACCESS, LAST = EARLIER = [
     os.path.join(ROOT, "build", "earlier", commit, "tarn")
     for commit in ("462cdd7", "c0ddf19", "73f625fd")]
-PREVIOUS = os.path.join(ROOT, "build", "earlier", "cd06b11d", "tarn")
-NEWEST = 5  # the cluster version of today's program
+PREVIOUS = os.path.join(ROOT, "build", "earlier", "83f68b1f", "tarn")
+PREVIOUS_VERSION = 5
 HOLD = ("--hold-version", "2")
 
 

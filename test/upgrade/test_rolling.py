@@ -6,8 +6,8 @@ import threading
 import time
 
 from careful import CarefulClient, table_of
-from harness import TARN, demo, expect, make_namespace, wait_for
-from programs import HOLD, NEWEST, PREVIOUS, WITH_ACCESS, WITHOUT_ACCESS, roll, run, three
+from harness import NEWEST, TARN, demo, expect, make_namespace, wait_for
+from programs import HOLD, PREVIOUS, PREVIOUS_VERSION, WITH_ACCESS, WITHOUT_ACCESS, roll, run, three
 
 
 @contextlib.contextmanager
@@ -80,7 +80,7 @@ def test_upgrade_goes_back_half_way_and_then_through(group):
 def test_upgrade_from_the_previous_version(group):
     nodes = three(group, PREVIOUS)
     with load(group) as go_on:
-        roll_under_load(group, go_on, TARN, ("--hold-version", str(NEWEST - 1)))
+        roll_under_load(group, go_on, TARN, ("--hold-version", str(PREVIOUS_VERSION)))
         roll_under_load(group, go_on, PREVIOUS, nodes=nodes[:1])
         roll_under_load(group, go_on, TARN)
         until_risen(group)

@@ -10,8 +10,9 @@ import shutil
 import subprocess
 import time
 
-from harness import PATIENCE_S, TARN, expect, fill, make_namespace, namespaces, request, wait_for
-from programs import EARLIER, HOLD, NEWEST, WITH_ACCESS, WITHOUT_ACCESS, run, three
+from harness import (NEWEST, PATIENCE_S, TARN, expect, fill, make_namespace, namespaces, request,
+                     wait_for)
+from programs import EARLIER, HOLD, WITH_ACCESS, WITHOUT_ACCESS, run, three
 
 REFUSAL = f"the data folder has format {NEWEST}; this version reads 1"
 
