@@ -8,12 +8,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-enum {
-    SETTINGS_BYTES = 1 << 20,
-    TOPICS_MAX = 8192,
-    TOPIC_NAME_MAX = 249,
-    QUEUED_MESSAGE_BYTES = 512 /* what the library keeps beside each message that waits */
-};
+enum { SETTINGS_BYTES = 1 << 20, TOPICS_MAX = 8192, TOPIC_NAME_MAX = 249 };
 
 /* --- settings --- */
 
@@ -132,7 +127,7 @@ static status set_fixed(const struct setup *setup, bool reads)
         {"queued.max.messages.kbytes",
          arena_printf(setup->arena, "%" PRIu64, o->ahead_bytes >> 10)},
         {"queued.min.messages",
-         arena_printf(setup->arena, "%" PRIu64, o->ahead_bytes / QUEUED_MESSAGE_BYTES)}};
+         arena_printf(setup->arena, "%" PRIu64, o->ahead_bytes / KAFKA_QUEUED_MESSAGE_BYTES)}};
     /* A broker sends one batch of messages even if it is larger than the fetch. */
     const struct setting asking[] = {
         {"group.id",
@@ -322,6 +317,7 @@ static void close_client(struct kafka_client *client)
 {
     if (client->native == NULL)
         return;
+    kafka__free_batch(client);
     for (size_t i = 0; i < client->handle_count; i++)
         for (size_t p = 0; p < client->handles[i].tag_count; p++)
             if (client->handles[i].tags[p] != NULL)

@@ -12,6 +12,10 @@
 #include <librdkafka/rdkafka.h>
 
 enum { KAFKA_ERROR_MAX = 480, KAFKA_WAIT_MS_LEAST = 2000, KAFKA_WAIT_MS_MOST = 60000 };
+enum {
+    KAFKA_BATCH_MAX = 1024,
+    KAFKA_QUEUED_MESSAGE_BYTES = 512 /* what the library keeps beside each message that waits */
+};
 
 struct kafka_handle {
     rd_kafka_topic_t *topic;
@@ -21,6 +25,9 @@ struct kafka_handle {
 struct kafka_client {
     rd_kafka_t *native;
     rd_kafka_queue_t *messages;
+    /* Taken from that queue. Those before `batch_at` are visited. NULL: its partition was stopped. */
+    rd_kafka_message_t *batch[KAFKA_BATCH_MAX];
+    size_t batch_at, batch_count;
     struct kafka_handle *handles;
     size_t handle_count;
     char error[KAFKA_ERROR_MAX]; /* the last one; empty: none since an answer */
@@ -73,6 +80,10 @@ bool kafka__has_tokens(const struct kafka_options *options);
 status kafka__check_login(struct kafka_options *options, struct diag *diag);
 /* Runs on a thread of the library. `options` does not change. */
 void kafka__refresh_token(rd_kafka_t *client, const struct kafka_options *options);
+
+/* --- read.c --- */
+
+void kafka__free_batch(struct kafka_client *client);
 
 /* --- ask.c, read.c: as in struct source_ops --- */
 

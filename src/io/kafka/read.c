@@ -4,13 +4,16 @@
  *
  * The library goes on behind a batch that it cannot read, but tells so first, in the same queue. So
  * each of its errors ends the reading, unless it is known to leave the next offset where it is.
+ *
+ * A thread of the library allocates each message, and the reader frees it. Freed one by one, they
+ * would keep the two threads at the same lock of the allocator. So they are freed in batches.
  */
 #include "io/env/env.h"
 #include "io/kafka/kafka_internal.h"
 
 #include <stdio.h>
 
-enum { PARTITION_MAX = 1 << 20, PEEK_STEP_MS = 50, PEEK_MS_LEAST = 10000 };
+enum { PARTITION_MAX = 1 << 20, PEEK_STEP_MS = 50, PEEK_MS_LEAST = 10000, PREFETCH_AHEAD = 4 };
 
 struct visiting {
     struct kafka *kafka;
@@ -49,6 +52,27 @@ static status start_at(struct kafka_client *client, const struct source_place *f
     return OK;
 }
 
+void kafka__free_batch(struct kafka_client *client)
+{
+    for (size_t i = 0; i < client->batch_count; i++)
+        if (client->batch[i] != NULL)
+            rd_kafka_message_destroy(client->batch[i]);
+    client->batch_at = client->batch_count = 0;
+}
+
+/* The partition may be started again, at another offset. */
+static void drop_from_batch(struct kafka_client *client, const rd_kafka_topic_t *topic,
+                            int32_t partition)
+{
+    for (size_t i = client->batch_at; i < client->batch_count; i++) {
+        rd_kafka_message_t *native = client->batch[i];
+        if (native == NULL || native->rkt != topic || native->partition != partition)
+            continue;
+        rd_kafka_message_destroy(native);
+        client->batch[i] = NULL;
+    }
+}
+
 static void stop_at(struct kafka_client *client, struct str topic, int32_t partition)
 {
     for (size_t i = 0; i < client->handle_count; i++) {
@@ -57,6 +81,7 @@ static void stop_at(struct kafka_client *client, struct str topic, int32_t parti
             (size_t)partition >= handle->tag_count || handle->tags[partition] == NULL)
             continue;
         (void)rd_kafka_consume_stop(handle->topic, partition);
+        drop_from_batch(client, handle->topic, partition);
         handle->tags[partition] = NULL;
     }
 }
@@ -123,9 +148,9 @@ static bool translate_error(struct kafka_client *client, const rd_kafka_message_
     return out->event == SOURCE_OUT_OF_RANGE || !is_asked_again(native->err);
 }
 
-static void take(rd_kafka_message_t *native, void *context)
+/* False: the visitor wants no more. */
+static bool take(struct visiting *v, rd_kafka_message_t *native)
 {
-    struct visiting *v = context;
     struct source_message message = {
         .event = SOURCE_MESSAGE,
         .tag = tag_of(v, native),
@@ -137,20 +162,57 @@ static void take(rd_kafka_message_t *native, void *context)
         .source = &v->kafka->base,
         .native = native};
     if (message.tag == NULL)
-        return;
+        return true;
     if (native->err == RD_KAFKA_RESP_ERR_NO_ERROR) {
         message.time_ms = rd_kafka_message_timestamp(native, NULL);
         v->client->error[0] = '\0';
     } else if (!translate_error(v->client, native, &message)) {
-        return;
+        return true;
     }
     if (message.event == SOURCE_MESSAGE && (message.at.size == 0 || message.next.size == 0)) {
         message.event = SOURCE_BROKEN;
         message.value = STR("a message has an offset that Kafka does not allow");
     }
     v->count++;
-    if (!v->visit(v->context, &message))
-        rd_kafka_yield(v->client->native);
+    return v->visit(v->context, &message);
+}
+
+/* The library would wait until a batch is full, so only a single message is waited for. */
+static bool next_batch(struct kafka_client *client, uint32_t wait_ms)
+{
+    kafka__free_batch(client);
+    ssize_t count =
+        rd_kafka_consume_batch_queue(client->messages, 0, client->batch, KAFKA_BATCH_MAX);
+    if (count <= 0 && wait_ms > 0)
+        count = rd_kafka_consume_batch_queue(client->messages, (int)wait_ms, client->batch, 1);
+    client->batch_count = count > 0 ? (size_t)count : 0;
+    return count > 0;
+}
+
+/* Another core has written the message. */
+static void prefetch(const struct kafka_client *client, size_t at)
+{
+    const rd_kafka_message_t *native = at < client->batch_count ? client->batch[at] : NULL;
+    for (size_t i = 0; native != NULL && i < native->len && i < 256; i += 64)
+        __builtin_prefetch((const char *)native->payload + i);
+}
+
+/* It ends after as much as the library fetches ahead, since more may come all the time. */
+static void take_all(struct visiting *v, uint32_t wait_ms)
+{
+    struct kafka_client *client = v->client;
+    uint64_t bytes = 0;
+    while (
+        bytes <= v->kafka->options.ahead_bytes &&
+        (client->batch_at < client->batch_count || next_batch(client, bytes == 0 ? wait_ms : 0))) {
+        rd_kafka_message_t *native = client->batch[client->batch_at++];
+        if (native == NULL)
+            continue;
+        prefetch(client, client->batch_at + PREFETCH_AHEAD);
+        bytes += native->len + native->key_len + KAFKA_QUEUED_MESSAGE_BYTES;
+        if (!take(v, native))
+            return;
+    }
 }
 
 size_t kafka__read(struct source *self, uint32_t wait_ms, source_visit *visit, void *context)
@@ -158,7 +220,7 @@ size_t kafka__read(struct source *self, uint32_t wait_ms, source_visit *visit, v
     struct kafka *kafka = kafka__of(self);
     struct visiting v = {kafka, &kafka->reading, visit, context};
     (void)rd_kafka_poll(kafka->reading.native, 0);
-    (void)rd_kafka_consume_callback_queue(kafka->reading.messages, (int)wait_ms, take, &v);
+    take_all(&v, wait_ms);
     return v.count;
 }
 
@@ -183,12 +245,12 @@ status kafka__peek(struct source *self, const struct source_place *at, source_vi
     struct visiting v = {kafka, &kafka->asking, take_one, &peeking};
     uint64_t end_ns =
         env->ops->monotonic_ns(env) + (uint64_t)i64_max(kafka->wait_ms, PEEK_MS_LEAST) * 1000000;
-    /* What an earlier peek has left would count as a full queue. It has no tag any more. */
-    (void)rd_kafka_consume_callback_queue(kafka->asking.messages, 0, take, &v);
-    v.handle = NULL;
+    /* What an earlier peek has left would count as a full queue. */
+    while (next_batch(&kafka->asking, 0))
+        continue;
     TRY(start_at(&kafka->asking, at, kafka, diag));
     while (v.count == 0 && env->ops->monotonic_ns(env) < end_ns)
-        (void)rd_kafka_consume_callback_queue(kafka->asking.messages, PEEK_STEP_MS, take, &v);
+        take_all(&v, PEEK_STEP_MS);
     stop_at(&kafka->asking, at->topic, at->partition);
     return v.count > 0
                ? OK
