@@ -51,3 +51,20 @@ def test_a_worker_writes_only_its_tables(lab: Lab) -> None:
                  "TaskFencedException")
     assert_error(worker.send("POST", P + "/p/report", report), 409, "TaskFencedException")
     assert "sesame" not in json.dumps(admin.audit()) + lab.log()
+
+
+def test_stored_secrets_follow_no_other_server(lab: Lab) -> None:
+    admin = lab.shop("--worker", "off")
+    made = {"name": "p", "brokers": "127.0.0.1:1", "topics": ["c"], "table": "clicks",
+            "namespace": ["shop"], "security": "sasl-tls", "sasl-user": "etl"}
+    secrets = {"secrets": {"sasl-password": "sesame"}}
+    admin.ok("POST", P, made | secrets)
+    for change in ({"brokers": "127.0.0.1:2"}, {"security": "sasl"},
+                   {"registry": "http://127.0.0.1:2"},
+                   {"sasl-mechanism": "OAUTHBEARER", "token-url": "http://127.0.0.1:2"},
+                   {"kafka-settings": {"ssl.endpoint.identification.algorithm": "none"}}):
+        admin.gets(400, "PUT", P + "/p", made | change)
+    assert admin.ok("PUT", P + "/p", made | {"freshness-ms": 2000})["has-secrets"]
+    admin.ok("PUT", P + "/p", made | {"brokers": "127.0.0.1:2"} | secrets)
+    admin.ok("PUT", P + "/p", made | {"secrets": {}})
+    admin.ok("PUT", P + "/p", made | {"brokers": "127.0.0.1:3"})

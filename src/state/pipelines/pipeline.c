@@ -130,6 +130,42 @@ static status release_tables(struct streams_context *context,
     return OK;
 }
 
+static bool is_same(const struct json *a, const struct json *b)
+{
+    return json_is_null(a) || json_is_null(b) ? json_is_null(a) == json_is_null(b)
+                                              : json_equal(a, b);
+}
+
+/* The first field that differs, among those that decide who gets the secrets. NULL: none. */
+static const char *changed_receiver(const struct json *before, const struct json *now)
+{
+    static const char *const fields[] = {"brokers",        "security",          "sasl-mechanism",
+                                         "ca-certificate", "token-url",         "registry",
+                                         "registry-api",   "registry-token-url"};
+    static const char *const check = "ssl.endpoint.identification.algorithm";
+    for (size_t i = 0; i < COUNTOF(fields); i++)
+        if (!is_same(json_get(before, fields[i]), json_get(now, fields[i])))
+            return fields[i];
+    return is_same(json_get(json_get(before, "kafka-settings"), check),
+                   json_get(json_get(now, "kafka-settings"), check))
+               ? NULL
+               : check;
+}
+
+status streams_check_receivers(struct streams_context *context, struct str name,
+                               const struct json *definition)
+{
+    struct streams_pipeline pipeline;
+    TRY(streams_get(context, name, &pipeline));
+    const char *field = changed_receiver(pipeline.json, definition);
+    if (field == NULL || pipeline.secrets.size == 0)
+        return OK;
+    return FAIL(context->catalog->diag, INVALID,
+                "another \"%s\" could send the stored secrets to another server: give "
+                "\"secrets\" again, or {} to remove them",
+                field);
+}
+
 status streams_replace(struct streams_context *context, struct str name,
                        const struct json *definition, const struct str *secrets)
 {

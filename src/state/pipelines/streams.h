@@ -133,6 +133,9 @@ status streams_create(struct streams_context *context, const struct json *defini
 /* Keeps the offsets, and starts the tasks anew. `secrets` NULL: the stored ones stay. */
 status streams_replace(struct streams_context *context, struct str name,
                        const struct json *definition, const struct str *secrets);
+/* INVALID: with this definition the stored secrets could reach another server. */
+status streams_check_receivers(struct streams_context *context, struct str name,
+                               const struct json *definition);
 status streams_delete(struct streams_context *context, struct str name);
 /* Cancels the tasks of all pipelines of a warehouse that is dropped. */
 status streams_stop_all(struct streams_context *context);

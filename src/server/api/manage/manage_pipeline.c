@@ -229,6 +229,9 @@ status manage__pipeline_replace(struct manage_call *call, struct streams_context
 {
     bool keeps = json_is_null(json_get(call->body, "secrets"));
     TRY(take_ownership(call, context));
+    /* The right to replace a pipeline is no right to learn its secrets. */
+    if (keeps && call->access->is_enforced)
+        TRY(streams_check_receivers(context, call->ident.name, call->body));
     TRY(streams_replace(context, call->ident.name, call->body, keeps ? NULL : &call->sealed));
     return show(call, context, call->ident.name);
 }
