@@ -154,10 +154,10 @@ def check(here: Lake, source: debezium.Database, table: Table, state: Any, prefi
               if key not in lacking and columns - unfilled}
     expect(not silent, f"seed {SEED}: {name} differs without a word in {silent}: {state}")
     if name in ("calm", "rekeyed") or (name == "moved" and not table.is_postgres):
-        expect(not differences and not lacking and not unfilled,
+        expect(not differences and not lacking and (name != "rekeyed" or not unfilled),
                f"seed {SEED}: {name} {differences} {lacking} {unfilled}")
     if name == "filled":
-        expect(unfilled == {"given", "remark"}, unfilled)
+        expect({"given", "remark"} <= unfilled <= {"given", "remark", "note", "*"}, unfilled)
 
 
 def follow(group: Any, kind: type[debezium.Database], prefix: str) -> None:

@@ -147,27 +147,38 @@ def test_what_cannot_be_applied_is_told(group: Any) -> None:
         expect("unfilled" not in here.manage("GET", "/t"), "the columns are filled")
 
 
-def test_a_drop_and_a_later_new_column_are_no_rename(group: Any) -> None:
-    def typed(key: int, **row: Any) -> dict[str, Any]:
-        fields = [{"field": name, "type": "int32", "optional": name != "id"}
-                  for name in ("id", *row)]
+def test_each_change_of_columns_that_may_hide_values_is_named(group: Any) -> None:
+    def typed(key: int, **types: str) -> dict[str, Any]:
+        fields = [{"field": name, "type": kind, "optional": name != "id"}
+                  for name, kind in {"id": "int32", **types}.items()]
         schema = {"type": "struct", "optional": False, "fields": [
             {"field": "after", "type": "struct", "optional": True, "fields": fields},
             {"field": "op", "type": "string", "optional": False}]}
-        plain = event("c", key, **row)
+        plain = event("c", key, **dict.fromkeys(types, 1))
         return {**plain,
                 "value": json.dumps({"schema": schema, "payload": json.loads(plain["value"])})}
+    steps = [  # the event's columns, whether a new task reads it, what is named
+        ({"a": "int32", "b": "double"}, False, None),
+        ({"a": "int64", "b": "double"}, False, None),
+        ({"a": "int64", "b": "double", "c": "int32"}, False, "c"),  # its default may be dropped
+        ({"a": "int64", "b": "double"}, False, "c"),  # it may have taken the name b
+        ({"a": "int64", "b": "int32"}, False, "b"),
+        ({"b": "int32", "a": "int64"}, False, "b, a"),
+        ({"b": "int64", "a": "int64"}, True, None),
+        ({"b": "int64", "a": "int64", "d": "int32"}, True, "d"),
+        ({"b": "int64", "a": "int64"}, True, "*")]
     with lake(group) as here:
         topic = here.topic()
-        here.broker.produce(topic, [typed(1, a=1), typed(2)])
         here.pipeline("t", topic, format="debezium")
-        here.committed("t", 2)
-        for count, column, unfilled in ((3, "b", None), (4, "c", [{"table": "t", "columns": "c"}])):
-            here.manage("POST", "/t/pause")
-            here.broker.produce(topic, [typed(count, **{column: 1})])
-            here.manage("POST", "/t/resume")
+        for count, (types, restarts, named) in enumerate(steps, 1):
+            if restarts:
+                here.manage("POST", "/t/pause")
+                here.manage("POST", "/t/resume")
+            here.broker.produce(topic, [typed(count, **types)])
             seen = here.committed("t", count)
-            expect(seen.get("unfilled") == unfilled and seen["rejected"] == 0, seen)
+            expect(seen.get("unfilled") == (named and [{"table": "t", "columns": named}]) and
+                   seen["rejected"] == 0, f"{count}: {seen}")
+            here.manage("POST", "/t/resume", {"from": "filled"})
 
 
 def test_a_changed_key_is_asked_about(group: Any) -> None:

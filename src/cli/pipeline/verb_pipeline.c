@@ -173,8 +173,8 @@ static void explain_unfilled(struct cli *cli, FILE *file, const struct json *pip
     if (iter.left == 0)
         return;
     fprintf(file,
-            "%.*s has tables that may differ from their source. These columns were added with a "
-            "default or renamed, and earlier rows got no events:\n",
+            "%.*s has tables that may differ from their source. These columns were added, dropped, "
+            "renamed or retyped there, and earlier rows got no events (*: one of them):\n",
             STR_ARG(name));
     while (json_next(&iter, NULL, &item)) {
         fputs("  ", file);

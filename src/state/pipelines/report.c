@@ -289,7 +289,7 @@ static status write_tables(const struct report *report, struct json_writer *w)
         const struct streams_change told = {.table = tables[i].table,
                                             .source = tables[i].source,
                                             .key = tables[i].key,
-                                            .event_columns = tables[i].event_columns};
+                                            .event_shape = tables[i].event_shape};
         fields_write(w, &tables__change_fields, &told);
     }
     jw_end(w);

@@ -74,6 +74,8 @@ struct streams_reasons {
 };
 /* Keeps the reason's text. */
 void streams_reasons_add(struct streams_reasons *reasons, struct streams_reason reason);
+/* Adds a name to a list as "a, b", unless it is there or the list is full. */
+void streams_names_add(struct buf *list, struct str name);
 
 /* Texts are in the arena. */
 struct streams_pipeline {

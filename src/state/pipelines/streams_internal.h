@@ -127,7 +127,7 @@ struct streams_change {
     struct str source;      /* the topic or the route that has given the table its name */
     const struct json *key; /* the columns that change events name as their key */
     struct str unfilled;    /* "a, b": columns whose values earlier rows may lack */
-    uint64_t event_columns; /* how many its last change event had; 0: not known */
+    uint64_t event_shape;   /* a hash of its last change event's columns; 0: not known */
     bool is_emptied;        /* by this commit; never stored */
 };
 extern const struct fields tables__change_fields;

@@ -28,7 +28,7 @@ static const struct field change_items[] = {CHANGE("table", TEXT, table),
                                             CHANGE("source", TEXT, source),
                                             CHANGE("key", VALUE, key),
                                             CHANGE("unfilled", TEXT, unfilled),
-                                            CHANGE("event-columns", U64, event_columns)};
+                                            CHANGE("event-shape", U64, event_shape)};
 const struct fields tables__change_fields = {change_items, COUNTOF(change_items),
                                              "a pipeline's table", .row_status = STATUS_CORRUPT};
 
@@ -65,22 +65,33 @@ status tables__look(struct streams_context *context, const struct streams_pipeli
     return OK;
 }
 
+void streams_names_add(struct buf *list, struct str name)
+{
+    struct str listed;
+    for (struct str rest = buf_view(list); str_split(&rest, ',', &listed);)
+        if (str_eq(str_trim(listed), name))
+            return;
+    if (list->size < STREAMS_TEXT_MAX && name.size > 0)
+        buf_printf(list, "%s%.*s", list->size > 0 ? ", " : "",
+                   STR_ARG(str_cut(name, STREAMS_TEXT_MAX)));
+}
+
 static status join_unfilled(struct streams_context *context, struct streams_pipeline *pipeline,
                             struct str before, struct streams_change *now)
 {
+    struct buf list;
+    struct str name;
     pipeline->unfilled_tables -= before.size > 0 ? 1 : 0;
     if (now->is_emptied || now->snapshot == CATALOG_NO_SNAPSHOT)
         before = STR("");
     if (now->unfilled.size > 0)
         pipeline->unfilled_ms = streams__now(context);
-    if (now->unfilled.size == 0 || str_eq(before, now->unfilled))
-        now->unfilled = before;
-    else if (before.size > 0)
-        now->unfilled = arena_printf(context->catalog->arena, "%.*s, %.*s", STR_ARG(before),
-                                     STR_ARG(now->unfilled));
-    if (before.size > 0 && now->unfilled.data == NULL)
-        return FAIL(context->catalog->diag, NOMEM, "could not list columns: no memory");
-    now->unfilled = str_cut(now->unfilled, STREAMS_TEXT_MAX);
+    buf_init(&list, context->catalog->arena, SIZE_MAX);
+    buf_str(&list, before);
+    for (struct str rest = now->unfilled; str_split(&rest, ',', &name);)
+        streams_names_add(&list, str_trim(name));
+    TRY(buf_finish(&list, "the unfilled columns", context->catalog->diag));
+    now->unfilled = str_cut(buf_view(&list), STREAMS_TEXT_MAX);
     pipeline->unfilled_tables += now->unfilled.size > 0 && now->snapshot != CATALOG_NO_SNAPSHOT;
     return OK;
 }
@@ -97,7 +108,7 @@ status tables__watch(struct streams_context *context, struct streams_pipeline *p
     TRY(streams__read(context, &key, &tables__change_fields, &before, &found));
     now.source = now.source.size > 0 ? now.source : before.source;
     now.key = now.key != NULL ? now.key : before.key;
-    now.event_columns = now.event_columns > 0 ? now.event_columns : before.event_columns;
+    now.event_shape = now.event_shape > 0 ? now.event_shape : before.event_shape;
     TRY(join_unfilled(context, pipeline, before.unfilled, &now));
     if (change->snapshot == CATALOG_NO_SNAPSHOT) {
         pipeline->table_count -= found ? 1 : 0;
@@ -134,8 +145,8 @@ status tables__claim(struct streams_context *context, const struct streams_pipel
         return OK;
     TRY(json_opt_str(claim, "source", "a table", diag, &change->source, &found));
     TRY(json_opt_str(claim, "unfilled", "a table", diag, &change->unfilled, &found));
-    (void)json_as_u64(json_get(claim, "event-columns"), &change->event_columns);
-    change->event_columns = u64_min(change->event_columns, UINT32_MAX);
+    (void)json_as_u64(json_get(claim, "event-shape"), &change->event_shape);
+    change->event_shape = u64_min(change->event_shape, UINT32_MAX);
     (void)json_as_bool(json_get(claim, "emptied"), &change->is_emptied);
     change->key = json_get(claim, "key");
     if (change->source.size > NAME_BYTES_MAX || (change->key != NULL && !is_key(change->key)))

@@ -117,26 +117,3 @@ status debezium_row(const struct debezium_change *change, struct row_text *text,
     buf_byte(&text->out, '}');
     return row_finish(text, arena, out);
 }
-
-static const struct json *field_of(const struct json *schema, struct str wanted)
-{
-    const struct json *field;
-    struct str name;
-    for (struct json_iter iter = json_iter(json_get(schema, "fields"));
-         json_next(&iter, NULL, &field);)
-        if (json_as_str(json_get(field, "field"), &name) && str_eq(name, wanted))
-            return field;
-    return NULL;
-}
-
-enum debezium_fill debezium_fill_of(const struct json *message, struct str column)
-{
-    const struct json *field =
-        field_of(field_of(json_get(message, "schema"), STR("after")), column);
-    bool is_optional = false;
-    if (field == NULL)
-        return DEBEZIUM_FILL_UNKNOWN;
-    (void)json_as_bool(json_get(field, "optional"), &is_optional);
-    return is_optional && json_is_null(json_get(field, "default")) ? DEBEZIUM_FILLS_NULL
-                                                                   : DEBEZIUM_FILLS_VALUE;
-}

@@ -22,8 +22,3 @@ status debezium_row(const struct debezium_change *change, struct row_text *text,
 /* Whether the value stands for one that the database did not send. */
 bool debezium_is_placeholder(const struct json *value);
 bool debezium_has_placeholder(const struct json *row);
-
-/* What the rows of the source have got when this column was added. Only an event in JSON with its
- * schema tells that. `message` is the whole of it, or NULL. */
-enum debezium_fill { DEBEZIUM_FILL_UNKNOWN, DEBEZIUM_FILLS_NULL, DEBEZIUM_FILLS_VALUE };
-enum debezium_fill debezium_fill_of(const struct json *message, struct str column);

@@ -37,17 +37,17 @@ status ingest__claims_read(struct ingest *ingest, const struct json *tables, str
     for (struct json_iter iter = json_iter(tables); json_next(&iter, NULL, &item);) {
         struct ingest_claim claim = {.key = json_get(item, "key")};
         (void)json_as_str(json_get(item, "source"), &claim.source);
-        (void)json_as_u64(json_get(item, "event-columns"), &claim.event_columns);
+        (void)json_as_u64(json_get(item, "event-shape"), &claim.event_shape);
         TRY(json_need_str(item, "table", "a table", diag, &claim.table));
         buf_append(&ingest->claims, &claim, sizeof claim);
     }
     return buf_finish(&ingest->claims, "the tables of a pipeline", diag);
 }
 
-uint64_t ingest__claimed_columns(const struct ingest *ingest, const struct ingest_sink *sink)
+uint64_t ingest__claimed_shape(const struct ingest *ingest, const struct ingest_sink *sink)
 {
     const struct ingest_claim *claim = claim_of(ingest, sink->name);
-    return claim != NULL ? claim->event_columns : 0;
+    return claim != NULL ? claim->event_shape : 0;
 }
 
 void ingest__claims_write(const struct ingest *ingest, struct json_writer *w)
@@ -68,9 +68,9 @@ void ingest__claims_write(const struct ingest *ingest, struct json_writer *w)
             jw_key(w, "key");
             jw_value(w, sink->told_key);
         }
-        if (sink->columns.last_count > 0) {
-            jw_key(w, "event-columns");
-            jw_u64(w, sink->columns.last_count);
+        if (sink->columns.shape != 0) {
+            jw_key(w, "event-shape");
+            jw_u64(w, sink->columns.shape);
         }
         if (sink->empties) {
             jw_key(w, "emptied");
@@ -88,7 +88,7 @@ void ingest__claims_write(const struct ingest *ingest, struct json_writer *w)
 status ingest__claims_keep(struct ingest *ingest, const struct ingest_sink *sink, struct diag *diag)
 {
     struct ingest_claim fresh = {.key = NULL}, *claim = claim_of(ingest, sink->name);
-    if (sink->source.size == 0 && sink->told_key == NULL && sink->columns.last_count == 0)
+    if (sink->source.size == 0 && sink->told_key == NULL && sink->columns.shape == 0)
         return OK;
     if (claim == NULL && (fresh.table = arena_copy(ingest->arena, sink->name)).data == NULL)
         return ingest__no_memory(diag);
@@ -98,8 +98,8 @@ status ingest__claims_keep(struct ingest *ingest, const struct ingest_sink *sink
         return ingest__no_memory(diag);
     if (claim->key == NULL && sink->told_key != NULL)
         TRY(copy_key(sink->told_key, ingest->arena, diag, &claim->key));
-    if (sink->columns.last_count > 0)
-        claim->event_columns = sink->columns.last_count;
+    if (sink->columns.shape != 0)
+        claim->event_shape = sink->columns.shape;
     if (claim == &fresh)
         buf_append(&ingest->claims, &fresh, sizeof fresh);
     return buf_finish(&ingest->claims, "the tables of a pipeline", diag);
@@ -220,9 +220,11 @@ status ingest__claim_key(struct ingest *ingest, struct ingest_sink *sink,
     if (ingest->question.table.data == NULL)
         return ingest__no_memory(diag);
     TRY(copy_key(told, ingest->arena, diag, &ingest->question.key));
-    return FAIL(diag, FENCED,
-                "the key of the events for the table %.*s changes from %.*s to %.*s. A row without "
-                "a value in a column of the new key would never be replaced: fill such columns "
-                "before you go on",
-                STR_ARG(sink->name), STR_ARG(before), STR_ARG(now));
+    return FAIL(
+        diag, FENCED, "the key of the events for the table %.*s changes from %.*s to %.*s. %s",
+        STR_ARG(sink->name), STR_ARG(before), STR_ARG(now),
+        json_size(told) == 0
+            ? "Without a key no row can be replaced or deleted"
+            : "A row without a value in a column of the new key would never be replaced: fill "
+              "such columns before you go on");
 }

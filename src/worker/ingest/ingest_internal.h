@@ -93,10 +93,12 @@ struct ingest_decoded {
 
 /* Of a table's change events. */
 struct ingest_columns {
-    struct buf known;    /* uint64_t[]: hashes of their names */
-    uint64_t last_print; /* of the last event's names; 0: there was none */
-    size_t last_count;
-    struct buf unfilled; /* "a, b": earlier rows may lack their values. Empty after a commit */
+    struct buf known;        /* uint64_t[]: hashes of their names */
+    uint64_t last_print;     /* of the last event's names; 0: there was none */
+    bool has_rows;           /* from earlier events */
+    const struct json *type; /* of the last event, if it had one and the table has one topic */
+    uint32_t shape;          /* a hash of that type; 0: none */
+    struct buf unfilled;     /* "a, b": earlier rows may lack their values. Empty after a commit */
 };
 
 /* A table, and the rows for it that are not committed. */
@@ -159,7 +161,7 @@ struct ingest_carry {
 /* What the catalog keeps of a table, as in struct ingest_sink. */
 struct ingest_claim {
     struct str table, source;
-    uint64_t event_columns; /* of its last committed event; 0: not known */
+    uint64_t event_shape; /* of its last committed event; 0: not known */
     const struct json *key;
 };
 /* About one message. The failure that comes with it has its text. */
@@ -364,7 +366,7 @@ status ingest__identify(struct ingest *ingest, const struct ingest_message *mess
 
 /* `tables` of the first answer, which must live as long as `arena`. */
 status ingest__claims_read(struct ingest *ingest, const struct json *tables, struct diag *diag);
-uint64_t ingest__claimed_columns(const struct ingest *ingest, const struct ingest_sink *sink);
+uint64_t ingest__claimed_shape(const struct ingest *ingest, const struct ingest_sink *sink);
 /* Writes the member "tables" of a commit. */
 void ingest__claims_write(const struct ingest *ingest, struct json_writer *w);
 /* After a commit of the sink, which may be closed now. */
@@ -435,8 +437,7 @@ status ingest__carry_release(struct ingest *ingest, struct diag *diag, struct bu
 
 /* For each new row, in the order of the topic, after the sink's batch was begun. */
 status ingest__watch_columns(struct ingest *ingest, struct ingest_sink *sink,
-                             const struct ingest_message *message, const struct json *row,
-                             struct diag *diag);
+                             const struct format_record *record, struct diag *diag);
 
 /* --- ingest_truncate.c --- */
 

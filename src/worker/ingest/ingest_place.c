@@ -285,7 +285,7 @@ static status place(struct ingest *ingest, const struct ingest_message *message,
     if (sink->batch == NULL && !sink->is_missing)
         TRY(ingest__not_the_message(ingest__begin_batch(ingest, sink, diag)));
     if (ingest__reads_events(ingest) && message->live != NULL && row.record.action == FORMAT_ROW)
-        TRY(ingest__watch_columns(ingest, sink, message, row.record.row, diag));
+        TRY(ingest__watch_columns(ingest, sink, &row.record, diag));
     if (ingest__carry_holds(ingest, &row.id))
         return ingest__carry_hold(ingest, message, diag);
     return sink->is_missing ? wait_for_table(ingest, sink, message, diag)

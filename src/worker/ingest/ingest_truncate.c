@@ -61,7 +61,7 @@ status ingest__truncate(struct ingest *ingest, struct ingest_sink *sink,
     TRY(ingest__carry_forget_topic(ingest, message->topic, diag));
     sink->truncated_in = ingest__partition_of(message);
     buf_clear(&sink->columns.unfilled);
-    sink->columns.last_count = 0; /* the next event has no earlier rows */
+    sink->columns.has_rows = false;
     rows_destroy(sink->batch);
     sink->batch = NULL;
     remote_table_close(&sink->table);

@@ -1,13 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * ingest_unfilled.c - notices columns that the source has filled without sending events.
+ * ingest_unfilled.c - notices columns whose values the source may have changed without events.
  *
- * A column that is added with a default, or renamed, has values in all rows of the source at once.
- * The table's earlier rows lack them, and the pipeline says so. Only a column that was never seen
- * counts, since events of before and after the change may come mixed.
+ * An ALTER TABLE changes all rows of the source at once, and shows only in the columns of the next
+ * event. No event proves that it was harmless: a migration drops a default right after its use, and
+ * gives a new column the name of an old one. So each column that comes is named. If events have
+ * types, so is each column that goes, moves or gets a type that may round its values.
  */
-#include "worker/decode/debezium.h"
 #include "worker/ingest/ingest_internal.h"
+
+static void name_column(struct ingest_columns *columns, struct str name)
+{
+    if (columns->has_rows)
+        streams_names_add(&columns->unfilled, name);
+}
+
+/* --- names --- */
 
 static bool is_known(const struct ingest_columns *columns, struct str name)
 {
@@ -25,71 +33,140 @@ static void know(struct ingest_columns *columns, struct str name)
         buf_append(&columns->known, &hash, sizeof hash);
 }
 
-/* Before the first event, the table stands for the one before it. It also has the columns that the
- * source has dropped, so the catalog's count is the better one. */
-static void know_table(const struct ingest *ingest, struct ingest_sink *sink)
+/* Before the first event, the table stands for the one before it. */
+static void know_table(struct ingest_sink *sink)
 {
     if (sink->is_missing || sink->empties || sink->table.metadata->current == NULL)
         return;
     const struct schema *schema = sink->table.metadata->schema;
     for (size_t i = 0; i < schema_field_count(schema); i++) {
         const struct schema_field *field = schema_field_at(schema, i);
-        if (field->parent_id != -1 || str_starts(field->name, STR("_kafka_")))
-            continue;
-        know(&sink->columns, field->name);
-        sink->columns.last_count++;
+        if (field->parent_id == -1)
+            know(&sink->columns, field->name);
     }
-    if (ingest__claimed_columns(ingest, sink) > 0)
-        sink->columns.last_count = ingest__claimed_columns(ingest, sink);
+    sink->columns.has_rows = true;
 }
 
-static void note_new(struct ingest *ingest, struct ingest_columns *columns, struct str event,
-                     const struct json *row)
-{
-    const struct json *value, *parsed = NULL;
-    size_t kept = 0;
-    struct str name;
-    for (struct json_iter iter = json_iter(row); json_next(&iter, &name, &value);)
-        kept += is_known(columns, name);
-    if (kept == json_size(row))
-        return;
-    (void)is_ok(row_parse(event, &ingest->scrap, NULL, &parsed));
-    for (struct json_iter iter = json_iter(row); json_next(&iter, &name, &value);) {
-        enum debezium_fill fill = debezium_fill_of(parsed, name);
-        /* Without types, a field that was always null has no column in the table. */
-        bool may_be_old =
-            fill == DEBEZIUM_FILL_UNKNOWN && columns->last_print == 0 && json_is_null(value);
-        if (is_known(columns, name) || may_be_old ||
-            (fill == DEBEZIUM_FILLS_NULL && kept >= columns->last_count) ||
-            columns->unfilled.size >= STREAMS_TEXT_MAX)
-            continue;
-        buf_printf(&columns->unfilled, "%s%.*s", columns->unfilled.size > 0 ? ", " : "",
-                   STR_ARG(str_cut(name, STREAMS_TEXT_MAX)));
-    }
-}
-
-status ingest__watch_columns(struct ingest *ingest, struct ingest_sink *sink,
-                             const struct ingest_message *message, const struct json *row,
-                             struct diag *diag)
+static void watch_names(struct ingest_columns *columns, const struct format_record *record)
 {
     enum { KNOWN_BYTES_MAX = 64 << 10 };
-    struct ingest_columns *columns = &sink->columns;
     const struct json *value;
     uint64_t print = 1;
     struct str name;
-    for (struct json_iter iter = json_iter(row); json_next(&iter, &name, &value);)
+    for (struct json_iter iter = json_iter(record->row); json_next(&iter, &name, &value);)
         print = hash128(name, print).low | 1;
     if (print == columns->last_print ||
-        columns->known.size + json_size(row) * sizeof print > KNOWN_BYTES_MAX)
-        return OK;
-    if (columns->last_print == 0)
-        know_table(ingest, sink);
-    if (columns->last_count > 0)
-        note_new(ingest, columns, message->value, row);
-    for (struct json_iter iter = json_iter(row); json_next(&iter, &name, &value);)
+        columns->known.size + json_size(record->row) * sizeof print > KNOWN_BYTES_MAX)
+        return;
+    for (struct json_iter iter = json_iter(record->row); json_next(&iter, &name, &value);) {
+        /* Without types, a field that was always null has no column in the table. */
+        bool may_be_old = record->type == NULL && columns->last_print == 0 && json_is_null(value);
+        if (!is_known(columns, name) && !may_be_old)
+            name_column(columns, name);
         know(columns, name);
+    }
     columns->last_print = print;
-    columns->last_count = json_size(row);
+}
+
+/* --- types --- */
+
+static struct str name_of(const struct json *field)
+{
+    struct str name = STR("");
+    (void)json_as_str(json_get(field, "name"), &name);
+    return name;
+}
+
+/* Types between which no value is rounded give the same text. */
+static struct str family_of(const struct json *field)
+{
+    const struct json *type = json_get(field, "type");
+    struct str word = STR("");
+    if (!json_as_str(type, &word))
+        (void)json_as_str(json_get(type, "type"), &word);
+    if (str_starts(word, STR("decimal")))
+        return str_from_pos(word, (size_t)(str_find(word, ',') + 1)); /* its scale */
+    return str_is(word, "int") ? STR("long") : word;
+}
+
+static uint32_t shape_of(const struct json *type)
+{
+    const struct json *field;
+    uint64_t hash = 0;
+    for (struct json_iter iter = json_iter(json_get(type, "fields"));
+         json_next(&iter, NULL, &field);)
+        hash = hash128(family_of(field), hash128(name_of(field), hash).low).low;
+    return (uint32_t)hash | 1;
+}
+
+static bool has_field(const struct json *type, struct str name)
+{
+    const struct json *field;
+    for (struct json_iter iter = json_iter(json_get(type, "fields"));
+         json_next(&iter, NULL, &field);)
+        if (str_eq(name_of(field), name))
+            return true;
+    return false;
+}
+
+/* The next field that the other type has too, or NULL. Those before it are named. */
+static const struct json *next_shared(struct ingest_columns *columns, struct json_iter *iter,
+                                      const struct json *other)
+{
+    const struct json *field;
+    while (json_next(iter, NULL, &field)) {
+        if (has_field(other, name_of(field)))
+            return field;
+        name_column(columns, name_of(field));
+    }
+    return NULL;
+}
+
+static void name_differences(struct ingest_columns *columns, const struct json *type)
+{
+    struct json_iter olds = json_iter(json_get(columns->type, "fields"));
+    struct json_iter news = json_iter(json_get(type, "fields"));
+    while (olds.left > 0 || news.left > 0) {
+        const struct json *old = next_shared(columns, &olds, type);
+        const struct json *now = next_shared(columns, &news, columns->type);
+        if (now != NULL &&
+            (!str_eq(name_of(old), name_of(now)) || !str_eq(family_of(old), family_of(now))))
+            name_column(columns, name_of(now));
+    }
+}
+
+/* Of the event before the task's first one, the catalog has only the hash. */
+static void watch_type(const struct ingest *ingest, struct ingest_sink *sink,
+                       const struct json *type)
+{
+    struct ingest_columns *columns = &sink->columns;
+    uint64_t before = columns->type != NULL ? columns->shape : ingest__claimed_shape(ingest, sink);
+    columns->shape = shape_of(type);
+    bool differs = before != 0 && before != columns->shape;
+    if (differs && columns->type != NULL)
+        name_differences(columns, type);
+    else if (differs && columns->unfilled.size == 0)
+        name_column(columns, STR("*"));
+    columns->type = type;
+}
+
+/* The events of several topics may differ for good. */
+static bool has_one_topic(const struct ingest *ingest, const struct ingest_sink *sink)
+{
+    return (sink->source.size > 0 && ingest->definition.route_by.size == 0) ||
+           u64_max(json_size(ingest->definition.topics), INGEST_TOPIC_COUNT(ingest)) == 1;
+}
+
+status ingest__watch_columns(struct ingest *ingest, struct ingest_sink *sink,
+                             const struct format_record *record, struct diag *diag)
+{
+    struct ingest_columns *columns = &sink->columns;
+    if (columns->last_print == 0)
+        know_table(sink);
+    watch_names(columns, record);
+    if (record->type != NULL && record->type != columns->type && has_one_topic(ingest, sink))
+        watch_type(ingest, sink, record->type);
+    columns->has_rows = true;
     TRY(buf_finish(&columns->known, "the columns of events", diag));
     return buf_finish(&columns->unfilled, "the columns of events", diag);
 }

@@ -227,8 +227,8 @@ static void write_unfilled(struct buf *out, const struct json *unfilled)
     struct html_table table = {out, "Unfilled columns", fields};
     if (unfilled == NULL)
         return;
-    html(out, "<h2>Unfilled columns</h2><p class=\"alert warn\">The source has added these columns "
-              "with a default, or renamed them. Earlier rows may lack their values.</p>");
+    html(out, "<h2>Unfilled columns</h2><p class=\"alert warn\">The source has added, dropped, "
+              "renamed or retyped these columns. Earlier rows may differ from it.</p>");
     html_list(&table, unfilled, "No columns.");
 }
 
