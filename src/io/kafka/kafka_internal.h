@@ -25,7 +25,7 @@ struct kafka_handle {
 struct kafka_client {
     rd_kafka_t *native;
     rd_kafka_queue_t *messages;
-    /* Taken from that queue. Those before `batch_at` are visited. NULL: its partition was stopped. */
+    /* From that queue. Those before `batch_at` are visited. NULL: its partition was stopped. */
     rd_kafka_message_t *batch[KAFKA_BATCH_MAX];
     size_t batch_at, batch_count;
     struct kafka_handle *handles;
