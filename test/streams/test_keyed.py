@@ -154,7 +154,8 @@ def test_each_change_of_columns_that_may_hide_values_is_named(group: Any) -> Non
         schema = {"type": "struct", "optional": False, "fields": [
             {"field": "after", "type": "struct", "optional": True, "fields": fields},
             {"field": "op", "type": "string", "optional": False}]}
-        plain = event("c", key, **dict.fromkeys(types, 1))
+        row: dict[str, Any] = dict.fromkeys(types, 1)
+        plain = event("c", key, **row)
         return {**plain,
                 "value": json.dumps({"schema": schema, "payload": json.loads(plain["value"])})}
     steps = [  # the event's columns, whether a new task reads it, what is named
