@@ -197,7 +197,7 @@ static void prefetch(const struct kafka_client *client, size_t at)
         __builtin_prefetch((const char *)native->payload + i);
 }
 
-/* It ends after as much as the library fetches ahead, since more may come all the time. */
+/* The loop ends after `ahead_bytes`, since the library may fetch more all the time. */
 static void take_all(struct visiting *v, uint32_t wait_ms)
 {
     struct kafka_client *client = v->client;

@@ -136,7 +136,7 @@ static bool is_same(const struct json *a, const struct json *b)
                                               : json_equal(a, b);
 }
 
-/* The first field that differs, among those that decide who gets the secrets. NULL: none. */
+/* The first field that differs, among those that choose the server for a secret. NULL: none. */
 static const char *changed_receiver(const struct json *before, const struct json *now)
 {
     static const char *const fields[] = {"brokers",        "security",          "sasl-mechanism",
