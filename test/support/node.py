@@ -29,7 +29,9 @@ SANITIZER_SPEAKS = re.compile(rb"Sanitizer|runtime error")
 START_TIMEOUT_S = 60.0  # a busy machine may take long
 STOP_TIMEOUT_S = 120.0
 LAST_STOP_S = 20.0 if SANITIZERS else 2.0  # only a sanitizer learns much from the last stop
-GIVEN_PORTS: set[int] = set()
+PORTS, PORTS_A_BLOCK = range(10000, 32768), 32
+CLAIMS: list[socket.socket] = []  # one for each block of ports that is this process's
+UNUSED_PORTS: list[int] = []
 Path = str | os.PathLike[str]
 
 
@@ -37,19 +39,38 @@ class NodeError(AssertionError):
     """The process did not start or did not stop."""
 
 
+def claim_ports() -> range:
+    """A block that no other process of the tests gives out while this one lives.
+
+    A probe is not enough: a port is free until its node starts, and again while that is down. The
+    claim is a name for a socket, which belongs to the network namespace just as the ports do.
+    """
+    for first in random.SystemRandom().sample(PORTS[::PORTS_A_BLOCK], len(PORTS) // PORTS_A_BLOCK):
+        claim = socket.socket(socket.AF_UNIX)
+        try:
+            claim.bind(f"\0tarn-test-ports-{first}")
+        except OSError:
+            claim.close()
+            continue
+        CLAIMS.append(claim)
+        return range(first, min(first + PORTS_A_BLOCK, PORTS.stop))
+    raise NodeError(f"other processes of the tests have claimed all ports in {PORTS}")
+
+
 def free_ports(count: int) -> list[int]:
-    """Ports that nobody listens on now, and that this process has not given out before.
+    """Ports that nobody listens on now, and that no running test has been given.
 
     They lie below those of outgoing connections, which could take one while its node is down.
     """
     ports: list[int] = []
     while len(ports) < count:
-        port = random.SystemRandom().randrange(10000, 32768)
+        if not UNUSED_PORTS:
+            UNUSED_PORTS.extend(claim_ports())
+            continue
+        port = UNUSED_PORTS.pop()
         with socket.socket() as probe, contextlib.suppress(OSError):
             probe.bind(("127.0.0.1", port))
-            if port not in GIVEN_PORTS:
-                GIVEN_PORTS.add(port)
-                ports.append(port)
+            ports.append(port)
     return ports
 
 
