@@ -80,12 +80,11 @@ static void decode_twice(struct format_decoder *decoder, struct str key, struct 
 {
     struct format_record once = {0}, again = {0};
     struct diag diag = {.count = 0};
-    status result = format_decode_with(decoder, key, value, headers, arena, &diag, &once);
+    status result = format_decode(decoder, key, value, headers, arena, &diag, &once);
     ASSERT(is_ok(result) || ((result.code == STATUS_INVALID || result.code == STATUS_UNAVAILABLE) &&
                              diag.count > 0));
     ASSERT(str_is_utf8(str_from(diag_message(&diag, result.code))));
-    ASSERT(format_decode_with(decoder, key, value, headers, arena, NULL, &again).code ==
-           result.code);
+    ASSERT(format_decode(decoder, key, value, headers, arena, NULL, &again).code == result.code);
     ASSERT(once.action == again.action && once.type == again.type);
     ASSERT(json_equal(once.row, again.row) && json_equal(once.key, again.key));
     ASSERT(!is_ok(result) || once.action == FORMAT_SKIP || once.action == FORMAT_TRUNCATE ||

@@ -199,6 +199,39 @@ def test_postgresql(group: Any) -> None:
     follow(group, debezium.PostgreSQL, "pg")
 
 
+def test_postgresql_keys_that_do_not_name_their_row(group: Any) -> None:
+    if not debezium.JARS:
+        raise Skip("TARN_DEBEZIUM is not set")
+    cases = {  # the key's kind, the replica identity, a change, its messages, the reason
+        "shifted": ("DEFERRABLE", "FULL", "UPDATE {} SET id = id + 1", 9, "DEFERRABLE"),
+        "doubled": ("INITIALLY DEFERRED", "FULL", "BEGIN; INSERT INTO {0} VALUES (2, 9);"
+                    "DELETE FROM {0} WHERE code = 20; COMMIT", 3, "DEFERRABLE"),
+        "indexed": ("", "USING INDEX indexed_code_key", "DELETE FROM {} WHERE id = 2", 2,
+                    "REPLICA IDENTITY"),
+        "lowered": ("", "FULL", "UPDATE {} SET id = id - 1", 9, None),
+        "plain": ("", "DEFAULT", "UPDATE {0} SET id = id - 1; DELETE FROM {0}", 15, None)}
+    with lake(group) as here, debezium.source() as source:
+        here.broker.create_topic("keys")
+        for name, (kind, identity, *_) in cases.items():
+            here.broker.create_topic(f"keys.public.{name}")
+            source.sql(f"CREATE TABLE {name} (id int PRIMARY KEY {kind}, code int NOT NULL UNIQUE);"
+                       f"ALTER TABLE {name} REPLICA IDENTITY {identity};"
+                       f"INSERT INTO {name} VALUES (1, 10), (2, 20), (3, 30)")
+        source.connect(here.broker, {"keys": {}})
+        here.pipeline("db", None, topic_pattern=r"keys\.public\..*", table="{topic}",
+                      format="debezium")
+        messages = 3 * len(cases)
+        for name, (_, _, change, count, why) in cases.items():
+            here.committed("db", messages)
+            source.sql(change.format(name))
+            messages += count
+            told = [each["why"] for each in here.committed("db", messages).get("unfilled", [])
+                    if each["table"].endswith(name)]
+            rows = [f"{row['id']}|{row['code']}" for row in here.rows(f"keys_public_{name}", "id")]
+            is_equal = rows == source.sql(f"SELECT * FROM {name} ORDER BY id").split()
+            expect(why in str(told) if why else is_equal and not told, f"{name}: {told} {rows}")
+
+
 def test_mariadb(group: Any) -> None:
     if not debezium.JARS or not debezium.MARIADB:
         raise Skip("TARN_DEBEZIUM or TARN_MARIADB is not set")

@@ -182,6 +182,48 @@ def test_each_change_of_columns_that_may_hide_values_is_named(group: Any) -> Non
             here.manage("POST", "/t/resume", {"from": "filled"})
 
 
+def test_keys_that_may_not_name_their_row_are_told(group: Any) -> None:
+    def change(op: str, key: int, code: int = 0, moves: bool = False, by: tuple[str, ...] = ("id",),
+               tx: int = 1) -> dict[str, Any]:
+        row = {"id": key, "part": 1, "code": code}
+        value = {"op": op, "before" if op == "d" else "after": row if len(by) > 1 else
+                 {"id": key, "code": code},
+                 "source": {"connector": "postgresql", "txId": tx, "lsn": code}}
+        return {"key": json.dumps({name: row[name] for name in by}), "value": json.dumps(value),
+                "headers": [("__debezium.oldkey", b"{}")] if moves else []}
+    both = ("id", "part")
+    cases = {  # the events of two commits, and the reason
+        "shift": ([change("r", 2)], [change("c", 2, 7, True)], "DEFERRABLE"),
+        "at_once": ([], [change("r", 2), change("c", 2, 7, True)], "DEFERRABLE"),
+        "twice": ([change("r", 2)], [change("c", 2, 7), change("d", 2)], "DEFERRABLE"),
+        "index": ([change("r", 0, 5)], [change("d", 0, 7)], "REPLICA IDENTITY"),
+        "part": ([change("r", 1, 7, by=both)], [change("d", 0, 7, by=both)], "REPLICA IDENTITY"),
+        "real_part": ([change("r", 0, 7, by=both)], [change("d", 0, 7, by=both)], None),
+        "real_zero": ([change("r", 0, 7)], [change("d", 0)], None),
+        "outbox": ([change("r", 1)], [change("c", 2, 7), change("d", 2)], None),
+        "freed": ([change("r", 2)], [change("d", 2), change("c", 2, 7, True)], None),
+        "again": ([change("c", 2, 7, True), change("c", 3)],
+                  [change("c", 2, 7, True), change("c", 3), change("d", 3, tx=2)], None)}
+    with lake(group, workers=0) as here:
+        here.worker("--parallel", str(len(cases)))
+        topics = {name: here.topic() for name in cases}
+        for name, (first, _, _) in cases.items():
+            here.broker.produce(topics[name], first)
+            here.pipeline(name, topics[name], format="debezium")
+        for name, (first, second, _) in cases.items():
+            here.committed(name, len(first))
+            here.broker.produce(topics[name], second)
+        for name, (first, second, why) in cases.items():
+            seen = here.committed(name, len(first) + len(second))
+            told = seen.get("unfilled", [{}])[0]
+            expect(seen["rejected"] == 0 and
+                   (why in told.get("why", "") and "id" in told["columns"] if why else not told),
+                   f"{name}: {seen}")
+        expect("NOT DEFERRABLE" in tarn(here, "get", "shift"), "the command tells why")
+        tarn(here, "resume", "shift", "--from", "filled")
+        expect("unfilled" not in here.manage("GET", "/shift"), "it says no more")
+
+
 def test_a_changed_key_is_asked_about(group: Any) -> None:
     with lake(group) as here:
         topic, both = here.topic(), ("id", "tenant")

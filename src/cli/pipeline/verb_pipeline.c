@@ -173,14 +173,18 @@ static void explain_unfilled(struct cli *cli, FILE *file, const struct json *pip
     if (iter.left == 0)
         return;
     fprintf(file,
-            "%.*s has tables that may differ from their source. These columns were added, dropped, "
-            "renamed or retyped there, and earlier rows got no events (*: one of them):\n",
+            "%.*s has tables that may differ from their source, in these columns (*: in one):\n",
             STR_ARG(name));
     while (json_next(&iter, NULL, &item)) {
         fputs("  ", file);
         print_safe(file, reply_text(item, "table"));
         fputs(": ", file);
         print_safe(file, reply_text(item, "columns"));
+        struct str why = reply_text(item, "why");
+        fputs(": ", file);
+        print_safe(file, why.size > 0 ? why
+                                      : STR("added, dropped, renamed or retyped without events for "
+                                            "earlier rows"));
         fputc('\n', file);
     }
     fprintf(file,

@@ -83,7 +83,7 @@ static void log_differences(struct pass *pass, struct str name,
             TEXT("mostly", pipeline->reasons.items[0].text));
     if (pipeline->unfilled_tables > 0 && is_news(pass, pipeline->unfilled_ms))
         LOG(pass->scheduler->log, WARN, "pipeline.unfilled",
-            "the source of a pipeline has a new column, whose values earlier rows may lack",
+            "a table of a pipeline may differ from its source in some columns",
             TEXT("pipeline", name), U64("tables", pipeline->unfilled_tables));
 }
 

@@ -219,6 +219,8 @@ static status write_unfilled(struct streams_context *context,
         jw_object(w);
         write_text(w, "table", tables[i].table);
         write_text(w, "columns", tables[i].unfilled);
+        if (tables[i].why.size > 0)
+            write_text(w, "why", tables[i].why);
         jw_end(w);
     }
     jw_end(w);

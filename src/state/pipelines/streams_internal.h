@@ -127,6 +127,7 @@ struct streams_change {
     struct str source;      /* the topic or the route that has given the table its name */
     const struct json *key; /* the columns that change events name as their key */
     struct str unfilled;    /* "a, b": columns whose values earlier rows may lack */
+    struct str why;         /* the key's columns are among them */
     uint64_t event_shape;   /* a hash of its last change event's columns; 0: not known */
     bool is_emptied;        /* by this commit; never stored */
 };

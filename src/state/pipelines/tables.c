@@ -20,15 +20,12 @@
 enum { WATCHED_MAX = 4096, CHECKED_MAX = 64, ANCESTORS_MAX = 256, NAME_BYTES_MAX = 255 };
 
 #define CHANGE(name, kind, member) FIELD(struct streams_change, name, FIELD_##kind, member, 0)
-static const struct field change_items[] = {CHANGE("table", TEXT, table),
-                                            CHANGE("id", U64, id),
-                                            CHANGE("parent", I64, parent),
-                                            CHANGE("snapshot", I64, snapshot),
-                                            CHANGE("ordinal", U64, ordinal),
-                                            CHANGE("source", TEXT, source),
-                                            CHANGE("key", VALUE, key),
-                                            CHANGE("unfilled", TEXT, unfilled),
-                                            CHANGE("event-shape", U64, event_shape)};
+static const struct field change_items[] = {
+    CHANGE("table", TEXT, table),    CHANGE("id", U64, id),
+    CHANGE("parent", I64, parent),   CHANGE("snapshot", I64, snapshot),
+    CHANGE("ordinal", U64, ordinal), CHANGE("source", TEXT, source),
+    CHANGE("key", VALUE, key),       CHANGE("unfilled", TEXT, unfilled),
+    CHANGE("why", TEXT, why),        CHANGE("event-shape", U64, event_shape)};
 const struct fields tables__change_fields = {change_items, COUNTOF(change_items),
                                              "a pipeline's table", .row_status = STATUS_CORRUPT};
 
@@ -77,17 +74,18 @@ void streams_names_add(struct buf *list, struct str name)
 }
 
 static status join_unfilled(struct streams_context *context, struct streams_pipeline *pipeline,
-                            struct str before, struct streams_change *now)
+                            struct streams_change before, struct streams_change *now)
 {
     struct buf list;
     struct str name;
-    pipeline->unfilled_tables -= before.size > 0 ? 1 : 0;
+    pipeline->unfilled_tables -= before.unfilled.size > 0 ? 1 : 0;
     if (now->is_emptied || now->snapshot == CATALOG_NO_SNAPSHOT)
-        before = STR("");
+        before.unfilled = before.why = STR("");
+    now->why = str_cut(now->why.size > 0 ? now->why : before.why, STREAMS_TEXT_MAX);
     if (now->unfilled.size > 0)
         pipeline->unfilled_ms = streams__now(context);
     buf_init(&list, context->catalog->arena, SIZE_MAX);
-    buf_str(&list, before);
+    buf_str(&list, before.unfilled);
     for (struct str rest = now->unfilled; str_split(&rest, ',', &name);)
         streams_names_add(&list, str_trim(name));
     TRY(buf_finish(&list, "the unfilled columns", context->catalog->diag));
@@ -109,7 +107,7 @@ status tables__watch(struct streams_context *context, struct streams_pipeline *p
     now.source = now.source.size > 0 ? now.source : before.source;
     now.key = now.key != NULL ? now.key : before.key;
     now.event_shape = now.event_shape > 0 ? now.event_shape : before.event_shape;
-    TRY(join_unfilled(context, pipeline, before.unfilled, &now));
+    TRY(join_unfilled(context, pipeline, before, &now));
     if (change->snapshot == CATALOG_NO_SNAPSHOT) {
         pipeline->table_count -= found ? 1 : 0;
         return found ? kv_delete(catalog->batch, key_str(&key), catalog->diag) : OK;
@@ -145,6 +143,8 @@ status tables__claim(struct streams_context *context, const struct streams_pipel
         return OK;
     TRY(json_opt_str(claim, "source", "a table", diag, &change->source, &found));
     TRY(json_opt_str(claim, "unfilled", "a table", diag, &change->unfilled, &found));
+    if (change->unfilled.size > 0)
+        TRY(json_opt_str(claim, "why", "a table", diag, &change->why, &found));
     (void)json_as_u64(json_get(claim, "event-shape"), &change->event_shape);
     change->event_shape = u64_min(change->event_shape, UINT32_MAX);
     (void)json_as_bool(json_get(claim, "emptied"), &change->is_emptied);
@@ -216,7 +216,7 @@ status tables__are_filled(struct streams_context *context, struct streams_pipeli
         struct key key = watch_key(context, pipeline, tables[i].table);
         if (tables[i].unfilled.size == 0)
             continue;
-        tables[i].unfilled = STR("");
+        tables[i].unfilled = tables[i].why = STR("");
         TRY(streams__write(context, &key, &tables__change_fields, &tables[i]));
     }
     pipeline->unfilled_tables = 0;

@@ -385,6 +385,7 @@ static status apply_event(const struct call *c, struct str key, const struct dec
     struct row_text text = new_text(c);
     struct debezium_change change;
     TRY(debezium_read(event->json, c->diag, &change));
+    out->event = event->json;
     if (change.op == 't') {
         out->action = FORMAT_TRUNCATE;
         return OK;
@@ -436,9 +437,9 @@ static status decode(const struct call *c, struct str key, struct str value,
     return OK;
 }
 
-status format_decode_with(struct format_decoder *decoder, struct str key, struct str value,
-                          struct str headers, struct arena *arena, struct diag *diag,
-                          struct format_record *out)
+status format_decode(struct format_decoder *decoder, struct str key, struct str value,
+                     struct str headers, struct arena *arena, struct diag *diag,
+                     struct format_record *out)
 {
     struct call call = {decoder, arena, diag, {decoder->definition, NULL, &decoder->scratch, diag}};
     struct format_record record = {.action = FORMAT_ROW};
@@ -452,10 +453,4 @@ status format_decode_with(struct format_decoder *decoder, struct str key, struct
     if (is_ok(result))
         *out = record;
     return result;
-}
-
-status format_decode(struct format_decoder *decoder, struct str key, struct str value,
-                     struct arena *arena, struct diag *diag, struct format_record *out)
-{
-    return format_decode_with(decoder, key, value, STR(""), arena, diag, out);
 }

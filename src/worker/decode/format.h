@@ -26,9 +26,10 @@ enum format_action {
 };
 struct format_record {
     enum format_action action;
-    const struct json *row;  /* in the arena of format_decode */
-    const struct json *type; /* as rows_input.type; lives as long as the decoder; may be NULL */
-    const struct json *key;  /* names of the key's columns, if the message tells them; or NULL */
+    const struct json *row;   /* in the arena of format_decode */
+    const struct json *type;  /* as rows_input.type; lives as long as the decoder; may be NULL */
+    const struct json *key;   /* names of the key's columns, if the message tells them; or NULL */
+    const struct json *event; /* the whole change event, in the same arena; or NULL */
 };
 
 struct format_decoder;
@@ -44,11 +45,10 @@ void format_destroy(struct format_decoder *decoder); /* may be NULL */
  * Decodes one message. data == NULL: the key or the value is null. A null value is a DELETE if the
  * definition has a key, and is skipped otherwise. INVALID: this message cannot be understood, and
  * the diag says why. Any other failure is not the message's fault, so it must be tried again.
+ *
+ * The headers matter only with a registry. Empty: there are none. They are JSON:
+ * [{"key": "a", "value": "text"}, {"key": "b", "value-base64": "AAE="}].
  */
 status format_decode(struct format_decoder *decoder, struct str key, struct str value,
-                     struct arena *arena, struct diag *diag, struct format_record *out);
-/* The same for a message with headers, which matter only with a registry. They are JSON:
- * [{"key": "a", "value": "text"}, {"key": "b", "value-base64": "AAE="}]. Empty: there are none. */
-status format_decode_with(struct format_decoder *decoder, struct str key, struct str value,
-                          struct str headers, struct arena *arena, struct diag *diag,
-                          struct format_record *out);
+                     struct str headers, struct arena *arena, struct diag *diag,
+                     struct format_record *out);

@@ -29,7 +29,7 @@ struct frame {
 };
 struct framing {
     const struct pipeline_definition *definition;
-    const struct json *headers; /* as format_decode_with takes them; may be NULL */
+    const struct json *headers; /* as format_decode takes them; may be NULL */
     struct arena *scratch;
     struct diag *diag;
 };

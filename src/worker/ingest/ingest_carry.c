@@ -18,14 +18,7 @@
 
 enum { FIRST_SLOTS = 1024, HELD_LEAST = 64, HELD_MOST = 1 << 16, NAME_SHOWN = 200 };
 
-struct ingest_recent {
-    struct ingest_id id;
-    uint64_t topic; /* a hash */
-    enum { UNKNOWN, HAS_ROW, HAS_NO_ROW, IS_REJECTED } state;
-    struct str row;    /* JSON with the values that can be large */
-    struct hold *hold; /* NULL: its messages are not held */
-};
-struct hold {
+struct ingest_hold {
     struct ingest_recent *recent;
     struct ingest_sink *sink;
     struct str key;     /* from rows_key */
@@ -63,8 +56,9 @@ static status grow(struct ingest *ingest, struct diag *diag)
     return OK;
 }
 
-static status enter(struct ingest *ingest, const struct ingest_message *message,
-                    const struct ingest_id *id, struct diag *diag, struct ingest_recent **out)
+status ingest__carry_recent(struct ingest *ingest, const struct ingest_message *message,
+                            const struct ingest_id *id, struct diag *diag,
+                            struct ingest_recent **out)
 {
     if (ingest->carry.count * 2 >= ingest->carry.slot_count)
         TRY(grow(ingest, diag));
@@ -82,7 +76,7 @@ static status keep_row(struct ingest *ingest, struct ingest_recent *recent, cons
                        struct diag *diag)
 {
     TRY(buf_finish(text, "a row", diag));
-    recent->state = HAS_ROW;
+    recent->state = INGEST_HAS_ROW;
     recent->row = arena_copy(&ingest->batch, buf_view(text));
     return recent->row.data == NULL ? ingest__no_memory(diag) : OK;
 }
@@ -95,8 +89,8 @@ status ingest__carry_note(struct ingest *ingest, const struct ingest_message *me
     struct json_writer w;
     struct buf text;
     struct str name;
-    TRY(enter(ingest, message, id, diag, &recent));
-    recent->state = HAS_NO_ROW;
+    TRY(ingest__carry_recent(ingest, message, id, diag, &recent));
+    recent->state = INGEST_HAS_NO_ROW;
     if (row == NULL)
         return OK;
     buf_init(&text, &ingest->scrap, SIZE_MAX);
@@ -115,8 +109,8 @@ status ingest__carry_note_rejected(struct ingest *ingest, const struct ingest_me
                                    const struct ingest_id *id, struct diag *diag)
 {
     struct ingest_recent *recent;
-    TRY(enter(ingest, message, id, diag, &recent));
-    recent->state = IS_REJECTED;
+    TRY(ingest__carry_recent(ingest, message, id, diag, &recent));
+    recent->state = INGEST_IS_REJECTED;
     return OK;
 }
 
@@ -127,9 +121,10 @@ status ingest__carry_forget_topic(struct ingest *ingest, struct str topic, struc
         struct ingest_recent *recent = ingest->carry.slots[i];
         if (recent == NULL || recent->topic != hash)
             continue;
-        if (recent->state == IS_REJECTED)
+        if (recent->state == INGEST_IS_REJECTED)
             TRY(ingest__missing_clear(ingest, &recent->id, diag));
-        recent->state = HAS_NO_ROW;
+        recent->state = INGEST_HAS_NO_ROW;
+        recent->created_in = 0;
     }
     return OK;
 }
@@ -160,13 +155,13 @@ bool ingest__carry_is_due(const struct ingest *ingest)
 static status begin_hold(struct ingest *ingest, struct ingest_sink *sink, const struct json *row,
                          struct str key, struct ingest_recent *recent, struct diag *diag)
 {
-    struct hold *hold = ARENA_NEW(&ingest->batch, struct hold);
+    struct ingest_hold *hold = ARENA_NEW(&ingest->batch, struct ingest_hold);
     const struct json *value;
     size_t capacity = 0;
     struct str name;
     if (hold == NULL || (key = arena_copy(&ingest->batch, key)).data == NULL)
         return ingest__no_memory(diag);
-    *hold = (struct hold){recent, sink, key};
+    *hold = (struct ingest_hold){recent, sink, key};
     for (struct json_iter iter = json_iter(row); json_next(&iter, &name, &value);) {
         if (!debezium_is_placeholder(value))
             continue;
@@ -184,7 +179,7 @@ static status begin_hold(struct ingest *ingest, struct ingest_sink *sink, const 
 static status refuse(const struct ingest_recent *recent, struct str name, struct diag *diag)
 {
     name = str_cut(name, NAME_SHOWN);
-    if (recent != NULL && recent->state == IS_REJECTED)
+    if (recent != NULL && recent->state == INGEST_IS_REJECTED)
         return FAIL(diag, INVALID,
                     "the event lacks the value of %.*s, and waits for an earlier change of its row "
                     "that was rejected",
@@ -203,7 +198,7 @@ static status merge(struct ingest *ingest, const struct ingest_recent *recent,
     struct json_writer w;
     struct buf text;
     struct str name;
-    if (recent != NULL && recent->state == HAS_ROW)
+    if (recent != NULL && recent->state == INGEST_HAS_ROW)
         TRY(row_parse(recent->row, &ingest->scrap, diag, &before));
     buf_init(&text, &ingest->scrap, SIZE_MAX);
     json_writer_init(&w, &text);
@@ -230,8 +225,8 @@ status ingest__carry(struct ingest *ingest, struct ingest_sink *sink,
     if (!debezium_has_placeholder(row->input.row))
         return OK;
     if (row->id.is_row)
-        TRY(enter(ingest, message, &row->id, diag, &recent));
-    if (recent == NULL || recent->state != UNKNOWN)
+        TRY(ingest__carry_recent(ingest, message, &row->id, diag, &recent));
+    if (recent == NULL || recent->state != INGEST_UNKNOWN)
         return merge(ingest, recent, row, diag);
     *out_is_held = true;
     TRY(begin_hold(ingest, sink, row->input.row, key, recent, diag));
@@ -243,7 +238,7 @@ status ingest__carry(struct ingest *ingest, struct ingest_sink *sink,
 struct place {
     const struct table_file *file;
     uint32_t position;
-    struct hold *hold;
+    struct ingest_hold *hold;
 };
 struct reading {
     struct ingest *ingest;
@@ -270,7 +265,8 @@ static bool can_read(const struct schema *schema, const struct schema_field *fie
     return true;
 }
 
-static void choose_columns(struct reading *r, const struct schema *schema, const struct hold *hold)
+static void choose_columns(struct reading *r, const struct schema *schema,
+                           const struct ingest_hold *hold)
 {
     for (size_t i = 0; i < hold->lacked_count && r->column_count < COUNTOF(r->columns); i++) {
         const struct schema_field *field = schema_field_by_name(schema, hold->lacked[i]);
@@ -369,27 +365,22 @@ static status read_places(struct reading *r, struct diag *diag)
 
 static status read_table(struct reading *r, struct remote_table *table, struct diag *diag)
 {
-    struct hold **holds = BUF_ITEMS(r->ingest->carry.holds, struct hold *);
-    size_t all = BUF_COUNT(r->ingest->carry.holds, struct hold *), count = 0;
+    struct ingest_hold **holds = BUF_ITEMS(r->ingest->carry.holds, struct ingest_hold *);
+    size_t all = BUF_COUNT(r->ingest->carry.holds, struct ingest_hold *), count = 0;
     struct upsert_wanted *wanted = ARENA_ARRAY(r->arena, struct upsert_wanted, all);
     struct table_list list;
     if (wanted == NULL || (r->places = ARENA_ARRAY(r->arena, struct place, all)) == NULL)
         return ingest__no_memory(diag);
     for (size_t i = 0; i < all; i++)
-        if (holds[i]->sink == r->sink && holds[i]->recent->state == HAS_NO_ROW) {
+        if (holds[i]->sink == r->sink && holds[i]->recent->state == INGEST_HAS_NO_ROW) {
             r->places[count].hold = holds[i];
             wanted[count++].key = holds[i]->key;
         }
     if (count == 0 || r->sink->empties)
         return OK;
-    status loaded = ingest__load(r->ingest, r->sink, r->arena, diag, table);
-    if (loaded.code == STATUS_NO_SUCH_TABLE)
-        return ingest__start_over(r->ingest, "a table was dropped", diag);
-    TRY(loaded);
-    TRY(upsert_follow(r->sink->upsert, table, diag, &list));
-    TRY(upsert_find(r->sink->upsert, wanted, count, diag));
+    TRY(ingest__find_rows(r->ingest, r->sink, wanted, count, r->arena, diag, table, &list));
     for (size_t i = 0; i < count; i++) {
-        struct hold *hold = r->places[i].hold;
+        struct ingest_hold *hold = r->places[i].hold;
         if (wanted[i].file == NULL)
             continue;
         r->places[r->place_count++] = (struct place){wanted[i].file, wanted[i].position, hold};
@@ -401,8 +392,8 @@ static status read_table(struct reading *r, struct remote_table *table, struct d
 /* V3. A replay has all rejected messages of its rows in hand. */
 static status find_rejected(struct ingest *ingest, struct arena *arena, struct diag *diag)
 {
-    struct hold **holds = BUF_ITEMS(ingest->carry.holds, struct hold *);
-    size_t count = BUF_COUNT(ingest->carry.holds, struct hold *);
+    struct ingest_hold **holds = BUF_ITEMS(ingest->carry.holds, struct ingest_hold *);
+    size_t count = BUF_COUNT(ingest->carry.holds, struct ingest_hold *);
     struct upsert_wanted *wanted = ARENA_ARRAY(arena, struct upsert_wanted, count);
     if (wanted == NULL)
         return ingest__no_memory(diag);
@@ -411,7 +402,7 @@ static status find_rejected(struct ingest *ingest, struct arena *arena, struct d
     if (!ingest->replay.is_running)
         TRY(ingest__missing_find(ingest, wanted, count, diag));
     for (size_t i = 0; i < count; i++) {
-        holds[i]->recent->state = wanted[i].file != NULL ? IS_REJECTED : HAS_NO_ROW;
+        holds[i]->recent->state = wanted[i].file != NULL ? INGEST_IS_REJECTED : INGEST_HAS_NO_ROW;
         holds[i]->recent->hold = NULL;
     }
     return OK;

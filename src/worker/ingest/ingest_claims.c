@@ -80,6 +80,10 @@ void ingest__claims_write(const struct ingest *ingest, struct json_writer *w)
             jw_key(w, "unfilled");
             jw_str(w, buf_view(&sink->columns.unfilled));
         }
+        if (sink->columns.why != NULL) {
+            jw_key(w, "why");
+            jw_cstr(w, sink->columns.why);
+        }
         jw_end(w);
     }
     jw_end(w);
@@ -127,7 +131,7 @@ status ingest__claim_source(struct ingest *ingest, struct ingest_sink *sink, str
 
 /* --- keys --- */
 
-static bool has_name(const struct json *key, struct str name)
+bool ingest__key_has(const struct json *key, struct str name)
 {
     const struct json *item;
     struct str other;
@@ -142,7 +146,7 @@ bool ingest__is_same_key(const struct json *a, const struct json *b)
     const struct json *item;
     struct str name;
     for (struct json_iter iter = json_iter(a); json_next(&iter, NULL, &item);)
-        if (!json_as_str(item, &name) || !has_name(b, name))
+        if (!json_as_str(item, &name) || !ingest__key_has(b, name))
             return false;
     return json_size(a) == json_size(b);
 }

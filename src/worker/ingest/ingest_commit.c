@@ -477,6 +477,7 @@ status ingest__commit(struct ingest *ingest, struct diag *diag)
 {
     bool may_be_made = false;
     TRY(ingest__take_waiting(ingest, diag));
+    TRY(ingest__check_keys(ingest, diag));
     TRY(ingest__missing_settle(ingest, diag));
     status result = commit_files(ingest, diag, &may_be_made);
     if (!is_ok(result) && !may_be_made)

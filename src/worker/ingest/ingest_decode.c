@@ -20,8 +20,8 @@ status ingest__decode(struct ingest *ingest, const struct ingest_message *messag
         TRY(ingest__keep(message, false, arena, diag, &whole));
         message = &whole;
     }
-    TRY(format_decode_with(ingest->decoder, message->key, message->value, message->headers, arena,
-                           diag, &out->record));
+    TRY(format_decode(ingest->decoder, message->key, message->value, message->headers, arena, diag,
+                      &out->record));
     ingest__extras(message, ingest->definition.parts, &out->extras);
     out->input = (struct rows_input){out->record.row, out->record.type, out->extras.items,
                                      out->extras.count};

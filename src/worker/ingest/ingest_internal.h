@@ -99,6 +99,7 @@ struct ingest_columns {
     const struct json *type; /* of the last event, if it had one and the table has one topic */
     uint32_t shape;          /* a hash of that type; 0: none */
     struct buf unfilled;     /* "a, b": earlier rows may lack their values. Empty after a commit */
+    const char *why;         /* the key's columns are among them; or NULL */
 };
 
 /* A table, and the rows for it that are not committed. */
@@ -119,6 +120,7 @@ struct ingest_sink {
     struct rows_batch *batch; /* NULL: no rows yet, or no table */
     bool is_missing;          /* the table does not exist */
     struct buf samples;       /* struct ingest_message[] that wait until it is made */
+    struct buf checks;        /* of ingest_ambiguous.c */
     uint64_t changes;         /* rows and deletes */
     bool empties;             /* the commit removes all rows that the table has */
     const struct ingest_partition *truncated_in; /* where a truncate was read; or NULL */
@@ -150,9 +152,18 @@ struct ingest_missing {
     uint64_t look_ms; /* when they are counted again */
     struct arena scrap;
 };
-/* ingest_carry.c */
+/* ingest_carry.c: a row that the batch has changed */
+enum ingest_presence { INGEST_UNKNOWN, INGEST_HAS_ROW, INGEST_HAS_NO_ROW, INGEST_IS_REJECTED };
+struct ingest_recent {
+    struct ingest_id id;
+    uint64_t topic; /* a hash */
+    enum ingest_presence state, before_created;
+    uint64_t created_in;      /* a transaction of the source; 0: not in this batch */
+    struct str row;           /* JSON with the values that can be large */
+    struct ingest_hold *hold; /* NULL: its messages are not held */
+};
 struct ingest_carry {
-    struct ingest_recent **slots; /* a hash table of the rows that the batch has changed */
+    struct ingest_recent **slots; /* a hash table */
     size_t count, slot_count;
     struct buf held;  /* struct ingest_message[] */
     struct buf holds; /* one for each row of these */
@@ -198,6 +209,7 @@ struct ingest {
     uint64_t id_seed;
     struct ingest_missing missing;
     struct ingest_carry carry;
+    uint64_t *moves; /* hashes of recent events that changed a row's key; may be NULL */
     struct ingest_question question;
 
     struct ingest_counts counts; /* since the last commit */
@@ -381,6 +393,7 @@ status ingest__claim_key(struct ingest *ingest, struct ingest_sink *sink,
                          struct diag *diag);
 /* Lists of names, in any order. NULL is an empty one. */
 bool ingest__is_same_key(const struct json *a, const struct json *b);
+bool ingest__key_has(const struct json *key, struct str name);
 /* The names of the table's identifier fields. */
 status ingest__identifiers(const struct table *table, struct arena *arena, struct diag *diag,
                            const struct json **out);
@@ -418,6 +431,10 @@ status ingest__missing_visit(struct ingest *ingest, ingest_visit *visit, void *c
 status ingest__carry(struct ingest *ingest, struct ingest_sink *sink,
                      const struct ingest_message *message, struct ingest_decoded *row,
                      struct str key, struct diag *diag, bool *out_is_held);
+/* Finds or adds. */
+status ingest__carry_recent(struct ingest *ingest, const struct ingest_message *message,
+                            const struct ingest_id *id, struct diag *diag,
+                            struct ingest_recent **out);
 /* The batch has this change. `row` NULL: a delete. */
 status ingest__carry_note(struct ingest *ingest, const struct ingest_message *message,
                           const struct ingest_id *id, const struct json *row, struct diag *diag);
@@ -438,6 +455,15 @@ status ingest__carry_release(struct ingest *ingest, struct diag *diag, struct bu
 /* For each new row, in the order of the topic, after the sink's batch was begun. */
 status ingest__watch_columns(struct ingest *ingest, struct ingest_sink *sink,
                              const struct format_record *record, struct diag *diag);
+
+/* --- ingest_ambiguous.c: only for change events --- */
+
+/* For each change of a table with a key, before ingest__carry_note. `key` is from rows_key. */
+status ingest__watch_key(struct ingest *ingest, struct ingest_sink *sink,
+                         const struct ingest_message *message, const struct ingest_decoded *row,
+                         struct str key, struct diag *diag);
+/* Before a commit: asks the tables what the batch could not tell. */
+status ingest__check_keys(struct ingest *ingest, struct diag *diag);
 
 /* --- ingest_truncate.c --- */
 
@@ -468,6 +494,11 @@ struct rows_options ingest__rows_options(const struct ingest *ingest,
                                          const struct ingest_sink *sink);
 /* Sets `batch`, or `is_missing`. */
 status ingest__begin_batch(struct ingest *ingest, struct ingest_sink *sink, struct diag *diag);
+/* upsert_find in the committed table. The caller closes `out_table` in any case. */
+status ingest__find_rows(struct ingest *ingest, struct ingest_sink *sink,
+                         struct upsert_wanted *wanted, size_t count, struct arena *arena,
+                         struct diag *diag, struct remote_table *out_table,
+                         struct table_list *out_list);
 /* Also begins the batch. Another task may have been first. */
 status ingest__create_table(struct ingest *ingest, struct ingest_sink *sink, struct str request,
                             struct diag *diag);

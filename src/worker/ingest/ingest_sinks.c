@@ -38,6 +38,7 @@ static status open_sink(struct ingest *ingest, struct str name, struct diag *dia
     arena_init(&sink->names, allocator_heap(), NAMES_BYTES);
     arena_init(&sink->arena, allocator_heap(), ingest->task->memory_bytes);
     buf_init(&sink->samples, &sink->arena, SIZE_MAX);
+    buf_init(&sink->checks, &sink->arena, SIZE_MAX);
     buf_init(&sink->columns.known, &sink->names, SIZE_MAX);
     buf_init(&sink->columns.unfilled, &sink->names, SIZE_MAX);
     sink->name = arena_copy(&sink->names, name);
@@ -68,11 +69,13 @@ void ingest__clear_sinks(struct ingest *ingest, bool closes)
         remote_table_close(&sink->table);
         arena_reset(&sink->arena);
         buf_init(&sink->samples, &sink->arena, SIZE_MAX);
+        buf_init(&sink->checks, &sink->arena, SIZE_MAX);
         sink->batch = NULL;
         sink->is_missing = sink->empties = false;
         sink->truncated_in = NULL;
         if (sink->changes > 0)
             buf_clear(&sink->columns.unfilled);
+        sink->columns.why = NULL;
         sink->changes = 0;
         sink->made = (struct rows_made){.files = NULL};
         if (!closes)
@@ -166,6 +169,19 @@ status ingest__begin_batch(struct ingest *ingest, struct ingest_sink *sink, stru
     if (sink->key != NULL)
         TRY(open_index(ingest, sink, diag));
     return rows_create(&options, diag, &sink->batch);
+}
+
+status ingest__find_rows(struct ingest *ingest, struct ingest_sink *sink,
+                         struct upsert_wanted *wanted, size_t count, struct arena *arena,
+                         struct diag *diag, struct remote_table *out_table,
+                         struct table_list *out_list)
+{
+    status loaded = ingest__load(ingest, sink, arena, diag, out_table);
+    if (loaded.code == STATUS_NO_SUCH_TABLE)
+        return ingest__start_over(ingest, "a table was dropped", diag);
+    TRY(loaded);
+    TRY(upsert_follow(sink->upsert, out_table, diag, out_list));
+    return upsert_find(sink->upsert, wanted, count, diag);
 }
 
 status ingest__create_table(struct ingest *ingest, struct ingest_sink *sink, struct str request,

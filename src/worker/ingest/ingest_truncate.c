@@ -61,6 +61,8 @@ status ingest__truncate(struct ingest *ingest, struct ingest_sink *sink,
     TRY(ingest__carry_forget_topic(ingest, message->topic, diag));
     sink->truncated_in = ingest__partition_of(message);
     buf_clear(&sink->columns.unfilled);
+    buf_clear(&sink->checks);
+    sink->columns.why = NULL;
     sink->columns.has_rows = false;
     rows_destroy(sink->batch);
     sink->batch = NULL;

@@ -106,8 +106,8 @@ void bed_open_schema(struct bed *bed, const char *format, const char *schema)
 status bed_decode(struct bed *bed, struct str key, struct str value)
 {
     diag_reset(&bed->diag);
-    return format_decode_with(bed->decoder, key, value, bed->headers, &bed->arena, &bed->diag,
-                              &bed->record);
+    return format_decode(bed->decoder, key, value, bed->headers, &bed->arena, &bed->diag,
+                         &bed->record);
 }
 
 static const char *written(struct bed *bed, const struct json *json)

@@ -55,11 +55,11 @@ static void a_message_that_never_fits_is_refused(void **state)
     bed_open(bed, "{'format':'json'}");
     arena_init(&small, allocator_heap(), 65536);
     assert_int_equal(
-        format_decode(bed->decoder, NO_BYTES, message, &small, NULL, &bed->record).code,
+        format_decode(bed->decoder, NO_BYTES, message, STR(""), &small, NULL, &bed->record).code,
         STATUS_INVALID);
     assert_non_null(arena_alloc(&small, 30000)); /* now others have used the memory */
     assert_int_equal(
-        format_decode(bed->decoder, NO_BYTES, message, &small, NULL, &bed->record).code,
+        format_decode(bed->decoder, NO_BYTES, message, STR(""), &small, NULL, &bed->record).code,
         STATUS_NOMEM);
     arena_deinit(&small);
 }

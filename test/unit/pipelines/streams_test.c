@@ -566,9 +566,10 @@ static void claims_and_reasons_wait_for_the_cluster_version(void **state)
     struct jobs_context context = fixture_begin(&scene->jobs);
     DONE(fixture_end(&scene->jobs, &context,
                      cluster_version_put(context.batch, CLUSTER_VERSION_0_3_3, NULL)));
-    DONE(claim(scene, 1, "'source':'c','key':['id'],'unfilled':'a'"));
+    DONE(claim(scene, 1, "'source':'c','key':['id'],'unfilled':'a','why':'keys'"));
     DONE(claim(scene, 2, "'unfilled':'b'"));
     assert_string_equal(shown(scene, "unfilled", "columns"), "\"a, b\"");
+    assert_string_equal(shown(scene, "unfilled", "why"), "\"keys\"");
     assert_string_equal(shown(scene, "reasons", "count"), "2");
     REFUSED(claim(scene, 3, "'source':'d'"), "another source");
     REFUSED(claim(scene, 3, "'key':['n']"), "another key");

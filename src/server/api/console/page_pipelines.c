@@ -222,13 +222,16 @@ static void write_rejections(struct buf *out, const struct json *pipeline)
 
 static void write_unfilled(struct buf *out, const struct json *unfilled)
 {
-    static const struct html_field fields[] = {
-        {"Table", "table", AS_TEXT}, {"Columns", "columns", AS_TEXT}, {NULL}};
+    static const struct html_field fields[] = {{"Table", "table", AS_TEXT},
+                                               {"Columns", "columns", AS_TEXT},
+                                               {"Why", "why", AS_TEXT},
+                                               {NULL}};
     struct html_table table = {out, "Unfilled columns", fields};
     if (unfilled == NULL)
         return;
-    html(out, "<h2>Unfilled columns</h2><p class=\"alert warn\">The source has added, dropped, "
-              "renamed or retyped these columns. Earlier rows may differ from it.</p>");
+    html(out, "<h2>Unfilled columns</h2><p class=\"alert warn\">Rows may differ from the source "
+              "in these columns. Unless another reason is given, the source has added, dropped, "
+              "renamed or retyped them.</p>");
     html_list(&table, unfilled, "No columns.");
 }
 

@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * ingest_ambiguous.c - notices change events of PostgreSQL whose key may not name their row.
+ *
+ * A1  With a DEFERRABLE primary key, two rows have one key within a transaction. The second one is
+ *     created, and the delete of the first then removes it.
+ * A2  If the replica identity is not the key, a delete has zeros in the place of its key.
+ *
+ * Events that Debezium sends twice, or a real key of 0, can look the same. So the event is applied,
+ * and the key's columns are named as unfilled, with the reason.
+ */
+#include "worker/ingest/ingest_internal.h"
+
+#include <string.h>
+
+#define MOVE_HEADER "__debezium.oldkey"
+enum { MOVES_KEPT = 1 << 14 };
+
+static const char shared_key[] =
+    "two rows had one key in a transaction, as a DEFERRABLE primary key allows, so the table may "
+    "lack rows; make the primary key NOT DEFERRABLE";
+static const char zero_key[] =
+    "a delete had 0 or \"\" as its key, as when the replica identity lacks the key's columns, so "
+    "the wrong row may be gone; set REPLICA IDENTITY FULL on the source table";
+
+/* An event is suspect if the committed table has its row, or if it has not. */
+struct check {
+    struct str key; /* from rows_key */
+    enum ingest_presence suspect;
+    const char *why;
+};
+
+static void tell(struct ingest_sink *sink, const char *why)
+{
+    const struct json *column;
+    struct str name;
+    for (struct json_iter iter = json_iter(sink->key); json_next(&iter, NULL, &column);)
+        if (json_as_str(column, &name))
+            streams_names_add(&sink->columns.unfilled, name);
+    sink->columns.why = why;
+}
+
+static status tell_if(struct ingest_sink *sink, enum ingest_presence presence, struct check check,
+                      struct diag *diag)
+{
+    if (presence == INGEST_UNKNOWN && sink->empties)
+        presence = INGEST_HAS_NO_ROW;
+    if (presence == check.suspect)
+        tell(sink, check.why);
+    if (presence == INGEST_HAS_ROW || presence == INGEST_HAS_NO_ROW)
+        return OK;
+    if ((check.key = arena_copy(&sink->arena, check.key)).data == NULL)
+        return ingest__no_memory(diag);
+    buf_append(&sink->checks, &check, sizeof check);
+    return buf_finish(&sink->checks, "the keys of events", diag);
+}
+
+/* --- A1 --- */
+
+static bool moves_a_key(const struct ingest_message *message)
+{
+    const struct source_message *live = message->live;
+    struct str name, value;
+    for (size_t i = 0; live != NULL && live->source->ops->header(live, i, &name, &value); i++)
+        if (str_is(name, MOVE_HEADER))
+            return true;
+    return message->headers.size > 0 && memmem(message->headers.data, message->headers.size,
+                                               MOVE_HEADER, strlen(MOVE_HEADER)) != NULL;
+}
+
+static bool was_sent_before(struct ingest *ingest, const struct ingest_id *id,
+                            const struct json *source)
+{
+    uint64_t lsn = 0;
+    (void)json_as_u64(json_get(source, "lsn"), &lsn);
+    uint64_t print = hash128(ingest__id_key(id), lsn).low;
+    uint64_t *slot = &ingest->moves[print % MOVES_KEPT];
+    bool is_known = *slot == print;
+    *slot = print;
+    return is_known;
+}
+
+/* --- A2 --- */
+
+/* Whether Debezium may have put the value in the place of one that it did not get. */
+static bool is_zero(const struct json *value)
+{
+    bool truth = false;
+    double number = 0;
+    struct str text;
+    if (!json_as_str(value, &text)) {
+        (void)json_as_bool(value, &truth);
+        (void)json_as_double(value, &number);
+        return !truth && !(number < 0 || number > 0) && json_size(value) == 0;
+    }
+    if (str_starts(text, STR("1970-01-01")))
+        text = str_from_pos(text, strlen("1970-01-01"));
+    while (text.size > 0 && text.data[0] != '\0' && strchr("0-:.+TZ{}", text.data[0]) != NULL)
+        text = str_from_pos(text, 1);
+    return text.size == 0 || str_is(text, "AA==");
+}
+
+static status watch_delete(struct ingest_sink *sink, const struct json *before, struct str key,
+                           enum ingest_presence presence, struct diag *diag)
+{
+    const struct json *value;
+    size_t zeros = 0;
+    bool tells_more = false;
+    struct str name;
+    for (struct json_iter iter = json_iter(before); json_next(&iter, &name, &value);) {
+        bool is_key = ingest__key_has(sink->key, name);
+        zeros += is_key && is_zero(value);
+        tells_more |= !is_key && !is_zero(value);
+    }
+    if (zeros == 0 || !tells_more)
+        return OK;
+    /* A part of a key is often 0. Then only a delete that finds no row is suspect. */
+    return tell_if(sink, zeros == json_size(sink->key) ? INGEST_HAS_NO_ROW : presence,
+                   (struct check){key, INGEST_HAS_NO_ROW, zero_key}, diag);
+}
+
+/* --- events --- */
+
+status ingest__watch_key(struct ingest *ingest, struct ingest_sink *sink,
+                         const struct ingest_message *message, const struct ingest_decoded *row,
+                         struct str key, struct diag *diag)
+{
+    const struct json *source = json_get(row->record.event, "source");
+    const struct check shared = {key, INGEST_HAS_ROW, shared_key};
+    struct str connector = STR(""), op = STR("");
+    struct ingest_recent *recent;
+    uint64_t transaction = 0;
+    (void)json_as_str(json_get(source, "connector"), &connector);
+    if (!str_is(connector, "postgresql") || !row->id.is_row || ingest->replay.is_running)
+        return OK;
+    (void)json_as_str(json_get(row->record.event, "op"), &op);
+    (void)json_as_u64(json_get(source, "txId"), &transaction);
+    TRY(ingest__carry_recent(ingest, message, &row->id, diag, &recent));
+    if (str_is(op, "d")) {
+        if (transaction != 0 && recent->created_in == transaction)
+            TRY(tell_if(sink, recent->before_created, shared, diag));
+        recent->created_in = 0;
+        return watch_delete(sink, row->record.row, key, recent->state, diag);
+    }
+    if (!str_is(op, "c"))
+        return OK;
+    bool moves = moves_a_key(message);
+    if (moves && ingest->moves == NULL &&
+        (ingest->moves = ARENA_ARRAY(ingest->arena, uint64_t, MOVES_KEPT)) == NULL)
+        return ingest__no_memory(diag);
+    if (moves && was_sent_before(ingest, &row->id, source))
+        return OK;
+    recent->created_in = transaction;
+    recent->before_created = recent->state;
+    /* One statement can move more keys than a commit takes, so its deletes are not waited for. */
+    return moves ? tell_if(sink, recent->state, shared, diag) : OK;
+}
+
+static status run_checks(struct ingest *ingest, struct ingest_sink *sink, struct arena *arena,
+                         struct remote_table *table, struct diag *diag)
+{
+    const struct check *checks = BUF_ITEMS(sink->checks, struct check);
+    size_t count = BUF_COUNT(sink->checks, struct check);
+    struct upsert_wanted *wanted = ARENA_ARRAY(arena, struct upsert_wanted, count);
+    struct table_list list;
+    if (wanted == NULL)
+        return ingest__no_memory(diag);
+    for (size_t i = 0; i < count; i++)
+        wanted[i].key = checks[i].key;
+    TRY(ingest__find_rows(ingest, sink, wanted, count, arena, diag, table, &list));
+    for (size_t i = 0; i < count; i++)
+        if (checks[i].suspect == (wanted[i].file != NULL ? INGEST_HAS_ROW : INGEST_HAS_NO_ROW))
+            tell(sink, checks[i].why);
+    return buf_finish(&sink->columns.unfilled, "the columns of events", diag);
+}
+
+status ingest__check_keys(struct ingest *ingest, struct diag *diag)
+{
+    for (size_t i = 0; i < ingest->sink_count; i++) {
+        struct remote_table table = {.store = NULL};
+        struct arena arena;
+        if (ingest->sinks[i]->checks.size == 0)
+            continue;
+        arena_init(&arena, allocator_heap(), ingest->task->memory_bytes);
+        status result = run_checks(ingest, ingest->sinks[i], &arena, &table, diag);
+        remote_table_close(&table);
+        arena_deinit(&arena);
+        TRY(result);
+    }
+    return OK;
+}
