@@ -14,7 +14,8 @@
 
 enum {
     BUCKETS = 16384,
-    SEEN_SLOTS = 4096,
+    SEEN_SETS = 1024,
+    SEEN_WAYS = 4, /* with one, any other key could come between two offers and hide the first */
     BODIES_MIN = 4 /* no body may be larger than the budget divided by this */
 };
 
@@ -35,7 +36,7 @@ struct body_cache {
     struct entry *newest;
     struct entry *oldest;
     struct entry *buckets[BUCKETS];
-    uint64_t seen[SEEN_SLOTS]; /* keys offered lately; the older ones are overwritten */
+    uint64_t seen[SEEN_SETS][SEEN_WAYS]; /* keys offered lately, the newest first */
 };
 
 status body_cache_create(size_t budget_bytes, struct diag *diag, struct body_cache **out)
@@ -184,9 +185,14 @@ void body_cache_put(struct body_cache *cache, struct hash128 key, struct str bod
 static bool is_wanted(struct body_cache *cache, struct hash128 key)
 {
     pthread_mutex_lock(&cache->lock);
-    uint64_t *slot = &cache->seen[key.high % SEEN_SLOTS];
-    bool seen_before = *slot == key.low;
-    *slot = key.low;
+    uint64_t *set = cache->seen[key.high % SEEN_SETS];
+    bool seen_before = false;
+    for (size_t i = 0; i < SEEN_WAYS; i++)
+        seen_before |= set[i] == key.low;
+    if (!seen_before) {
+        memmove(set + 1, set, (SEEN_WAYS - 1) * sizeof *set);
+        set[0] = key.low;
+    }
     pthread_mutex_unlock(&cache->lock);
     return seen_before;
 }

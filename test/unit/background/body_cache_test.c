@@ -109,6 +109,7 @@ static void some_are_kept_when_offered_again(void **state)
     (void)state;
     body_cache_keep(cache, key_of(1), STR("aaa"));
     assert_null(body_cache_get(cache, key_of(1)));
+    body_cache_keep(cache, key_of(1 + 4096), STR("the same set"));
     body_cache_keep(cache, key_of(1), STR("aaa"));
     assert_true(holds(cache, 1, 'a', 3));
     body_cache_destroy(cache);
