@@ -453,15 +453,29 @@ def compacted(m: Maker, catalog: RestCatalog) -> None:
 
 
 def pipelines(m: Maker) -> None:
-    """One with rejections, a missing change and a table's key; one that asks about a message."""
-    def event(number: int, row: dict[str, Any]) -> dict[str, str]:
+    """One with rejections, a missing change, a table's key and unfilled columns; one that has
+    rejected a message when asked, and asks about the next."""
+    def event(op: str, number: int, n: int | str) -> dict[str, str]:
+        row = [{"field": "id", "type": "int32"},
+               {"field": "n", "type": "int32" if isinstance(n, int) else "string"}]
+        schema = {"type": "struct", "optional": False, "fields": [
+            *({"field": name, "type": "struct", "optional": True, "fields": row}
+              for name in ("before", "after")), {"field": "op", "type": "string"},
+            {"field": "source", "type": "struct",
+             "fields": [{"field": "connector", "type": "string"}]}]}
+        payload = {"op": op, "before" if op == "d" else "after": {"id": number, "n": n},
+                   "source": {"connector": "postgresql"}}
         return {"key": json.dumps({"id": number}),
-                "value": json.dumps({"op": "c", "after": {"id": number, **row}})}
+                "value": json.dumps({"schema": schema, "payload": payload})}
 
     def has_ended() -> bool:
         keyed, stops = (m.ask("GET", f"/management/v1/warehouse/lake/pipelines/{name}")
                         for name in ("keyed", "stops"))
-        return bool(keyed.get("missing-changes") == 1 and stops["state"] == "blocked")
+        if stops["state"] == "blocked" and stops["rejected"] == 0:
+            m.cli("pipeline", "resume", "stops", "--from", "reject")
+            return False
+        return bool(keyed.get("missing-changes") == 2 and keyed["unfilled"][0]["why"] and
+                    stops["state"] == "blocked")
 
     m.ask("POST", "/v1/lake/namespaces", {"namespace": ["fed"]})
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
@@ -469,7 +483,8 @@ def pipelines(m: Maker) -> None:
         stack.callback(broker.kill)
         broker.start()
         broker.produce(broker.create_topic("orders", 1),
-                       [event(1, {"n": 1}), event(2, {"n": 2}), event(2, {"n": "two"})])
+                       [event("c", 1, 1), event("c", 2, 2), event("d", 0, 3), event("c", 2, "two"),
+                        event("c", 3, "three")])
         for words in ("keyed --table fed.{topic} --time-unit s --kafka-setting client.rack=a",
                       "stops --table fed.stops --on-reject stop"):
             m.cli("pipeline", "create", *words.split(), "--brokers", broker.address, "--topic",
