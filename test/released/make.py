@@ -60,6 +60,10 @@ def marked(path: str, answer: Any) -> tuple[Any, int | None]:
             for name in ("next-ms", "served-ms", "last-task"):
                 if name in job and not job.get("paused"):
                     job[name] = ANY
+    if "/pipelines/" in text:
+        for partition in answer["partitions"]:
+            if partition.get("behind-ms"):
+                partition["behind-ms"] = ANY
     if text.endswith("/workers"):
         answer = {"workers": ANY}
     if "/webhooks" in text:

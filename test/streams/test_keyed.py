@@ -79,6 +79,20 @@ def test_rejected_changes_are_told_until_their_rows_are_right(group: Any) -> Non
         expect("differ" not in tarn(here, "get", "t"), "it says no more")
 
 
+def test_the_advice_for_a_fraction_in_a_long_column_works(group: Any) -> None:
+    with lake(group) as here:
+        topic = here.topic()
+        here.catalog().create_table("db.t", PLANS.append(pyarrow.field("n", pyarrow.int64())))
+        here.broker.produce(topic, [put(1, n=1.5)])
+        here.pipeline("t", topic, key=["id"])
+        expect("rename that column" in str(here.committed("t", 1)["reasons"]), "it advises")
+        with here.table("t").update_schema() as schema:
+            schema.rename_column("n", "old")
+        with here.table("t").update_schema() as schema:
+            schema.union_by_name(pyarrow.schema([("n", pyarrow.float64())]))
+        expect(replay(here)["missing-changes"] == 0 and here.rows("t")[0]["n"] == 1.5, "it is in")
+
+
 def test_on_reject_stop_asks_for_each_message(group: Any) -> None:
     with lake(group) as here:
         topic = here.topic()
@@ -222,6 +236,67 @@ def test_keys_that_may_not_name_their_row_are_told(group: Any) -> None:
         expect("NOT DEFERRABLE" in tarn(here, "get", "shift"), "the command tells why")
         tarn(here, "resume", "shift", "--from", "filled")
         expect("unfilled" not in here.manage("GET", "/shift"), "it says no more")
+
+
+def test_a_key_in_several_partitions_is_told_and_its_later_message_wins(group: Any) -> None:
+    """The new partition is read first, since the old one begins with many other keys."""
+    with lake(group) as here:
+        topic = here.topic(2)
+        old = [*(put(key, plan="x" * 999) for key in range(10, 3000)),
+               *(put(key, plan="old") for key in (1, 2, 3))]
+        here.broker.produce(topic, [{**each, "partition": 0, "timestamp": 1000} for each in old])
+        here.broker.produce(topic, [{**each, "partition": 1, "timestamp": 2000}
+                                    for each in (put(1, plan="new"), put(2))])
+        here.pipeline("t", topic, key=["id"])
+        seen = here.committed("t", len(old) + 2)
+        expect("several partitions" in seen["unfilled"][0]["why"], seen)
+        here.manage("POST", "/t/resume", {"from": "filled"})
+        here.broker.produce(topic, [{**put(3, plan="newer"), "partition": 1, "timestamp": 3000}])
+        expect("unfilled" not in here.committed("t", len(old) + 3), "this move was in order")
+        rows = here.sql("SELECT id, plan FROM lake.db.t WHERE id < 10 ORDER BY id")
+        expect(rows == [(1, "new"), (3, "newer")], rows)
+
+
+def test_plain_rows_with_placeholders_and_with_other_keys_in_kafka(group: Any) -> None:
+    days = [f"1970-04-{byte - 94:02}" for byte in LACKS.encode()]  # as in a date[]
+    with lake(group) as here:
+        topic, other = here.topic(), here.topic()
+        here.broker.produce(topic, [put(1, n=0, big="first", days=["x"]), put(2, n=0, big="old")])
+        here.broker.produce(other, [{"key": "user-1", "value": '{"id": "1"}'},
+                                    {"key": "user-1", "value": None}])
+        here.pipeline("t", topic, key=["id"])
+        here.pipeline("other", other, key=["id"])
+        here.committed("t", 2)
+        here.broker.produce(topic, [put(2, n=1, big="new"), put(2, n=2, big=LACKS),
+                                    put(1, n=1, big=LACKS, days=days), put(3, n=1, big=LACKS)])
+        expect(here.committed("t", 6)["missing-changes"] == 1, "no row gives the value of 3")
+        rows = [tuple(row.values()) for row in here.rows("t", "id")]
+        expect(rows == [(1, 1, "first", ["x"]), (2, 2, "new", None)], rows)
+        seen = here.committed("other", 2)
+        expect(seen["missing-changes"] == 1 and "another key" in str(seen["reasons"]), seen)
+
+
+def test_a_new_snapshot_over_rows_and_a_changed_route_are_told(group: Any) -> None:
+    def read(key: int, mark: str) -> dict[str, Any]:
+        return {**event("r", key), "value": json.dumps(
+            {"op": "r", "after": {"id": key}, "source": {"snapshot": mark}})}
+    snapshot = [read(1, "first"), read(2, "last")]
+    steps = [(snapshot, False), ([event("c", 3), read(1, "incremental")], False), (snapshot, True),
+             ([read(1, "last")], True), ([event("t"), *snapshot], False)]
+    with lake(group) as here:
+        topic, routed, count = here.topic(), here.topic(), 0
+        move = {"op": "u", "before": {"id": 1, "at": "a"}, "after": {"id": 1, "at": "b"}}
+        here.broker.produce(routed, [event("c", 1, at="a"),
+                                     {**event("u", 1), "value": json.dumps(move)}])
+        here.pipeline("routed", routed, format="debezium", route_by="at", table="r_{route}")
+        here.pipeline("t", topic, format="debezium")
+        for messages, is_told in steps:
+            here.broker.produce(topic, messages)
+            count += len(messages)
+            seen = here.committed("t", count)
+            expect(("new snapshot" in str(seen.get("unfilled"))) == is_told, f"{count}: {seen}")
+            here.manage("POST", "/t/resume", {"from": "filled"})
+        expect("chooses the table" in str(here.committed("routed", 2).get("reasons")), "it is told")
 
 
 def test_a_changed_key_is_asked_about(group: Any) -> None:

@@ -173,7 +173,7 @@ static void explain_unfilled(struct cli *cli, FILE *file, const struct json *pip
     if (iter.left == 0)
         return;
     fprintf(file,
-            "%.*s has tables that may differ from their source, in these columns (*: in one):\n",
+            "%.*s has tables that may differ from their source, in these columns (*: in any):\n",
             STR_ARG(name));
     while (json_next(&iter, NULL, &item)) {
         fputs("  ", file);
@@ -188,8 +188,8 @@ static void explain_unfilled(struct cli *cli, FILE *file, const struct json *pip
         fputc('\n', file);
     }
     fprintf(file,
-            "Fill them or take a new snapshot, then run `tarn pipeline resume %.*s --from "
-            "filled%s`\n",
+            "Mend the rows, or empty the table and take a new snapshot of the source. Then run "
+            "`tarn pipeline resume %.*s --from filled%s`\n",
             STR_ARG(name), pipeline__warehouse_flag(cli));
 }
 

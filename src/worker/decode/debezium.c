@@ -58,6 +58,18 @@ status debezium_check_key(const struct debezium_change *change, const struct jso
     return OK;
 }
 
+status debezium_check_route(const struct debezium_change *change, struct str field,
+                            struct diag *diag)
+{
+    const struct json *before = json_get_str(change->before, field);
+    if (json_is_null(before) || json_equal(before, json_get_str(change->after, field)))
+        return OK;
+    return FAIL(diag, INVALID,
+                "the update changes \"%.*s\", which chooses the table, so the old row would stay; "
+                "route by a column that never changes",
+                STR_ARG(str_cut(field, 200)));
+}
+
 static bool is_placeholder_text(const struct json *value)
 {
     struct str text;
@@ -69,21 +81,28 @@ static bool is_placeholder_text(const struct json *value)
     return false;
 }
 
+/* An array has one item for each byte, converted to its own type: a number, a date. Whatever the
+ * conversion is, two items are equal exactly if their bytes are. */
+static bool spells_placeholder(struct json_iter iter)
+{
+    const struct json *items[sizeof(PLACEHOLDER) - 1];
+    for (size_t i = 0; i < COUNTOF(items) && json_next(&iter, NULL, &items[i]); i++)
+        for (size_t k = 0; k < i; k++)
+            if (json_kind_of(items[i]) > JSON_STRING ||
+                json_equal(items[k], items[i]) != (PLACEHOLDER[k] == PLACEHOLDER[i]))
+                return false;
+    return true;
+}
+
 bool debezium_is_placeholder(const struct json *value)
 {
     struct json_iter iter = json_iter(value);
     const struct json *item = value;
-    int64_t byte;
     if (iter.left <= 1) {
         (void)json_next(&iter, NULL, &item); /* of an array or a map */
         return is_placeholder_text(item);
     }
-    if (iter.left != sizeof(PLACEHOLDER) - 1)
-        return false;
-    for (size_t i = 0; json_next(&iter, NULL, &item); i++)
-        if (!json_as_i64(item, &byte) || byte != PLACEHOLDER[i])
-            return false;
-    return true;
+    return iter.left == sizeof(PLACEHOLDER) - 1 && spells_placeholder(iter);
 }
 
 bool debezium_has_placeholder(const struct json *row)

@@ -15,6 +15,9 @@ status debezium_read(const struct json *event, struct diag *diag, struct debeziu
 /* Refuses an update that changes a column of `key`, since the old row would stay. */
 status debezium_check_key(const struct debezium_change *change, const struct json *key,
                           struct diag *diag);
+/* The same for the field that chooses the table. */
+status debezium_check_route(const struct debezium_change *change, struct str field,
+                            struct diag *diag);
 /* The row after the change. A value that the database did not send is taken from the row before.
  * If it is not there either, its placeholder stays, and must not be stored. */
 status debezium_row(const struct debezium_change *change, struct row_text *text,

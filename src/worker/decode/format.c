@@ -405,6 +405,8 @@ static status apply_event(const struct call *c, struct str key, const struct dec
         return OK;
     }
     TRY(debezium_check_key(&change, named_key != NULL ? named_key : out->key, c->diag));
+    if (c->decoder->definition->route_by.size > 0)
+        TRY(debezium_check_route(&change, c->decoder->definition->route_by, c->diag));
     return debezium_row(&change, &text, c->arena, &out->row);
 }
 

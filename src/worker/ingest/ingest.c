@@ -314,6 +314,7 @@ void ingest__deinit(struct ingest *ingest)
     ingest__clear_sinks(ingest, true);
     if (ingest->source != NULL)
         ingest->source->ops->close(ingest->source);
+    mem_free(ingest->order.slots);
     format_destroy(ingest->decoder);
     registry_close(ingest->registry);
     arena_deinit(&ingest->missing.scrap);
@@ -323,13 +324,16 @@ void ingest__deinit(struct ingest *ingest)
     arena_deinit(ingest->arena);
 }
 
-static status run_once(struct worker_task *task, struct diag *diag, bool *out_starts_over)
+static status run_once(struct worker_task *task, bool *has_met_placeholder, struct diag *diag,
+                       bool *out_starts_over)
 {
     struct arena arena;
     struct ingest ingest;
     struct remote remote = *task->remote;
     ingest__init(&ingest, task, &arena);
+    ingest.has_met_placeholder = *has_met_placeholder;
     status result = run(&ingest, diag);
+    *has_met_placeholder = ingest.has_met_placeholder;
     complain(&ingest, result, diag);
     ingest__deinit(&ingest);
     *task->remote = remote; /* its texts were in the arena */
@@ -341,9 +345,10 @@ status worker_ingest(struct worker_task *task, struct diag *diag)
 {
     enum { AGAIN_MAX = 20, CALM_MS = 60000 };
     uint64_t calm_ns = 0;
+    bool has_met_placeholder = false;
     for (int again = 0;; again++) {
         bool starts_over = false;
-        status result = run_once(task, diag, &starts_over);
+        status result = run_once(task, &has_met_placeholder, diag, &starts_over);
         uint64_t now_ns = task->env->ops->monotonic_ns(task->env);
         again = now_ns >= calm_ns ? 0 : again;
         calm_ns = now_ns + (uint64_t)CALM_MS * 1000000;

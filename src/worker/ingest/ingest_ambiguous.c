@@ -30,23 +30,13 @@ struct check {
     const char *why;
 };
 
-static void tell(struct ingest_sink *sink, const char *why)
-{
-    const struct json *column;
-    struct str name;
-    for (struct json_iter iter = json_iter(sink->key); json_next(&iter, NULL, &column);)
-        if (json_as_str(column, &name))
-            streams_names_add(&sink->columns.unfilled, name);
-    sink->columns.why = why;
-}
-
 static status tell_if(struct ingest_sink *sink, enum ingest_presence presence, struct check check,
                       struct diag *diag)
 {
     if (presence == INGEST_UNKNOWN && sink->empties)
         presence = INGEST_HAS_NO_ROW;
     if (presence == check.suspect)
-        tell(sink, check.why);
+        ingest__doubt(sink, check.why);
     if (presence == INGEST_HAS_ROW || presence == INGEST_HAS_NO_ROW)
         return OK;
     if ((check.key = arena_copy(&sink->arena, check.key)).data == NULL)
@@ -170,7 +160,7 @@ static status run_checks(struct ingest *ingest, struct ingest_sink *sink, struct
     TRY(ingest__find_rows(ingest, sink, wanted, count, arena, diag, table, &list));
     for (size_t i = 0; i < count; i++)
         if (checks[i].suspect == (wanted[i].file != NULL ? INGEST_HAS_ROW : INGEST_HAS_NO_ROW))
-            tell(sink, checks[i].why);
+            ingest__doubt(sink, checks[i].why);
     return buf_finish(&sink->columns.unfilled, "the columns of events", diag);
 }
 

@@ -9,6 +9,9 @@
  *     values of many such rows are read from the table at once.
  * V3  If the row's last change was rejected, the table's value may be old. So the update is
  *     rejected too, and a replay takes both in their order.
+ *
+ * Debezium can also send plain rows. V1 has a cost, so for them it holds only once a task has met a
+ * placeholder, and has read its batch again.
  */
 #include "base/base64.h"
 #include "worker/decode/debezium.h"
@@ -224,6 +227,10 @@ status ingest__carry(struct ingest *ingest, struct ingest_sink *sink,
     struct ingest_recent *recent = NULL;
     if (!debezium_has_placeholder(row->input.row))
         return OK;
+    if (!ingest__carries(ingest)) {
+        ingest->has_met_placeholder = true;
+        return ingest__start_over(ingest, "rows have Debezium's placeholder", diag);
+    }
     if (row->id.is_row)
         TRY(ingest__carry_recent(ingest, message, &row->id, diag, &recent));
     if (recent == NULL || recent->state != INGEST_UNKNOWN)

@@ -40,6 +40,11 @@ status ingest__source_of(const struct ingest *ingest, const struct ingest_messag
         *out = memmem(table.data, table.size, mark.data, mark.size) ? message->topic : STR("");
     } else if (json_as_i64(value, &number)) {
         *out = arena_printf(arena, "%" PRId64, number);
+    } else if (value == NULL && message->value.data == NULL) {
+        return FAIL(diag, INVALID,
+                    "the tombstone's key lacks the field %.*s, which chooses the table; send keys "
+                    "that have it",
+                    STR_ARG(field));
     } else if (!json_as_str(value, out) || out->size == 0 || out->size > ROUTE_BYTES_MAX) {
         return FAIL(diag, INVALID,
                     "the field %.*s chooses the table, so it must be a whole number or a text of 1 "

@@ -22,6 +22,7 @@ enum {
     INGEST_SAMPLES_MAX = 1000, /* messages that the schema of a new table is guessed from */
     INGEST_SAMPLE_BYTES_MAX = 8 << 20,
     INGEST_STORED_COLUMNS = 9,
+    INGEST_KEY_SAMPLE_MAX = 512,
     INGEST_RECOUNT_MS = 5000 /* of missing changes, which people may remove */
 };
 
@@ -38,6 +39,7 @@ struct ingest_partition {
     bool is_own;     /* of this task */
     bool is_started; /* its messages are being fetched */
     bool has_leader;
+    bool is_past_snapshot; /* its last event was a change, or ended a snapshot */
     struct source_position first, end, at_time; /* the broker's last answers; may be none */
     struct source_position committed;           /* the catalog's next position; may be none */
     struct source_position position;            /* the next one behind what was read */
@@ -102,6 +104,14 @@ struct ingest_columns {
     const char *why;         /* the key's columns are among them; or NULL */
 };
 
+/* ingest_tombstones.c: of an earlier message, its key in Kafka and what rows_key has made of its
+ * row */
+struct ingest_key_sample {
+    char sent[INGEST_KEY_SAMPLE_MAX], key[INGEST_KEY_SAMPLE_MAX];
+    size_t sent_size, key_size;
+    bool is_of_batch, is_untested, differs;
+};
+
 /* A table, and the rows for it that are not committed. */
 struct ingest_sink {
     struct arena names; /* lives as long as the sink */
@@ -111,6 +121,7 @@ struct ingest_sink {
     struct str source;           /* the topic or route that the table belongs to; empty: none */
     const struct json *told_key; /* of its change events, which may be []; NULL: not known */
     struct ingest_columns columns;
+    struct ingest_key_sample key_sample;
     struct upsert *upsert;
     uint32_t text_misses, text_pause; /* of rows_add_text: in a row, and messages to leave out */
     struct str uuid;                  /* of the table that `upsert` belongs to */
@@ -169,6 +180,11 @@ struct ingest_carry {
     struct buf holds; /* one for each row of these */
     uint64_t held_max;
 };
+/* ingest_order.c */
+struct ingest_order {
+    struct ingest_sighting *slots; /* from the heap; may be NULL */
+    size_t set_count;
+};
 /* What the catalog keeps of a table, as in struct ingest_sink. */
 struct ingest_claim {
     struct str table, source;
@@ -209,6 +225,8 @@ struct ingest {
     uint64_t id_seed;
     struct ingest_missing missing;
     struct ingest_carry carry;
+    bool has_met_placeholder; /* in plain rows; stays when the task starts over */
+    struct ingest_order order;
     uint64_t *moves; /* hashes of recent events that changed a row's key; may be NULL */
     struct ingest_question question;
 
@@ -269,6 +287,10 @@ static inline uint64_t ingest__wall_ms(const struct ingest *ingest)
 static inline bool ingest__reads_events(const struct ingest *ingest)
 {
     return ingest->definition.format == PIPELINE_DEBEZIUM;
+}
+static inline bool ingest__carries(const struct ingest *ingest)
+{
+    return ingest__reads_events(ingest) || ingest->has_met_placeholder;
 }
 static inline bool ingest__has_keys(const struct ingest *ingest)
 {
@@ -424,7 +446,7 @@ typedef status ingest_visit(void *context, const struct ingest_stored *stored, s
 status ingest__missing_visit(struct ingest *ingest, ingest_visit *visit, void *context,
                              struct diag *diag);
 
-/* --- ingest_carry.c: only for change events --- */
+/* --- ingest_carry.c: only if ingest__carries, except for the first --- */
 
 /* Puts values in the place of the row's placeholders, or holds the message. `key` is from
  * rows_key. INVALID: a value is not known. */
@@ -450,9 +472,15 @@ bool ingest__carry_is_due(const struct ingest *ingest);
 /* Reads what the held messages lack, and gives them back, to be taken again in their order. */
 status ingest__carry_release(struct ingest *ingest, struct diag *diag, struct buf *out);
 
-/* --- ingest_unfilled.c: only for change events --- */
+/* --- ingest_unfilled.c --- */
 
-/* For each new row, in the order of the topic, after the sink's batch was begun. */
+/* Names the key's columns as unfilled, or `*` if there are none. `why` is a constant. */
+void ingest__doubt(struct ingest_sink *sink, const char *why);
+bool ingest__has_one_topic(const struct ingest *ingest, const struct ingest_sink *sink);
+/* For each new change event, after the sink's batch was begun. */
+void ingest__watch_snapshots(struct ingest_sink *sink, struct ingest_partition *partition,
+                             const struct json *event);
+/* The same for each of them that has a row, in the order of the topic. */
 status ingest__watch_columns(struct ingest *ingest, struct ingest_sink *sink,
                              const struct format_record *record, struct diag *diag);
 
@@ -464,6 +492,17 @@ status ingest__watch_key(struct ingest *ingest, struct ingest_sink *sink,
                          struct str key, struct diag *diag);
 /* Before a commit: asks the tables what the batch could not tell. */
 status ingest__check_keys(struct ingest *ingest, struct diag *diag);
+
+/* --- ingest_order.c, ingest_tombstones.c: for each change of a table with a key --- */
+
+/* Sets `out_is_outdone` if a later message of the key was taken. `key` is from rows_key. */
+status ingest__check_order(struct ingest *ingest, struct ingest_sink *sink,
+                           const struct ingest_message *message, struct str key, bool deletes,
+                           struct diag *diag, bool *out_is_outdone);
+/* Not for change events. INVALID: the tombstone cannot be trusted. */
+status ingest__check_tombstone(struct ingest *ingest, struct ingest_sink *sink,
+                               const struct ingest_message *message, struct str key, bool deletes,
+                               struct diag *diag);
 
 /* --- ingest_truncate.c --- */
 

@@ -97,7 +97,7 @@ static status settle(struct ingest *ingest, const struct ingest_message *message
     TRY(count_reason(ingest, text, why));
     if (!ingest__has_keys(ingest))
         return ingest__reject(ingest, message, ingest->definition.name, text, why);
-    if (ingest__reads_events(ingest))
+    if (ingest__carries(ingest))
         TRY(ingest__carry_note_rejected(ingest, message, &id, why));
     return ingest__missing_add(ingest, message, &id, text, why);
 }
@@ -110,7 +110,7 @@ static status note_change(struct ingest *ingest, const struct ingest_message *me
 {
     if (!row->id.is_row)
         return OK;
-    if (ingest__reads_events(ingest))
+    if (ingest__carries(ingest))
         TRY(ingest__carry_note(ingest, message, &row->id,
                                row->record.action == FORMAT_ROW ? row->input.row : NULL, diag));
     return ingest__missing_clear(ingest, &row->id, diag);
@@ -120,7 +120,7 @@ static status add_row(struct ingest *ingest, struct ingest_sink *sink,
                       const struct ingest_message *message, struct ingest_decoded *row,
                       struct diag *diag)
 {
-    bool deletes = row->record.action == FORMAT_DELETE, is_held = false;
+    bool deletes = row->record.action == FORMAT_DELETE, is_held = false, is_outdone = false;
     uint32_t number = (uint32_t)rows_sizes(sink->batch).rows;
     struct buf key;
     buf_init(&key, &ingest->scrap, KEY_BYTES_MAX);
@@ -130,7 +130,13 @@ static status add_row(struct ingest *ingest, struct ingest_sink *sink,
         TRY(rows_key(sink->batch, &row->input, diag, &key));
     if (key.failed != STATUS_OK)
         return FAIL(diag, INVALID, "the key has more than %d bytes", KEY_BYTES_MAX);
-    if (!deletes && ingest__reads_events(ingest))
+    if (sink->key != NULL && !ingest__reads_events(ingest))
+        TRY(ingest__check_tombstone(ingest, sink, message, buf_view(&key), deletes, diag));
+    if (sink->key != NULL)
+        TRY(ingest__check_order(ingest, sink, message, buf_view(&key), deletes, diag, &is_outdone));
+    if (is_outdone)
+        return OK;
+    if (!deletes && ingest__has_keys(ingest))
         TRY(ingest__carry(ingest, sink, message, row, buf_view(&key), diag, &is_held));
     if (is_held)
         return OK;
@@ -282,10 +288,12 @@ static status place(struct ingest *ingest, const struct ingest_message *message,
     if (ingest__reads_events(ingest) && ingest->definition.key == NULL)
         TRY(ingest__claim_key(ingest, sink, message, row.record.key, diag));
     row.id.is_row = false;
-    if (ingest__reads_events(ingest) || ingest->missing.is_followed)
+    if (ingest__carries(ingest) || ingest->missing.is_followed)
         TRY(ingest__row_id(ingest, message, &row, &ingest->scrap, diag, &row.id));
     if (sink->batch == NULL && !sink->is_missing)
         TRY(ingest__not_the_message(ingest__begin_batch(ingest, sink, diag)));
+    if (ingest__reads_events(ingest) && message->live != NULL)
+        ingest__watch_snapshots(sink, ingest__partition_of(message), row.record.event);
     if (ingest__reads_events(ingest) && message->live != NULL && row.record.action == FORMAT_ROW)
         TRY(ingest__watch_columns(ingest, sink, &row.record, diag));
     if (ingest__carry_holds(ingest, &row.id))

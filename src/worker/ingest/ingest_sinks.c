@@ -73,9 +73,11 @@ void ingest__clear_sinks(struct ingest *ingest, bool closes)
         sink->batch = NULL;
         sink->is_missing = sink->empties = false;
         sink->truncated_in = NULL;
-        if (sink->changes > 0)
+        sink->key_sample.is_of_batch = false;
+        if (sink->changes > 0) {
             buf_clear(&sink->columns.unfilled);
-        sink->columns.why = NULL;
+            sink->columns.why = NULL;
+        }
         sink->changes = 0;
         sink->made = (struct rows_made){.files = NULL};
         if (!closes)

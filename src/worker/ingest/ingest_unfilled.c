@@ -6,6 +6,8 @@
  * event. No event proves that it was harmless: a migration drops a default right after its use, and
  * gives a new column the name of an old one. So each column that comes is named. If events have
  * types, so is each column that goes, moves or gets a type that may round its values.
+ *
+ * Other doubts about a table are told in the same way, with their reason.
  */
 #include "worker/ingest/ingest_internal.h"
 
@@ -13,6 +15,54 @@ static void name_column(struct ingest_columns *columns, struct str name)
 {
     if (columns->has_rows)
         streams_names_add(&columns->unfilled, name);
+}
+
+void ingest__doubt(struct ingest_sink *sink, const char *why)
+{
+    const struct json *column;
+    struct str name;
+    for (struct json_iter iter = json_iter(sink->key); json_next(&iter, NULL, &column);)
+        if (json_as_str(column, &name))
+            streams_names_add(&sink->columns.unfilled, name);
+    if (sink->key == NULL)
+        streams_names_add(&sink->columns.unfilled, STR("*"));
+    sink->columns.why = why;
+}
+
+/* --- snapshots of the source --- */
+
+static bool is_empty(const struct ingest_sink *sink)
+{
+    struct str total = STR("");
+    if (sink->is_missing)
+        return sink->samples.size == 0;
+    if (rows_sizes(sink->batch).rows > 0)
+        return false;
+    const struct table_snapshot *current = sink->table.metadata->current;
+    return sink->empties || current == NULL ||
+           (json_as_str(json_get(current->summary, "total-records"), &total) && str_is(total, "0"));
+}
+
+/* Other partitions may be ahead with the same snapshot, so only this one shows that there were
+ * earlier events. The only row of a table is marked as the last, not as the first. */
+void ingest__watch_snapshots(struct ingest_sink *sink, struct ingest_partition *partition,
+                             const struct json *event)
+{
+    struct str op = STR(""), mark = STR("");
+    bool was_past = partition->is_past_snapshot;
+    (void)json_as_str(json_get(event, "op"), &op);
+    if (str_is(op, "r"))
+        (void)json_as_str(json_get(json_get(event, "source"), "snapshot"), &mark);
+    bool is_last = str_starts(mark, STR("last"));
+    bool begins = str_starts(mark, STR("first")) ? source_is_position(&partition->anchor.at)
+                                                 : was_past && is_last;
+    partition->is_past_snapshot = is_last || !str_is(op, "r");
+    if (begins && !is_empty(sink))
+        ingest__doubt(sink, sink->key == NULL
+                                ? "a new snapshot of the source began when the table had rows; "
+                                  "without a key they are there twice"
+                                : "a new snapshot of the source began when the table had rows; "
+                                  "those that the source has deleted without an event stay");
 }
 
 /* --- names --- */
@@ -151,7 +201,7 @@ static void watch_type(const struct ingest *ingest, struct ingest_sink *sink,
 }
 
 /* The events of several topics may differ for good. */
-static bool has_one_topic(const struct ingest *ingest, const struct ingest_sink *sink)
+bool ingest__has_one_topic(const struct ingest *ingest, const struct ingest_sink *sink)
 {
     return (sink->source.size > 0 && ingest->definition.route_by.size == 0) ||
            u64_max(json_size(ingest->definition.topics), INGEST_TOPIC_COUNT(ingest)) == 1;
@@ -164,7 +214,8 @@ status ingest__watch_columns(struct ingest *ingest, struct ingest_sink *sink,
     if (columns->last_print == 0)
         know_table(sink);
     watch_names(columns, record);
-    if (record->type != NULL && record->type != columns->type && has_one_topic(ingest, sink))
+    if (record->type != NULL && record->type != columns->type &&
+        ingest__has_one_topic(ingest, sink))
         watch_type(ingest, sink, record->type);
     columns->has_rows = true;
     TRY(buf_finish(&columns->known, "the columns of events", diag));
