@@ -157,7 +157,8 @@ def check(here: Lake, source: debezium.Database, table: Table, state: Any, prefi
         expect(not differences and not lacking and (name != "rekeyed" or not unfilled),
                f"seed {SEED}: {name} {differences} {lacking} {unfilled}")
     if name == "filled":
-        expect({"given", "remark"} <= unfilled <= {"given", "remark", "note", "*"}, unfilled)
+        # The delete of the key 0 has the default of `given`, as if that were its replica identity.
+        expect({"given", "remark"} <= unfilled <= {"given", "remark", "note", "*", "id"}, unfilled)
 
 
 def follow(group: Any, kind: type[debezium.Database], prefix: str) -> None:

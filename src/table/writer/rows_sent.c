@@ -143,7 +143,9 @@ const char *rows__advice(const struct rows_node *node, const struct json_item *i
         return "; a date without its day or its year needs a string column";
     if ((kind == SCHEMA_DOUBLE || kind == SCHEMA_FLOAT) && is_number)
         return " without losing digits";
-    if ((kind == SCHEMA_INT || kind == SCHEMA_LONG) && item->kind == JSON_REAL)
+    if ((kind == SCHEMA_INT || kind == SCHEMA_LONG) &&
+        (item->kind == JSON_REAL ||
+         (item->kind == JSON_NUMBER_TEXT && str_find(item->text, '.') >= 0)))
         return "; rename that column, add a double column of its name, and replay";
     return "";
 }
