@@ -38,6 +38,12 @@ def metrics(here: Lake) -> str:
         return str(answer.read().decode())
 
 
+def analysis(here: Lake) -> str:
+    return subprocess.run(
+        [here.group.binary, "debug", "analyze", f"http://127.0.0.1:{here.node.admin}"],
+        check=False, capture_output=True, text=True, timeout=PATIENCE_S).stdout
+
+
 def asked(here: Lake, kind: str) -> Any:
     seen = here.until("t", lambda seen: seen["state"] == "blocked", "it asks")
     expect(seen["question"]["kind"] == kind, seen)
@@ -103,6 +109,8 @@ def test_on_reject_stop_asks_for_each_message(group: Any) -> None:
         seen = asked(here, "rejected")
         expect((seen["question"]["offset"], seen["rejected"], ids(here.rows("t"))) == (1, 0, [1]),
                seen)
+        wait_for(lambda: all(words in analysis(here) for words in (
+            "lake/t waits for an answer", "would be rejected")), "the analysis names it")
         code, _ = request(here.node.api, "POST", PIPELINES + "/t/resume", {"from": "latest"})
         expect(code == 400, code)
         tarn(here, "resume", "t", "--from", "reject")
@@ -274,6 +282,17 @@ def test_plain_rows_with_placeholders_and_with_other_keys_in_kafka(group: Any) -
         expect(rows == [(1, 1, "first", ["x"]), (2, 2, "new", None)], rows)
         seen = here.committed("other", 2)
         expect(seen["missing-changes"] == 1 and "another key" in str(seen["reasons"]), seen)
+
+
+def test_a_tombstone_for_a_key_with_its_topic(group: Any) -> None:
+    with lake(group) as here:
+        first, second = here.topic(), here.topic()
+        here.broker.produce(first, [{**put(1, plan="a"), "key": '{"id": 1}'}])
+        here.pipeline("t", None, topics=[first, second], key=["id", "_kafka_topic"],
+                      columns=["topic"])
+        here.committed("t", 1)
+        here.broker.produce(second, [{**put(1), "key": '{"id": 1}'}])
+        expect(here.committed("t", 2)["rejected"] == 0 and ids(here.rows("t")) == [1], "it stays")
 
 
 def test_a_new_snapshot_over_rows_and_a_changed_route_are_told(group: Any) -> None:

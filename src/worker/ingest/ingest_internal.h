@@ -109,6 +109,8 @@ struct ingest_columns {
 struct ingest_key_sample {
     char sent[INGEST_KEY_SAMPLE_MAX], key[INGEST_KEY_SAMPLE_MAX];
     size_t sent_size, key_size;
+    const struct ingest_topic *topic; /* the key of a row may have these two as columns */
+    int32_t partition;
     bool is_of_batch, is_untested, differs;
 };
 

@@ -9,13 +9,19 @@
 
 #include <string.h>
 
-static void take_sample(struct ingest_key_sample *sample, struct str sent, struct str key)
+static void take_sample(struct ingest_key_sample *sample, const struct ingest_message *message,
+                        struct str key)
 {
-    if (sample->is_of_batch || sent.size == 0 || sent.size > sizeof sample->sent ||
-        key.size > sizeof sample->key)
+    struct str sent = message->key;
+    if (sample->is_of_batch || message->source == NULL || sent.size == 0 ||
+        sent.size > sizeof sample->sent || key.size > sizeof sample->key)
         return;
-    *sample = (struct ingest_key_sample){
-        .sent_size = sent.size, .key_size = key.size, .is_of_batch = true, .is_untested = true};
+    *sample = (struct ingest_key_sample){.sent_size = sent.size,
+                                         .key_size = key.size,
+                                         .topic = message->source,
+                                         .partition = message->partition,
+                                         .is_of_batch = true,
+                                         .is_untested = true};
     memcpy(sample->sent, sent.data, sent.size);
     memcpy(sample->key, key.data, key.size);
 }
@@ -29,6 +35,8 @@ static status test_sample(struct ingest *ingest, struct ingest_sink *sink,
     struct buf key;
     buf_init(&key, &ingest->scrap, SIZE_MAX);
     tombstone.key = (struct str){sample->sent, sample->sent_size};
+    tombstone.topic = sample->topic->name;
+    tombstone.partition = sample->partition;
     status result = ingest__decode(ingest, &tombstone, &ingest->scrap, diag, &row);
     if (is_ok(result))
         result = rows_key(sink->batch, &row.input, diag, &key);
@@ -46,7 +54,7 @@ status ingest__check_tombstone(struct ingest *ingest, struct ingest_sink *sink,
                                struct diag *diag)
 {
     if (!deletes) {
-        take_sample(&sink->key_sample, message->key, key);
+        take_sample(&sink->key_sample, message, key);
         return OK;
     }
     if (sink->key_sample.is_untested)
