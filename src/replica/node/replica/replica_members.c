@@ -455,7 +455,8 @@ static status begin_add(struct replica *replica, struct node_change *change)
             "that node's program is too old for this cluster: start it with tarn " TARN_VERSION);
     if (peer == NULL)
         return FAIL(change->diag, EXHAUSTED,
-                    "no node of that name that waits for a cluster has been reached yet");
+                    "no node of that name that waits for a cluster has been reached yet; check its "
+                    "address, and that it uses TLS between nodes exactly if the cluster does");
     struct replica_member member = peer->member;
     struct replica_member place;
     if (change->peer_address.size > 0)
