@@ -301,7 +301,8 @@ static int compare(const void *left, const void *right)
 static bool is_of_a_node(enum fault fault)
 {
     return fault != FAULT_QUORUM && fault != FAULT_THROTTLING && fault != FAULT_STORE_FAILS &&
-           fault != FAULT_HOT_TABLE && fault != FAULT_STUCK_TASK && fault != FAULT_NO_WORKER;
+           fault != FAULT_HOT_TABLE && fault != FAULT_STUCK_TASK && fault != FAULT_NO_WORKER &&
+           fault != FAULT_PIPELINE;
 }
 
 /* Several nodes may see the same fault of the cluster, of a store or of a table. */

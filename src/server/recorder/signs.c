@@ -244,7 +244,7 @@ static void no_quorum(const struct look *look, struct finding *finding)
     quote(look, "peer.refused", finding);
 }
 
-/* --- stores, tables, watchers, tasks --- */
+/* --- stores, tables, watchers, tasks, pipelines --- */
 
 static bool is_throttled(const struct look *look)
 {
@@ -363,6 +363,38 @@ static void no_worker(const struct look *look, struct finding *finding)
     finding_add_evidence(finding, SAY("a task has been ready for %.0f s", now(look)));
 }
 
+static bool is_blocked(const struct look *look)
+{
+    return str_ends(look->series->labels, STR("state=\"blocked\"}"));
+}
+
+static bool stands_still(const struct look *look)
+{
+    return is_set(look) &&
+           (is_blocked(look) || str_ends(look->series->labels, STR("state=\"stalled\"}")));
+}
+
+static void stalled(const struct look *look, struct finding *finding)
+{
+    const char *name = is_blocked(look) ? "pipeline.blocked" : "pipeline.problem";
+    finding->summary = SAY("the pipeline %.*s %s", STR_ARG(finding->subject),
+                           is_blocked(look) ? "waits for an answer" : "is stalled");
+    finding_add_evidence(finding, SAY("it has been so for %.0f s",
+                                      history_seconds(look->history, look->since, look->at)));
+    for (size_t i = (size_t)(look->history->samples[look->at] - look->history->run.items);
+         i-- > 0;) {
+        const struct record *record = &look->history->run.items[i];
+        if (!record_is_event(record, name))
+            continue;
+        const struct json *told = record_json(record, look->arena);
+        if (!str_eq(member_text(told, "pipeline"), finding->subject))
+            continue;
+        finding_add_evidence(finding,
+                             SAY("event %s: %.*s", name, STR_ARG(member_text(told, "why"))));
+        return;
+    }
+}
+
 static const char CLOCK_METRIC[] = "tarn_clock_offset_seconds";
 static const struct sign signs[] = {
     {FAULT_FULL_DISK, "tarn_disk_full", "", is_set, full_disk, 0, false},
@@ -386,6 +418,7 @@ static const struct sign signs[] = {
      true},
     {FAULT_NO_WORKER, "tarn_scheduler_oldest_ready_seconds", "tarn_scheduler_workers",
      has_no_worker, no_worker, 0, true},
+    {FAULT_PIPELINE, "tarn_pipeline_state", "", stands_still, stalled, WINDOW_S, false},
 };
 
 bool signs_want(struct str metric)
