@@ -96,7 +96,8 @@ class Bench:
             state = self.call(f"{PIPELINES}/t")
             if sum(each["next"] for each in state["partitions"]) == offset:
                 return state
-            is_well = "problem" not in state or "waits for a worker" in state["problem"]
+            is_well = "problem" not in state or any(
+                words in state["problem"] for words in ("waits for a worker", "for its index"))
             assert is_well and time.monotonic() < deadline, state
             time.sleep(0.05)
 
