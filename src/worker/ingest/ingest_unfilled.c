@@ -7,7 +7,7 @@
  * gives a new column the name of an old one. So each column that comes is named. If events have
  * types, so is each column that goes, moves or gets a type that may round its values.
  *
- * Other doubts about a table are told in the same way, with their reason.
+ * A task also names columns when it doubts a table for another reason, such as a new snapshot.
  */
 #include "worker/ingest/ingest_internal.h"
 
