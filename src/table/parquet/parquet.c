@@ -392,6 +392,7 @@ struct parquet_chunk parquet_chunk(const struct parquet_file *file, size_t row_g
     struct parquet_chunk chunk = {.values = thrift_int(meta, META_VALUES, 0),
                                   .nulls = thrift_int(statistics, STATISTICS_NULLS, -1),
                                   .size_bytes = thrift_int(meta, META_BYTES, 0),
+                                  .offset = first_page(meta),
                                   .codec = thrift_int(meta, META_CODEC, 0),
                                   .nans = thrift_int(statistics, STATISTICS_NANS, -1)};
     if (has_order) {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * parquet.h - reads the footer of a Parquet file: rows, row groups, columns. Pages are never read.
+ * parquet.h - reads the footer of a Parquet file: rows, row groups, columns.
  *
  * A file ends with the footer (a Thrift struct), its size in four bytes, and "PAR1". The caller
  * reads the last PARQUET_END_BYTES, calls parquet_tail_size for the number of bytes needed, and
@@ -89,6 +89,7 @@ struct parquet_chunk {
     int64_t nulls;      /* -1: unknown */
     int64_t nans;       /* the footer's count; -1: it has none */
     int64_t size_bytes; /* as stored in the file */
+    int64_t offset;     /* of its first page */
     int64_t codec;
     struct str lower, upper; /* in the physical type's plain encoding; data == NULL: unknown */
 };

@@ -71,3 +71,54 @@ status position_file_write(struct str data_file, const struct positions *rows, s
     parquet_writer_deinit(&writer);
     return result;
 }
+
+/* --- reading --- */
+
+static status take_rows(struct parquet_cells *path, struct parquet_cells *row,
+                        position_file_take *take, void *context, struct diag *diag)
+{
+    while (!path->is_at_end || !row->is_at_end) {
+        if (path->is_at_end || row->is_at_end || path->definition < path->leaf->definition ||
+            row->definition < row->leaf->definition || row->value.number < 0)
+            return FAIL(diag, INVALID, "a position delete lacks its file or its row");
+        TRY(take(context, path->value.text, (uint64_t)row->value.number, diag));
+        TRY(parquet_cells_next(path, diag));
+        TRY(parquet_cells_next(row, diag));
+    }
+    return OK;
+}
+
+static const struct parquet_node *leaf_of(const struct parquet_file *file,
+                                          const struct parquet_node *root, struct str name,
+                                          enum parquet_physical physical)
+{
+    const struct parquet_node *leaf = parquet_child(root, name);
+    bool fits = leaf != NULL && leaf->kind == PARQUET_LEAF &&
+                file->columns[leaf->first_column].physical == physical;
+    return fits ? leaf : NULL;
+}
+
+status position_file_read(struct parquet_source *source, position_file_take *take, void *context,
+                          struct arena *arena, struct diag *diag)
+{
+    struct parquet_file file;
+    struct parquet_node root;
+    status result = OK;
+    TRY(parquet_open_source(source, arena, diag, &file));
+    TRY(parquet_tree(&file, arena, diag, &root));
+    const struct parquet_node *paths = leaf_of(&file, &root, fields[1].name, PARQUET_BYTE_ARRAY);
+    const struct parquet_node *rows = leaf_of(&file, &root, fields[2].name, PARQUET_INT64);
+    if (paths == NULL || rows == NULL)
+        return FAIL(diag, INVALID, "a file of position deletes lacks the column file_path or pos");
+    for (size_t group = 0; group < file.row_group_count && is_ok(result); group++) {
+        struct parquet_cells path, row = {.leaf = NULL};
+        result = parquet_cells_open(&file, group, paths, source, arena, diag, &path);
+        if (is_ok(result))
+            result = parquet_cells_open(&file, group, rows, source, arena, diag, &row);
+        if (is_ok(result))
+            result = take_rows(&path, &row, take, context, diag);
+        parquet_cells_close(&path);
+        parquet_cells_close(&row);
+    }
+    return result;
+}

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * cells.h - reads the cells of one column chunk, a page at a time. It serves the Parquet files that
+ * are a table's metadata: Delta's checkpoints, and position deletes. Data files are DuckDB's work.
+ *
+ * Columns of booleans, integers and texts are read. Memory: the chunk as stored, and one page.
+ */
+#include "table/parquet/decode.h"
+#include "table/parquet/tree.h"
+
+enum {
+    PARQUET_CHUNK_BYTES_MAX = 1 << 30,
+    PARQUET_PAGE_BYTES_MAX = 256 << 20,
+    PARQUET_PAGE_CELLS_MAX = 1 << 24
+};
+
+/* The bytes of one file. */
+struct parquet_source {
+    /* Exactly `size` bytes, in the arena. */
+    status (*read)(struct parquet_source *self, uint64_t offset, size_t size, struct arena *arena,
+                   struct diag *diag, struct str *out);
+    uint64_t size_bytes;
+};
+/* Reads the footer. INVALID, UNSUPPORTED, NOMEM, and the failures of the source. */
+status parquet_open_source(struct parquet_source *source, struct arena *arena, struct diag *diag,
+                           struct parquet_file *out);
+
+struct parquet_cells {
+    /* The present cell. A text is valid until the next one is read. */
+    bool is_at_end;
+    uint8_t definition, repetition;
+    union parquet_value value; /* if `definition` is that of the leaf */
+
+    const struct parquet_node *leaf;
+    enum parquet_physical physical;
+    int64_t codec;
+    int64_t left; /* cells in pages that were not read yet */
+    struct str chunk;
+    struct arena *arena;
+    struct arena page;
+    struct parquet_values dictionary, values;
+    uint8_t *definitions, *repetitions;
+    size_t at, count, value_at;
+};
+/* Reads the chunk into the arena, and its first cell. Close `out` also after a failure. */
+status parquet_cells_open(const struct parquet_file *file, size_t row_group,
+                          const struct parquet_node *leaf, struct parquet_source *source,
+                          struct arena *arena, struct diag *diag, struct parquet_cells *out);
+/* INVALID, also after the end. UNSUPPORTED: an encoding or codec. TOO_LARGE, NOMEM. */
+status parquet_cells_next(struct parquet_cells *cells, struct diag *diag);
+/* Zeros may be closed, too. */
+void parquet_cells_close(struct parquet_cells *cells);
