@@ -25,6 +25,8 @@ static const char *part_text(enum key_part part)
     case PART_ENCRYPTION_KEY: return "encryption keys";
     case PART_VIEW_VERSION: return "versions";
     case PART_MAINTENANCE: return "decisions about its maintenance";
+    case PART_DELTA: return "state of its Delta log";
+    case PART_DELTA_COMMIT: return "last commits of Delta clients";
     case PART_UNDO: return "undo rows of unpublished versions";
     }
     return "";
@@ -61,6 +63,8 @@ static const char *catalog_text(enum key_kind kind)
     case KEY_GRANT_INSIDE: return "grants by subject";
     case KEY_TENANT: return "the tenant of the warehouse";
     case KEY_AUTHOR: return "authors of views";
+    case KEY_DELTA_UUID: return "tables with a Delta log, by uuid";
+    case KEY_DELTA_FOLLOWED: return "tables that follow a Delta log";
     case KEY_EVENT: return "change feed";
     case KEY_IDEMPOTENCY: return "idempotency records";
     case KEY_IDEMPOTENCY_EXPIRY: return "idempotency records by expiry";

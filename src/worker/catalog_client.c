@@ -17,6 +17,18 @@ static status http_open(struct remote *remote, struct diag *diag)
     return http_client_open(&config, diag, &remote->http);
 }
 
+void remote_wait_long(struct remote *remote)
+{
+    struct http_client_config config = {
+        .timeout_ms = 6 * 3600 * 1000, .body_bytes_max = ANSWER_BYTES_MAX, .tls = remote->tls};
+    struct http_client *patient = NULL;
+
+    if (!is_ok(http_client_open(&config, NULL, &patient)))
+        return;
+    http_client_close(remote->http);
+    remote->http = patient;
+}
+
 /* --- requests --- */
 
 static void read_json(struct arena *arena, struct remote_reply *reply)

@@ -72,6 +72,9 @@ struct str remote_config_path(struct arena *arena, const char *warehouse);
 void remote_use_config(struct remote *remote, struct arena *arena, const struct json *config);
 /* The base URI of another API of the same server, such as "management". */
 struct str remote_api(struct arena *arena, struct str uri, const char *api);
+/* Lets later requests take hours: the server may read all files of a Delta table before it answers.
+ * Without memory they keep their limit. */
+void remote_wait_long(struct remote *remote);
 void remote_close(struct remote *remote);
 
 enum { REMOTE_HEADERS_MAX = 4 };

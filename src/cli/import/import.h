@@ -18,6 +18,9 @@
 
 #include <stdio.h>
 
+/* The end of a Delta table's location in a plan. The server makes its metadata file. */
+#define IMPORT_DELTA_LOG "/_delta_log"
+
 /* --- the plan --- */
 
 enum import_outcome {

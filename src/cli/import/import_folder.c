@@ -3,8 +3,8 @@
  * import_folder.c - a plan from a tree of folders: ROOT/sales.db/orders/metadata/... is the table
  * sales.orders, with its newest metadata file (import_newest.c).
  *
- * A table is a folder with a sub-folder "metadata" that holds metadata files; folders below it are
- * not searched. Symbolic links are not followed. Hive's ending ".db" is removed from the names of
+ * A table is a folder with a sub-folder "metadata" that holds metadata files, or with a Delta log;
+ * folders below it are not searched. Symbolic links are not followed. Hive's ending ".db" is removed from the names of
  * namespaces.
  */
 #include "cli/import/import.h"
@@ -24,24 +24,55 @@ struct tree {
     struct name name; /* of the current folder */
 };
 
-/* *out_found: the folder "metadata" holds metadata files, so its parent is a table. */
+static bool is_folder(const char *path)
+{
+    struct stat about;
+    return lstat(path, &about) == 0 && S_ISDIR(about.st_mode);
+}
+
+/* Whether tarn has written the Delta log after this metadata, and has not released it since. */
+static bool leads_log(struct arena *arena, const char *folder, struct str file)
+{
+    struct str own = arena_printf(arena, "%s/_iceberg", folder), text = STR("");
+    struct arena scratch;
+    struct diag ignored = {.count = 0};
+
+    arena_init(&scratch, allocator_heap(), SIZE_MAX);
+    bool leads = own.data != NULL && !is_folder(own.data) &&
+                 is_ok(import_read_text(&scratch, file.data, &ignored, &text)) &&
+                 memmem(text.data, text.size, "\"delta-log.enabled\"", 19) != NULL;
+    arena_deinit(&scratch);
+    return leads;
+}
+
 static status look_for_table(struct tree *tree, const char *folder, struct diag *diag,
                              bool *out_found)
 {
     struct arena *arena = tree->plan->arena;
     struct str metadata = arena_printf(arena, "%s/metadata", folder);
+    struct str log = arena_printf(arena, "file://%s" IMPORT_DELTA_LOG, folder);
     struct import_newest newest;
-    *out_found = false;
-    if (metadata.data == NULL)
+
+    if (metadata.data == NULL || log.data == NULL)
         return FAIL(diag, NOMEM, "could not look at %s: memory is exhausted", folder);
     TRY(import_find_newest(arena, metadata, diag, &newest));
-    if (newest.file.size == 0)
+    bool has_log = is_folder(log.data + strlen("file://"));
+    *out_found = has_log || newest.file.size > 0;
+    if (!*out_found)
         return OK;
-    *out_found = true;
+    struct str location = log;
+    if (newest.file.size == 0)
+        newest = (struct import_newest){.reason = STR(""), .kind = CATALOG_OBJECT_TABLE};
+    else
+        location = arena_printf(arena, "file://%s/%.*s", metadata.data, STR_ARG(newest.file));
+    if (location.data == NULL)
+        return FAIL(diag, NOMEM, "could not look at %s: memory is exhausted", folder);
+    if (has_log && newest.file.size > 0 &&
+        !leads_log(arena, folder, str_from_pos(location, strlen("file://"))))
+        newest.reason = STR("it has Iceberg's metadata and a Delta log, and one may lag behind: "
+                            "give `tarn table register` the one that its writers use");
     if (tree->name.count + (tree->plan->prefix.size > 0 ? 1 : 0) < 2)
         newest.reason = STR("it lies at the root and has no namespace: give one with --prefix");
-    struct str location =
-        arena_printf(arena, "file://%s/%.*s", metadata.data, STR_ARG(newest.file));
     return import_add(tree->plan, newest.kind, &tree->name, location, newest.reason, diag);
 }
 
@@ -51,12 +82,6 @@ static struct str level_of(struct arena *arena, const char *name)
     if (str_ends(level, STR(".db")) && level.size > 3)
         level.size -= 3;
     return arena_copy(arena, level);
-}
-
-static bool is_folder(const char *path)
-{
-    struct stat about;
-    return lstat(path, &about) == 0 && S_ISDIR(about.st_mode);
 }
 
 static status walk(struct tree *tree, const char *folder, struct diag *diag);
@@ -134,7 +159,7 @@ status import_from_folder(struct import_plan *plan, const char *location, struct
     if (memmem(path.data, path.size, "://", 3) != NULL)
         return FAIL(diag, NOT_IMPLEMENTED,
                     "%s: only local folders can be looked through; for an object store list the "
-                    "metadata files and use --from-list",
+                    "metadata files, or the folders _delta_log, and use --from-list",
                     location);
     TRY(make_absolute(plan->arena, &path, diag));
     return walk(&tree, path.data, diag);

@@ -11,6 +11,7 @@
  * R3  When the other catalog has stopped answering, the rest is not tried, since each attempt takes
  *     seconds.
  */
+#include "base/property.h"
 #include "cli/import/import.h"
 #include "io/env/wake.h"
 #include "state/catalog/ident.h"
@@ -75,6 +76,18 @@ static bool is_in_log(const struct json *metadata, struct str location)
     return false;
 }
 
+/* Whether the table has this Delta log. Then it is as new as the log, or soon will be. */
+static bool has_log(const struct json *metadata, struct str location)
+{
+    struct str folder = STR("");
+
+    (void)json_as_str(json_get(metadata, "location"), &folder);
+    return str_ends(location, STR(IMPORT_DELTA_LOG)) &&
+           property_flag(json_get(metadata, "properties"), "delta-log.enabled", false) &&
+           import_same_place(folder,
+                             str_slice(location, 0, location.size - strlen(IMPORT_DELTA_LOG)));
+}
+
 static status load(struct remote *remote, struct worker *worker, const struct name *name,
                    enum catalog_object kind, struct diag *diag, struct remote_reply *out)
 {
@@ -132,6 +145,8 @@ static status send_register(struct worker *worker, const struct import_item *ite
         arena_printf(arena, "%.*s/%s",
                      STR_ARG(remote_namespace_path(&worker->target, arena, name, name->count - 1)),
                      item->kind == CATALOG_OBJECT_VIEW ? "register-view" : "register");
+    if (str_ends(item->location, STR(IMPORT_DELTA_LOG)))
+        remote_wait_long(&worker->target);
     TRY(remote_call(&worker->target, "POST", path, buf_view(&body), arena, diag, out));
     if (out->http != 200 && out->http != 409)
         return remote_refused(out, "POST", path, diag);
@@ -150,7 +165,8 @@ static status compare(struct worker *worker, const struct import_item *item,
     if (reply.http == 404)
         return OK;
     (void)json_as_str(json_get(reply.json, "metadata-location"), &there);
-    if (import_same_place(there, item->location)) {
+    if (import_same_place(there, item->location) ||
+        has_log(json_get(reply.json, "metadata"), item->location)) {
         *out = IMPORT_SAME;
     } else if (is_in_log(json_get(reply.json, "metadata"), item->location)) {
         *out = IMPORT_AHEAD;

@@ -144,6 +144,63 @@ static const struct engine engines[] = {
      ");\n"
      "USE CATALOG lake;\n",
      JAVA_TLS("--")},
+    {"spark-delta",
+     "# Spark 4.1 with Delta; the tables are @WAREHOUSE@.NAMESPACE.TABLE\n"
+     "@IF_TOKEN@# TARN_TOKEN holds a token from `tarn token create USER`.\n"
+     "spark-sql \\\n"
+     "  --packages io.delta:delta-spark_4.1_2.13:4.4.1,"
+     "io.unitycatalog:unitycatalog-spark_4.1_2.13:0.6.0 \\\n"
+     "  --conf spark.sql.extensions=io.delta.sql.DeltaSparkSessionExtension \\\n"
+     "  --conf spark.sql.catalog.spark_catalog=org.apache.spark.sql.delta.catalog.DeltaCatalog \\\n"
+     "  --conf spark.sql.catalog.@WAREHOUSE@=io.unitycatalog.spark.UCSingleCatalog \\\n"
+     "  --conf spark.sql.catalog.@WAREHOUSE@.uri=@URI@ \\\n"
+     "@IF_TOKEN@  --conf spark.sql.catalog.@WAREHOUSE@.token=\"$TARN_TOKEN\" \\\n"
+     "@IF_OPEN@  --conf spark.sql.catalog.@WAREHOUSE@.token=none \\\n"
+     "  --conf spark.sql.defaultCatalog=@WAREHOUSE@\n",
+     JAVA_TLS("#")},
+    {"deltalake",
+     "# Python: pip install deltalake\n"
+     "@IF_TOKEN@import os\n"
+     "@IF_TOKEN@\n"
+     "from deltalake import DeltaTable\n"
+     "\n"
+     "options = {\n"
+     "    \"unity_workspace_url\": \"@URI@\",\n"
+     "@IF_TOKEN@    \"unity_access_token\": os.environ[\"TARN_TOKEN\"],"
+     "  # from `tarn token create USER`\n"
+     "@IF_OPEN@    \"unity_access_token\": \"none\",\n"
+     "    \"unity_allow_http_url\": \"true\",\n"
+     "}\n"
+     "table = DeltaTable(\"uc://@WAREHOUSE@.NAMESPACE.TABLE\", storage_options=options)\n",
+     "# For TLS, run this first: export SSL_CERT_FILE='@CA@'\n"},
+    {"duckdb-delta",
+     "-- DuckDB 1.5.5 or newer, for tables as Delta. Replace NAMESPACE.\n"
+     "INSTALL httpfs; LOAD httpfs;\n"
+     "INSTALL delta; LOAD delta;\n"
+     "INSTALL unity_catalog; LOAD unity_catalog;\n"
+     "SET GLOBAL ca_cert_file = '@CA@'; -- must also have the authorities of your object store\n"
+     "@IF_TOKEN@-- Replace YOUR-TOKEN by a token from `tarn token create USER`.\n"
+     "@IF_TOKEN@CREATE SECRET (TYPE unity_catalog, TOKEN 'YOUR-TOKEN',\n"
+     "@IF_OPEN@CREATE SECRET (TYPE unity_catalog, TOKEN 'none',\n"
+     "    ENDPOINT '@URI@', AWS_REGION 'us-east-1');\n"
+     "ATTACH '@WAREHOUSE@' AS unity (TYPE unity_catalog, DEFAULT_SCHEMA 'NAMESPACE');\n"
+     "SHOW ALL TABLES;\n",
+     ""},
+    {"polars-delta",
+     "# Python: pip install polars deltalake\n"
+     "# Polars reads no table that takes Delta commits through a catalog.\n"
+     "@IF_TOKEN@import os\n"
+     "@IF_TOKEN@\n"
+     "import polars\n"
+     "\n"
+     "catalog = polars.Catalog(\n"
+     "    \"@URI@\",\n"
+     "@IF_TOKEN@    bearer_token=os.environ[\"TARN_TOKEN\"],  # from `tarn token create USER`\n"
+     "@IF_OPEN@    bearer_token=\"none\",\n"
+     "    require_https=False,\n"
+     ")\n"
+     "frame = catalog.scan_table(\"@WAREHOUSE@\", \"NAMESPACE\", \"TABLE\").collect()\n",
+     "# For TLS, run this first: export SSL_CERT_FILE='@CA@'\n"},
     {"etcdctl",
      "# etcdctl 3.4 or newer\n"
      "export ETCDCTL_ENDPOINTS='@URI@'\n"

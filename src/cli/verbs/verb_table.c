@@ -357,6 +357,8 @@ static int change_properties(struct cli *cli, struct client *client, const struc
     status built = properties_body(cli, json_get(reply->json, "metadata"), set, &body, &diag);
     if (!is_ok(built))
         return print_status(cli, built, &diag, NULL);
+    if (memmem(body.data, body.size, "\"delta-log.", 11) != NULL)
+        remote_wait_long(&client->remote);
     return verb_send(client, "POST", client_object_path(client, name, "tables"), buf_view(&body),
                      name, "tables", set ? "set properties of" : "removed properties of");
 }
@@ -439,6 +441,8 @@ int cli_table_register(struct cli *cli)
     jw_end(&w);
     struct str path = arena_printf(cli->arena, "%.*s/register",
                                    STR_ARG(client_namespace_path(&client, &name, name.count - 1)));
+    if (str_ends(str_from(cli->args->words[1]), STR("/_delta_log")))
+        remote_wait_long(&client.remote);
     if (cli->dry_run)
         exit_code = look_before_register(&client, &name);
     if (exit_code == CLI_OK)

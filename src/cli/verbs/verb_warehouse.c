@@ -192,7 +192,7 @@ static status write_plain(struct cli *cli, struct json_writer *w, struct diag *d
 {
     static const char *const names[] = {"publish", "layout", "scan-planning",
                                         "metadata-compression"};
-    const char *shared = args_get(cli->args, "shared-locations");
+    static const char *const switches[] = {"shared-locations", "delta-log"};
     for (size_t i = 0; i < COUNTOF(names); i++) {
         const char *value = args_get(cli->args, names[i]);
         if (value == NULL)
@@ -200,12 +200,15 @@ static status write_plain(struct cli *cli, struct json_writer *w, struct diag *d
         jw_key(w, names[i]);
         jw_cstr(w, value);
     }
-    if (shared == NULL)
-        return OK;
-    if (strcmp(shared, "on") != 0 && strcmp(shared, "off") != 0)
-        return FAIL(diag, USAGE, "--shared-locations is on or off, not '%s'", shared);
-    jw_key(w, "shared-locations");
-    jw_bool(w, strcmp(shared, "on") == 0);
+    for (size_t i = 0; i < COUNTOF(switches); i++) {
+        const char *value = args_get(cli->args, switches[i]);
+        if (value == NULL)
+            continue;
+        if (strcmp(value, "on") != 0 && strcmp(value, "off") != 0)
+            return FAIL(diag, USAGE, "--%s is on or off, not '%s'", switches[i], value);
+        jw_key(w, switches[i]);
+        jw_bool(w, strcmp(value, "on") == 0);
+    }
     return OK;
 }
 

@@ -8,6 +8,7 @@
 #include "server/api/manage/manage.h"
 #include "server/api/rest/rest.h"
 #include "server/api/rest/token.h"
+#include "server/api/unity/unity.h"
 
 bool api_streams_body(void *context, const struct http_exchange *exchange)
 {
@@ -30,6 +31,7 @@ void api_handle(void *context, struct http_exchange *exchange)
         etcd_probe(&api->etcd, exchange);
     else if (debug_is_address_request(exchange))
         debug_tell_address(api->debug, exchange);
-    else if (!manage_handle(api, exchange) && !token_handle(&api->checking, exchange))
+    else if (!manage_handle(api, exchange) && !token_handle(&api->checking, exchange) &&
+             !unity_handle(api, exchange))
         rest_handle(api, exchange);
 }

@@ -23,6 +23,7 @@
 #include "server/api/rest/rebase.h"
 #include "server/api/rest/vend.h"
 #include "server/api/server_internal.h"
+#include "server/background/delta/watch.h"
 #include "server/background/maintenance.h"
 #include "server/background/removal/drop_queue.h"
 #include "server/background/removal/inboxes.h"
@@ -65,6 +66,7 @@ struct server {
     struct drop_queue *drop_queue;
     struct scheduler *scheduler;
     struct maintenance *maintenance;
+    struct delta_watch *delta_watch;
     struct pool *pool;
     struct body_cache *bodies;
     struct catalog_options catalog;
@@ -735,6 +737,8 @@ static status open_parts(struct server *server, struct diag *diag)
     drop_queue_limit(server->drop_queue, config->purge_rate);
     TRY(webhook_sender_open(server->env, server->node, &server->catalog, &server->keys, server->log,
                             server->metrics, diag, &server->webhook_sender));
+    TRY(delta_watch_open(server->env, server->node, server->stores, &server->catalog, diag,
+                         &server->delta_watch));
     if (!server->config->maintenance_off)
         TRY(maintenance_open(server->env, server->node, &server->catalog, server->log, diag,
                              &server->maintenance));
@@ -954,6 +958,7 @@ void server_close(struct server *server)
     event_waits_close(server->api.held);
     rebases_close(server->api.rebases);
     maintenance_close(server->maintenance);
+    delta_watch_close(server->delta_watch);
     scheduler_close(server->scheduler);
     webhook_sender_close(server->webhook_sender);
     drop_queue_close(server->drop_queue);

@@ -16,7 +16,9 @@
 #include "server/background/catalog_work.h"
 
 #include "base/property.h"
+#include "server/background/delta/tasks.h"
 #include "server/background/removal/unused_specs.h"
+#include "state/catalog/delta/delta.h"
 #include "state/catalog/ident.h"
 #include "state/command/command.h"
 
@@ -147,7 +149,10 @@ static status orphans_prepare(struct catalog_work *work, struct catalog_context 
     if (!is_table)
         return OK;
     TRY(catalog_table_place(context, work->warehouse, &work->ident, &work->place));
-    if (work->place.may_delete)
+    struct catalog_delta_log log;
+    TRY(catalog_delta_get(context, work->place.warehouse.id, work->place.table.object_id, &log));
+    work->has_delta_writers = log.mode == DELTA_BY_CATALOG;
+    if (work->place.may_delete && log.mode != DELTA_BY_PATH)
         return OK;
     return FAIL(context->diag, ILLEGAL_ARGUMENT,
                 "Cannot remove orphan files: GC is disabled (deleting files may corrupt other "
@@ -159,7 +164,8 @@ static status orphans_act(struct catalog_work *work, struct diag *diag)
     struct orphan_job job = {.host = work->host,
                              .warehouse = &work->place.warehouse,
                              .folder = work->place.location,
-                             .table = work->place.table};
+                             .table = work->place.table,
+                             .has_delta_writers = work->has_delta_writers};
     if (work->tables != NULL)
         return OK;
     TRY(stores_get(work->stores, &work->place.warehouse, diag, &job.store));
@@ -201,14 +207,18 @@ static status orphans_change(struct catalog_work *work, struct catalog_context *
     return OK;
 }
 
-static const struct catalog_work_kind kinds[] = {
-    {"expire-snapshots", expire_prepare, expire_act, expire_change},
-    {"remove-orphans", orphans_prepare, orphans_act, orphans_change}};
+static const struct catalog_work_kind expire_kind = {"expire-snapshots", expire_prepare, expire_act,
+                                                     expire_change};
+static const struct catalog_work_kind orphans_kind = {"remove-orphans", orphans_prepare,
+                                                      orphans_act, orphans_change};
 
 const struct catalog_work_kind *catalog_work_find(struct str name)
 {
+    static const struct catalog_work_kind *const kinds[] = {&expire_kind, &orphans_kind,
+                                                            &delta_follow_kind, &delta_tidy_kind};
+
     for (size_t i = 0; i < COUNTOF(kinds); i++)
-        if (str_is(name, kinds[i].name))
-            return &kinds[i];
+        if (str_is(name, kinds[i]->name))
+            return kinds[i];
     return NULL;
 }

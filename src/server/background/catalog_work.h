@@ -24,13 +24,16 @@ struct catalog_work {
     bool dry_run;                 /* only reports what would be done */
     struct catalog_ident *tables; /* of a whole warehouse: each gets a task of its own */
     size_t table_count;
+    struct env *env;
     struct purge_host *host;
     struct stores *stores;
     struct catalog_table_place place;
+    bool has_delta_writers;
     struct orphan_rules rules;
     struct policy_queue queue;
     struct orphan_report report;
-    struct str after; /* where the next part of the warehouse begins; empty: at the end */
+    struct str after;         /* where the next part of the warehouse begins; empty: at the end */
+    struct delta_task *delta; /* delta/tasks.c */
 };
 
 struct catalog_work_kind {

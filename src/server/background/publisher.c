@@ -22,6 +22,7 @@
 #include "io/env/background.h"
 #include "replica/node/proposal.h"
 #include "server/background/writers.h"
+#include "table/delta/paths.h"
 
 #include <stdatomic.h>
 
@@ -131,6 +132,12 @@ static status sync_warehouse(struct publisher *publisher, struct publish_round *
             continue;
         handled[i] = true;
         locations[count++] = round->jobs[i].metadata_location;
+        const struct catalog_delta_commit *delta = &round->jobs[i].delta;
+        if (delta->file.size > 0)
+            locations[count++] =
+                delta_log_file(delta->table, delta->version, ".json", &round->arena);
+        if (locations[count - 1].data == NULL)
+            return delta_exhausted(&round->diag);
     }
     TRY(stores_get_by_id(publisher->stores, &round->snapshot->reader, &round->arena, warehouse,
                          &round->diag, &store));
@@ -155,7 +162,7 @@ static void put_off(struct publisher *publisher, struct publish_round *round, si
 /* Flushes the files of each warehouse with one call; a failed flush keeps its rows. */
 static status sync_files(struct publisher *publisher, struct publish_round *round)
 {
-    struct str *locations = ARENA_ARRAY(&round->arena, struct str, round->count);
+    struct str *locations = ARENA_ARRAY(&round->arena, struct str, 2 * round->count);
     bool *handled = ARENA_ARRAY(&round->arena, bool, round->count);
     bool failed = false;
     if (locations == NULL || handled == NULL)

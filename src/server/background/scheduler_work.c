@@ -113,8 +113,11 @@ static status work_off(struct scheduler_lane *lane, const struct jobs_task *task
                        struct arena *arena, struct diag *diag)
 {
     struct scheduler *scheduler = lane->scheduler;
-    struct catalog_work work = {
-        .task = task, .arena = arena, .host = &lane->host, .stores = scheduler->stores};
+    struct catalog_work work = {.task = task,
+                                .arena = arena,
+                                .env = scheduler->env,
+                                .host = &lane->host,
+                                .stores = scheduler->stores};
     struct entry entry = {.fence = {.task = task->id, .fence = task->fence, .ends = true},
                           .work = &work,
                           .kind = catalog_work_find(task->work.kind),

@@ -12,6 +12,7 @@
 #include "server/background/writers.h"
 
 #include "io/net/pool.h"
+#include "server/background/delta/files.h"
 #include "server/background/document.h"
 #include "server/background/publish_traces.h"
 
@@ -160,6 +161,22 @@ static status source_fill(struct object_source *self, char *out, size_t capacity
     return document_fill(source->document, out, capacity, diag, out_size, out_end);
 }
 
+/* A commit that can never be published must not hold up the metadata files after it. */
+static status write_delta(struct writers *writers, struct object_store *store, struct arena *arena,
+                          const struct catalog_delta_commit *commit, struct diag *diag)
+{
+    status result = delta_publish(store, commit, arena, diag);
+
+    if (result.code != STATUS_UNPROCESSABLE)
+        return result;
+    LOG(writers->log, ERROR, "delta.damaged",
+        "a Delta commit cannot be published: turn the table's log off, delete it, and turn it on",
+        TEXT("location", commit->table), U64("version", (uint64_t)commit->version),
+        CSTR("why", diag_message(diag, result.code)));
+    diag_reset(diag);
+    return OK;
+}
+
 static status write_file(struct writers *writers, struct kv_reader *view, struct arena *arena,
                          const struct catalog_publish_job *job, struct diag *diag)
 {
@@ -168,6 +185,8 @@ static status write_file(struct writers *writers, struct kv_reader *view, struct
     struct document_source source = {.base.fill = source_fill};
     enum http_coding coding = job->gzip ? CODING_GZIP : CODING_IDENTITY;
     TRY(stores_get_by_id(writers->stores, view, arena, job->version.warehouse, diag, &store));
+    if (job->delta.file.size > 0)
+        TRY(write_delta(writers, store, arena, &job->delta, diag));
     TRY(catalog_publish_open(view, arena, &job->version, diag, &stream));
     status result =
         document_open(stream, atomic_load(&writers->bodies), coding, 0, diag, &source.document);

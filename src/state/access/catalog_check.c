@@ -8,6 +8,7 @@
  */
 #include "state/access/requests.h"
 #include "state/access/work.h"
+#include "state/catalog/delta/delta.h"
 
 enum { SCRATCH_BYTES = 64 << 20 };
 enum { CREATED_MAX = 256 }; /* a transaction can change so many of the tables it has just created */
@@ -221,6 +222,10 @@ static status check_commit(struct check *check, const struct catalog_ident *iden
             arrives(check, &table);
         table.exists = false; /* the requirement fails, or the table has these changes already */
     }
+    /* A Delta commit changes its log, also if it needs no update. */
+    if (table.exists && check->request->delta != NULL && check->request->delta->has_commit)
+        TRY(access_need(check->access, &table,
+                        PRIVILEGE_APPEND | PRIVILEGE_ALTER | PRIVILEGE_MAINTAIN));
     return access_check_updates(check->access, &table, commit, check->is_task,
                                 &check->outcome->appends);
 }

@@ -57,6 +57,11 @@ status access_check_property(struct access_context *access, const struct access_
                   "changes which snapshots expire"},
                  {"gc.enabled", PRIVILEGE_WRITE | PRIVILEGE_MAINTAIN, "delete-files",
                   "lets files be deleted"},
+                 {"delta-log.writers", PRIVILEGE_WRITE, "", "changes who writes the Delta log"},
+                 {"delta.deletedFileRetentionDuration", PRIVILEGE_WRITE | PRIVILEGE_MAINTAIN,
+                  "delete-files", "changes which files Delta's readers keep"},
+                 {"delta.logRetentionDuration", PRIVILEGE_WRITE | PRIVILEGE_MAINTAIN,
+                  "delete-files", "changes which Delta versions are kept"},
                  {"storage-tier.", PRIVILEGE_WRITE | PRIVILEGE_MAINTAIN, "move-files",
                   "changes where files are stored"}};
     const struct json *properties = NULL;

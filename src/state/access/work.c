@@ -13,6 +13,7 @@
 
 #include "base/property.h"
 #include "state/access/rows.h"
+#include "state/catalog/delta/delta.h"
 #include "state/catalog/ident.h"
 #include "state/catalog/maintenance/maintenance_rules.h"
 #include "state/jobs/names.h"
@@ -23,7 +24,7 @@ enum { SCRATCH_BYTES = 16 << 20 };
 
 bool access_work_is_builtin(struct str kind)
 {
-    bool is_builtin = false;
+    bool is_builtin = str_is(kind, CATALOG_DELTA_FOLLOW) || str_is(kind, CATALOG_DELTA_TIDY);
 #define WORKER_KIND(name, function) is_builtin |= str_is(kind, name);
 #include "state/jobs/worker_kinds.def"
 #undef WORKER_KIND
@@ -44,13 +45,11 @@ uint32_t access_work_needs(struct str kind, const struct json *input)
 
 struct str access_effect_of_work(const struct jobs_work *work)
 {
-    static const char *const effects[][2] = {{"compact", "rewrite-files"},
-                                             {"rewrite-manifests", "rewrite-files"},
-                                             {"expire-rows", "remove-rows"},
-                                             {"expire-snapshots", "remove-snapshots"},
-                                             {"remove-orphans", "delete-files"},
-                                             {"move-storage-class", "move-files"},
-                                             {"compute-statistics", "set-statistics"}};
+    static const char *const effects[][2] = {
+        {"compact", "rewrite-files"},         {"rewrite-manifests", "rewrite-files"},
+        {"expire-rows", "remove-rows"},       {"expire-snapshots", "remove-snapshots"},
+        {"remove-orphans", "delete-files"},   {CATALOG_DELTA_TIDY, "delete-files"},
+        {"move-storage-class", "move-files"}, {"compute-statistics", "set-statistics"}};
     for (size_t i = 0; i < COUNTOF(effects); i++)
         if (str_is(work->kind, effects[i][0]))
             return str_from(effects[i][1]);

@@ -21,6 +21,7 @@ struct catalog_warehouse_change {
     bool has_protected;
     bool has_plans_scans;
     bool has_gzips_metadata;
+    bool has_delta_log;
     bool has_layout;
     bool has_shares_locations;
     struct str location;               /* empty: not changed; required with `create` */
@@ -32,6 +33,7 @@ struct catalog_warehouse_change {
     bool is_protected;
     bool plans_scans;
     bool gzips_metadata;
+    bool delta_log;
     enum catalog_layout layout;
     bool shares_locations;
 };

@@ -50,6 +50,8 @@ struct catalog_guard {
     bool may_write;  /* the table that the request drops or stages */
 };
 
+struct catalog_delta; /* delta/delta.h */
+
 struct catalog_request {
     enum catalog_op op;
     struct str warehouse; /* name from the path prefix; empty means the default warehouse */
@@ -70,7 +72,8 @@ struct catalog_request {
     size_t view_count;
     /* registerTable, registerView: the metadata file named in the body, read by the caller. */
     struct str metadata_file;
-    bool is_last_try; /* an append that is refused now is not tried again */
+    bool is_last_try;            /* an append that is refused now is not tried again */
+    struct catalog_delta *delta; /* NULL: the caller cannot write Delta commits */
     /* Idempotency-Key, with a hash of method, path and body that it is bound to. */
     bool has_idempotency_key;
     struct uuid idempotency_key;
@@ -107,10 +110,11 @@ struct catalog_context {
      * purged table. 0: the catalog does not delete them. */
     uint64_t keep_expired_ms;
     /* For tables that demand a lock (table_lock.c). */
-    struct str lock;            /* the caller checks that the writer holds it; empty: none */
-    bool is_maintenance;        /* a task of maintenance commits, which needs no lock */
-    struct catalog_guard guard; /* of the request */
-    uint64_t compared_fields;   /* by all its updates (table__will_compare) */
+    struct str lock;             /* the caller checks that the writer holds it; empty: none */
+    bool is_maintenance;         /* a task of maintenance commits, which needs no lock */
+    struct catalog_guard guard;  /* of the request */
+    uint64_t compared_fields;    /* by all its updates (table__will_compare) */
+    struct catalog_delta *delta; /* of the request */
 };
 
 /* The table property with the name of the lock that its writers must hold. */
@@ -142,6 +146,7 @@ struct catalog_commit {
     struct str warehouse;
     struct catalog_ident ident;
     uint64_t object_id;
+    bool needs_checkpoint; /* of its Delta log */
 };
 
 struct catalog_response {
@@ -175,8 +180,9 @@ struct catalog_response {
     /* The tables that TABLE_COMMIT or TRANSACTION_COMMIT has changed, each once. */
     const struct catalog_commit *commits;
     size_t commit_count;
-    bool replayed;     /* answered from an idempotency record */
-    bool had_happened; /* a commit whose snapshots the tables have already (table_replay.c) */
+    bool needs_checkpoint; /* of one table, for its catalog_commit */
+    bool replayed;         /* answered from an idempotency record */
+    bool had_happened;     /* a commit whose snapshots the tables have already (table_replay.c) */
     /*
      * The only member that a failure sets (COMMIT_FAILED). Not 0: the commit is an append that can
      * be put after the commit that was first (append_race.h). All such commits to a table have the
@@ -250,6 +256,7 @@ struct catalog_warehouse {
     bool is_protected;
     bool plans_scans;    /* clients are told to plan scans on the server */
     bool gzips_metadata; /* for tables whose properties name no codec */
+    bool has_delta_logs; /* for new tables whose properties do not say it */
     enum catalog_layout layout;
     bool shares_locations; /* locations may overlap; then no client gets keys for a single table */
     bool has_claims;       /* the owners of its locations are recorded (claims.h) */
@@ -298,12 +305,21 @@ status catalog_location_is_shared(struct catalog_context *context,
 
 /* --- outbox: metadata.json files still to be made durable (see outbox.c) --- */
 
+/* A Delta commit that is ratified, and is published with a version. */
+struct catalog_delta_commit {
+    struct str table; /* its location */
+    struct str file;  /* the name of the staged file; empty: there is no commit */
+    int64_t version, timestamp_ms;
+    uint64_t size_bytes;
+};
+
 struct catalog_publish_job {
     struct catalog_version version;
     struct str metadata_location; /* where the file is written, canonical */
     bool gzip;
     const struct str *delete_after; /* metadata files to delete once this one is durable */
     size_t delete_count;
+    struct catalog_delta_commit delta;
 };
 /* The number of jobs of each warehouse, counted up to `max`; in the arena. */
 struct catalog_outbox_size {

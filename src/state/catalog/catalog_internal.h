@@ -191,6 +191,15 @@ status outbox__put(struct catalog_context *context, const struct catalog_warehou
                    const struct catalog_version *version, struct str metadata_location, bool gzip,
                    const struct str *delete_after, size_t delete_count,
                    struct catalog_response *response);
+/* Adds a Delta commit to the row that outbox__put has made. The response always waits for it:
+ * readers by path have no other way to learn of it. */
+status outbox__add_delta(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                         const struct catalog_version *version,
+                         const struct catalog_delta_commit *commit,
+                         struct catalog_response *response);
+/* Those in the outbox of a table, ascending. */
+status outbox__delta_commits(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                             struct catalog_delta_commit **out, size_t *out_count);
 /* Whether some version of the object is not published yet. Then changes of rows must leave undo
  * rows. */
 status outbox__pending(struct catalog_context *context, uint32_t warehouse, uint64_t object_id,

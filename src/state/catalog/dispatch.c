@@ -8,6 +8,7 @@
  * D2  `out` is written once, at the end, on success. A failure sets only `follows`.
  * D3  The record of a request with a key is in the same batch as its effect.
  */
+#include "state/catalog/delta/delta.h"
 #include "state/catalog/events.h"
 #include "state/catalog/idempotency.h"
 #include "state/catalog/operations.h"
@@ -86,6 +87,23 @@ status catalog_read(struct catalog_context *context, const struct catalog_reques
     return OK;
 }
 
+static status run_for_delta(struct catalog_context *context, const struct catalog_request *request,
+                            const struct catalog_warehouse *warehouse, struct catalog_response *out)
+{
+    struct catalog_delta *delta = request->delta;
+
+    context->delta = delta;
+    if (delta == NULL)
+        return run(context, request, warehouse, out);
+    delta->is_waiting = false;
+    for (struct catalog_delta_step *step = delta->steps; step != NULL; step = step->next)
+        step->is_wanted = false;
+    status result = run(context, request, warehouse, out);
+    delta->is_waiting &= is_ok(result);
+    return delta->is_waiting ? FAIL(context->diag, UNAVAILABLE, "the Delta commit is not ready")
+                             : result;
+}
+
 /* Runs the operation and, with a key, keeps its outcome in the same batch (D1, D3). */
 static status run_and_record(struct catalog_context *context, const struct catalog_request *request,
                              const struct catalog_warehouse *warehouse, bool keyed,
@@ -96,7 +114,7 @@ static status run_and_record(struct catalog_context *context, const struct catal
     bool keeps_events = events__are_kept(context);
     if (keeps_events)
         TRY(events__look(context, request, warehouse, &subject));
-    status result = run(context, request, warehouse, made);
+    status result = run_for_delta(context, request, warehouse, made);
     bool is_staged = request->op == CATALOG_TABLE_CREATE && made->body == CATALOG_BODY_JSON;
     if (is_ok(result) && keeps_events && !is_staged && kv_batch_mark(context->batch) != mark)
         result = events__record(context, request, warehouse, &subject, made);

@@ -12,6 +12,8 @@
  */
 #include "state/catalog/names.h"
 
+#include "state/catalog/delta/delta_internal.h"
+
 enum { NAME_SIZE_MAX = 4096 };
 
 /* --- names as clients write them --- */
@@ -217,7 +219,8 @@ status catalog__name_put(struct catalog_context *context, const struct catalog__
     jw_end(&w);
     struct key key = key_child(place->warehouse.id, catalog_kind_of(kind)->names,
                                place->namespace_id, place->ident.name);
-    return rows__put(context, &key, &buf);
+    TRY(rows__put(context, &key, &buf));
+    return kind == CATALOG_OBJECT_TABLE ? delta__index_name(context, place, true) : OK;
 }
 
 status catalog__name_delete(struct catalog_context *context, const struct catalog__place *place,
@@ -225,6 +228,8 @@ status catalog__name_delete(struct catalog_context *context, const struct catalo
 {
     struct key key = key_child(place->warehouse.id, catalog_kind_of(kind)->names,
                                place->namespace_id, place->ident.name);
+    if (kind == CATALOG_OBJECT_TABLE)
+        TRY(delta__index_name(context, place, false));
     return kv_delete(context->batch, key_str(&key), context->diag);
 }
 

@@ -8,6 +8,7 @@
  * O2  Nothing is created under a name that a table or a view already has.
  */
 #include "state/catalog/claims.h"
+#include "state/catalog/delta/delta_internal.h"
 #include "state/catalog/operations.h"
 
 static status ident_of_body(struct catalog_context *context, const struct catalog_request *request,
@@ -47,6 +48,8 @@ static status drop_object(struct catalog_context *context, const struct catalog_
     TRY(protect__drop(context, place->warehouse.id, id, catalog_kind_of(kind)->title, place->dotted,
                       request->force));
     bool purges = kind == CATALOG_OBJECT_TABLE && request->purge;
+    if (kind == CATALOG_OBJECT_TABLE)
+        TRY(delta__check_leaving(context, place, id, &purges));
     TRY(claims__leave(context, &place->warehouse,
                       (struct claims_owner){id, kind, .is_purging = purges}));
     if (place->warehouse.undrop_ms > 0 && !request->force)
@@ -54,7 +57,7 @@ static status drop_object(struct catalog_context *context, const struct catalog_
     else if (kind == CATALOG_OBJECT_VIEW)
         TRY(view__drop(context, place, id));
     else
-        TRY(table__drop(context, place, id, request->purge));
+        TRY(table__drop(context, place, id, purges));
     return catalog__name_delete(context, place, kind);
 }
 
@@ -92,6 +95,8 @@ OPERATION(operation__table_register)
     TRY(overwritten(context, &place, overwrite, &old_id));
     if (old_id != 0) {
         TRY(table__lock_check_name(context, &place, old_id));
+        TRY(delta__check_leaving(context, &place, old_id, NULL));
+        TRY(delta__index_name(context, &place, false));
         TRY(claims__leave(context, warehouse, (struct claims_owner){.id = old_id}));
     }
     TRY(catalog__location_check(context, warehouse, location, "The metadata location", &location));
@@ -131,7 +136,7 @@ OPERATION(operation__table_commit)
     TRY(transaction__place(context, warehouse, &request->ident, change.requirements, &place, &id));
     TRY(table__commit(context, &place, id, &change, 1, out, &made));
     ASSERT(made != 0 && (id == 0 || made == id)); /* the name row stays valid */
-    *commit = (struct catalog_commit){warehouse->name, place.ident, made};
+    *commit = (struct catalog_commit){warehouse->name, place.ident, made, out->needs_checkpoint};
     out->commits = commit;
     out->commit_count = kv_batch_mark(context->batch) != mark;
     return id != 0 ? OK : catalog__name_put(context, &place, CATALOG_OBJECT_TABLE, made);
@@ -169,6 +174,7 @@ OPERATION(operation__table_unregister)
     TRY(names__object_find(context, warehouse, &request->ident, CATALOG_OBJECT_TABLE, &place, &id));
     TRY(table__lock_check_name(context, &place, id));
     TRY(protect__drop(context, warehouse->id, id, "Table", place.dotted, request->force));
+    TRY(delta__check_leaving(context, &place, id, NULL));
     TRY(table__respond(context, &place, id, false, out));
     TRY(claims__leave(context, warehouse, (struct claims_owner){.id = id}));
     TRY(table__drop(context, &place, id, false));

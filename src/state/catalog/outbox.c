@@ -3,7 +3,8 @@
  * outbox.c - versions whose metadata.json is not yet known to be durable, and how older versions
  * are read.
  *
- * Row x <id> <version>: {"metadata-location":..,"gzip":..,"view":..,"delete":[..]}.
+ * Row x <id> <version>: {"metadata-location":..,"gzip":..,"view":..,"delete":[..]}, and
+ * "delta" if the version has a Delta commit.
  * Row u <version> <part..>: one byte, 0 the row was absent, 1 it was there, then its value before
  * `version` was committed.
  *
@@ -61,6 +62,64 @@ status outbox__put(struct catalog_context *context, const struct catalog_warehou
     jw_end(&writer);
     TRY(rows__put(context, &key, &row));
     return warehouse->publish == PUBLISH_SYNC ? await_version(context, version, response) : OK;
+}
+
+#define DELTA(name, kind, member)                                                                  \
+    FIELD(struct catalog_delta_commit, name, kind, member, FIELD_ALWAYS | FIELD_NEEDED)
+static const struct field delta_items[] = {
+    DELTA("table", FIELD_TEXT, table), DELTA("file", FIELD_TEXT, file),
+    DELTA("version", FIELD_I64, version), DELTA("timestamp-ms", FIELD_I64, timestamp_ms),
+    DELTA("size", FIELD_U64, size_bytes)};
+static const struct fields delta_fields = {delta_items, COUNTOF(delta_items), "a Delta commit",
+                                           .row_status = STATUS_CORRUPT};
+
+status outbox__add_delta(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                         const struct catalog_version *version,
+                         const struct catalog_delta_commit *commit,
+                         struct catalog_response *response)
+{
+    struct key key = key_outbox(version->warehouse, version->object_id, version->version);
+    struct buf row = rows__buf(context);
+    const struct json *before = NULL;
+    struct json_writer writer;
+
+    TRY(rows__get(context, &key, &before));
+    ASSERT(before != NULL);
+    json_writer_init(&writer, &row);
+    jw_object(&writer);
+    (void)jw_members(&writer, before, NULL);
+    jw_key(&writer, "delta");
+    fields_write(&writer, &delta_fields, commit);
+    jw_end(&writer);
+    TRY(rows__put(context, &key, &row));
+    return warehouse->publish == PUBLISH_SYNC ? OK : await_version(context, version, response);
+}
+
+status outbox__delta_commits(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                             struct catalog_delta_commit **out, size_t *out_count)
+{
+    struct key prefix = key_object(warehouse, KEY_OUTBOX, table);
+    struct kv_cursor *cursor = NULL;
+    size_t capacity = 0;
+    status result = OK;
+
+    *out = NULL;
+    *out_count = 0;
+    TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
+    for (bool found = true; found && is_ok(result);) {
+        const struct json *row = NULL;
+        struct str key, value;
+        TRY_OUT(result, kv_next(cursor, context->diag, &key, &value, &found));
+        if (found)
+            TRY_OUT(result, rows__parse(context, value, &row));
+        if ((row = json_get(row, "delta")) != NULL)
+            result = ARENA_GROW(context->arena, *out, *out_count, capacity)
+                         ? rows__read_struct(context, row, &delta_fields, &(*out)[(*out_count)++])
+                         : FAIL(context->diag, NOMEM, "could not read the outbox: no memory");
+    }
+out:
+    kv_close(cursor);
+    return result;
 }
 
 status outbox__pending(struct catalog_context *context, uint32_t warehouse, uint64_t object_id,
@@ -252,6 +311,10 @@ static status read_job(struct catalog_context *context, struct str key, struct s
         return FAIL(context->diag, CORRUPT, "an outbox row lacks its flags");
     job.version.kind = catalog_kind_from_flag(flag);
     TRY(read_delete_list(context, json_get(json, "delete"), &job));
+    if (json_get(json, "delta") != NULL) {
+        TRY(rows__read_struct(context, json_get(json, "delta"), &delta_fields, &job.delta));
+        job.delta.table = file_location(context, job.delta.table);
+    }
     job.version.warehouse = key_read_u32(key, 1);
     job.version.object_id = key_read_u64(key, KEY_IN_SIZE);
     job.version.version = key_read_u64(key, KEY_OBJECT_SIZE);

@@ -179,8 +179,8 @@ static status table_commit(struct catalog_context *context, const struct table_c
                made.await_count * sizeof(*made.await));
     effects->await_count += made.await_count;
     if (kv_batch_mark(context->batch) != mark)
-        effects->commits[effects->commit_count++] =
-            (struct catalog_commit){changes[0].place.warehouse.name, changes[0].place.ident, id};
+        effects->commits[effects->commit_count++] = (struct catalog_commit){
+            changes[0].place.warehouse.name, changes[0].place.ident, id, made.needs_checkpoint};
     return OK;
 }
 

@@ -49,7 +49,8 @@ static const struct field row_items[] = {
     ROW("shared-locations", FIELD_BOOL, warehouse.shares_locations, 0),
     ROW("claims", FIELD_BOOL, warehouse.has_claims, 0),
     ROW("plans-scans", FIELD_BOOL, warehouse.plans_scans, 0),
-    ROW("gzip-metadata", FIELD_BOOL, warehouse.gzips_metadata, 0)};
+    ROW("gzip-metadata", FIELD_BOOL, warehouse.gzips_metadata, 0),
+    ROW("delta-log", FIELD_BOOL, warehouse.has_delta_logs, 0)};
 static const struct fields row_fields = {row_items, COUNTOF(row_items), "a warehouse's row",
                                          .row_status = STATUS_CORRUPT};
 

@@ -11,6 +11,7 @@
  *     The mark is deleted in the step that finds no other row.
  */
 #include "state/catalog/warehouse.h"
+#include "state/kv/cluster_version.h"
 
 enum { GONE_DIGITS = 10 };
 static const char gone_prefix[] = "gone-warehouse/";
@@ -67,6 +68,11 @@ status catalog_warehouse_change(struct catalog_context *context,
         warehouse.plans_scans = change->plans_scans;
     if (change->has_gzips_metadata)
         warehouse.gzips_metadata = change->gzips_metadata;
+    if (change->delta_log)
+        TRY(cluster_version_need(context->view, CLUSTER_VERSION_0_3_4, "a Delta log",
+                                 context->diag));
+    if (change->has_delta_log)
+        warehouse.has_delta_logs = change->delta_log;
     if (change->has_layout)
         warehouse.layout = change->layout;
     if (change->has_shares_locations)

@@ -4,8 +4,10 @@
  */
 #include "state/command/command.h"
 
+#include "state/catalog/delta/delta.h"
 #include "state/catalog/maintenance/maintenance_rules.h"
 #include "state/command/owned.h"
+#include "state/jobs/names.h"
 
 #include <inttypes.h>
 
@@ -181,6 +183,43 @@ static void tell_all_jobs(const struct command *command, struct command_context 
         tell_jobs(&command->commits[i], jobs);
 }
 
+status command_submit_delta(struct jobs_context *jobs, const char *kind,
+                            const struct catalog_commit *table, uint64_t delay_ms,
+                            struct jobs_task *out)
+{
+    struct jobs_work work = {.kind = str_from(kind),
+                             .queue = STR("catalog"),
+                             .band = JOBS_MAINTENANCE,
+                             .unique =
+                                 arena_printf(jobs->arena, "%s:%016" PRIx64, kind,
+                                              command_table_hash(table->warehouse, &table->ident))};
+    struct buf input;
+
+    buf_init(&input, jobs->arena, JOBS_INPUT_MAX);
+    command_write_table(&input, table->warehouse, &table->ident);
+    TRY(buf_finish(&input, "the input of a task", jobs->diag));
+    work.input = buf_view(&input);
+    TRY(jobs_name_reserve(jobs, &work.unique));
+    return jobs_submit(jobs, &work, delay_ms, out);
+}
+
+/* A checkpoint that is missed must not fail the commit: the next one covers it. */
+static void ask_for_checkpoints(const struct command *command, struct jobs_context *jobs)
+{
+    enum { PUBLISHED_MS = 500 };
+
+    for (size_t i = 0; i < command->commit_count; i++) {
+        size_t mark = kv_batch_mark(jobs->batch);
+        struct jobs_task task;
+        if (!command->commits[i].needs_checkpoint ||
+            is_ok(command_submit_delta(jobs, CATALOG_DELTA_TIDY, &command->commits[i], PUBLISHED_MS,
+                                       &task)))
+            continue;
+        kv_batch_rewind(jobs->batch, mark);
+        diag_reset(jobs->diag);
+    }
+}
+
 static status authorize(struct command *command, struct command_context *context)
 {
     if (command->caller == NULL)
@@ -238,6 +277,7 @@ status command_evaluate(struct command *command, const struct command_entry *ent
         result = keep_fence(&command->fence, &context.jobs);
     if (is_ok(result)) {
         tell_all_jobs(command, &context);
+        ask_for_checkpoints(command, &context.jobs);
         result = audit_change(command, &context.access);
     }
     if (!is_ok(result))

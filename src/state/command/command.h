@@ -14,7 +14,7 @@
  *  3. The fence of the command's lock is checked, also if the operation has failed.
  *  4. The fence of the command's task is checked. If this is the task's last command, the task
  *     is ended.
- *  5. Jobs that wait for changes of tables get their tasks.
+ *  5. Jobs that wait for changes of tables get their tasks, and so do Delta logs that have grown.
  *  6. The change gets its audit record.
  *
  * After a failure the batch is empty, except for the record of a refused request that has an
@@ -117,6 +117,11 @@ status command_cancel_pieces(struct jobs_context *jobs, const struct jobs_task *
 status command_retry_pieces(struct jobs_context *jobs, const struct jobs_task *whole);
 /* Whether the table lies in the namespace, or in one inside it. */
 bool command_is_below(const struct catalog_ident *table, const struct catalog_ident *namespace);
+
+/* Makes a task of the queue "catalog" for a table's Delta log, unless it has one of that kind. */
+status command_submit_delta(struct jobs_context *jobs, const char *kind,
+                            const struct catalog_commit *table, uint64_t delay_ms,
+                            struct jobs_task *out);
 
 /* table_name.c: writes a table in the form that the input of tasks has,
  * {"warehouse":"lake","namespace":["a"],"table":"t"}; and makes a hash of its name, which is never

@@ -29,6 +29,8 @@
  *   C <wh:u32> g                         tables whose files are being deleted (hold.c)
  *   C <wh:u32> l <path>                   tables and views with this location (catalog/claims.c)
  *   C <wh:u32> L <id:u64> <path>          the locations of a table or view
+ *   C <wh:u32> u <uuid:16> <id:u64>       the name of a table with a Delta log (catalog/delta/)
+ *   C <wh:u32> F <id:u64>                 the name of a table that follows its Delta log
  *   C <wh:u32> f <position:u64>          change feed: what one request did
  *   C <wh:u32> y <ns:u64> <name>          policy (state/catalog/maintenance/policy.c)
  *   C <wh:u32> Y <id:u64> <type>          the policy of this type that is attached to the object
@@ -111,6 +113,7 @@
  *   b <snapshot:i64>   partition statistics        k <key id>       encryption key
  *   v <version:i32>    view version (views only)
  *   c                  the maintenance that was decided for it: JSON (maintenance_rules.c)
+ *   D                  the state of its Delta log  e <version:u64>  a commit of a Delta client
  *   u <version:u64> <part...>   undo: the row's value before `version` was committed (see outbox.c)
  * Old rows n and l of a table are packed (catalog/table/packs.h).
  */
@@ -152,6 +155,8 @@ enum key_kind {
     KEY_GRANT_INSIDE = 'A',
     KEY_TENANT = 'b',
     KEY_AUTHOR = 'o',
+    KEY_DELTA_UUID = 'u',
+    KEY_DELTA_FOLLOWED = 'F',
     KEY_EVENT = 'f',
     KEY_IDEMPOTENCY = 'i',
     KEY_IDEMPOTENCY_EXPIRY = 'e'
@@ -173,6 +178,8 @@ enum key_part {
     PART_ENCRYPTION_KEY = 'k',
     PART_VIEW_VERSION = 'v',
     PART_MAINTENANCE = 'c',
+    PART_DELTA = 'D',
+    PART_DELTA_COMMIT = 'e',
     PART_UNDO = 'u'
 };
 

@@ -138,16 +138,22 @@ status snapshot_writer_keep(struct snapshot_writer *writer, const struct manifes
     return buf_finish(&writer->kept, "the manifests of a snapshot", diag);
 }
 
-status snapshot_writer_adopt(struct snapshot_writer *writer, const struct manifest_file *line,
-                             struct diag *diag)
+status snapshot_writer_stored(struct snapshot_writer *writer, const struct manifest_file *line,
+                              struct diag *diag)
 {
     struct manifest_file made;
-    ASSERT(line->added_files == 0);
     TRY(copy_line(writer->arena, line, diag, &made));
     made.snapshot_id = writer->base.snapshot_id;
     made.sequence_number = writer->sequence_number;
     buf_append(&writer->made, &made, sizeof(made));
     return buf_finish(&writer->made, "the manifests of a snapshot", diag);
+}
+
+status snapshot_writer_adopt(struct snapshot_writer *writer, const struct manifest_file *line,
+                             struct diag *diag)
+{
+    ASSERT(line->added_files == 0);
+    return snapshot_writer_stored(writer, line, diag);
 }
 
 static int64_t oldest_of(const struct buf *lines, int64_t oldest)

@@ -76,6 +76,9 @@ status snapshot_writer_keep(struct snapshot_writer *writer, const struct manifes
  * must not have added files. */
 status snapshot_writer_adopt(struct snapshot_writer *writer, const struct manifest_file *line,
                              struct diag *diag);
+/* Adds a manifest of this snapshot that the caller has written and stored. `line` is copied. */
+status snapshot_writer_stored(struct snapshot_writer *writer, const struct manifest_file *line,
+                              struct diag *diag);
 /* Counts a file for the summary: the snapshot adds or removes it. */
 void snapshot_writer_count(struct snapshot_writer *writer, const struct data_file *file,
                            bool is_added);

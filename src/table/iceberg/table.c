@@ -127,20 +127,22 @@ status table_parse(const struct json *metadata, struct arena *arena, struct diag
     struct table *table = ARENA_NEW(arena, struct table);
     if (table == NULL)
         return exhausted(diag);
-    *table = (struct table){.format_version = id_or(metadata, "format-version", 0),
-                            .uuid = text_of(metadata, "table-uuid"),
-                            .location = text_of(metadata, "location"),
-                            .properties = json_get(metadata, "properties"),
-                            .is_encrypted = json_size(json_get(metadata, "encryption-keys")) > 0,
-                            .last_sequence_number = number_or(metadata, "last-sequence-number", 0),
-                            .last_updated_ms = number_or(metadata, "last-updated-ms", 0),
-                            .next_row_id = number_or(metadata, "next-row-id", -1),
-                            .last_column_id = id_or(metadata, "last-column-id", 0),
-                            .sort_order_id = id_or(metadata, "default-sort-order-id", 0),
-                            .schemas = json_get(metadata, "schemas"),
-                            .refs = json_get(metadata, "refs"),
-                            .statistics = json_get(metadata, "statistics"),
-                            .partition_statistics = json_get(metadata, "partition-statistics")};
+    *table = (struct table){
+        .format_version = id_or(metadata, "format-version", 0),
+        .uuid = text_of(metadata, "table-uuid"),
+        .location = text_of(metadata, "location"),
+        .properties = json_get(metadata, "properties"),
+        .is_encrypted = json_size(json_get(metadata, "encryption-keys")) > 0,
+        .last_sequence_number = number_or(metadata, "last-sequence-number", 0),
+        .last_updated_ms = number_or(metadata, "last-updated-ms", 0),
+        .next_row_id = number_or(metadata, "next-row-id", -1),
+        .last_column_id = id_or(metadata, "last-column-id", 0),
+        .last_partition_id = id_or(metadata, "last-partition-id", PARTITION_LAST_ID_UNPARTITIONED),
+        .sort_order_id = id_or(metadata, "default-sort-order-id", 0),
+        .schemas = json_get(metadata, "schemas"),
+        .refs = json_get(metadata, "refs"),
+        .statistics = json_get(metadata, "statistics"),
+        .partition_statistics = json_get(metadata, "partition-statistics")};
     while (str_ends(table->location, STR("/")))
         table->location.size--;
     if (table->sort_order_id != 0)

@@ -28,7 +28,7 @@ struct table {
     bool is_encrypted;
     int64_t last_sequence_number, last_updated_ms;
     int64_t next_row_id; /* -1: not given */
-    int32_t last_column_id;
+    int32_t last_column_id, last_partition_id;
 
     const struct schema *schema; /* the current one; older ones are parsed on demand */
     const struct json *schema_json;
@@ -77,5 +77,17 @@ static inline const struct json *table_current_json(const struct table *table)
  */
 struct str table_new_file(const struct table *table, struct str partition, struct str name,
                           struct arena *arena);
+/*
+ * stored_names.c: Delta's column mapping gives columns other names in files than in the schema. Its
+ * readers find them by these names. The name mapping has them.
+ */
+/* The first level of that mapping; NULL: files have the names of the schema. INVALID, NOMEM. */
+status table_stored_names(const struct table *table, struct arena *arena, struct diag *diag,
+                          const struct json **out);
+/* Replaces the name of a field of this level, and returns the level below it. */
+const struct json *table_stored_name(const struct json *level, int32_t id, struct str *in_name);
+/* Writes the current schema with these names. */
+status table_write_stored_schema(const struct table *table, struct diag *diag, struct buf *out);
+
 /* The folder for new manifests and statistics. */
 struct str table_metadata_folder(const struct table *table, struct arena *arena);

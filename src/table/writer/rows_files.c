@@ -61,15 +61,19 @@ static status plan_metrics(struct finisher *f, struct str grown)
                                f->batch->sort_order, f->diag, &f->plan);
 }
 
-static void list_fields(struct finisher *f, const struct rows_node *node)
+static void list_fields(struct finisher *f, const struct rows_node *node, struct str name,
+                        const struct json *stored_names)
 {
     struct parquet_field *field = &f->fields[f->field_count++];
-    *field = (struct parquet_field){node->name, node->id, node->type, node->is_required, 0};
+    *field = (struct parquet_field){name, node->id, node->type, node->is_required, 0};
     for (uint32_t i = 0; i < node->child_count; i++) {
         if (node->children[i]->leaf_count == 0)
             continue;
         field->child_count++;
-        list_fields(f, node->children[i]);
+        const struct rows_node *child = node->children[i];
+        name = child->name;
+        const struct json *below = table_stored_name(stored_names, child->id, &name);
+        list_fields(f, child, name, below);
     }
 }
 
@@ -195,7 +199,9 @@ status rows__make_files(struct rows_batch *batch, struct uuid uuid, struct diag 
     if (f.files == NULL || f.fields == NULL)
         return no_memory(diag);
     uuid_format(uuid, f.uuid);
-    list_fields(&f, batch->schema.root);
+    const struct json *stored_names = NULL;
+    TRY(table_stored_names(batch->options.metadata, f.arena, diag, &stored_names));
+    list_fields(&f, batch->schema.root, batch->schema.root->name, stored_names);
     ASSERT(f.field_count <= batch->schema.node_count + 1);
     if (batch->is_grown)
         TRY(write_schema(&f, &schema));

@@ -4,6 +4,7 @@
  *
  * Inputs and outputs are local files in the task's scratch folder, which is emptied afterwards.
  */
+#include "base/property.h"
 #include "table/parquet/layout.h"
 #include "worker/compact/compact_internal.h"
 #include "worker/parallel.h"
@@ -123,7 +124,15 @@ static status set_options(struct rewrite *rewrite)
     struct engine_rewrite *work = &rewrite->work;
     const struct parquet_layout layout = parquet_layout_of(table->properties);
     ASSERT(rewrite->group->outputs > 0);
-    TRY(write_json_of(rewrite, table->schema_json, &work->schema));
+    /* The catalog would refuse the commit. */
+    if (property_flag(table->properties, "delta-log.enabled", false) &&
+        property_flag(table->properties, "delta.enableRowTracking", false))
+        return FAIL(rewrite->diag, ILLEGAL_ARGUMENT,
+                    "a compaction would give rows new ids, and delta.enableRowTracking is true");
+    struct buf schema;
+    buf_init(&schema, rewrite->arena, SIZE_MAX);
+    TRY(table_write_stored_schema(table, rewrite->diag, &schema));
+    work->schema = buf_view(&schema);
     TRY(set_order(rewrite));
     work->codec = layout.codec;
     work->lineage = job->table.metadata->format_version >= 3;

@@ -64,6 +64,8 @@ static void write_warehouse(struct json_writer *w, const struct catalog_warehous
     jw_cstr(w, warehouse->plans_scans ? "server" : "client");
     jw_key(w, "metadata-compression");
     jw_cstr(w, warehouse->gzips_metadata ? "gzip" : "none");
+    jw_key(w, "delta-log");
+    jw_bool(w, warehouse->has_delta_logs);
     jw_key(w, "layout");
     jw_cstr(w, warehouse->layout == LAYOUT_PLAIN ? "plain" : "unique");
     jw_key(w, "shared-locations");
@@ -169,7 +171,8 @@ static status read_metadata_compression(struct manage_call *call)
     if (wanted->has_gzips_metadata && !wanted->gzips_metadata && !str_is(codec, "none"))
         return FAIL(&call->diag, ILLEGAL_ARGUMENT,
                     "metadata-compression must be \"gzip\" or \"none\"");
-    return OK;
+    return json_opt_bool(call->body, "delta-log", "a warehouse", &call->diag, &wanted->delta_log,
+                         &wanted->has_delta_log);
 }
 
 static status read_layout(struct manage_call *call)

@@ -11,8 +11,10 @@
 #include "server/api/api.h"
 #include "server/api/pool_job.h"
 #include "server/api/reading.h"
+#include "server/api/rest/vend.h"
 #include "server/api/writing.h"
 #include "server/background/document.h"
+#include "state/catalog/delta/delta.h"
 
 /* appends.c */
 struct append_verdict {
@@ -23,7 +25,18 @@ struct append_verdict {
     struct str defect;
 };
 
+struct api_call;
+
+/* Another protocol that makes the same requests (unity/). */
+struct call_door {
+    status (*find)(struct api_call *call);   /* before a read is checked; may be NULL */
+    status (*answer)(struct api_call *call); /* after a success: replaces the response's body */
+    bool blocks;                             /* `answer` needs a pool thread */
+    struct str (*error)(struct api_call *call, int *in_http);
+};
+
 struct api_call {
+    const struct call_door *door; /* NULL: Iceberg's protocol */
     struct api *api;
     struct http_exchange *exchange;
     bool came_early; /* before the cluster's warehouses were there */
@@ -32,6 +45,10 @@ struct api_call {
     struct access_outcome access;
     struct append_verdict verdict;
     const struct json *sent; /* the body as the client sent it */
+    struct catalog_delta delta;
+    unsigned delta_tries;
+    struct str new_location; /* of the table that a Delta client creates */
+    int32_t new_format_version;
     bool lacks_file; /* a registration whose file was not read, since the request was refused */
     struct diag diag;
     status result;
@@ -68,8 +85,14 @@ struct api_call {
 /* rest.c: has the request evaluated, and answers. Any thread that owns the call. */
 void call__submit_write(struct api_call *call);
 
+/* rest.c: a call begins as zeros. Once it is parsed, with call->result, it is carried out. */
+void call__init(struct api_call *call, struct api *api, struct http_exchange *exchange);
+void call__start(struct api_call *call);
+
 /* request.c: body, headers and names into call->request. */
 status call__parse(struct api_call *call);
+/* The same without the names, for a request that has its operation. */
+status call__parse_rest(struct api_call *call);
 /* answer.c: sends call->result and call->response. Loop thread; the call has been freed
  * afterwards. */
 void call__answer(struct http_exchange *exchange);
@@ -90,6 +113,14 @@ status call__judge_appends(struct api_call *call, struct access_context *access)
 status call__check_appends(struct api_call *call);
 /* register.c: reads the metadata file named by the body into call->request.metadata_file. */
 status call__read_metadata_file(struct api_call *call);
+/* delta.c: makes the steps of call->delta ready. */
+status call__prepare_delta(struct api_call *call);
+/* delta.c: writes Iceberg's metadata for a Delta table, and names that file in the body. */
+status call__import_delta(struct api_call *call, struct str folder);
+/* delta.c: the body of a commit that creates a table. Updates go between the two. */
+void call__begin_creation(struct buf *out, struct str uuid, struct str location,
+                          int32_t format_version);
+void call__end_creation(struct buf *out);
 /* table_folder.c: makes the folder of a new table. */
 void call__make_folder(struct api_call *call);
 /* verify.c: NOT_FOUND: the metadata file of the loaded object does not exist. */
@@ -112,6 +143,9 @@ struct table_place {
  * storage profile. In the arena. */
 status call__open_table_place(struct api_call *call, struct table_place *out);
 
+/* credentials.c: the keys that the caller gets for the place. *out_gives is false if it gets none. */
+status call__table_keys(struct api_call *call, const struct table_place *place,
+                        struct vend_credentials *out, bool *out_gives);
 /* credentials.c, without blocking: the modes of an X-Iceberg-Access-Delegation header. */
 unsigned call__delegation_parse(struct str header);
 /* Whether the answer needs credentials, or settings for signed requests. */

@@ -272,6 +272,13 @@ static bool gives_keys(const struct api_call *call, const struct table_place *pl
             call->access.writes_warehouse); /* K5 */
 }
 
+status call__table_keys(struct api_call *call, const struct table_place *place,
+                        struct vend_credentials *out, bool *out_gives)
+{
+    *out_gives = gives_keys(call, place);
+    return *out_gives ? get_keys(call, place, out) : OK;
+}
+
 /* Leaves *out empty if there is nothing to add. */
 static status write_access(struct api_call *call, const struct table_place *place, struct str *out)
 {
@@ -351,9 +358,8 @@ static status answer_credentials(struct api_call *call)
     struct buf buf;
     struct json_writer w;
     TRY(call__open_table_place(call, &place));
-    bool gives = gives_keys(call, &place);
-    if (gives)
-        TRY(get_keys(call, &place, &keys));
+    bool gives = false;
+    TRY(call__table_keys(call, &place, &keys, &gives));
     buf_init(&buf, call->exchange->arena, ACCESS_TEXT_MAX);
     json_writer_init(&w, &buf);
     jw_object(&w);

@@ -7,6 +7,8 @@
  */
 #include "base/gzip.h"
 #include "server/api/rest/call.h"
+#include "state/catalog/lookup.h"
+#include "state/kv/cluster_version.h"
 
 /* Twice the size of a log entry. A larger file could not be registered. */
 enum { METADATA_FILE_MAX_BYTES = 128 << 20 };
@@ -30,12 +32,53 @@ static status read_file(struct api_call *call, struct kv_reader *view, struct st
     return OK;
 }
 
+/* An import writes files, so it is not begun for a request that will be refused. */
+static status may_import(struct api_call *call, struct kv_reader *view, bool *out)
+{
+    struct catalog_context context = {
+        .view = view, .arena = call->exchange->arena, .diag = &call->diag};
+    struct catalog_ident ident = call->request.ident;
+    uint64_t ids[CATALOG_NAMESPACE_LEVELS_MAX + 1];
+    struct catalog_warehouse warehouse;
+    bool overwrites = false;
+    size_t count = 0;
+
+    (void)json_as_bool(json_get(call->request.body, "overwrite"), &overwrites);
+    TRY(json_need_str(call->request.body, "name", "register request", &call->diag, &ident.name));
+    TRY(catalog_warehouse_get(view, context.arena, call->request.warehouse, call->api->options,
+                              &call->diag, &warehouse));
+    TRY(catalog_lookup(&context, warehouse.id, CATALOG_OBJECT_TABLE, &ident, ids, &count));
+    *out = count == ident.level_count || (count > ident.level_count && overwrites);
+    return cluster_version_need(view, CLUSTER_VERSION_0_3_4, "a Delta table", &call->diag);
+}
+
+/* The folder _delta_log stands for the Delta table around it. */
+static status import_log(struct api_call *call, struct str *location)
+{
+    struct kv_snapshot *snapshot;
+    bool may = false;
+
+    TRY(node_read(call->api->node, &call->diag, &snapshot));
+    status result = may_import(call, &snapshot->reader, &may);
+    kv_snapshot_close(snapshot);
+    TRY(result);
+    if (may)
+        TRY(call__import_delta(call, str_slice(*location, 0, location->size - sizeof(DELTA_LOG))));
+    *location = may ? delta_text(call->request.body, "metadata-location") : STR("");
+    return OK;
+}
+
 status call__read_metadata_file(struct api_call *call)
 {
     struct str location;
     struct kv_snapshot *snapshot;
     TRY(json_need_str(call->request.body, "metadata-location", "register request", &call->diag,
                       &location));
+    if (call->request.op == CATALOG_TABLE_REGISTER && str_ends(location, STR("/" DELTA_LOG))) {
+        TRY(import_log(call, &location));
+        if (location.size == 0) /* the evaluation says why */
+            return OK;
+    }
     TRY(node_read(call->api->node, &call->diag, &snapshot));
     status result = read_file(call, &snapshot->reader, location);
     kv_snapshot_close(snapshot);

@@ -99,6 +99,11 @@ static status parse_body(struct api_call *call)
 status call__parse(struct api_call *call)
 {
     TRY(api_route_match(call->exchange, &call->diag, &call->request));
+    return call__parse_rest(call);
+}
+
+status call__parse_rest(struct api_call *call)
+{
     call->exchange->route = call->api->route_labels[call->request.op];
     call->matched = true;
     struct str if_none_match = http_header_get(call->exchange, "if-none-match");

@@ -83,10 +83,34 @@ static void granted(struct api_call *call)
     answer_later(call);
 }
 
+static status answer_at_door(struct api_call *call)
+{
+    status result = call->door->answer(call);
+
+    if (is_ok(result) || call->response.await_count == 0)
+        return result;
+    diag_reset(&call->diag);
+    return FAIL(&call->diag, COMMIT_UNKNOWN,
+                "the commit was applied, but its answer could not be made");
+}
+
+static void finish_at_door(struct api_call *call)
+{
+    if (is_ok(call->result) && call->door->blocks) {
+        run_on_pool(call, JOB_WAITS_FOR_KEYS, answer_at_door, answer_later);
+        return;
+    }
+    if (is_ok(call->result))
+        call->result = answer_at_door(call);
+    call__answer(call->exchange);
+}
+
 static void finish(struct http_exchange *exchange)
 {
     struct api_call *call = exchange->user;
-    if (call__wants_access(call))
+    if (call->door != NULL)
+        finish_at_door(call);
+    else if (call__wants_access(call))
         run_on_pool(call, JOB_WAITS_FOR_KEYS, call__grant, granted);
     else if (call->request.op == CATALOG_TABLE_SIGN && is_ok(call->result))
         run_on_pool(call, JOB_NEVER_WAITS, call__sign, answer_later);
@@ -143,6 +167,8 @@ static status evaluate_read(struct api_call *call)
 {
     struct access_context access;
     struct catalog_context context = context_of(call, &call->snapshot->reader);
+    if (call->door != NULL && call->door->find != NULL)
+        TRY(call->door->find(call));
     status result = check_read(call, &access);
     checking_report_read(&call->api->checking, &access, result);
     TRY(result);
@@ -201,12 +227,12 @@ static void start_read(struct api_call *call)
 /* --- writes: evaluated on the leader's core thread --- */
 
 /* The leader carries out the request as the client sent it. With an idempotency key it may be sent
- * there twice. */
+ * there twice, and so may a Delta commit. */
 static void send_to_leader(struct http_exchange *exchange)
 {
     const struct api_call *call = exchange->user;
     forward_exchange(call->api->node, call->api->env, exchange, FORWARD_API,
-                     call->request.has_idempotency_key, NULL);
+                     call->request.has_idempotency_key || call->delta.has_commit, NULL);
 }
 
 static status authorize_request(struct command *command, struct access_context *access)
@@ -279,7 +305,7 @@ static status submit_make_folder(struct api_call *call)
 static bool answers_early(struct api_call *call)
 {
     enum { LONG_HISTORY = 200 };
-    if (call->request.op != CATALOG_TABLE_COMMIT || !is_ok(call->result) ||
+    if (call->request.op != CATALOG_TABLE_COMMIT || !is_ok(call->result) || call->door != NULL ||
         call->response.await_count != 1 || call->response.snapshot_count < LONG_HISTORY ||
         call->response.metadata_folder.size > 0 || !http_exchange_may_pause(call->exchange))
         return false;
@@ -328,6 +354,23 @@ static bool reads_appends(struct api_call *call)
     return true;
 }
 
+static bool prepares_delta(struct api_call *call)
+{
+    if (!call->delta.is_waiting || call->result.code != STATUS_UNAVAILABLE)
+        return false;
+    diag_reset(&call->diag);
+    run_on_pool(call, JOB_WAITS_FOR_FILES, call__prepare_delta, write_after_reading);
+    return true;
+}
+
+/* The next leader knows whether a Delta commit has happened. */
+static bool is_for_leader(const struct api_call *call)
+{
+    return forward_may(call->exchange) &&
+           (call->result.code == STATUS_NOT_LEADER ||
+            (call->result.code == STATUS_COMMIT_UNKNOWN && call->delta.has_commit));
+}
+
 static void write_done(struct node_task *self, status result, struct kv_snapshot *snapshot)
 {
     struct api_call *call = CONTAINER_OF(self, struct api_call, proposal.task);
@@ -335,9 +378,10 @@ static void write_done(struct node_task *self, status result, struct kv_snapshot
     call->snapshot = snapshot;
     call->session = self->index;
     checking_report_write(&call->api->checking, call->proposal.command.was_refused, result);
-    if (reads_appends(call) || waits_for_release(call) || rebase_takes(call))
+    if (reads_appends(call) || prepares_delta(call) || waits_for_release(call) ||
+        rebase_takes(call))
         return;
-    if (result.code == STATUS_NOT_LEADER && forward_may(call->exchange)) {
+    if (is_for_leader(call)) {
         http_exchange_post(call->exchange, send_to_leader);
         return;
     }
@@ -367,7 +411,7 @@ void call__submit_write(struct api_call *call)
     checking_sign(&call->api->checking, call->exchange, access_rule_of(call->request.op),
                   &call->proposal.command);
     call->response.follows = 0;
-    call->verdict.is_wanted = false;
+    call->verdict.is_wanted = call->delta.is_waiting = false;
     /* After the submission the core thread has the call, and may answer it before node_submit
      * returns. */
     status submitted =
@@ -423,6 +467,24 @@ static void start(struct api_call *call)
         start_read(call);
 }
 
+void call__init(struct api_call *call, struct api *api, struct http_exchange *exchange)
+{
+    call->api = api;
+    call->exchange = exchange;
+    call->came_early = !atomic_load(api->started);
+    call->request.delta = &call->delta;
+    exchange->user = call;
+}
+
+void call__start(struct api_call *call)
+{
+    call->sent = call->request.body;
+    if (is_ok(call->result))
+        start(call);
+    else
+        call__answer(call->exchange);
+}
+
 void rest_handle(struct api *api, struct http_exchange *exchange)
 {
     struct api_call *call = ARENA_NEW(exchange->arena, struct api_call);
@@ -430,14 +492,7 @@ void rest_handle(struct api *api, struct http_exchange *exchange)
         http_respond_status(exchange, STATUS_NOMEM, NULL);
         return;
     }
-    call->api = api;
-    call->exchange = exchange;
-    call->came_early = !atomic_load(api->started);
-    exchange->user = call;
+    call__init(call, api, exchange);
     call->result = call__parse(call);
-    call->sent = call->request.body;
-    if (is_ok(call->result))
-        start(call);
-    else
-        call__answer(exchange);
+    call__start(call);
 }

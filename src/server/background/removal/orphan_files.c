@@ -9,8 +9,8 @@
  *     listing.
  * O3  The folder is read twice: once to count the orphans, and once to remove them. So memory does
  *     not grow with the number of orphans.
- * O4  Only files in the table's folders "data" and "metadata" are judged. Beside these there may be
- *     other things, a view for example.
+ * O4  Only files in the table's folders "data" and "metadata" are judged, and those that Delta's
+ *     writers leave. Beside these there may be other things, a view for example.
  * O5  If a table in this place was dropped but kept its files, nothing is removed: for the table
  *     that was made there since, they all look like orphans.
  * O6  Some files are needed although no metadata names them (hadoop_files.h).
@@ -26,6 +26,7 @@
 #include "server/background/removal/delete_batch.h"
 #include "server/background/removal/foreign_table.h"
 #include "server/background/removal/handover.h"
+#include "table/delta/paths.h"
 
 #include <inttypes.h>
 
@@ -57,7 +58,10 @@ struct search {
 static bool is_ours(const struct search *search, struct str location)
 {
     struct str rest = str_from_pos(location, search->job->folder.size);
-    return str_starts(rest, STR("/data/")) || str_starts(rest, STR("/metadata/"));
+    return str_starts(rest, STR("/data/")) || str_starts(rest, STR("/metadata/")) ||
+           (search->job->has_delta_writers && str_starts(rest, STR("/")) &&
+            (str_starts(rest, STR("/" DELTA_ICEBERG_FOLDER "/")) ||
+             delta_is_data_file(str_from_pos(rest, 1))));
 }
 
 /* The file of a checksum is needed as long as the file that it belongs to. */

@@ -27,6 +27,7 @@ struct orphan_job {
     const struct catalog_warehouse *warehouse;
     struct str folder; /* canonical */
     struct catalog_drop_job table;
+    bool has_delta_writers;
 };
 /* Removes nothing in case of doubt. ILLEGAL_ARGUMENT: a file of a table cannot be read, the listing
  * spells names differently from the tables, or too many files would be removed. */

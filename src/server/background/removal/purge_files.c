@@ -32,6 +32,8 @@
  * I8  For a large table a worker finds the names of the first two passes (handover.h). Each is
  *     checked and deleted as one that was found here. Both passes have the same sources: else a
  *     manifest might go whose files the first pass took for needed.
+ * I9  No row names the files of a Delta log. They are listed, and go first, so that its readers
+ *     find no table. They stay if another table lies in this place.
  */
 #include "server/background/removal/purge_files.h"
 
@@ -40,6 +42,7 @@
 #include "server/background/removal/delete_batch.h"
 #include "server/background/removal/handover.h"
 #include "state/access/access.h"
+#include "state/catalog/delta/delta.h"
 
 enum {
     FILE_BYTES_MAX = 256 << 20,
@@ -70,6 +73,7 @@ struct purge {
     struct delete_batch batch;
     uint64_t table;          /* whose expired snapshots are purged; 0: none */
     bool has_access_control; /* it was set up; a node may enforce it while its switch is off */
+    struct str delta_folder; /* the table's, if tarn has written a Delta log there */
     uint64_t unread;         /* lists and manifests that another try may read */
     uint64_t unclear;        /* those outside of the warehouse, and files with invalid names */
 };
@@ -550,6 +554,41 @@ static status find_shared_or_hand_over(struct purge *purge)
     return find_shared(purge);
 }
 
+/* --- a Delta log (I9) --- */
+
+static status find_delta_log(struct purge *purge)
+{
+    struct catalog_context context = {
+        .view = purge->view, .arena = &purge->arena, .diag = purge->diag};
+    struct catalog_delta_log log;
+
+    if (purge->job->kind != CATALOG_OBJECT_TABLE || purge->table != 0)
+        return OK;
+    TRY(catalog_delta_get(&context, purge->job->warehouse, purge->job->object_id, &log));
+    if (log.mode == DELTA_BY_PATH || log.state.version < 0)
+        return OK;
+    return catalog_location_check(&purge->arena, &purge->warehouse, log.location, "The table",
+                                  purge->diag, &purge->delta_folder);
+}
+
+static status remove_delta_log(struct purge *purge)
+{
+    struct object_page page = {.next = STR("")};
+    struct arena *arenas[] = {&purge->list_arena, &purge->manifest_arena};
+
+    for (size_t n = 0; n == 0 || page.next.size > 0; n++) {
+        arena_reset(arenas[n % 2]);
+        TRY(purge->store->ops->list(purge->store, purge->delta_folder, page.next, arenas[n % 2],
+                                    purge->diag, &page));
+        for (size_t i = 0; i < page.count; i++)
+            if (delta_is_own_file(
+                    str_from_pos(page.entries[i].location, purge->delta_folder.size + 1)))
+                TRY(remove_file(purge, page.entries[i].location));
+    }
+    TRY(delete_batch_flush(&purge->batch));
+    return advance(purge, false);
+}
+
 /* --- the whole --- */
 
 static status find_warehouse(struct purge *purge)
@@ -579,6 +618,7 @@ static status look_around(struct purge *purge, bool *out_may_delete)
             access_switch_read(purge->view, purge->diag, &is_on, &purge->has_access_control));
     TRY_OUT(result, referenced_tables_may_delete(purge->view, &purge->arena, purge->job,
                                                  purge->diag, &purge->table, out_may_delete));
+    TRY_OUT(result, find_delta_log(purge));
 out:
     purge->view = NULL;
     kv_snapshot_close(snapshot);
@@ -612,6 +652,8 @@ static status run(struct purge *purge)
         return refuse(purge, "its property gc.enabled is false");
     if (purge->shared.unsure)
         return wait_until_sure(purge);
+    if (purge->delta_folder.size > 0 && purge->shared.tables.count == 0)
+        TRY(remove_delta_log(purge));
     TRY(run_steps(purge));
     if (!purge->now.progress.kept)
         LOG(purge->log, INFO, "purge.done", "the files of a dropped table are deleted",

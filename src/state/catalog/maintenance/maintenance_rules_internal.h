@@ -6,6 +6,7 @@
 #include "state/catalog/maintenance/maintenance_rules.h"
 #include "state/catalog/table/scan_rows.h"
 #include "state/catalog/table/table.h"
+#include "table/delta/properties.h"
 
 enum { MAINTENANCE_DROP_SHARE = 2 }; /* a mark moves down when the table has less than half of it */
 
@@ -48,6 +49,8 @@ static inline uint64_t maintenance__threshold(const struct check *check, enum ma
 static inline bool maintenance__is_allowed(const struct check *check, enum maintenance_kind kind)
 {
     const struct policy_setting *setting = &check->settings[kind];
+    if (check->header.delta_mode == DELTA_BY_PATH && kind != MAINTENANCE_EXPIRE)
+        return false; /* it is read-only */
     return !check->out->is_off && (!setting->is_there || setting->enable);
 }
 

@@ -12,6 +12,7 @@
 #include "state/catalog/operations.h"
 #include "state/catalog/removal/expire_unused.h"
 #include "state/catalog/table/table.h"
+#include "table/delta/properties.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -40,6 +41,7 @@ struct choice {
     int64_t older_than_ms;
     uint64_t keep;
     uint64_t ref_age_ms;
+    int64_t logged; /* the snapshot of the log entry before */
 };
 
 typedef status (*row_fn)(struct choice *choice, struct arena *arena, struct str key,
@@ -92,7 +94,9 @@ static status read_properties(struct choice *choice, uint32_t warehouse, uint64_
     TRY(kv_get(context->view, key_str(&key), context->diag, &row, &found));
     if (found)
         TRY(table__fragment(context, row, &choice->properties));
-    if (!property_flag(choice->properties, "gc.enabled", true))
+    /* A followed table loses only its rows (delta/delta_commit.c). */
+    if (!property_flag(choice->properties, "gc.enabled", true) &&
+        choice->header.delta_mode != DELTA_BY_PATH)
         return FAIL(context->diag, ILLEGAL_ARGUMENT,
                     "Cannot expire snapshots: GC is disabled (deleting files may corrupt other "
                     "tables)");
@@ -231,6 +235,23 @@ static status look_at_ref(struct choice *choice, struct arena *arena, struct str
     return OK;
 }
 
+/* Delta promises the files of a version for some time after the next one. */
+static status keep_for_delta(struct choice *choice, struct arena *arena, struct str key,
+                             const struct json *row, struct catalog_expiry *out)
+{
+    struct kept_snapshot *replaced = find_snapshot(choice, choice->logged);
+    int64_t at_ms = 0;
+
+    (void)arena;
+    (void)key;
+    (void)out;
+    (void)json_as_i64(json_get(row, "timestamp-ms"), &at_ms);
+    if (replaced != NULL &&
+        at_ms > catalog_now_ms(choice->context) - delta_file_retention_ms(choice->properties))
+        replaced->stays = true;
+    return json_need_i64(row, "snapshot-id", "a log entry", choice->context->diag, &choice->logged);
+}
+
 static status take(struct choice *choice, size_t max, struct catalog_expiry *out)
 {
     struct expire_needs *kept =
@@ -281,6 +302,13 @@ status catalog_expiry_find(struct catalog_context *context, struct str warehouse
     TRY(kv_scan_prefix(context->view, context->arena, key_str(&choice.refs), context->diag,
                        &cursor));
     TRY(each_row(&choice, cursor, look_at_ref, out));
+    if (choice.header.delta_versions > 0) {
+        struct key log = key_part(choice.warehouse, KEY_TABLE, choice.table, PART_LOG);
+        choice.logged = TABLE_NO_SNAPSHOT;
+        TRY(packs_scan(context->view, context->arena, &log, choice.header.first_log,
+                       choice.header.next_log, context->diag, &cursor));
+        TRY(each_row(&choice, cursor, keep_for_delta, out));
+    }
     return take(&choice, max, out);
 }
 

@@ -65,7 +65,13 @@ struct table_header {
     bool gzip;                /* write.metadata.compression-codec */
     struct str metadata_path; /* write.metadata.path; empty: <location>/metadata */
     struct str lock;          /* commit.fence.lock; empty: none */
-    struct str extra;         /* unknown top-level members: a JSON object, or empty */
+    /* Of its Delta log (delta/delta_rows.c). */
+    uint32_t delta_mode;    /* enum delta_mode */
+    int64_t delta_versions; /* the newest version + 1; 0: tarn writes no log */
+    int64_t delta_ms, delta_row_id;
+    int64_t delta_tidied; /* the version after which the last checkpoint was asked for */
+
+    struct str extra; /* unknown top-level members: a JSON object, or empty */
 };
 
 /* An empty table before its first update. */
@@ -105,6 +111,7 @@ struct table_snapshot_index {
 };
 
 struct table_properties;
+struct table_delta;
 
 struct table_edit {
     struct catalog_context *context;
@@ -138,8 +145,9 @@ struct table_edit {
     struct pack_cache last_pack;
     uint64_t *removed; /* the ordinals of the snapshots that it has removed */
     size_t removed_count, removed_capacity;
-    uint64_t log_cut;    /* log entries below this ordinal go */
-    uint64_t expired_id; /* the object that gets the rows of removed snapshots; 0: none */
+    uint64_t log_cut;          /* log entries below this ordinal go */
+    uint64_t expired_id;       /* the object that gets the rows of removed snapshots; 0: none */
+    struct table_delta *delta; /* NULL: the table has no Delta log */
 };
 
 /* Opens an edit of an existing table. NO_SUCH_TABLE. */
@@ -202,6 +210,8 @@ status table__property_set(struct table_edit *edit, struct str key, struct str v
 status table__property_remove(struct table_edit *edit, struct str key);
 /* False when absent. The properties must have been loaded. */
 bool table__property_get(const struct table_edit *edit, const char *key, struct str *out);
+bool table__properties_are_changed(const struct table_edit *edit);
+void table__properties_write(const struct table_edit *edit, struct buf *out);
 bool table__property_is_reserved(struct str key);
 /* Whether the value of the property is a folder where the table has files. */
 bool table__property_is_folder(struct str key);

@@ -6,6 +6,7 @@
  * result of the sets before it, and all together are one version. A commit with assert-create
  * creates the table.
  */
+#include "state/catalog/delta/delta_internal.h"
 #include "state/catalog/table/table.h"
 
 bool table__asserts_create(const struct json *requirements)
@@ -89,6 +90,10 @@ static status apply_changes(struct table_edit *edit, const struct table__commit_
                             size_t count, bool *out_had_happened)
 {
     enum table__replay replay = TABLE_REPLAY_NEW;
+    bool skips = false;
+    TRY(delta__begin(edit, &skips, out_had_happened));
+    if (skips)
+        return OK;
     if (!edit->creating)
         TRY(table__replay(edit->context, edit->place, edit->id, changes, count, &replay));
     *out_had_happened = replay == TABLE_REPLAY_DONE;
@@ -100,7 +105,7 @@ static status apply_changes(struct table_edit *edit, const struct table__commit_
             TRY(table__requirements_check(edit, changes[i].requirements));
         TRY(table__updates_apply(edit, changes[i].updates));
     }
-    return OK;
+    return delta__decide(edit);
 }
 
 status table__commit(struct catalog_context *context, const struct catalog__place *place,
@@ -123,6 +128,7 @@ status table__commit(struct catalog_context *context, const struct catalog__plac
         TRY(table__put_expired(edit));
     TRY(table__build_rows(edit));
     TRY(table__build_version(edit, out));
+    TRY(delta__finish(edit, out));
     TRY(table__respond_header(context, place, edit->id, &edit->now, false, false, out));
     out->had_happened = had_happened;
     *out_id = edit->id;

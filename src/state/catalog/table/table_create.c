@@ -8,6 +8,7 @@
  */
 #include "base/timefmt.h"
 #include "state/catalog/claims.h"
+#include "state/catalog/delta/delta_internal.h"
 #include "state/catalog/stream.h"
 #include "state/catalog/table/table.h"
 
@@ -131,13 +132,22 @@ static status create_properties(struct table_edit *edit, const struct json *prop
     return OK;
 }
 
+/* A Delta commit that was made for one evaluation has the uuid, so all have the same. */
 static status create_uuid(struct table_edit *edit)
 {
+    struct catalog_delta *delta = edit->context->delta;
     char text[UUID_TEXT_SIZE];
+
+    if (delta != NULL && delta->uuid.size > 0) {
+        edit->now.uuid = delta->uuid;
+        return OK;
+    }
     uuid_format(uuid_v4(edit->context->prng), text);
     edit->now.uuid = arena_copy(edit->context->arena, (struct str){text, sizeof(text)});
     if (edit->now.uuid.data == NULL)
         return FAIL(edit->context->diag, NOMEM, "could not create the table");
+    if (delta != NULL)
+        delta->uuid = edit->now.uuid;
     return OK;
 }
 
@@ -241,8 +251,10 @@ status table__create(struct catalog_context *context, const struct catalog__plac
     TRY(catalog__next_id(context, place->warehouse.id, &id));
     table__edit_create(edit, context, place, id, format_version);
     TRY(create_rows(edit, body));
+    TRY(delta__decide(edit));
     TRY(table__build_rows(edit));
     TRY(table__build_version(edit, out));
+    TRY(delta__finish(edit, out));
     TRY(table__respond_header(context, place, id, &edit->now, true, false, out));
     TRY(table__metadata_folder(edit, &out->metadata_folder));
     *out_id = id;

@@ -38,6 +38,11 @@ static const struct field items[] = {
     HEADER("gzip", FIELD_BOOL, gzip),
     HEADER("metadata-path", FIELD_TEXT, metadata_path),
     FIELD(struct table_header, "lock", FIELD_TEXT, lock, 0),
+    FIELD(struct table_header, "delta-mode", FIELD_U32, delta_mode, 0),
+    FIELD(struct table_header, "delta-versions", FIELD_I64, delta_versions, 0),
+    FIELD(struct table_header, "delta-ms", FIELD_I64, delta_ms, 0),
+    FIELD(struct table_header, "delta-row-id", FIELD_I64, delta_row_id, 0),
+    FIELD(struct table_header, "delta-tidied", FIELD_I64, delta_tidied, 0),
     FIELD(struct table_header, "extra", FIELD_JSON, extra, 0),
 };
 static const struct fields header_fields = {items, COUNTOF(items), "a table header",

@@ -238,14 +238,24 @@ static status store_settings(struct table_edit *edit)
     return OK;
 }
 
+bool table__properties_are_changed(const struct table_edit *edit)
+{
+    return edit->properties != NULL && edit->properties->changed;
+}
+
+void table__properties_write(const struct table_edit *edit, struct buf *out)
+{
+    property_map__write(&edit->properties->map, out);
+}
+
 status table__properties_store(struct table_edit *edit)
 {
-    if (edit->properties == NULL || !edit->properties->changed)
+    if (!table__properties_are_changed(edit))
         return OK;
     TRY(store_settings(edit));
     struct buf text;
     table__buf(edit, &text);
-    property_map__write(&edit->properties->map, &text);
+    table__properties_write(edit, &text);
     struct key key = table__key(edit, PART_PROPERTIES);
     return table__put_buf(edit, &key, &text);
 }

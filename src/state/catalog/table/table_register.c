@@ -11,6 +11,7 @@
  * R1  What commits rely on is checked here once: ids are unique, refs and the current snapshot
  *     exist, no sequence number is above the table's, the logs are in order of time.
  */
+#include "state/catalog/delta/delta_internal.h"
 #include "state/catalog/maintenance/maintenance_rules.h"
 #include "state/catalog/maintenance/policy.h"
 #include "state/catalog/table/table.h"
@@ -394,6 +395,10 @@ static status read_properties(struct registration *reg)
     while (json_next(&iter, &key, &value))
         if (json_as_str(value, &text))
             TRY(table__property_set(reg->edit, key, text));
+    enum delta_mode mode = DELTA_OFF;
+    if (table__properties_are_changed(reg->edit))
+        TRY(delta__mode_of(reg->edit, &mode));
+    reg->edit->now.delta_mode = mode;
     return table__properties_store(reg->edit);
 }
 

@@ -1,0 +1,321 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * unity.c - the routes, the names in them, and the two forms of errors.
+ */
+#include "server/api/unity/unity.h"
+
+#include "server/api/rest/route.h"
+#include "server/api/unity/unity_call.h"
+
+#define ROOT "/api/2.1/unity-catalog/"
+#define SCHEMA "delta/v1/catalogs/{catalog}/schemas/{schema}"
+#define TABLE SCHEMA "/tables/{table}"
+
+static unity_answer answer_config, answer_nothing;
+
+static const struct route {
+    const char *verb, *path;
+    enum catalog_op op;
+    unity_parse *parse; /* may be NULL */
+    unity_answer *answer;
+    bool blocks;
+} routes[] = {
+    {"GET", TABLE, CATALOG_TABLE_LOAD, NULL, unity__table},
+    {"POST", TABLE, CATALOG_TABLE_COMMIT, unity__parse_commit, unity__table},
+    {"HEAD", TABLE, CATALOG_TABLE_EXISTS, NULL, answer_nothing},
+    {"DELETE", TABLE, CATALOG_TABLE_DROP, unity__parse_drop, answer_nothing},
+    {"GET", TABLE "/credentials", CATALOG_TABLE_CREDENTIALS, unity__parse_credentials,
+     unity__credentials, true},
+    {"POST", TABLE "/metrics", CATALOG_TABLE_EXISTS, NULL, answer_nothing},
+    {"POST", TABLE "/rename", CATALOG_TABLE_RENAME, unity__parse_rename, answer_nothing},
+    {"POST", SCHEMA "/staging-tables", CATALOG_TABLE_CREATE, unity__parse_staging, unity__staging,
+     true},
+    {"POST", SCHEMA "/tables", CATALOG_TABLE_COMMIT, unity__parse_create, unity__table},
+    {"GET", "delta/v1/config", CATALOG_CONFIG, NULL, answer_config},
+    {"GET", "delta/v1/temporary-path-credentials", CATALOG_CONFIG, NULL, unity__no_credentials},
+    {"GET", "catalogs", CATALOG_CONFIG, NULL, unity__catalogs},
+    {"GET", "catalogs/{catalog}", CATALOG_CONFIG, NULL, unity__catalog},
+    {"GET", "schemas", CATALOG_NAMESPACE_LIST, unity__parse_list, unity__schemas, true},
+    {"POST", "schemas", CATALOG_NAMESPACE_CREATE, unity__parse_schema, unity__schema},
+    {"GET", "schemas/{catalog.schema}", CATALOG_NAMESPACE_LOAD, NULL, unity__schema},
+    {"DELETE", "schemas/{catalog.schema}", CATALOG_NAMESPACE_DROP, NULL, answer_nothing},
+    {"GET", "tables", CATALOG_TABLE_LIST, unity__parse_list, unity__tables, true},
+    {"POST", "tables", CATALOG_TABLE_REGISTER, unity__parse_external, unity__table},
+    {"GET", "tables/{catalog.schema.table}", CATALOG_TABLE_LOAD, NULL, unity__table},
+    {"DELETE", "tables/{catalog.schema.table}", CATALOG_TABLE_DROP, unity__parse_drop,
+     answer_nothing},
+    {"POST", "temporary-table-credentials", CATALOG_TABLE_CREDENTIALS, unity__parse_credentials,
+     unity__credentials, true},
+    {"POST", "temporary-path-credentials", CATALOG_CONFIG, NULL, unity__no_credentials}};
+
+/* --- for the other files --- */
+
+struct json_writer *unity__begin(struct unity_call *self)
+{
+    buf_init(&self->text, self->call.exchange->arena, SIZE_MAX);
+    json_writer_init(&self->w, &self->text);
+    return &self->w;
+}
+
+status unity__send(struct unity_call *self)
+{
+    return delta_parse_buf(&self->text, &self->call.diag, &self->call.request.body);
+}
+
+status unity__answer(struct unity_call *self)
+{
+    struct catalog_response *response = &self->call.response;
+
+    response->http = 200;
+    response->body = CATALOG_BODY_JSON;
+    response->json = buf_view(&self->text);
+    response->etag = STR("");
+    return buf_finish(&self->text, "the answer", &self->call.diag);
+}
+
+void unity__put(struct json_writer *w, const char *key, struct str value)
+{
+    jw_key(w, key);
+    jw_str(w, value);
+}
+
+void unity__put_number(struct json_writer *w, const char *key, int64_t value)
+{
+    jw_key(w, key);
+    jw_i64(w, value);
+}
+
+struct catalog_context unity__context(struct unity_call *self)
+{
+    struct api_call *call = &self->call;
+
+    return (struct catalog_context){.view = &call->snapshot->reader,
+                                    .arena = call->exchange->arena,
+                                    .options = call->api->options,
+                                    .diag = &call->diag};
+}
+
+status unity__parameter(struct unity_call *self, const char *name, struct str *out)
+{
+    struct http_exchange *exchange = self->call.exchange;
+    struct str query = exchange->query, pair, key;
+
+    *out = STR("");
+    while (query.size > 0 && str_split(&query, '&', &pair))
+        if (str_split(&pair, '=', &key) && str_is(key, name) && pair.size > 0)
+            return api_decode(exchange->arena, pair, &self->call.diag, out);
+    return OK;
+}
+
+status unity__names_of_body(struct unity_call *self, const char *schema, const char *table)
+{
+    struct catalog_request *request = &self->call.request;
+    struct diag *diag = &self->call.diag;
+
+    TRY(json_need_str(self->sent, "catalog_name", "the request", diag, &request->warehouse));
+    TRY(json_need_str(self->sent, schema, "the request", diag, &self->schema));
+    request->ident.level_count = 1;
+    return table == NULL
+               ? OK
+               : json_need_str(self->sent, table, "the request", diag, &request->ident.name);
+}
+
+/* --- answers of their own --- */
+
+static status answer_nothing(struct api_call *call)
+{
+    struct unity_call *self = unity_of(call);
+
+    if (self->is_delta_api)
+        return OK;
+    jw_raw(unity__begin(self), STR("{}"));
+    return unity__answer(self);
+}
+
+static status answer_config(struct api_call *call)
+{
+    struct unity_call *self = unity_of(call);
+    struct json_writer *w = unity__begin(self);
+
+    jw_object(w);
+    unity__put(w, "protocol-version", STR("1.0"));
+    jw_key(w, "endpoints");
+    jw_array(w);
+    for (size_t i = 0; i < COUNTOF(routes); i++) {
+        struct str path = str_from(routes[i].path);
+        if (!str_starts(path, STR("delta/")) || routes[i].answer == answer_config)
+            continue;
+        path = arena_printf(call->exchange->arena, "%s %s", routes[i].verb,
+                            path.data + strlen("delta"));
+        if (path.data == NULL)
+            return delta_exhausted(&call->diag);
+        jw_str(w, path);
+    }
+    jw_end(w);
+    jw_end(w);
+    return unity__answer(self);
+}
+
+/* --- errors --- */
+
+struct error_name {
+    int http;
+    const char *type, *code;
+};
+
+/* Spark repeats every failure but 400, 404 and 409 for minutes. So a lost fence is 400. */
+static struct error_name error_of(const struct api_call *call, int http)
+{
+    switch (call->result.code) {
+    case STATUS_NO_SUCH_WAREHOUSE:
+        return (struct error_name){404, "NoSuchCatalogException", "CATALOG_NOT_FOUND"};
+    case STATUS_NO_SUCH_NAMESPACE:
+        return (struct error_name){404, "NoSuchSchemaException", "SCHEMA_NOT_FOUND"};
+    case STATUS_NO_SUCH_TABLE:
+        return (struct error_name){404, "NoSuchTableException", "TABLE_NOT_FOUND"};
+    case STATUS_NOT_FOUND: return (struct error_name){404, "NotFoundException", "NOT_FOUND"};
+    case STATUS_ALREADY_EXISTS:
+        return (struct error_name){409, "AlreadyExistsException", "ALREADY_EXISTS"};
+    case STATUS_COMMIT_FAILED:
+        return (struct error_name){409,
+                                   call->delta.is_other_table ? "UpdateRequirementConflictException"
+                                                              : "CommitVersionConflictException",
+                                   "ABORTED"};
+    case STATUS_UNPROCESSABLE:
+        return (struct error_name){400, "UnsupportedTableFormatException", "FAILED_PRECONDITION"};
+    case STATUS_UNAUTHENTICATED:
+        return (struct error_name){401, "NotAuthorizedException", "UNAUTHENTICATED"};
+    case STATUS_DENIED:
+        return (struct error_name){403, "PermissionDeniedException", "PERMISSION_DENIED"};
+    case STATUS_METHOD_NOT_ALLOWED:
+        return (struct error_name){405, "BadRequestException", "UNIMPLEMENTED"};
+    case STATUS_COMMIT_UNKNOWN:
+        return (struct error_name){500, "CommitStateUnknownException", "INTERNAL"};
+    default: break;
+    }
+    if (status_class_of(call->result.code) == CLASS_RETRY)
+        return (struct error_name){http == 503 ? 503 : 429, "TooManyRequestsException",
+                                   "RESOURCE_EXHAUSTED"};
+    return http >= 500
+               ? (struct error_name){http, "InternalServerErrorException", "INTERNAL"}
+               : (struct error_name){400, "InvalidParameterValueException", "INVALID_ARGUMENT"};
+}
+
+static struct str write_error(struct api_call *call, int *in_http)
+{
+    struct unity_call *self = unity_of(call);
+    struct error_name name = error_of(call, *in_http);
+    /* The id of a table must not tell its name to those who may not see it. */
+    const char *message = self->table_id.size > 0 && name.http == 404
+                              ? "No table has this id"
+                              : diag_message(&call->diag, call->result.code);
+    struct json_writer *w = unity__begin(self);
+
+    *in_http = name.http;
+    if (self->is_delta_api)
+        return http_error_body(call->exchange->arena, name.http, name.type, message);
+    jw_object(w);
+    unity__put(
+        w, "error_code",
+        str_from(self->table_id.size > 0 && name.http == 404 ? "TABLE_NOT_FOUND" : name.code));
+    unity__put(w, "message", str_from(message));
+    jw_end(w);
+    return self->text.failed == STATUS_OK ? buf_view(&self->text) : STR("");
+}
+
+/* --- routes --- */
+
+static bool matches(struct str pattern, struct str path)
+{
+    struct str wanted, part;
+
+    while (str_split(&pattern, '/', &wanted))
+        if (!str_split(&path, '/', &part) || (wanted.data[0] != '{' && !str_eq(wanted, part)))
+            return false;
+    return path.size == 0;
+}
+
+/* `slots` is "catalog", or several with dots between them. The last one may have dots. */
+static status take_names(struct unity_call *self, struct str slots, struct str raw)
+{
+    struct catalog_request *request = &self->call.request;
+    struct str names, slot, name;
+
+    TRY(api_decode(self->call.exchange->arena, raw, &self->call.diag, &names));
+    while (str_split(&slots, '.', &slot)) {
+        name = names;
+        if (slots.size > 0 && !str_split(&names, '.', &name))
+            name.size = 0;
+        if (name.size == 0)
+            return FAIL(&self->call.diag, INVALID, "the name in the URL lacks its %.*s",
+                        STR_ARG(slot));
+        request->ident.level_count |= str_is(slot, "schema");
+        *(str_is(slot, "catalog")  ? &request->warehouse
+          : str_is(slot, "schema") ? &self->schema
+                                   : &request->ident.name) = name;
+    }
+    return OK;
+}
+
+static status find_route(struct unity_call *self, struct str path, const struct route **out)
+{
+    struct http_exchange *exchange = self->call.exchange;
+    const char *verb = http_method_name(exchange->method);
+
+    for (*out = routes; *out < routes + COUNTOF(routes); ++*out)
+        if (strcmp(verb, (*out)->verb) == 0 && matches(str_from((*out)->path), path))
+            return OK;
+    if (str_is(path, "catalogs") && exchange->method == HTTP_METHOD_POST)
+        return FAIL(&self->call.diag, INVALID, "A catalog is a warehouse: tarn warehouse create");
+    return FAIL(&self->call.diag, NOT_FOUND, "no such route: %s %.*s", verb,
+                STR_ARG(str_cut(exchange->path, 300)));
+}
+
+static status parse(struct unity_call *self, struct str path)
+{
+    struct api_call *call = &self->call;
+    const struct route *route;
+    struct str wanted, part;
+
+    TRY(find_route(self, path, &route));
+    for (struct str pattern = str_from(route->path);
+         str_split(&pattern, '/', &wanted) && str_split(&path, '/', &part);)
+        if (wanted.data[0] == '{')
+            TRY(take_names(self, str_slice(wanted, 1, wanted.size - 1), part));
+    self->door.answer = route->answer;
+    self->door.blocks = route->blocks;
+    call->request.op = route->op;
+    TRY(call__parse_rest(call));
+    self->sent = call->request.body;
+    call->request.body = NULL;
+    call->request.if_none_match = call->if_none_match = STR("");
+    /* A version has its own name, and the answer for a key would be another protocol's. */
+    call->request.has_idempotency_key = false;
+    return route->parse == NULL ? OK : route->parse(self);
+}
+
+bool unity_handle(struct api *api, struct http_exchange *exchange)
+{
+    struct str path = exchange->path;
+
+    while (str_starts(path, STR("//")))
+        path = str_from_pos(path, 1);
+    if (!str_starts(path, STR(ROOT)))
+        return false;
+    struct unity_call *self = ARENA_NEW(exchange->arena, struct unity_call);
+    if (self == NULL) {
+        http_respond_status(exchange, STATUS_NOMEM, NULL);
+        return true;
+    }
+    path = str_from_pos(path, strlen(ROOT));
+    call__init(&self->call, api, exchange);
+    self->is_delta_api = str_starts(path, STR("delta/"));
+    self->door.error = write_error;
+    self->call.door = &self->door;
+    self->call.delta.is_client = true;
+    self->call.request.is_last_try = true;
+    self->call.request.ident.levels = &self->schema;
+    self->call.result = parse(self, path);
+    call__start(&self->call);
+    return true;
+}

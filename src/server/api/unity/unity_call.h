@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * unity_call.h - a request of Unity Catalog's API is a request of the Iceberg catalog with other
+ * words. So grants, fences, audit and events need no code here.
+ *
+ * Spec: https://github.com/unitycatalog/unitycatalog (api/all.yaml, api/delta.yaml)
+ */
+#include "server/api/rest/call.h"
+
+struct unity_call {
+    struct api_call call;
+    struct call_door door;
+    bool is_delta_api; /* /delta/v1, whose names and errors have another form */
+    struct str schema; /* the one level of the request's namespace */
+    const struct json *sent;
+    struct str table_id;
+    bool only_reads; /* the credentials that it asks for */
+
+    struct buf text; /* of the answer */
+    struct json_writer w;
+};
+
+static inline struct unity_call *unity_of(struct api_call *call)
+{
+    return CONTAINER_OF(call, struct unity_call, call);
+}
+
+/* Makes the catalog's request from the one that was sent. */
+typedef status unity_parse(struct unity_call *self);
+typedef status unity_answer(struct api_call *call);
+
+/* --- unity.c --- */
+
+/* A decoded parameter of the query; empty: there is none. */
+status unity__parameter(struct unity_call *self, const char *name, struct str *out);
+/* Takes the names from members of the body. `table` may be NULL. */
+status unity__names_of_body(struct unity_call *self, const char *schema, const char *table);
+/* Begins a text, and takes it as the request's body or as the answer. */
+struct json_writer *unity__begin(struct unity_call *self);
+status unity__send(struct unity_call *self);
+status unity__answer(struct unity_call *self);
+void unity__put(struct json_writer *w, const char *key, struct str value);
+void unity__put_number(struct json_writer *w, const char *key, int64_t value);
+struct catalog_context unity__context(struct unity_call *self);
+
+/* --- unity_names.c: catalogs, schemas and lists --- */
+
+unity_parse unity__parse_list, unity__parse_schema;
+unity_answer unity__catalogs, unity__catalog, unity__schemas, unity__schema, unity__tables;
+
+/* --- unity_requests.c: changes of tables --- */
+
+unity_parse unity__parse_staging, unity__parse_create, unity__parse_external, unity__parse_commit,
+    unity__parse_rename, unity__parse_drop;
+
+/* --- unity_table.c: a table in the two forms --- */
+
+unity_answer unity__table;
+status unity__write_info(struct unity_call *self, struct str name,
+                         const struct catalog_delta_log *log, struct arena *scratch);
+
+/* --- unity_credentials.c --- */
+
+unity_parse unity__parse_credentials;
+unity_answer unity__credentials, unity__staging, unity__no_credentials;

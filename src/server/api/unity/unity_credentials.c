@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * unity_credentials.c - the keys of rest/credentials.c in this API's forms, and staged tables.
+ *
+ * deltalake asks for READ_WRITE also to read. So a caller gets what its privileges allow, and is
+ * not refused for asking more. Where a warehouse gives no keys, clients use their own.
+ */
+#include "server/api/unity/unity_call.h"
+
+struct keys {
+    struct vend_credentials keys;
+    enum storage_kind kind; /* STORAGE_FILE: there are none */
+};
+
+static status get_keys(struct unity_call *self, struct keys *out)
+{
+    struct api_call *call = &self->call;
+    struct table_place place;
+    bool gives = false;
+
+    if (self->only_reads)
+        call->access.on_table &= PRIVILEGE_READ | PRIVILEGE_DESCRIBE;
+    TRY(call__open_table_place(call, &place));
+    if ((call->access.on_table & PRIVILEGE_READ) != 0)
+        TRY(call__table_keys(call, &place, &out->keys, &gives));
+    out->kind = gives ? place.profile.kind : STORAGE_FILE;
+    return OK;
+}
+
+static void write_list(struct unity_call *self, struct str location, const struct keys *given)
+{
+    const uint32_t writes = PRIVILEGE_APPEND | PRIVILEGE_MAINTAIN;
+    const struct vend_credentials *keys = &given->keys;
+    struct json_writer *w = &self->w;
+
+    jw_key(w, "storage-credentials");
+    jw_array(w);
+    jw_object(w);
+    unity__put(w, "prefix", location);
+    unity__put(w, "operation",
+               (self->call.access.on_table & writes) != 0 ? STR("READ_WRITE") : STR("READ"));
+    if (given->kind != STORAGE_FILE)
+        unity__put_number(w, "expiration-time-ms", (int64_t)keys->expires_ms);
+    jw_key(w, "config");
+    jw_object(w);
+    if (given->kind == STORAGE_S3) {
+        unity__put(w, "s3.access-key-id", keys->access_key_id);
+        unity__put(w, "s3.secret-access-key", keys->secret_access_key);
+    }
+    if (given->kind != STORAGE_FILE && keys->session_token.size > 0)
+        unity__put(w,
+                   given->kind == STORAGE_S3    ? "s3.session-token"
+                   : given->kind == STORAGE_GCS ? "gcs.oauth-token"
+                                                : "azure.sas-token",
+                   keys->session_token);
+    jw_end(w);
+    jw_end(w);
+    jw_end(w);
+}
+
+static void write_older(struct json_writer *w, struct str location, const struct keys *given)
+{
+    const struct vend_credentials *keys = &given->keys;
+    bool is_s3 = given->kind == STORAGE_S3, is_google = given->kind == STORAGE_GCS;
+
+    unity__put(w, "url", location);
+    if (given->kind == STORAGE_FILE)
+        return;
+    unity__put_number(w, "expiration_time", (int64_t)keys->expires_ms);
+    jw_key(w, is_s3       ? "aws_temp_credentials"
+              : is_google ? "gcp_oauth_token"
+                          : "azure_user_delegation_sas");
+    jw_object(w);
+    if (is_s3) {
+        unity__put(w, "access_key_id", keys->access_key_id);
+        unity__put(w, "secret_access_key", keys->secret_access_key);
+    }
+    unity__put(w,
+               is_s3       ? "session_token"
+               : is_google ? "oauth_token"
+                           : "sas_token",
+               keys->session_token);
+    jw_end(w);
+}
+
+static status answer(struct unity_call *self, struct str location, const struct keys *keys)
+{
+    jw_object(unity__begin(self));
+    if (self->is_delta_api)
+        write_list(self, location, keys);
+    else
+        write_older(&self->w, location, keys);
+    jw_end(&self->w);
+    return unity__answer(self);
+}
+
+static status find_by_id(struct api_call *call)
+{
+    struct catalog_context context = unity__context(unity_of(call));
+    struct catalog_delta_table table;
+    struct access_context access;
+
+    /* A caller without an identity learns nothing of the id. */
+    TRY(checking_begin(&call->api->checking, call->exchange, call->snapshot, RULE_TABLE_CREDENTIALS,
+                       &call->diag, &access));
+    TRY(catalog_delta_find(&context, unity_of(call)->table_id, &table));
+    call->request.warehouse = table.warehouse.name;
+    call->request.ident = table.ident;
+    return OK;
+}
+
+status unity__parse_credentials(struct unity_call *self)
+{
+    struct str operation = delta_text(self->sent, "operation");
+
+    if (self->is_delta_api) {
+        TRY(unity__parameter(self, "operation", &operation));
+    } else {
+        TRY(json_need_str(self->sent, "table_id", "the request", &self->call.diag,
+                          &self->table_id));
+        self->door.find = find_by_id;
+    }
+    self->only_reads = !str_is(operation, "READ_WRITE");
+    return OK;
+}
+
+status unity__credentials(struct api_call *call)
+{
+    struct keys keys;
+
+    TRY(get_keys(unity_of(call), &keys));
+    return answer(unity_of(call), call->response.table_location, &keys);
+}
+
+/* Keys are only given for a table. Spark asks before it writes an external one. */
+status unity__no_credentials(struct api_call *call)
+{
+    struct unity_call *self = unity_of(call);
+    struct str location = delta_text(self->sent, "url");
+
+    if (self->is_delta_api)
+        TRY(unity__parameter(self, "location", &location));
+    call->access.on_table = PRIVILEGE_APPEND;
+    return answer(self, location, &(struct keys){.kind = STORAGE_FILE});
+}
+
+/* It asks for few features, since each one shuts out some client. Without the suggestion Spark
+ * turns row tracking on, and deltalake cannot write. */
+status unity__staging(struct api_call *call)
+{
+    struct unity_call *self = unity_of(call);
+    struct json_writer *w = &self->w;
+    struct keys keys;
+
+    TRY(get_keys(self, &keys));
+    jw_object(unity__begin(self));
+    unity__put(w, "table-id", call->delta.uuid);
+    unity__put(w, "table-type", STR("MANAGED"));
+    unity__put(w, "location", call->response.table_location);
+    write_list(self, call->response.table_location, &keys);
+    jw_key(w, "required-protocol");
+    jw_raw(w, STR("{\"min-reader-version\":3,\"min-writer-version\":7,"
+                  "\"reader-features\":[\"catalogManaged\",\"vacuumProtocolCheck\"],"
+                  "\"writer-features\":[\"catalogManaged\",\"vacuumProtocolCheck\","
+                  "\"inCommitTimestamp\"]}"));
+    jw_key(w, "required-properties");
+    jw_object(w);
+    unity__put(w, DELTA_TABLE_ID, call->delta.uuid);
+    unity__put(w, "delta.enableInCommitTimestamps", STR("true"));
+    jw_end(w);
+    jw_key(w, "suggested-properties");
+    jw_raw(w, STR("{\"delta.enableRowTracking\":\"false\"}"));
+    jw_end(w);
+    return unity__answer(self);
+}

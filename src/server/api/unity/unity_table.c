@@ -1,0 +1,283 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * unity_table.c - a table as /delta/v1 has it, and as the older routes have it. Both are made from
+ * the protocol and the metaData of its log.
+ */
+#include "server/api/unity/unity_call.h"
+
+#include <inttypes.h>
+
+static struct str type_of(const struct catalog_delta_log *log)
+{
+    return log->mode == DELTA_BY_CATALOG ? STR("MANAGED") : STR("EXTERNAL");
+}
+
+static status schema_of(const struct catalog_delta_log *log, struct arena *arena, struct diag *diag,
+                        const struct json **out)
+{
+    return delta_parse(delta_text(log->state.metadata, "schemaString"), arena, diag, out);
+}
+
+/* The protocol travels as properties. */
+static void write_properties(struct unity_call *self, const struct delta_state *state)
+{
+    static const char *const versions[] = {"minReaderVersion", "minWriterVersion"};
+    const struct json *value;
+    struct buf *out = &self->text;
+    struct str key, name;
+
+    jw_key(&self->w, "properties");
+    jw_raw(&self->w, STR("{"));
+    for (size_t i = 0; i < COUNTOF(versions); i++)
+        buf_printf(out, "%s\"delta.%s\":\"%" PRId64 "\"", i > 0 ? "," : "", versions[i],
+                   delta_number(state->protocol, versions[i], 1));
+    for (struct json_iter iter = json_iter(json_get(state->protocol, "writerFeatures"));
+         json_next(&iter, NULL, &value);) {
+        if (!json_as_str(value, &name))
+            continue;
+        buf_str(out, STR(",\"delta.feature."));
+        size_t quote = out->size;
+        json_write_string(out, name);
+        if (out->failed == STATUS_OK)
+            memmove(out->data + quote, out->data + quote + 1, --out->size - quote);
+        buf_str(out, STR(":\"supported\""));
+    }
+    for (struct json_iter iter = json_iter(delta_configuration(state));
+         json_next(&iter, &key, &value);) {
+        if (!json_is(value, JSON_STRING) || str_starts(key, STR("delta.feature.")) ||
+            str_is(key, "delta.minReaderVersion") || str_is(key, "delta.minWriterVersion"))
+            continue;
+        buf_byte(out, ',');
+        json_write_string(out, key);
+        buf_byte(out, ':');
+        json_write(out, value);
+    }
+    buf_byte(out, '}');
+}
+
+/* --- /delta/v1 --- */
+
+static struct str key_in_api(struct str key)
+{
+    static const char *const keys[][2] = {{"elementType", "element-type"},
+                                          {"containsNull", "contains-null"},
+                                          {"keyType", "key-type"},
+                                          {"valueType", "value-type"},
+                                          {"valueContainsNull", "value-contains-null"}};
+
+    for (size_t i = 0; i < COUNTOF(keys); i++)
+        if (str_is(key, keys[i][0]))
+            return str_from(keys[i][1]);
+    return key;
+}
+
+/* Types nest deeper than a json_writer. */
+static void write_type(const struct json *type, struct buf *out)
+{
+    bool is_object = json_is(type, JSON_OBJECT);
+    const struct json *value;
+    struct str key;
+
+    if (!is_object && !json_is(type, JSON_ARRAY)) {
+        json_write(out, type);
+        return;
+    }
+    buf_byte(out, is_object ? '{' : '[');
+    for (struct json_iter iter = json_iter(type); json_next(&iter, &key, &value);) {
+        if (is_object) {
+            json_write_string(out, key_in_api(key));
+            buf_byte(out, ':');
+        }
+        if (is_object && str_is(key, "metadata"))
+            json_write(out, value);
+        else
+            write_type(value, out);
+        buf_str(out, iter.left > 0 ? STR(",") : STR(""));
+    }
+    buf_byte(out, is_object ? '}' : ']');
+}
+
+static void write_commits(struct json_writer *w, const struct catalog_delta_log *log)
+{
+    jw_key(w, "commits");
+    jw_array(w);
+    for (size_t i = log->commit_count; i-- > 0 && log->mode == DELTA_BY_CATALOG;) {
+        const struct catalog_delta_commit *commit = &log->commits[i];
+        jw_object(w);
+        unity__put_number(w, "version", commit->version);
+        unity__put_number(w, "timestamp", commit->timestamp_ms);
+        unity__put(w, "file-name", commit->file);
+        unity__put_number(w, "file-size", (int64_t)commit->size_bytes);
+        unity__put_number(w, "file-modification-timestamp", commit->timestamp_ms);
+        jw_end(w);
+    }
+    jw_end(w);
+}
+
+static status write_loaded(struct unity_call *self, const struct catalog_delta_log *log)
+{
+    const struct json *metadata = log->state.metadata, *schema;
+    const struct json *partitions = json_get(metadata, "partitionColumns");
+    struct json_writer *w = &self->w;
+    struct str etag = arena_printf(self->call.exchange->arena, "%" PRId64, log->state.version);
+
+    TRY(schema_of(log, self->call.exchange->arena, &self->call.diag, &schema));
+    if (etag.data == NULL)
+        return delta_exhausted(&self->call.diag);
+    jw_object(w);
+    jw_key(w, "metadata");
+    jw_object(w);
+    unity__put(w, "etag", etag);
+    unity__put(w, "table-type", type_of(log));
+    unity__put(w, "table-uuid", log->uuid);
+    unity__put(w, "location", log->location);
+    unity__put_number(w, "created-time", delta_number(metadata, "createdTime", 0));
+    unity__put_number(w, "updated-time", log->updated_ms);
+    jw_key(w, "columns");
+    jw_raw(w, STR(" "));
+    write_type(schema, &self->text);
+    if (json_is(partitions, JSON_ARRAY)) {
+        jw_key(w, "partition-columns");
+        jw_value(w, partitions);
+    }
+    write_properties(self, &log->state);
+    jw_end(w);
+    write_commits(w, log);
+    if (log->mode == DELTA_BY_CATALOG)
+        unity__put_number(w, "latest-table-version", log->state.version);
+    jw_end(w);
+    return OK;
+}
+
+/* --- the older routes --- */
+
+/* As Spark's SQL spells it: map<string,array<bigint>> */
+static void write_type_text(const struct json *type, struct buf *out)
+{
+    static const char *const names[][2] = {
+        {"long", "bigint"}, {"integer", "int"}, {"short", "smallint"}, {"byte", "tinyint"}};
+    struct str name = delta_text(type, "type");
+    const struct json *field;
+
+    if (json_as_str(type, &name)) {
+        for (size_t i = 0; i < COUNTOF(names); i++)
+            name = str_is(name, names[i][0]) ? str_from(names[i][1]) : name;
+        buf_str(out, name);
+        return;
+    }
+    buf_printf(out, "%.*s<", STR_ARG(name));
+    for (struct json_iter iter = json_iter(json_get(type, "fields"));
+         json_next(&iter, NULL, &field);) {
+        buf_printf(out, "%.*s:", STR_ARG(delta_text(field, "name")));
+        write_type_text(json_get(field, "type"), out);
+        buf_str(out, iter.left > 0 ? STR(",") : STR(""));
+    }
+    if (str_is(name, "map")) {
+        write_type_text(json_get(type, "keyType"), out);
+        buf_byte(out, ',');
+    }
+    if (!str_is(name, "struct"))
+        write_type_text(json_get(type, str_is(name, "map") ? "valueType" : "elementType"), out);
+    buf_byte(out, '>');
+}
+
+static void write_type_name(struct json_writer *w, const struct json *type, struct buf *text)
+{
+    struct str name = delta_text(type, "type"), word = STR(""), precision = STR("0");
+    int64_t number = 0;
+
+    (void)json_as_str(type, &name);
+    (void)str_split(&name, '(', &word);
+    word = str_is(word, "integer") ? STR("int") : word;
+    buf_clear(text);
+    for (size_t i = 0; i < word.size; i++)
+        buf_byte(text, word.data[i] >= 'a' ? (char)(word.data[i] - 'a' + 'A') : word.data[i]);
+    unity__put(w, "type_name", buf_view(text));
+    (void)str_split(&name, ',', &precision);
+    unity__put_number(w, "type_precision", str_to_i64(str_trim(precision), &number) ? number : 0);
+    name.size -= name.size > 0;
+    unity__put_number(w, "type_scale",
+                      name.size > 0 && str_to_i64(str_trim(name), &number) ? number : 0);
+}
+
+static void write_column(struct json_writer *w, const struct json *field,
+                         const struct json *partitions, struct buf *text)
+{
+    const struct json *type = json_get(field, "type"), *one;
+    struct str comment = delta_text(json_get(field, "metadata"), "comment");
+    bool is_nullable = true;
+    int64_t at = 0;
+
+    unity__put(w, "name", delta_text(field, "name"));
+    buf_clear(text);
+    write_type_text(type, text);
+    unity__put(w, "type_text", buf_view(text));
+    buf_clear(text);
+    json_write(text, field);
+    unity__put(w, "type_json", buf_view(text));
+    write_type_name(w, type, text);
+    (void)json_as_bool(json_get(field, "nullable"), &is_nullable);
+    jw_key(w, "nullable");
+    jw_bool(w, is_nullable);
+    if (comment.size > 0)
+        unity__put(w, "comment", comment);
+    for (struct json_iter iter = json_iter(partitions); json_next(&iter, NULL, &one); at++)
+        if (json_equal(one, json_get(field, "name")))
+            unity__put_number(w, "partition_index", at);
+}
+
+status unity__write_info(struct unity_call *self, struct str name,
+                         const struct catalog_delta_log *log, struct arena *scratch)
+{
+    const struct json *metadata = log->state.metadata, *schema, *field;
+    struct json_writer *w = &self->w;
+    int64_t position = 0;
+    struct buf text;
+
+    TRY(schema_of(log, scratch, &self->call.diag, &schema));
+    buf_init(&text, scratch, SIZE_MAX);
+    jw_object(w);
+    unity__put(w, "name", name);
+    unity__put(w, "catalog_name", self->call.request.warehouse);
+    unity__put(w, "schema_name", self->schema);
+    unity__put(w, "table_type", type_of(log));
+    unity__put(w, "table_id", log->uuid);
+    unity__put(w, "data_source_format", STR("DELTA"));
+    unity__put(w, "storage_location", log->location);
+    unity__put_number(w, "created_at", delta_number(metadata, "createdTime", 0));
+    unity__put_number(w, "updated_at", log->updated_ms);
+    if (delta_text(metadata, "description").size > 0)
+        unity__put(w, "comment", delta_text(metadata, "description"));
+    write_properties(self, &log->state);
+    jw_key(w, "columns");
+    jw_array(w);
+    for (struct json_iter iter = json_iter(json_get(schema, "fields"));
+         json_next(&iter, NULL, &field);) {
+        jw_object(w);
+        write_column(w, field, json_get(metadata, "partitionColumns"), &text);
+        unity__put_number(w, "position", position++);
+        jw_end(w);
+    }
+    jw_end(w);
+    jw_end(w);
+    return buf_finish(&text, "the columns of a table", &self->call.diag);
+}
+
+status unity__table(struct api_call *call)
+{
+    struct unity_call *self = unity_of(call);
+    struct catalog_context context = unity__context(self);
+    struct str name = call->request.ident.name;
+    struct catalog_delta_log log;
+
+    TRY(catalog_delta_get(&context, call->response.warehouse, call->response.object_id, &log));
+    if (log.state.version < 0)
+        return FAIL(&call->diag, UNPROCESSABLE,
+                    "%.*s is an Iceberg table without a Delta log. To give it one, set its "
+                    "property " DELTA_ENABLED " to true",
+                    STR_ARG(str_cut(name, 200)));
+    (void)unity__begin(self);
+    TRY(self->is_delta_api ? write_loaded(self, &log)
+                           : unity__write_info(self, name, &log, context.arena));
+    return unity__answer(self);
+}

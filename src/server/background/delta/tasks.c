@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * tasks.c - see tasks.h.
+ */
+#include "server/background/delta/tasks.h"
+
+#include "base/property.h"
+#include "server/background/delta/files.h"
+#include "state/catalog/delta/delta.h"
+#include "state/catalog/ident.h"
+#include "table/delta/tidy.h"
+#include "table/delta/to_iceberg/follow.h"
+
+#include <inttypes.h>
+
+struct delta_task {
+    struct delta_files files;
+    struct catalog_work *work;
+    struct catalog_delta_log log;
+
+    struct str metadata, body;
+    int64_t version;
+    bool has_more;
+    struct delta_tidied tidied;
+};
+
+static status prepare(struct catalog_work *work, struct catalog_context *context)
+{
+    const struct catalog_table_place *place = &work->place;
+
+    if ((work->delta = ARENA_NEW(work->arena, struct delta_task)) == NULL)
+        return delta_exhausted(context->diag);
+    work->delta->work = work;
+    if (property_flag(work->input, "dry-run", false))
+        return FAIL(context->diag, ILLEGAL_ARGUMENT, "this task has no dry run");
+    (void)json_as_str(json_get(work->input, "warehouse"), &work->warehouse);
+    TRY(catalog_ident_read(work->input, "table", "the task", work->arena, context->diag,
+                           &work->ident));
+    status found = catalog_table_place(context, work->warehouse, &work->ident, &work->place);
+    if (found.code == STATUS_NO_SUCH_TABLE && work->task->work.owner.user.size == 0) {
+        diag_reset(context->diag); /* it was dropped or renamed, and needs nothing */
+        work->delta->log.state.version = work->delta->version = -1;
+        return OK;
+    }
+    TRY(found);
+    TRY(catalog_delta_get(context, place->warehouse.id, place->table.object_id, &work->delta->log));
+    work->delta->version = work->delta->log.state.version;
+    return OK;
+}
+
+static status go_on(struct delta_store *self, int64_t version, uint64_t files, struct diag *diag)
+{
+    struct purge_host *host = CONTAINER_OF(self, struct delta_task, files.base)->work->host;
+
+    (void)version;
+    (void)files;
+    return host->go_on(host) ? OK : FAIL(diag, CANCELLED, "the task was stopped; it will go on");
+}
+
+static status with_files(struct delta_task *task, status (*act)(struct delta_task *, struct diag *),
+                         struct diag *diag)
+{
+    struct catalog_work *work = task->work;
+
+    task->files.warehouse = &work->place.warehouse;
+    TRY(stores_get(work->stores, task->files.warehouse, diag, &task->files.store));
+    status result = delta_files_open(&task->files, work->env, task->log.location, diag);
+    task->files.base.progress = go_on;
+    return delta_files_close(&task->files, is_ok(result) ? act(task, diag) : result, diag);
+}
+
+/* --- following --- */
+
+static status follow_prepare(struct catalog_work *work, struct catalog_context *context)
+{
+    TRY(prepare(work, context));
+    /* The commit that has released the table is not in its folder yet. */
+    if (work->delta->log.mode != DELTA_BY_PATH || work->delta->log.commit_count > 0)
+        return OK;
+    return catalog_delta_metadata(context, work->place.warehouse.id, work->place.table.object_id,
+                                  &work->delta->metadata);
+}
+
+static status follow(struct delta_task *task, struct diag *diag)
+{
+    struct delta_store *store = &task->files.base;
+    struct arena *arena = task->work->arena;
+    const struct table *table;
+    const struct json *json;
+
+    TRY(delta_parse(task->metadata, arena, diag, &json));
+    TRY(table_parse(json, arena, diag, &table));
+    TRY(delta_follow(store, table, arena, diag, &task->body, &task->version));
+    return delta_exists(store, delta_log_file(store->location, task->version + 1, ".json", arena),
+                        diag, &task->has_more);
+}
+
+static status follow_act(struct catalog_work *work, struct diag *diag)
+{
+    return work->delta->metadata.size == 0 ? OK : with_files(work->delta, follow, diag);
+}
+
+static status commit(struct catalog_work *work, struct catalog_context *context)
+{
+    struct catalog_delta delta = {.is_follower = true};
+    struct catalog_request request = {.op = CATALOG_TABLE_COMMIT,
+                                      .warehouse = work->warehouse,
+                                      .ident = work->ident,
+                                      .is_last_try = true,
+                                      .delta = &delta};
+    struct catalog_response response = {0};
+    struct catalog_delta_log now;
+
+    TRY(catalog_delta_get(context, work->place.warehouse.id, work->place.table.object_id, &now));
+    if (now.mode != DELTA_BY_PATH || now.state.version != work->delta->log.state.version)
+        return FAIL(context->diag, COMMIT_FAILED, "the table has changed meanwhile");
+    TRY(delta_parse(work->delta->body, context->arena, context->diag, &request.body));
+    context->is_maintenance = true;
+    status result = catalog_mutate(context, &request, &response);
+    context->delta = NULL;
+    return result;
+}
+
+static status follow_change(struct catalog_work *work, struct catalog_context *context,
+                            struct jobs_context *jobs, struct buf *out)
+{
+    if (work->delta->body.size > 0)
+        TRY(commit(work, context));
+    if (work->delta->body.size > 0 && work->delta->has_more)
+        TRY(jobs_again(jobs, work->task->id, work->task->fence));
+    buf_printf(out, "{\"version\":%" PRId64 "}", work->delta->version);
+    return OK;
+}
+
+const struct catalog_work_kind delta_follow_kind = {CATALOG_DELTA_FOLLOW, follow_prepare,
+                                                    follow_act, follow_change};
+
+/* --- tidying --- */
+
+static status tidy(struct delta_task *task, struct diag *diag)
+{
+    TRY(delta_tidy(&task->files.base, task->work->arena, diag, &task->tidied));
+    task->version = task->tidied.version;
+    return OK;
+}
+
+static status tidy_act(struct catalog_work *work, struct diag *diag)
+{
+    const struct catalog_delta_log *log = &work->delta->log;
+
+    return log->mode == DELTA_BY_PATH || log->state.version < 0
+               ? OK
+               : with_files(work->delta, tidy, diag);
+}
+
+static status tidy_change(struct catalog_work *work, struct catalog_context *context,
+                          struct jobs_context *jobs, struct buf *out)
+{
+    const struct delta_task *task = work->delta;
+
+    (void)context;
+    (void)jobs;
+    buf_printf(out,
+               "{\"version\":%" PRId64 ",\"actions\":%" PRIu64 ",\"removed-files\":%" PRIu64 "}",
+               task->version, task->tidied.actions, task->tidied.removed_files);
+    return OK;
+}
+
+const struct catalog_work_kind delta_tidy_kind = {CATALOG_DELTA_TIDY, prepare, tidy_act,
+                                                  tidy_change};

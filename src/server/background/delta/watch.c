@@ -1,0 +1,206 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * watch.c - see watch.h.
+ *
+ * W1  A look is one request: does the next version exist? A table that has not changed for an hour
+ *     gets one in each SELDOM passes.
+ * W2  In such a pass the table's own version must exist, too. Else its log was cleaned or made
+ *     anew while nobody looked.
+ * W3  A task that has failed for good stays for people to read. It is replaced after some minutes.
+ */
+#include "server/background/delta/watch.h"
+
+#include "io/env/background.h"
+#include "replica/node/proposal.h"
+#include "state/catalog/delta/delta.h"
+
+enum { TABLES_AT_ONCE = 200, SELDOM = 30, SLOTS = 4096, ARENA_BYTES = 256 << 20 };
+enum { IDLE_MS = 3600 * 1000, PARKED_MS = 5 * 60 * 1000 };
+static const uint64_t round_ns = UINT64_C(1000000000);
+
+struct delta_watch {
+    struct env *env;
+    struct node *node;
+    struct stores *stores;
+    const struct catalog_options *options;
+    struct background background;
+    uint64_t passes;
+    size_t warehouse; /* the place in this pass */
+    uint64_t after;
+    struct last_task {
+        uint64_t table, task;
+    } tasks[SLOTS];
+};
+
+struct look {
+    struct delta_watch *watch;
+    struct arena *arena;
+    struct diag diag;
+    struct catalog_delta_table table;
+    struct catalog_delta_log log;
+    bool is_found, is_over;
+    int64_t now_ms;
+    struct last_task *last;
+    uint64_t parked, made;
+    bool has_task;
+};
+
+/* W3 */
+static status read_last_task(struct look *look, struct kv_reader *view)
+{
+    struct jobs_context jobs = {.view = view, .arena = look->arena, .diag = &look->diag};
+    uint64_t table = (uint64_t)look->table.warehouse.id << 48 ^ look->table.id;
+    struct jobs_task task;
+
+    look->last = &look->watch->tasks[table % SLOTS];
+    if (look->last->table != table)
+        *look->last = (struct last_task){table, 0};
+    if (look->last->task == 0 || !is_ok(jobs_get_task(&jobs, look->last->task, &task)))
+        return OK;
+    look->parked = task.state == JOBS_PARKED ? task.id : 0;
+    look->has_task = task.state < JOBS_DONE ||
+                     (look->parked != 0 && (int64_t)task.ended_ms > look->now_ms - PARKED_MS);
+    return OK;
+}
+
+static status find_next(struct look *look, struct kv_snapshot *snapshot)
+{
+    struct delta_watch *watch = look->watch;
+    struct catalog_context context = {
+        .view = &snapshot->reader, .arena = look->arena, .diag = &look->diag};
+    struct catalog_warehouse *all = NULL;
+    size_t count = 0;
+
+    look->is_over = true;
+    TRY(catalog_warehouse_list(context.view, look->arena, &look->diag, &all, &count));
+    for (; watch->warehouse < count; watch->warehouse++, watch->after = 0) {
+        look->table = (struct catalog_delta_table){all[watch->warehouse], watch->after};
+        TRY(catalog_delta_next_followed(&context, &look->table, &look->is_found));
+        if (!look->is_found)
+            continue;
+        look->is_over = false;
+        watch->after = look->table.id;
+        TRY(catalog_delta_get(&context, look->table.warehouse.id, look->table.id, &look->log));
+        return read_last_task(look, context.view);
+    }
+    return OK;
+}
+
+static status has_version(struct look *look, int64_t version, const char *ending, bool *out)
+{
+    struct str file = delta_log_file(look->log.location, version, ending, look->arena);
+    struct object_store *store;
+    uint64_t size = 0;
+
+    if (file.data == NULL)
+        return delta_exhausted(&look->diag);
+    TRY(catalog_file_check(look->arena, &look->table.warehouse, file, "The log", &look->diag,
+                           &file));
+    TRY(stores_get(look->watch->stores, &look->table.warehouse, &look->diag, &store));
+    status result = store->ops->size(store, file, NULL, &size);
+    *out = is_ok(result);
+    return result.code == STATUS_NOT_FOUND ? OK : result;
+}
+
+/* A log that cannot be read gets a task, too: its failure tells why. */
+static bool is_behind(struct look *look)
+{
+    const struct delta_state *state = &look->log.state;
+    bool is_thorough = (look->watch->passes + look->table.id) % SELDOM == 0, found = false;
+
+    if (look->has_task || look->log.commit_count > 0 ||
+        (!is_thorough && look->log.updated_ms < look->now_ms - IDLE_MS)) /* W1 */
+        return false;
+    if (state->must_rebuild || !is_ok(has_version(look, state->version + 1, ".json", &found)) ||
+        found)
+        return true;
+    if (!is_thorough || (is_ok(has_version(look, state->version, ".json", &found)) && found))
+        return false;
+    return !is_ok(has_version(look, state->version, ".checkpoint.parquet", &found)) ||
+           !found; /* W2 */
+}
+
+static status submit(struct command *command, struct command_context *context)
+{
+    struct look *look = command->user;
+    const struct catalog_commit table = {look->table.warehouse.name, look->table.ident};
+    struct jobs_task task;
+
+    if (look->parked != 0 && !is_ok(jobs_forget(&context->jobs, look->parked)))
+        diag_reset(context->jobs.diag);
+    TRY(command_submit_delta(&context->jobs, CATALOG_DELTA_FOLLOW, &table, 0, &task));
+    look->made = task.id;
+    return OK;
+}
+
+static const struct command_operation delta_follow = {"DELTA_FOLLOW", submit};
+
+/* False: the pass is over. */
+static bool look_at_next(struct delta_watch *watch, struct arena *arena)
+{
+    struct look look = {watch, arena,
+                        .now_ms = (int64_t)(watch->env->ops->wall_ns(watch->env) / 1000000)};
+    const struct command command = {
+        .operation = &delta_follow, .user = &look, .options = watch->options};
+    struct kv_snapshot *snapshot = NULL;
+
+    if (!is_ok(node_read_own(watch->node, &look.diag, &snapshot)))
+        return false;
+    status found = find_next(&look, snapshot);
+    kv_snapshot_close(snapshot);
+    if (look.is_over) {
+        watch->passes++;
+        watch->warehouse = watch->after = 0;
+    } else if (is_ok(found) && is_behind(&look) &&
+               is_ok(proposal_run(watch->node, &command, arena, &look.diag))) {
+        look.last->task = look.made;
+    }
+    return !look.is_over;
+}
+
+static void *watch_main(void *argument)
+{
+    struct delta_watch *watch = argument;
+    struct arena arena;
+
+    arena_init(&arena, allocator_heap(), ARENA_BYTES);
+    while (background_pause(&watch->background, round_ns)) {
+        bool goes_on = true;
+        for (int i = 0; i < TABLES_AT_ONCE && goes_on; i++) {
+            goes_on = node_is_leader(watch->node) && !background_is_stopping(&watch->background) &&
+                      look_at_next(watch, &arena);
+            arena_rewind(&arena, 1 << 16);
+        }
+    }
+    arena_deinit(&arena);
+    return NULL;
+}
+
+status delta_watch_open(struct env *env, struct node *node, struct stores *stores,
+                        const struct catalog_options *options, struct diag *diag,
+                        struct delta_watch **out)
+{
+    struct delta_watch *watch = mem_zalloc(sizeof(*watch));
+
+    if (watch == NULL)
+        return delta_exhausted(diag);
+    watch->env = env;
+    watch->node = node;
+    watch->stores = stores;
+    watch->options = options;
+    status result = background_start(&watch->background, env, watch_main, watch,
+                                     "the watch of Delta logs", diag);
+    if (is_ok(result))
+        *out = watch;
+    else
+        mem_free(watch);
+    return result;
+}
+
+void delta_watch_close(struct delta_watch *watch)
+{
+    if (watch == NULL)
+        return;
+    background_close(&watch->background);
+    mem_free(watch);
+}

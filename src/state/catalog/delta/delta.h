@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * delta.h - tables that have a Delta log beside their Iceberg metadata (docs/delta.md).
+ *
+ * One log entry commits both: the table's new version, and the name of a staged Delta commit that
+ * says the same. Evaluation must not read files. So it only notes a step for each table that needs
+ * such a commit, and fails with `is_waiting`. The caller makes the steps ready, and has the request
+ * evaluated again. A step counts only for exactly the state from which it was made.
+ */
+#include "state/catalog/catalog.h"
+#include "table/delta/from_iceberg/prepare.h"
+
+/* Kinds of tasks of the queue "catalog". */
+#define CATALOG_DELTA_FOLLOW "follow-delta-log"
+#define CATALOG_DELTA_TIDY "tidy-delta-log"
+
+struct catalog_delta_step {
+    struct catalog_delta_step *next;
+    struct hash128 of;
+    bool is_wanted; /* by the last evaluation */
+    uint64_t table; /* 0: the request creates it */
+    /* Iceberg's metadata without its history: as it will be, or for a client's commit as it is. */
+    struct str metadata;
+    struct delta_request request; /* without `table` */
+
+    /* Set by the caller. */
+    bool is_ready;
+    struct delta_prepared prepared;
+};
+
+/* Belongs to one request, and lives through all its evaluations. It begins as zeros. */
+struct catalog_delta {
+    struct catalog_delta_step *steps;
+    bool is_waiting;
+    struct str uuid; /* of the table that the request creates, or that a Delta client means */
+
+    bool is_follower; /* the commit repeats one of a log that others write */
+    bool is_client;   /* a Delta client has sent the request */
+    /* A Delta client asks to ratify this version. The caller makes the request's body from it. */
+    bool has_commit;
+    struct delta_staged commit;
+    bool is_other_table; /* why it has failed: the table has another uuid */
+};
+
+/* --- reading --- */
+
+struct catalog_delta_log {
+    enum delta_mode mode;
+    struct str uuid, location;
+    int64_t updated_ms;
+    struct delta_state state;             /* version -1: the table has no log */
+    struct catalog_delta_commit *commits; /* that may not be published yet, ascending */
+    size_t commit_count;
+};
+
+/* In the context's arena. NO_SUCH_TABLE. */
+status catalog_delta_get(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                         struct catalog_delta_log *out);
+/* The table's metadata without its history. */
+status catalog_delta_metadata(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                              struct str *out);
+
+struct catalog_delta_table {
+    struct catalog_warehouse warehouse;
+    uint64_t id;
+    struct catalog_ident ident;
+};
+
+/* A table with a Delta log, in any warehouse. NO_SUCH_TABLE. */
+status catalog_delta_find(struct catalog_context *context, struct str uuid,
+                          struct catalog_delta_table *out);
+/* The followed table with the lowest id above table->id, in table->warehouse. */
+status catalog_delta_next_followed(struct catalog_context *context,
+                                   struct catalog_delta_table *table, bool *out_found);

@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * actions.h - the actions of a Delta log, read from commits and checkpoints.
+ *
+ * Spec: https://github.com/delta-io/delta/blob/master/PROTOCOL.md ("Actions", "Checkpoints")
+ */
+#include "table/delta/paths.h"
+
+enum delta_kind {
+    DELTA_PROTOCOL,
+    DELTA_METADATA,
+    DELTA_TXN,
+    DELTA_DOMAIN,
+    DELTA_ADD,
+    DELTA_REMOVE,
+    DELTA_SIDECAR,
+    DELTA_COMMIT_INFO,
+    DELTA_KINDS
+};
+/* "add", "metaData", ... */
+const char *delta_kind_name(enum delta_kind kind);
+
+enum { DELTA_ACTION_BYTES_MAX = 64 << 20 };
+
+struct delta_action {
+    enum delta_kind kind;
+    const struct json *body; /* an object; NULL: a commitInfo that cannot be read */
+    size_t number;           /* of its line in a commit, from 0 on */
+    struct arena *arena;     /* is emptied after the action, with all that is here */
+    /* Of an add or a remove. */
+    struct str key;            /* paths.h */
+    const struct json *vector; /* NULL: the file has none */
+};
+
+struct delta_reading {
+    struct delta_store *store;
+    unsigned kinds;  /* a bit for each kind that `take` gets */
+    bool with_stats; /* false: the actions of checkpoints lack statistics and tags */
+    /* Whether the add or remove of this file is wanted. NULL: all are. */
+    bool (*wants)(void *context, struct str key);
+    /* CANCELLED ends the reading, as every failure does. */
+    status (*take)(void *context, const struct delta_action *action, struct diag *diag);
+    void *context;
+};
+
+/* ILLEGAL_ARGUMENT: the file is damaged, or exceeds a limit. NOT_FOUND, NOMEM. */
+status delta_read_commit(const struct delta_reading *reading, struct str location,
+                         struct diag *diag);
+/* The same for a commit in memory. */
+status delta_read_lines(const struct delta_reading *reading, struct str text, struct diag *diag);
+/* One file of a checkpoint, in either form, and its sidecars. */
+status delta_read_checkpoint(const struct delta_reading *reading, struct str location,
+                             struct diag *diag);
+
+/* For the members of actions. A missing text is empty. */
+struct str delta_text(const struct json *object, const char *key);
+int64_t delta_number(const struct json *object, const char *key, int64_t missing);
+status delta_parse(struct str text, struct arena *arena, struct diag *diag,
+                   const struct json **out);
+/* Parses what the buffer holds, in the buffer's arena. */
+status delta_parse_buf(const struct buf *text, struct diag *diag, const struct json **out);
+status delta_copy(const struct json *json, struct arena *arena, struct diag *diag,
+                  const struct json **out);

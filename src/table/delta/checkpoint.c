@@ -1,0 +1,185 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * checkpoint.c - writes all actions of a version into one Parquet file. Memory follows the
+ * compressed size of that file.
+ *
+ * Spec: https://github.com/delta-io/delta/blob/master/PROTOCOL.md ("Checkpoint Schema")
+ */
+#include "table/delta/columns.h"
+#include "table/delta/tidy.h"
+#include "table/writer/rows.h"
+
+#include <inttypes.h>
+
+#define FIELD(name, type) "{\"name\":\"" name "\",\"type\":" type "}"
+#define STRUCT(fields) "{\"type\":\"struct\",\"fields\":[" fields "]}"
+#define TEXT(name) FIELD(name, "\"string\"") ","
+#define LONG(name) FIELD(name, "\"long\"") ","
+#define INT(name) FIELD(name, "\"integer\"") ","
+#define BOOL(name) FIELD(name, "\"boolean\"")
+#define LIST(name) FIELD(name, "{\"type\":\"array\",\"elementType\":\"string\"}")
+#define MAP(name) FIELD(name, "{\"type\":\"map\",\"keyType\":\"string\",\"valueType\":\"string\"}")
+/* clang-format off */
+#define FILE_FIELDS                                                                                \
+    TEXT("path") MAP("partitionValues") "," LONG("size") BOOL("dataChange") ","                    \
+    FIELD("deletionVector", STRUCT(TEXT("storageType") TEXT("pathOrInlineDv") INT("offset")        \
+                                   INT("sizeInBytes") FIELD("cardinality", "\"long\""))) ","       \
+    LONG("baseRowId") LONG("defaultRowCommitVersion")
+static const char action_schema[] = STRUCT(
+    FIELD("protocol", STRUCT(INT("minReaderVersion") INT("minWriterVersion")
+                             LIST("readerFeatures") "," LIST("writerFeatures"))) ","
+    FIELD("metaData", STRUCT(TEXT("id") TEXT("name") TEXT("description")
+                             FIELD("format", STRUCT(TEXT("provider") MAP("options"))) ","
+                             TEXT("schemaString") LIST("partitionColumns") "," LONG("createdTime")
+                             MAP("configuration"))) ","
+    FIELD("txn", STRUCT(TEXT("appId") LONG("version") FIELD("lastUpdated", "\"long\""))) ","
+    FIELD("domainMetadata", STRUCT(TEXT("domain") TEXT("configuration") BOOL("removed"))) ","
+    FIELD("add", STRUCT(FILE_FIELDS LONG("modificationTime") TEXT("stats")
+                        TEXT("clusteringProvider") MAP("tags"))) ","
+    FIELD("remove", STRUCT(FILE_FIELDS LONG("deletionTimestamp") BOOL("extendedFileMetadata"))));
+/* clang-format on */
+
+struct checkpoint {
+    struct delta_store *store;
+    const struct delta_state *state;
+    struct delta_columns columns; /* the children of the root are in the order of enum delta_kind */
+    struct rows_batch *batch;
+    uint64_t actions, files;
+};
+
+bool delta_remove_is_young(const struct delta_store *store, const struct delta_state *state,
+                           const struct json *removal)
+{
+    return delta_number(removal, "deletionTimestamp", 0) >
+           store->now_ms - delta_file_retention_ms(delta_configuration(state));
+}
+
+/* Some checkpoints have statistics only as columns. Of these, the number of rows is needed. */
+static bool write_parsed_stats(const struct json *add, struct buf *out)
+{
+    int64_t rows = delta_number(json_get(add, "stats_parsed"), "numRecords", -1);
+    if (rows >= 0)
+        buf_printf(out, "\"{\\\"numRecords\\\":%" PRId64 ",\\\"tightBounds\\\":false}\"", rows);
+    return rows >= 0;
+}
+
+/* Leaves out the members that a checkpoint does not have. */
+static void write_known(const struct delta_column *column, const struct json *value,
+                        struct buf *out)
+{
+    if (column->type.kind != SCHEMA_STRUCT || !json_is(value, JSON_OBJECT)) {
+        json_write(out, value);
+        return;
+    }
+    size_t start = out->size;
+    for (size_t i = 0; i < column->child_count; i++) {
+        const struct delta_column *child = &column->children[i];
+        const struct json *member = json_get_str(value, child->name);
+        size_t mark = out->size;
+        buf_str(out, mark == start ? STR("{\"") : STR(",\""));
+        buf_str(out, child->name);
+        buf_str(out, STR("\":"));
+        if (str_is(child->name, "dataChange"))
+            buf_str(out, STR("false"));
+        else if (!json_is_null(member))
+            write_known(child, member, out);
+        else if (!str_is(child->name, "stats") || !write_parsed_stats(value, out))
+            out->size = mark;
+    }
+    buf_str(out, out->size == start ? STR("{}") : STR("}"));
+}
+
+static status add_action(void *context, const struct delta_action *action, struct diag *diag)
+{
+    struct checkpoint *checkpoint = context;
+    struct delta_store *store = checkpoint->store;
+    struct rows_input input = {.row = NULL};
+    bool is_removed = false;
+    struct buf text;
+    (void)json_as_bool(json_get(action->body, "removed"), &is_removed);
+    if (action->kind == DELTA_REMOVE
+            ? !delta_remove_is_young(store, checkpoint->state, action->body)
+            : action->kind == DELTA_DOMAIN && is_removed)
+        return OK;
+    buf_init(&text, action->arena, DELTA_ACTION_BYTES_MAX);
+    buf_printf(&text, "{\"%s\":", delta_kind_name(action->kind));
+    write_known(&checkpoint->columns.root.children[action->kind], action->body, &text);
+    buf_byte(&text, '}');
+    TRY(delta_parse_buf(&text, diag, &input.row));
+    TRY(rows_add(checkpoint->batch, &input, diag));
+    checkpoint->files += action->kind == DELTA_ADD;
+    if (++checkpoint->actions % 4096 != 0 || store->progress == NULL)
+        return OK;
+    return store->progress(store, checkpoint->state->version, checkpoint->files, diag);
+}
+
+/* The writer of rows takes a table, so the checkpoint is described as one. */
+static status describe(struct checkpoint *checkpoint, struct arena *arena, struct diag *diag,
+                       const struct table **out)
+{
+    struct delta_binding binding = {.schema = NULL};
+    const struct json *json;
+    struct buf text;
+    buf_init(&text, arena, DELTA_ACTION_BYTES_MAX);
+    buf_str(&text, STR("{\"schemaString\":"));
+    json_write_string(&text, str_from(action_schema));
+    buf_byte(&text, '}');
+    TRY(delta_parse_buf(&text, diag, &json));
+    TRY(delta_columns_parse(json, arena, diag, &checkpoint->columns));
+    TRY(delta_columns_bind(&checkpoint->columns, &binding, arena->allocator, diag));
+    buf_clear(&text);
+    buf_str(&text, STR("{\"format-version\":2,\"location\":\"-\",\"default-spec-id\":0,"
+                       "\"partition-specs\":[{\"spec-id\":0,\"fields\":[]}],\"properties\":{"
+                       "\"write.parquet.row-group-size-bytes\":\"16777216\"},\"schemas\":["));
+    delta_write_iceberg_schema(&checkpoint->columns, NULL, &text);
+    buf_str(&text, STR("]}"));
+    TRY(delta_parse_buf(&text, diag, &json));
+    return table_parse(json, arena, diag, out);
+}
+
+static status store_files(struct checkpoint *checkpoint, struct arena *arena, struct diag *diag)
+{
+    struct delta_store *store = checkpoint->store;
+    int64_t version = checkpoint->state->version;
+    struct rows_made made;
+    TRY(rows_finish(checkpoint->batch, uuid_v4(&store->prng), diag, &made));
+    ASSERT(made.file_count == 1);
+    const struct rows_file *file = &made.files[0];
+    struct delta_piece *pieces = ARENA_ARRAY(arena, struct delta_piece, file->piece_count);
+    struct str location = delta_log_file(store->location, version, ".checkpoint.parquet", arena);
+    struct str hint =
+        arena_printf(arena, "%.*s/" DELTA_LOG "/_last_checkpoint", STR_ARG(store->location));
+    struct str text = arena_printf(
+        arena, "{\"version\":%" PRId64 ",\"size\":%" PRIu64 ",\"numOfAddFiles\":%" PRIu64 "}",
+        version, checkpoint->actions, checkpoint->files);
+    if (pieces == NULL || location.data == NULL || hint.data == NULL || text.data == NULL)
+        return delta_exhausted(diag);
+    for (size_t i = 0; i < file->piece_count; i++)
+        pieces[i].bytes = file->pieces[i];
+    status put = store->put_new(store, location, pieces, file->piece_count, diag);
+    if (put.code == STATUS_ALREADY_EXISTS) { /* a client was first, and writes the hint */
+        diag_reset(diag);
+        return OK;
+    }
+    TRY(put);
+    TRY(store->keep(store, diag));
+    return store->replace(store, hint, text, diag);
+}
+
+status delta_checkpoint_write(struct delta_store *store, const struct delta_segment *segment,
+                              const struct delta_state *state, struct arena *arena,
+                              struct diag *diag, uint64_t *out_actions)
+{
+    struct checkpoint checkpoint = {.store = store, .state = state};
+    const struct delta_reading reading = {
+        store, (1U << DELTA_SIDECAR) - 1, true, NULL, add_action, &checkpoint};
+    struct rows_options options = {.file_bytes = UINT64_MAX / 2, .allocator = store->allocator};
+    TRY(describe(&checkpoint, arena, diag, &options.metadata));
+    TRY(rows_create(&options, diag, &checkpoint.batch));
+    status result = delta_replay(segment, &reading, diag);
+    if (is_ok(result))
+        result = store_files(&checkpoint, arena, diag);
+    rows_destroy(checkpoint.batch);
+    *out_actions = checkpoint.actions;
+    return result;
+}

@@ -1,0 +1,289 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * column_ids.c - the field ids of Delta's columns, and the Iceberg schema and name mapping that
+ * have them.
+ *
+ * Fields of structs are numbered before the elements of lists and maps, in the order in which Delta
+ * numbers them. So a table that turns column mapping on often keeps its ids.
+ */
+#include "table/delta/columns.h"
+#include "table/delta/id_set.h"
+
+enum {
+    /* Delta's next column takes maxColumnId + 1, so ids that tarn makes up lie far above. */
+    MADE_UP_FIRST = 1000000,
+    ID_MAX = 2147000000,
+    HIDDEN_FIRST = 2147483000 /* for columns of files that the table does not have */
+};
+
+struct known {
+    int32_t id;
+    const struct json *entry; /* of the name mapping; may be NULL */
+};
+struct binder {
+    struct delta_binding *binding;
+    bool is_mapped;
+    struct id_set names;  /* a parent's id and a name: struct known */
+    struct id_set owners; /* an id: the hash128 of the same */
+    struct diag *diag;
+};
+
+static struct hash128 name_key(int32_t parent, struct str name)
+{
+    return hash128(name, (uint64_t)parent);
+}
+
+static struct hash128 id_key(int32_t id)
+{
+    return hash128(STR(""), (uint64_t)id);
+}
+
+static status learn(struct binder *binder, struct hash128 name, int32_t id,
+                    const struct json *entry)
+{
+    struct known *known;
+    struct hash128 *owner;
+    TRY(id_set_add(&binder->names, name, binder->diag, (void *)&known, NULL));
+    *known = (struct known){id, entry != NULL || known->id != id ? entry : known->entry};
+    TRY(id_set_add(&binder->owners, id_key(id), binder->diag, (void *)&owner, NULL));
+    *owner = name;
+    return OK;
+}
+
+static status learn_mapping(struct binder *binder, int32_t parent, const struct json *list)
+{
+    const struct json *entry, *name;
+    for (struct json_iter entries = json_iter(list); json_next(&entries, NULL, &entry);) {
+        int64_t id = delta_number(entry, "field-id", 0);
+        struct str text;
+        if (id <= 0 || id > ID_MAX)
+            continue;
+        for (struct json_iter names = json_iter(json_get(entry, "names"));
+             json_next(&names, NULL, &name);)
+            if (json_as_str(name, &text))
+                TRY(learn(binder, name_key(parent, text), (int32_t)id, entry));
+        TRY(learn_mapping(binder, (int32_t)id, json_get(entry, "fields")));
+    }
+    return OK;
+}
+
+static status learn_all(struct binder *binder)
+{
+    const struct schema *schema = binder->binding->schema;
+    TRY(learn_mapping(binder, 0, binder->binding->mapping));
+    for (size_t i = 0; schema != NULL && !binder->is_mapped && i < schema_field_count(schema);
+         i++) {
+        const struct schema_field *field = schema_field_at(schema, i);
+        TRY(learn(binder, name_key((int32_t)i64_max(field->parent_id, 0), field->name), field->id,
+                  NULL));
+    }
+    return OK;
+}
+
+static status bind_known(struct binder *binder, struct delta_column *parent)
+{
+    struct delta_binding *binding = binder->binding;
+    for (size_t i = 0; i < parent->child_count; i++) {
+        struct delta_column *column = &parent->children[i];
+        struct hash128 name = name_key(parent->id, column->physical);
+        const struct known *known = parent->id < 0 ? NULL : id_set_find(&binder->names, name);
+        bool is_taken = id_set_find(&binder->owners, id_key(column->delta_id)) != NULL;
+        if (column->delta_id > ID_MAX)
+            return FAIL(binder->diag, ILLEGAL_ARGUMENT, "a Delta column has an id above %d",
+                        ID_MAX);
+        if (column->delta_id != 0 && (known != NULL ? known->id != column->delta_id : is_taken)) {
+            binding->has_other_ids = true;
+            return FAIL(binder->diag, ILLEGAL_ARGUMENT,
+                        "column mapping gives the column %.*s the id %d, and Iceberg has other ids "
+                        "for the table's columns",
+                        STR_ARG(str_cut(column->name, 100)), column->delta_id);
+        }
+        column->id = known != NULL ? known->id : column->delta_id != 0 ? column->delta_id : -1;
+        column->names = known != NULL ? json_get(known->entry, "fields") : NULL;
+        binding->last_column_id = (int32_t)i64_max(binding->last_column_id, column->id);
+        TRY(bind_known(binder, column));
+    }
+    return OK;
+}
+
+static status bind_new(struct binder *binder, struct delta_column *parent, bool takes_all)
+{
+    int32_t *last = &binder->binding->last_column_id;
+    for (size_t i = 0; i < parent->child_count; i++) {
+        struct delta_column *column = &parent->children[i];
+        if (column->id < 0 && (takes_all || parent->type.kind == SCHEMA_STRUCT)) {
+            if (*last >= ID_MAX)
+                return FAIL(binder->diag, ILLEGAL_ARGUMENT, "the table has used up its field ids");
+            *last = (int32_t)i64_max(*last + 1, binder->is_mapped ? MADE_UP_FIRST : 0);
+            column->id = *last;
+        }
+        TRY(bind_new(binder, column, takes_all));
+    }
+    return OK;
+}
+
+status delta_columns_bind(struct delta_columns *columns, struct delta_binding *binding,
+                          struct allocator *allocator, struct diag *diag)
+{
+    struct binder binder = {binding,
+                            columns->is_mapped,
+                            {allocator, sizeof(struct known)},
+                            {allocator, sizeof(struct hash128)},
+                            diag};
+    status result = OK;
+    columns->root.names = binding->mapping;
+    TRY_OUT(result, learn_all(&binder));
+    TRY_OUT(result, bind_known(&binder, &columns->root));
+    TRY_OUT(result, bind_new(&binder, &columns->root, false));
+    TRY_OUT(result, bind_new(&binder, &columns->root, true));
+out:
+    id_set_deinit(&binder.names);
+    id_set_deinit(&binder.owners);
+    return result;
+}
+
+/* --- the name mapping --- */
+
+int32_t delta_mapped_id(const struct json *names, struct str name)
+{
+    const struct json *entry, *one;
+    struct str text;
+    for (struct json_iter entries = json_iter(names); json_next(&entries, NULL, &entry);)
+        for (struct json_iter iter = json_iter(json_get(entry, "names"));
+             json_next(&iter, NULL, &one);)
+            if (json_as_str(one, &text) && str_eq(text, name))
+                return (int32_t)delta_number(entry, "field-id", 0);
+    return 0;
+}
+
+static void write_entry(struct buf *out, int32_t id, struct str name)
+{
+    buf_printf(out, "%s{\"field-id\":%d,\"names\":[", str_ends(buf_view(out), STR("[")) ? "" : ",",
+               id);
+    json_write_string(out, name);
+    buf_byte(out, ']');
+}
+
+/* Keeps the entries of dropped columns, for old snapshots and so that no id is used twice. */
+static void write_former(const struct delta_column *parent, struct buf *out)
+{
+    const struct json *entry;
+    size_t at = 0;
+    for (struct json_iter iter = json_iter(parent->names); json_next(&iter, NULL, &entry); at++) {
+        int64_t id = delta_number(entry, "field-id", 0);
+        struct str name = STR("");
+        if (id <= 0 || id > ID_MAX || delta_child_with_id(parent, (int32_t)id, at) != NULL)
+            continue;
+        (void)json_as_str(json_at(json_get(entry, "names"), 0), &name);
+        const struct delta_column *heir = delta_child_named(parent, name, 0);
+        if (heir != NULL && str_eq(heir->physical, name))
+            continue;
+        buf_byte(out, ',');
+        json_write(out, entry);
+    }
+}
+
+static void write_entries(const struct delta_column *parent, struct buf *out)
+{
+    buf_byte(out, '[');
+    for (size_t i = 0; i < parent->child_count; i++) {
+        const struct delta_column *column = &parent->children[i];
+        write_entry(out, column->id, column->physical);
+        if (column->child_count > 0) {
+            buf_str(out, STR(",\"fields\":"));
+            write_entries(column, out);
+            buf_byte(out, ']');
+        }
+        buf_byte(out, '}');
+    }
+    write_former(parent, out);
+}
+
+void delta_write_mapping(const struct delta_columns *columns, const struct json *configuration,
+                         struct buf *out)
+{
+    /* PyIceberg fails on a column of a file that has no id. */
+    const struct str hidden[] = {
+        STR("_change_type"),
+        delta_text(configuration, "delta.rowTracking.materializedRowIdColumnName"),
+        delta_text(configuration, "delta.rowTracking.materializedRowCommitVersionColumnName")};
+    write_entries(&columns->root, out);
+    for (size_t i = 0; i < COUNTOF(hidden); i++) {
+        int32_t known = delta_mapped_id(columns->root.names, hidden[i]);
+        if (hidden[i].size == 0 || delta_child_named(&columns->root, hidden[i], 0) != NULL ||
+            (known > 0 && known <= ID_MAX))
+            continue;
+        write_entry(out, HIDDEN_FIRST + (int32_t)i, hidden[i]);
+        buf_byte(out, '}');
+    }
+    buf_byte(out, ']');
+}
+
+/* --- the schema --- */
+
+static const char *required(const struct delta_column *column)
+{
+    return column->is_nullable ? "false" : "true";
+}
+
+static void write_type(const struct delta_column *column, struct buf *out)
+{
+    const struct delta_column *inner = column->children;
+    if (column->type.kind == SCHEMA_LIST) {
+        buf_printf(out, "{\"type\":\"list\",\"element-id\":%d,\"element-required\":%s,\"element\":",
+                   inner->id, required(inner));
+        write_type(inner, out);
+    } else if (column->type.kind == SCHEMA_MAP) {
+        buf_printf(out, "{\"type\":\"map\",\"key-id\":%d,\"key\":", inner[0].id);
+        write_type(&inner[0], out);
+        buf_printf(out, ",\"value-id\":%d,\"value-required\":%s,\"value\":", inner[1].id,
+                   required(&inner[1]));
+        write_type(&inner[1], out);
+    } else if (column->type.kind == SCHEMA_STRUCT) {
+        buf_str(out, STR("{\"type\":\"struct\",\"fields\":["));
+        for (size_t i = 0; i < column->child_count; i++) {
+            struct str comment = delta_text(inner[i].metadata, "comment");
+            buf_printf(out, "%s{\"id\":%d,\"name\":", i > 0 ? "," : "", inner[i].id);
+            json_write_string(out, inner[i].name);
+            buf_printf(out, ",\"required\":%s,\"type\":", required(&inner[i]));
+            write_type(&inner[i], out);
+            if (comment.size > 0) {
+                buf_str(out, STR(",\"doc\":"));
+                json_write_string(out, comment);
+            }
+            buf_byte(out, '}');
+        }
+        buf_byte(out, ']');
+    } else {
+        delta_write_iceberg_type(column->type, out);
+        return;
+    }
+    buf_byte(out, '}');
+}
+
+static bool has_required(const struct delta_column *parent, int32_t id)
+{
+    for (size_t i = 0; parent->type.kind == SCHEMA_STRUCT && i < parent->child_count; i++) {
+        const struct delta_column *column = &parent->children[i];
+        if (!column->is_nullable && (column->id == id || has_required(column, id)))
+            return true;
+    }
+    return false;
+}
+
+void delta_write_iceberg_schema(const struct delta_columns *columns, const struct json *before,
+                                struct buf *out)
+{
+    const struct json *identifiers = json_get(before, "identifier-field-ids"), *item;
+    bool keeps = json_size(identifiers) > 0;
+    int32_t id = 0;
+    for (struct json_iter iter = json_iter(identifiers); json_next(&iter, NULL, &item);)
+        keeps = keeps && json_as_i32(item, &id) && has_required(&columns->root, id);
+    write_type(&columns->root, out);
+    if (!keeps || out->failed != STATUS_OK)
+        return;
+    out->size--;
+    buf_str(out, STR(",\"identifier-field-ids\":"));
+    json_write(out, identifiers);
+    buf_byte(out, '}');
+}

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * footers.h - checks by its footer that both formats read the same values from a data file.
+ */
+#include "table/delta/columns.h"
+
+/* So many footers are read side by side. */
+enum { DELTA_BATCH = 64 };
+
+struct delta_footer {
+    struct str location;
+    uint64_t size_bytes;      /* as the table has it; corrected unless `is_new` */
+    bool is_new;              /* its writer is committing it, so all readers must get it right */
+    struct parquet_file file; /* the result: its columns have their ids in the table, or -1 */
+    struct parquet_node root;
+};
+/* ILLEGAL_ARGUMENT: it names the file and the column. NOT_FOUND, NOMEM. */
+status delta_footer_read(struct delta_store *store, const struct delta_columns *columns,
+                         struct delta_footer *footer, struct arena *arena, struct diag *diag);

@@ -1,0 +1,338 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * changes.c - the data files in which two snapshots differ, and their deletes.
+ *
+ * Only manifests that one of the snapshots lacks are compared. If deletes have changed, all delete
+ * manifests of the new snapshot are read, since a Delta vector has all deleted rows of its file.
+ */
+#include "table/delta/from_iceberg/job.h"
+#include "table/parquet/position_file.h"
+
+enum { KEPT_BYTES = 1 << 16 };
+
+/* The deletes that one delete file has for one data file. */
+struct file_deletes {
+    struct file_deletes *next;
+    int64_t sequence_number;
+    struct str vector; /* the location of its Puffin file; empty: the rows are here */
+    int64_t offset, size_bytes;
+    struct positions rows;
+};
+
+status delta__each_entry(struct delta_job *job, const struct manifest_file *line, bool with_metrics,
+                         delta_visit *visit, void *context)
+{
+    struct arena bytes, one;
+    struct data_reader *reader = NULL;
+    struct data_entry entry;
+    struct str file;
+    bool found = line->added_files + line->existing_files > 0;
+    status result = OK;
+    if (!found)
+        return OK;
+    arena_init(&bytes, job->store->allocator, DELTA_ARENA_BYTES_MAX);
+    arena_init(&one, job->store->allocator, DELTA_ARENA_BYTES_MAX);
+    TRY_OUT(result, snapshot_read_manifest(&job->store->reader, line, &bytes, job->diag, &file));
+    TRY_OUT(result, data_reader_open(&bytes, file, line, job->diag, &reader));
+    data_reader_guess_ages(reader);
+    if (!with_metrics)
+        data_reader_skip_metrics(reader);
+    while (is_ok(result)) {
+        arena_rewind(&one, KEPT_BYTES);
+        TRY_OUT(result, data_reader_next(reader, &one, job->diag, &entry, &found));
+        if (!found)
+            break;
+        struct str key = delta_key_of_location(job->store->location, entry.file.path, &one);
+        if (entry.status_of != MANIFEST_DELETED)
+            result =
+                key.data == NULL ? delta_exhausted(job->diag) : visit(job, &entry, key, context);
+    }
+out:
+    data_reader_close(reader);
+    arena_deinit(&one);
+    arena_deinit(&bytes);
+    return delta_blame(result, line->path, job->diag);
+}
+
+/* --- data files --- */
+
+static status note_old(struct delta_job *job, const struct data_entry *entry, struct str key,
+                       void *context)
+{
+    struct touched *file;
+    (void)context;
+    TRY(id_set_add(&job->touched, delta_key_id(key), job->diag, (void *)&file, NULL));
+    file->was_listed = true;
+    file->sequence_number = entry->sequence_number;
+    return OK;
+}
+
+static status note_new(struct delta_job *job, const struct data_entry *entry, struct str key,
+                       void *context)
+{
+    struct touched *file;
+    (void)context;
+    TRY(id_set_add(&job->touched, delta_key_id(key), job->diag, (void *)&file, NULL));
+    if (file->is_listed)
+        return FAIL(job->diag, ILLEGAL_ARGUMENT,
+                    "the table has the file %.*s twice, and Delta would read it once",
+                    STR_ARG(str_cut(key, 300)));
+    file->is_listed = true;
+    /* Added anew, it has lost its older deletes. */
+    file->has_new_deletes = file->was_listed && file->sequence_number != entry->sequence_number;
+    file->sequence_number = entry->sequence_number;
+    job->keeps_files |= file->was_listed;
+    return OK;
+}
+
+static status note_age(struct delta_job *job, const struct data_entry *entry, struct str key,
+                       void *context)
+{
+    struct touched *file = id_set_find(&job->touched, delta_key_id(key));
+    (void)context;
+    if (file != NULL)
+        file->sequence_number = entry->sequence_number;
+    return OK;
+}
+
+/* --- delete files --- */
+
+struct targets {
+    struct delta_job *job;
+    struct arena arena;
+    const struct data_entry *entry;
+    bool collects;           /* false: it marks the data files */
+    struct buf last;         /* the data file of the last row */
+    struct positions *rows;  /* where its rows go; NULL: nowhere */
+    int64_t oldest;          /* the lowest sequence number of the position deletes collected */
+    struct id_set old_files; /* bool: the new snapshot has it, too */
+};
+
+static bool needs_vector(const struct touched *file)
+{
+    return file != NULL && (file->was_listed ? file->is_listed && file->has_new_deletes : true);
+}
+
+static status take_target(struct targets *targets, struct str path)
+{
+    struct delta_job *job = targets->job;
+    const struct data_file *deletes = &targets->entry->file;
+    struct str key = delta_key_of_location(job->store->location, path, &targets->arena);
+    struct touched *file;
+    targets->rows = NULL;
+    if (key.data == NULL)
+        return delta_exhausted(job->diag);
+    if (!targets->collects) {
+        TRY(id_set_add(&job->touched, delta_key_id(key), job->diag, (void *)&file, NULL));
+        file->has_new_deletes = true;
+        return OK;
+    }
+    if (!needs_vector(file = id_set_find(&job->touched, delta_key_id(key))))
+        return OK;
+    struct file_deletes *added = ARENA_NEW(job->arena, struct file_deletes);
+    if (added == NULL)
+        return delta_exhausted(job->diag);
+    *added = (struct file_deletes){
+        file->deletes, targets->entry->sequence_number,
+        arena_copy(job->arena, deletes->has_content_offset ? deletes->path : STR("")),
+        deletes->content_offset, deletes->content_size_bytes};
+    positions_init(&added->rows, job->arena);
+    file->deletes = added;
+    targets->rows = deletes->has_content_offset ? NULL : &added->rows;
+    if (!file->is_listed)
+        targets->oldest = i64_min(targets->oldest, added->sequence_number);
+    return added->vector.data != NULL ? OK : delta_exhausted(job->diag);
+}
+
+static status take_row(void *context, struct str path, uint64_t row, struct diag *diag)
+{
+    struct targets *targets = context;
+    if (targets->last.size == 0 || !str_eq(path, buf_view(&targets->last))) {
+        buf_clear(&targets->last);
+        buf_str(&targets->last, path);
+        TRY(buf_finish(&targets->last, "the path of a data file", diag));
+        TRY(take_target(targets, path));
+    }
+    return targets->rows == NULL ? OK : positions_add(targets->rows, row, diag);
+}
+
+static status take_targets(struct targets *targets, const struct data_entry *entry)
+{
+    struct delta_job *job = targets->job;
+    const struct data_file *file = &entry->file;
+    struct str only = data_path_named(file);
+    if (file->content == MANIFEST_FILE_EQUALITY_DELETES)
+        return FAIL(job->diag, ILLEGAL_ARGUMENT,
+                    "the table has equality deletes, which Delta lacks. Write position deletes or "
+                    "deletion vectors; a compaction removes the others");
+    if (file->has_content_offset ? only.data == NULL : !str_eq_nocase(file->format, STR("parquet")))
+        return FAIL(job->diag, ILLEGAL_ARGUMENT, "the delete file %.*s is not Parquet",
+                    STR_ARG(str_cut(file->path, 300)));
+    arena_rewind(&targets->arena, KEPT_BYTES);
+    buf_init(&targets->last, &targets->arena, DELTA_ACTION_BYTES_MAX);
+    targets->entry = entry;
+    if (only.data != NULL) {
+        buf_str(&targets->last, only);
+        TRY(take_target(targets, only));
+        if (targets->rows == NULL)
+            return OK;
+    }
+    struct delta_source source =
+        delta_source_of(job->store, file->path, (uint64_t)file->size_bytes);
+    return delta_blame(
+        position_file_read(&source.base, take_row, targets, &targets->arena, job->diag), file->path,
+        job->diag);
+}
+
+static struct hash128 id_of_deletes(const struct data_entry *entry, struct str key)
+{
+    return hash128(key,
+                   (uint64_t)entry->file.content_offset ^ (uint64_t)entry->sequence_number << 32);
+}
+
+static status note_old_deletes(struct delta_job *job, const struct data_entry *entry,
+                               struct str key, void *context)
+{
+    struct targets *targets = context;
+    return id_set_add(&targets->old_files, id_of_deletes(entry, key), job->diag, NULL, NULL);
+}
+
+static status mark_new_deletes(struct delta_job *job, const struct data_entry *entry,
+                               struct str key, void *context)
+{
+    struct targets *targets = context;
+    bool *is_kept = id_set_find(&targets->old_files, id_of_deletes(entry, key));
+    (void)job;
+    if (is_kept == NULL)
+        return take_targets(targets, entry);
+    *is_kept = true;
+    return OK;
+}
+
+static status mark_old_deletes(struct delta_job *job, const struct data_entry *entry,
+                               struct str key, void *context)
+{
+    struct targets *targets = context;
+    const bool *is_kept = id_set_find(&targets->old_files, id_of_deletes(entry, key));
+    (void)job;
+    return is_kept != NULL && *is_kept ? OK : take_targets(targets, entry);
+}
+
+static status collect_deletes(struct delta_job *job, const struct data_entry *entry, struct str key,
+                              void *context)
+{
+    (void)job;
+    (void)key;
+    return take_targets(context, entry);
+}
+
+/* --- the comparison --- */
+
+struct side {
+    struct manifest_file *lines;
+    bool *is_own; /* the other snapshot lacks it */
+    size_t count;
+};
+
+static status each_own(struct delta_job *job, const struct side *side,
+                       enum manifest_content content, delta_visit *visit, void *context)
+{
+    for (size_t i = 0; i < side->count; i++)
+        if (side->is_own[i] && side->lines[i].content == content)
+            TRY(delta__each_entry(job, &side->lines[i], content == MANIFEST_DELETES, visit,
+                                  context));
+    return OK;
+}
+
+static status read_side(struct delta_job *job, const struct json *snapshot, struct side *out)
+{
+    TRY(delta_blame(snapshot_read_lines(&job->store->reader, snapshot, job->arena, job->diag,
+                                        &out->lines, &out->count),
+                    delta_text(snapshot, "manifest-list"), job->diag));
+    out->is_own = ARENA_ARRAY(job->arena, bool, out->count + 1);
+    return out->is_own != NULL ? OK : delta_exhausted(job->diag);
+}
+
+static status mark_own(struct delta_job *job, struct side *side, const struct side *other)
+{
+    struct id_set paths = {.allocator = job->store->allocator};
+    status result = OK;
+    for (size_t i = 0; i < other->count && is_ok(result); i++)
+        result = id_set_add(&paths, hash128(other->lines[i].path, 0), job->diag, NULL, NULL);
+    for (size_t i = 0; i < side->count; i++) {
+        const struct manifest_file *line = &side->lines[i];
+        side->is_own[i] = id_set_find(&paths, hash128(line->path, 0)) == NULL;
+        job->keeps_files |= !side->is_own[i] && line->content == MANIFEST_DATA &&
+                            line->added_files + line->existing_files > 0;
+    }
+    id_set_deinit(&paths);
+    return result;
+}
+
+static status compare_deletes(struct targets *targets, const struct side *before,
+                              const struct side *after)
+{
+    struct delta_job *job = targets->job;
+    int64_t parent =
+        delta_number(table_current_json(job->request->table), "parent-snapshot-id", -1);
+    /* A file that comes back by a rollback may have deletes that never went. */
+    bool collects = parent != delta_number(job->request->snapshot, "snapshot-id", -1);
+    TRY(each_own(job, before, MANIFEST_DELETES, note_old_deletes, targets));
+    TRY(each_own(job, after, MANIFEST_DELETES, mark_new_deletes, targets));
+    TRY(each_own(job, before, MANIFEST_DELETES, mark_old_deletes, targets));
+    for (size_t i = 0; i < job->touched.count && !collects; i++) {
+        const struct touched *file = id_set_at(&job->touched, i);
+        collects = file->has_new_deletes && needs_vector(file);
+    }
+    targets->collects = true;
+    for (size_t i = 0; i < after->count && collects; i++)
+        if (after->lines[i].content == MANIFEST_DELETES)
+            TRY(delta__each_entry(job, &after->lines[i], true, collect_deletes, targets));
+    /* Deletes do not apply to a file that was added again after them. */
+    for (size_t i = 0; i < after->count; i++)
+        if (!after->is_own[i] && after->lines[i].content == MANIFEST_DATA &&
+            after->lines[i].sequence_number > targets->oldest)
+            TRY(delta__each_entry(job, &after->lines[i], false, note_age, NULL));
+    return OK;
+}
+
+status delta__find_changes(struct delta_job *job)
+{
+    const struct delta_request *request = job->request;
+    struct targets targets = {
+        .job = job, .oldest = INT64_MAX, .old_files = {job->store->allocator, 8}};
+    struct side before, after;
+    TRY(read_side(job, request->state.version < 0 ? NULL : request->snapshot, &before));
+    TRY(read_side(job, table_current_json(request->table), &after));
+    TRY(mark_own(job, &before, &after));
+    TRY(mark_own(job, &after, &before));
+    job->lines = after.lines;
+    job->is_new_line = after.is_own;
+    job->line_count = after.count;
+    TRY(each_own(job, &before, MANIFEST_DATA, note_old, NULL));
+    TRY(each_own(job, &after, MANIFEST_DATA, note_new, NULL));
+    arena_init(&targets.arena, job->store->allocator, DELTA_ARENA_BYTES_MAX);
+    status result = compare_deletes(&targets, &before, &after);
+    arena_deinit(&targets.arena);
+    id_set_deinit(&targets.old_files);
+    return result;
+}
+
+status delta__deleted_rows(struct delta_job *job, const struct touched *file, struct positions *out)
+{
+    for (const struct file_deletes *one = file->deletes; one != NULL; one = one->next) {
+        struct str blob;
+        if (one->vector.size == 0 || one->sequence_number < file->sequence_number)
+            continue;
+        if (one->offset < 0 || one->size_bytes < 0 || one->size_bytes > DELTA_VECTOR_BYTES_MAX)
+            return FAIL(job->diag, ILLEGAL_ARGUMENT, "a deletion vector has more than 256 MiB");
+        TRY(job->store->read_range(job->store, one->vector, (uint64_t)one->offset,
+                                   (size_t)one->size_bytes, out->arena, job->diag, &blob));
+        /* A vector includes the position deletes of its file. */
+        return delta_blame(positions_read_blob(out, blob, job->diag), one->vector, job->diag);
+    }
+    for (const struct file_deletes *one = file->deletes; one != NULL; one = one->next)
+        if (one->sequence_number >= file->sequence_number)
+            TRY(positions_add_all(out, &one->rows, 0, job->diag));
+    return OK;
+}

@@ -1,0 +1,278 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * definition.c - the protocol and the metaData of a commit.
+ *
+ * D1  The protocol shuts out those who must not write. While tarn alone writes, it has a feature
+ *     that no writer knows; else a VACUUM would delete Iceberg's metadata. A log that ends gets a
+ *     feature that no reader knows, so that nobody reads old rows as the present ones.
+ * D2  A feature is added when the table first needs it, since each one shuts out some client.
+ */
+#include "base/property.h"
+#include "table/delta/from_iceberg/job.h"
+#include "table/delta/settings.h"
+
+#include <inttypes.h>
+
+#define VECTORS_SETTING "delta.enableDeletionVectors"
+#define TIMESTAMPS_SETTING "delta.enableInCommitTimestamps"
+
+/* The settings that an Iceberg client may change, with the feature that "true" needs. */
+static const struct {
+    const char *name;
+    uint64_t feature;
+    bool is_interval;
+} settings[] = {{"delta.appendOnly", DELTA_HAS(APPEND_ONLY)},
+                {"delta.checkpointInterval"},
+                {"delta.deletedFileRetentionDuration", .is_interval = true},
+                {"delta.enableChangeDataFeed", DELTA_HAS(CHANGE_FEED)},
+                {VECTORS_SETTING, DELTA_HAS(VECTORS)},
+                {"delta.enableExpiredLogCleanup"},
+                {"delta.logRetentionDuration", .is_interval = true}};
+
+static bool is_open_setting(struct str key)
+{
+    for (size_t i = 0; i < COUNTOF(settings); i++)
+        if (str_is(key, settings[i].name))
+            return true;
+    return false;
+}
+
+static status check_settings(struct delta_job *job, const struct json *one,
+                             const struct json *other)
+{
+    const struct json *value;
+    struct str key;
+    for (struct json_iter iter = json_iter(one); json_next(&iter, &key, &value);) {
+        const struct json *there = json_get_str(other, key);
+        if (str_starts(key, STR("delta.")) && !is_open_setting(key) &&
+            (there == NULL || !json_equal(value, there)))
+            return FAIL(job->diag, ILLEGAL_ARGUMENT,
+                        "only a Delta client can change the setting %.*s",
+                        STR_ARG(str_cut(key, 100)));
+    }
+    return OK;
+}
+
+static void put(struct json_writer *w, const char *key, struct str value)
+{
+    jw_key(w, key);
+    jw_str(w, value);
+}
+
+static status write_open_settings(struct delta_job *job, struct json_writer *w)
+{
+    for (size_t i = 0; i < COUNTOF(settings); i++) {
+        struct str value = table_property(job->request->table, settings[i].name);
+        int64_t ms = 0;
+        if (settings[i].feature == DELTA_HAS(VECTORS) && job->vector_count > 0) {
+            if (value.data != NULL && !property_is_true(value))
+                return FAIL(job->diag, ILLEGAL_ARGUMENT,
+                            "the table has delete files, and " VECTORS_SETTING " is not true");
+            value = STR("true");
+        }
+        if (value.data == NULL)
+            continue;
+        if (settings[i].is_interval && !delta_interval_parse(value, &ms))
+            return FAIL(job->diag, ILLEGAL_ARGUMENT,
+                        "%s must be a time such as \"interval 7 days\"", settings[i].name);
+        job->features |= property_is_true(value) ? settings[i].feature : 0;
+        put(w, settings[i].name, value);
+    }
+    return OK;
+}
+
+static status write_configuration(struct delta_job *job, struct json_writer *w)
+{
+    const struct delta_request *request = job->request;
+    const struct json *value;
+    bool is_managed = request->to == DELTA_BY_CATALOG;
+    bool begins_timestamps = is_managed && !delta_is_on(&job->state, TIMESTAMPS_SETTING);
+    struct str key;
+    jw_object(w);
+    for (struct json_iter iter = json_iter(delta_configuration(&job->state));
+         json_next(&iter, &key, &value);) {
+        if (is_open_setting(key) || str_is(key, DELTA_TABLE_ID) || str_is(key, DELTA_OWNER_ID) ||
+            (begins_timestamps && (str_is(key, TIMESTAMPS_SETTING) ||
+                                   str_starts(key, STR("delta.inCommitTimestampEnablement")))))
+            continue;
+        jw_key_str(w, key);
+        jw_value(w, value);
+    }
+    TRY(write_open_settings(job, w));
+    if (request->to != DELTA_BY_PATH)
+        put(w, is_managed ? DELTA_TABLE_ID : DELTA_OWNER_ID, request->table->uuid);
+    if (begins_timestamps)
+        put(w, TIMESTAMPS_SETTING, STR("true"));
+    if (begins_timestamps && job->state.version > 0) {
+        struct str version = arena_printf(job->arena, "%" PRId64, job->state.version);
+        struct str time = arena_printf(job->arena, "%" PRId64, job->state.timestamp_ms);
+        if (version.data == NULL || time.data == NULL)
+            return delta_exhausted(job->diag);
+        put(w, "delta.inCommitTimestampEnablementVersion", version);
+        put(w, "delta.inCommitTimestampEnablementTimestamp", time);
+    }
+    jw_end(w);
+    return OK;
+}
+
+/* Replaces one member of the metaData. */
+static status set_member(struct delta_job *job, const char *key, const struct buf *value)
+{
+    const char *const replaced[] = {key, NULL};
+    struct json_writer w;
+    struct buf text;
+    TRY(buf_finish(value, "the definition of a Delta table", job->diag));
+    buf_init(&text, job->arena, DELTA_ACTION_BYTES_MAX);
+    json_writer_init(&w, &text);
+    jw_object(&w);
+    (void)jw_members(&w, job->state.metadata, replaced);
+    jw_key(&w, key);
+    jw_raw(&w, buf_view(value));
+    jw_end(&w);
+    return delta_parse_buf(&text, job->diag, &job->state.metadata);
+}
+
+static status set_schema(struct delta_job *job, const struct delta_columns *old)
+{
+    struct buf schema, quoted;
+    buf_init(&schema, job->arena, DELTA_ACTION_BYTES_MAX);
+    quoted = schema;
+    if (old != NULL && (old->is_mapped || old->rule.size > 0))
+        return FAIL(job->diag, ILLEGAL_ARGUMENT, "only a Delta client can change the columns: %.*s",
+                    STR_ARG(old->is_mapped ? STR("the table has column mapping") : old->rule));
+    TRY(delta__write_schema(job, old, &schema));
+    TRY(buf_finish(&schema, "the schema of a Delta table", job->diag));
+    json_write_string(&quoted, buf_view(&schema));
+    return set_member(job, "schemaString", &quoted);
+}
+
+static status begin_metadata(struct delta_job *job)
+{
+    struct buf text;
+    buf_init(&text, job->arena, DELTA_ACTION_BYTES_MAX);
+    buf_str(&text, STR("{\"id\":"));
+    json_write_string(&text, job->request->table->uuid);
+    buf_printf(&text,
+               ",\"format\":{\"provider\":\"parquet\",\"options\":{}},\"partitionColumns\":[],"
+               "\"createdTime\":%" PRId64 "}",
+               job->state.timestamp_ms);
+    return delta_parse_buf(&text, job->diag, &job->state.metadata);
+}
+
+/* What Delta's writers could not write as Iceberg's readers need it. */
+static status check_for_writers(struct delta_job *job)
+{
+    const struct table *table = job->request->table;
+    if (table->format_version < 2)
+        return FAIL(job->diag, ILLEGAL_ARGUMENT, "Delta's writers need format version 2 or 3");
+    for (size_t i = 0; i < schema_field_count(table->schema); i++) {
+        const struct schema_field *field = schema_field_at(table->schema, i);
+        if (field->type == SCHEMA_UUID || field->type == SCHEMA_FIXED)
+            return FAIL(job->diag, ILLEGAL_ARGUMENT,
+                        "Delta's writers cannot write the column %.*s (%.*s)",
+                        STR_ARG(str_cut(field->full_name, 100)), STR_ARG(field->type_text));
+    }
+    return OK;
+}
+
+static status check_spec(struct delta_job *job)
+{
+    const struct spec *spec = job->request->table->spec;
+    for (size_t i = 0; i < job->columns.partition_count; i++) {
+        const struct delta_column *column = job->columns.partitions[i];
+        bool has_it = false;
+        for (size_t k = 0; spec != NULL && k < spec->field_count; k++)
+            has_it |= spec->fields[k].source_id == column->id &&
+                      str_is(spec->fields[k].transform, "identity");
+        if (!has_it)
+            return FAIL(
+                job->diag, ILLEGAL_ARGUMENT,
+                "the Delta table is partitioned by %.*s, so the partition spec must keep it",
+                STR_ARG(str_cut(column->name, 100)));
+    }
+    return OK;
+}
+
+status delta__define_table(struct delta_job *job)
+{
+    const struct delta_request *request = job->request;
+    const struct table *table = request->table;
+    struct delta_binding binding = {table->schema, NULL, table->last_column_id};
+    bool has_columns = job->state.metadata != NULL;
+    if (table->is_encrypted || property_is_encrypted(table->properties) ||
+        table->format_version > 3)
+        return FAIL(job->diag, ILLEGAL_ARGUMENT, "the table is encrypted, or has format version 4");
+    if (request->to != DELTA_CLOSED)
+        TRY(check_for_writers(job));
+    if (request->state.version >= 0) {
+        TRY(check_settings(job, table->properties, request->properties));
+        TRY(check_settings(job, request->properties, table->properties));
+    }
+    TRY(has_columns ? delta_columns_parse(job->state.metadata, job->arena, job->diag, &job->columns)
+                    : begin_metadata(job));
+    bool is_first = request->state.version < 0;
+    /* Column mapping is Delta's own, and the log keeps it when it is taken up again. */
+    if (is_first ? !job->columns.is_mapped : !schema_same(request->schema, table->schema)) {
+        TRY(set_schema(job, is_first ? NULL : &job->columns));
+        TRY(delta_columns_parse(job->state.metadata, job->arena, job->diag, &job->columns));
+    }
+    if (is_first)
+        TRY(delta__had_other_names(job, &job->state.checks_footers));
+    TRY(delta_mapping_of(table, job->arena, job->diag, &binding.mapping));
+    TRY(delta_columns_bind(&job->columns, &binding, job->store->allocator, job->diag));
+    return check_spec(job);
+}
+
+/* D1 */
+static uint64_t features_for(enum delta_mode mode, uint64_t features)
+{
+    features &=
+        ~(DELTA_HAS(READ_ONLY) | DELTA_HAS(ENDED) | DELTA_HAS(MANAGED) | DELTA_HAS(VACUUM_CHECK));
+    switch (mode) {
+    case DELTA_OFF: return features | DELTA_HAS(READ_ONLY) | DELTA_HAS(ENDED);
+    case DELTA_CLOSED: return features | DELTA_HAS(READ_ONLY);
+    case DELTA_BY_CATALOG:
+        return features | DELTA_HAS(MANAGED) | DELTA_HAS(VACUUM_CHECK) | DELTA_HAS(TIMESTAMPS) |
+               DELTA_HAS(INVARIANTS);
+    case DELTA_BY_PATH: break;
+    }
+    return features;
+}
+
+static status write_action(struct delta_job *job, const char *name, const struct json *body)
+{
+    buf_printf(&job->text, "{\"%s\":", name);
+    json_write(&job->text, body);
+    buf_byte(&job->text, '}');
+    return delta__end_line(job);
+}
+
+status delta__write_definition(struct delta_job *job, const struct delta_state *before)
+{
+    struct delta_state *state = &job->state;
+    struct json_writer w;
+    struct buf text;
+    buf_init(&text, job->arena, DELTA_ACTION_BYTES_MAX);
+    json_writer_init(&w, &text);
+    TRY(write_configuration(job, &w));
+    TRY(set_member(job, "configuration", &text));
+    if (before->metadata != NULL && json_equal(state->metadata, before->metadata))
+        state->metadata = before->metadata;
+    else
+        TRY(write_action(job, "metaData", state->metadata));
+    uint64_t features = features_for(job->request->to, job->features);
+    if (before->protocol == NULL || features != delta_features_of(before->protocol)) {
+        buf_clear(&text);
+        json_writer_init(&w, &text);
+        delta_protocol_write(features, &w);
+        TRY(delta_parse_buf(&text, job->diag, &state->protocol));
+        TRY(write_action(job, "protocol", state->protocol));
+    }
+    if (state->next_row_id == before->next_row_id)
+        return OK;
+    buf_printf(&job->text,
+               "{\"domainMetadata\":{\"domain\":\"" DELTA_ROW_DOMAIN "\",\"removed\":false,"
+               "\"configuration\":\"{\\\"rowIdHighWaterMark\\\":%" PRId64 "}\"}}",
+               state->next_row_id - 1);
+    return delta__end_line(job);
+}

@@ -1,0 +1,250 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * prepare.c - see prepare.h.
+ *
+ * P1  A table is adopted by a commit that is put into the log if no other has its version. From
+ *     then on no writer by path can commit. If the catalog's own commit is lost afterwards, the
+ *     table follows that commit as any other, and can be adopted again.
+ * P2  A table whose log was turned off, or that another cluster had, takes its log up again with
+ *     one commit. A log of another table is never touched.
+ */
+#include "table/delta/from_iceberg/job.h"
+#include "table/delta/settings.h"
+
+#include <inttypes.h>
+
+static const uint64_t guards = DELTA_HAS(READ_ONLY) | DELTA_HAS(MANAGED);
+
+static bool is_own(const struct delta_state *state, struct str uuid)
+{
+    const struct json *configuration = delta_configuration(state);
+    return (delta_features_of(state->protocol) & guards) != 0 &&
+           (str_eq(delta_text(configuration, DELTA_TABLE_ID), uuid) ||
+            str_eq(delta_text(configuration, DELTA_OWNER_ID), uuid));
+}
+
+static status take_time(void *context, const struct delta_action *info, struct diag *diag)
+{
+    struct delta_state *state = context;
+    (void)diag;
+    state->timestamp_ms = i64_min(delta_number(info->body, "inCommitTimestamp", 0), INT64_MAX / 2);
+    return (status){STATUS_CANCELLED};
+}
+
+/* The state at the newest version, published or not; version -1: there is no log. */
+static status read_newest(struct delta_job *job, struct delta_state *out)
+{
+    const struct delta_request *request = job->request;
+    const struct delta_reading infos = {job->store, 1U << DELTA_COMMIT_INFO, .take = take_time,
+                                        .context = out};
+    struct delta_listing listing;
+    TRY(delta_log_list(job->store, job->arena, job->diag, &listing));
+    for (size_t i = 0; i < request->staged_count; i++)
+        listing.newest = i64_max(listing.newest, request->staged[i].version);
+    *out = (struct delta_state){.version = -1};
+    if (listing.newest < 0)
+        return OK;
+    struct delta_segment segment = delta_segment_in(&listing, listing.newest);
+    segment.staged = request->staged;
+    segment.staged_count = request->staged_count;
+    TRY(delta_state_replay(job->store, &segment, job->arena, job->diag, out));
+    segment.checkpoint = (struct delta_checkpoint){.version = segment.version - 1};
+    status timed = delta_replay(&segment, &infos, job->diag);
+    if (timed.code == STATUS_NOT_FOUND)
+        diag_reset(job->diag);
+    else
+        TRY(timed);
+    return delta_protocol_check(out->protocol, true, job->diag);
+}
+
+static status find_start(struct delta_job *job, struct delta_state *out)
+{
+    const struct delta_request *request = job->request;
+    *out = request->state;
+    if (out->version >= 0 && request->from != DELTA_BY_PATH)
+        return OK;
+    TRY(read_newest(job, out));
+    if (request->from == DELTA_BY_PATH) {
+        if (out->version != request->state.version || request->state.must_rebuild)
+            return FAIL(job->diag, COMMIT_FAILED,
+                        "the Delta log is at version %" PRId64 ", which tarn has not read yet. "
+                        "`tarn table adopt` waits for that",
+                        out->version);
+        return OK;
+    }
+    job->takes_up_log = out->version >= 0;
+    if (job->takes_up_log && !is_own(out, request->table->uuid)) /* P2 */
+        return FAIL(job->diag, ILLEGAL_ARGUMENT,
+                    "the folder %.*s/" DELTA_LOG
+                    " has the log of another table. Import that table, "
+                    "or delete the folder",
+                    STR_ARG(str_cut(job->store->location, 300)));
+    return OK;
+}
+
+static const char *operation_of(const struct delta_job *job)
+{
+    const struct delta_request *request = job->request;
+    const struct table_snapshot *current = request->table->current;
+    int64_t before = delta_number(request->snapshot, "snapshot-id", -1);
+    if (request->state.version < 0)
+        return "CONVERT";
+    if (current == NULL ? before == -1 : current->id == before)
+        return schema_same(request->schema, request->table->schema) ? "SET TBLPROPERTIES"
+                                                                    : "CHANGE COLUMN";
+    if (current != NULL &&
+        current->sequence_number < delta_number(request->snapshot, "sequence-number", 0))
+        return "RESTORE";
+    if (current == NULL || current->parent_id != before)
+        return "WRITE";
+    return str_is(current->operation, "replace")  ? "OPTIMIZE"
+           : str_is(current->operation, "delete") ? "DELETE"
+                                                  : "WRITE";
+}
+
+static status write_info(struct delta_job *job, struct str uuid)
+{
+    const struct table_snapshot *current = job->request->table->current;
+    const char *operation = operation_of(job);
+    job->changes_data = strcmp(operation, "OPTIMIZE") != 0;
+    buf_str(&job->text, STR("{\"commitInfo\":{"));
+    if (job->request->to == DELTA_BY_CATALOG ||
+        delta_is_on(&job->state, "delta.enableInCommitTimestamps"))
+        buf_printf(&job->text, "\"inCommitTimestamp\":%" PRId64 ",", job->state.timestamp_ms);
+    buf_printf(
+        &job->text,
+        "\"timestamp\":%" PRId64 ",\"operation\":\"%s\",\"operationParameters\":{},"
+        "\"engineInfo\":\"tarn\",\"txnId\":\"%.*s\",\"tags\":{\"iceberg.snapshot-id\":\"%" PRId64
+        "\"}}}",
+        job->state.timestamp_ms, operation, STR_ARG(uuid), current == NULL ? -1 : current->id);
+    return delta__end_line(job);
+}
+
+static status check_effect(const struct delta_job *job)
+{
+    if (job->changes_data && job->removed > 0 && !job->takes_up_log &&
+        delta_is_on(&job->state, "delta.appendOnly"))
+        return FAIL(job->diag, ILLEGAL_ARGUMENT,
+                    "the commit removes rows, and delta.appendOnly is true");
+    if (!job->changes_data && job->added > 0 && delta_is_on(&job->state, "delta.enableRowTracking"))
+        return FAIL(job->diag, ILLEGAL_ARGUMENT,
+                    "a compaction would give rows new ids, and delta.enableRowTracking is true");
+    return OK;
+}
+
+static status write_change(struct delta_job *job)
+{
+    const struct delta_request *request = job->request;
+    const struct table_snapshot *current = request->table->current;
+    TRY(delta__define_table(job));
+    bool is_same =
+        request->state.version >= 0 &&
+        (current == NULL ? -1 : current->id) == delta_number(request->snapshot, "snapshot-id", -1);
+    if (is_same && job->schema_defect.size == 0)
+        return OK;
+    TRY(delta__find_changes(job));
+    if (job->schema_defect.size > 0 && job->keeps_files)
+        return FAIL(job->diag, ILLEGAL_ARGUMENT, "%.*s", STR_ARG(job->schema_defect));
+    /* A rollback, or a writer with the old schema, may still bring such files. */
+    job->state.checks_footers |= job->schema_defect.size > 0;
+    TRY(delta__write_files(job));
+    return check_effect(job);
+}
+
+static status keep_former(struct delta_job *job)
+{
+    const struct json *name;
+    struct str text;
+    struct buf list;
+    if (job->former.size == 0)
+        return OK;
+    for (struct json_iter iter = json_iter(job->state.former); json_next(&iter, NULL, &name);)
+        if (json_as_str(name, &text))
+            delta__note_former(job, text);
+    TRY(buf_finish(&job->former, "the names of dropped columns", job->diag));
+    buf_init(&list, job->arena, DELTA_ACTION_BYTES_MAX);
+    buf_printf(&list, "[%.*s]", STR_ARG(str_from_pos(buf_view(&job->former), 1)));
+    return delta_parse_buf(&list, job->diag, &job->state.former);
+}
+
+static status write_updates(struct delta_job *job, const struct delta_state *before,
+                            struct str *out)
+{
+    const struct delta_request *request = job->request;
+    const struct json *configuration = delta_configuration(&job->state);
+    struct buf updates, mapping;
+    buf_init(&updates, job->arena, DELTA_ACTION_BYTES_MAX);
+    mapping = updates;
+    delta_update_settings(configuration, delta_configuration(before), request->table->properties,
+                          &updates);
+    /* The files of Delta's writers have no field ids. */
+    if (request->to > DELTA_CLOSED && job->state.metadata != before->metadata) {
+        delta_write_mapping(&job->columns, configuration, &mapping);
+        delta_update_property(DELTA_NAME_MAPPING, buf_view(&mapping), &updates);
+    }
+    *out = buf_view(&updates);
+    TRY(buf_finish(&mapping, "a name mapping", job->diag));
+    return buf_finish(&updates, "the settings of a Delta table", job->diag);
+}
+
+/* P1 */
+static status publish_now(struct delta_job *job, uint64_t *out_bytes)
+{
+    struct str location =
+        delta_log_file(job->store->location, job->state.version, ".json", job->arena);
+    status put = delta__store_text(job, location, out_bytes);
+    if (put.code != STATUS_ALREADY_EXISTS)
+        return is_ok(put) ? job->store->keep(job->store, job->diag) : put;
+    diag_reset(job->diag);
+    return FAIL(job->diag, COMMIT_FAILED, "a writer by path has just made version %" PRId64,
+                job->state.version);
+}
+
+static status write_commit(struct delta_job *job, struct delta_prepared *out)
+{
+    struct delta_store *store = job->store;
+    struct delta_state before;
+    char uuid[UUID_TEXT_SIZE];
+    TRY(find_start(job, &before));
+    job->state = before;
+    job->state.version++;
+    job->state.timestamp_ms = i64_max(store->now_ms, before.timestamp_ms + 1);
+    job->features = before.protocol == NULL ? 0 : delta_features_of(before.protocol);
+    uuid_format(uuid_v4(&store->prng), uuid);
+    job->name = arena_printf(job->arena, "%020" PRId64 ".%.*s.json", job->state.version,
+                             UUID_TEXT_SIZE, uuid);
+    if (job->name.data == NULL)
+        return delta_exhausted(job->diag);
+    TRY(write_info(job, (struct str){uuid, sizeof(uuid)}));
+    if (job->request->to != DELTA_OFF)
+        TRY(write_change(job));
+    TRY(delta__write_definition(job, &before));
+    TRY(keep_former(job));
+    *out = (struct delta_prepared){.state = job->state, .name = STR("")};
+    TRY(write_updates(job, &before, &out->updates));
+    if (job->request->from == DELTA_BY_PATH)
+        return publish_now(job, &out->size_bytes);
+    out->name = job->name;
+    return delta__store_text(job, delta_staged_file(store->location, job->name, job->arena),
+                             &out->size_bytes);
+}
+
+status delta_prepare(struct delta_store *store, const struct delta_request *request,
+                     struct arena *arena, struct diag *diag, struct delta_prepared *out)
+{
+    struct delta_job job = {.store = store,
+                            .request = request,
+                            .arena = arena,
+                            .diag = diag,
+                            .schema_defect = STR(""),
+                            .touched = {store->allocator, sizeof(struct touched)},
+                            .vectors.store = store};
+    arena_init(&job.text_arena, store->allocator, DELTA_ARENA_BYTES_MAX);
+    buf_init(&job.text, &job.text_arena, 2 * (size_t)DELTA_ACTION_BYTES_MAX);
+    buf_init(&job.former, arena, DELTA_ACTION_BYTES_MAX);
+    status result = write_commit(&job, out);
+    delta_vectors_deinit(&job.vectors);
+    id_set_deinit(&job.touched);
+    arena_deinit(&job.text_arena);
+    return result;
+}

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * prepare.h - writes the Delta commit for a commit to an Iceberg table, before that is made.
+ *
+ * The file is staged, so no reader sees it. The catalog ratifies it in the log entry of the Iceberg
+ * commit, and publishes it afterwards.
+ */
+#include "table/delta/state.h"
+
+struct delta_request {
+    const struct table *table; /* as it will be */
+    /* As it is. All three may be NULL. */
+    const struct json *snapshot, *properties;
+    const struct schema *schema;
+    enum delta_mode from, to;
+    struct delta_state state; /* version -1: the catalog knows of no log */
+    const struct delta_staged *staged;
+    size_t staged_count;
+};
+struct delta_prepared {
+    struct delta_state state;
+    struct str name; /* of the staged file; empty: the commit is published already */
+    uint64_t size_bytes;
+    struct str updates; /* that the table needs besides, as a list (settings.h) */
+};
+
+/* ILLEGAL_ARGUMENT: Delta's readers would misread the table, and the message says why.
+ * COMMIT_FAILED: a table that is adopted has a newer version. */
+status delta_prepare(struct delta_store *store, const struct delta_request *request,
+                     struct arena *arena, struct diag *diag, struct delta_prepared *out);

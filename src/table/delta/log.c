@@ -1,0 +1,261 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * log.c - see log.h.
+ */
+#include "table/delta/log.h"
+
+#include "table/delta/id_set.h"
+
+enum { PART_DIGITS = 10, HINT_BYTES_MAX = 16 << 20, KEPT_BYTES = 1 << 16 };
+
+/* --- listing --- */
+
+struct lister {
+    struct delta_store *store;
+    struct arena *arena;
+    struct delta_listing *listing;
+    size_t capacity;
+    int64_t first_commit, last_commit; /* of the last run without a gap */
+    /* The parts of the checkpoints of one version, which may have been written several times. */
+    int64_t parts_version;
+    struct part {
+        uint64_t of;
+        struct str location;
+    } *parts;
+    size_t part_count, part_capacity;
+};
+
+static status add_checkpoint(struct lister *lister, int64_t version, uint64_t of, struct diag *diag)
+{
+    struct delta_listing *listing = lister->listing;
+    size_t count = 0;
+    for (size_t i = 0; i < lister->part_count; i++)
+        count += lister->parts[i].of == of;
+    if (count != of || (listing->checkpoint_count > 0 &&
+                        listing->checkpoints[listing->checkpoint_count - 1].version == version))
+        return OK;
+    struct str *files = ARENA_ARRAY(lister->arena, struct str, count);
+    if (files == NULL || !ARENA_GROW(lister->arena, listing->checkpoints, listing->checkpoint_count,
+                                     lister->capacity))
+        return delta_exhausted(diag);
+    for (size_t i = 0, at = 0; i < lister->part_count; i++)
+        if (lister->parts[i].of == of)
+            files[at++] = lister->parts[i].location;
+    listing->checkpoints[listing->checkpoint_count++] =
+        (struct delta_checkpoint){version, files, count};
+    return OK;
+}
+
+/* `rest` follows "<version>.checkpoint.". False: it is no checkpoint's. */
+static bool read_part(struct str rest, uint64_t *out_part, uint64_t *out_of)
+{
+    struct uuid uuid;
+    struct str first, second;
+    *out_part = *out_of = 1;
+    if (str_is(rest, "parquet"))
+        return true;
+    if (!str_split(&rest, '.', &first))
+        return false;
+    if (uuid_parse(first, &uuid))
+        return str_is(rest, "parquet") || str_is(rest, "json");
+    return first.size == PART_DIGITS && str_to_u64(first, out_part) &&
+           str_split(&rest, '.', &second) && second.size == PART_DIGITS &&
+           str_to_u64(second, out_of) && str_is(rest, "parquet") && *out_part >= 1 &&
+           *out_part <= *out_of;
+}
+
+static status take_entry(void *context, const struct delta_entry *entry, struct diag *diag)
+{
+    struct lister *lister = context;
+    struct str rest = entry->name, prefix = STR(".checkpoint.");
+    uint64_t part = 0, of = 0;
+    int64_t version = 0;
+    if (str_starts(rest, STR("_"))) /* all versions come before */
+        return (status){STATUS_CANCELLED};
+    if (!delta_take_version(&rest, &version))
+        return OK;
+    if (str_is(rest, ".json")) {
+        if (lister->first_commit < 0 || version != lister->last_commit + 1)
+            lister->first_commit = version;
+        lister->last_commit = version;
+    }
+    /* A writer that failed may have left an empty file. */
+    if (!str_starts(rest, prefix) || entry->bytes == 0 ||
+        !read_part(str_from_pos(rest, prefix.size), &part, &of))
+        return OK;
+    if (version != lister->parts_version)
+        lister->part_count = 0;
+    lister->parts_version = version;
+    struct str location = arena_printf(lister->arena, "%.*s/" DELTA_LOG "/%.*s",
+                                       STR_ARG(lister->store->location), STR_ARG(entry->name));
+    if (location.data == NULL ||
+        !ARENA_GROW(lister->arena, lister->parts, lister->part_count, lister->part_capacity))
+        return delta_exhausted(diag);
+    lister->parts[lister->part_count++] = (struct part){of, location};
+    return part == of ? add_checkpoint(lister, version, of, diag) : OK;
+}
+
+status delta_log_list(struct delta_store *store, struct arena *arena, struct diag *diag,
+                      struct delta_listing *out)
+{
+    struct lister lister = {store, arena, out, .first_commit = -1, .last_commit = -1};
+    struct str folder = arena_printf(arena, "%.*s/" DELTA_LOG, STR_ARG(store->location));
+    *out = (struct delta_listing){.oldest = -1};
+    if (folder.data == NULL)
+        return delta_exhausted(diag);
+    TRY(store->list(store, folder, take_entry, &lister, diag));
+    out->newest = lister.last_commit;
+    if (out->checkpoint_count > 0)
+        out->newest = i64_max(out->newest, out->checkpoints[out->checkpoint_count - 1].version);
+    int64_t first = out->newest == lister.last_commit ? lister.first_commit : out->newest + 1;
+    for (size_t i = out->checkpoint_count; i > 0 && out->checkpoints[i - 1].version >= first - 1;
+         i--)
+        out->oldest = out->checkpoints[i - 1].version;
+    if (first == 0)
+        out->oldest = 0;
+    return OK;
+}
+
+status delta_log_newest(struct delta_store *store, int64_t known, struct arena *arena,
+                        struct diag *diag, int64_t *out)
+{
+    /* Commits have no gaps, so the steps may grow and shrink. */
+    for (int64_t step = 1; step > 0 && known < INT64_MAX / 4;) {
+        bool exists = false;
+        TRY(delta_exists(store, delta_log_file(store->location, known + step, ".json", arena), diag,
+                         &exists));
+        known += exists ? step : 0;
+        step = exists ? step * 2 : step / 2;
+    }
+    *out = known;
+    return OK;
+}
+
+/* --- segments --- */
+
+struct delta_segment delta_segment_in(const struct delta_listing *listing, int64_t version)
+{
+    struct delta_segment segment = {.version = version, .checkpoint.version = -1};
+    for (size_t i = 0; i < listing->checkpoint_count && listing->checkpoints[i].version <= version;
+         i++)
+        segment.checkpoint = listing->checkpoints[i];
+    return segment;
+}
+
+/* The hint may be missing, damaged or old, or name another kind of checkpoint. */
+static status follow_hint(struct delta_store *store, int64_t version, struct arena *arena,
+                          struct diag *diag, struct delta_checkpoint *out)
+{
+    struct str hint =
+        arena_printf(arena, "%.*s/" DELTA_LOG "/_last_checkpoint", STR_ARG(store->location));
+    struct str *file = ARENA_NEW(arena, struct str);
+    const struct json *json = NULL;
+    bool exists = false;
+    if (hint.data == NULL || file == NULL)
+        return delta_exhausted(diag);
+    if (!is_ok(store->reader.read(&store->reader, hint, HINT_BYTES_MAX, arena, NULL, &hint)) ||
+        !is_ok(delta_parse(hint, arena, NULL, &json)))
+        return OK;
+    int64_t hinted = delta_number(json, "version", -1);
+    if (hinted < 0 || hinted > version || hinted > INT64_MAX / 2)
+        return OK;
+    *file = delta_log_file(store->location, hinted, ".checkpoint.parquet", arena);
+    TRY(delta_exists(store, *file, diag, &exists));
+    if (exists)
+        *out = (struct delta_checkpoint){hinted, file, 1};
+    return OK;
+}
+
+status delta_segment_find(struct delta_store *store, int64_t version, struct arena *arena,
+                          struct diag *diag, struct delta_segment *out)
+{
+    struct delta_listing listing;
+    *out = (struct delta_segment){.version = version, .checkpoint.version = -1};
+    TRY(follow_hint(store, version, arena, diag, &out->checkpoint));
+    if (out->checkpoint.version >= 0)
+        return OK;
+    TRY(delta_log_list(store, arena, diag, &listing));
+    *out = delta_segment_in(&listing, version);
+    return OK;
+}
+
+/* --- replay --- */
+
+struct replay {
+    const struct delta_reading *reading;
+    struct id_set seen;
+    bool is_in_checkpoint;
+};
+
+static struct hash128 id_of(const struct delta_action *action)
+{
+    const struct json *vector = action->vector;
+    uint64_t seed = (uint64_t)action->kind + 1;
+    switch ((int)action->kind) {
+    case DELTA_TXN: return hash128(delta_text(action->body, "appId"), seed);
+    case DELTA_DOMAIN: return hash128(delta_text(action->body, "domain"), seed);
+    case DELTA_ADD:
+    case DELTA_REMOVE:
+        if (vector == NULL)
+            return delta_key_id(action->key);
+        seed = str_hash(delta_text(vector, "storageType")) +
+               (uint64_t)delta_number(vector, "offset", -1);
+        return hash128(action->key, hash128(delta_text(vector, "pathOrInlineDv"), seed).low);
+    default: return hash128(STR(""), seed);
+    }
+}
+
+static status take_if_newest(void *context, const struct delta_action *action, struct diag *diag)
+{
+    struct replay *replay = context;
+    bool is_newest = true;
+    if (!replay->is_in_checkpoint)
+        TRY(id_set_add(&replay->seen, id_of(action), diag, NULL, &is_newest));
+    else if (replay->seen.count > 0)
+        is_newest = id_set_find(&replay->seen, id_of(action)) == NULL;
+    if (!is_newest || (replay->reading->kinds >> action->kind & 1) == 0)
+        return OK;
+    return replay->reading->take(replay->reading->context, action, diag);
+}
+
+static bool wants(void *context, struct str key)
+{
+    const struct delta_reading *reading = ((struct replay *)context)->reading;
+    return reading->wants(reading->context, key);
+}
+
+static struct str commit_of(const struct delta_segment *segment, struct str table, int64_t version,
+                            struct arena *arena)
+{
+    for (size_t i = 0; i < segment->staged_count; i++)
+        if (segment->staged[i].version == version)
+            return delta_staged_file(table, segment->staged[i].name, arena);
+    return delta_log_file(table, version, ".json", arena);
+}
+
+status delta_replay(const struct delta_segment *segment, const struct delta_reading *reading,
+                    struct diag *diag)
+{
+    struct delta_store *store = reading->store;
+    struct replay replay = {.reading = reading, .seen.allocator = store->allocator};
+    struct delta_reading all = *reading;
+    struct arena arena;
+    status result = OK;
+    all.wants = reading->wants == NULL ? NULL : wants;
+    all.take = take_if_newest;
+    all.context = &replay;
+    all.kinds |= (reading->kinds >> DELTA_ADD & 1) << DELTA_REMOVE;
+    arena_init(&arena, store->allocator, DELTA_ARENA_BYTES_MAX);
+    for (int64_t at = segment->version; at > segment->checkpoint.version && is_ok(result); at--) {
+        arena_rewind(&arena, KEPT_BYTES);
+        result = delta_read_commit(&all, commit_of(segment, store->location, at, &arena), diag);
+    }
+    replay.is_in_checkpoint = true;
+    all.kinds = reading->kinds;
+    for (size_t i = 0; i < segment->checkpoint.file_count && is_ok(result); i++)
+        result = delta_read_checkpoint(&all, segment->checkpoint.files[i], diag);
+    arena_deinit(&arena);
+    id_set_deinit(&replay.seen);
+    /* Work that was stopped from outside has a message. */
+    return result.code == STATUS_CANCELLED && diag->count == 0 ? OK : result;
+}

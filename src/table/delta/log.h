@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * log.h - the folder _delta_log: which versions it has, and the state of the table at one of them.
+ */
+#include "table/delta/actions.h"
+
+struct delta_checkpoint {
+    int64_t version; /* -1: none */
+    const struct str *files;
+    size_t file_count;
+};
+struct delta_listing {
+    int64_t newest;                       /* -1: the log is empty */
+    int64_t oldest;                       /* that can be replayed, as can all after it; or -1 */
+    struct delta_checkpoint *checkpoints; /* those with all their parts, ascending */
+    size_t checkpoint_count;
+};
+status delta_log_list(struct delta_store *store, struct arena *arena, struct diag *diag,
+                      struct delta_listing *out);
+/* The last version from `known` on that has a commit. It lists nothing. */
+status delta_log_newest(struct delta_store *store, int64_t known, struct arena *arena,
+                        struct diag *diag, int64_t *out);
+
+/* A commit that may not be published yet. */
+struct delta_staged {
+    int64_t version;
+    struct str name;
+};
+/* The files that give one version. */
+struct delta_segment {
+    int64_t version;
+    struct delta_checkpoint checkpoint;
+    const struct delta_staged *staged;
+    size_t staged_count;
+};
+struct delta_segment delta_segment_in(const struct delta_listing *listing, int64_t version);
+/* Lists the folder only if _last_checkpoint does not help. INT64_MAX: the newest checkpoint. */
+status delta_segment_find(struct delta_store *store, int64_t version, struct arena *arena,
+                          struct diag *diag, struct delta_segment *out);
+
+/*
+ * Gives `reading` the actions that count at the segment's version, the newest first: one protocol,
+ * one metaData, and the last action on each file, application and domain. `take` may end the
+ * replay with CANCELLED; it then succeeds. Memory follows the commits since the checkpoint.
+ */
+status delta_replay(const struct delta_segment *segment, const struct delta_reading *reading,
+                    struct diag *diag);

@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * paths.c - see paths.h.
+ */
+#include "table/delta/paths.h"
+
+#include "base/percent.h"
+
+#include <inttypes.h>
+
+enum { VERSION_DIGITS = 20 };
+
+static bool is_alphanumeric(char c)
+{
+    return ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || (c >= '0' && c <= '9');
+}
+
+/* The size of "s3" in "s3://..."; 0: there is no scheme. */
+static size_t scheme_size(struct str path)
+{
+    size_t size = 0;
+    while (size < path.size && is_alphanumeric(path.data[size]))
+        size++;
+    return str_starts(str_from_pos(path, size), STR(":/")) ? size : 0;
+}
+
+bool delta_key_is_inside(struct str key)
+{
+    return !str_starts(key, STR("/")) && scheme_size(key) == 0;
+}
+
+struct place {
+    struct str scheme, rest;
+};
+
+static struct place place_of(struct str location)
+{
+    static const char *const aliases[][2] = {
+        {"", "file"}, {"s3a", "s3"}, {"s3n", "s3"}, {"abfs", "abfss"}};
+    size_t size = scheme_size(location);
+    struct place place = {str_slice(location, 0, size), str_from_pos(location, size + (size > 0))};
+    for (size_t i = 0; i < COUNTOF(aliases); i++)
+        if (str_is(place.scheme, aliases[i][0]))
+            place.scheme = str_from(aliases[i][1]);
+    while (str_starts(place.rest, STR("/")))
+        place.rest = str_from_pos(place.rest, 1);
+    return place;
+}
+
+struct str delta_key_of_location(struct str table, struct str location, struct arena *arena)
+{
+    struct place folder = place_of(table), file = place_of(location);
+    struct str below = str_from_pos(file.rest, folder.rest.size);
+    if (str_eq(folder.scheme, file.scheme) && str_starts(file.rest, folder.rest) &&
+        str_starts(below, STR("/")) && delta_key_is_inside(str_from_pos(below, 1)))
+        return str_from_pos(below, 1);
+    return arena_printf(arena, "%.*s://%s%.*s", STR_ARG(file.scheme),
+                        str_is(file.scheme, "file") ? "/" : "", STR_ARG(file.rest));
+}
+
+struct str delta_key_of_path(struct str table, struct str path, struct arena *arena)
+{
+    bool is_relative = delta_key_is_inside(path);
+    if (str_find(path, '%') >= 0)
+        path = percent_decode(arena, path);
+    while (is_relative && path.data != NULL && str_starts(path, STR("./")))
+        path = str_from_pos(path, 2);
+    if (path.data == NULL || (is_relative && delta_key_is_inside(path)))
+        return path;
+    /* A relative path that looks absolute once it is decoded is still relative. */
+    if (is_relative)
+        path = arena_printf(arena, "%.*s/%.*s", STR_ARG(table), STR_ARG(path));
+    return path.data == NULL ? path : delta_key_of_location(table, path, arena);
+}
+
+struct str delta_location_of_key(struct str table, struct str key, struct arena *arena)
+{
+    if (key.data == NULL || !delta_key_is_inside(key))
+        return key;
+    return arena_printf(arena, "%.*s/%.*s", STR_ARG(table), STR_ARG(key));
+}
+
+void delta_write_path(struct buf *out, struct str key)
+{
+    size_t scheme = scheme_size(key);
+    buf_byte(out, '"');
+    for (size_t i = 0; i < key.size; i++) {
+        char c = key.data[i];
+        if (is_alphanumeric(c) || str_find(STR("-_.~/=@"), c) >= 0 || (i > 0 && i == scheme))
+            buf_byte(out, c);
+        else
+            percent_escape(out, c);
+    }
+    buf_byte(out, '"');
+}
+
+struct str delta_log_file(struct str table, int64_t version, const char *ending,
+                          struct arena *arena)
+{
+    return arena_printf(arena, "%.*s/" DELTA_LOG "/%020" PRId64 "%s", STR_ARG(table), version,
+                        ending);
+}
+
+struct str delta_staged_file(struct str table, struct str name, struct arena *arena)
+{
+    return arena_printf(arena, "%.*s/" DELTA_LOG "/" DELTA_STAGED "/%.*s", STR_ARG(table),
+                        STR_ARG(name));
+}
+
+bool delta_take_version(struct str *name, int64_t *out)
+{
+    uint64_t version = 0;
+    if (name->size < VERSION_DIGITS || !str_to_u64(str_slice(*name, 0, VERSION_DIGITS), &version) ||
+        version > INT64_MAX / 2)
+        return false;
+    *name = str_from_pos(*name, VERSION_DIGITS);
+    *out = (int64_t)version;
+    return true;
+}
+
+bool delta_is_staged_name(struct str name, int64_t version)
+{
+    struct uuid uuid;
+    int64_t named = -1;
+    return delta_take_version(&name, &named) && named == version && str_starts(name, STR(".")) &&
+           str_is(str_from_pos(name, 1 + UUID_TEXT_SIZE), ".json") &&
+           uuid_parse(str_slice(name, 1, 1 + UUID_TEXT_SIZE), &uuid);
+}
+
+bool delta_is_vector_file(struct str name)
+{
+    struct str base = str_from_pos(name, (size_t)(str_rfind(name, '/') + 1));
+
+    return str_starts(base, STR("deletion_vector_")) && str_ends(base, STR(".bin")) &&
+           str_find(name, '/') == str_rfind(name, '/');
+}
+
+bool delta_is_own_file(struct str name)
+{
+    return str_starts(name, STR(DELTA_LOG "/")) || str_starts(name, STR(DELTA_VECTORS "/")) ||
+           str_starts(name, STR("_change_data/")) || delta_is_vector_file(name);
+}
+
+bool delta_is_data_file(struct str name)
+{
+    enum { RANDOM_PREFIX = 2 };
+    struct str part = STR("");
+
+    while (str_split(&name, '/', &part) && name.size > 0)
+        if (str_starts(part, STR("_")) || (part.size != RANDOM_PREFIX && str_find(part, '=') < 0))
+            return false;
+    return str_ends(part, STR(".parquet")) && !str_starts(part, STR("_"));
+}

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * paths.h - the names of a table's files in both formats.
+ *
+ * Delta's paths are URIs, mostly relative to the table. Iceberg's are absolute and not encoded, and
+ * writers spell their beginnings differently. A file's `key` is the same for all spellings: its
+ * decoded path, relative if the file lies in the table's folder.
+ *
+ * Results are in the arena or borrowed; data == NULL: no memory.
+ */
+#include "table/delta/store.h"
+
+#define DELTA_LOG "_delta_log"
+#define DELTA_STAGED "_staged_commits"
+/* Delta's VACUUM and Iceberg's removal of orphans pass over folders that begin with '_'. */
+#define DELTA_VECTORS "_vectors"
+#define DELTA_ICEBERG_FOLDER "_iceberg"
+
+struct str delta_key_of_path(struct str table, struct str path, struct arena *arena);
+struct str delta_key_of_location(struct str table, struct str location, struct arena *arena);
+bool delta_key_is_inside(struct str key);
+static inline struct hash128 delta_key_id(struct str key)
+{
+    return hash128(key, 0);
+}
+struct str delta_location_of_key(struct str table, struct str key, struct arena *arena);
+/* As a JSON string. */
+void delta_write_path(struct buf *out, struct str key);
+
+/* A file in the log's folder: the version's twenty digits, then `ending`. */
+struct str delta_log_file(struct str table, int64_t version, const char *ending,
+                          struct arena *arena);
+struct str delta_staged_file(struct str table, struct str name, struct arena *arena);
+/* Takes the twenty digits from the beginning of a name. False: it has none. */
+bool delta_take_version(struct str *name, int64_t *out);
+/* Whether the name is <version>.<uuid>.json. */
+bool delta_is_staged_name(struct str name, int64_t version);
+
+/* For the names of files below a table's folder. Deeper down there may be another table, and random
+ * prefixes make one level. */
+bool delta_is_vector_file(struct str name);
+/* Whether only the Delta log needs it. */
+bool delta_is_own_file(struct str name);
+/* Whether it is a data file as Delta's writers name and place them. */
+bool delta_is_data_file(struct str name);

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * settings.c - see settings.h.
+ */
+#include "table/delta/settings.h"
+
+static bool is_setting(struct str key, const struct json *value)
+{
+    return str_starts(key, STR("delta.")) && json_is(value, JSON_STRING);
+}
+
+void delta_update_settings(const struct json *configuration, const struct json *before,
+                           const struct json *properties, struct buf *updates)
+{
+    const struct json *value;
+    struct str key;
+    size_t count = 0;
+    for (struct json_iter iter = json_iter(configuration); json_next(&iter, &key, &value);) {
+        const struct json *property = json_get_str(properties, key);
+        if (!is_setting(key, value) || (property != NULL && json_equal(value, property)))
+            continue;
+        buf_str(updates,
+                count++ == 0 ? STR(",{\"action\":\"set-properties\",\"updates\":{") : STR(","));
+        json_write_string(updates, key);
+        buf_byte(updates, ':');
+        json_write(updates, value);
+    }
+    buf_str(updates, count > 0 ? STR("}}") : STR(""));
+    count = 0;
+    for (struct json_iter iter = json_iter(before); json_next(&iter, &key, &value);) {
+        if (!is_setting(key, value) || !json_is_null(json_get_str(configuration, key)))
+            continue;
+        buf_str(updates,
+                count++ == 0 ? STR(",{\"action\":\"remove-properties\",\"removals\":[") : STR(","));
+        json_write_string(updates, key);
+    }
+    buf_str(updates, count > 0 ? STR("]}") : STR(""));
+}
+
+void delta_update_property(const char *name, struct str value, struct buf *updates)
+{
+    buf_printf(updates, ",{\"action\":\"set-properties\",\"updates\":{\"%s\":", name);
+    json_write_string(updates, value);
+    buf_str(updates, STR("}}"));
+}
+
+status delta_mapping_of(const struct table *table, struct arena *arena, struct diag *diag,
+                        const struct json **out)
+{
+    struct str text = table_property(table, DELTA_NAME_MAPPING);
+    *out = NULL;
+    if (text.size == 0)
+        return OK;
+    return delta_blame(delta_parse(text, arena, diag, out), STR(DELTA_NAME_MAPPING), diag);
+}

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * store.c - see store.h.
+ */
+#include "table/delta/store.h"
+
+status delta_exists(struct delta_store *store, struct str location, struct diag *diag, bool *out)
+{
+    uint64_t size = 0;
+    if (location.data == NULL)
+        return delta_exhausted(diag);
+    status result = store->size(store, location, diag, &size);
+    *out = is_ok(result);
+    if (result.code != STATUS_NOT_FOUND)
+        return result;
+    diag_reset(diag);
+    return OK;
+}
+
+static status read_source(struct parquet_source *self, uint64_t offset, size_t size,
+                          struct arena *arena, struct diag *diag, struct str *out)
+{
+    struct delta_source *source = CONTAINER_OF(self, struct delta_source, base);
+    return source->store->read_range(source->store, source->location, offset, size, arena, diag,
+                                     out);
+}
+
+struct delta_source delta_source_of(struct delta_store *store, struct str location, uint64_t size)
+{
+    return (struct delta_source){{read_source, size}, store, location};
+}
+
+status delta_blame(status result, struct str location, struct diag *diag)
+{
+    enum { SHOWN_MAX = 200 };
+    char why[DIAG_TEXT];
+    if (status_class_of(result.code) != CLASS_INVALID || result.code == STATUS_ILLEGAL_ARGUMENT)
+        return result;
+    struct str text = str_cut(str_from(diag_message(diag, result.code)), sizeof(why));
+    memcpy(why, text.data, text.size);
+    location = str_from_pos(location, (size_t)(str_rfind(location, '/') + 1));
+    diag_reset(diag);
+    return FAIL(diag, ILLEGAL_ARGUMENT, "cannot read %.*s: %.*s",
+                STR_ARG(str_cut(location, SHOWN_MAX)), (int)text.size, why);
+}

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * store.h - what this folder needs from outside: the files of one table, threads, time and chance.
+ *
+ * Locations are spelled as the table's metadata has them. All but `each` may be called by the
+ * functions that `each` runs.
+ */
+#include "table/iceberg/snapshot_write.h"
+#include "table/parquet/cells.h"
+
+struct delta_entry {
+    struct str name; /* below the folder; borrowed during the call */
+    uint64_t bytes;
+    int64_t modified_ms;
+};
+/* CANCELLED ends the listing, which then succeeds. */
+typedef status delta_take_entry(void *context, const struct delta_entry *entry, struct diag *diag);
+typedef status delta_each(void *context, size_t index, struct diag *diag);
+
+struct delta_piece {
+    struct str bytes;
+    struct str source; /* not empty: the piece is this whole file, of `bytes.size` bytes */
+};
+
+struct delta_store {
+    struct lake_reader reader; /* NOT_FOUND, TOO_LARGE */
+    status (*read_range)(struct delta_store *self, struct str location, uint64_t offset,
+                         size_t size, struct arena *arena, struct diag *diag, struct str *out);
+    status (*size)(struct delta_store *self, struct str location, struct diag *diag, uint64_t *out);
+    /* The files at any depth, ordered by the bytes of their names. */
+    status (*list)(struct delta_store *self, struct str folder, delta_take_entry *take,
+                   void *context, struct diag *diag);
+    /* ALREADY_EXISTS: there is a file with other bytes. The caller of this folder makes the new
+     * files durable, or removes them. */
+    status (*put_new)(struct delta_store *self, struct str location,
+                      const struct delta_piece *pieces, size_t count, struct diag *diag);
+    status (*replace)(struct delta_store *self, struct str location, struct str bytes,
+                      struct diag *diag);
+    /* Makes all new files durable now. They are never taken back. */
+    status (*keep)(struct delta_store *self, struct diag *diag);
+    status (*remove)(struct delta_store *self, const struct str *locations, size_t count,
+                     struct diag *diag);
+    /* Calls `each` for all indexes, maybe side by side, until one fails. */
+    status (*each)(struct delta_store *self, size_t count, delta_each *each, void *context,
+                   struct diag *diag);
+    /* Hears how far long work has come, and may end it. May be NULL. */
+    status (*progress)(struct delta_store *self, int64_t version, uint64_t files,
+                       struct diag *diag);
+    struct allocator *allocator;
+    struct prng prng;
+    int64_t now_ms;
+    struct str location; /* of the table, without a slash at its end */
+};
+
+/* The budget of one arena in this folder. */
+#define DELTA_ARENA_BYTES_MAX ((size_t)2 << 30)
+
+static inline status delta_exhausted(struct diag *diag)
+{
+    return FAIL(diag, NOMEM, "no memory for the Delta log of a table");
+}
+
+static inline status delta_put(struct delta_store *store, struct str location, struct str bytes,
+                               struct diag *diag)
+{
+    return location.data == NULL
+               ? delta_exhausted(diag)
+               : store->put_new(store, location, &(struct delta_piece){.bytes = bytes}, 1, diag);
+}
+
+/* store.c */
+status delta_exists(struct delta_store *store, struct str location, struct diag *diag, bool *out);
+struct delta_source {
+    struct parquet_source base;
+    struct delta_store *store;
+    struct str location;
+};
+struct delta_source delta_source_of(struct delta_store *store, struct str location, uint64_t size);
+/* Puts the name of a file before the message of a failure that the file has caused. */
+status delta_blame(status result, struct str location, struct diag *diag);

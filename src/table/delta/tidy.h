@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * tidy.h - keeps a log short: writes a checkpoint, and deletes what its retention lets go.
+ *
+ * It works on the published commits alone, so it may run beside any commit, and twice at once.
+ */
+#include "table/delta/id_set.h"
+#include "table/delta/state.h"
+
+struct delta_tidied {
+    int64_t version;  /* of the newest checkpoint */
+    uint64_t actions; /* in it; 0: it was there already */
+    uint64_t removed_files;
+};
+/* NOT_FOUND: there is no log. ILLEGAL_ARGUMENT. */
+status delta_tidy(struct delta_store *store, struct arena *arena, struct diag *diag,
+                  struct delta_tidied *out);
+
+/* checkpoint.c: writes a classic checkpoint, and _last_checkpoint. */
+status delta_checkpoint_write(struct delta_store *store, const struct delta_segment *segment,
+                              const struct delta_state *state, struct arena *arena,
+                              struct diag *diag, uint64_t *out_actions);
+/* Whether a remove is young enough to keep its file and its vector. */
+bool delta_remove_is_young(const struct delta_store *store, const struct delta_state *state,
+                           const struct json *removal);

@@ -1,0 +1,229 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * commit.c - one Delta commit as a snapshot, and all files of a version as one.
+ *
+ * A commit is read twice: first for the paths that it changes, then for the files that it adds.
+ *
+ * C1  Delta may add a file that the table has, and it is then there once. Looking for each added
+ *     file would make an append cost as much as the table. A file that was written after the last
+ *     commit is not looked for, and one of the last hour only in the newest manifests.
+ */
+#include "table/delta/to_iceberg/old_files.h"
+#include "table/delta/to_iceberg/rules.h"
+
+enum { SMALL_COMMIT_BYTES = 4 << 20, HOUR_MS = 3600 * 1000, NEWEST_SNAPSHOTS = 16 };
+
+struct commit {
+    struct delta_draft *draft;
+    struct delta_state before;
+    struct str location;
+    struct str text; /* data == NULL: it is too large to be kept */
+    struct delta_commit_info info;
+    struct delta_changes changes;
+    size_t added_count, revised_count;
+    bool changes_data;
+    bool is_unclear; /* it names a path more often than a new vector needs */
+    struct delta_snapshot snapshot;
+};
+
+static status read_actions(struct commit *commit, unsigned kinds,
+                           status (*take)(void *context, const struct delta_action *action,
+                                          struct diag *diag))
+{
+    const struct delta_reading reading = {commit->draft->store, kinds, .take = take,
+                                          .context = commit};
+    return commit->text.data != NULL
+               ? delta_read_lines(&reading, commit->text, commit->draft->diag)
+               : delta_read_commit(&reading, commit->location, commit->draft->diag);
+}
+
+/* C1 */
+static void doubt(struct commit *commit, const struct delta_action *add, bool changes_data)
+{
+    int64_t written_ms = delta_number(add->body, "modificationTime", 0);
+    int64_t last_ms = commit->before.timestamp_ms;
+    int64_t *from = &commit->changes.doubted_from;
+    if (!changes_data && commit->changes.removed_count == 0 && written_ms <= last_ms)
+        *from = 0;
+    else if (last_ms == 0 || written_ms < last_ms - HOUR_MS)
+        *from = 0;
+    else if (written_ms <= last_ms)
+        *from = i64_min(*from, commit->draft->table.last_sequence_number - NEWEST_SNAPSHOTS);
+}
+
+static status note_action(void *context, const struct delta_action *action, struct diag *diag)
+{
+    struct commit *commit = context;
+    struct delta_change *change;
+    bool changes_data = true, is_add = action->kind == DELTA_ADD;
+    delta_note_info(action, &commit->info);
+    if (!is_add && action->kind != DELTA_REMOVE)
+        return delta_state_take(&commit->draft->state, action, commit->draft->arena, diag);
+    TRY(id_set_add(&commit->changes.paths, delta_key_id(action->key), diag, (void *)&change, NULL));
+    (void)json_as_bool(json_get(action->body, "dataChange"), &changes_data);
+    int64_t rows = delta_number(action->vector, "cardinality", 0);
+    bool is_revised = change->is_added || change->is_removed;
+    commit->changes_data |= changes_data;
+    commit->is_unclear |= (is_add ? change->is_added : change->is_removed) ||
+                          (is_revised && rows == 0 && change->rows_before == 0);
+    commit->revised_count += is_revised;
+    if (!is_add || !change->is_removed)
+        change->rows_before = rows;
+    *(is_add ? &change->is_added : &change->is_removed) = true;
+    *(is_add ? &commit->added_count : &commit->changes.removed_count) += 1;
+    if (is_add && !is_revised && action->vector == NULL)
+        doubt(commit, action, changes_data);
+    else if (is_add && !changes_data)
+        commit->changes.doubted_from = 0;
+    return OK;
+}
+
+static status add_file(void *context, const struct delta_action *add, struct diag *diag)
+{
+    struct commit *commit = context;
+    const struct delta_change *change = id_set_find(&commit->changes.paths, delta_key_id(add->key));
+    if (change == NULL || !change->is_added)
+        return FAIL(diag, ILLEGAL_ARGUMENT, "a Delta commit has changed while it was read");
+    return delta_snapshot_add(&commit->snapshot, add, change->known);
+}
+
+static const char *operation_of(const struct commit *commit)
+{
+    if (!commit->changes_data)
+        return "replace";
+    if (commit->changes.removed_count == 0)
+        return commit->snapshot.writer.added.position_deletes == 0 ? "append" : "overwrite";
+    return commit->added_count == commit->revised_count ? "delete" : "overwrite";
+}
+
+static status make_snapshot(struct commit *commit)
+{
+    status result = OK;
+    TRY_OUT(result, delta_snapshot_init(&commit->snapshot, commit->draft));
+    TRY_OUT(result, delta_carry_old_files(&commit->snapshot, &commit->changes));
+    TRY_OUT(result, read_actions(commit, 1U << DELTA_ADD, add_file));
+    TRY_OUT(result, delta_snapshot_flush(&commit->snapshot));
+    TRY_OUT(result, delta_snapshot_finish(&commit->snapshot, operation_of(commit)));
+out:
+    delta_snapshot_deinit(&commit->snapshot);
+    return result;
+}
+
+/* --- all files anew --- */
+
+struct rebuild {
+    struct delta_snapshot snapshot;
+    struct id_set paths;
+};
+
+static status add_live_file(void *context, const struct delta_action *add, struct diag *diag)
+{
+    struct rebuild *rebuild = context;
+    bool is_new = false;
+    TRY(id_set_add(&rebuild->paths, delta_key_id(add->key), diag, NULL, &is_new));
+    if (!is_new)
+        return FAIL(diag, ILLEGAL_ARGUMENT, "the Delta log has the file %.*s twice",
+                    STR_ARG(str_cut(add->key, 300)));
+    return delta_snapshot_add(&rebuild->snapshot, add, NULL);
+}
+
+static int64_t total_of(const struct json *parent, const char *name)
+{
+    int64_t total = 0;
+    (void)str_to_i64(delta_text(json_get(parent, "summary"), name), &total);
+    return i64_max(total, 0);
+}
+
+static status replace_all_files(struct delta_draft *draft, const struct delta_segment *segment)
+{
+    struct rebuild rebuild = {.paths.allocator = draft->store->allocator};
+    const struct delta_reading reading = {draft->store, 1U << DELTA_ADD, .take = add_live_file,
+                                          .context = &rebuild};
+    const struct json *parent = table_current_json(&draft->table);
+    bool only_adds = false;
+    status result = OK;
+    TRY_OUT(result, delta_snapshot_init(&rebuild.snapshot, draft));
+    rebuild.snapshot.writer.removed =
+        (struct snapshot_counts){.data_files = total_of(parent, "total-data-files"),
+                                 .position_files = total_of(parent, "total-delete-files"),
+                                 .records = total_of(parent, "total-records"),
+                                 .position_deletes = total_of(parent, "total-position-deletes"),
+                                 .size_bytes = total_of(parent, "total-files-size")};
+    TRY_OUT(result, delta_replay(segment, &reading, draft->diag));
+    TRY_OUT(result, delta_snapshot_flush(&rebuild.snapshot));
+    only_adds = parent == NULL && rebuild.snapshot.writer.added.position_deletes == 0;
+    if (parent != NULL || rebuild.paths.count > 0)
+        result = delta_snapshot_finish(&rebuild.snapshot, only_adds ? "append" : "overwrite");
+out:
+    delta_snapshot_deinit(&rebuild.snapshot);
+    id_set_deinit(&rebuild.paths);
+    return result;
+}
+
+status delta_draft_rebuild(struct delta_draft *draft, const struct delta_segment *segment,
+                           int64_t timestamp_ms)
+{
+    const struct delta_state before = draft->state;
+    bool is_new = false;
+    TRY(delta_state_replay(draft->store, segment, draft->arena, draft->diag, &draft->state));
+    draft->state.timestamp_ms = timestamp_ms;
+    TRY(delta__define(draft, &before, &is_new));
+    return replace_all_files(draft, segment);
+}
+
+/* --- one commit --- */
+
+static status take_commit(struct commit *commit, const struct delta_segment *segment,
+                          struct arena *arena)
+{
+    struct delta_draft *draft = commit->draft;
+    struct delta_state *state = &draft->state;
+    const struct schema *schema = draft->table.schema;
+    struct delta_segment whole;
+    bool is_new = false;
+    TRY(read_actions(commit, ~0U, note_action));
+    state->version = segment->version;
+    state->timestamp_ms = commit->info.timestamp_ms;
+    if (draft->is_checked)
+        TRY(delta_check_commit(draft, &commit->before, &commit->info));
+    if (commit->info.definition_count > 0) {
+        /* An update that changes nothing, but needs the privilege to alter the table. */
+        buf_str(&draft->updates, STR(",{\"action\":\"set-properties\",\"updates\":{}}"));
+        TRY(delta__define(draft, &commit->before, &is_new));
+        TRY(delta_check_columns(draft, schema));
+    }
+    if (commit->is_unclear)
+        return FAIL(draft->diag, UNPROCESSABLE, "the commit names a file twice");
+    if (!is_new || draft->table.current == NULL)
+        return commit->changes.paths.count == 0 ? OK : make_snapshot(commit);
+    TRY(delta_segment_find(draft->store, segment->version, arena, draft->diag, &whole));
+    whole.staged = segment->staged;
+    whole.staged_count = segment->staged_count;
+    return replace_all_files(draft, &whole);
+}
+
+status delta_draft_commit(struct delta_draft *draft, const struct delta_segment *segment,
+                          struct str location)
+{
+    struct delta_store *store = draft->store;
+    struct commit commit = {.draft = draft,
+                            .before = draft->state,
+                            .location = location,
+                            .changes = {.paths = {store->allocator, sizeof(struct delta_change)},
+                                        .doubted_from = INT64_MAX}};
+    struct arena arena;
+    if (location.data == NULL)
+        return delta_exhausted(draft->diag);
+    arena_init(&arena, store->allocator, DELTA_ARENA_BYTES_MAX);
+    status result = store->reader.read(&store->reader, location, SMALL_COMMIT_BYTES, &arena,
+                                       draft->diag, &commit.text);
+    if (result.code == STATUS_TOO_LARGE) {
+        diag_reset(draft->diag);
+        result = OK;
+    }
+    if (is_ok(result))
+        result = take_commit(&commit, segment, &arena);
+    id_set_deinit(&commit.changes.paths);
+    arena_deinit(&arena);
+    return result;
+}

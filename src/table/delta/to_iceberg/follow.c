@@ -1,0 +1,376 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * follow.c - see follow.h.
+ *
+ * F1  Whenever a commit cannot be taken by itself, the files of a whole version are read instead.
+ *     So odd commits, a cleaned log and a table that was made anew need no rule of their own.
+ */
+#include "table/delta/to_iceberg/follow.h"
+
+#include "table/delta/settings.h"
+#include "table/delta/to_iceberg/draft.h"
+#include "table/delta/vector.h"
+
+#include <inttypes.h>
+
+enum { TEXT_BYTES_MAX = 512 << 20 };
+
+static status take_info(void *context, const struct delta_action *action, struct diag *diag)
+{
+    (void)diag;
+    delta_note_info(action, context);
+    return (status){STATUS_CANCELLED};
+}
+
+/* 0: the commit is gone, or names no time. */
+static status time_of(struct delta_store *store, int64_t version, struct arena *arena,
+                      struct diag *diag, int64_t *out)
+{
+    struct delta_commit_info info = {0};
+    const struct delta_reading reading = {store, 1U << DELTA_COMMIT_INFO, .take = take_info,
+                                          .context = &info};
+    status read =
+        delta_read_commit(&reading, delta_log_file(store->location, version, ".json", arena), diag);
+    *out = info.timestamp_ms;
+    if (read.code != STATUS_NOT_FOUND && (read.code != STATUS_CANCELLED || diag->count > 0))
+        return read;
+    diag_reset(diag);
+    return OK;
+}
+
+static status list_log(struct delta_store *store, struct arena *arena, struct diag *diag,
+                       struct delta_listing *out)
+{
+    TRY(delta_log_list(store, arena, diag, out));
+    if (out->newest < 0)
+        return FAIL(diag, NOT_FOUND, "%.*s has no Delta log",
+                    STR_ARG(str_cut(store->location, 300)));
+    if (out->oldest < 0)
+        return FAIL(diag, ILLEGAL_ARGUMENT,
+                    "the Delta log lacks a commit before version %" PRId64
+                    ", and has no whole checkpoint after it",
+                    out->newest);
+    return OK;
+}
+
+/* The folder of a managed table may lack its newest commits. */
+static status check_writers(const struct delta_state *state, struct str uuid, struct diag *diag)
+{
+    uint64_t features = delta_features_of(state->protocol);
+    if ((features & DELTA_HAS(MANAGED)) != 0 &&
+        !str_eq(delta_text(delta_configuration(state), DELTA_TABLE_ID), uuid))
+        return FAIL(diag, ILLEGAL_ARGUMENT,
+                    "the Delta table has the feature catalogManaged: only its catalog knows its "
+                    "newest version. Release it there first");
+    if ((features & (DELTA_HAS(READ_ONLY) | DELTA_HAS(ENDED))) != 0)
+        return FAIL(
+            diag, ILLEGAL_ARGUMENT,
+            "tarn has written this Delta log for an Iceberg table: import its metadata file");
+    return OK;
+}
+
+static status rebuild_at(struct delta_draft *draft, const struct delta_listing *listing,
+                         int64_t version)
+{
+    struct delta_segment segment = delta_segment_in(listing, version);
+    int64_t timestamp_ms = 0;
+    TRY(time_of(draft->store, version, draft->arena, draft->diag, &timestamp_ms));
+    return delta_draft_rebuild(draft, &segment, timestamp_ms);
+}
+
+static status take_next(struct delta_draft *draft)
+{
+    const struct delta_segment segment = {.version = draft->state.version + 1};
+    return delta_draft_commit(
+        draft, &segment,
+        delta_log_file(draft->store->location, segment.version, ".json", draft->arena));
+}
+
+/* Whether the log is the reason, and not the storage or memory. */
+static bool is_of_log(status result)
+{
+    return result.code == STATUS_NOT_FOUND || status_class_of(result.code) == CLASS_INVALID;
+}
+
+static status state_text(const struct delta_draft *draft, struct str *out)
+{
+    struct json_writer w;
+    struct buf text;
+    buf_init(&text, draft->arena, TEXT_BYTES_MAX);
+    json_writer_init(&w, &text);
+    delta_state_write(&draft->state, &w);
+    *out = buf_view(&text);
+    return buf_finish(&text, "the state of a Delta log", draft->diag);
+}
+
+/* --- following --- */
+
+static status write_body(struct delta_draft *draft, const struct table *table, struct str *out)
+{
+    struct str state;
+    struct buf body;
+    TRY(check_writers(&draft->state, table->uuid, draft->diag));
+    TRY(state_text(draft, &state));
+    delta_update_property(DELTA_FOLLOWED, state, &draft->own_updates);
+    TRY(buf_finish(&draft->updates, "a commit", draft->diag));
+    TRY(buf_finish(&draft->own_updates, "a commit", draft->diag));
+    buf_init(&body, draft->arena, TEXT_BYTES_MAX);
+    buf_str(&body, STR("{\"requirements\":[{\"type\":\"assert-table-uuid\",\"uuid\":"));
+    json_write_string(&body, table->uuid);
+    buf_printf(&body,
+               "},{\"type\":\"assert-current-schema-id\",\"current-schema-id\":%d},"
+               "{\"type\":\"assert-ref-snapshot-id\",\"ref\":\"main\",\"snapshot-id\":",
+               schema_id(table->schema));
+    if (table->current == NULL)
+        buf_str(&body, STR("null"));
+    else
+        buf_i64(&body, table->current->id);
+    buf_str(&body, STR("}],\"updates\":["));
+    buf_str(&body, str_from_pos(buf_view(&draft->own_updates), 1));
+    buf_str(&body, buf_view(&draft->updates));
+    buf_str(&body, STR("]}"));
+    *out = buf_view(&body);
+    return buf_finish(&body, "a commit", draft->diag);
+}
+
+/* *out_is_done is false if a whole version must be read (F1). */
+static status try_next(struct delta_draft *draft, bool *out_is_done, bool *out_is_current)
+{
+    struct delta_store *store = draft->store;
+    const struct delta_state *state = &draft->state;
+    int64_t timestamp_ms = 0;
+    bool has_next = false;
+    TRY(time_of(store, state->version, draft->arena, draft->diag, &timestamp_ms));
+    TRY(delta_exists(store,
+                     delta_log_file(store->location, state->version + 1, ".json", draft->arena),
+                     draft->diag, &has_next));
+    if (state->must_rebuild || (timestamp_ms != 0 && timestamp_ms != state->timestamp_ms))
+        return OK;
+    *out_is_current = !has_next;
+    if (!has_next)
+        return OK;
+    status taken = take_next(draft);
+    *out_is_done = is_ok(taken);
+    if (!is_of_log(taken))
+        return taken;
+    diag_reset(draft->diag);
+    return OK;
+}
+
+status delta_follow(struct delta_store *store, const struct table *table, struct arena *arena,
+                    struct diag *diag, struct str *out_body, int64_t *out_version)
+{
+    struct delta_draft draft = {store, arena, diag};
+    struct delta_listing listing;
+    struct delta_state state;
+    const struct json *json;
+    bool is_done = false, is_current = false;
+    TRY(delta_parse(table_property(table, DELTA_FOLLOWED), arena, diag, &json));
+    TRY(delta_state_parse(json, arena, diag, &state));
+    TRY(delta_draft_open(&draft, table, &state));
+    TRY(try_next(&draft, &is_done, &is_current));
+    *out_body = STR("");
+    *out_version = state.version;
+    if (!is_done) {
+        TRY(list_log(store, arena, diag, &listing));
+        if (is_current && listing.newest == state.version)
+            return OK;
+        TRY(delta_draft_open(&draft, table, &state));
+        status rebuilt = rebuild_at(&draft, &listing, listing.newest);
+        if (draft.has_other_ids) {
+            diag_reset(diag);
+            return FAIL(diag, ILLEGAL_ARGUMENT,
+                        "column mapping has given the table's columns other ids: register its "
+                        "_delta_log again, with --overwrite");
+        }
+        TRY(rebuilt);
+    }
+    *out_version = draft.state.version;
+    return write_body(&draft, table, out_body);
+}
+
+/* --- importing --- */
+
+struct probe {
+    struct delta_store *store;
+    bool is_whole;
+};
+
+static status probe_removed(void *context, const struct delta_action *removal, struct diag *diag)
+{
+    struct probe *probe = context;
+    struct delta_store *store = probe->store;
+    struct str keys[] = {removal->key, STR("")};
+    if (removal->vector != NULL)
+        TRY(delta_vector_file(store->location, removal->vector, removal->arena, diag, &keys[1]));
+    for (size_t i = 0; i < COUNTOF(keys) && probe->is_whole; i++) {
+        probe->is_whole = delta_key_is_inside(keys[i]);
+        if (probe->is_whole && keys[i].size > 0)
+            TRY(delta_exists(store, delta_location_of_key(store->location, keys[i], removal->arena),
+                             diag, &probe->is_whole));
+    }
+    return OK;
+}
+
+/* A version is whole if the next one is, and VACUUM has left what that one has removed. */
+static status find_first_whole(struct delta_draft *draft, const struct delta_listing *listing,
+                               int64_t *out)
+{
+    struct probe probe = {draft->store, true};
+    const struct delta_reading reading = {draft->store, 1U << DELTA_REMOVE, .take = probe_removed,
+                                          .context = &probe};
+    int64_t oldest = i64_max(listing->oldest, listing->newest - DELTA_HISTORY_MAX + 1);
+    for (*out = listing->newest; *out > oldest; --*out) {
+        status read = delta_read_commit(
+            &reading, delta_log_file(draft->store->location, *out, ".json", draft->arena),
+            draft->diag);
+        if (!is_of_log(read))
+            TRY(read);
+        diag_reset(draft->diag);
+        if (!is_ok(read) || !probe.is_whole)
+            break;
+    }
+    return OK;
+}
+
+static status take_history(struct delta_draft *draft, const struct delta_listing *listing,
+                           int32_t format_version, int64_t first, int64_t *out_failed)
+{
+    *out_failed = first;
+    TRY(delta_draft_create(draft, draft->table.uuid, format_version));
+    TRY(rebuild_at(draft, listing, first));
+    while (draft->state.version < listing->newest) {
+        const struct delta_draft before = *draft;
+        *out_failed = draft->state.version + 1;
+        buf_clear(&draft->updates);
+        status taken = take_next(draft);
+        if (taken.code != STATUS_UNPROCESSABLE) {
+            TRY(taken);
+            continue;
+        }
+        diag_reset(draft->diag); /* F1 */
+        *draft = before;
+        TRY(rebuild_at(draft, listing, *out_failed));
+    }
+    return OK;
+}
+
+static void write_text(struct buf *out, const char *before, struct str text)
+{
+    buf_str(out, str_from(before));
+    json_write_string(out, text);
+}
+
+static status write_properties(const struct delta_draft *draft, struct buf *out)
+{
+    const struct json *value;
+    struct buf mapping;
+    struct str key, state;
+    TRY(state_text(draft, &state));
+    buf_init(&mapping, draft->arena, TEXT_BYTES_MAX);
+    json_write(&mapping, draft->mapping);
+    buf_str(out,
+            STR(",\"properties\":{\"" DELTA_ENABLED "\":\"true\",\"" DELTA_WRITERS "\":\"path\","
+                "\"gc.enabled\":\"false\",\"write.parquet.compression-codec\":\"zstd\""));
+    write_text(out,
+               ",\"write.metadata.path\":", table_property(&draft->table, "write.metadata.path"));
+    write_text(out, ",\"" DELTA_NAME_MAPPING "\":", buf_view(&mapping));
+    write_text(out, ",\"" DELTA_FOLLOWED "\":", state);
+    for (struct json_iter iter = json_iter(delta_configuration(&draft->state));
+         json_next(&iter, &key, &value);) {
+        if (!str_starts(key, STR("delta.")) || !json_is(value, JSON_STRING))
+            continue;
+        write_text(out, ",", key);
+        buf_byte(out, ':');
+        json_write(out, value);
+    }
+    buf_byte(out, '}');
+    return buf_finish(&mapping, "a name mapping", draft->diag);
+}
+
+static status write_history(const struct delta_draft *draft, struct buf *out)
+{
+    const struct table_snapshot *current = draft->table.current;
+    const struct json *snapshots, *one;
+    const char *comma = "";
+    struct buf list;
+    buf_init(&list, draft->arena, TEXT_BYTES_MAX);
+    buf_printf(&list, "[%.*s]", STR_ARG(str_from_pos(buf_view(&draft->snapshots), 1)));
+    TRY(buf_finish(&draft->snapshots, "the snapshots of a Delta table", draft->diag));
+    TRY(delta_parse_buf(&list, draft->diag, &snapshots));
+    if (current != NULL)
+        buf_printf(out,
+                   ",\"current-snapshot-id\":%" PRId64
+                   ",\"refs\":{\"main\":{\"type\":\"branch\",\"snapshot-id\":%" PRId64 "}}",
+                   current->id, current->id);
+    buf_printf(out, ",\"snapshots\":%.*s,\"snapshot-log\":[", STR_ARG(buf_view(&list)));
+    for (struct json_iter iter = json_iter(snapshots); json_next(&iter, NULL, &one); comma = ",")
+        buf_printf(out, "%s{\"timestamp-ms\":%" PRId64 ",\"snapshot-id\":%" PRId64 "}", comma,
+                   delta_number(one, "timestamp-ms", 0), delta_number(one, "snapshot-id", 0));
+    buf_byte(out, ']');
+    return OK;
+}
+
+static status write_metadata(const struct delta_draft *draft, struct str *out_location)
+{
+    const struct table *table = &draft->table;
+    struct buf out;
+    buf_init(&out, draft->arena, TEXT_BYTES_MAX);
+    buf_printf(
+        &out,
+        "{\"format-version\":%d,\"last-sequence-number\":%" PRId64 ",\"last-updated-ms\":%" PRId64
+        ",\"last-column-id\":%d,\"current-schema-id\":%d,\"default-spec-id\":%d,"
+        "\"last-partition-id\":%d,\"default-sort-order-id\":0,"
+        "\"sort-orders\":[{\"order-id\":0,\"fields\":[]}]",
+        table->format_version, table->last_sequence_number, draft->store->now_ms,
+        table->last_column_id, schema_id(table->schema), table->spec->id, table->last_partition_id);
+    if (table->format_version >= 3)
+        buf_printf(&out, ",\"next-row-id\":%" PRId64, table->next_row_id);
+    write_text(&out, ",\"table-uuid\":", table->uuid);
+    write_text(&out, ",\"location\":", table->location);
+    buf_str(&out, STR(",\"schemas\":"));
+    json_write(&out, table->schemas);
+    for (size_t i = 0; i < table->spec_count; i++) {
+        buf_str(&out, i == 0 ? STR(",\"partition-specs\":[") : STR(","));
+        json_write(&out, table->specs[i].json);
+    }
+    buf_byte(&out, ']');
+    TRY(write_properties(draft, &out));
+    TRY(write_history(draft, &out));
+    buf_byte(&out, '}');
+    TRY(buf_finish(&out, "the metadata of a Delta table", draft->diag));
+    *out_location =
+        arena_printf(draft->arena, "%.*s/00000-%.*s.metadata.json",
+                     STR_ARG(table_property(table, "write.metadata.path")), STR_ARG(table->uuid));
+    return delta_put(draft->store, *out_location, buf_view(&out), draft->diag);
+}
+
+status delta_import(struct delta_store *store, struct arena *arena, struct diag *diag,
+                    struct delta_imported *out)
+{
+    struct delta_draft draft = {store, arena, diag};
+    struct delta_listing listing;
+    struct delta_state newest;
+    char uuid[UUID_TEXT_SIZE];
+    int64_t first = 0, failed = 0;
+    uuid_format(uuid_v4(&store->prng), uuid);
+    draft.table.uuid = (struct str){uuid, sizeof(uuid)};
+    TRY(list_log(store, arena, diag, &listing));
+    const struct delta_segment segment = delta_segment_in(&listing, listing.newest);
+    TRY(delta_state_replay(store, &segment, arena, diag, &newest));
+    TRY(delta_protocol_check(newest.protocol, false, diag));
+    TRY(check_writers(&newest, draft.table.uuid, diag));
+    TRY(find_first_whole(&draft, &listing, &first));
+    int32_t format_version = (delta_features_of(newest.protocol) & DELTA_HAS(VECTORS)) != 0 ? 3 : 2;
+    for (;;) {
+        status taken = take_history(&draft, &listing, format_version, first, &failed);
+        if (is_ok(taken))
+            break;
+        if (first == listing.newest || !is_of_log(taken))
+            return taken;
+        diag_reset(diag);
+        first = draft.has_other_ids && failed > first ? failed : listing.newest;
+    }
+    *out = (struct delta_imported){.first_version = first, .version = listing.newest};
+    return write_metadata(&draft, &out->metadata_location);
+}

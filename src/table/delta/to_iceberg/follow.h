@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * follow.h - a Delta table that others write by path, as an Iceberg table. Only files in the
+ * table's folder for Iceberg's metadata are written.
+ */
+#include "table/delta/store.h"
+
+enum { DELTA_HISTORY_MAX = 10000 }; /* versions that an import takes */
+
+struct delta_imported {
+    struct str metadata_location;
+    int64_t first_version, version;
+};
+/* Writes the metadata file of a table to register, with the history whose files still exist.
+ * NOT_FOUND: there is no log. ILLEGAL_ARGUMENT: the newest version cannot be shown as Iceberg. */
+status delta_import(struct delta_store *store, struct arena *arena, struct diag *diag,
+                    struct delta_imported *out);
+/* Makes the commit that brings a followed table one version ahead, or to the newest if the
+ * versions between are lost. *out_body is empty if the log has nothing new. */
+status delta_follow(struct delta_store *store, const struct table *table, struct arena *arena,
+                    struct diag *diag, struct str *out_body, int64_t *out_version);

@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * new_files.c - the files of add actions as manifest entries.
+ *
+ * Bounds come from the footers, never from the log: there, times are cut to milliseconds and texts
+ * to a prefix, so an upper bound may lie below a value. A vector becomes a vector in format
+ * version 3, and a file of position deletes in version 2.
+ */
+#include "table/delta/to_iceberg/snapshot.h"
+#include "table/delta/values.h"
+#include "table/delta/vector.h"
+#include "table/iceberg/moved_deletes.h"
+#include "table/parquet/position_file.h"
+
+enum { KEPT_BYTES = 128 << 10 };
+
+static status read_one(void *context, size_t index, struct diag *diag)
+{
+    struct delta_snapshot *snapshot = context;
+    struct delta_draft *draft = snapshot->draft;
+    struct new_file *one = &snapshot->files[index];
+    struct delta_footer footer = {one->file.path, (uint64_t)one->file.size_bytes,
+                                  draft->is_checked};
+    if (one->vector != NULL)
+        TRY(delta_vector_read(draft->store, one->vector, diag, &one->deleted));
+    if (one->is_known)
+        return OK;
+    TRY(delta_footer_read(draft->store, &draft->columns, &footer, &one->arena, diag));
+    return parquet_metrics(&one->arena, &footer.file, &draft->plan, diag, &one->file);
+}
+
+static status put_added(struct delta_snapshot *snapshot, const struct data_file *file)
+{
+    const struct data_entry entry = {.file = *file,
+                                     .status_of = MANIFEST_ADDED,
+                                     .snapshot_id = snapshot->writer.base.snapshot_id,
+                                     .sequence_number = DATA_INHERITS,
+                                     .file_sequence_number = DATA_INHERITS};
+    return delta_snapshot_put(snapshot, &entry);
+}
+
+static status put_positions(struct delta_snapshot *snapshot, struct new_file *one)
+{
+    struct delta_draft *draft = snapshot->draft;
+    struct data_metric paths = {DATA_FILE_PATH_ID, -1, -1, -1, -1, one->file.path, one->file.path};
+    struct data_file deletes = {.content = MANIFEST_FILE_POSITION_DELETES,
+                                .spec_id = one->file.spec_id,
+                                .path =
+                                    delta_snapshot_file(snapshot, "-deletes.parquet", &one->arena),
+                                .format = STR("PARQUET"),
+                                .partition = one->file.partition,
+                                .partition_count = one->file.partition_count,
+                                .record_count = (int64_t)positions_count(&one->deleted),
+                                .metrics = &paths,
+                                .metric_count = 1,
+                                .referenced_data_file = one->file.path};
+    struct str bytes;
+    TRY(position_file_write(one->file.path, &one->deleted, &one->arena, draft->diag, &bytes));
+    TRY(delta_put(draft->store, deletes.path, bytes, draft->diag));
+    deletes.size_bytes = (int64_t)bytes.size;
+    return put_added(snapshot, &deletes);
+}
+
+static status put_vectors(struct delta_snapshot *snapshot,
+                          const struct moved_deletes_vector *vectors, size_t count,
+                          struct arena *arena)
+{
+    struct delta_draft *draft = snapshot->draft;
+    struct data_file *entries = ARENA_ARRAY(arena, struct data_file, count);
+    struct str path = delta_snapshot_file(snapshot, "-deletes.puffin", arena), bytes;
+    if (entries == NULL || path.data == NULL)
+        return delta_exhausted(draft->diag);
+    TRY(moved_deletes_write(vectors, count, path, arena, draft->diag, &bytes, entries));
+    TRY(delta_put(draft->store, path, bytes, draft->diag));
+    for (size_t i = 0; i < count; i++)
+        TRY(put_added(snapshot, &entries[i]));
+    return OK;
+}
+
+status delta_snapshot_flush(struct delta_snapshot *snapshot)
+{
+    struct delta_draft *draft = snapshot->draft;
+    struct delta_store *store = draft->store;
+    struct moved_deletes_vector vectors[DELTA_BATCH];
+    size_t vector_count = 0, count = snapshot->file_count;
+    snapshot->file_count = 0;
+    TRY(store->each(store, count, read_one, snapshot, draft->diag));
+    for (size_t i = 0; i < count; i++) {
+        struct new_file *one = &snapshot->files[i];
+        struct positions_cursor beyond =
+            positions_from(&one->deleted, (uint64_t)one->file.record_count);
+        uint64_t first = 0, last = 0;
+        if (positions_next(&beyond, &first, &last))
+            return FAIL(draft->diag, ILLEGAL_ARGUMENT,
+                        "a deletion vector names a row that %.*s does not have",
+                        STR_ARG(str_cut(one->file.path, 300)));
+        if (!one->is_known)
+            TRY(put_added(snapshot, &one->file));
+        if (positions_count(&one->deleted) == 0)
+            continue;
+        if (snapshot->writer.format_version >= 3)
+            vectors[vector_count++] = (struct moved_deletes_vector){&one->file, &one->deleted};
+        else
+            TRY(put_positions(snapshot, one));
+    }
+    if (vector_count > 0)
+        TRY(put_vectors(snapshot, vectors, vector_count, &snapshot->files[0].arena));
+    snapshot->files_done += count;
+    return store->progress == NULL
+               ? OK
+               : store->progress(store, draft->state.version, snapshot->files_done, draft->diag);
+}
+
+static status describe(struct delta_draft *draft, const struct delta_action *add,
+                       struct new_file *one)
+{
+    struct data_file *file = &one->file;
+    if (!delta_key_is_inside(add->key))
+        return FAIL(draft->diag, ILLEGAL_ARGUMENT,
+                    "the file %.*s lies outside the table's folder, as those of a shallow clone do",
+                    STR_ARG(str_cut(add->key, 300)));
+    *file = (struct data_file){
+        .spec_id = draft->spec->id,
+        .path = delta_location_of_key(draft->store->location, add->key, &one->arena),
+        .size_bytes = i64_max(delta_number(add->body, "size", 0), 0),
+        .partition = ARENA_ARRAY(&one->arena, struct avro_datum, draft->spec->field_count + 1),
+        .partition_count = draft->spec->field_count};
+    if (file->path.data == NULL || file->partition == NULL)
+        return delta_exhausted(draft->diag);
+    TRY(delta_partition_read(&draft->columns, json_get(add->body, "partitionValues"), &one->arena,
+                             draft->diag, file->partition));
+    for (size_t i = 0; i < file->partition_count; i++)
+        file->partition[i].id = draft->spec->fields[i].field_id;
+    return OK;
+}
+
+status delta_snapshot_add(struct delta_snapshot *snapshot, const struct delta_action *add,
+                          const struct data_file *known)
+{
+    struct delta_draft *draft = snapshot->draft;
+    struct new_file *one = &snapshot->files[snapshot->file_count];
+    arena_rewind(&one->arena, KEPT_BYTES);
+    positions_init(&one->deleted, &one->arena);
+    one->is_known = known != NULL;
+    one->vector = NULL;
+    if (known != NULL)
+        one->file = *known;
+    else
+        TRY(describe(draft, add, one));
+    if (add->vector != NULL)
+        TRY(delta_copy(add->vector, &one->arena, draft->diag, &one->vector));
+    return ++snapshot->file_count == DELTA_BATCH ? delta_snapshot_flush(snapshot) : OK;
+}

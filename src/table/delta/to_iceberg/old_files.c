@@ -1,0 +1,219 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * old_files.c - see old_files.h.
+ *
+ * O1  A Delta vector has all deleted rows of its file. So it replaces all Iceberg deletes of it.
+ * O2  A file of position deletes for several data files cannot be dropped. While the table has
+ *     one, a file whose vector changes is added anew: its higher sequence number ends older deletes.
+ * O3  Small manifests are merged when there are many, so that the list stays short.
+ */
+#include "table/delta/to_iceberg/old_files.h"
+
+enum { SMALL_BYTES = 128 << 10, SMALL_COUNT_MAX = 100, KEPT_BYTES = 1 << 16 };
+
+struct carry {
+    struct delta_snapshot *snapshot;
+    struct delta_changes *changes;
+    struct diag *diag;
+    struct arena bytes, entry;
+    size_t found_count, removed_found;
+    bool has_shared_deletes; /* O2 */
+    bool is_touched;         /* the manifest that is being read */
+};
+typedef status visit_entry(struct carry *carry, struct data_entry *entry);
+
+static status each_entry(struct carry *carry, const struct manifest_file *line, bool with_metrics,
+                         visit_entry *visit)
+{
+    struct data_reader *reader = NULL;
+    struct data_entry entry;
+    struct str bytes;
+    bool found = true;
+    arena_rewind(&carry->bytes, KEPT_BYTES);
+    TRY(snapshot_read_manifest(&carry->snapshot->draft->store->reader, line, &carry->bytes,
+                               carry->diag, &bytes));
+    status result = data_reader_open(&carry->bytes, bytes, line, carry->diag, &reader);
+    if (is_ok(result) && !with_metrics)
+        data_reader_skip_metrics(reader);
+    while (is_ok(result) && found) {
+        arena_rewind(&carry->entry, KEPT_BYTES);
+        result = data_reader_next(reader, &carry->entry, carry->diag, &entry, &found);
+        if (is_ok(result) && found && entry.status_of != MANIFEST_DELETED)
+            result = visit(carry, &entry);
+    }
+    data_reader_close(reader);
+    return result;
+}
+
+static status change_of(struct carry *carry, const struct data_file *file,
+                        struct delta_change **out)
+{
+    struct str path = file->content == MANIFEST_FILE_DATA ? file->path : data_path_named(file);
+    *out = NULL;
+    if (path.data == NULL)
+        return OK;
+    struct str key =
+        delta_key_of_location(carry->snapshot->draft->store->location, path, &carry->entry);
+    if (key.data == NULL)
+        return delta_exhausted(carry->diag);
+    *out = id_set_find(&carry->changes->paths, delta_key_id(key));
+    return OK;
+}
+
+/* Copies what a delete file needs to know of its data file. */
+static status remember(struct carry *carry, const struct data_file *file,
+                       const struct data_file **out)
+{
+    struct arena *arena = &carry->snapshot->arena;
+    struct data_file *copy = ARENA_NEW(arena, struct data_file);
+    if (copy == NULL)
+        return delta_exhausted(carry->diag);
+    *copy = (struct data_file){.spec_id = file->spec_id,
+                               .path = arena_copy(arena, file->path),
+                               .record_count = file->record_count,
+                               .partition =
+                                   ARENA_ARRAY(arena, struct avro_datum, file->partition_count + 1),
+                               .partition_count = file->partition_count};
+    bool is_whole = copy->path.data != NULL && copy->partition != NULL;
+    for (size_t i = 0; is_whole && i < file->partition_count; i++) {
+        copy->partition[i] = file->partition[i];
+        if (file->partition[i].kind == AVRO_DATUM_BYTES)
+            is_whole =
+                (copy->partition[i].bytes = arena_copy(arena, file->partition[i].bytes)).data !=
+                NULL;
+    }
+    *out = copy;
+    return is_whole ? OK : delta_exhausted(carry->diag);
+}
+
+static status find_data(struct carry *carry, struct data_entry *entry)
+{
+    struct delta_change *change;
+    TRY(change_of(carry, &entry->file, &change));
+    if (change == NULL)
+        return OK;
+    carry->is_touched = true;
+    carry->found_count += !change->is_found;
+    carry->removed_found += !change->is_found && change->is_removed;
+    change->is_found = true;
+    return change->is_added ? remember(carry, &entry->file, &change->known) : OK;
+}
+
+static status find_deletes(struct carry *carry, struct data_entry *entry)
+{
+    struct delta_change *change;
+    TRY(change_of(carry, &entry->file, &change));
+    carry->has_shared_deletes |= data_path_named(&entry->file).data == NULL;
+    if (change == NULL)
+        return OK;
+    carry->is_touched = true;
+    change->delete_files++;
+    i64_count(&change->deleted_rows, entry->file.record_count);
+    return OK;
+}
+
+static status write_entry(struct carry *carry, struct data_entry *entry)
+{
+    struct delta_change *change;
+    bool is_data = entry->file.content == MANIFEST_FILE_DATA;
+    TRY(change_of(carry, &entry->file, &change));
+    entry->status_of = MANIFEST_EXISTING;
+    if (change == NULL || (is_data && change->known != NULL))
+        return delta_snapshot_put(carry->snapshot, entry);
+    /* O2. An entry "deleted" would make Iceberg's library delete the file when it expires. */
+    if (is_data && change->is_added) {
+        snapshot_writer_count(&carry->snapshot->writer, &entry->file, false);
+        return OK;
+    }
+    entry->status_of = MANIFEST_DELETED;
+    entry->snapshot_id = carry->snapshot->writer.base.snapshot_id;
+    return delta_snapshot_put(carry->snapshot, entry);
+}
+
+static status check_changes(struct carry *carry)
+{
+    for (size_t i = 0; i < carry->changes->paths.count; i++) {
+        struct delta_change *change = id_set_at(&carry->changes->paths, i);
+        bool is_exact = !carry->has_shared_deletes && change->delete_files <= 1;
+        if (change->is_removed && !change->is_found)
+            return FAIL(carry->diag, UNPROCESSABLE,
+                        "the commit removes a file that the table does not have");
+        if (change->is_found && is_exact && change->deleted_rows != change->rows_before)
+            return FAIL(carry->diag, UNPROCESSABLE,
+                        "the commit names a file with another deletion vector than the table has");
+        if (carry->has_shared_deletes)
+            change->known = NULL;
+    }
+    return OK;
+}
+
+static bool is_live(const struct manifest_file *line, enum manifest_content content)
+{
+    return line->content == content && line->added_files + line->existing_files > 0;
+}
+
+static status find_all(struct carry *carry, const struct manifest_file *lines, size_t count,
+                       bool *is_touched)
+{
+    const struct delta_changes *changes = carry->changes;
+    for (size_t i = 0; i < count; i++) {
+        if (!is_live(&lines[i], MANIFEST_DATA) ||
+            (carry->removed_found == changes->removed_count &&
+             lines[i].sequence_number < changes->doubted_from))
+            continue;
+        carry->is_touched = false;
+        TRY(each_entry(carry, &lines[i], false, find_data));
+        is_touched[i] = carry->is_touched;
+    }
+    for (size_t i = 0; i < count && carry->found_count > 0; i++) {
+        if (!is_live(&lines[i], MANIFEST_DELETES))
+            continue;
+        carry->is_touched = false;
+        TRY(each_entry(carry, &lines[i], true, find_deletes));
+        is_touched[i] = carry->is_touched;
+    }
+    return check_changes(carry);
+}
+
+/* O3 */
+static bool is_small(const struct carry *carry, const struct manifest_file *line)
+{
+    return is_live(line, MANIFEST_DATA) && line->length_bytes < SMALL_BYTES &&
+           line->spec_id == carry->snapshot->draft->spec->id;
+}
+
+static status carry_all(struct carry *carry)
+{
+    struct delta_snapshot *snapshot = carry->snapshot;
+    struct manifest_file *lines = NULL;
+    size_t count = 0, small = 0;
+    TRY(snapshot_read_lines(&snapshot->draft->store->reader, snapshot->writer.base.parent,
+                            &snapshot->arena, carry->diag, &lines, &count));
+    bool *is_touched = ARENA_ARRAY(&snapshot->arena, bool, count + 1);
+    if (is_touched == NULL)
+        return delta_exhausted(carry->diag);
+    TRY(find_all(carry, lines, count, is_touched));
+    for (size_t i = 0; i < count; i++)
+        small += is_small(carry, &lines[i]);
+    for (size_t i = 0; i < count; i++) {
+        if (!is_live(&lines[i], lines[i].content))
+            continue;
+        bool is_rewritten =
+            is_touched[i] || (small > SMALL_COUNT_MAX && is_small(carry, &lines[i]));
+        snapshot->writer.manifests_replaced += is_rewritten;
+        TRY(is_rewritten ? each_entry(carry, &lines[i], true, write_entry)
+                         : snapshot_writer_keep(&snapshot->writer, &lines[i], carry->diag));
+    }
+    return OK;
+}
+
+status delta_carry_old_files(struct delta_snapshot *snapshot, struct delta_changes *changes)
+{
+    struct carry carry = {snapshot, changes, snapshot->draft->diag};
+    arena_init(&carry.bytes, snapshot->arena.allocator, DELTA_ARENA_BYTES_MAX);
+    arena_init(&carry.entry, snapshot->arena.allocator, DELTA_ARENA_BYTES_MAX);
+    status result = carry_all(&carry);
+    arena_deinit(&carry.entry);
+    arena_deinit(&carry.bytes);
+    return result;
+}

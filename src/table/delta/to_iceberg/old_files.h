@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * old_files.h - carries the manifests of the parent into a new snapshot, without the files and
+ * deletes that a Delta commit takes away.
+ */
+#include "table/delta/id_set.h"
+#include "table/delta/to_iceberg/snapshot.h"
+
+/* What a commit does to one path. A new vector is a remove and an add. */
+struct delta_change {
+    bool is_added, is_removed;
+    int64_t rows_before;                /* that Delta's vector had deleted */
+    const struct data_file *known;      /* the table has the file, and keeps its entry */
+    bool is_found;                      /* in the table */
+    int64_t delete_files, deleted_rows; /* that Iceberg had for it */
+};
+struct delta_changes {
+    struct id_set paths; /* by delta_key_id */
+    size_t removed_count;
+    /* An added file may be in the table already, in a manifest from this sequence number on. */
+    int64_t doubted_from;
+};
+
+/* UNPROCESSABLE: the table lacks a removed file, or has other deletes for it. */
+status delta_carry_old_files(struct delta_snapshot *snapshot, struct delta_changes *changes);

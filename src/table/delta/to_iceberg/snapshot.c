@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * snapshot.c - see snapshot.h.
+ */
+#include "table/delta/to_iceberg/snapshot.h"
+
+#include <inttypes.h>
+
+enum { MANIFEST_TARGET_BYTES = 8 << 20 };
+
+status delta_snapshot_init(struct delta_snapshot *snapshot, struct delta_draft *draft)
+{
+    struct delta_store *store = draft->store;
+    int64_t at_ms = draft->state.timestamp_ms;
+    const struct snapshot_base base = {.metadata = &draft->table,
+                                       .parent = table_current_json(&draft->table),
+                                       .snapshot_id = (int64_t)(prng_u64(&store->prng) >> 1 | 1),
+                                       .now_ms = at_ms > 0 ? i64_min(at_ms, store->now_ms)
+                                                           : store->now_ms,
+                                       .uuid = uuid_v4(&store->prng)};
+    *snapshot = (struct delta_snapshot){.draft = draft};
+    arena_init(&snapshot->arena, store->allocator, DELTA_ARENA_BYTES_MAX);
+    for (size_t i = 0; i < DELTA_OPEN_MANIFESTS; i++)
+        arena_init(&snapshot->open[i].arena, store->allocator, DELTA_ARENA_BYTES_MAX);
+    snapshot->files = ARENA_ARRAY(&snapshot->arena, struct new_file, DELTA_BATCH);
+    if (snapshot->files == NULL)
+        return delta_exhausted(draft->diag);
+    for (size_t i = 0; i < DELTA_BATCH; i++)
+        arena_init(&snapshot->files[i].arena, store->allocator, DELTA_ARENA_BYTES_MAX);
+    return snapshot_writer_init(&snapshot->writer, &base, &snapshot->arena, draft->diag);
+}
+
+void delta_snapshot_deinit(struct delta_snapshot *snapshot)
+{
+    for (size_t i = 0; snapshot->files != NULL && i < DELTA_BATCH; i++)
+        arena_deinit(&snapshot->files[i].arena);
+    for (size_t i = 0; i < DELTA_OPEN_MANIFESTS; i++)
+        arena_deinit(&snapshot->open[i].arena);
+    arena_deinit(&snapshot->arena);
+}
+
+struct str delta_snapshot_file(struct delta_snapshot *snapshot, const char *ending,
+                               struct arena *arena)
+{
+    char uuid[UUID_TEXT_SIZE];
+    uuid_format(uuid_v4(&snapshot->draft->store->prng), uuid);
+    return arena_printf(arena, "%.*s/%.*s%s", STR_ARG(snapshot->writer.folder), UUID_TEXT_SIZE,
+                        uuid, ending);
+}
+
+static status close_manifest(struct delta_snapshot *snapshot, struct open_manifest *open)
+{
+    struct diag *diag = snapshot->draft->diag;
+    struct manifest_file line;
+    struct str bytes;
+    if (open->writer == NULL)
+        return OK;
+    TRY(manifest_writer_finish(open->writer, diag, &bytes, &line));
+    line.path = delta_snapshot_file(snapshot, "-m0.avro", &open->arena);
+    TRY(delta_put(snapshot->draft->store, line.path, bytes, diag));
+    TRY(snapshot_writer_stored(&snapshot->writer, &line, diag));
+    open->writer = NULL;
+    arena_reset(&open->arena);
+    return OK;
+}
+
+static status open_manifest(struct delta_snapshot *snapshot, struct open_manifest *open)
+{
+    struct snapshot_writer *writer = &snapshot->writer;
+    struct uuid sync = uuid_v4(&snapshot->draft->store->prng);
+    struct manifest_spec *spec;
+    TRY(snapshot_writer_spec(writer, open->spec_id, snapshot->draft->diag, &spec));
+    struct manifest_head head = {.spec = spec,
+                                 .format_version = writer->format_version,
+                                 .content = open->content,
+                                 .snapshot_id = writer->base.snapshot_id,
+                                 .sequence_number = writer->sequence_number};
+    memcpy(head.sync, sync.bytes, sizeof(head.sync));
+    return manifest_writer_open(&open->arena, &head, snapshot->draft->diag, &open->writer);
+}
+
+status delta_snapshot_put(struct delta_snapshot *snapshot, const struct data_entry *entry)
+{
+    const struct data_file *file = &entry->file;
+    enum manifest_content content =
+        file->content == MANIFEST_FILE_DATA ? MANIFEST_DATA : MANIFEST_DELETES;
+    struct open_manifest *open =
+        &snapshot->open[((uint32_t)file->spec_id * 2 + content) % DELTA_OPEN_MANIFESTS];
+    if (open->writer != NULL && (open->spec_id != file->spec_id ||
+                                 manifest_writer_size(open->writer) >= MANIFEST_TARGET_BYTES))
+        TRY(close_manifest(snapshot, open));
+    open->spec_id = file->spec_id;
+    open->content = content;
+    if (open->writer == NULL)
+        TRY(open_manifest(snapshot, open));
+    if (entry->status_of != MANIFEST_EXISTING)
+        snapshot_writer_count(&snapshot->writer, file, entry->status_of == MANIFEST_ADDED);
+    return manifest_writer_add(open->writer, entry, snapshot->draft->diag);
+}
+
+static status make_current(struct delta_snapshot *snapshot, struct str text)
+{
+    static const char *const replaced[] = {"snapshot-id", "type", NULL};
+    struct delta_draft *draft = snapshot->draft;
+    struct table *table = &draft->table;
+    struct table_snapshot *current = ARENA_NEW(draft->arena, struct table_snapshot);
+    struct json_writer w;
+    if (current == NULL)
+        return delta_exhausted(draft->diag);
+    TRY(delta_parse(text, draft->arena, draft->diag, &current->json));
+    current->id = snapshot->writer.base.snapshot_id;
+    table->current = current;
+    table->last_sequence_number = snapshot->writer.sequence_number;
+    table->last_updated_ms = delta_number(current->json, "timestamp-ms", 0);
+    if (table->format_version >= 3)
+        table->next_row_id += delta_number(current->json, "added-rows", 0);
+    buf_printf(&draft->snapshots, ",%.*s", STR_ARG(text));
+    buf_printf(&draft->updates, ",{\"action\":\"add-snapshot\",\"snapshot\":%.*s},", STR_ARG(text));
+    json_writer_init(&w, &draft->updates);
+    jw_object(&w);
+    jw_key(&w, "action");
+    jw_cstr(&w, "set-snapshot-ref");
+    jw_key(&w, "ref-name");
+    jw_cstr(&w, "main");
+    jw_key(&w, "type");
+    jw_cstr(&w, "branch");
+    jw_key(&w, "snapshot-id");
+    jw_i64(&w, current->id);
+    (void)jw_members(&w, json_get(table->refs, "main"), replaced);
+    jw_end(&w);
+    return buf_finish(&draft->updates, "the snapshots of a Delta table", draft->diag);
+}
+
+status delta_snapshot_finish(struct delta_snapshot *snapshot, const char *operation)
+{
+    struct delta_draft *draft = snapshot->draft;
+    const struct snapshot_property version = {
+        STR(DELTA_SUMMARY_VERSION),
+        arena_printf(&snapshot->arena, "%" PRId64, draft->state.version)};
+    struct snapshot_made made;
+    ASSERT(snapshot->file_count == 0);
+    if (version.value.data == NULL)
+        return delta_exhausted(draft->diag);
+    for (size_t i = 0; i < DELTA_OPEN_MANIFESTS; i++)
+        TRY(close_manifest(snapshot, &snapshot->open[i]));
+    TRY(snapshot_writer_finish(&snapshot->writer, operation, &version, 1, draft->diag, &made));
+    ASSERT(made.file_count == 1); /* the list */
+    TRY(delta_put(draft->store, made.files[0].location, made.files[0].bytes, draft->diag));
+    return make_current(snapshot, made.json);
+}

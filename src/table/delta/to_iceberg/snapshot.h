@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * snapshot.h - one new snapshot of a draft. Its manifests are stored as they fill, so memory does
+ * not grow with the number of files.
+ */
+#include "table/delta/footers.h"
+#include "table/delta/to_iceberg/draft.h"
+#include "table/iceberg/positions.h"
+
+enum { DELTA_OPEN_MANIFESTS = 4 };
+
+struct delta_snapshot {
+    struct delta_draft *draft;
+    struct arena arena;
+    struct snapshot_writer writer;
+    struct open_manifest {
+        struct manifest_writer *writer; /* NULL: free */
+        struct arena arena;
+        int32_t spec_id;
+        enum manifest_content content;
+    } open[DELTA_OPEN_MANIFESTS];
+    /* Files that wait for their footers and vectors to be read (new_files.c). */
+    struct new_file {
+        struct arena arena;
+        struct data_file file;
+        bool is_known; /* the table has it already, and it only gets a vector */
+        const struct json *vector;
+        struct positions deleted;
+    } *files;
+    size_t file_count;
+    uint64_t files_done;
+};
+
+/* Deinit it also after a failure. */
+status delta_snapshot_init(struct delta_snapshot *snapshot, struct delta_draft *draft);
+void delta_snapshot_deinit(struct delta_snapshot *snapshot);
+/* The location of a new file in the folder for metadata. */
+struct str delta_snapshot_file(struct delta_snapshot *snapshot, const char *ending,
+                               struct arena *arena);
+/* Writes an entry, and counts it if it is added or deleted. */
+status delta_snapshot_put(struct delta_snapshot *snapshot, const struct data_entry *entry);
+/* Stores the manifests and their list, and makes the snapshot the draft's current one. */
+status delta_snapshot_finish(struct delta_snapshot *snapshot, const char *operation);
+
+/* new_files.c: adds the file of an add action, with its vector. `known`: the table has the file
+ * already, as this; it must live until the snapshot is finished. */
+status delta_snapshot_add(struct delta_snapshot *snapshot, const struct delta_action *add,
+                          const struct data_file *known);
+/* Call it after the last file. */
+status delta_snapshot_flush(struct delta_snapshot *snapshot);

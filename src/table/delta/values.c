@@ -1,0 +1,310 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * values.c - see values.h.
+ *
+ * Spec: https://github.com/delta-io/delta/blob/master/PROTOCOL.md ("Partition Value
+ * Serialization", "Per-file Statistics")
+ */
+#include "table/delta/values.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+enum { MICROS = 1000000, NUMBER_BYTES_MAX = 400, FIRST_DAY = -719162, LAST_DAY = 2932896 };
+
+/* --- partition values --- */
+
+/* Java writes small decimals with an exponent, as "1E-7". */
+static bool parse_decimal(struct str text, struct lake_type type, lake_i128 *out)
+{
+    const lake_i128 limit =
+        (lake_i128)INT64_C(1000000000000000000) * UINT64_C(10000000000000000000);
+    ptrdiff_t letter = (ptrdiff_t)i64_max(str_find(text, 'E'), str_find(text, 'e'));
+    int64_t shift = 0;
+    lake_i128 value = 0;
+    bool is_negative = str_starts(text, STR("-")), has_dot = false;
+    if (letter >= 0) {
+        struct str exponent = str_from_pos(text, (size_t)letter + 1);
+        if (!str_to_i64(str_from_pos(exponent, str_starts(exponent, STR("+"))), &shift) ||
+            shift < -NUMBER_BYTES_MAX || shift > NUMBER_BYTES_MAX)
+            return false;
+        text.size = (size_t)letter;
+    }
+    shift += type.scale;
+    for (size_t i = is_negative; i < text.size; i++) {
+        if (text.data[i] == '.' && !has_dot) {
+            has_dot = true;
+            continue;
+        }
+        if (text.data[i] < '0' || text.data[i] > '9' || value >= limit)
+            return false;
+        value = value * 10 + (text.data[i] - '0');
+        shift -= has_dot;
+    }
+    for (; shift > 0 && value < limit; shift--)
+        value *= 10;
+    for (; shift < 0 && value % 10 == 0; shift++)
+        value /= 10;
+    *out = is_negative ? -value : value;
+    return shift == 0 && text.size > is_negative;
+}
+
+/* `text` ends with NUL. */
+static bool parse_value(struct lake_type type, struct str text, unsigned char bytes[16],
+                        struct avro_datum *out)
+{
+    char *end = NULL;
+    lake_i128 decimal = 0;
+    out->kind = AVRO_DATUM_I64;
+    switch ((int)type.kind) {
+    case SCHEMA_BOOLEAN:
+        out->i64 = str_eq_nocase(text, STR("true"));
+        return out->i64 != 0 || str_eq_nocase(text, STR("false"));
+    case SCHEMA_INT:
+    case SCHEMA_LONG: return str_to_i64(text, &out->i64);
+    case SCHEMA_DATE: return lake_date_parse(text, &out->i64);
+    case SCHEMA_TIMESTAMP:
+    case SCHEMA_TIMESTAMPTZ: return lake_timestamp_parse(text, MICROS, true, &out->i64);
+    case SCHEMA_FLOAT:
+    case SCHEMA_DOUBLE:
+        out->kind = AVRO_DATUM_F64;
+        out->f64 =
+            type.kind == SCHEMA_FLOAT ? (double)strtof(text.data, &end) : strtod(text.data, &end);
+        return end == text.data + text.size;
+    case SCHEMA_DECIMAL:
+        if (!parse_decimal(text, type, &decimal))
+            return false;
+        text = (struct str){(const char *)bytes, lake_decimal_bytes(decimal, bytes)};
+        out->is_fixed = true;
+        break;
+    default: break;
+    }
+    out->kind = AVRO_DATUM_BYTES;
+    out->bytes = text;
+    return true;
+}
+
+static const struct json *value_of(const struct json *values, struct str name)
+{
+    const struct json *value = json_get_str(values, name), *other;
+    struct str key;
+    for (struct json_iter iter = json_iter(values);
+         value == NULL && json_next(&iter, &key, &other);)
+        value = str_eq_nocase(key, name) ? other : NULL;
+    return value;
+}
+
+status delta_partition_read(const struct delta_columns *columns, const struct json *values,
+                            struct arena *arena, struct diag *diag, struct avro_datum *out)
+{
+    for (size_t i = 0; i < columns->partition_count; i++) {
+        const struct delta_column *column = columns->partitions[i];
+        const struct json *value = value_of(values, column->physical);
+        struct lake_value checked;
+        struct str text = STR("");
+        out[i] = (struct avro_datum){.kind = AVRO_DATUM_NULL};
+        if (json_is_null(value) || (json_as_str(value, &text) && text.size == 0))
+            continue;
+        unsigned char *bytes = arena_alloc(arena, 16);
+        text = arena_copy(arena, text);
+        if (bytes == NULL || text.data == NULL)
+            return delta_exhausted(diag);
+        if (text.size == 0 || !parse_value(column->type, text, bytes, &out[i]) ||
+            !lake_value_from_datum(column->type, &out[i], &checked))
+            return FAIL(diag, ILLEGAL_ARGUMENT,
+                        "the partition value \"%.*s\" does not fit the column %.*s",
+                        STR_ARG(str_cut(text, 100)), STR_ARG(str_cut(column->name, 100)));
+    }
+    return OK;
+}
+
+static const struct avro_datum *identity_of(const struct spec *spec, const struct data_file *file,
+                                            int32_t column)
+{
+    for (size_t i = 0; spec != NULL && i < spec->field_count; i++) {
+        const struct spec_field *field = &spec->fields[i];
+        if (field->source_id != column || !str_is(field->transform, "identity"))
+            continue;
+        for (size_t k = 0; k < file->partition_count; k++)
+            if (file->partition[k].id == field->field_id)
+                return &file->partition[k];
+    }
+    return NULL;
+}
+
+static void write_partition_value(struct lake_type type, const struct lake_value *value,
+                                  struct buf *out)
+{
+    bool is_bare = type.kind == SCHEMA_BOOLEAN || type.kind == SCHEMA_INT ||
+                   type.kind == SCHEMA_LONG ||
+                   (lake_class_of(type.kind) == LAKE_CLASS_F64 && isfinite(value->f64));
+    if (lake_class_of(type.kind) == LAKE_CLASS_BYTES) {
+        json_write_string(out, value->bytes);
+    } else if (type.kind == SCHEMA_TIMESTAMP || type.kind == SCHEMA_TIMESTAMPTZ) {
+        buf_byte(out, '"');
+        size_t from = out->size;
+        lake_timestamp_write(value->i64, MICROS, false, out);
+        ptrdiff_t letter = str_find(str_from_pos(buf_view(out), from), 'T');
+        if (type.kind == SCHEMA_TIMESTAMP && letter >= 0)
+            out->data[from + (size_t)letter] = ' ';
+        buf_str(out, type.kind == SCHEMA_TIMESTAMP ? STR("\"") : STR("Z\""));
+    } else {
+        buf_str(out, is_bare ? STR("\"") : STR(""));
+        lake_value_write(type, value, out);
+        buf_str(out, is_bare ? STR("\"") : STR(""));
+    }
+}
+
+status delta_partition_write(const struct delta_columns *columns, const struct spec *spec,
+                             const struct data_file *file, struct diag *diag, struct buf *out)
+{
+    buf_byte(out, '{');
+    for (size_t i = 0; i < columns->partition_count; i++) {
+        const struct delta_column *column = columns->partitions[i];
+        const struct avro_datum *datum = identity_of(spec, file, column->id);
+        struct lake_value value;
+        buf_str(out, i > 0 ? STR(",") : STR(""));
+        json_write_string(out, column->physical);
+        buf_byte(out, ':');
+        if (datum != NULL && datum->kind == AVRO_DATUM_NULL) {
+            buf_str(out, STR("null"));
+            continue;
+        }
+        if (datum == NULL || !lake_value_from_datum(column->type, datum, &value))
+            return FAIL(diag, ILLEGAL_ARGUMENT,
+                        "a new file is not partitioned by %.*s, as all of this Delta table must be",
+                        STR_ARG(str_cut(column->name, 100)));
+        if (lake_class_of(column->type.kind) == LAKE_CLASS_BYTES &&
+            (value.bytes.size == 0 || !str_is_utf8(value.bytes)))
+            return FAIL(diag, ILLEGAL_ARGUMENT,
+                        "the partition column %.*s has a value that is empty or not UTF-8, and "
+                        "Delta's readers would show another",
+                        STR_ARG(str_cut(column->name, 100)));
+        write_partition_value(column->type, &value, out);
+    }
+    buf_byte(out, '}');
+    return OK;
+}
+
+/* --- statistics --- */
+
+enum side { LOWER, UPPER, NULLS };
+
+/* Delta's bounds of times have milliseconds. */
+static bool write_time(struct lake_type type, int64_t micros, bool is_upper, struct buf *out)
+{
+    int64_t day = i64_floor_div(micros, INT64_C(86400) * MICROS);
+    if (day < FIRST_DAY || day >= LAST_DAY)
+        return false;
+    buf_byte(out, '"');
+    lake_timestamp_write(i64_floor_div(micros + (is_upper ? 999 : 0), 1000) * 1000, MICROS, false,
+                         out);
+    out->size -= out->failed == STATUS_OK ? 3 : 0;
+    buf_str(out, type.kind == SCHEMA_TIMESTAMPTZ ? STR("Z\"") : STR("\""));
+    return true;
+}
+
+static bool write_bound(struct lake_type type, const struct data_metric *metric, bool is_upper,
+                        struct buf *out)
+{
+    struct str bound = is_upper ? metric->upper : metric->lower;
+    struct lake_value value;
+    size_t from = out->size;
+    if (bound.data == NULL || !lake_value_from_bound(type, bound, &value))
+        return false;
+    switch ((int)type.kind) {
+    case SCHEMA_INT:
+    case SCHEMA_LONG: buf_i64(out, value.i64); return true;
+    case SCHEMA_FLOAT:
+    case SCHEMA_DOUBLE:
+        /* Iceberg's bounds leave NaN out; for Delta's readers it is the largest value. All digits
+         * are written, so that the bound of a float still holds when the column becomes a double. */
+        buf_printf(out, "%.17g", value.f64);
+        return metric->nans == 0 && isfinite(value.f64);
+    case SCHEMA_DECIMAL: /* as a number, without its quotes */
+        lake_value_write(type, &value, out);
+        if (out->failed != STATUS_OK)
+            return false;
+        out->size -= 2;
+        memmove(out->data + from, out->data + from + 1, out->size - from);
+        return true;
+    case SCHEMA_DATE:
+        lake_value_write(type, &value, out);
+        return value.i64 >= FIRST_DAY && value.i64 <= LAST_DAY;
+    case SCHEMA_TIMESTAMP:
+    case SCHEMA_TIMESTAMPTZ: return write_time(type, value.i64, is_upper, out);
+    case SCHEMA_STRING: json_write_string(out, value.bytes); return str_is_utf8(value.bytes);
+    default: return false;
+    }
+}
+
+/* False: no column has this statistic, and what was written must be taken back. */
+static bool write_side(const struct delta_column *parent, const struct data_file *file,
+                       enum side side, struct buf *out)
+{
+    size_t start = out->size;
+    for (size_t i = 0; i < parent->child_count; i++) {
+        const struct delta_column *column = &parent->children[i];
+        const struct data_metric *metric = data_metric_find(file, column->id);
+        size_t mark = out->size;
+        bool is_written = false;
+        if (column->is_partition || (metric == NULL && column->type.kind != SCHEMA_STRUCT))
+            continue;
+        buf_byte(out, mark == start ? '{' : ',');
+        json_write_string(out, column->physical);
+        buf_byte(out, ':');
+        /* Iceberg's writers disagree on whether a null struct counts as a null of its fields. */
+        if (column->type.kind == SCHEMA_STRUCT) {
+            is_written = side != NULLS && write_side(column, file, side, out);
+        } else if (side != NULLS) {
+            is_written = write_bound(column->type, metric, side == UPPER, out);
+        } else if (column->child_count == 0 && column->type.kind != SCHEMA_VARIANT) {
+            buf_i64(out, metric->nulls);
+            is_written = metric->nulls >= 0;
+        }
+        if (!is_written)
+            out->size = mark;
+    }
+    buf_byte(out, '}');
+    return out->size > start + 1;
+}
+
+void delta_stats_write(const struct delta_columns *columns, const struct data_file *file,
+                       bool has_vector, struct buf *out)
+{
+    static const char *const names[] = {",\"minValues\":", ",\"maxValues\":", ",\"nullCount\":"};
+    buf_str(out, STR("{\"numRecords\":"));
+    buf_i64(out, file->record_count);
+    for (enum side side = LOWER; side <= NULLS; side++) {
+        size_t mark = out->size;
+        buf_str(out, str_from(names[side]));
+        if (!write_side(&columns->root, file, side, out))
+            out->size = mark;
+    }
+    buf_str(out, has_vector ? STR(",\"tightBounds\":false}") : STR("}"));
+}
+
+status delta_check_narrow(const struct delta_column *parent, const struct data_file *file,
+                          struct diag *diag)
+{
+    for (size_t i = 0; i < parent->child_count; i++) {
+        const struct delta_column *column = &parent->children[i];
+        int64_t max = str_is(column->delta_type, "byte")    ? INT8_MAX
+                      : str_is(column->delta_type, "short") ? INT16_MAX
+                                                            : 0;
+        const struct data_metric *metric = max == 0 ? NULL : data_metric_find(file, column->id);
+        struct lake_value lower, upper;
+        TRY(delta_check_narrow(column, file, diag));
+        if (max == 0 || (metric != NULL && metric->nulls >= 0 && metric->nulls == metric->values))
+            continue;
+        if (metric == NULL || metric->lower.data == NULL || metric->upper.data == NULL ||
+            !lake_value_from_bound(column->type, metric->lower, &lower) ||
+            !lake_value_from_bound(column->type, metric->upper, &upper) || lower.i64 < -max - 1 ||
+            upper.i64 > max)
+            return FAIL(diag, ILLEGAL_ARGUMENT,
+                        "the column %.*s is a %.*s in Delta, and the bounds of a new file do not "
+                        "show that its values fit",
+                        STR_ARG(str_cut(column->name, 100)), STR_ARG(column->delta_type));
+    }
+    return OK;
+}
