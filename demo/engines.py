@@ -31,9 +31,9 @@ def _extension_path(name):
     return path if os.path.exists(path) else None
 
 
-def load_extensions(connection):
-    """Loads the extensions that Iceberg tables need, from their wheels."""
-    for name in EXTENSIONS:
+def load_extensions(connection, names=EXTENSIONS):
+    """Loads extensions from their wheels; by default those that Iceberg tables need."""
+    for name in names:
         path = _extension_path(name)
         if path is None:
             raise RuntimeError(

@@ -94,6 +94,15 @@ def watch(complaint: Callable[[], str]) -> None:
     _scope().watches.append(complaint)
 
 
+def of_suite(make: Callable[[], Any]) -> Any:
+    """Calls `make` so that its folders and processes belong to the suite, not to a test."""
+    outer, _THREAD.scope = _scope(), _SUITE
+    try:
+        return make()
+    finally:
+        _THREAD.scope = outer
+
+
 def leave_out(part: str, reason: str) -> None:
     """The running test goes on without a part, which is reported as the skip `NAME: PART`."""
     _scope().left_out[part] = reason

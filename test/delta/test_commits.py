@@ -1,0 +1,220 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Delta commits through Unity Catalog's API, beside those of Iceberg's writers."""
+
+import concurrent.futures
+import glob
+import json
+import os
+import time
+
+import deltalake
+import pyarrow as pa
+from harness import wait_for
+from lake import SHARED, UNITY, Lake, actions, ids, refused, rows, shared, start
+from pyiceberg.transforms import BucketTransform
+
+
+def failure(answer):
+    error = answer.json()["error"]
+    return answer.status_code, error["type"], error["message"]
+
+
+def test_four_writers_of_one_table():
+    lake = shared()
+    table = lake.create("four", SHARED)
+    table.update_spec().add_field("id", BucketTransform(2), "bucket").commit()
+    table.append(rows(1, 2))
+    lake.append("four", rows(3, 4))
+    lake.delta_sql("INSERT INTO unity.ns.four VALUES (5, 'n2'), (6, 'n0')")
+    assert ids(lake.agree("four")) == [1, 2, 3, 4, 5, 6]
+    lake.delta("four").delete("id = 1")
+    lake.table("four").delete("id = 3")
+    lake.delta("four").update({"name": "'new'"}, predicate="id = 5")
+    assert ids(lake.agree("four")) == [2, 4, 5, 6]
+    lake.iceberg_sql("DELETE FROM lake.ns.four WHERE id = 6")
+    assert ids(lake.agree("four")) == [2, 4, 5]
+
+
+def test_racing_writers_lose_nothing():
+    lake = shared()
+    lake.create("race", {**SHARED, "commit.retry.num-retries": "50"})
+
+    def write(writer):
+        own = Lake(lake.uri)
+        for each in range(writer * 10, writer * 10 + 5):
+            if writer % 2:
+                own.append("race", rows(each))
+            else:
+                own.table("race").append(rows(each))
+    with concurrent.futures.ThreadPoolExecutor(4) as pool:
+        list(pool.map(write, range(4)))
+    assert ids(lake.agree("race")) == [10 * writer + i for writer in range(4) for i in range(5)]
+    assert lake.delta("race").version() == 20
+
+
+def test_a_commit_is_checked_and_happens_once():
+    lake = shared()
+    lake.create("checks", SHARED)
+    route, add = lake.route("checks"), lake.add_action("checks", rows(1))
+    commit, rival = lake.stage("checks", add), lake.stage("checks")
+    for _ in range(2):
+        assert lake.call("POST", route, commit)["latest-table-version"] == 1
+    assert actions(lake.folder("checks"), 1)[1] == add
+    assert failure(lake.send("POST", route, rival))[:2] == (409, "CommitVersionConflictException")
+    other = lake.stage("checks")
+    other["requirements"][0]["uuid"] = "00000000-0000-4000-8000-000000000000"
+    assert failure(lake.send("POST", route, other))[1] == "UpdateRequirementConflictException"
+    unwritten = lake.stage("checks")
+    os.remove(glob.glob(f"{lake.folder('checks')}/_delta_log/_staged_commits/"
+                        + unwritten["updates"][0]["commit"]["file-name"])[0])
+    fresh = lake.add_action("checks", rows(2))["add"]
+    for request, words in (
+            (lake.stage("checks", ahead=2), "The next version is 2"), (unwritten, "Failed to open"),
+            (lake.stage("checks", info={"inCommitTimestamp": 5}), "is not after"),
+            (lake.stage("checks", {"add": fresh | {"path": "missing.parquet"}}), "missing.parquet"),
+            (lake.stage("checks", {"add": fresh | {"size": 5000}}), "the commit says 5000"),
+            (lake.stage("checks", {"add": fresh | {"path": "../x.parquet"}}), "x.parquet"),
+            (lake.stage("checks", {"remove": fresh}), "a file that the table does not have"),
+            (lake.stage("checks", {"protocol": {"minReaderVersion": 1, "minWriterVersion": 2}}),
+             "catalogManaged")):
+        code, kind, message = failure(lake.send("POST", route, request))
+        assert (code, kind) == (400, "InvalidParameterValueException") and words in message, message
+    assert ids(lake.agree("checks")) == [1]
+
+
+def test_a_transaction_commits_all_logs_or_none():
+    lake = shared()
+    for name in ("left", "right"):
+        lake.create(name, SHARED).append(rows(1))
+
+    def changes(properties):
+        return {"table-changes": [
+            {"identifier": {"namespace": ["ns"], "name": name}, "requirements": [], "updates": [
+                {"action": "remove-snapshot-ref", "ref-name": "main"},
+                {"action": "set-properties", "updates": properties if name == "right" else {}}]}
+            for name in ("left", "right")]}
+    with refused("only a Delta client"):
+        lake.call("POST", "/v1/lake/transactions/commit", changes({"delta.other": "1"}))
+    assert ids(lake.agree("left")) == ids(lake.agree("right")) == [1]
+    lake.call("POST", "/v1/lake/transactions/commit", changes({}))
+    assert ids(lake.as_delta("left")) == ids(lake.as_delta("right")) == []
+
+
+def test_a_client_creates_renames_and_drops():
+    lake = shared()
+    lake.call("POST", f"{UNITY}/schemas", {"name": "made", "catalog_name": "lake", "comment": "c"})
+    schema = f"{UNITY}/delta/v1/catalogs/lake/schemas/made"
+    staged = lake.call("POST", f"{schema}/staging-tables", {"name": "t"})
+    folder, protocol = staged["location"].removeprefix("file://"), staged["required-protocol"]
+    columns = {"type": "struct", "fields": [
+        {"name": "id", "type": "decimal(9,2)", "nullable": True, "metadata": {}},
+        {"name": "tags", "nullable": True, "metadata": {},
+         "type": {"type": "array", "elementType": "long", "containsNull": True}}]}
+    os.makedirs(f"{folder}/_delta_log")
+    with open(f"{folder}/_delta_log/{0:020}.json", "w", encoding="utf-8") as log:
+        log.writelines(json.dumps(each) + "\n" for each in (
+            {"commitInfo": {"inCommitTimestamp": int(time.time() * 1000)}},
+            {"protocol": {"minReaderVersion": 3, "minWriterVersion": 7,
+                          "readerFeatures": protocol["reader-features"],
+                          "writerFeatures": protocol["writer-features"]}},
+            {"metaData": {"id": "x", "format": {"provider": "parquet"}, "partitionColumns": [],
+                          "schemaString": json.dumps(columns),
+                          "configuration": staged["required-properties"]}}))
+    request = {"name": "t", "location": staged["location"], "table-type": "MANAGED",
+               "properties": staged["required-properties"]}
+    for _ in range(2):
+        made = lake.call("POST", f"{schema}/tables", request)["metadata"]
+    assert made["columns"]["fields"][1]["type"]["element-type"] == "long"
+    assert made["table-uuid"] == str(lake.catalog.load_table("made.t").metadata.table_uuid)
+    lake.call("POST", f"{schema}/tables/t/rename", {"new-name": "u"})
+    lake.catalog.create_table("made.plain", rows().schema)
+    (listed,) = lake.call("GET", f"{UNITY}/tables?catalog_name=lake&schema_name=made")["tables"]
+    assert [(each["type_name"], each["type_text"], each["type_scale"])
+            for each in listed["columns"]] == [("DECIMAL", "decimal(9,2)", 2),
+                                               ("ARRAY", "array<bigint>", 0)]
+    keys = {"table_id": listed["table_id"], "operation": "READ"}
+    assert lake.call("POST", f"{UNITY}/temporary-table-credentials", keys)["url"] == made["location"]
+    assert failure(lake.send("GET", f"{schema}/tables/plain"))[1] == \
+        "UnsupportedTableFormatException"
+    assert lake.send("DELETE", f"{schema}/tables/plain").status_code == 400
+    lake.call("DELETE", f"{UNITY}/tables/lake.made.u")
+    assert lake.send("POST", f"{UNITY}/temporary-table-credentials",
+                     keys).json()["error_code"] == "TABLE_NOT_FOUND"
+    wait_for(lambda: not any(files for _, _, files in os.walk(folder)), "its files are deleted")
+
+
+def test_an_external_table_is_followed():
+    lake = shared()
+    folder = f"{lake.root}/external"
+    deltalake.write_deltalake(folder, rows(1))
+    made = lake.call("POST", f"{UNITY}/tables", {
+        "name": "external", "catalog_name": "lake", "schema_name": "ns", "table_type": "EXTERNAL",
+        "data_source_format": "DELTA", "columns": [], "storage_location": f"file:{folder}"})
+    assert [each["name"] for each in made["columns"]] == ["id", "name"]
+    assert ids(lake.agree("external")) == [1]
+
+
+def test_maintenance_keeps_what_delta_needs():
+    lake = shared()
+    lake.create("kept", SHARED)
+    folder = lake.folder("kept")
+    for each in range(3):
+        lake.append("kept", rows(each))
+    lost = f"{folder}/{lake.add_action('kept', rows(9))['add']['path']}"
+    lake.compact("kept")
+    assert {each[kind]["dataChange"] for each in actions(folder, 4)
+            for kind in ("add", "remove") if kind in each} == {False}
+    at_once = {"older-than-ms": 2**60, "grace-ms": 1}
+    assert lake.task("expire-snapshots", "kept", **at_once)["removed-snapshots"] == 0
+    table = lake.table("kept")
+    with refused("Delta's readers may still need"):
+        table.maintenance.expire_snapshots().by_id(table.snapshots()[0].snapshot_id).commit()
+    os.utime(lost, (1, 1))
+    assert lake.task("remove-orphans", "kept")["examples"] == [f"file://{lost}"]
+    lake.task("compute-statistics", "kept", "tables")
+    assert ids(lake.as_delta("kept", 2)) == [0, 1]
+    lake.set("kept", {"delta.deletedFileRetentionDuration": "interval 0 seconds"})
+    assert lake.task("expire-snapshots", "kept", **at_once)["removed-snapshots"] == 3
+    wait_for(lambda: not glob.glob(f"{folder}/part-*"), "the compacted files are deleted")
+    assert ids(lake.agree("kept")) == [0, 1, 2]
+
+
+def test_grants_fences_audit_and_events():
+    open_lake = start("--worker", "off")
+    try:
+        open_lake.catalog.create_namespace("ns")
+        open_lake.create("t", SHARED).append(rows(1))
+        open_lake.create("hidden", SHARED)
+        hidden = open_lake.table("hidden").metadata.table_uuid
+        admin = Lake(open_lake.uri, token=json.loads(open_lake.tarn(
+            "auth", "init", "--data", open_lake.node.data, "-o", "json"))["token"])
+        admin.tarn("auth", "enable")
+        users = {}
+        for privilege in ("read", "append", "write"):
+            token = json.loads(admin.tarn("token", "create", privilege, "-o", "json"))["token"]
+            admin.tarn("grant", privilege, "on", "table", "ns.t", "to", "user", privilege)
+            users[privilege] = Lake(admin.uri, token=token)
+        reader = users["read"]
+        assert open_lake.send("GET", f"{UNITY}/catalogs").status_code == 401
+        listed = reader.call("GET", f"{UNITY}/tables?catalog_name=lake&schema_name=ns")
+        assert [each["name"] for each in listed["tables"]] == ["t"]
+        answer = reader.send("POST", f"{UNITY}/temporary-table-credentials",
+                             {"table_id": str(hidden)})
+        assert answer.status_code == 404 and "hidden" not in answer.text
+        assert failure(reader.send("POST", reader.route("t"), reader.stage("t")))[:2] == (
+            403, "PermissionDeniedException")
+        users["append"].append("t", rows(2))
+        with refused("write"):
+            users["append"].delta("t").delete("id = 1")
+        users["write"].delta("t").delete("id = 1")
+        with refused("alter"):
+            deltalake.write_deltalake(users["write"].delta("t"), rows(3).append_column(
+                "more", pa.array([1])), mode="append", schema_mode="merge")
+        assert ids(reader.as_delta("t")) == [2]
+        assert "remove-rows" in admin.tarn("audit", "--user", "write", "-o", "json")
+        events = json.dumps(admin.call("POST", "/v1/lake/events", {}))
+        assert events.count('"delta-log.version"') == 2
+        admin.set("t", {"commit.fence.lock": "writer"})
+        assert failure(admin.send("POST", admin.route("t"), admin.stage("t")))[0] == 400
+    finally:
+        open_lake.node.stop()

@@ -1,0 +1,170 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Iceberg tables that tarn publishes as Delta."""
+
+import datetime
+import decimal
+import glob
+import math
+import os
+
+import deltalake
+import polars
+import pyarrow as pa
+from checksum import lines
+from harness import wait_for
+from lake import ON, actions, delta_duckdb, ids, query, refused, rows, shared
+from pyiceberg.transforms import BucketTransform, IdentityTransform
+from pyiceberg.types import LongType, StringType
+
+
+def by_path(folder, where="true"):
+    """The rows on which deltalake and DuckDB agree, without a catalog."""
+    found = query(deltalake.DeltaTable(folder), where)
+    with delta_duckdb() as connection:
+        other = connection.execute(f"FROM delta_scan('{folder}') WHERE {where}").to_arrow_table()
+    assert lines(other) == lines(found), (other, found)
+    return found
+
+
+def test_each_commit_is_a_version():
+    lake = shared()
+    table = lake.create("each")
+    folder = lake.folder("each")
+    assert ids(by_path(folder)) == []
+    table.append(rows(1, 2, 3))
+    first = table.current_snapshot().snapshot_id
+    table.append(rows(4))
+    table.delete("id = 2")
+    assert ids(by_path(folder)) == ids(lake.agree("each")) == [1, 3, 4]
+    assert sorted(polars.read_delta(folder)["id"]) == [1, 3, 4]
+    catalog = polars.Catalog(lake.uri, bearer_token="none", require_https=False)
+    assert sorted(catalog.scan_table("lake", "ns", "each").collect()["id"]) == [1, 3, 4]
+    table.manage_snapshots().create_tag(first, "first").commit()
+    assert deltalake.DeltaTable(folder).version() == 3
+    table.manage_snapshots().rollback_to_snapshot(first).commit()
+    assert [ids(query(deltalake.DeltaTable(folder, version=each))) for each in range(1, 5)] == [
+        [1, 2, 3], [1, 2, 3, 4], [1, 3, 4], [1, 2, 3]]
+
+
+def test_types_and_hidden_partitions():
+    lake = shared()
+    moment = datetime.datetime(2024, 5, 6, 7, 8, 9, 999999)
+    given = pa.table({
+        "id": [1, 2, 3], "text": ["a b/c%2F:é", "", None], "real": [math.nan, 1.5, None],
+        "price": pa.array([decimal.Decimal("-1.25"), None, 7], pa.decimal128(20, 2)),
+        "day": [moment.date(), None, datetime.date(1969, 12, 31)], "local": [moment, None, moment],
+        "at": pa.array([moment, None, moment], pa.timestamp("us", "UTC")),
+        "bytes": [b"\0\xff", b"", None], "list": [[1, None], [], [2]],
+        "map": pa.array([[("k", 1)], [], [("j", None)]], pa.map_(pa.string(), pa.int32())),
+        "nested": [{"a": 1, "b": {"c": "x"}}, {"a": None, "b": None}, None]})
+    table = lake.create("types", schema=given.schema)
+    with table.update_spec() as spec:
+        spec.add_field("text", IdentityTransform()).add_field("id", BucketTransform(2), "bucket")
+    table.append(given)
+    folder = lake.folder("types")
+    assert lines(by_path(folder)) == lines(given)
+    # Bounds must not hide these rows.
+    assert ids(by_path(folder, "real > 5")) == [1]
+    assert ids(by_path(folder, "local > '2024-05-06 07:08:09.9995'")) == [1, 3]
+
+
+def test_deletes_become_vectors():
+    lake = shared()
+    for version in ("2", "3"):
+        name = f"vectors{version}"
+        lake.create(name, {}).append(rows(*range(100)))
+        lake.commit(name, {"action": "upgrade-format-version", "format-version": int(version)})
+        lake.iceberg_sql(f"DELETE FROM lake.ns.{name} WHERE id < 10")
+        lake.set(name, ON)
+        for bound in (20, 30):
+            lake.iceberg_sql(f"DELETE FROM lake.ns.{name} WHERE id < {bound}")
+            assert ids(lake.agree(name)) == list(range(bound, 100))
+        added = [each["add"] for each in actions(lake.folder(name), 2) if "add" in each]
+        assert [each["deletionVector"]["cardinality"] for each in added] == [30]
+        lake.compact(name)
+        assert ids(lake.agree(name)) == list(range(30, 100))
+
+
+def test_writers_and_vacuum_are_shut_out():
+    lake = shared()
+    lake.create("closed").append(rows(1))
+    folder = lake.folder("closed")
+    with refused("tarnReadOnly"):
+        deltalake.write_deltalake(folder, rows(2), mode="append")
+    with refused("tarnReadOnly"):
+        deltalake.DeltaTable(folder).vacuum(0, dry_run=False, enforce_retention_duration=False,
+                                            full=True)
+    assert ids(lake.agree("closed")) == [1]
+
+
+def test_changes_that_delta_would_misread_are_refused():
+    lake = shared()
+    table = lake.create("changes", schema=pa.schema([("id", pa.int32()), ("name", pa.string())]))
+    table.append(rows(1).cast(table.schema().as_arrow()))
+    with refused("had another name"):
+        table.update_schema().rename_column("name", "label").commit()
+    table.update_schema().update_column("id", LongType()).add_column("more", StringType()).commit()
+    table.update_schema().delete_column("name").commit()
+    with refused("name of a dropped column"):
+        table.update_schema().add_column("name", StringType()).commit()
+    with refused("cannot move"):
+        lake.commit("changes", {"action": "set-location", "location": table.location() + "2"})
+    with refused("would go on showing old rows"):
+        lake.call("POST", "/v1/lake/namespaces/ns/tables/changes/unregister")
+    assert lake.agree("changes").to_pylist() == [{"id": 1, "more": None}]
+
+
+def test_turning_it_on_says_what_is_in_the_way():
+    lake = shared()
+    with refused("has a type that Delta lacks"):
+        lake.create("timed", schema=pa.schema([("at", pa.time64("us"))]))
+    table = lake.create("renamed", {})
+    table.append(rows(1))
+    table.update_schema().rename_column("name", "label").commit()
+    with refused("has another name in the table"):
+        lake.set("renamed", ON)
+    assert not glob.glob(f"{lake.folder('renamed')}/_delta_log/**/*.json", recursive=True)
+    lake.compact("renamed")
+    lake.set("renamed", ON)
+    assert lake.agree("renamed").to_pylist() == [{"id": 1, "label": "n1"}]
+
+
+def test_a_log_ends_and_goes_on():
+    lake = shared()
+    lake.create("paused").append(rows(1, 2))
+    lake.table("paused").append(rows(3))
+    lake.set("paused", {"delta-log.enabled": "false"})
+    lake.table("paused").overwrite(rows(4), "id = 3")
+    with refused("tarnLogEnded"):
+        query(deltalake.DeltaTable(lake.folder("paused")))
+    lake.set("paused", ON)
+    assert ids(lake.agree("paused")) == [1, 2, 4]
+
+
+def test_default_of_a_warehouse():
+    lake = shared()
+    lake.tarn("warehouse", "create", "both", "--delta-log", "on", "--publish", "async")
+    other = type(lake)(lake.uri, "both")
+    other.catalog.create_namespace("ns")
+    other.create("t", {}).append(rows(1))
+    other.iceberg_sql("CREATE TABLE lake.ns.staged AS SELECT 2::BIGINT AS id")
+    other.create("without", {"delta-log.enabled": "false"})
+    assert [ids(by_path(other.folder(each))) for each in ("t", "staged")] == [[1], [2]]
+    assert not os.path.exists(f"{other.folder('without')}/_delta_log")
+
+
+def test_checkpoints_and_cleanup():
+    lake = shared()
+    table = lake.create("long", {**ON, "delta.checkpointInterval": "4",
+                                 "delta.logRetentionDuration": "interval 1 day"})
+    log = f"{lake.folder('long')}/_delta_log"
+    for each in range(4):
+        table.append(rows(each, each + 100))
+    wait_for(lambda: os.path.exists(f"{log}/_last_checkpoint"), "a checkpoint")
+    for file in glob.glob(f"{log}/**/*.*", recursive=True):
+        os.utime(file, (1, 1))
+    lake.iceberg_sql("DELETE FROM lake.ns.long WHERE id = 100")
+    table.refresh().delete("id = 1 or id = 101")
+    assert lake.task("tidy-delta-log", "long")["removed-files"] == 8
+    assert min(os.listdir(log)) == f"{4:020}.checkpoint.parquet"
+    assert ids(lake.agree("long")) == [0, 2, 3, 102, 103]
