@@ -1,5 +1,6 @@
 worker_lib = static_library('worker',
-  'age.c', 'append_rows.c', 'catalog_client.c', 'expire_rows.c', 'find_unneeded.c',
+  'age.c', 'append_rows.c', 'catalog_client.c', 'delta_files.c',
+  'expire_rows.c', 'find_unneeded.c',
   'kinds.c', 'log_buffer.c',
   'manifest_walk.c', 'move_storage_class.c', 'name.c', 'parallel.c', 'program.c', 'remote_table.c',
   'renewing_store.c', 'rewrite_manifests.c', 'scratch.c', 'snapshot_commit.c', 'task.c',
@@ -8,7 +9,7 @@ worker_lib = static_library('worker',
   'compact/compact.c', 'compact/compact_cache.c', 'compact/compact_carry.c',
   'compact/compact_changes.c', 'compact/compact_choose.c', 'compact/compact_divide.c',
   'compact/compact_listing.c', 'compact/compact_parts.c', 'compact/compact_program.c',
-  'compact/compact_view.c',
+  'compact/compact_tracked.c', 'compact/compact_view.c',
   'compact/compact_commit.c', 'compact/compact_deletes.c', 'compact/compact_files.c',
   'compact/compact_groups.c', 'compact/compact_inputs.c', 'compact/compact_late.c',
   'compact/compact_places.c', 'compact/compact_plan.c', 'compact/compact_refuse.c',
@@ -30,8 +31,8 @@ worker_lib = static_library('worker',
   dependencies: [base_dep, kv_dep, catalog_dep, jobs_dep, env_dep, net_dep, object_store_dep,
                  iceberg_dep,
                  parquet_dep, duckdb_dep, scan_dep, threads_dep,
-                 decode_dep, kafka_dep, removal_dep, writer_dep])
+                 decode_dep, kafka_dep, removal_dep, writer_dep, delta_dep])
 worker_dep = declare_dependency(link_with: worker_lib, include_directories: src_inc,
   dependencies: [catalog_dep, env_dep, net_dep, object_store_dep, iceberg_dep, parquet_dep,
                  duckdb_dep,
-                 scan_dep, decode_dep, kafka_dep, removal_dep, writer_dep])
+                 scan_dep, decode_dep, kafka_dep, removal_dep, writer_dep, delta_dep])

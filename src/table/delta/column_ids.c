@@ -8,6 +8,7 @@
  */
 #include "table/delta/columns.h"
 #include "table/delta/id_set.h"
+#include "table/delta/properties.h"
 
 enum {
     /* Delta's next column takes maxColumnId + 1, so ids that tarn makes up lie far above. */
@@ -203,10 +204,9 @@ void delta_write_mapping(const struct delta_columns *columns, const struct json 
                          struct buf *out)
 {
     /* PyIceberg fails on a column of a file that has no id. */
-    const struct str hidden[] = {
-        STR("_change_type"),
-        delta_text(configuration, "delta.rowTracking.materializedRowIdColumnName"),
-        delta_text(configuration, "delta.rowTracking.materializedRowCommitVersionColumnName")};
+    const struct str hidden[] = {STR("_change_type"),
+                                 delta_text(configuration, DELTA_ROW_ID_COLUMN),
+                                 delta_text(configuration, DELTA_ROW_VERSION_COLUMN)};
     write_entries(&columns->root, out);
     for (size_t i = 0; i < COUNTOF(hidden); i++) {
         int32_t known = delta_mapped_id(columns->root.names, hidden[i]);

@@ -10,6 +10,8 @@
 #include "table/delta/state.h"
 
 enum { DELTA_DEPTH_MAX = 30, DELTA_COLUMNS_MAX = 100000 };
+/* With column mapping, Spark gives ids to a file's fields, but not to the keys of its maps. */
+#define DELTA_BARE_MAPS "tarn.allowMapsWithoutIds"
 
 struct delta_column {
     struct str name, physical; /* "element", "key" and "value" in lists and maps */
@@ -27,6 +29,7 @@ struct delta_column {
 struct delta_columns {
     struct delta_column root;
     bool is_mapped, is_mapped_by_id;
+    bool allows_bare_maps;
     bool has_variant;                       /* or another type that needs format version 3 */
     const struct delta_column **partitions; /* in the order of partitionColumns */
     size_t partition_count;

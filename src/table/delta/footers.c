@@ -85,6 +85,12 @@ static status check_node(const struct check *check, const struct delta_column *c
     if (column->type.kind == SCHEMA_LIST && node->kind == PARQUET_LIST)
         return check_inner(check, &column->children[0], parquet_element(node));
     if (column->type.kind == SCHEMA_MAP && node->kind == PARQUET_MAP) {
+        if (check->has_ids && node->children[0].children[0].field_id < 0 &&
+            !check->columns->allows_bare_maps)
+            return refuse(check, node,
+                          "is a map whose keys have no field id, and some of Iceberg's readers "
+                          "fail on it until a compaction. To go on all the same, give the Delta "
+                          "table the property " DELTA_BARE_MAPS "=true");
         TRY(check_inner(check, &column->children[0], &node->children[0].children[0]));
         return check_inner(check, &column->children[1], &node->children[0].children[1]);
     }

@@ -29,3 +29,9 @@ int64_t delta_file_retention_ms(const struct json *settings);
 int64_t delta_log_retention_ms(const struct json *settings);
 /* The number of versions from one checkpoint to the next. */
 int64_t delta_checkpoint_interval(const struct json *settings);
+
+/* Whether rows must keep their ids when they move to other files. */
+#define DELTA_ROW_TRACKING "delta.enableRowTracking"
+/* The names of the columns in which files then have these ids, and the rows' versions. */
+#define DELTA_ROW_ID_COLUMN "delta.rowTracking.materializedRowIdColumnName"
+#define DELTA_ROW_VERSION_COLUMN "delta.rowTracking.materializedRowCommitVersionColumnName"

@@ -75,6 +75,7 @@ status compact_choose(struct compact_job *job, const struct scan_partitions *par
     if (job->sweeps != NULL)
         compact_recall_deletes(job, partitions);
     TRY(compact_refuse_known(job, diag));
+    TRY(compact_read_tracked(job, arena, diag));
     TRY(tiers_open(arena, job->table.metadata, diag, &tiers));
     struct compact_file *files = ARENA_ARRAY(arena, struct compact_file, snapshot->file_count + 1);
     if (files == NULL)
@@ -92,7 +93,8 @@ status compact_choose(struct compact_job *job, const struct scan_partitions *par
                                                .rows = source->rows,
                                                .row_groups = source->row_groups,
                                                .delete_files = source->delete_count,
-                                               .is_keyed = source->is_keyed};
+                                               .is_keyed = source->is_keyed,
+                                               .must_decode = snapshot->tracked != NULL};
         compact_each_delete(snapshot, source, count_delete, &counting);
     }
     return compact_plan_make(&job->rules, files, count, arena, diag, out);

@@ -84,6 +84,9 @@ static status fetch_inputs(struct bring *bring)
             .sequence_number = made->inputs[i]->sequence_number,
             .first_row_id = made->inputs[i]->first_row_id,
             .constants = constants};
+        if (made->inputs[i]->tracked != NULL)
+            memcpy(bring->inputs[i].tracked, made->inputs[i]->tracked,
+                   sizeof(bring->inputs[i].tracked));
     }
     return parallel_run(bring->job->fetchers, made->input_count, fetch_input, bring, bring->diag);
 }

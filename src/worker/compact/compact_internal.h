@@ -169,6 +169,10 @@ status compact_find_changes(struct compact_job *job, struct diag *diag,
 status compact_choose(struct compact_job *job, const struct scan_partitions *partitions,
                       struct arena *arena, struct diag *diag, struct compact_plan *out);
 
+/* compact_tracked.c: if Delta tracks the table's rows, reads their ids from its log into
+ * job->snapshot. Files that the log does not have stay. */
+status compact_read_tracked(struct compact_job *job, struct arena *arena, struct diag *diag);
+
 /* compact_divide.c: some partitions, which one worker can plan and rewrite. */
 struct compact_piece {
     struct str partitions; /* JSON for scan_partitions_read */

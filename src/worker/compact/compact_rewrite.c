@@ -4,7 +4,6 @@
  *
  * Inputs and outputs are local files in the task's scratch folder, which is emptied afterwards.
  */
-#include "base/property.h"
 #include "table/parquet/layout.h"
 #include "worker/compact/compact_internal.h"
 #include "worker/parallel.h"
@@ -124,11 +123,6 @@ static status set_options(struct rewrite *rewrite)
     struct engine_rewrite *work = &rewrite->work;
     const struct parquet_layout layout = parquet_layout_of(table->properties);
     ASSERT(rewrite->group->outputs > 0);
-    /* The catalog would refuse the commit. */
-    if (property_flag(table->properties, "delta-log.enabled", false) &&
-        property_flag(table->properties, "delta.enableRowTracking", false))
-        return FAIL(rewrite->diag, ILLEGAL_ARGUMENT,
-                    "a compaction would give rows new ids, and delta.enableRowTracking is true");
     struct buf schema;
     buf_init(&schema, rewrite->arena, SIZE_MAX);
     TRY(table_write_stored_schema(table, rewrite->diag, &schema));
@@ -136,6 +130,7 @@ static status set_options(struct rewrite *rewrite)
     TRY(set_order(rewrite));
     work->codec = layout.codec;
     work->lineage = job->table.metadata->format_version >= 3;
+    work->tracked = job->snapshot.tracked;
     work->target_size_bytes = rewrite->group->size_bytes / rewrite->group->outputs + 1;
     work->row_group_bytes = layout.row_group_bytes;
     work->dictionary_bytes = layout.dictionary_bytes;

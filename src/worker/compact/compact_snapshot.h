@@ -26,7 +26,8 @@ struct compact_source {
     uint64_t row_groups; /* 0: not known */
     int64_t snapshot_id; /* that added the file */
     int64_t sequence_number;
-    int64_t first_row_id; /* -1: none */
+    int64_t first_row_id;   /* -1: none */
+    const int64_t *tracked; /* as in struct engine_input; NULL: none */
     const struct scan_partition *partition;
     struct compact_applied **deletes; /* NULL: too many for a list; see compact_each_delete */
     size_t delete_count;
@@ -43,6 +44,7 @@ struct compact_snapshot {
     size_t file_count;
     struct compact_applied **deletes;
     size_t delete_count;
+    const struct engine_tracked *tracked; /* NULL: Delta does not track the table's rows */
 };
 
 struct compact_job;

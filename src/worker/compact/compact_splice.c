@@ -84,6 +84,8 @@ status compact_splice(struct compact_job *job, const struct compact_group *group
 {
     size_t count = group->file_count;
     struct splice splice = {.job = job, .group = group};
+    if (job->snapshot.tracked != NULL)
+        return FAIL(diag, UNSUPPORTED, "copied row groups would lose Delta's row ids");
     TRY(compact_made_init(job, group, arena, diag, out));
     splice.arenas = ARENA_ARRAY(arena, struct arena, count);
     splice.files = ARENA_ARRAY(arena, struct parquet_file, count);

@@ -36,11 +36,19 @@ void engine_close(struct engine *engine); /* NULL is allowed */
 /* Ends the running call, or else the next one, with CANCELLED. */
 void engine_stop(struct engine *engine);
 
+/* Delta's row tracking: a row's id, and the version of its last change. */
+enum { ENGINE_TRACKED_ID, ENGINE_TRACKED_VERSION, ENGINE_TRACKED_COUNT };
+struct engine_tracked {
+    struct str name; /* by which files have the column */
+    int32_t field_id;
+};
+
 struct engine_input {
     struct str path;
     const struct positions *deleted; /* rows with position deletes or in vectors; NULL: none */
     int64_t sequence_number;         /* of the file's data */
     int64_t first_row_id;            /* -1: not given; only for tables with lineage */
+    int64_t tracked[ENGINE_TRACKED_COUNT]; /* of its first row, unless the file says; -1: none */
     /* Values of partition columns, which the file may lack: a JSON object from field-id to
      * single value, as in `initial-default`. data == NULL: none. */
     struct str constants;
@@ -85,6 +93,7 @@ struct engine_rewrite {
     const int32_t *curve_ids;
     size_t curve_count;
     bool lineage; /* format version 3: _row_id and _last_updated_sequence_number are written */
+    const struct engine_tracked *tracked; /* ENGINE_TRACKED_COUNT columns to write; may be NULL */
 
     const struct engine_parting *parting; /* no file has rows of two partitions; NULL: only one */
 

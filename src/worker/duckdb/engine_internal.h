@@ -68,6 +68,7 @@ struct engine_source {
     const uint32_t *places;          /* the partition of each row; see parting.h */
     int64_t sequence_number;
     int64_t first_row_id;
+    const int64_t *tracked;
 };
 struct engine {
     struct library library;

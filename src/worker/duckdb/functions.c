@@ -65,6 +65,21 @@ static void row_id(void *info, void *chunk, void *vector)
     }
 }
 
+/* tarn_tracked(input, row, which): the same for a column of Delta's row tracking. */
+static void tracked(void *info, void *chunk, void *vector)
+{
+    struct call call = call_of(info, chunk, vector);
+    const struct library *library = &call.engine->library;
+    const int64_t *rows = second_argument(&call);
+    const int64_t *which = library->vector_get_data(library->data_chunk_get_vector(chunk, 2));
+    for (uint64_t i = 0; i < call.size; i++) {
+        int64_t value = source_of(&call, i)->tracked[which[i]];
+        if (value >= 0 && which[i] == ENGINE_TRACKED_ID)
+            i64_count(&value, rows[i]);
+        ((int64_t *)call.out)[i] = value;
+    }
+}
+
 /* tarn_place(input, row): the row's partition. */
 static void place(void *info, void *chunk, void *vector)
 {
@@ -146,6 +161,7 @@ static const struct {
 } functions[] = {
     {"tarn_live", live, LIBRARY_BOOLEAN, {LIBRARY_UBIGINT, LIBRARY_BIGINT}},
     {"tarn_row_id", row_id, LIBRARY_BIGINT, {LIBRARY_UBIGINT, LIBRARY_BIGINT}},
+    {"tarn_tracked", tracked, LIBRARY_BIGINT, {LIBRARY_UBIGINT, LIBRARY_BIGINT, LIBRARY_BIGINT}},
     {"tarn_place", place, LIBRARY_BIGINT, {LIBRARY_UBIGINT, LIBRARY_BIGINT}},
     {"tarn_sequence", sequence, LIBRARY_BIGINT, {LIBRARY_UBIGINT}},
     {"tarn_bucket", bucket, LIBRARY_BIGINT, {LIBRARY_ANY, LIBRARY_VARCHAR, LIBRARY_BIGINT}},

@@ -20,6 +20,7 @@ static status add_sources(struct engine *engine, const struct engine_rewrite *re
             .dropped = input->deleted,
             .sequence_number = input->sequence_number,
             .first_row_id = input->first_row_id,
+            .tracked = input->tracked,
         };
     }
     engine->sources = inputs->sources;

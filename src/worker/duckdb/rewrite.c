@@ -133,6 +133,10 @@ static void write_names(struct job *job, struct buf *sql)
     }
     if (job->rewrite->lineage)
         buf_printf(sql, ",o%zu AS _row_id,o%zu AS _last_updated_sequence_number", count, count + 1);
+    for (size_t i = 0; job->rewrite->tracked != NULL && i < ENGINE_TRACKED_COUNT; i++) {
+        buf_printf(sql, ",o%zu AS ", scan_tracked(&job->scan) + i);
+        sql_name(sql, job->rewrite->tracked[i].name);
+    }
     if (traces_moves(job->rewrite))
         buf_printf(sql, ",o%zu AS _tarn_row", scan_identity(&job->scan));
 }
@@ -168,6 +172,11 @@ static void write_options(struct job *job, struct buf *sql)
     if (job->rewrite->lineage)
         buf_printf(sql, ",_row_id:%d,_last_updated_sequence_number:%d", SCAN_ROW_ID,
                    SCAN_LAST_UPDATED);
+    for (size_t i = 0; job->rewrite->tracked != NULL && i < ENGINE_TRACKED_COUNT; i++) {
+        buf_byte(sql, ',');
+        sql_name(sql, job->rewrite->tracked[i].name);
+        buf_printf(sql, ":%d", job->rewrite->tracked[i].field_id);
+    }
     buf_str(sql, STR("})"));
 }
 
@@ -431,6 +440,7 @@ status engine_rewrite(struct engine *engine, const struct engine_rewrite *rewrit
                              .files = &job.inputs.files,
                              .sources = job.inputs.sources,
                              .lineage = rewrite->lineage,
+                             .tracked = rewrite->tracked,
                              .row_bits = is_kept ? 0 : scan_row_bits(&job.inputs.files)};
     struct engine_result written = {0};
     status result = write_outputs(&job, &written);

@@ -37,6 +37,19 @@ static void write_lineage(const struct run *run, const struct column *file, size
     buf_printf(sql, "nullif(tarn_sequence(file_index + %zu), -1)) AS o%zu", run->number, at + 1);
 }
 
+static void write_tracked(const struct scan *scan, const struct run *run, const struct column *file,
+                          struct buf *sql)
+{
+    for (size_t which = 0; which < ENGINE_TRACKED_COUNT; which++) {
+        buf_str(sql, STR(",coalesce("));
+        for (size_t i = 0; i < file->child_count; i++)
+            if (str_eq(file->children[i].name, scan->tracked[which].name))
+                buf_printf(sql, "c%zu::BIGINT,", i);
+        buf_printf(sql, "nullif(tarn_tracked(file_index + %zu, file_row_number, %zu), -1)) AS o%zu",
+                   run->number, which, scan_tracked(scan) + which);
+    }
+}
+
 static void write_where(const struct scan *scan, const struct run *run, struct buf *sql)
 {
     bool has_deleted = false;
@@ -62,6 +75,8 @@ static status write_run(const struct scan *scan, const struct run *run, struct a
     }
     if (scan->lineage)
         write_lineage(run, &group->root, table->child_count, sql);
+    if (scan->tracked != NULL)
+        write_tracked(scan, run, &group->root, sql);
     if (scan->row_bits != 0) {
         const char *type = scan->row_bits < SCAN_ROW_BITS ? "INTEGER" : "BIGINT";
         buf_printf(sql, ",((file_index + %zu)::%s << %u) + file_row_number::%s AS o%zu",

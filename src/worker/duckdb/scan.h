@@ -15,7 +15,8 @@ struct scan {
     const struct engine_source *sources; /* of these files */
     size_t first_number; /* of the first file among all sources of the engine; 0 for data files */
     bool lineage;        /* adds the two lineage columns at the end */
-    unsigned row_bits;   /* not 0: adds the identity column, see below */
+    const struct engine_tracked *tracked; /* adds these columns after them; may be NULL */
+    unsigned row_bits;                    /* not 0: adds the identity column, see below */
 };
 /*
  * The identity column has a file's number and, in the lower `row_bits`, a row's position in the
@@ -28,8 +29,13 @@ unsigned scan_row_bits(const struct files *files);
 
 /* Writes SELECT … with the columns o0, o1, …: the inputs' rows in their order. */
 status scan_write(const struct scan *scan, struct arena *arena, struct diag *diag, struct buf *sql);
+/* The index of the first tracked column. */
+static inline size_t scan_tracked(const struct scan *scan)
+{
+    return scan->table->child_count + (scan->lineage ? 2 : 0);
+}
 /* The index of the identity column. */
 static inline size_t scan_identity(const struct scan *scan)
 {
-    return scan->table->child_count + (scan->lineage ? 2 : 0);
+    return scan_tracked(scan) + (scan->tracked != NULL ? ENGINE_TRACKED_COUNT : 0);
 }

@@ -117,10 +117,6 @@ status call__read_metadata_file(struct api_call *call);
 status call__prepare_delta(struct api_call *call);
 /* delta.c: writes Iceberg's metadata for a Delta table, and names that file in the body. */
 status call__import_delta(struct api_call *call, struct str folder);
-/* delta.c: the body of a commit that creates a table. Updates go between the two. */
-void call__begin_creation(struct buf *out, struct str uuid, struct str location,
-                          int32_t format_version);
-void call__end_creation(struct buf *out);
 /* table_folder.c: makes the folder of a new table. */
 void call__make_folder(struct api_call *call);
 /* verify.c: NOT_FOUND: the metadata file of the loaded object does not exist. */

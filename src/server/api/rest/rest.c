@@ -394,7 +394,10 @@ static void write_done(struct node_task *self, status result, struct kv_snapshot
         publisher_trace(call->api->publisher, self);
     if (answers_early(call))
         return;
-    bool makes_folder = is_ok(result) && call->response.metadata_folder.size > 0;
+    /* Spark creates no Delta table in a folder that holds anything. */
+    bool is_delta_staging = call->delta.is_client && !call->delta.has_commit;
+    bool makes_folder =
+        is_ok(result) && call->response.metadata_folder.size > 0 && !is_delta_staging;
     if (!makes_folder || !is_ok(submit_make_folder(call)))
         await_next(call);
 }

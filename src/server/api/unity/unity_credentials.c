@@ -144,8 +144,8 @@ status unity__no_credentials(struct api_call *call)
     return answer(self, location, &(struct keys){.kind = STORAGE_FILE});
 }
 
-/* It asks for few features, since each one shuts out some client. Without the suggestion Spark
- * turns row tracking on, and deltalake cannot write. */
+/* It asks for few features, since each one shuts out some client. Without the suggestions Spark
+ * turns on row tracking, which stops deltalake's writes, and vectors, which stop PyIceberg's. */
 status unity__staging(struct api_call *call)
 {
     struct unity_call *self = unity_of(call);
@@ -169,7 +169,9 @@ status unity__staging(struct api_call *call)
     unity__put(w, "delta.enableInCommitTimestamps", STR("true"));
     jw_end(w);
     jw_key(w, "suggested-properties");
-    jw_raw(w, STR("{\"delta.enableRowTracking\":\"false\"}"));
+    jw_raw(
+        w,
+        STR("{\"delta.enableRowTracking\":\"false\",\"delta.enableDeletionVectors\":\"false\"}"));
     jw_end(w);
     return unity__answer(self);
 }

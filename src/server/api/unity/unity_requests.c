@@ -79,13 +79,12 @@ status unity__parse_create(struct unity_call *self)
     call->new_format_version =
         property_flag(properties, "delta.enableDeletionVectors", false) ? 3 : 2;
     (void)unity__begin(self);
-    call__begin_creation(&self->text, call->delta.uuid, call->new_location,
-                         call->new_format_version);
+    catalog_delta_begin_creation(&self->text, call->delta.uuid, call->new_location,
+                                 call->new_format_version);
     buf_str(&self->text, STR(",{\"action\":\"add-schema\",\"schema\":" ONE_COLUMN "},"
                              "{\"action\":\"set-current-schema\",\"schema-id\":-1},"
                              "{\"action\":\"add-spec\",\"spec\":{\"spec-id\":0,\"fields\":[]}},"
-                             "{\"action\":\"set-default-spec\",\"spec-id\":-1}"));
-    call__end_creation(&self->text);
+                             "{\"action\":\"set-default-spec\",\"spec-id\":-1}]}"));
     return unity__send(self);
 }
 

@@ -5,263 +5,29 @@
 #include "server/background/delta/files.h"
 
 #include "table/delta/paths.h"
-#include "worker/parallel.h"
 
-enum { PAGE_BYTES = 64 << 20, REQUESTS = 16, LOCAL_THREADS = 4 };
-
-/* One call's memory for the store's names. */
-struct names {
-    struct delta_files *files;
-    struct object_store *store;
-    struct arena arena;
-};
-
-static struct names names_of(struct delta_store *base)
+static status find(struct delta_files *all, struct str location, struct arena *arena,
+                   struct diag *diag, struct str *out)
 {
-    struct delta_files *files = CONTAINER_OF(base, struct delta_files, base);
-    struct names names = {files, files->store};
+    struct delta_table_files *files = CONTAINER_OF(all, struct delta_table_files, all);
 
-    arena_init(&names.arena, allocator_heap(), PAGE_BYTES);
-    return names;
-}
-
-static status done(struct names *names, status result)
-{
-    arena_deinit(&names->arena);
-    return result;
-}
-
-static status find(struct names *names, struct str location, struct diag *diag, struct str *out)
-{
-    struct delta_files *files = names->files;
-
-    if (location.data == NULL)
-        return delta_exhausted(diag);
-    TRY(catalog_file_check(&names->arena, files->warehouse, location, "The file", diag, out));
+    TRY(catalog_file_check(arena, files->warehouse, location, "The file", diag, out));
     if (str_starts(*out, files->folder) &&
         (out->size == files->folder.size || out->data[files->folder.size] == '/'))
         return OK;
     if (files->allows != NULL)
-        return files->allows(files, *out, &names->arena, diag);
+        return files->allows(files, *out, arena, diag);
     return FAIL(diag, ILLEGAL_ARGUMENT, "the file %.*s lies outside the table's folder",
                 STR_ARG(str_cut(location, 300)));
 }
 
-static status note(struct delta_files *files, struct str location, struct diag *diag)
+status delta_table_files_open(struct delta_table_files *self, struct env *env, struct str location,
+                              struct diag *diag)
 {
-    pthread_mutex_lock(&files->lock);
-    location = arena_copy(&files->arena, location);
-    bool fits = location.data != NULL &&
-                ARENA_GROW(&files->arena, files->names, files->count, files->capacity);
-    if (fits)
-        files->names[files->count++] = location;
-    pthread_mutex_unlock(&files->lock);
-    return fits ? OK : delta_exhausted(diag);
-}
-
-/* --- reading --- */
-
-static status read_whole(struct lake_reader *reader, struct str location, size_t size_max,
-                         struct arena *arena, struct diag *diag, struct str *out)
-{
-    struct names names = names_of(CONTAINER_OF(reader, struct delta_store, reader));
-    status result = find(&names, location, diag, &location);
-
-    if (is_ok(result))
-        result = names.store->ops->read(names.store, location, size_max, arena, diag, out);
-    return done(&names, result);
-}
-
-static status read_range(struct delta_store *self, struct str location, uint64_t offset,
-                         size_t size, struct arena *arena, struct diag *diag, struct str *out)
-{
-    struct names names = names_of(self);
-    status result = find(&names, location, diag, &location);
-
-    if (is_ok(result))
-        result =
-            names.store->ops->read_range(names.store, location, offset, size, arena, diag, out);
-    if (result.code == STATUS_CORRUPT) { /* the log is wrong, not the storage */
-        diag_reset(diag);
-        result = FAIL(diag, INVALID, "it is shorter than the table says");
-    }
-    return done(&names, result);
-}
-
-static status size_of(struct delta_store *self, struct str location, struct diag *diag,
-                      uint64_t *out)
-{
-    struct names names = names_of(self);
-    status result = find(&names, location, diag, &location);
-
-    if (is_ok(result))
-        result = names.store->ops->size(names.store, location, diag, out);
-    return done(&names, result);
-}
-
-static status list(struct delta_store *self, struct str folder, delta_take_entry *take,
-                   void *context, struct diag *diag)
-{
-    struct names names = names_of(self);
-    struct object_page page = {.next = STR("")};
-    struct arena pages[2]; /* the next page begins with a name in this one */
-    status result = find(&names, folder, diag, &folder);
-
-    arena_init(&pages[0], allocator_heap(), PAGE_BYTES);
-    arena_init(&pages[1], allocator_heap(), PAGE_BYTES);
-    for (size_t n = 0; is_ok(result) && (n == 0 || page.next.size > 0); n++) {
-        arena_reset(&pages[n % 2]);
-        result = names.store->ops->list(names.store, folder, page.next, &pages[n % 2], diag, &page);
-        for (size_t i = 0; is_ok(result) && i < page.count; i++) {
-            const struct object_entry *one = &page.entries[i];
-            const struct delta_entry entry = {str_from_pos(one->location, folder.size + 1),
-                                              one->bytes, (int64_t)one->modified_ms};
-            result = take(context, &entry, diag);
-        }
-    }
-    arena_deinit(&pages[1]);
-    arena_deinit(&pages[0]);
-    return done(&names, result.code == STATUS_CANCELLED && diag->count == 0 ? OK : result);
-}
-
-/* --- writing --- */
-
-static status put_pieces(struct names *names, struct str location, const struct delta_piece *pieces,
-                         size_t count, struct diag *diag)
-{
-    struct object_part *parts = ARENA_ARRAY(&names->arena, struct object_part, count + 1);
-
-    if (count == 1 && pieces[0].source.size == 0) {
-        struct object_text text = object_text(pieces[0].bytes);
-        return names->store->ops->put_new(names->store, location, &text.base, diag);
-    }
-    if (parts == NULL)
-        return delta_exhausted(diag);
-    for (size_t i = 0; i < count; i++) {
-        if (pieces[i].source.size == 0) {
-            parts[i].bytes = pieces[i].bytes;
-            continue;
-        }
-        parts[i].size = pieces[i].bytes.size;
-        TRY(find(names, pieces[i].source, diag, &parts[i].source));
-    }
-    return names->store->ops->compose(names->store, location, parts, count, diag);
-}
-
-static status put_new(struct delta_store *self, struct str location,
-                      const struct delta_piece *pieces, size_t count, struct diag *diag)
-{
-    struct names names = names_of(self);
-    status result = find(&names, location, diag, &location);
-
-    if (is_ok(result))
-        result = put_pieces(&names, location, pieces, count, diag);
-    return done(&names, is_ok(result) ? note(names.files, location, diag) : result);
-}
-
-static status replace(struct delta_store *self, struct str location, struct str bytes,
-                      struct diag *diag)
-{
-    struct names names = names_of(self);
-    struct object_text text = object_text(bytes);
-    status result = find(&names, location, diag, &location);
-
-    if (is_ok(result))
-        result = names.store->ops->put(names.store, location, &text.base, diag);
-    return done(&names, result);
-}
-
-static status keep(struct delta_store *self, struct diag *diag)
-{
-    struct delta_files *files = CONTAINER_OF(self, struct delta_files, base);
-    size_t count = files->count;
-
-    files->count = files->borrowed = 0;
-    return count == 0 ? OK : files->store->ops->sync(files->store, files->names, count, diag);
-}
-
-static void forget(struct delta_files *files, struct str location)
-{
-    for (size_t i = files->borrowed; i < files->count; i++)
-        if (str_eq(files->names[i], location))
-            files->names[i] = files->names[--files->count];
-}
-
-static status remove_files(struct delta_store *self, const struct str *locations, size_t count,
-                           struct diag *diag)
-{
-    struct names names = names_of(self);
-    struct str *found = ARENA_ARRAY(&names.arena, struct str, count + 1);
-    status result = found != NULL ? OK : delta_exhausted(diag);
-
-    for (size_t i = 0; i < count && is_ok(result); i++) {
-        result = find(&names, locations[i], diag, &found[i]);
-        forget(names.files, found[i]);
-    }
-    if (is_ok(result))
-        result = names.store->ops->remove_many(names.store, found, count, diag);
-    return done(&names, result);
-}
-
-static status each(struct delta_store *self, size_t count, delta_each *one, void *context,
-                   struct diag *diag)
-{
-    const struct delta_files *files = CONTAINER_OF(self, struct delta_files, base);
-    /* A thread costs more than reading a few local footers. */
-    size_t threads =
-        files->store->kind != STORAGE_FILE ? REQUESTS : u64_min(count / 16, LOCAL_THREADS);
-
-    return parallel_run((uint32_t)threads, count, one, context, diag);
-}
-
-/* --- all --- */
-
-status delta_files_open(struct delta_files *self, struct env *env, struct str location,
-                        struct diag *diag)
-{
-    while (str_ends(location, STR("/")))
-        location.size--;
-    self->base = (struct delta_store){.reader.read = read_whole,
-                                      .read_range = read_range,
-                                      .size = size_of,
-                                      .list = list,
-                                      .put_new = put_new,
-                                      .replace = replace,
-                                      .keep = keep,
-                                      .remove = remove_files,
-                                      .each = each,
-                                      .allocator = allocator_heap(),
-                                      .now_ms = (int64_t)(env->ops->wall_ns(env) / 1000000),
-                                      .location = location};
-    env->ops->random(env, &self->base.prng, sizeof(self->base.prng));
-    pthread_mutex_init(&self->lock, NULL);
-    arena_init(&self->arena, allocator_heap(), DELTA_ARENA_BYTES_MAX);
-    return catalog_location_check(&self->arena, self->warehouse, location, "The table's location",
-                                  diag, &self->folder);
-}
-
-status delta_files_rely_on(struct delta_files *self, struct str location, struct diag *diag)
-{
-    struct names names = names_of(&self->base);
-    status result = find(&names, location, diag, &location);
-
-    ASSERT(self->count == self->borrowed);
-    if (is_ok(result))
-        result = note(self, location, diag);
-    self->borrowed = self->count;
-    return done(&names, result);
-}
-
-status delta_files_close(struct delta_files *self, status result, struct diag *diag)
-{
-    if (is_ok(result))
-        result = keep(&self->base, diag);
-    else if (self->count > self->borrowed) /* those that stay are orphans */
-        (void)is_ok(self->store->ops->remove_many(self->store, self->names + self->borrowed,
-                                                  self->count - self->borrowed, NULL));
-    arena_deinit(&self->arena);
-    pthread_mutex_destroy(&self->lock);
-    return result;
+    self->all.find = find;
+    delta_files_open(&self->all, env, location);
+    return catalog_location_check(&self->all.arena, self->warehouse, self->all.base.location,
+                                  "The table's location", diag, &self->folder);
 }
 
 status delta_publish(struct object_store *store, const struct catalog_delta_commit *commit,

@@ -14,7 +14,7 @@
 #include <inttypes.h>
 
 struct delta_task {
-    struct delta_files files;
+    struct delta_table_files files;
     struct catalog_work *work;
     struct catalog_delta_log log;
 
@@ -50,7 +50,7 @@ static status prepare(struct catalog_work *work, struct catalog_context *context
 
 static status go_on(struct delta_store *self, int64_t version, uint64_t files, struct diag *diag)
 {
-    struct purge_host *host = CONTAINER_OF(self, struct delta_task, files.base)->work->host;
+    struct purge_host *host = CONTAINER_OF(self, struct delta_task, files.all.base)->work->host;
 
     (void)version;
     (void)files;
@@ -63,10 +63,10 @@ static status with_files(struct delta_task *task, status (*act)(struct delta_tas
     struct catalog_work *work = task->work;
 
     task->files.warehouse = &work->place.warehouse;
-    TRY(stores_get(work->stores, task->files.warehouse, diag, &task->files.store));
-    status result = delta_files_open(&task->files, work->env, task->log.location, diag);
-    task->files.base.progress = go_on;
-    return delta_files_close(&task->files, is_ok(result) ? act(task, diag) : result, diag);
+    TRY(stores_get(work->stores, task->files.warehouse, diag, &task->files.all.store));
+    status result = delta_table_files_open(&task->files, work->env, task->log.location, diag);
+    task->files.all.base.progress = go_on;
+    return delta_files_close(&task->files.all, is_ok(result) ? act(task, diag) : result, diag);
 }
 
 /* --- following --- */
@@ -83,7 +83,7 @@ static status follow_prepare(struct catalog_work *work, struct catalog_context *
 
 static status follow(struct delta_task *task, struct diag *diag)
 {
-    struct delta_store *store = &task->files.base;
+    struct delta_store *store = &task->files.all.base;
     struct arena *arena = task->work->arena;
     const struct table *table;
     const struct json *json;
@@ -139,7 +139,7 @@ const struct catalog_work_kind delta_follow_kind = {CATALOG_DELTA_FOLLOW, follow
 
 static status tidy(struct delta_task *task, struct diag *diag)
 {
-    TRY(delta_tidy(&task->files.base, task->work->arena, diag, &task->tidied));
+    TRY(delta_tidy(&task->files.all.base, task->work->arena, diag, &task->tidied));
     task->version = task->tidied.version;
     return OK;
 }

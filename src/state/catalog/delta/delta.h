@@ -43,6 +43,27 @@ struct catalog_delta {
     bool is_other_table; /* why it has failed: the table has another uuid */
 };
 
+/* --- between evaluations --- */
+
+struct catalog_delta_job {
+    const struct catalog_delta *work;
+    struct catalog_delta_step *step;
+    struct delta_store *store;  /* of the step's table */
+    int32_t new_format_version; /* of a table that a Delta client creates */
+    struct arena *scratch;
+    struct arena *arena; /* of the request; for the results */
+    struct diag *diag;
+    const struct json **body; /* of the request; it is replaced for the commit of a Delta client */
+};
+
+/* Fills step->prepared. Fails as delta_prepare and delta_draft_commit do. */
+status catalog_delta_prepare(const struct catalog_delta_job *job);
+/* The file that a Delta client has written; data == NULL: no memory. */
+struct str catalog_delta_commit_file(const struct catalog_delta_job *job);
+/* Writes the commit that creates a table, up to its open list of updates. */
+void catalog_delta_begin_creation(struct buf *out, struct str uuid, struct str location,
+                                  int32_t format_version);
+
 /* --- reading --- */
 
 struct catalog_delta_log {

@@ -57,8 +57,13 @@ status delta__index_name(struct catalog_context *context, const struct catalog__
     TRY(catalog__name_find(context, place, CATALOG_OBJECT_TABLE, &id, &found));
     if (!found)
         return OK;
-    TRY(table__header_get(context->view, context->arena, place->warehouse.id, id, context->diag,
-                          &header));
+    status read = table__header_get(context->view, context->arena, place->warehouse.id, id,
+                                    context->diag, &header);
+    if (read.code == STATUS_NO_SUCH_TABLE) {
+        diag_reset(context->diag);
+        return OK;
+    }
+    TRY(read);
     return delta__index(context, place, id, &header, is_there);
 }
 

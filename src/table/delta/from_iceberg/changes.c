@@ -105,12 +105,19 @@ struct targets {
     struct buf last;         /* the data file of the last row */
     struct positions *rows;  /* where its rows go; NULL: nowhere */
     int64_t oldest;          /* the lowest sequence number of the position deletes collected */
+    bool is_new;             /* the delete file */
+    uint64_t loose_specs;    /* a bit for each `loose_spec`, modulo 64 */
     struct id_set old_files; /* bool: the new snapshot has it, too */
 };
 
 static bool needs_vector(const struct touched *file)
 {
     return file != NULL && (file->was_listed ? file->is_listed && file->has_new_deletes : true);
+}
+
+static uint64_t spec_bit(int32_t id)
+{
+    return UINT64_C(1) << ((uint32_t)id % 64);
 }
 
 static status take_target(struct targets *targets, struct str path)
@@ -125,6 +132,11 @@ static status take_target(struct targets *targets, struct str path)
     if (!targets->collects) {
         TRY(id_set_add(&job->touched, delta_key_id(key), job->diag, (void *)&file, NULL));
         file->has_new_deletes = true;
+        if (targets->is_new && deletes->referenced_data_file.data == NULL) {
+            file->has_loose_deletes = true;
+            file->loose_spec = deletes->spec_id;
+            targets->loose_specs |= spec_bit(deletes->spec_id);
+        }
         return OK;
     }
     if (!needs_vector(file = id_set_find(&job->touched, delta_key_id(key))))
@@ -226,6 +238,20 @@ static status collect_deletes(struct delta_job *job, const struct data_entry *en
     return take_targets(context, entry);
 }
 
+/* DuckDB puts all its deletes into the table's current spec. */
+static status check_spec(struct delta_job *job, const struct data_entry *entry, struct str key,
+                         void *context)
+{
+    const struct touched *file = id_set_find(&job->touched, delta_key_id(key));
+    (void)context;
+    if (file == NULL || !file->has_loose_deletes || file->loose_spec == entry->file.spec_id)
+        return OK;
+    return FAIL(job->diag, ILLEGAL_ARGUMENT,
+                "deletes for the file %.*s have the partition spec %d, and the file has %d, so "
+                "only some readers would apply them. Delete with another engine",
+                STR_ARG(str_cut(key, 200)), file->loose_spec, entry->file.spec_id);
+}
+
 /* --- the comparison --- */
 
 struct side {
@@ -278,7 +304,13 @@ static status compare_deletes(struct targets *targets, const struct side *before
     /* A file that comes back by a rollback may have deletes that never went. */
     bool collects = parent != delta_number(job->request->snapshot, "snapshot-id", -1);
     TRY(each_own(job, before, MANIFEST_DELETES, note_old_deletes, targets));
+    targets->is_new = true;
     TRY(each_own(job, after, MANIFEST_DELETES, mark_new_deletes, targets));
+    targets->is_new = false;
+    for (size_t i = 0; i < after->count; i++)
+        if (after->lines[i].content == MANIFEST_DATA &&
+            (targets->loose_specs & ~spec_bit(after->lines[i].spec_id)) != 0)
+            TRY(delta__each_entry(job, &after->lines[i], false, check_spec, NULL));
     TRY(each_own(job, before, MANIFEST_DELETES, mark_old_deletes, targets));
     for (size_t i = 0; i < job->touched.count && !collects; i++) {
         const struct touched *file = id_set_at(&job->touched, i);

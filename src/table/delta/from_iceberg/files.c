@@ -232,12 +232,32 @@ static bool is_from_partition(const struct delta_job *job, const struct spec_fie
     return column != NULL && !column->is_partition && str_is(field->transform, "identity");
 }
 
+/* Whether the commit moves rows that must keep their ids. */
+static bool moves_tracked_rows(const struct delta_job *job)
+{
+    return !job->changes_data && delta_is_on(&job->state, DELTA_ROW_TRACKING);
+}
+
+static status check_row_ids(const struct delta_job *job, const struct delta_footer *footer,
+                            struct diag *diag)
+{
+    struct str name = delta_text(delta_configuration(&job->state), DELTA_ROW_ID_COLUMN);
+    for (size_t i = 0; i < footer->root.child_count; i++)
+        if (str_eq(footer->root.children[i].name, name))
+            return OK;
+    return FAIL(diag, ILLEGAL_ARGUMENT,
+                "this compaction would give rows new ids, and " DELTA_ROW_TRACKING
+                " is true. Compact with tarn's workers, or with Spark as Delta");
+}
+
 static status check_one(void *context, size_t index, struct diag *diag)
 {
     struct adder *adder = context;
     struct checked *one = &adder->batch[index];
     TRY(delta_footer_read(adder->job->store, &adder->job->columns, &one->footer, &one->arena,
                           diag));
+    if (moves_tracked_rows(adder->job))
+        TRY(check_row_ids(adder->job, &one->footer, diag));
     for (size_t i = 0; one->spec != NULL && i < one->spec->field_count; i++) {
         const struct spec_field *field = &one->spec->fields[i];
         if (is_from_partition(adder->job, field) && !has_leaf(&one->footer.file, field->source_id))
@@ -361,8 +381,8 @@ static status write_new_files(struct delta_job *job)
     if (adder == NULL)
         return delta_exhausted(job->diag);
     adder->job = job;
-    adder->checks_all =
-        job->state.checks_footers || job->columns.is_mapped || has_aliases(&job->columns.root);
+    adder->checks_all = job->state.checks_footers || job->columns.is_mapped ||
+                        moves_tracked_rows(job) || has_aliases(&job->columns.root);
     arena_init(&adder->arena, job->store->allocator, DELTA_ARENA_BYTES_MAX);
     for (size_t i = 0; i < DELTA_BATCH; i++)
         arena_init(&adder->batch[i].arena, job->store->allocator, DELTA_ARENA_BYTES_MAX);

@@ -13,6 +13,8 @@ struct touched {
     bool was_listed, is_listed; /* by manifests that only the old or the new snapshot has */
     bool has_new_deletes;
     bool is_in_log;          /* of a log that is taken up again: it needs no action */
+    bool has_loose_deletes;  /* new ones that Iceberg's readers find only by their partition */
+    int32_t loose_spec;      /* of these */
     int64_t sequence_number; /* in the new snapshot; 0: not known */
     struct file_deletes *deletes;
 };

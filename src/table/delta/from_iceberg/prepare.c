@@ -126,9 +126,6 @@ static status check_effect(const struct delta_job *job)
         delta_is_on(&job->state, "delta.appendOnly"))
         return FAIL(job->diag, ILLEGAL_ARGUMENT,
                     "the commit removes rows, and delta.appendOnly is true");
-    if (!job->changes_data && job->added > 0 && delta_is_on(&job->state, "delta.enableRowTracking"))
-        return FAIL(job->diag, ILLEGAL_ARGUMENT,
-                    "a compaction would give rows new ids, and delta.enableRowTracking is true");
     return OK;
 }
 

@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * delta_steps.c - makes a step ready: translates a commit of one format into the other. It uses
+ * files, so it runs between two evaluations.
+ */
+#include "state/catalog/delta/delta.h"
+#include "table/delta/paths.h"
+#include "table/delta/settings.h"
+#include "table/delta/to_iceberg/draft.h"
+
+static status parse_table(const struct catalog_delta_job *job, const struct table **out)
+{
+    const struct json *json;
+
+    TRY(delta_parse(job->step->metadata, job->scratch, job->diag, &json));
+    return table_parse(json, job->scratch, job->diag, out);
+}
+
+/* The scratch memory ends with the job. */
+static status keep_prepared(const struct catalog_delta_job *job, const struct delta_prepared *made)
+{
+    struct arena *arena = job->arena;
+    struct delta_prepared *kept = &job->step->prepared;
+    const struct json **values[] = {&kept->state.protocol, &kept->state.metadata,
+                                    &kept->state.former};
+
+    *kept = *made;
+    for (size_t i = 0; i < COUNTOF(values); i++)
+        if (*values[i] != NULL)
+            TRY(delta_copy(*values[i], arena, job->diag, values[i]));
+    kept->name = arena_copy(arena, made->name);
+    kept->updates = arena_copy(arena, made->updates);
+    return kept->name.data != NULL && kept->updates.data != NULL ? OK : delta_exhausted(job->diag);
+}
+
+/* --- an Iceberg commit --- */
+
+static status write_commit(const struct catalog_delta_job *job)
+{
+    struct delta_request request = job->step->request;
+    struct delta_prepared made;
+
+    TRY(parse_table(job, &request.table));
+    TRY(delta_prepare(job->store, &request, job->scratch, job->diag, &made));
+    return keep_prepared(job, &made);
+}
+
+/* --- a Delta commit --- */
+
+void catalog_delta_begin_creation(struct buf *out, struct str uuid, struct str location,
+                                  int32_t format_version)
+{
+    buf_printf(out,
+               "{\"requirements\":[{\"type\":\"assert-create\"}],\"updates\":["
+               "{\"action\":\"upgrade-format-version\",\"format-version\":%d},"
+               "{\"action\":\"assign-uuid\",\"uuid\":",
+               format_version);
+    json_write_string(out, uuid);
+    buf_str(out, STR("},{\"action\":\"set-location\",\"location\":"));
+    json_write_string(out, location);
+    buf_str(out,
+            STR("},{\"action\":\"add-sort-order\",\"sort-order\":{\"order-id\":0,\"fields\":[]}},"
+                "{\"action\":\"set-default-sort-order\",\"sort-order-id\":-1}"));
+}
+
+struct str catalog_delta_commit_file(const struct catalog_delta_job *job)
+{
+    struct str table = job->store->location;
+
+    return job->step->table == 0 ? delta_log_file(table, 0, ".json", job->scratch)
+                                 : delta_staged_file(table, job->work->commit.name, job->scratch);
+}
+
+static status take_draft(const struct catalog_delta_job *job, struct delta_draft *draft,
+                         struct buf *body, struct delta_prepared *made)
+{
+    TRY(buf_finish(&draft->updates, "a commit", job->diag));
+    TRY(buf_finish(&draft->own_updates, "a commit", job->diag));
+    TRY(buf_finish(body, "a commit", job->diag));
+    made->state = draft->state;
+    made->updates = buf_view(&draft->own_updates);
+    TRY(keep_prepared(job, made));
+    return delta_parse(buf_view(body), job->arena, job->diag, job->body);
+}
+
+/* The client has put version 0 into the log itself. */
+static status read_first_commit(const struct catalog_delta_job *job)
+{
+    struct delta_store *store = job->store;
+    struct delta_draft draft = {store, job->scratch, job->diag, .is_checked = true};
+    struct delta_prepared made = {.name = STR("")};
+    struct str file = catalog_delta_commit_file(job);
+    const struct delta_segment segment = {.version = 0};
+    bool has_more = false;
+    struct buf body;
+
+    TRY(delta_exists(store, delta_log_file(store->location, 1, ".json", job->scratch), job->diag,
+                     &has_more));
+    if (has_more)
+        return FAIL(job->diag, ILLEGAL_ARGUMENT, "the log has later versions: import the table");
+    TRY(delta_draft_create(&draft, job->work->uuid, job->new_format_version));
+    TRY(delta_draft_commit(&draft, &segment, file));
+    delta_update_property(DELTA_ENABLED, STR("true"), &draft.own_updates);
+    delta_update_property(DELTA_WRITERS, STR("catalog"), &draft.own_updates);
+    delta_update_property("write.parquet.compression-codec", STR("zstd"), &draft.own_updates);
+    buf_init(&body, job->scratch, DELTA_ARENA_BYTES_MAX);
+    catalog_delta_begin_creation(&body, draft.table.uuid, store->location,
+                                 draft.table.format_version);
+    buf_str(&body, buf_view(&draft.updates));
+    buf_str(&body, STR("]}"));
+    return take_draft(job, &draft, &body, &made);
+}
+
+static status read_commit(const struct catalog_delta_job *job)
+{
+    const struct delta_request *request = &job->step->request;
+    const struct delta_staged *commit = &job->work->commit;
+    struct delta_store *store = job->store;
+    struct delta_draft draft = {store, job->scratch, job->diag, .is_checked = true};
+    struct delta_prepared made = {.name = commit->name};
+    struct str file = catalog_delta_commit_file(job);
+    struct delta_staged *staged =
+        ARENA_ARRAY(job->scratch, struct delta_staged, request->staged_count + 1);
+    const struct delta_segment segment = {
+        .version = commit->version, .staged = staged, .staged_count = request->staged_count + 1};
+    const struct table *table;
+    struct buf body;
+
+    if (staged == NULL || file.data == NULL)
+        return delta_exhausted(job->diag);
+    for (size_t i = 0; i < request->staged_count; i++)
+        staged[i] = request->staged[i];
+    staged[request->staged_count] = *commit;
+    TRY(parse_table(job, &table));
+    TRY(store->size(store, file, job->diag, &made.size_bytes));
+    TRY(delta_draft_open(&draft, table, &request->state));
+    TRY(delta_draft_commit(&draft, &segment, file));
+    buf_init(&body, job->scratch, DELTA_ARENA_BYTES_MAX);
+    buf_str(&body, STR("{\"requirements\":[{\"type\":\"assert-ref-snapshot-id\",\"ref\":\"main\","
+                       "\"snapshot-id\":"));
+    if (table->current == NULL)
+        buf_str(&body, STR("null"));
+    else
+        buf_i64(&body, table->current->id);
+    buf_str(&body, STR("}],\"updates\":["));
+    buf_str(&body, str_from_pos(buf_view(&draft.updates), 1));
+    buf_str(&body, STR("]}"));
+    return take_draft(job, &draft, &body, &made);
+}
+
+status catalog_delta_prepare(const struct catalog_delta_job *job)
+{
+    if (!job->work->has_commit)
+        return write_commit(job);
+    return job->step->table == 0 ? read_first_commit(job) : read_commit(job);
+}
