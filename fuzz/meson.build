@@ -42,6 +42,7 @@ if is_variable('catalog_fixture_dep') # the tests are built
   fuzz_targets += {
     'access': [access_fixture_dep],
     'commit_request': [catalog_fixture_dep],
+    'delta': [memory_store_dep],
     'streams': [command_dep, jobs_fixture_dep],
     'table_metadata': [catalog_fixture_dep],
   }

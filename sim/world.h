@@ -41,6 +41,7 @@ struct world_catalog;
 struct world_coord;
 struct world_jobs;
 struct world_streams;
+struct world_delta;
 
 /* A record of the log, without its bytes. */
 struct world_record {
@@ -120,7 +121,8 @@ enum world_kind {
     WORLD_JOBS_BEAT,
     WORLD_JOBS_CLAIM,
     WORLD_JOBS_SPEAK,
-    WORLD_STREAMS /* world_streams.c */
+    WORLD_STREAMS, /* world_streams.c */
+    WORLD_DELTA    /* world_delta.c */
 };
 enum { WORLD_ANSWER_MAX = 6 };
 /* A client's operation, or the leader's part of a forwarded one. */
@@ -230,6 +232,7 @@ struct world {
     struct world_catalog *catalog; /* NULL: nobody uses it */
     struct world_jobs *jobs;       /* NULL: there are no workers */
     struct world_streams *streams; /* NULL: there is no pipeline */
+    struct world_delta *delta;     /* NULL: no table has a Delta log */
     struct world_access *access;   /* NULL: there are no users */
     struct world_coord *coord;     /* NULL: nobody uses etcd's keys */
     uint64_t next_index;           /* of the log, to be judged */

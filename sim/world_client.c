@@ -11,6 +11,7 @@
 #include "sim/world_access.h"
 #include "sim/world_catalog.h"
 #include "sim/world_coord.h"
+#include "sim/world_delta.h"
 #include "sim/world_jobs.h"
 #include "sim/world_streams.h"
 
@@ -62,6 +63,8 @@ static status apply(struct command *command, struct command_context *context)
     operation->mismatch = false;
     if (operation->kind == WORLD_STREAMS)
         return world_streams_apply(command, context);
+    if (operation->kind == WORLD_DELTA)
+        return world_delta_apply(command, context);
     if (operation->kind > WORLD_APPEND)
         return world_jobs_apply(operation, &context->jobs);
     if (operation->kind == WORLD_APPEND)
@@ -127,6 +130,8 @@ static void settle(struct world_operation *operation, status result)
     if (operation->kind > WORLD_APPEND) {
         if (!world->is_over && operation->kind == WORLD_STREAMS)
             world_streams_settled(operation, result);
+        else if (!world->is_over && operation->kind == WORLD_DELTA)
+            world_delta_settled(operation, result);
         else if (!world->is_over)
             world_jobs_settled(operation, result);
     } else if (operation->kind == WORLD_APPEND) {
@@ -383,6 +388,8 @@ void world_client_turn(struct world *world)
             world_jobs_turn(world, node);
         else if (world_streams_wants_turn(world))
             world_streams_turn(world, node);
+        else if (world_delta_wants_turn(world))
+            world_delta_turn(world, node);
         else if (world_access_wants_turn(world))
             world_access_turn(world, node);
         else if (world_coord_wants_turn(world))

@@ -169,6 +169,7 @@ static status carry_out(struct world_operation *operation, struct jobs_context *
     case WORLD_JOBS_BEAT:
     case WORLD_JOBS_CLAIM: return serve_worker(operation, context);
     case WORLD_STREAMS:
+    case WORLD_DELTA:
     case WORLD_PUT:
     case WORLD_CAS:
     case WORLD_GET:

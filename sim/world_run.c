@@ -7,6 +7,7 @@
 #include "sim/world_access.h"
 #include "sim/world_catalog.h"
 #include "sim/world_coord.h"
+#include "sim/world_delta.h"
 #include "sim/world_jobs.h"
 #include "sim/world_streams.h"
 
@@ -231,6 +232,7 @@ static void play(struct world *world)
     world_live(world);
     world_jobs_finish(world);
     world_streams_finish(world);
+    world_delta_finish(world);
     world_coord_finish(world);
     judge(world);
 }
@@ -256,6 +258,7 @@ static void end(struct world *world)
     world_catalog_destroy(world);
     world_jobs_destroy(world);
     world_streams_destroy(world);
+    world_delta_destroy(world);
     world_access_destroy(world);
     world_coord_destroy(world);
     sim_queue_deinit(&world->queue);
@@ -281,6 +284,7 @@ void world_sim_run(const struct sim_options *options, struct sim_result *out)
         world_access_create(world);
         world_coord_create(world);
         world_streams_create(world);
+        world_delta_create(world);
         if (world->coord != NULL || !options->only_keys)
             play(world);
     }

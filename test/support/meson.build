@@ -12,3 +12,7 @@ wal_model = static_library('wal_model', 'wal_model.c',
   dependencies: [storage_dep, test_support_dep])
 wal_model_dep = declare_dependency(link_with: wal_model,
   dependencies: [storage_dep, test_support_dep])
+
+memory_store_dep = declare_dependency(
+  link_with: static_library('memory_store', 'memory_store.c', dependencies: [delta_dep]),
+  include_directories: include_directories('.'), dependencies: [delta_dep])
