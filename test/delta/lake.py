@@ -57,6 +57,12 @@ def refused(words):
         raise AssertionError(f"not refused: {words}")
 
 
+@functools.cache
+def _home():
+    """Keeps the CLI away from the user's profiles."""
+    return runner.of_suite(lambda: runner.scratch("tarn-home-"))
+
+
 class Lake:
     """`options`: what deltalake needs to reach the warehouse's storage."""
 
@@ -82,17 +88,20 @@ class Lake:
     def tarn(self, *words):
         """The CLI's output; a failure raises it."""
         environment = {**os.environ, "TARN_URI": self.uri, "TARN_TOKEN": self.token or "",
-                       "TARN_WAREHOUSE": self.warehouse}
+                       "TARN_WAREHOUSE": self.warehouse, "XDG_CONFIG_HOME": _home()}
         done = subprocess.run([TARN, *words], env=environment, capture_output=True, text=True,
                               timeout=200, check=False, stdin=subprocess.DEVNULL)
         assert done.returncode == 0, done.stdout + done.stderr
         return done.stdout
 
-    def task(self, kind, name, queue="catalog", **members):
-        """Has a task done; its result."""
-        task = self.call("POST", "/management/v1/tasks", {
+    def submit(self, kind, name, queue, **members):
+        return self.call("POST", "/management/v1/tasks", {
             "kind": kind, "queue": queue, "band": "interactive",
             "input": {"warehouse": self.warehouse, "namespace": ["ns"], "table": name, **members}})
+
+    def task(self, kind, name, queue="catalog", **members):
+        """Has a task done; its result."""
+        task = self.submit(kind, name, queue, **members)
 
         def ended():
             found = self.call("GET", f"/management/v1/tasks/{task['id']}")
@@ -126,8 +135,9 @@ class Lake:
         with engines.duckdb_connection(self.uri, self.warehouse) as connection:
             return connection.execute(text).to_arrow_table()
 
-    def as_iceberg(self, name):
-        return self.table(name).scan().to_arrow()
+    def as_iceberg(self, name, snapshot=None):
+        """to_arrow() fails on files that deltalake has rewritten: docs/compatibility.md."""
+        return self.table(name).scan(snapshot_id=snapshot).to_arrow_batch_reader().read_all()
 
     # --- as Delta ---
 

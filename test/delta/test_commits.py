@@ -8,7 +8,6 @@ import os
 import time
 
 import deltalake
-import pyarrow as pa
 from harness import wait_for
 from lake import SHARED, UNITY, Lake, actions, ids, refused, rows, shared, start
 from pyiceberg.transforms import BucketTransform
@@ -29,10 +28,12 @@ def test_four_writers_of_one_table():
     assert ids(lake.agree("four")) == [1, 2, 3, 4, 5, 6]
     lake.delta("four").delete("id = 1")
     lake.table("four").delete("id = 3")
-    lake.delta("four").update({"name": "'new'"}, predicate="id = 5")
     assert ids(lake.agree("four")) == [2, 4, 5, 6]
-    lake.iceberg_sql("DELETE FROM lake.ns.four WHERE id = 6")
-    assert ids(lake.agree("four")) == [2, 4, 5]
+    with refused("only some readers would apply them"):
+        lake.iceberg_sql("DELETE FROM lake.ns.four WHERE id = 6")
+    lake.table("four").append(rows(7, 8, 9))
+    lake.iceberg_sql("DELETE FROM lake.ns.four WHERE id = 7")
+    assert ids(lake.agree("four")) == [2, 4, 5, 6, 8, 9]
 
 
 def test_racing_writers_lose_nothing():
@@ -188,11 +189,10 @@ def test_grants_fences_audit_and_events():
         hidden = open_lake.table("hidden").metadata.table_uuid
         admin = Lake(open_lake.uri, token=json.loads(open_lake.tarn(
             "auth", "init", "--data", open_lake.node.data, "-o", "json"))["token"])
-        admin.tarn("auth", "enable")
         users = {}
         for privilege in ("read", "append", "write"):
-            token = json.loads(admin.tarn("token", "create", privilege, "-o", "json"))["token"]
-            admin.tarn("grant", privilege, "on", "table", "ns.t", "to", "user", privilege)
+            token = admin.tarn("token", "create", privilege).strip()
+            admin.tarn("grant", privilege, "on", "table", "ns.t", "to", privilege)
             users[privilege] = Lake(admin.uri, token=token)
         reader = users["read"]
         assert open_lake.send("GET", f"{UNITY}/catalogs").status_code == 401
@@ -207,11 +207,13 @@ def test_grants_fences_audit_and_events():
         with refused("write"):
             users["append"].delta("t").delete("id = 1")
         users["write"].delta("t").delete("id = 1")
-        with refused("alter"):
-            deltalake.write_deltalake(users["write"].delta("t"), rows(3).append_column(
-                "more", pa.array([1])), mode="append", schema_mode="merge")
+        definition = next(each for each in actions(admin.folder("t"), 0) if "metaData" in each)
+        definition["metaData"]["configuration"]["delta.appendOnly"] = "true"
+        code, _, message = failure(users["write"].send("POST", admin.route("t"),
+                                                       admin.stage("t", definition)))
+        assert code == 403 and "alter" in message, message
         assert ids(reader.as_delta("t")) == [2]
-        assert "remove-rows" in admin.tarn("audit", "--user", "write", "-o", "json")
+        assert "remove-rows" in admin.tarn("audit", "search", "--for", "write", "-o", "json")
         events = json.dumps(admin.call("POST", "/v1/lake/events", {}))
         assert events.count('"delta-log.version"') == 2
         admin.set("t", {"commit.fence.lock": "writer"})

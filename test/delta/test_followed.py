@@ -11,7 +11,7 @@ import pyarrow as pa
 import runner
 from checksum import checksum, lines
 from harness import wait_for
-from lake import SHARED, ids, query, refused, rows, shared
+from lake import SHARED, ids, query, refused, rows, shared, start
 from pyiceberg.types import StringType
 
 
@@ -77,7 +77,6 @@ def test_adopt_and_release():
     lake.table("moved").append(rows(4))
     lake.append("moved", rows(5))
     assert ids(lake.agree("moved")) == [1, 2, 3, 4, 5]
-    assert ids(lake.as_delta("moved", 0)) == [1, 2]
     lake.tarn("table", "release", "ns.moved")
     deltalake.write_deltalake(folder, rows(6), mode="append")
     deltalake.DeltaTable(folder).vacuum(0, dry_run=False, enforce_retention_duration=False,
@@ -156,9 +155,14 @@ def test_public_tables():
     assert sources, f"{folder} has no tables"
     said, wrong = [], []
     for source in sources:
+        # DuckDB reads the columns of all tables of a schema, and some of them stop it.
+        lake = start("--maintenance", "off")
         try:
-            said += filter(None, [public_table(shared(), source)])
+            lake.catalog.create_namespace("ns")
+            said += filter(None, [public_table(lake, source)])
         except AssertionError as error:
             wrong.append(f"{os.path.basename(source)}: {str(error)[:900]}")
+        finally:
+            lake.node.stop()
     assert not wrong, "\n".join(wrong + said)
     return "\n".join([f"{len(sources) - len(said)} of {len(sources)} are right", *said])

@@ -6,6 +6,7 @@ import decimal
 import glob
 import math
 import os
+import re
 
 import deltalake
 import polars
@@ -66,6 +67,7 @@ def test_types_and_hidden_partitions():
     # Bounds must not hide these rows.
     assert ids(by_path(folder, "real > 5")) == [1]
     assert ids(by_path(folder, "local > '2024-05-06 07:08:09.9995'")) == [1, 3]
+    lake.catalog.drop_table("ns.types")  # its columns stop DuckDB: docs/compatibility.md
 
 
 def test_deletes_become_vectors():
@@ -168,3 +170,18 @@ def test_checkpoints_and_cleanup():
     assert lake.task("tidy-delta-log", "long")["removed-files"] == 8
     assert min(os.listdir(log)) == f"{4:020}.checkpoint.parquet"
     assert ids(lake.agree("long")) == [0, 2, 3, 102, 103]
+
+
+def test_printed_settings_work():
+    lake = shared()
+    lake.create("printed").append(rows(1, 2))
+
+    def printed(client):
+        return lake.tarn("connect", client).replace("NAMESPACE", "ns")
+    found = {}
+    for client in ("deltalake", "polars-delta"):
+        exec(printed(client).replace("TABLE", "printed"), found)
+    assert ids(query(found["table"])) == sorted(found["frame"]["id"]) == [1, 2]
+    with delta_duckdb() as connection:
+        connection.execute(re.sub(r"INSTALL .*", "", printed("duckdb-delta")))
+        assert ids(connection.execute("FROM unity.ns.printed").to_arrow_table()) == [1, 2]

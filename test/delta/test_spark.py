@@ -1,0 +1,83 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What only Spark does: it creates tables, and has vectors, column mapping and row ids."""
+
+from checksum import lines
+from lake import SHARED, ids, refused, rows, shared
+from spark import Spark
+
+
+def agree(lake, spark, name):
+    """Spark reads the same in both formats, and so do two other readers; these rows."""
+    found = spark.sql(f"FROM lake.ns.{name}")
+    for other in (spark.sql(f"FROM ice.ns.{name}"), lake.iceberg_sql(f"FROM lake.ns.{name}"),
+                  lake.as_delta(name)):
+        assert lines(other) == lines(found), (lines(other), lines(found))
+    return found
+
+
+def test_spark_creates_and_changes():
+    lake = shared()
+    spark = Spark(lake)
+    spark.sql("CREATE TABLE lake.ns.made (id BIGINT, name STRING) USING delta "
+              "PARTITIONED BY (name)")
+    spark.sql("INSERT INTO lake.ns.made VALUES (1, 'a b'), (2, NULL)")
+    lake.table("made").append(rows(3))
+    lake.append("made", rows(4))
+    spark.sql("MERGE INTO lake.ns.made t USING (VALUES (3, 'x'), (5, 'y')) s(id, name) "
+              "ON t.id = s.id WHEN MATCHED THEN UPDATE SET * WHEN NOT MATCHED THEN INSERT *")
+    spark.sql("ALTER TABLE lake.ns.made ADD COLUMN at TIMESTAMP")
+    spark.sql("INSERT INTO lake.ns.made VALUES (6, 'y', TIMESTAMP '2024-05-06 07:08:09.999999')")
+    spark.sql("DELETE FROM ice.ns.made WHERE id = 1")
+    assert ids(agree(lake, spark, "made")) == [2, 3, 4, 5, 6]
+    assert ids(spark.sql("FROM lake.ns.made VERSION AS OF 2")) == [1, 2, 3]
+    spark.sql("CREATE TABLE lake.ns.copy USING delta AS FROM lake.ns.made")
+    assert ids(agree(lake, spark, "copy")) == [2, 3, 4, 5, 6]
+
+
+def test_vectors_of_both_formats():
+    lake = shared()
+    spark = Spark(lake)
+    spark.sql("CREATE TABLE lake.ns.holes USING delta "
+              "TBLPROPERTIES (delta.enableDeletionVectors = true) AS FROM range(10)")
+    for number, catalog in enumerate(("lake", "ice", "lake", "ice")):
+        spark.sql(f"DELETE FROM {catalog}.ns.holes WHERE id = {number}")
+        assert ids(agree(lake, spark, "holes")) == list(range(number + 1, 10))
+
+
+def test_compaction_keeps_row_ids_and_physical_names():
+    lake = shared()
+    spark = Spark(lake)
+    spark.sql("CREATE TABLE lake.ns.tracked (id BIGINT, name STRING) USING delta TBLPROPERTIES ("
+              "delta.enableRowTracking = true, delta.columnMapping.mode = 'name', "
+              "delta.enableDeletionVectors = true)")
+    for first in (0, 10, 20):
+        spark.sql(f"INSERT INTO lake.ns.tracked SELECT id, 'a' FROM range({first}, {first + 5})")
+    spark.sql("UPDATE lake.ns.tracked SET name = 'b' WHERE id = 11")
+    tracked = "SELECT *, _metadata.row_id, _metadata.row_commit_version FROM lake.ns.tracked"
+    for gone in (2, 3):
+        spark.sql(f"DELETE FROM lake.ns.tracked WHERE id = {gone}")
+        before = lines(spark.sql(tracked))
+        assert lake.compact("tracked")["added-data-files"] == 1
+        assert lines(spark.sql(tracked)) == before
+    assert len(agree(lake, spark, "tracked")) == 13
+    with refused("Delta"):
+        spark.sql("CALL ice.system.rewrite_data_files('ns.tracked', "
+                  "options => map('rewrite-all', 'true'))")
+
+
+def test_a_stream_passes_over_a_compaction():
+    lake = shared()
+    spark = Spark(lake)
+    table = lake.create("streamed", SHARED)
+    table.append(rows(1))
+    stream = spark.session.readStream.table("lake.ns.streamed").writeStream.format("memory") \
+        .queryName("seen").start()
+    try:
+        stream.processAllAvailable()
+        table.append(rows(2))
+        lake.compact("streamed")
+        lake.append("streamed", rows(3))
+        stream.processAllAvailable()
+    finally:
+        stream.stop()
+    assert ids(spark.sql("FROM seen")) == [1, 2, 3]
