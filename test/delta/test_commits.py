@@ -134,7 +134,8 @@ def test_a_client_creates_renames_and_drops():
             for each in listed["columns"]] == [("DECIMAL", "decimal(9,2)", 2),
                                                ("ARRAY", "array<bigint>", 0)]
     keys = {"table_id": listed["table_id"], "operation": "READ"}
-    assert lake.call("POST", f"{UNITY}/temporary-table-credentials", keys)["url"] == made["location"]
+    given = lake.call("POST", f"{UNITY}/temporary-table-credentials", keys)
+    assert given["url"] == made["location"]
     assert failure(lake.send("GET", f"{schema}/tables/plain"))[1] == \
         "UnsupportedTableFormatException"
     assert lake.send("DELETE", f"{schema}/tables/plain").status_code == 400

@@ -12,6 +12,7 @@ import pathlib
 import random
 import re
 import threading
+import time
 
 import runner
 import spark
@@ -55,9 +56,10 @@ class History:
         self.door = group.three(("--maintenance", "off", "--worker", "off",
                                  "--secrets-key-file", str(key)))[0]
         self.uri = f"http://127.0.0.1:{self.door.api}"
-        self.worker = Process([group.binary, "worker", "--uri", self.uri, "--name", "w", "--scratch",
-                               f"{group.folder}/scratch", "--queue", "tables", "--queue", "streams"],
-                              f"{group.folder}/worker.log")
+        self.worker = Process(
+            [group.binary, "worker", "--uri", self.uri, "--name", "w", "--scratch",
+             f"{group.folder}/scratch", "--queue", "tables", "--queue", "streams"],
+            f"{group.folder}/worker.log")
         self.states, self.numbers = [[]], itertools.count()
 
     def victim(self):
@@ -70,11 +72,11 @@ class History:
     @contextlib.contextmanager
     def a_kill(self):
         victim = self.victim()
-        killer = threading.Timer(self.random.random() * 0.15, victim.kill)
+        killer = threading.Timer(self.random.random() * 0.15,
+                                 lambda: (victim.kill(), time.sleep(0.3), victim.launch()))
         killer.start()
         yield
         killer.join()
-        victim.launch()
         self.group.whole()
 
     def write(self, append, delete, rows_each=3):

@@ -23,7 +23,7 @@ def test_spark_creates_and_changes():
     spark.sql("INSERT INTO lake.ns.made VALUES (1, 'a b'), (2, NULL)")
     lake.table("made").append(rows(3))
     lake.append("made", rows(4))
-    spark.sql("MERGE INTO lake.ns.made t USING (VALUES (3, 'x'), (5, 'y')) s(id, name) "
+    spark.sql("MERGE INTO lake.ns.made t USING (FROM VALUES (3, 'x'), (5, 'y') v(id, name)) s "
               "ON t.id = s.id WHEN MATCHED THEN UPDATE SET * WHEN NOT MATCHED THEN INSERT *")
     spark.sql("ALTER TABLE lake.ns.made ADD COLUMN at TIMESTAMP")
     spark.sql("INSERT INTO lake.ns.made VALUES (6, 'y', TIMESTAMP '2024-05-06 07:08:09.999999')")

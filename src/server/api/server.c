@@ -695,6 +695,24 @@ static status find_warehouse_root(struct server *server, struct diag *diag)
     return config->warehouse_root == NULL ? OK : result;
 }
 
+static status open_background(struct server *server, struct diag *diag)
+{
+    TRY(publisher_open(server->env, server->node, server->stores, &server->catalog, server->log,
+                       server->metrics, diag, &server->publisher));
+    publisher_share(server->publisher, server->bodies);
+    TRY(drop_queue_open(server->env, server->node, server->stores, &server->inboxes,
+                        &server->catalog, server->log, diag, &server->drop_queue));
+    drop_queue_limit(server->drop_queue, server->config->purge_rate);
+    TRY(webhook_sender_open(server->env, server->node, &server->catalog, &server->keys, server->log,
+                            server->metrics, diag, &server->webhook_sender));
+    TRY(delta_watch_open(server->env, server->node, server->stores, &server->catalog, diag,
+                         &server->delta_watch));
+    if (!server->config->maintenance_off)
+        TRY(maintenance_open(server->env, server->node, &server->catalog, server->log, diag,
+                             &server->maintenance));
+    return OK;
+}
+
 static status open_parts(struct server *server, struct diag *diag)
 {
     const struct server_config *config = server->config;
@@ -729,19 +747,7 @@ static status open_parts(struct server *server, struct diag *diag)
         TRY(open_warehouses(server, diag));
     TRY(body_cache_create(config->body_cache_bytes, diag, &server->bodies));
     TRY(pool_open(POOL_THREADS, POOL_QUEUE_MAX, diag, &server->pool));
-    TRY(publisher_open(server->env, server->node, server->stores, &server->catalog, server->log,
-                       server->metrics, diag, &server->publisher));
-    publisher_share(server->publisher, server->bodies);
-    TRY(drop_queue_open(server->env, server->node, server->stores, &server->inboxes,
-                        &server->catalog, server->log, diag, &server->drop_queue));
-    drop_queue_limit(server->drop_queue, config->purge_rate);
-    TRY(webhook_sender_open(server->env, server->node, &server->catalog, &server->keys, server->log,
-                            server->metrics, diag, &server->webhook_sender));
-    TRY(delta_watch_open(server->env, server->node, server->stores, &server->catalog, diag,
-                         &server->delta_watch));
-    if (!server->config->maintenance_off)
-        TRY(maintenance_open(server->env, server->node, &server->catalog, server->log, diag,
-                             &server->maintenance));
+    TRY(open_background(server, diag));
     server->api.keys = &server->keys;
     server->api.inboxes = &server->inboxes;
     server->api.maintenance = server->maintenance;

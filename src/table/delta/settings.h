@@ -8,6 +8,11 @@
  */
 #include "table/delta/columns.h"
 
+/* The updates that give a new table its sort order, after its schema and before its snapshot. */
+#define DELTA_UNSORTED                                                                             \
+    ",{\"action\":\"add-sort-order\",\"sort-order\":{\"order-id\":0,\"fields\":[]}},"              \
+    "{\"action\":\"set-default-sort-order\",\"sort-order-id\":-1}"
+
 /* `before` is the configuration that the properties had followed; it may be NULL. */
 void delta_update_settings(const struct json *configuration, const struct json *before,
                            const struct json *properties, struct buf *updates);

@@ -5,8 +5,8 @@
  * T1  The log is cut before the newest whole checkpoint that is older than its retention. The
  *     listing ends at the first younger file.
  * T2  A file of vectors, or of a change feed, goes when no file and no young remove names it, and
- *     when it is older than the retention of files. That needs a listing of the table, so it is done
- *     once a day. Data files go by Iceberg's expiry and by the removal of orphans.
+ *     when it is older than the retention of files. That needs a listing of the table, so it is
+ *     done once a day. Data files go by Iceberg's expiry and by the removal of orphans.
  *
  * Spec: https://github.com/delta-io/delta/blob/master/PROTOCOL.md ("Metadata Cleanup")
  */

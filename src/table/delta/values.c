@@ -218,7 +218,7 @@ static bool write_bound(struct lake_type type, const struct data_metric *metric,
     case SCHEMA_FLOAT:
     case SCHEMA_DOUBLE:
         /* Iceberg's bounds leave NaN out; for Delta's readers it is the largest value. All digits
-         * are written, so that the bound of a float still holds when the column becomes a double. */
+         * are written, so that a float's bound still holds when the column becomes a double. */
         buf_printf(out, "%.17g", value.f64);
         return metric->nans == 0 && isfinite(value.f64);
     case SCHEMA_DECIMAL: /* as a number, without its quotes */

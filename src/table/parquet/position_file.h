@@ -6,7 +6,8 @@
 #include "table/iceberg/positions.h"
 #include "table/parquet/cells.h"
 
-/* Writes the deletes of one data file. The file lives in the arena. The set must not be empty. NOMEM, TOO_LARGE. */
+/* Writes the deletes of one data file. The file lives in the arena. The set must not be empty.
+ * NOMEM, TOO_LARGE. */
 status position_file_write(struct str data_file, const struct positions *rows, struct arena *arena,
                            struct diag *diag, struct str *out);
 

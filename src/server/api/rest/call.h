@@ -139,7 +139,7 @@ struct table_place {
  * storage profile. In the arena. */
 status call__open_table_place(struct api_call *call, struct table_place *out);
 
-/* credentials.c: the keys that the caller gets for the place. *out_gives is false if it gets none. */
+/* credentials.c: the caller's keys for the place. *out_gives is false if it gets none. */
 status call__table_keys(struct api_call *call, const struct table_place *place,
                         struct vend_credentials *out, bool *out_gives);
 /* credentials.c, without blocking: the modes of an X-Iceberg-Access-Delegation header. */

@@ -11,7 +11,8 @@
 #define SCHEMA "delta/v1/catalogs/{catalog}/schemas/{schema}"
 #define TABLE SCHEMA "/tables/{table}"
 
-static unity_answer answer_config, answer_nothing;
+static status answer_config(struct api_call *call);
+static status answer_nothing(struct api_call *call);
 
 static const struct route {
     const char *verb, *path;

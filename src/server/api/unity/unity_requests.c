@@ -7,6 +7,7 @@
  */
 #include "base/property.h"
 #include "server/api/unity/unity_call.h"
+#include "table/delta/settings.h"
 
 #define ONE_COLUMN                                                                                 \
     "{\"type\":\"struct\",\"schema-id\":0,"                                                        \
@@ -81,10 +82,11 @@ status unity__parse_create(struct unity_call *self)
     (void)unity__begin(self);
     catalog_delta_begin_creation(&self->text, call->delta.uuid, call->new_location,
                                  call->new_format_version);
-    buf_str(&self->text, STR(",{\"action\":\"add-schema\",\"schema\":" ONE_COLUMN "},"
-                             "{\"action\":\"set-current-schema\",\"schema-id\":-1},"
-                             "{\"action\":\"add-spec\",\"spec\":{\"spec-id\":0,\"fields\":[]}},"
-                             "{\"action\":\"set-default-spec\",\"spec-id\":-1}]}"));
+    buf_str(&self->text,
+            STR(",{\"action\":\"add-schema\",\"schema\":" ONE_COLUMN "},"
+                "{\"action\":\"set-current-schema\",\"schema-id\":-1},"
+                "{\"action\":\"add-spec\",\"spec\":{\"spec-id\":0,\"fields\":[]}},"
+                "{\"action\":\"set-default-spec\",\"spec-id\":-1}" DELTA_UNSORTED "]}"));
     return unity__send(self);
 }
 

@@ -58,9 +58,7 @@ void catalog_delta_begin_creation(struct buf *out, struct str uuid, struct str l
     json_write_string(out, uuid);
     buf_str(out, STR("},{\"action\":\"set-location\",\"location\":"));
     json_write_string(out, location);
-    buf_str(out,
-            STR("},{\"action\":\"add-sort-order\",\"sort-order\":{\"order-id\":0,\"fields\":[]}},"
-                "{\"action\":\"set-default-sort-order\",\"sort-order-id\":-1}"));
+    buf_byte(out, '}');
 }
 
 struct str catalog_delta_commit_file(const struct catalog_delta_job *job)

@@ -29,7 +29,7 @@ struct delta_job {
     uint64_t features;
     bool takes_up_log; /* a log exists, but may have any files */
     bool changes_data;
-    /* Why the files that the table has would be misread with its new schema; empty: they are not. */
+    /* Why the table's files would be misread with its new schema; empty: they are not. */
     struct str schema_defect;
     struct buf former; /* JSON strings, a comma before each */
 

@@ -224,6 +224,8 @@ status delta__define(struct delta_draft *draft, const struct delta_state *before
         is_first || (!is_opened && !has_same_partitions(&old, &draft->columns));
     *out_is_new |= is_partitioned_anew;
     TRY(define_spec(draft, is_partitioned_anew));
+    if (is_first)
+        buf_str(&draft->updates, STR(DELTA_UNSORTED));
     TRY(define_mapping(draft));
     if (!is_opened)
         delta_update_settings(delta_configuration(state), delta_configuration(before),

@@ -4,7 +4,7 @@
  *
  * O1  A Delta vector has all deleted rows of its file. So it replaces all Iceberg deletes of it.
  * O2  A file of position deletes for several data files cannot be dropped. While the table has
- *     one, a file whose vector changes is added anew: its higher sequence number ends older deletes.
+ *     one, a file whose vector changes is added anew: its higher sequence number ends old deletes.
  * O3  Small manifests are merged when there are many, so that the list stays short.
  */
 #include "table/delta/to_iceberg/old_files.h"
