@@ -29,6 +29,7 @@ from pyiceberg.transforms import IdentityTransform  # noqa: E402
 from pyiceberg.types import BooleanType, LongType, StringType  # noqa: E402
 
 import answers  # noqa: E402
+import both_formats  # noqa: E402
 import dataset  # noqa: E402
 import engines  # noqa: E402
 import healing  # noqa: E402
@@ -408,8 +409,9 @@ def run(options, report):
     start(node, report, "Start a node")
     try:
         demo = Demo(report, node.uri, options.warehouse or "lake",
-                    ("clicks", "orders") if options.stream else ("clicks",))
+                    ("clicks", both_formats.TABLE, *(["orders"] if options.stream else [])))
         demo.work()
+        both_formats.write(report, demo.catalog, node.uri, demo.warehouse, NAMESPACE)
         healing.heal(report, demo.catalog, node.uri, demo.warehouse, NAMESPACE)
         if options.stream:
             import stream  # only here, for it needs Kafka's client

@@ -7,6 +7,7 @@ import functools
 import json
 import os
 import subprocess
+import time
 import uuid
 
 import deltalake
@@ -183,8 +184,7 @@ class Lake:
         version = loaded["latest-table-version"] + ahead
         file = f"{version:020}.{uuid.uuid4()}.json"
         folder = loaded["metadata"]["location"].removeprefix("file://")
-        info = {"inCommitTimestamp": loaded["metadata"]["updated-time"] + 1000 + version,
-                "txnId": file, **(info or {})}
+        info = {"inCommitTimestamp": int(time.time() * 1000) + 1, "txnId": file, **(info or {})}
         os.makedirs(f"{folder}/_delta_log/_staged_commits", exist_ok=True)
         with open(f"{folder}/_delta_log/_staged_commits/{file}", "w", encoding="utf-8") as out:
             out.writelines(json.dumps(each) + "\n" for each in ({"commitInfo": info}, *actions))
