@@ -33,27 +33,31 @@ static bool has_escape(const char *at)
 void json_write_string(struct buf *buf, struct str s)
 {
     static const char hex[] = "0123456789abcdef";
-    size_t plain = 0;
+    char piece[256]; /* a text that holds JSON has an escape every few bytes */
+    size_t plain = 0, used = 0;
     buf_byte(buf, '"');
-    size_t start = 0;
-    while (s.size - start >= sizeof(uint64_t) && !has_escape(s.data + start))
-        start += sizeof(uint64_t);
-    for (size_t i = start; i < s.size; i++) {
+    while (s.size - plain >= sizeof(uint64_t) && !has_escape(s.data + plain))
+        plain += sizeof(uint64_t);
+    buf_append(buf, s.data, plain);
+    for (size_t i = plain; i < s.size; i++) {
         unsigned char c = (unsigned char)s.data[i];
-        if (c >= 0x20 && c != '"' && c != '\\')
-            continue;
-        buf_append(buf, s.data + plain, i - plain);
-        plain = i + 1;
-        const char *short_form = escape_of(c);
-        if (short_form != NULL) {
-            buf_append(buf, short_form, 2);
+        if (c >= 0x20 && c != '"' && c != '\\') {
+            piece[used++] = (char)c;
+        } else if (escape_of(c) != NULL) {
+            memcpy(piece + used, escape_of(c), 2);
+            used += 2;
         } else {
             const char escaped[] = {'\\', 'u', '0', '0', hex[c >> 4], hex[c & 15]};
-            buf_append(buf, escaped, sizeof(escaped));
+            memcpy(piece + used, escaped, sizeof(escaped));
+            used += sizeof(escaped);
+        }
+        if (used >= sizeof(piece) - 8) {
+            buf_append(buf, piece, used);
+            used = 0;
         }
     }
-    buf_append(buf, s.data + plain, s.size - plain);
-    buf_byte(buf, '"');
+    piece[used++] = '"';
+    buf_append(buf, piece, used);
 }
 
 void json_writer_init(struct json_writer *w, struct buf *buf)
