@@ -8,6 +8,7 @@ import os
 import time
 
 import deltalake
+import pyarrow as pa
 from harness import wait_for
 from lake import SHARED, UNITY, Lake, actions, ids, refused, rows, shared, start
 from pyiceberg.transforms import BucketTransform
@@ -75,6 +76,9 @@ def test_a_commit_is_checked_and_happens_once():
             (lake.stage("checks", {"add": fresh | {"path": "missing.parquet"}}), "missing.parquet"),
             (lake.stage("checks", {"add": fresh | {"size": 5000}}), "the commit says 5000"),
             (lake.stage("checks", {"add": fresh | {"path": "../x.parquet"}}), "x.parquet"),
+            (lake.stage("checks", lake.add_action("checks", pa.table({"id": ["text"]}))),
+             "a type that Iceberg cannot read"),
+            (lake.stage("checks", {"remove": {"path": f"{lake.folder('checks')}/x"}}), "absolute"),
             (lake.stage("checks", {"remove": fresh}), "a file that the table does not have"),
             (lake.stage("checks", {"protocol": {"minReaderVersion": 1, "minWriterVersion": 2}}),
              "catalogManaged")):
@@ -207,6 +211,9 @@ def test_grants_fences_audit_and_events():
         users["append"].append("t", rows(2))
         with refused("write"):
             users["append"].delta("t").delete("id = 1")
+        again = next(each for each in actions(admin.folder("t"), 2) if "add" in each)
+        assert users["append"].send("POST", admin.route("t"),
+                                    admin.stage("t", again)).status_code == 403
         users["write"].delta("t").delete("id = 1")
         definition = next(each for each in actions(admin.folder("t"), 0) if "metaData" in each)
         definition["metaData"]["configuration"]["delta.appendOnly"] = "true"

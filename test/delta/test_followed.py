@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Delta tables that come in, are followed, adopted and released."""
 
+import contextlib
+import datetime
 import glob
 import json
 import os
@@ -11,7 +13,7 @@ import pyarrow as pa
 import runner
 from checksum import checksum, lines
 from harness import wait_for
-from lake import SHARED, ids, query, refused, rows, shared, start
+from lake import SHARED, actions, ids, query, refused, rows, shared, start
 from pyiceberg.types import StringType
 
 
@@ -77,6 +79,10 @@ def test_adopt_and_release():
     lake.table("moved").append(rows(4))
     lake.append("moved", rows(5))
     assert ids(lake.agree("moved")) == [1, 2, 3, 4, 5]
+    add = next(each["add"] for each in actions(folder, 0) if "add" in each)
+    with refused("to another partition"):
+        lake.call("POST", lake.route("moved"),
+                  lake.stage("moved", {"add": add | {"partitionValues": {"name": "other"}}}))
     lake.tarn("table", "release", "ns.moved")
     deltalake.write_deltalake(folder, rows(6), mode="append")
     deltalake.DeltaTable(folder).vacuum(0, dry_run=False, enforce_retention_duration=False,
@@ -105,12 +111,38 @@ def test_iceberg_writers_keep_the_constraints():
         lake.tarn("table", "adopt", f"ns.{name}")
     with refused("only Delta's writers can add rows"):
         lake.table("checked").append(rows(11))
+    with refused("the log must stay on"):
+        lake.set("checked", {"delta-log.enabled": "false"})
     lake.table("growing").append(rows(2))
     with refused("delta.appendOnly"):
         lake.table("growing").delete("id = 1")
     for name, left in (("checked", [1]), ("growing", [1, 2])):
         lake.compact(name)
         assert ids(lake.agree(name)) == left
+
+
+def test_versions_without_a_time_keep_their_order():
+    lake = shared()
+    folder = f"{lake.root}/timeless/ns/timeless"
+    for each in range(4):
+        deltalake.write_deltalake(folder, rows(each), mode="append")
+        kept = [json.dumps(one) for one in actions(folder, each) if "commitInfo" not in one]
+        with open(f"{folder}/_delta_log/{each:020}.json", "w", encoding="utf-8") as log:
+            log.write("\n".join(kept))
+    imported(lake, "timeless")
+    assert len({each.timestamp_ms for each in lake.table("timeless").history()}) == 4
+    assert ids(lake.agree("timeless")) == [0, 1, 2, 3]
+
+
+def test_old_dates_of_sparks_legacy_calendar_are_refused():
+    lake = shared()
+    for name, year in (("modern", 1600), ("ancient", 1000)):
+        days = pa.table({"day": [datetime.date(year, 1, 1)]})
+        lake.create(name, SHARED, days.schema)
+        add = lake.add_action(name, days.replace_schema_metadata(
+            {"org.apache.spark.legacyDateTime": ""}))
+        with refused("legacy calendar") if name == "ancient" else contextlib.nullcontext():
+            lake.call("POST", lake.route(name), lake.stage(name, add))
 
 
 def public_table(lake, source):

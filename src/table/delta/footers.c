@@ -7,6 +7,8 @@
  */
 #include "table/delta/footers.h"
 
+#include "table/parquet/format.h"
+
 struct check {
     const struct delta_columns *columns;
     const struct delta_footer *footer;
@@ -60,12 +62,83 @@ static status find_field(const struct check *check, const struct delta_column *p
         return OK;
     if (by_name == NULL)
         return refuse(check, node,
-                      "has another name in the table, so Delta's readers would show NULL. Rewrite "
-                      "the file");
+                      "has another name in the table, so Delta's readers would show NULL. A "
+                      "compaction mends old files. New ones need current names, of letters, "
+                      "digits and _ only");
     return refuse(check, node,
                   check->has_ids ? "has another field id in the table, so Iceberg and Delta would "
                                    "read different values. Rewrite the file"
                                  : "differs from the table's in its letter case. Rewrite the file");
+}
+
+/* Whether Iceberg's readers take the values as the column's type. */
+static bool has_type(const struct parquet_column *leaf, enum schema_type type)
+{
+    enum parquet_physical physical = leaf->physical;
+    bool is_plain = leaf->logical == PARQUET_PLAIN || leaf->logical == PARQUET_UNSIGNED;
+    if (leaf->logical == PARQUET_OTHER && physical == PARQUET_INT32)
+        return true; /* Arrow's column of nulls */
+    switch ((int)type) {
+    case SCHEMA_BOOLEAN: return physical == PARQUET_BOOLEAN;
+    case SCHEMA_INT: return physical == PARQUET_INT32 && is_plain;
+    case SCHEMA_LONG: return (physical == PARQUET_INT32 || physical == PARQUET_INT64) && is_plain;
+    case SCHEMA_FLOAT: return physical == PARQUET_FLOAT;
+    case SCHEMA_DOUBLE: return physical == PARQUET_FLOAT || physical == PARQUET_DOUBLE;
+    case SCHEMA_DECIMAL: return leaf->logical == PARQUET_DECIMAL;
+    case SCHEMA_DATE: return leaf->logical == PARQUET_DATE;
+    case SCHEMA_TIMESTAMP:
+    case SCHEMA_TIMESTAMPTZ: return physical == PARQUET_INT96 || leaf->logical == PARQUET_TIMESTAMP;
+    case SCHEMA_STRING:
+    case SCHEMA_BINARY: return physical >= PARQUET_BYTE_ARRAY && leaf->logical != PARQUET_DECIMAL;
+    default: return false;
+    }
+}
+
+static bool has_legacy_calendar(const struct parquet_file *file)
+{
+    const struct thrift_value *pairs = thrift_field(&file->footer, FILE_KEY_VALUES, THRIFT_LIST);
+    for (size_t i = 0; pairs != NULL && pairs->element == THRIFT_STRUCT && i < pairs->count; i++)
+        if (str_is(thrift_str(&pairs->parts[i], 1), "org.apache.spark.legacyDateTime"))
+            return true;
+    return false;
+}
+
+/* Spark's legacy calendar differs from all other readers' before these days. */
+static bool has_ancient_values(const struct parquet_file *file, size_t column)
+{
+    enum { GREGORIAN_DAY = -141427, YEAR_1900_DAY = -25567, DAY_S = 86400 };
+    const struct parquet_column *leaf = &file->columns[column];
+    for (size_t i = 0; i < file->row_group_count; i++) {
+        struct str lower = parquet_chunk(file, i, column).lower;
+        int32_t day = 0;
+        int64_t time = 0;
+        if (leaf->logical == PARQUET_DATE && lower.size == sizeof(day))
+            memcpy(&day, lower.data, sizeof(day));
+        if (leaf->logical == PARQUET_TIMESTAMP && lower.size == sizeof(time))
+            memcpy(&time, lower.data, sizeof(time));
+        if (day < GREGORIAN_DAY || time < (int64_t)YEAR_1900_DAY * DAY_S * leaf->units_per_second)
+            return true;
+    }
+    return false;
+}
+
+static status check_leaf(const struct check *check, const struct delta_column *column,
+                         const struct parquet_node *node)
+{
+    const struct parquet_file *file = &check->footer->file;
+    struct parquet_column *leaf = &check->leaves[node->first_column];
+    /* Some of Iceberg's readers take the digits of a decimal as they are, without an error. */
+    if (!has_type(leaf, column->type.kind) ||
+        (leaf->logical == PARQUET_DECIMAL && leaf->scale != (int32_t)column->type.scale))
+        return refuse(check, node,
+                      "has a type that Iceberg cannot read as the table's. If the column was "
+                      "widened, rewrite the files with Delta's REORG or OPTIMIZE");
+    if (has_ancient_values(file, node->first_column) && has_legacy_calendar(file))
+        return refuse(check, node,
+                      "has old dates in Spark's legacy calendar, which other readers shift by "
+                      "days. Rewrite the file with the rebase mode CORRECTED");
+    leaf->field_id = column->id;
+    return OK;
 }
 
 static status check_node(const struct check *check, const struct delta_column *column,
@@ -100,16 +173,12 @@ static status check_node(const struct check *check, const struct delta_column *c
         if (child != NULL)
             TRY(check_node(check, child, &node->children[i]));
     }
-    if (node->kind != PARQUET_LEAF || column->child_count > 0 || column->is_partition)
+    if (column->is_partition || node->is_repeated || column->type.kind == SCHEMA_VARIANT ||
+        (column->type.kind == SCHEMA_STRUCT && node->kind == PARQUET_STRUCT))
         return OK;
-    struct parquet_column *leaf = &check->leaves[node->first_column];
-    /* Some of Iceberg's readers take the digits as they are, without an error. */
-    if (column->type.kind == SCHEMA_DECIMAL && leaf->scale != (int32_t)column->type.scale)
-        return refuse(check, node,
-                      "has another scale than the table's decimal, which Iceberg cannot express. "
-                      "Rewrite the table's files with Delta's REORG or OPTIMIZE");
-    leaf->field_id = column->id;
-    return OK;
+    return node->kind == PARQUET_LEAF
+               ? check_leaf(check, column, node)
+               : refuse(check, node, "has another type in the table. Rewrite the file");
 }
 
 static status open_file(struct delta_store *store, struct delta_footer *footer, struct arena *arena,

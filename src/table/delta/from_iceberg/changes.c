@@ -74,10 +74,9 @@ static status note_new(struct delta_job *job, const struct data_entry *entry, st
     (void)context;
     TRY(id_set_add(&job->touched, delta_key_id(key), job->diag, (void *)&file, NULL));
     if (file->is_listed)
-        return FAIL(job->diag, ILLEGAL_ARGUMENT,
-                    "the table has the file %.*s twice, and Delta would read it once",
-                    STR_ARG(str_cut(key, 300)));
+        return FAIL(job->diag, ILLEGAL_ARGUMENT, DELTA_TWICE, STR_ARG(str_cut(key, 300)));
     file->is_listed = true;
+    file->is_foreign = !str_starts(key, STR("data/"));
     /* Added anew, it has lost its older deletes. */
     file->has_new_deletes = file->was_listed && file->sequence_number != entry->sequence_number;
     file->sequence_number = entry->sequence_number;

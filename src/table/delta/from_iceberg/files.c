@@ -63,7 +63,7 @@ static bool is_looked_up(const struct touched *file)
 {
     if (file->was_listed)
         return !file->is_listed || file->has_new_deletes;
-    return !file->is_listed && file->has_new_deletes;
+    return file->is_listed ? file->is_foreign : file->has_new_deletes;
 }
 
 static bool wants(void *context, struct str key)
@@ -154,9 +154,10 @@ static status take_old(void *context, const struct delta_action *add, struct dia
 {
     struct lookup *lookup = context;
     struct touched *file = id_set_find(&lookup->job->touched, delta_key_id(add->key));
-    (void)diag;
     if (file->is_in_log)
         return OK;
+    if (file->is_listed && !file->was_listed)
+        return FAIL(diag, ILLEGAL_ARGUMENT, DELTA_TWICE, STR_ARG(str_cut(add->key, 300)));
     file->is_in_log = true;
     TRY(file->was_listed && !file->is_listed ? write_remove(lookup->job, add->body)
                                              : revise(lookup->job, file, add));
@@ -354,6 +355,26 @@ static status write_add(struct delta_job *job, const struct data_entry *entry, s
     return end_action(job);
 }
 
+/* Iceberg's Java library and PyIceberg store other names in an escaped form: "a b" as a_x20b. */
+static bool is_plain_name(struct str name)
+{
+    for (size_t i = 0; i < name.size; i++) {
+        char c = name.data[i];
+        if (c != '_' && !(c >= 'a' && c <= 'z') && !(c >= 'A' && c <= 'Z') &&
+            !(c >= '0' && c <= '9' && i > 0))
+            return false;
+    }
+    return true;
+}
+
+static bool has_odd_names(const struct delta_column *parent)
+{
+    for (size_t i = 0; i < parent->child_count; i++)
+        if (!is_plain_name(parent->children[i].physical) || has_odd_names(&parent->children[i]))
+            return true;
+    return false;
+}
+
 /* Whether the name mapping lets files have a column under another name. */
 static bool has_aliases(const struct delta_column *parent)
 {
@@ -382,7 +403,8 @@ static status write_new_files(struct delta_job *job)
         return delta_exhausted(job->diag);
     adder->job = job;
     adder->checks_all = job->state.checks_footers || job->columns.is_mapped ||
-                        moves_tracked_rows(job) || has_aliases(&job->columns.root);
+                        moves_tracked_rows(job) || has_odd_names(&job->columns.root) ||
+                        has_aliases(&job->columns.root);
     arena_init(&adder->arena, job->store->allocator, DELTA_ARENA_BYTES_MAX);
     for (size_t i = 0; i < DELTA_BATCH; i++)
         arena_init(&adder->batch[i].arena, job->store->allocator, DELTA_ARENA_BYTES_MAX);

@@ -148,6 +148,18 @@ static status write_change(struct delta_job *job)
     return check_effect(job);
 }
 
+/* Nobody would check the rows that come while the log is off. */
+static status check_end(struct delta_job *job)
+{
+    struct delta_columns columns;
+    TRY(delta_columns_parse(job->state.metadata, job->arena, job->diag, &columns));
+    if (columns.rule.size > 0)
+        return FAIL(job->diag, ILLEGAL_ARGUMENT,
+                    "the log must stay on, since %.*s. Drop that with a Delta client first",
+                    STR_ARG(columns.rule));
+    return OK;
+}
+
 static status keep_former(struct delta_job *job)
 {
     const struct json *name;
@@ -215,6 +227,8 @@ static status write_commit(struct delta_job *job, struct delta_prepared *out)
     TRY(write_info(job, (struct str){uuid, sizeof(uuid)}));
     if (job->request->to != DELTA_OFF)
         TRY(write_change(job));
+    else
+        TRY(check_end(job));
     TRY(delta__write_definition(job, &before));
     TRY(keep_former(job));
     *out = (struct delta_prepared){.state = job->state, .name = STR("")};

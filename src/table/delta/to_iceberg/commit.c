@@ -22,6 +22,7 @@ struct commit {
     struct delta_changes changes;
     size_t added_count, revised_count;
     bool changes_data;
+    bool adds_again; /* a file that the table has; its new statistics may hide rows */
     bool is_unclear; /* it names a path more often than a new vector needs */
     struct delta_snapshot snapshot;
 };
@@ -59,6 +60,10 @@ static status note_action(void *context, const struct delta_action *action, stru
     delta_note_info(action, &commit->info);
     if (!is_add && action->kind != DELTA_REMOVE)
         return delta_state_take(&commit->draft->state, action, commit->draft->arena, diag);
+    if (commit->draft->is_checked && !delta_key_is_inside(delta_text(action->body, "path")))
+        return FAIL(diag, ILLEGAL_ARGUMENT,
+                    "the path %.*s is absolute, and some readers would take it for another file",
+                    STR_ARG(str_cut(delta_text(action->body, "path"), 300)));
     TRY(id_set_add(&commit->changes.paths, delta_key_id(action->key), diag, (void *)&change, NULL));
     (void)json_as_bool(json_get(action->body, "dataChange"), &changes_data);
     int64_t rows = delta_number(action->vector, "cardinality", 0);
@@ -84,6 +89,7 @@ static status add_file(void *context, const struct delta_action *add, struct dia
     const struct delta_change *change = id_set_find(&commit->changes.paths, delta_key_id(add->key));
     if (change == NULL || !change->is_added)
         return FAIL(diag, ILLEGAL_ARGUMENT, "a Delta commit has changed while it was read");
+    commit->adds_again |= change->is_found;
     return delta_snapshot_add(&commit->snapshot, add, change->known);
 }
 
@@ -92,7 +98,9 @@ static const char *operation_of(const struct commit *commit)
     if (!commit->changes_data)
         return "replace";
     if (commit->changes.removed_count == 0)
-        return commit->snapshot.writer.added.position_deletes == 0 ? "append" : "overwrite";
+        return commit->snapshot.writer.added.position_deletes == 0 && !commit->adds_again
+                   ? "append"
+                   : "overwrite";
     return commit->added_count == commit->revised_count ? "delete" : "overwrite";
 }
 

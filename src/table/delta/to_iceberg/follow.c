@@ -234,14 +234,18 @@ static status find_first_whole(struct delta_draft *draft, const struct delta_lis
 }
 
 static status take_history(struct delta_draft *draft, const struct delta_listing *listing,
-                           int32_t format_version, int64_t first, int64_t *out_failed)
+                           int32_t format_version, int64_t first, int64_t now_ms,
+                           int64_t *out_failed)
 {
     *out_failed = first;
+    /* Each version gets a later time than the one before, and none a time in the future. */
+    draft->store->now_ms = now_ms - (listing->newest - first);
     TRY(delta_draft_create(draft, draft->table.uuid, format_version));
     TRY(rebuild_at(draft, listing, first));
     while (draft->state.version < listing->newest) {
         const struct delta_draft before = *draft;
         *out_failed = draft->state.version + 1;
+        draft->store->now_ms++;
         buf_clear(&draft->updates);
         status taken = take_next(draft);
         if (taken.code != STATUS_UNPROCESSABLE) {
@@ -352,7 +356,7 @@ status delta_import(struct delta_store *store, struct arena *arena, struct diag 
     struct delta_listing listing;
     struct delta_state newest;
     char uuid[UUID_TEXT_SIZE];
-    int64_t first = 0, failed = 0;
+    int64_t first = 0, failed = 0, now_ms = store->now_ms;
     uuid_format(uuid_v4(&store->prng), uuid);
     draft.table.uuid = (struct str){uuid, sizeof(uuid)};
     TRY(list_log(store, arena, diag, &listing));
@@ -363,7 +367,7 @@ status delta_import(struct delta_store *store, struct arena *arena, struct diag 
     TRY(find_first_whole(&draft, &listing, &first));
     int32_t format_version = (delta_features_of(newest.protocol) & DELTA_HAS(VECTORS)) != 0 ? 3 : 2;
     for (;;) {
-        status taken = take_history(&draft, &listing, format_version, first, &failed);
+        status taken = take_history(&draft, &listing, format_version, first, now_ms, &failed);
         if (is_ok(taken))
             break;
         if (first == listing.newest || !is_of_log(taken))

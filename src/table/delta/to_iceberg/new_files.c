@@ -134,6 +134,23 @@ static status describe(struct delta_draft *draft, const struct delta_action *add
     return OK;
 }
 
+/* Whether the file has the values of `wanted` in the partition fields that both have. */
+static bool is_in_partition(const struct data_file *file, const struct data_file *wanted)
+{
+    for (size_t i = 0; i < file->partition_count; i++) {
+        for (size_t k = 0; k < wanted->partition_count; k++) {
+            const struct avro_datum *a = &file->partition[i], *b = &wanted->partition[k];
+            if (a->id != b->id)
+                continue;
+            if ((a->kind == AVRO_DATUM_NULL) != (b->kind == AVRO_DATUM_NULL) ||
+                (a->kind == AVRO_DATUM_I64 && a->i64 != b->i64) ||
+                (a->kind == AVRO_DATUM_BYTES && !a->is_fixed && !str_eq(a->bytes, b->bytes)))
+                return false;
+        }
+    }
+    return true;
+}
+
 status delta_snapshot_add(struct delta_snapshot *snapshot, const struct delta_action *add,
                           const struct data_file *known)
 {
@@ -143,10 +160,13 @@ status delta_snapshot_add(struct delta_snapshot *snapshot, const struct delta_ac
     positions_init(&one->deleted, &one->arena);
     one->is_known = known != NULL;
     one->vector = NULL;
+    TRY(describe(draft, add, one));
+    if (known != NULL && !is_in_partition(known, &one->file))
+        return FAIL(draft->diag, UNPROCESSABLE,
+                    "the commit moves the file %.*s to another partition",
+                    STR_ARG(str_cut(add->key, 300)));
     if (known != NULL)
         one->file = *known;
-    else
-        TRY(describe(draft, add, one));
     if (add->vector != NULL)
         TRY(delta_copy(add->vector, &one->arena, draft->diag, &one->vector));
     return ++snapshot->file_count == DELTA_BATCH ? delta_snapshot_flush(snapshot) : OK;

@@ -11,12 +11,14 @@ enum { MANIFEST_TARGET_BYTES = 8 << 20 };
 status delta_snapshot_init(struct delta_snapshot *snapshot, struct delta_draft *draft)
 {
     struct delta_store *store = draft->store;
-    int64_t at_ms = draft->state.timestamp_ms;
+    const struct json *parent = table_current_json(&draft->table);
+    int64_t at_ms = draft->state.timestamp_ms > 0 ? draft->state.timestamp_ms : INT64_MAX;
+    /* DuckDB finds the current snapshot by its time. */
+    at_ms = i64_max(i64_min(at_ms, store->now_ms), delta_number(parent, "timestamp-ms", 0) + 1);
     const struct snapshot_base base = {.metadata = &draft->table,
-                                       .parent = table_current_json(&draft->table),
+                                       .parent = parent,
                                        .snapshot_id = (int64_t)(prng_u64(&store->prng) >> 1 | 1),
-                                       .now_ms = at_ms > 0 ? i64_min(at_ms, store->now_ms)
-                                                           : store->now_ms,
+                                       .now_ms = at_ms,
                                        .uuid = uuid_v4(&store->prng)};
     *snapshot = (struct delta_snapshot){.draft = draft};
     arena_init(&snapshot->arena, store->allocator, DELTA_ARENA_BYTES_MAX);
@@ -58,6 +60,10 @@ static status close_manifest(struct delta_snapshot *snapshot, struct open_manife
     TRY(manifest_writer_finish(open->writer, diag, &bytes, &line));
     line.path = delta_snapshot_file(snapshot, "-m0.avro", &open->arena);
     TRY(delta_put(snapshot->draft->store, line.path, bytes, diag));
+    /* The line's own type ends with its arena. */
+    if (snapshot->summaries.type == NULL)
+        TRY(manifest_summaries_make(&snapshot->arena, NULL, 0, diag, &snapshot->summaries));
+    line.partitions.type = snapshot->summaries.type;
     TRY(snapshot_writer_stored(&snapshot->writer, &line, diag));
     open->writer = NULL;
     arena_reset(&open->arena);

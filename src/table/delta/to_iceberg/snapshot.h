@@ -14,6 +14,7 @@ struct delta_snapshot {
     struct delta_draft *draft;
     struct arena arena;
     struct snapshot_writer writer;
+    struct avro_value summaries; /* of no partitions; for its type */
     struct open_manifest {
         struct manifest_writer *writer; /* NULL: free */
         struct arena arena;
