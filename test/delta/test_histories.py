@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Random writers of both formats on one table, while tarn compacts it and its processes are killed.
 
-SEED=7 STEPS=200 test/suites/delta.sh histories.   tries another and longer history
+SEED=7 STEPS=200 KILL_EACH=1 test/suites/delta.sh histories.   is a longer and harder one
 """
 
 import contextlib
@@ -14,22 +14,29 @@ import re
 import threading
 import time
 
+import pyarrow as pa
 import runner
 import spark
 from harness import fresh_group, wait_for
-from lake import SHARED, Lake, ids, rows
+from lake import SHARED, Lake, ids
 from node import Process
 from world import ROLE, World, moto, moto_program
 
 SEED = int(os.environ.get("SEED", "1"))
 STEPS = int(os.environ.get("STEPS", "60" if runner.ALL else "14"))
+KILL_EACH = int(os.environ.get("KILL_EACH", "5"))
 CONFLICT = re.compile("concurrent|conflict|CommitFailed|ValidationException", re.I)
+
+
+def rows(*new):
+    """Without texts, which PyIceberg cannot filter once deltalake has rewritten them."""
+    return pa.table({"id": pa.array(new, pa.int64())})
 
 
 def in_sql(run, table, deletes=True):
     """A writer: how it appends some ids, and how it deletes one."""
     def append(*new):
-        run(f"INSERT INTO {table} VALUES " + ", ".join(f"({each}, 'n')" for each in new))
+        run(f"INSERT INTO {table} VALUES " + ", ".join(f"({each})" for each in new))
     return append, (lambda one: run(f"DELETE FROM {table} WHERE id = {one}")) if deletes else None
 
 
@@ -79,20 +86,24 @@ class History:
         killer.join()
         self.group.whole()
 
-    def write(self, append, delete, rows_each=3):
+    def write(self, lake, name, append, delete, rows_each=3):
         now = self.states[-1]
         if delete and now and self.random.random() < 0.4:
             change, given = delete, [self.random.choice(now)]
         else:
             change, given = append, list(itertools.islice(self.numbers, rows_each))
+        self.states.append(sorted(set(now) ^ set(given)))
         for attempt in itertools.count():
             try:
-                change(*given)
-                break
-            except Exception as error:  # only a compaction may be in the way
-                if attempt == 3 or not CONFLICT.search(repr(error)):
+                return change(*given)
+            except Exception as error:
+                # A compaction may be in the way. An Iceberg commit without a key may be in doubt.
+                said = f"{error!r} {error}"
+                if "Iceberg" in name and "CommitStateUnknown" in said:
+                    if ids(lake.as_iceberg("t")) != now:
+                        return None
+                elif attempt >= 3 or not CONFLICT.search(said):
                     raise
-        self.states.append(sorted(set(now) ^ set(given)))
 
     def run(self, lake, writers):
         self.worker.launch()
@@ -101,9 +112,9 @@ class History:
                 if step % 4 == 3:
                     lake.submit("compact", "t", "tables", **{"rewrite-all": True})
                 name = self.random.choice(sorted(writers))
-                with self.a_kill() if step % 5 == 4 else contextlib.nullcontext():
+                with contextlib.nullcontext() if (step + 1) % KILL_EACH else self.a_kill():
                     try:
-                        self.write(*writers[name])
+                        self.write(lake, name, *writers[name])
                     except Exception as error:
                         error.add_note(f"seed {SEED}, step {step}, {name}")
                         raise
@@ -128,7 +139,7 @@ class History:
 
 def with_table(lake):
     lake.catalog.create_namespace("ns")
-    lake.create("t", {**SHARED, "delta.checkpointInterval": "5"})
+    lake.create("t", {**SHARED, "delta.checkpointInterval": "5"}, rows().schema)
     return lake
 
 
@@ -162,7 +173,7 @@ def pipeline(lake):
             "namespace": ["ns"], "table": "t", "freshness-ms": 1000})
 
         def append(one):
-            kafka.produce("t", [json.dumps({"id": one, "name": "n"})])
+            kafka.produce("t", [json.dumps({"id": one})])
             wait_for(lambda: one in ids(lake.as_delta("t")), "the pipeline commits", 120)
         yield append, None, 1
     finally:

@@ -81,3 +81,17 @@ def test_a_stream_passes_over_a_compaction():
     finally:
         stream.stop()
     assert ids(spark.sql("FROM seen")) == [1, 2, 3]
+
+
+def test_lists_with_column_mapping_need_a_compaction():
+    lake = shared()
+    spark = Spark(lake)
+    spark.sql("CREATE TABLE lake.ns.lists (id BIGINT, items ARRAY<INT>) USING delta "
+              "TBLPROPERTIES (delta.columnMapping.mode = 'name')")
+    insert = "INSERT INTO lake.ns.lists VALUES (1, array(1, 2))"
+    with refused("without field ids inside"):
+        spark.sql(insert)
+    spark.sql("ALTER TABLE lake.ns.lists SET TBLPROPERTIES (tarn.allowMissingFieldIds = true)")
+    spark.sql(insert)
+    lake.compact("lists")
+    assert agree(lake, spark, "lists")["items"].to_pylist() == [[1, 2]]

@@ -9,7 +9,7 @@
 
 #include <poll.h>
 
-enum { PAUSE_MS = 250, WAIT_MS_MAX = 10 * 60 * 1000, TELL_MS = 5000 };
+enum { PAUSE_MS = 250, WAIT_MS_MAX = 30 * 1000, TELL_MS = 5000 };
 
 /* 409: the table has not followed its log to the end yet. */
 static int commit(struct client *client, const struct name *name, struct str body)

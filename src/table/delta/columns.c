@@ -225,7 +225,8 @@ status delta_columns_parse(const struct json *metadata, struct arena *arena, str
     *out = (struct delta_columns){.root.name = STR("(all)"), .rule = STR("")};
     out->is_mapped_by_id = str_eq_nocase(mode, STR("id"));
     out->is_mapped = out->is_mapped_by_id || str_eq_nocase(mode, STR("name"));
-    out->allows_bare_maps = str_eq_nocase(delta_text(configuration, DELTA_BARE_MAPS), STR("true"));
+    out->allows_missing_ids =
+        str_eq_nocase(delta_text(configuration, DELTA_MISSING_IDS), STR("true"));
     if (provider.size > 0 && !str_eq_nocase(provider, STR("parquet")))
         return FAIL(diag, ILLEGAL_ARGUMENT, "the files of the Delta table are not Parquet");
     TRY(delta_blame(delta_parse(delta_text(metadata, "schemaString"), arena, diag, &schema),

@@ -10,8 +10,8 @@
 #include "table/delta/state.h"
 
 enum { DELTA_DEPTH_MAX = 30, DELTA_COLUMNS_MAX = 100000 };
-/* With column mapping, Spark gives ids to a file's fields, but not to the keys of its maps. */
-#define DELTA_BARE_MAPS "tarn.allowMapsWithoutIds"
+/* With column mapping, Spark gives ids to a file's fields, but not to what is in lists and maps. */
+#define DELTA_MISSING_IDS "tarn.allowMissingFieldIds"
 
 struct delta_column {
     struct str name, physical; /* "element", "key" and "value" in lists and maps */
@@ -29,7 +29,7 @@ struct delta_column {
 struct delta_columns {
     struct delta_column root;
     bool is_mapped, is_mapped_by_id;
-    bool allows_bare_maps;
+    bool allows_missing_ids;
     bool has_variant;                       /* or another type that needs format version 3 */
     const struct delta_column **partitions; /* in the order of partitionColumns */
     size_t partition_count;

@@ -144,6 +144,13 @@ static status check_leaf(const struct check *check, const struct delta_column *c
 static status check_node(const struct check *check, const struct delta_column *column,
                          const struct parquet_node *node);
 
+static bool lacks_inner_id(const struct parquet_node *node)
+{
+    if (node->kind == PARQUET_LIST)
+        return parquet_element(node)->field_id < 0;
+    return node->kind == PARQUET_MAP && node->children[0].children[0].field_id < 0;
+}
+
 static status check_inner(const struct check *check, const struct delta_column *column,
                           const struct parquet_node *node)
 {
@@ -155,15 +162,14 @@ static status check_inner(const struct check *check, const struct delta_column *
 static status check_node(const struct check *check, const struct delta_column *column,
                          const struct parquet_node *node)
 {
+    if (check->has_ids && lacks_inner_id(node) && !check->columns->allows_missing_ids)
+        return refuse(check, node,
+                      "is a list or map without field ids inside, which Iceberg's readers get "
+                      "wrong until a compaction. To go on all the same, give the Delta table the "
+                      "property " DELTA_MISSING_IDS "=true");
     if (column->type.kind == SCHEMA_LIST && node->kind == PARQUET_LIST)
         return check_inner(check, &column->children[0], parquet_element(node));
     if (column->type.kind == SCHEMA_MAP && node->kind == PARQUET_MAP) {
-        if (check->has_ids && node->children[0].children[0].field_id < 0 &&
-            !check->columns->allows_bare_maps)
-            return refuse(check, node,
-                          "is a map whose keys have no field id, and some of Iceberg's readers "
-                          "fail on it until a compaction. To go on all the same, give the Delta "
-                          "table the property " DELTA_BARE_MAPS "=true");
         TRY(check_inner(check, &column->children[0], &node->children[0].children[0]));
         return check_inner(check, &column->children[1], &node->children[0].children[1]);
     }

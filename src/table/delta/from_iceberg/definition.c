@@ -140,6 +140,9 @@ static status set_schema(struct delta_job *job, const struct delta_columns *old)
     if (old != NULL && (old->is_mapped || old->rule.size > 0))
         return FAIL(job->diag, ILLEGAL_ARGUMENT, "only a Delta client can change the columns: %.*s",
                     STR_ARG(old->is_mapped ? STR("the table has column mapping") : old->rule));
+    if (old != NULL && (job->features & DELTA_HAS(CLUSTERING)) != 0)
+        return FAIL(job->diag, ILLEGAL_ARGUMENT,
+                    "only a Delta client can change the columns: the table is clustered");
     TRY(delta__write_schema(job, old, &schema));
     TRY(buf_finish(&schema, "the schema of a Delta table", job->diag));
     json_write_string(&quoted, buf_view(&schema));

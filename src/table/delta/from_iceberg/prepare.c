@@ -66,10 +66,11 @@ static status find_start(struct delta_job *job, struct delta_state *out)
     TRY(read_newest(job, out));
     if (request->from == DELTA_BY_PATH) {
         if (out->version != request->state.version || request->state.must_rebuild)
-            return FAIL(job->diag, COMMIT_FAILED,
-                        "the Delta log is at version %" PRId64 ", which tarn has not read yet. "
-                        "`tarn table adopt` waits for that",
-                        out->version);
+            return FAIL(
+                job->diag, COMMIT_FAILED,
+                "the Delta log is at version %" PRId64 ", which tarn has not read yet. "
+                "Try again; if the task follow-delta-log is parked, `tarn job tasks` says why",
+                out->version);
         return OK;
     }
     job->takes_up_log = out->version >= 0;
