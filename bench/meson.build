@@ -11,3 +11,6 @@ bench_lib = static_library('bench',
   include_directories: inc, c_args: bench_c_args, dependencies: [cli_dep, threads_dep])
 bench_dep = declare_dependency(link_with: bench_lib, include_directories: bench_inc,
   dependencies: cli_dep)
+
+executable('delta-replay', 'delta/replay.c', include_directories: inc, dependencies: worker_dep,
+  build_by_default: false)

@@ -58,6 +58,17 @@ HEADLINES = {
         ("start", "start with an empty folder", "start_to_first_answer"),
     "start of a node with 100,000 tables until its first answer (ms)":
         ("start", "start with 100000 tables", "start_to_first_answer"),
+    "node's CPU time for a checked Delta commit (ms)": ("delta", "1000 files", "commit_cpu_ms"),
+    "the same at a million files over a thousand":
+        ("delta", "1000000 over 1000 files", "commit_growth"),
+    "from one format's commit to the other's read, 99th percentile (ms)":
+        ("delta", "1000000 files", "visible_p99_ms"),
+    "deltalake's CPU time for reading a checkpoint of a million files over tarn's":
+        ("delta", "1000000 files in a checkpoint", "replay_cpu_ratio_deltalake"),
+    "the same for a log without a checkpoint":
+        ("delta", "1000000 files in commits", "replay_cpu_ratio_deltalake"),
+    "tarn's peak memory for that checkpoint (MiB)":
+        ("delta", "1000000 files in a checkpoint", "replay_peak"),
     "steps of tasks per second, 64 clients":
         ("scheduler", "64 clients, 1 task a request", "transitions_per_s"),
 }
