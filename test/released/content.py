@@ -12,6 +12,7 @@ import time
 import uuid
 from typing import Any
 
+import deltalake
 import pyarrow as pa
 from folders import Node
 from pyiceberg.catalog.rest import RestCatalog
@@ -452,6 +453,21 @@ def compacted(m: Maker, catalog: RestCatalog) -> None:
     assert len(list(table.scan().plan_files())) == 1, "no compaction came"
 
 
+def delta_tables(m: Maker, catalog: RestCatalog) -> None:
+    """One of each kind, and a commit of a Delta client."""
+    m.ask("POST", "/v1/lake/namespaces", {"namespace": ["delta"]})
+    for name, writers in (("published", "none"), ("shared", "catalog")):
+        table = catalog.create_table(("delta", name), schema=rows(0).schema, properties={
+            "delta-log.enabled": "true", "delta-log.writers": writers})
+        table.append(rows(0))
+    deltalake.write_deltalake(deltalake.DeltaTable("uc://lake.delta.shared", storage_options={
+        "unity_workspace_url": m.uri, "unity_allow_http_url": "true",
+        "unity_access_token": "none"}), rows(3), mode="append")
+    folder = f"{os.path.dirname(table.location())}/followed"
+    deltalake.write_deltalake(folder, rows(0), partition_by=["country"])
+    catalog.register_table(("delta", "followed"), f"{folder}/_delta_log")
+
+
 def pipelines(m: Maker) -> None:
     """One with rejections, a missing change, a table's key and unfilled columns; one that has
     rejected a message when asked, and asks about the next."""
@@ -637,6 +653,7 @@ def fill(m: Maker, snapshots: int) -> list[dict[str, Any]]:
         say(step.__name__)
         step(m)
     compacted(m, catalog)
+    delta_tables(m, catalog)
     say("pipelines")
     pipelines(m)
     # The suite commits to this one.

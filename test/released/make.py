@@ -30,6 +30,8 @@ from wire import etcd, exchange
 
 DAY_MS = 86400000
 PEERS = {f"n{i}": f"127.46.4.{i}:22012" for i in (1, 2, 3)}  # members know each other by these
+DELTA_PATHS = [f"/api/2.1/unity-catalog/delta/v1/catalogs/lake/schemas/delta/tables/{name}"
+               for name in ("published", "shared", "followed")]
 Expectation = dict[str, Any]
 
 
@@ -79,7 +81,7 @@ def record(m: Maker, again: list[Expectation]) -> list[Expectation]:
     """Every answer, as expectations; last those of the requests that were repeated."""
     address = m.node.address
     found: list[Expectation] = []
-    for path in paths(address):
+    for path in [*paths(address), *DELTA_PATHS]:
         answer = exchange(address, "GET", path)
         expected: Expectation = {"ask": ["GET", path], "status": answer.status}
         body, until = marked(path, answer.json)
