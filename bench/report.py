@@ -61,6 +61,8 @@ HEADLINES = {
     "node's CPU time for a checked Delta commit (ms)": ("delta", "1000 files", "commit_cpu_ms"),
     "the same at a million files over a thousand":
         ("delta", "1000000 over 1000 files", "commit_growth"),
+    "that ratio for an Iceberg append to such a table":
+        ("delta", "1000000 over 1000 files", "iceberg_commit_growth"),
     "from one format's commit to the other's read, 99th percentile (ms)":
         ("delta", "1000000 files", "visible_p99_ms"),
     "deltalake's CPU time for reading a checkpoint of a million files over tarn's":
