@@ -14,6 +14,7 @@ import re
 import threading
 import time
 
+import deltalake
 import pyarrow as pa
 import runner
 import spark
@@ -150,6 +151,18 @@ def test_in_a_folder():
         return history.run(lake, local_writers(lake))
 
 
+def comes_in(lake):
+    """A table that is written by path is followed and adopted."""
+    def append(one):
+        deltalake.write_deltalake("s3://lake/cloud/old", rows(one), mode="append", storage_options={
+            **lake.options, "aws_access_key_id": "any", "aws_secret_access_key": "any"})
+    append(1)
+    lake.tarn("table", "register", "ns.old", "s3://lake/cloud/old/_delta_log")
+    append(2)
+    lake.tarn("table", "adopt", "ns.old")
+    assert ids(lake.as_iceberg("old")) == ids(lake.as_delta("old")) == [1, 2]
+
+
 def test_on_s3_with_vended_credentials():
     with fresh_group() as group, moto(moto_program(), group.folder) as store:
         history = History(group)
@@ -158,7 +171,9 @@ def test_on_s3_with_vended_credentials():
         # Unity Catalog's API has keys, but no address. So DuckDB cannot take part.
         lake = with_table(Lake(history.uri, "cloud", options={
             "aws_endpoint_url": store, "aws_allow_http": "true", "aws_region": "us-east-1"}))
-        return history.run(lake, python_writers(lake))
+        versions = history.run(lake, python_writers(lake))
+        comes_in(lake)
+        return versions
 
 
 @contextlib.contextmanager

@@ -30,7 +30,7 @@ static inline struct unity_call *unity_of(struct api_call *call)
 typedef status unity_parse(struct unity_call *self);
 typedef status unity_answer(struct api_call *call);
 
-/* --- unity.c --- */
+/* --- unity_call.c --- */
 
 /* A decoded parameter of the query; empty: there is none. */
 status unity__parameter(struct unity_call *self, const char *name, struct str *out);
