@@ -83,8 +83,10 @@ class History:
         killer = threading.Timer(self.random.random() * 0.15,
                                  lambda: (victim.kill(), time.sleep(0.3), victim.launch()))
         killer.start()
-        yield
-        killer.join()
+        try:
+            yield
+        finally:
+            killer.join()
         self.group.whole()
 
     def write(self, lake, name, append, delete, rows_each=3):
