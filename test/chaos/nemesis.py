@@ -4,6 +4,7 @@
 import contextlib
 import os
 import shutil
+import signal
 import subprocess
 import threading
 import time
@@ -202,6 +203,8 @@ def member(cluster, chance):
 
 def power(cluster, _chance):
     """The disk of all nodes stops at once, without a flush of its journal, and comes back."""
+    for node in cluster.nodes:
+        node.may_die_of(signal.SIGBUS)  # a mapped page that needs the stopped disk
     cluster.disk.cut()
     for node in cluster.nodes:
         node.kill()

@@ -169,6 +169,10 @@ class Process:
             self._expected |= {-number, 0} if number == signal.SIGTERM else {-number}
             self.process.send_signal(number)
 
+    def may_die_of(self, number: int) -> None:
+        """The present process may end by this signal from now on."""
+        self._expected.add(-number)
+
     def terminate(self) -> None:
         """SIGTERM, without waiting."""
         self.signal(signal.SIGTERM)

@@ -7,6 +7,7 @@ made to look as another boot left it: the server must rebuild it from snapshots 
 """
 
 import os
+import signal
 import time
 
 from disk import Disk
@@ -23,11 +24,16 @@ class Cuts(Episode):
         self.disk = Disk(folder, DISK_MEGABYTES)
         super().__init__(binary, folder, seed, data=self.disk.path)
 
+    def cut_power(self):
+        """A page of a mapped file that needs the stopped disk gives SIGBUS instead of an error."""
+        self.server.may_die_of(signal.SIGBUS)
+        self.disk.cut_power()
+
     def cut(self):
         """The power goes; the process sees only errors for a while, and must not lie about them."""
         for client in self.clients:
             client.disturbed = True
-        self.disk.cut_power()
+        self.cut_power()
         time.sleep(self.random.random() * 0.05)
         self.server.kill()
         self.kills += 1
@@ -49,7 +55,7 @@ class Cuts(Episode):
         while self.random.random() < 0.25:
             self.server.launch()
             time.sleep(self.random.random() * 0.15)
-            self.disk.cut_power()
+            self.cut_power()
             self.server.kill()
             self.kills += 1
             self.boot()
