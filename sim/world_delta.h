@@ -36,7 +36,6 @@ struct delta_judge {
     uint64_t in_delta, in_iceberg, ever;   /* sets of files */
     int64_t ratified, published;           /* numbers of versions */
     struct str texts[2 * DELTA_FILES_MAX]; /* of the ratified commits */
-    const struct json *snapshot;           /* the newest */
 };
 void delta_judge_entry(struct world *world, struct delta_judge *judge, uint64_t index,
                        struct kv_payload *payload);

@@ -64,9 +64,10 @@ static void see_snapshot(struct delta_judge *judge, struct str row, struct arena
 {
     struct lake_reader *reader = &judge->store.base.reader;
     struct manifest_file *lines;
+    const struct json *snapshot;
     size_t count;
-    must(delta_parse(row, &judge->store.arena, NULL, &judge->snapshot));
-    must(snapshot_read_lines(reader, judge->snapshot, arena, NULL, &lines, &count));
+    must(delta_parse(row, arena, NULL, &snapshot));
+    must(snapshot_read_lines(reader, snapshot, arena, NULL, &lines, &count));
     judge->in_iceberg = 0;
     for (size_t i = 0; i < count; i++)
         must(snapshot_visit_manifest(reader, &lines[i], false, see_file, &judge->in_iceberg, arena,

@@ -194,10 +194,10 @@ class Lake:
                     "version": version, "timestamp": info["inCommitTimestamp"], "file-name": file,
                     "file-size": 1, "file-modification-timestamp": 1}}]}
 
-    def add_action(self, name, table):
+    def add_action(self, name, table, **options):
         """Writes a data file; its add action."""
         path = f"{self.folder(name)}/part-{uuid.uuid4()}.parquet"
-        pq.write_table(table, path)
+        pq.write_table(table, path, **options)
         return {"add": {"path": os.path.basename(path), "partitionValues": {}, "dataChange": True,
                         "size": os.path.getsize(path),
                         "modificationTime": int(os.path.getmtime(path) * 1000)}}

@@ -225,6 +225,7 @@ def test_grants_fences_audit_and_events():
         events = json.dumps(admin.call("POST", "/v1/lake/events", {}))
         assert events.count('"delta-log.version"') == 2
         admin.set("t", {"commit.fence.lock": "writer"})
-        assert failure(admin.send("POST", admin.route("t"), admin.stage("t")))[0] == 400
+        code, _, message = failure(admin.send("POST", admin.route("t"), admin.stage("t")))
+        assert code == 400 and "writer" in message, message
     finally:
         open_lake.node.stop()

@@ -145,6 +145,18 @@ def test_old_dates_of_sparks_legacy_calendar_are_refused():
             lake.call("POST", lake.route(name), lake.stage(name, add))
 
 
+def test_old_times_of_int96_are_found_by_the_statistics():
+    lake = shared()
+    for name, year in (("recent", 1950), ("victorian", 1850), ("medieval", 900)):
+        moment = datetime.datetime(year, 1, 1, tzinfo=datetime.UTC)
+        times = pa.table({"at": [moment]}, metadata={"org.apache.spark.legacyINT96": ""})
+        lake.create(name, SHARED, times.schema)
+        add = lake.add_action(name, times, use_deprecated_int96_timestamps=True)
+        add["add"]["stats"] = json.dumps({"minValues": {"at": moment.isoformat()}})
+        with refused("legacy calendar") if year < 1900 else contextlib.nullcontext():
+            lake.call("POST", lake.route(name), lake.stage(name, add))
+
+
 def public_table(lake, source):
     """None, or the words with which the table is refused."""
     name = os.path.basename(source).replace("-", "_").replace(".", "_").lower()
@@ -197,4 +209,5 @@ def test_public_tables():
         finally:
             lake.node.stop()
     assert not wrong, "\n".join(wrong + said)
+    assert len(said) * 10 < len(sources), "too many are refused:\n" + "\n".join(said)
     return "\n".join([f"{len(sources) - len(said)} of {len(sources)} are right", *said])

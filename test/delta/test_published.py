@@ -7,6 +7,7 @@ import glob
 import math
 import os
 import re
+import shutil
 
 import deltalake
 import polars
@@ -198,3 +199,18 @@ def test_printed_settings_work():
     with delta_duckdb() as connection:
         connection.execute(re.sub(r"INSTALL .*", "", printed("duckdb-delta")))
         assert ids(connection.execute("FROM unity.ns.printed").to_arrow_table()) == [1, 2]
+
+
+def test_a_damaged_log_is_reported_and_made_anew():
+    lake = shared()
+    table = lake.create("damaged")
+    log = f"{lake.folder('damaged')}/_delta_log"
+    shutil.copy(f"{log}/{0:020}.json", f"{log}/{1:020}.json")
+    table.append(rows(1))
+    assert "delta.damaged" in lake.node.said()
+    lake.set("damaged", {"delta-log.enabled": "false"})
+    shutil.rmtree(log)
+    # The outbox keeps the ending commit for a moment, and a new log would begin with it.
+    wait_for(lambda: lake.send("POST", "/v1/lake/namespaces/ns/tables/damaged", {
+        "updates": [{"action": "set-properties", "updates": ON}]}).ok, "a new log")
+    assert ids(lake.agree("damaged")) == [1]

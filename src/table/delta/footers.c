@@ -94,11 +94,13 @@ static bool has_type(const struct parquet_column *leaf, enum schema_type type)
     }
 }
 
-static bool has_legacy_calendar(const struct parquet_file *file)
+static bool has_legacy_calendar(const struct parquet_file *file, bool is_int96)
 {
+    const char *mark =
+        is_int96 ? "org.apache.spark.legacyINT96" : "org.apache.spark.legacyDateTime";
     const struct thrift_value *pairs = thrift_field(&file->footer, FILE_KEY_VALUES, THRIFT_LIST);
     for (size_t i = 0; pairs != NULL && pairs->element == THRIFT_STRUCT && i < pairs->count; i++)
-        if (str_is(thrift_str(&pairs->parts[i], 1), "org.apache.spark.legacyDateTime"))
+        if (str_is(thrift_str(&pairs->parts[i], 1), mark))
             return true;
     return false;
 }
@@ -133,7 +135,9 @@ static status check_leaf(const struct check *check, const struct delta_column *c
         return refuse(check, node,
                       "has a type that Iceberg cannot read as the table's. If the column was "
                       "widened, rewrite the files with Delta's REORG or OPTIMIZE");
-    if (has_ancient_values(file, node->first_column) && has_legacy_calendar(file))
+    bool is_int96 = leaf->physical == PARQUET_INT96;
+    if ((is_int96 ? check->footer->has_old_times : has_ancient_values(file, node->first_column)) &&
+        has_legacy_calendar(file, is_int96))
         return refuse(check, node,
                       "has old dates in Spark's legacy calendar, which other readers shift by "
                       "days. Rewrite the file with the rebase mode CORRECTED");

@@ -18,3 +18,5 @@ void delta_stats_write(const struct delta_columns *columns, const struct data_fi
 /* ILLEGAL_ARGUMENT: the file's bounds do not show that it fits the columns byte and short. */
 status delta_check_narrow(const struct delta_column *parent, const struct data_file *file,
                           struct diag *diag);
+/* Whether a bound in the JSON of `stats` is a time before 1900. */
+bool delta_stats_have_old_times(struct str stats);

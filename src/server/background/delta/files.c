@@ -47,12 +47,12 @@ status delta_publish(struct object_store *store, const struct catalog_delta_comm
         return result;
     diag_reset(diag);
     if (result.code == STATUS_ALREADY_EXISTS)
-        return FAIL(diag, UNPROCESSABLE, "somebody has written another commit to %.*s",
+        return FAIL(diag, UNPROCESSABLE, "a writer by path has put another commit into %.*s",
                     STR_ARG(str_cut(location, 400)));
     result = store->ops->size(store, location, diag, &size);
     if (result.code != STATUS_NOT_FOUND)
         return result;
     diag_reset(diag);
-    return FAIL(diag, UNPROCESSABLE, "somebody has deleted or changed %.*s",
+    return FAIL(diag, UNPROCESSABLE, "the staged commit %.*s is missing or changed",
                 STR_ARG(str_cut(staged.source, 400)));
 }

@@ -5,7 +5,7 @@
  * W1  A look is one request: does the next version exist? A table that has not changed for an hour
  *     gets one in each SELDOM passes.
  * W2  In such a pass the table's own version must exist, too. Else its log was cleaned or made
- *     anew while nobody looked.
+ *     anew between two looks.
  * W3  A task that has failed for good stays for people to read. It is replaced after some minutes.
  */
 #include "server/background/delta/watch.h"

@@ -3,8 +3,8 @@
  * delta_rules.c - the edits that a table with a Delta log refuses, as far as no file must be read.
  *
  * R1  A followed table changes only by its log.
- * R2  Whoever removes a snapshot may delete its files. Delta promises them for the time of
- *     delta.deletedFileRetentionDuration after the next version.
+ * R2  A client or task that removes a snapshot may delete its files. Delta promises them for the
+ *     time of delta.deletedFileRetentionDuration after the next version.
  * R3  A log never stays behind its table unnoticed: it ends by a commit that says so.
  */
 #include "base/property.h"

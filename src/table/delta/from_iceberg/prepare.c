@@ -149,7 +149,7 @@ static status write_change(struct delta_job *job)
     return check_effect(job);
 }
 
-/* Nobody would check the rows that come while the log is off. */
+/* Iceberg's writers could break the rule while the log is off. */
 static status check_end(struct delta_job *job)
 {
     struct delta_columns columns;

@@ -145,8 +145,8 @@ static int64_t total_of(const struct json *parent, const char *name)
 static status replace_all_files(struct delta_draft *draft, const struct delta_segment *segment)
 {
     struct rebuild rebuild = {.paths.allocator = draft->store->allocator};
-    const struct delta_reading reading = {draft->store, 1U << DELTA_ADD, .take = add_live_file,
-                                          .context = &rebuild};
+    const struct delta_reading reading = {draft->store, 1U << DELTA_ADD, .with_stats = true,
+                                          .take = add_live_file, .context = &rebuild};
     const struct json *parent = table_current_json(&draft->table);
     bool only_adds = false;
     status result = OK;

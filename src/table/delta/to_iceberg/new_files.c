@@ -19,8 +19,8 @@ static status read_one(void *context, size_t index, struct diag *diag)
     struct delta_snapshot *snapshot = context;
     struct delta_draft *draft = snapshot->draft;
     struct new_file *one = &snapshot->files[index];
-    struct delta_footer footer = {one->file.path, (uint64_t)one->file.size_bytes,
-                                  draft->is_checked};
+    struct delta_footer footer = {one->file.path, (uint64_t)one->file.size_bytes, draft->is_checked,
+                                  one->has_old_times};
     if (one->vector != NULL)
         TRY(delta_vector_read(draft->store, one->vector, diag, &one->deleted));
     if (one->is_known)
@@ -159,6 +159,7 @@ status delta_snapshot_add(struct delta_snapshot *snapshot, const struct delta_ac
     arena_rewind(&one->arena, KEPT_BYTES);
     positions_init(&one->deleted, &one->arena);
     one->is_known = known != NULL;
+    one->has_old_times = delta_stats_have_old_times(delta_text(add->body, "stats"));
     one->vector = NULL;
     TRY(describe(draft, add, one));
     if (known != NULL && !is_in_partition(known, &one->file))

@@ -26,6 +26,7 @@ struct delta_snapshot {
         struct arena arena;
         struct data_file file;
         bool is_known; /* the table has it already, and it only gets a vector */
+        bool has_old_times;
         const struct json *vector;
         struct positions deleted;
     } *files;
