@@ -27,6 +27,11 @@ static const char *part_text(enum key_part part)
     case PART_MAINTENANCE: return "decisions about its maintenance";
     case PART_DELTA: return "state of its Delta log";
     case PART_DELTA_COMMIT: return "last commits of Delta clients";
+    case PART_HIVE_TABLE: return "Hive tables";
+    case PART_HIVE_VERSION: return "versions of Hive tables";
+    case PART_HIVE_PARTITION: return "partitions";
+    case PART_HIVE_STORAGE: return "storages of partitions";
+    case PART_HIVE_USERS: return "counts of partitions";
     case PART_UNDO: return "undo rows of unpublished versions";
     }
     return "";
@@ -40,6 +45,9 @@ static const char *catalog_text(enum key_kind kind)
     case KEY_NAMESPACE_ID: return "namespaces by id";
     case KEY_TABLE_NAME: return "table names";
     case KEY_VIEW_NAME: return "view names";
+    case KEY_HIVE_NAME: return "names of Hive tables";
+    case KEY_HIVE_LOCKS: return "locks of Hive's API";
+    case KEY_HIVE_LOCK: return "locks of Hive's API, by id";
     case KEY_TABLE: return "tables";
     case KEY_VIEW: return "views";
     case KEY_OUTBOX: return "outbox: metadata.json to be published";

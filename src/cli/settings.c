@@ -336,8 +336,10 @@ static void warehouses_text(const struct settings *settings, char *out)
 static void address_text(const struct settings_address *address, char *out)
 {
     bool brackets = strchr(address->host, ':') != NULL;
-    (void)snprintf(out, SETTINGS_VALUE_MAX, "%s%s%s:%u", brackets ? "[" : "", address->host,
-                   brackets ? "]" : "", (unsigned)address->port);
+    out[0] = 0;
+    if (address->host[0] != 0)
+        (void)snprintf(out, SETTINGS_VALUE_MAX, "%s%s%s:%u", brackets ? "[" : "", address->host,
+                       brackets ? "]" : "", (unsigned)address->port);
 }
 
 void settings_value_text(const struct settings *settings, size_t index,

@@ -8,7 +8,7 @@
 #include "server/api/server.h"
 
 enum {
-    SETTINGS_MAX = 64,
+    SETTINGS_MAX = 96,
     SETTINGS_NAME_MAX = 64,
     SETTINGS_VALUE_MAX = 4096,
     SETTINGS_HOST_MAX = 128
@@ -27,6 +27,7 @@ struct settings {
     struct server_config server; /* for server_open; complete after settings_load */
     struct settings_address listen;
     struct settings_address admin;
+    struct settings_address hive; /* without a host: off */
     enum settings_switch worker;
     enum settings_switch maintenance;
     enum log_level log_level;

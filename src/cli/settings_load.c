@@ -65,6 +65,8 @@ static void finish(struct settings *settings)
     settings->server.maintenance_off = settings->maintenance == SETTINGS_OFF;
     settings->server.admin_host = settings->admin.host;
     settings->server.admin_port = settings->admin.port;
+    settings->server.hive.host = settings->hive.host[0] == 0 ? NULL : settings->hive.host;
+    settings->server.hive.port = settings->hive.port;
     /* Without a default warehouse in the settings, the first one is the default. */
     if (row >= 0 && strcmp(settings->origins[row], "default") == 0 &&
         settings->server.warehouse_count > 0)

@@ -602,6 +602,22 @@ static status local_remove(struct object_store *self, struct str location, struc
     return result;
 }
 
+static status local_remove_folder(struct object_store *self, struct str folder, bool is_deep,
+                                  struct diag *diag)
+{
+    char path[PATH_MAX_BYTES];
+    TRY(relative(of(self), folder, diag, path));
+    char *slash = strrchr(path, '/');
+    if (slash != NULL)
+        *slash = '\0';
+    int parent = open_beneath(of(self), slash == NULL ? "." : path, O_PATH | O_DIRECTORY);
+    if (parent < 0)
+        return errno == ENOENT || errno == ENOTDIR ? OK : failed(diag, errno, "remove", folder);
+    local__remove_empty(parent, slash == NULL ? path : slash + 1, is_deep ? 128 : 0);
+    close(parent);
+    return OK;
+}
+
 static status local_remove_many(struct object_store *self, const struct str *locations,
                                 size_t count, struct diag *diag)
 {
@@ -655,6 +671,7 @@ static void local_close(struct object_store *self)
 }
 
 static const struct object_store_ops local_ops = {.prepare = local_prepare,
+                                                  .remove_folder = local_remove_folder,
                                                   .read = local_read,
                                                   .read_range = local_read_range,
                                                   .put = local_put,

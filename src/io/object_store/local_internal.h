@@ -18,3 +18,5 @@ void local__names_free(struct local_names *names);
  * the next page. */
 status local__list(int folder, const struct local_listing *listing, struct arena *arena,
                    struct diag *diag, struct local_names **kept, struct object_page *out);
+/* Removes the folder if it has only empty folders, down to `depth`. Follows no link. */
+void local__remove_empty(int parent, const char *name, unsigned depth);

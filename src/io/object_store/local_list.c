@@ -262,3 +262,18 @@ status local__list(int folder, const struct local_listing *listing, struct arena
         *out = walk.page;
     return result;
 }
+
+void local__remove_empty(int parent, const char *name, unsigned depth)
+{
+    int fd =
+        depth == 0 ? -1 : openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    DIR *folder = fd < 0 ? NULL : fdopendir(fd);
+    for (const struct dirent *entry; folder != NULL && (entry = readdir(folder)) != NULL;)
+        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
+            local__remove_empty(fd, entry->d_name, depth - 1);
+    if (folder != NULL)
+        closedir(folder);
+    else if (fd >= 0)
+        close(fd);
+    (void)unlinkat(parent, name, AT_REMOVEDIR);
+}

@@ -247,6 +247,15 @@ static status measured_prepare(struct object_store *self, struct str folder, str
     return inner_of(self)->ops->prepare(inner_of(self), folder, diag);
 }
 
+static status measured_remove_folder(struct object_store *self, struct str folder, bool is_deep,
+                                     struct diag *diag)
+{
+    struct object_store *inner = inner_of(self);
+    return inner->ops->remove_folder == NULL
+               ? OK
+               : inner->ops->remove_folder(inner, folder, is_deep, diag);
+}
+
 static status measured_sync(struct object_store *self, const struct str *locations, size_t count,
                             struct diag *diag)
 {
@@ -267,6 +276,7 @@ void object_store_measure(struct object_store **store, const struct object_measu
     measured->inner = *store;
     measured->inner->measures = *measures;
     measured->ops = (struct object_store_ops){.prepare = measured_prepare,
+                                              .remove_folder = measured_remove_folder,
                                               .read = measured_read,
                                               .read_range = measured_read_range,
                                               .put = measured_put,

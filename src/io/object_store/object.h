@@ -52,6 +52,10 @@ struct object_store;
 struct object_store_ops {
     /* Creates a folder if the storage has folders, so that engines can write into it. */
     status (*prepare)(struct object_store *self, struct str folder, struct diag *diag);
+    /* Removes a folder if it has nothing, or with `is_deep` nothing but empty folders. NULL: the
+     * storage has no folders. */
+    status (*remove_folder)(struct object_store *self, struct str folder, bool is_deep,
+                            struct diag *diag);
     /* NOT_FOUND "Failed to open input stream for file: <location>", TOO_LARGE, DENIED, IO. In the
      * arena. */
     status (*read)(struct object_store *self, struct str location, size_t size_max,

@@ -32,6 +32,6 @@ void api_handle(void *context, struct http_exchange *exchange)
     else if (debug_is_address_request(exchange))
         debug_tell_address(api->debug, exchange);
     else if (!manage_handle(api, exchange) && !token_handle(&api->checking, exchange) &&
-             !unity_handle(api, exchange))
+             !unity_handle(api, exchange) && !hive_handle(api, exchange))
         rest_handle(api, exchange);
 }

@@ -11,6 +11,7 @@
 #include "server/api/checking.h"
 #include "server/api/etcd/etcd.h"
 #include "server/api/events.h"
+#include "server/api/hive/hive.h"
 #include "server/background/body_cache.h"
 #include "server/background/publisher.h"
 #include "state/catalog/catalog.h"
@@ -47,6 +48,7 @@ struct api {
     pthread_mutex_t metrics_lock; /* see admin_write_metrics */
     struct checking checking;
     struct etcd etcd;
+    struct hive hive;
     struct hot_tables hot_tables;
     uint32_t route_labels[CATALOG_OP_COUNT];
     uint32_t operation_labels[CATALOG_OP_COUNT];

@@ -127,6 +127,10 @@ static status identify(const struct authenticator *self, struct http_exchange *e
     }
     if (shown->secret.size > 0)
         caller->refusal = STR("the token is neither one of tarn's nor a JWT; it may be cut off");
+    if (self->user.size > 0 && exchange->channel.certificate_expiry_s == 0) {
+        caller->proof = PROOF_LISTENER;
+        caller->user = self->user;
+    }
     bool is_meant = str_starts(shown->secret, STR("tarn_"));
     return exchange->channel.certificate_expiry_s == 0 || is_meant
                ? OK

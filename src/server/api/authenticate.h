@@ -23,6 +23,7 @@ struct authenticator {
     bool is_demanded;             /* access control holds on this node, also if its switch is off */
     bool (*is_probe)(const struct http_exchange *exchange); /* needs nothing; may be NULL */
     bool (*is_login)(const struct http_exchange *exchange); /* needs no identity; may be NULL */
+    struct str user;         /* of clients that show nothing; empty: they have none */
     struct str worker_token; /* of the node's own worker, which needs no certificate; empty: none */
 };
 

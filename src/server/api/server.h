@@ -9,6 +9,7 @@
 #include "io/net/http/http_server.h"
 #include "replica/node/node.h"
 #include "server/api/etcd/etcd.h"
+#include "server/api/hive/hive.h"
 #include "state/catalog/catalog.h"
 
 struct server_warehouse {
@@ -65,8 +66,9 @@ struct server_config {
     uint64_t page_size_max;
     uint64_t events_max;    /* requests in the change feed of a warehouse; 0: it is off */
     uint64_t events_age_ms; /* how long they are kept; 0: no limit */
-    /* How long new connections are accepted after a stop, if there is a load balancer. */
     struct etcd_options etcd;
+    struct hive_options hive;
+    /* How long new connections are accepted after a stop, if there is a load balancer. */
     uint32_t drain_wait_ms;
     uint32_t drain_timeout_ms;
     size_t body_cache_bytes;      /* finished answers of large tables kept in memory; 0: none */

@@ -32,6 +32,7 @@ void server_config_default(struct server_config *config)
         .purge_rate = 1000,
         .leader_files_max = 100000,
         .etcd = {.progress_interval_ms = 600000, .watch_bytes_max = 256 << 20},
+        .hive.lock_ms = 300000,
         .default_warehouse = "lake",
         .warehouses = {{"lake", NULL, PUBLISH_SYNC}},
         .warehouse_count = 1};
@@ -126,6 +127,26 @@ static status check_host(const struct server_config *config, const char *host, b
                     : "authentication, everybody who reaches the port could change tables");
 }
 
+static status check_hive(const struct server_config *config, struct diag *diag)
+{
+    const struct hive_options *hive = &config->hive;
+    if (hive->lock_ms < 1000 || hive->lock_ms > 86400000)
+        return FAIL(diag, INVALID, "--hive.lock-timeout must be between 1s and 24h");
+    if (hive->host == NULL)
+        return hive->user == NULL && hive->warehouse == NULL
+                   ? OK
+                   : FAIL(diag, INVALID, "--hive.user and --hive.warehouse need --hive HOST:PORT");
+    if (hive->port == 0 || config->also_listen.count + 3 > HTTP_LISTENERS_MAX)
+        return FAIL(diag, INVALID, "--hive needs a port other than 0, and room for two addresses");
+    if (hive->user != NULL && !server_may_listen(config, hive->host, false))
+        return FAIL(diag, INVALID,
+                    "refusing to listen on %s: with --hive.user, everybody who reaches the port is "
+                    "that user; give each client a certificate, or add --insecure if the network "
+                    "is trusted",
+                    hive->host);
+    return check_host(config, hive->host, server__has_tls(config), diag);
+}
+
 static status check_config(const struct server_config *config, struct diag *diag)
 {
     const struct server_addresses *also = &config->also_listen;
@@ -136,6 +157,7 @@ static status check_config(const struct server_config *config, struct diag *diag
     TRY(check_host(config, config->admin_host, server__has_tls(config), diag));
     for (size_t i = 0; i < also->count; i++)
         TRY(check_host(config, also->items[i].host, also->items[i].has_tls, diag));
+    TRY(check_hive(config, diag));
     TRY(oidc_setting_check(config->oidc, diag));
     if (config->allowed_hosts != NULL)
         TRY(origin_hosts_check(config->allowed_hosts, diag));

@@ -35,6 +35,7 @@ static status find_user(struct access_context *access)
     case PROOF_TOKEN: return access_token_user(access);
     case PROOF_OIDC:
     case PROOF_CERTIFICATE:
+    case PROOF_LISTENER:
     case PROOF_WORKER:
         access->user = joined(access->catalog.arena, STR("user:"), caller->user);
         return access->user.data != NULL ? OK : FAIL(diag, NOMEM, "no memory for a user's name");

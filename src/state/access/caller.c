@@ -13,8 +13,8 @@ static const char doubt_mark[] = "unknown groups";
 
 const char *access_proof_name(enum access_proof proof)
 {
-    static const char *const names[PROOF_COUNT] = {"none",   "token",     "oidc",    "certificate",
-                                                   "worker", "bootstrap", "recovery"};
+    static const char *const names[PROOF_COUNT] = {"none",   "token",     "oidc",     "certificate",
+                                                   "worker", "bootstrap", "recovery", "listener"};
     ASSERT(proof < PROOF_COUNT);
     return names[proof];
 }

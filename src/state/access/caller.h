@@ -16,6 +16,7 @@ enum access_proof {
     PROOF_WORKER,    /* the worker that a single node starts */
     PROOF_BOOTSTRAP, /* the token in the data folder, for the first administrator */
     PROOF_RECOVERY,  /* the same, for an administrator at any time */
+    PROOF_LISTENER,  /* it has reached a port whose clients are all one user */
     PROOF_COUNT
 };
 

@@ -9,6 +9,7 @@
 #include "state/access/requests.h"
 #include "state/access/work.h"
 #include "state/catalog/delta/delta.h"
+#include "state/catalog/hive/hive.h"
 
 enum { SCRATCH_BYTES = 64 << 20 };
 enum { CREATED_MAX = 256 }; /* a transaction can change so many of the tables it has just created */
@@ -163,6 +164,12 @@ static status check_taken(struct check *check, const struct access_object *objec
         object->kind == ACCESS_VIEW ? "View" : "Table", STR_ARG(str_cut(object->ident.name, 200)));
 }
 
+/* Hive's clients create a table by registering its first file. */
+static bool is_creation(const struct check *check)
+{
+    return check->request->hive != NULL && check->request->hive->kind == CATALOG_HIVE_CREATION;
+}
+
 static status check_create(struct check *check, enum access_kind kind, bool registers)
 {
     const struct json *body = check->request->body;
@@ -300,7 +307,7 @@ static status check_followed(struct check *check, bool *out_is_one)
     switch ((int)check->request->op) {
     case CATALOG_TABLE_RENAME:
     case CATALOG_VIEW_RENAME: return check_rename(check);
-    case CATALOG_TABLE_REGISTER: return check_create(check, ACCESS_TABLE, true);
+    case CATALOG_TABLE_REGISTER: return check_create(check, ACCESS_TABLE, !is_creation(check));
     case CATALOG_VIEW_REPLACE: return check_replace(check);
     case CATALOG_NAMESPACE_DROP:
     case CATALOG_TABLE_DROP:
@@ -337,7 +344,7 @@ static status check_operation(struct check *check)
     case CATALOG_NAMESPACE_CREATE: return check_namespace_create(check);
     case CATALOG_TABLE_CREATE: return check_create(check, ACCESS_TABLE, false);
     case CATALOG_VIEW_CREATE: return check_create(check, ACCESS_VIEW, false);
-    case CATALOG_VIEW_REGISTER: return check_create(check, ACCESS_VIEW, true);
+    case CATALOG_VIEW_REGISTER: return check_create(check, ACCESS_VIEW, !is_creation(check));
     case CATALOG_TABLE_COMMIT: return check_commit(check, &request->ident, request->body, false);
     case CATALOG_TRANSACTION_COMMIT: return check_transaction(check);
 

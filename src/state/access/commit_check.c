@@ -12,6 +12,7 @@
  */
 #include "state/access/condition.h"
 #include "state/access/requests.h"
+#include "state/catalog/hive/hive.h"
 #include "state/catalog/table/scan_rows.h"
 #include "state/pipelines/streams.h"
 
@@ -298,6 +299,8 @@ static status check_placement(struct commit *commit, const struct json *update)
     static const char *const members[] = {"updates", "updated", "removals", "removed"};
     if (is_word(update, "action", "set-location"))
         return check_new_location(commit, json_get(update, "location"));
+    if (is_word(update, "action", CATALOG_HIVE_PLACE))
+        return access_check_location(commit->access, commit->object, json_get(update, "location"));
     if (!is_word(update, "action", "set-properties") &&
         !is_word(update, "action", "remove-properties"))
         return OK;
@@ -324,7 +327,11 @@ static status check_update(struct commit *commit, const struct json *update)
                  {"remove-snapshots", PRIVILEGE_WRITE | PRIVILEGE_MAINTAIN},
                  {"remove-statistics", PRIVILEGE_WRITE | PRIVILEGE_MAINTAIN},
                  {"remove-partition-statistics", PRIVILEGE_WRITE | PRIVILEGE_MAINTAIN},
-                 {"remove-snapshot-ref", PRIVILEGE_WRITE}};
+                 {"remove-snapshot-ref", PRIVILEGE_WRITE},
+                 {CATALOG_HIVE_STATISTICS, PRIVILEGE_APPEND | PRIVILEGE_MAINTAIN | PRIVILEGE_ALTER},
+                 {CATALOG_HIVE_ADD, PRIVILEGE_APPEND},
+                 {CATALOG_HIVE_PLACE, PRIVILEGE_APPEND},
+                 {CATALOG_HIVE_REMOVE, PRIVILEGE_WRITE}};
     if (is_word(update, "action", "add-snapshot"))
         return add_snapshot(commit, json_get(update, "snapshot"));
     if (is_word(update, "action", "set-snapshot-ref"))

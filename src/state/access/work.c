@@ -14,6 +14,7 @@
 #include "base/property.h"
 #include "state/access/rows.h"
 #include "state/catalog/delta/delta.h"
+#include "state/catalog/hive/hive.h"
 #include "state/catalog/ident.h"
 #include "state/catalog/maintenance/maintenance_rules.h"
 #include "state/jobs/names.h"
@@ -74,9 +75,14 @@ static enum effect effect_of_update(const struct json *update)
                                                        : REMOVES;
     if (says(update, "action", "remove-snapshots") || says(update, "action", "remove-snapshot-ref"))
         return EXPIRES;
-    if (says(update, "action", "set-snapshot-ref"))
+    if (says(update, "action", "set-snapshot-ref") || says(update, "action", CATALOG_HIVE_PLACE))
         return NO_EFFECT;
-    bool is_statistics = says(update, "action", "set-statistics") ||
+    if (says(update, "action", CATALOG_HIVE_ADD))
+        return APPENDS;
+    if (says(update, "action", CATALOG_HIVE_REMOVE))
+        return REMOVES;
+    bool is_statistics = says(update, "action", CATALOG_HIVE_STATISTICS) ||
+                         says(update, "action", "set-statistics") ||
                          says(update, "action", "set-partition-statistics") ||
                          says(update, "action", "remove-statistics") ||
                          says(update, "action", "remove-partition-statistics");

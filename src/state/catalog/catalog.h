@@ -51,6 +51,7 @@ struct catalog_guard {
 };
 
 struct catalog_delta; /* delta/delta.h */
+struct catalog_hive;  /* hive/hive.h */
 
 struct catalog_request {
     enum catalog_op op;
@@ -74,6 +75,7 @@ struct catalog_request {
     struct str metadata_file;
     bool is_last_try;            /* an append that is refused now is not tried again */
     struct catalog_delta *delta; /* NULL: the caller cannot write Delta commits */
+    struct catalog_hive *hive;   /* NULL: it is one of Iceberg's own requests */
     /* Idempotency-Key, with a hash of method, path and body that it is bound to. */
     bool has_idempotency_key;
     struct uuid idempotency_key;
@@ -114,7 +116,8 @@ struct catalog_context {
     bool is_maintenance;         /* a task of maintenance commits, which needs no lock */
     struct catalog_guard guard;  /* of the request */
     uint64_t compared_fields;    /* by all its updates (table__will_compare) */
-    struct catalog_delta *delta; /* of the request */
+    struct catalog_delta *delta; /* of the request, like the next */
+    struct catalog_hive *hive;
 };
 
 /* The table property with the name of the lock that its writers must hold. */

@@ -140,6 +140,10 @@ status view__create(struct catalog_context *context, const struct catalog__place
 status view__register(struct catalog_context *context, const struct catalog__place *place,
                       struct str metadata_location, struct str metadata_file,
                       struct catalog_response *out, uint64_t *out_id);
+/* Makes a client's metadata file the view's next version. */
+status view__take_file(struct catalog_context *context, const struct catalog__place *place,
+                       uint64_t id, struct str metadata_location, const struct json *metadata,
+                       struct catalog_response *out);
 status view__replace(struct catalog_context *context, const struct catalog__place *place,
                      uint64_t id, const struct json *requirements, const struct json *updates,
                      struct catalog_response *out);

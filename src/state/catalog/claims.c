@@ -4,7 +4,7 @@
  *
  * Row C <wh> l <path>: {"tables":[ids],"views":[ids],"graves":[ids],"leaving":[ids]}, and "path"
  * when the key has only a hash of it. "graves" are objects with the expired snapshots of a table.
- * "leaving" are objects whose files are being purged. Row C <wh> L <id> <path>: {"path":".."}, the
+ * "leaving" are objects whose files are being purged, and "hive" Hive tables. Row C <wh> L <id> <path>: {"path":".."}, the
  * same claim, to be found by its object. A path is the part of a canonical location after the
  * location of the warehouse. A table may also have files in a folder outside of its location, and
  * may share this folder with other tables. Then it has {"guests":[id]} at <path>//<id>, which is no
@@ -159,12 +159,13 @@ static status claim_write(struct catalog_context *context, const struct claim *c
     json_writer_init(&w, &text);
     jw_object(&w);
     bool is_table = owner.kind == CATALOG_OBJECT_TABLE && !owner.is_expired && !owner.is_purging &&
-                    !owner.is_shared_folder;
+                    !owner.is_shared_folder && !owner.is_hive;
     write_owners(&w, "tables", row, owner.id, with && is_table, &count);
     write_owners(&w, "views", row, owner.id, with && owner.kind == CATALOG_OBJECT_VIEW, &count);
     write_rare(&w, "graves", row, owner.id, with && owner.is_expired, &count);
     write_rare(&w, "leaving", row, owner.id, with && owner.is_purging, &count);
     write_rare(&w, "guests", row, owner.id, with && owner.is_shared_folder, &count);
+    write_rare(&w, "hive", row, owner.id, with && owner.is_hive, &count);
     mark.has_files &= !(was_purged && mark.goes && count == 0);
     bool is_left = mark.has_files || mark.until_ms != 0;
     if (is_left)
@@ -205,6 +206,13 @@ static status put_own(struct catalog_context *context, uint32_t warehouse,
     return rows__put(context, &key, &text);
 }
 
+status claims__put(struct catalog_context *context, uint32_t warehouse, struct claims_owner owner,
+                   struct str path)
+{
+    TRY(put_own(context, warehouse, owner, path));
+    return change(context, warehouse, owner, path, true);
+}
+
 static status need_claims(struct catalog_context *context,
                           const struct catalog_warehouse *warehouse)
 {
@@ -234,8 +242,7 @@ status claims__take(struct catalog_context *context, const struct catalog_wareho
                     STR_ARG(str_cut(location, 200)), why_not);
     struct claims_owner shared = {.id = owner.id, .is_shared_folder = true};
     TRY(change(context, warehouse->id, shared, path, false)); /* if it shared this folder */
-    TRY(put_own(context, warehouse->id, owner, path));
-    return change(context, warehouse->id, owner, path, true);
+    return claims__put(context, warehouse->id, owner, path);
 }
 
 status claims__take_folder(struct catalog_context *context,
@@ -244,7 +251,7 @@ status claims__take_folder(struct catalog_context *context,
 {
     struct claims_search search = {.context = context,
                                    .warehouse = warehouse->id,
-                                   .lists = CLAIMS_TABLES,
+                                   .lists = CLAIMS_TABLES | CLAIMS_HIVE,
                                    .self = owner.id,
                                    .max = 1};
     struct str path;
@@ -269,8 +276,7 @@ status claims__take_folder(struct catalog_context *context,
         return FAIL(context->diag, ILLEGAL_ARGUMENT, "%s cannot be %.*s: %s", what,
                     STR_ARG(str_cut(folder, 200)), why_not);
     owner.is_shared_folder = true;
-    TRY(put_own(context, warehouse->id, owner, path));
-    return change(context, warehouse->id, owner, path, true);
+    return claims__put(context, warehouse->id, owner, path);
 }
 
 status claims__make(struct catalog_context *context, const struct catalog_warehouse *warehouse,
@@ -372,7 +378,7 @@ status claims__leave(struct catalog_context *context, const struct catalog_wareh
 {
     struct claims_mark mark;
     TRY(new_mark(context, warehouse, owner.is_purging, &mark));
-    if (owner.kind == CATALOG_OBJECT_VIEW) /* no client gets credentials for it */
+    if (owner.kind == CATALOG_OBJECT_VIEW || owner.is_hive) /* no client gets credentials for it */
         mark.until_ms = 0;
     return mark.has_files ? claims__each(context, warehouse->id, owner, leave_one, &mark) : OK;
 }

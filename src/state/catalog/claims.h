@@ -16,6 +16,8 @@ struct claims_owner {
     bool is_purging; /* its files are being purged */
     /* of a folder outside of its location, which other tables may use, too */
     bool is_shared_folder;
+    bool is_hive;     /* a Hive table */
+    bool is_followed; /* a table that deletes no files, and so may lie where Hive tables do */
 };
 
 /*
@@ -90,3 +92,15 @@ status claims__leave(struct catalog_context *context, const struct catalog_wareh
 /* The same for a staged table. Its client gets credentials before the table exists. */
 status claims__reserve(struct catalog_context *context, const struct catalog_warehouse *warehouse,
                        struct str location);
+
+/* --- claims_hive.c. A location outside the warehouse has no claims. --- */
+
+/* ILLEGAL_ARGUMENT: an Iceberg table could take the files there for its own, or tarn could not
+ * delete them for a table that `owns_files`. */
+status claims__take_for_hive(struct catalog_context *context,
+                             const struct catalog_warehouse *warehouse, uint64_t id,
+                             struct str location, bool owns_files);
+/* Whether another object than `id` may have files in the folder. For `is_partition` Hive tables
+ * around it do not count. */
+status claims__is_shared(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                         uint64_t id, struct str folder, bool is_partition, bool *out);

@@ -14,7 +14,8 @@ enum claims_list {
     CLAIMS_LEAVING = 16,
     /* Marks of another user than that of the context's guard. */
     CLAIMS_LEFT = 32, /* files may lie there */
-    CLAIMS_OPEN = 64  /* credentials may open the place */
+    CLAIMS_OPEN = 64, /* credentials may open the place */
+    CLAIMS_HIVE = 128
 };
 
 /* The member "left" of a row. */
@@ -43,6 +44,9 @@ struct key claims__own_key(uint32_t warehouse, uint64_t id, struct str path);
 /* The part of the canonical location after the location of the warehouse. */
 status claims__path(struct catalog_context *context, const struct catalog_warehouse *warehouse,
                     struct str location, struct str *out);
+/* Writes both rows of a claim. */
+status claims__put(struct catalog_context *context, uint32_t warehouse, struct claims_owner owner,
+                   struct str path);
 typedef status (*claims_visit)(struct catalog_context *context, uint32_t warehouse,
                                struct claims_owner owner, struct str path, void *extra);
 /* Calls `visit` for every location and folder that the object has or had. */

@@ -35,6 +35,7 @@ static status look_at_row(struct claims_search *search, const struct json *row)
     } lists[] = {{CLAIMS_TABLES, "tables", {.id = 0}},
                  {CLAIMS_VIEWS, "views", {.kind = CATALOG_OBJECT_VIEW}},
                  {CLAIMS_GUESTS, "guests", {.is_shared_folder = true}},
+                 {CLAIMS_HIVE, "hive", {.is_hive = true}},
                  {CLAIMS_GRAVES, "graves", {.is_expired = true}},
                  {CLAIMS_LEAVING, "leaving", {.is_purging = true}}};
     struct claims_mark mark = claims__mark(search->context, row);
@@ -136,6 +137,7 @@ status claims__path_is_free(struct catalog_context *context,
                                                 : CLAIMS_TABLES | CLAIMS_VIEWS | CLAIMS_GUESTS,
                                    .self = owner.id,
                                    .max = 1};
+    search.lists |= owner.is_followed ? 0 : CLAIMS_HIVE;
     TRY(look(&search, path));
     *out = search.count == 0;
     return OK;

@@ -10,6 +10,7 @@
  */
 #include "state/catalog/delta/delta.h"
 #include "state/catalog/events.h"
+#include "state/catalog/hive/hive_internal.h"
 #include "state/catalog/idempotency.h"
 #include "state/catalog/operations.h"
 
@@ -66,7 +67,9 @@ static status run(struct catalog_context *context, const struct catalog_request 
     ASSERT(functions[request->op] != NULL);
     TRY(names__ident_check(context, &request->ident));
     TRY(names__ident_check(context, &request->parent));
-    TRY(functions[request->op](context, request, warehouse, out));
+    bool is_hive = request->hive != NULL && request->hive->kind == CATALOG_HIVE_TABLE;
+    context->hive = request->hive;
+    TRY((is_hive ? hive__operate : functions[request->op])(context, request, warehouse, out));
     ASSERT(out->http != 0);
     return OK;
 }

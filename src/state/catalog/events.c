@@ -19,6 +19,7 @@
  */
 #include "state/catalog/events.h"
 
+#include "state/catalog/hive/hive.h"
 #include "state/catalog/ident.h"
 
 #include <stdlib.h>
@@ -460,6 +461,25 @@ static status write_transaction(struct record *record, const char *type)
     return OK;
 }
 
+/* A Hive table has no uuid and no metadata, so its operations have types of their own. */
+static status write_hive(struct record *record)
+{
+    const struct catalog_request *request = record->request;
+    enum catalog_op op = request->op;
+    begin(record, op == CATALOG_TABLE_CREATE   ? "x-create-hive-table"
+                  : op == CATALOG_TABLE_DROP   ? "x-drop-hive-table"
+                  : op == CATALOG_TABLE_RENAME ? "x-rename-hive-table"
+                                               : "x-update-hive-table");
+    if (op == CATALOG_TABLE_RENAME)
+        (void)jw_members(&record->w, request->body, NULL);
+    else
+        ident_member(record, "identifier", &request->ident);
+    if (op == CATALOG_TABLE_COMMIT)
+        updates_member(record, json_get(request->body, "updates"));
+    jw_end(&record->w);
+    return OK;
+}
+
 static const struct {
     const char *type;
     write_operation *write;
@@ -526,6 +546,8 @@ status events__record(struct catalog_context *context, const struct catalog_requ
                             .updates_left = UPDATES_BYTES_MAX};
     ASSERT(kinds[request->op].write != NULL); /* every operation that changes something */
     row_begin(&record, &row);
-    TRY(kinds[request->op].write(&record, kinds[request->op].type));
+    TRY(request->hive != NULL && request->hive->kind == CATALOG_HIVE_TABLE
+            ? write_hive(&record)
+            : kinds[request->op].write(&record, kinds[request->op].type));
     return row_end(&record, &row);
 }

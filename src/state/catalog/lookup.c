@@ -21,7 +21,11 @@ status catalog_lookup(struct catalog_context *context, uint32_t warehouse, enum 
         struct str name = is_level ? ident->levels[count] : ident->name;
         struct key key = key_child(warehouse, is_level ? KEY_NAMESPACE : last, id, name);
         const struct json *row = NULL;
+        uint64_t parent = id;
         TRY(names__row(context, &key, name, &row, &id));
+        key = key_child(warehouse, KEY_HIVE_NAME, parent, name);
+        if (row == NULL && !is_level && kind == CATALOG_OBJECT_TABLE)
+            TRY(names__row(context, &key, name, &row, &id));
         if (row == NULL)
             break;
         out_ids[count] = id;

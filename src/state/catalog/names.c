@@ -2,7 +2,7 @@
 /*
  * names.c - names to ids: namespaces level by level, tables and views in their namespace.
  *
- * N1  A table and a view of one namespace never have the same name.
+ * N1  No two tables, Hive tables or views of one namespace have the same name.
  * N2  Every name has 1 to NAME_SIZE_MAX bytes of UTF-8 without control characters (among them 0x1F,
  *     which separates levels in URLs), so that each object can be addressed.
  * N3  Ids come from one counter per warehouse and are never reused; a rename moves only the name
@@ -189,6 +189,19 @@ status catalog__name_find(struct catalog_context *context, const struct catalog_
     return OK;
 }
 
+status names__must_not_be_hive(struct catalog_context *context, const struct catalog__place *place)
+{
+    struct key key =
+        key_child(place->warehouse.id, KEY_HIVE_NAME, place->namespace_id, place->ident.name);
+    const struct json *row = NULL;
+    uint64_t id = 0;
+    TRY(names__row(context, &key, place->ident.name, &row, &id));
+    return row == NULL
+               ? OK
+               : FAIL(context->diag, ALREADY_EXISTS,
+                      "Hive table with same name already exists: %.*s", STR_ARG(place->dotted));
+}
+
 status catalog__name_must_be_free(struct catalog_context *context,
                                   const struct catalog__place *place, enum catalog_object wanted)
 {
@@ -198,14 +211,14 @@ status catalog__name_must_be_free(struct catalog_context *context,
     TRY(catalog__name_find(context, place, CATALOG_OBJECT_TABLE, &id, &is_table));
     TRY(catalog__name_find(context, place, CATALOG_OBJECT_VIEW, &id, &is_view));
     if (!is_table && !is_view)
-        return OK;
+        return names__must_not_be_hive(context, place);
     bool same = is_table == (wanted == CATALOG_OBJECT_TABLE);
     return FAIL(context->diag, ALREADY_EXISTS, "%s%s already exists: %.*s",
                 is_table ? "Table" : "View", same ? "" : " with same name", STR_ARG(place->dotted));
 }
 
-status catalog__name_put(struct catalog_context *context, const struct catalog__place *place,
-                         enum catalog_object kind, uint64_t id)
+status names__put(struct catalog_context *context, const struct key *key, struct str name,
+                  uint64_t id)
 {
     ASSERT(id != 0);
     struct buf buf = rows__buf(context);
@@ -215,11 +228,17 @@ status catalog__name_put(struct catalog_context *context, const struct catalog__
     jw_key(&w, "id");
     jw_u64(&w, id);
     jw_key(&w, "name");
-    jw_str(&w, place->ident.name);
+    jw_str(&w, name);
     jw_end(&w);
+    return rows__put(context, key, &buf);
+}
+
+status catalog__name_put(struct catalog_context *context, const struct catalog__place *place,
+                         enum catalog_object kind, uint64_t id)
+{
     struct key key = key_child(place->warehouse.id, catalog_kind_of(kind)->names,
                                place->namespace_id, place->ident.name);
-    TRY(rows__put(context, &key, &buf));
+    TRY(names__put(context, &key, place->ident.name, id));
     return kind == CATALOG_OBJECT_TABLE ? delta__index_name(context, place, true) : OK;
 }
 

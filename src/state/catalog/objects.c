@@ -9,6 +9,7 @@
  */
 #include "state/catalog/claims.h"
 #include "state/catalog/delta/delta_internal.h"
+#include "state/catalog/hive/hive_internal.h"
 #include "state/catalog/operations.h"
 
 static status ident_of_body(struct catalog_context *context, const struct catalog_request *request,
@@ -92,6 +93,8 @@ OPERATION(operation__table_register)
     TRY(json_need_str(body, "metadata-location", "a register request", context->diag, &location));
     TRY(json_opt_bool(body, "overwrite", "a register request", context->diag, &overwrite, &found));
     TRY(catalog__place_find(context, warehouse, &ident, &place));
+    if (request->hive != NULL && request->hive->kind == CATALOG_HIVE_ADOPTION)
+        TRY(hive__give_way(context, &place));
     TRY(overwritten(context, &place, overwrite, &old_id));
     if (old_id != 0) {
         TRY(table__lock_check_name(context, &place, old_id));
@@ -231,7 +234,13 @@ OPERATION(operation__view_replace)
     TRY(operation__body(context, request, &body));
     TRY(operation__changes(context, body, "a view commit", &change));
     TRY(names__object_find(context, warehouse, &request->ident, CATALOG_OBJECT_VIEW, &place, &id));
-    return view__replace(context, &place, id, change.requirements, change.updates, out);
+    if (request->hive == NULL)
+        return view__replace(context, &place, id, change.requirements, change.updates, out);
+    struct catalog_response now = {0};
+    TRY(view__respond(context, &place, id, false, &now));
+    if (id != request->hive->id || !str_eq(now.metadata_location, request->hive->seen))
+        return hive__stale(context);
+    return view__take_file(context, &place, id, request->hive->file, request->hive->metadata, out);
 }
 
 OPERATION(operation__view_drop)

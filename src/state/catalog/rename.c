@@ -28,7 +28,7 @@ static status must_be_free(struct catalog_context *context, const struct catalog
                         "Cannot rename %.*s to %.*s. %s already exists", STR_ARG(source->dotted),
                         STR_ARG(destination->dotted), kinds[i].text);
     }
-    return OK;
+    return names__must_not_be_hive(context, destination);
 }
 
 static status object_rename(struct catalog_context *context, const struct catalog_request *request,

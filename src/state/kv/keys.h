@@ -19,6 +19,9 @@
  *   C <wh:u32> N <ns:u64>                 namespace by id: JSON {parent, name}
  *   C <wh:u32> t <ns:u64> <name>          table name  -> JSON {id, name}
  *   C <wh:u32> v <ns:u64> <name>          view name   -> JSON {id, name}
+ *   C <wh:u32> m <ns:u64> <name>          Hive table's name -> JSON {id, name}
+ *   C <wh:u32> k <hash:16>                the Metastore's locks of one name (catalog/hive/locks.c)
+ *   C <wh:u32> K <lock:u64>               the hash of a lock's name
  *   C <wh:u32> T <id:u64> <part> ...      rows of one table
  *   C <wh:u32> V <id:u64> <part> ...      rows of one view
  *   C <wh:u32> x <id:u64> <version:u64>   outbox: this version's metadata.json is not known durable
@@ -115,6 +118,7 @@
  *   c                  the maintenance that was decided for it: JSON (maintenance_rules.c)
  *   D                  the state of its Delta log  e <version:u64>  a commit of a Delta client
  *   u <version:u64> <part...>   undo: the row's value before `version` was committed (see outbox.c)
+ * A Hive table has p, and H, V, P, S and N (catalog/hive/hive_internal.h).
  * Old rows n and l of a table are packed (catalog/table/packs.h).
  */
 #include "state/kv/kv.h"
@@ -132,6 +136,9 @@ enum key_kind {
     KEY_NAMESPACE_ID = 'N',
     KEY_TABLE_NAME = 't',
     KEY_VIEW_NAME = 'v',
+    KEY_HIVE_NAME = 'm',
+    KEY_HIVE_LOCKS = 'k',
+    KEY_HIVE_LOCK = 'K',
     KEY_TABLE = 'T',
     KEY_VIEW = 'V',
     KEY_OUTBOX = 'x',
@@ -180,6 +187,11 @@ enum key_part {
     PART_MAINTENANCE = 'c',
     PART_DELTA = 'D',
     PART_DELTA_COMMIT = 'e',
+    PART_HIVE_TABLE = 'H',
+    PART_HIVE_VERSION = 'V',
+    PART_HIVE_PARTITION = 'P',
+    PART_HIVE_STORAGE = 'S',
+    PART_HIVE_USERS = 'N',
     PART_UNDO = 'u'
 };
 

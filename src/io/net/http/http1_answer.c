@@ -80,8 +80,13 @@ static void answer_without_body(struct http_conn *conn)
 static void answer_with_text(struct http_conn *conn)
 {
     struct http_loop *loop = conn->loop;
+    const struct http_bare *bare = conn->port->bare;
     struct str body = conn->response.body;
-    put_head(conn, FRAME_LENGTH, body.size);
+    if (bare == NULL)
+        put_head(conn, FRAME_LENGTH, body.size);
+    else if (conn->response.status_code != 200)
+        body = bare->refusal((struct str){conn->request.body, conn->request.body_size},
+                             &conn->response, &conn->arena);
     if (body.size <= SMALL_BODY_MAX) {
         if (body.size > 0)
             memcpy(loop->out + loop->out_size, body.data, body.size);
@@ -99,7 +104,9 @@ void http1__answer(struct http_conn *conn)
     http__conn_enter(conn, CONN_WRITING);
     if (conn->loop->is_draining || !conn->request.keep_alive)
         conn->must_close = true;
-    if (has_no_body(conn))
+    if (conn->port->bare != NULL)
+        answer_with_text(conn);
+    else if (has_no_body(conn))
         answer_without_body(conn);
     else if (conn->response.stream != NULL)
         http1__stream_begin(conn);

@@ -16,6 +16,8 @@
 #include "io/net/http/http1_internal.h"
 #include "io/net/http/http2_internal.h"
 
+enum { BARE_PROBE_AFTER_S = 60 };
+
 static void resume(struct http_conn *conn);
 
 /* Whether this is the loop thread and no other connection uses the scratch buffer now. */
@@ -178,7 +180,10 @@ static size_t feed(struct http_conn *conn, const char *data, size_t size)
     while (used < size && can_parse(conn)) {
         if (conn->state == CONN_IDLE)
             http__conn_enter(conn, CONN_READING);
-        size_t n = http_request_feed(&conn->request, data + used, size - used);
+        const struct http_bare *bare = conn->port->bare;
+        size_t n = bare == NULL
+                       ? http_request_feed(&conn->request, data + used, size - used)
+                       : http_request_feed_bare(&conn->request, bare, data + used, size - used);
         used += n;
         conn->moved_bytes += n;
         feed_step(conn);
@@ -348,6 +353,9 @@ static void sweep(struct http_conn *conn, uint64_t now_ms)
     const struct http_limits *limits = &conn->loop->server->limits;
     switch (conn->state) {
     case CONN_IDLE:
+        /* Such a client would take the end of its connection for a call with unknown outcome. */
+        if (conn->port->bare != NULL && conn->loop->phase < LOOP_DRAINS)
+            break;
         if (http__conn_is_quiet(conn, conn->since_ms,
                                 conn->loop->phase >= LOOP_DRAINS ? QUIET_MS
                                                                  : limits->idle_timeout_ms))
@@ -391,6 +399,9 @@ void http1__begin(struct http_conn *conn)
 {
     struct http_server *server = conn->loop->server;
     conn->protocol = &protocol;
+    conn->is_http1 = conn->port->bare != NULL;
+    if (conn->port->bare != NULL)
+        conn->is_probed = uv_tcp_keepalive(&conn->tcp, 1, BARE_PROBE_AFTER_S) == 0;
     arena_init(&conn->arena, allocator_heap(), server->limits.arena_bytes_max);
     http_request_init(&conn->request, &conn->arena, &server->limits, &server->budget_used);
     http__conn_enter(conn, CONN_IDLE);

@@ -66,7 +66,7 @@ static void turn_away(struct http_conn *conn, const char *limit, uint32_t allowe
     uv_buf_t buf = uv_buf_init(text, (unsigned)whole);
     http__count_rejected(conn->loop->server, "overloaded");
     tell_full(conn, limit, allowed);
-    if (conn->port->tls == NULL)
+    if (conn->port->tls == NULL && conn->port->bare == NULL)
         (void)uv_try_write((uv_stream_t *)&conn->tcp, &buf, 1);
     uv_close((uv_handle_t *)&conn->tcp, on_refused_closed);
 }

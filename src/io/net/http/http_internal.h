@@ -173,6 +173,7 @@ struct http_port {
     void *tls_context;
     bool takes_plain;
     void *plain_context;
+    const struct http_bare *bare; /* NULL: HTTP */
 };
 
 /* A loop's socket for a port. */

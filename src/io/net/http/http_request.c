@@ -387,6 +387,34 @@ size_t http_request_feed(struct http_request *request, const char *data, size_t 
     return size;
 }
 
+size_t http_request_feed_bare(struct http_request *request, const struct http_bare *bare,
+                              const char *data, size_t size)
+{
+    size_t before = request->body_size, whole = 0;
+    if (request->phase == HTTP_PHASE_START) {
+        request->phase = HTTP_PHASE_BODY;
+        request->method = HTTP_METHOD_POST;
+        request->target = bare->path;
+        request->is_chunked = true; /* its size is not known */
+        request->bare_state = arena_zalloc(request->arena, bare->state_bytes);
+    }
+    if (request->bare_state == NULL)
+        (void)refuse(request, 503, "out of memory");
+    if (request->bare_state == NULL || on_body(&request->parser, data, size) != 0)
+        return size;
+    enum http_message_end end = bare->find_end(
+        request->bare_state, (struct str){request->body, request->body_size}, &whole);
+    if (end == HTTP_MESSAGE_MALFORMED)
+        (void)refuse(request, 400, "the message is not one of this port's protocol");
+    if (end != HTTP_MESSAGE_WHOLE)
+        return size;
+    ASSERT(whole > before && whole <= request->body_size);
+    request->body_size = whole;
+    request->keep_alive = true;
+    request->phase = HTTP_PHASE_COMPLETE;
+    return whole - before;
+}
+
 void http_request_split_target(const struct http_request *request, struct str *out_path,
                                struct str *out_query)
 {

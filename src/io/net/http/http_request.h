@@ -52,6 +52,7 @@ struct http_request {
     size_t body_capacity;
     uint64_t content_length; /* as announced; 0 when chunked or absent */
     bool is_chunked;
+    void *bare_state;
 };
 
 /* The pointers `arena`, `limits` and `budget_used` are kept. */
@@ -61,6 +62,9 @@ void http_request_init(struct http_request *request, struct arena *arena,
 void http_request_reset(struct http_request *request);
 /* Reads up to `size` bytes, at most to the end of this request; returns how many were consumed. */
 size_t http_request_feed(struct http_request *request, const char *data, size_t size);
+/* The same for a message without HTTP's head. */
+size_t http_request_feed_bare(struct http_request *request, const struct http_bare *bare,
+                              const char *data, size_t size);
 /* Of a complete request: path without the query. */
 void http_request_split_target(const struct http_request *request, struct str *out_path,
                                struct str *out_query);

@@ -106,7 +106,7 @@ static status fit_descriptors(struct http_limits *limits, size_t sockets, struct
 static bool completes(const struct http_port *port, const struct http_listener *listener)
 {
     return listener->port != 0 && port->number == listener->port &&
-           strcmp(port->host, listener->host) == 0 &&
+           strcmp(port->host, listener->host) == 0 && port->bare == listener->bare &&
            (listener->tls == NULL ? !port->takes_plain : port->tls == NULL);
 }
 
@@ -119,6 +119,7 @@ static void add_port(struct http_server *server, const struct http_listener *lis
         server->port_count++;
     port->host = listener->host;
     port->number = listener->port;
+    port->bare = listener->bare;
     if (listener->tls == NULL) {
         port->takes_plain = true;
         port->plain_context = listener->context;

@@ -38,13 +38,30 @@ struct http_limits {
 };
 struct http_limits http_limits_default(void);
 
+/*
+ * A protocol without HTTP's heads, whose client sends a message and waits for one. The handler gets
+ * each message as the body of a POST, and only the body of its answer is sent. So such a port has
+ * the threads, limits and TLS of the others. Its connections may be idle for any time.
+ */
+enum http_message_end { HTTP_MESSAGE_PARTIAL, HTTP_MESSAGE_WHOLE, HTTP_MESSAGE_MALFORMED };
+struct http_bare {
+    struct str path; /* of each request */
+    size_t state_bytes;
+    /* `received` is all from the message's first byte on. `state` is zeros for a new message. */
+    enum http_message_end (*find_end)(void *state, struct str received, size_t *out_size);
+    /* The message for an answer that is no 200. `request` may be incomplete. */
+    struct str (*refusal)(struct str request, const struct http_response *response,
+                          struct arena *arena);
+};
+
 /* A further address of a server. It shares the threads and the limits. Two listeners may have the
  * same address if one of them has TLS; then the first byte of a connection decides. */
 struct http_listener {
     const char *host;
     uint16_t port;
-    struct tls_context *tls; /* kept; NULL: plain HTTP */
-    void *context;           /* for the handler, in place of the server's; kept */
+    struct tls_context *tls;      /* kept; NULL: plain HTTP */
+    void *context;                /* for the handler, in place of the server's; kept */
+    const struct http_bare *bare; /* kept; NULL: HTTP */
 };
 enum { HTTP_LISTENERS_MAX = 16 }; /* with the server's first address */
 

@@ -119,7 +119,7 @@ static void log_request(const struct api_call *call, uint64_t took_ns)
         TEXT("trace_id", ((struct str){trace, sizeof(trace)})));
 }
 
-static void count(const struct api_call *call)
+void call__count(const struct api_call *call)
 {
     const struct api *api = call->api;
     if (!call->matched)
@@ -392,7 +392,7 @@ void call__answer(struct http_exchange *exchange)
     struct api_call *call = exchange->user;
     excuse_missing_warehouse(call);
     call__match_etag(call);
-    count(call);
+    call__count(call);
     if (is_ok(call->result))
         answer_success(call);
     else

@@ -33,6 +33,9 @@ struct call_door {
     status (*answer)(struct api_call *call); /* after a success: replaces the response's body */
     bool blocks;                             /* `answer` needs a pool thread */
     struct str (*error)(struct api_call *call, int *in_http);
+    /* In place of the four above (hive/): gets a write back when it has ended, on any thread. The
+     * door sends a request to the leader and answers by itself. */
+    void (*ended)(struct api_call *call);
 };
 
 struct api_call {
@@ -93,6 +96,8 @@ void call__start(struct api_call *call);
 status call__parse(struct api_call *call);
 /* The same without the names, for a request that has its operation. */
 status call__parse_rest(struct api_call *call);
+/* answer.c: counts and logs the outcome, as call__answer does. */
+void call__count(const struct api_call *call);
 /* answer.c: sends call->result and call->response. Loop thread; the call has been freed
  * afterwards. */
 void call__answer(struct http_exchange *exchange);

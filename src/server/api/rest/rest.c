@@ -120,7 +120,10 @@ static void finish(struct http_exchange *exchange)
 
 static void finish_later(struct api_call *call)
 {
-    http_exchange_post(call->exchange, finish);
+    if (call->door != NULL && call->door->ended != NULL)
+        call->door->ended(call);
+    else
+        http_exchange_post(call->exchange, finish);
 }
 
 /* --- reads: on the loop thread, over a snapshot --- */
@@ -366,7 +369,7 @@ static bool prepares_delta(struct api_call *call)
 /* The next leader knows whether a Delta commit has happened. */
 static bool is_for_leader(const struct api_call *call)
 {
-    return forward_may(call->exchange) &&
+    return forward_may(call->exchange) && (call->door == NULL || call->door->ended == NULL) &&
            (call->result.code == STATUS_NOT_LEADER ||
             (call->result.code == STATUS_COMMIT_UNKNOWN && call->delta.has_commit));
 }

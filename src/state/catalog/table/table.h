@@ -71,9 +71,13 @@ struct table_header {
     int64_t delta_ms, delta_row_id;
     int64_t delta_tidied; /* the version after which the last checkpoint was asked for */
 
+    bool follows_hudi;
+
     struct str extra; /* unknown top-level members: a JSON object, or empty */
 };
 
+/* Whether the files belong to the writers of another format. */
+bool table__is_followed(const struct table_header *header);
 /* An empty table before its first update. */
 struct table_header table__header_initial(void);
 status table__header_parse(struct arena *arena, struct str row, struct diag *diag,
@@ -148,6 +152,7 @@ struct table_edit {
     uint64_t log_cut;          /* log entries below this ordinal go */
     uint64_t expired_id;       /* the object that gets the rows of removed snapshots; 0: none */
     struct table_delta *delta; /* NULL: the table has no Delta log */
+    struct str client_file;    /* the metadata file that has this edit; empty: tarn writes it */
 };
 
 /* Opens an edit of an existing table. NO_SUCH_TABLE. */

@@ -10,6 +10,8 @@
  *     has changed. Otherwise the check of an earlier version is still valid.
  * B4  A snapshot that a branch or tag still names cannot be removed (409). Java removes the branch
  *     or tag, too. So it loses a branch that was created while an expiry was planned.
+ * B5  A client's own metadata file is the version's file. With a Delta log it only enters the
+ *     metadata log: the Delta commit needs an outbox row, and may add updates of its own.
  */
 #include "state/catalog/claims.h"
 #include "state/catalog/table/table.h"
@@ -196,7 +198,8 @@ status table__build_rows(struct table_edit *edit)
         TRY(check_bindings(edit));
     if (edit->removed_count > 0)
         TRY(check_refs(edit));
-    TRY(table__clamp_times(edit));
+    if (edit->client_file.size == 0)
+        TRY(table__clamp_times(edit));
     TRY(build_log(edit));
     TRY(table__pack_history(edit));
     TRY(table__properties_store(edit));
@@ -239,13 +242,13 @@ static status cut_metadata_log(struct table_edit *edit, struct str **out_files, 
     return OK;
 }
 
-static status append_metadata_log(struct table_edit *edit)
+static status append_metadata_log(struct table_edit *edit, struct str file)
 {
     int64_t before_ms = table__log_ms(edit, edit->base.last_updated_ms);
     struct buf text;
     table__buf(edit, &text);
     buf_printf(&text, "{\"timestamp-ms\":%" PRId64 ",\"metadata-file\":", before_ms);
-    json_write_string(&text, edit->base.metadata_location);
+    json_write_string(&text, file);
     buf_byte(&text, '}');
     TRY(buf_finish(&text, "metadata log entry", edit->context->diag));
     struct key key = table__key_u64(edit, PART_METADATA_LOG, edit->now.next_metadata_log++);
@@ -290,8 +293,10 @@ status table__header_put(struct table_edit *edit)
     struct str row;
     struct key key = table__key(edit, PART_HEADER);
     if (!str_eq(edit->now.location, edit->base.location))
-        TRY(claims__take(edit->context, &edit->place->warehouse,
-                         (struct claims_owner){.id = edit->id}, edit->now.location));
+        TRY(claims__take(
+            edit->context, &edit->place->warehouse,
+            (struct claims_owner){edit->id, .is_followed = table__is_followed(&edit->now)},
+            edit->now.location));
     TRY(table__properties_claim(edit));
     TRY(table__header_write(&edit->now, edit->context->arena, edit->context->diag, &row));
     return table__put(edit, &key, row);
@@ -345,8 +350,15 @@ status table__build_version(struct table_edit *edit, struct catalog_response *re
         check_created(edit);
     if (!edit->creating) {
         TRY(cut_metadata_log(edit, &files, &file_count));
-        TRY(append_metadata_log(edit));
+        TRY(append_metadata_log(edit, edit->base.metadata_location));
     }
+    if (edit->client_file.size > 0 && edit->delta == NULL) { /* B5 */
+        edit->now.version = edit->base.version + 1;
+        edit->now.metadata_location = edit->client_file;
+        return table__header_put(edit);
+    }
+    if (edit->client_file.size > 0)
+        TRY(append_metadata_log(edit, edit->client_file));
     TRY(gzips_metadata(edit, &gzip));
     TRY(choose_metadata_location(edit, gzip));
     ASSERT(edit->undo_version == 0 || edit->undo_version == edit->now.version); /* outbox.c X1 */

@@ -7,6 +7,7 @@
  * creates the table.
  */
 #include "state/catalog/delta/delta_internal.h"
+#include "state/catalog/hive/hive_internal.h"
 #include "state/catalog/table/table.h"
 
 bool table__asserts_create(const struct json *requirements)
@@ -100,11 +101,13 @@ static status apply_changes(struct table_edit *edit, const struct table__commit_
     if (*out_had_happened)
         return OK;
     TRY(table__lock_check(edit->context, edit->place, edit->base.lock));
+    TRY(hive__begin(edit));
     for (size_t i = 0; i < count; i++) {
         if (!edit->creating || i > 0)
             TRY(table__requirements_check(edit, changes[i].requirements));
         TRY(table__updates_apply(edit, changes[i].updates));
     }
+    TRY(hive__take_file(edit));
     return delta__decide(edit);
 }
 

@@ -8,6 +8,7 @@
  */
 #include "base/fields.h"
 #include "state/catalog/table/table.h"
+#include "table/delta/properties.h"
 
 #define HEADER(name, kind, member) FIELD(struct table_header, name, kind, member, FIELD_ALWAYS)
 static const struct field items[] = {
@@ -43,11 +44,17 @@ static const struct field items[] = {
     FIELD(struct table_header, "delta-ms", FIELD_I64, delta_ms, 0),
     FIELD(struct table_header, "delta-row-id", FIELD_I64, delta_row_id, 0),
     FIELD(struct table_header, "delta-tidied", FIELD_I64, delta_tidied, 0),
+    FIELD(struct table_header, "follows-hudi", FIELD_BOOL, follows_hudi, 0),
     FIELD(struct table_header, "extra", FIELD_JSON, extra, 0),
 };
 static const struct fields header_fields = {items, COUNTOF(items), "a table header",
                                             .json_size_max = TABLE_VALUE_MAX,
                                             .row_status = STATUS_CORRUPT};
+
+bool table__is_followed(const struct table_header *header)
+{
+    return header->delta_mode == DELTA_BY_PATH || header->follows_hudi;
+}
 
 struct table_header table__header_initial(void)
 {

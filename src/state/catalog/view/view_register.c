@@ -164,3 +164,48 @@ status view__register(struct catalog_context *context, const struct catalog__pla
     *out_id = id;
     return OK;
 }
+
+static status delete_part(struct catalog_context *context, const struct key *prefix,
+                          uint64_t undo_version)
+{
+    struct kv_cursor *cursor = NULL;
+    status result = OK;
+    TRY(kv_scan_prefix(context->view, context->arena, key_str(prefix), context->diag, &cursor));
+    for (bool found = true; found && is_ok(result);) {
+        struct key row = {.size = 0};
+        struct str key, value;
+        result = kv_next(cursor, context->diag, &key, &value, &found);
+        if (!is_ok(result) || !found)
+            continue;
+        key_bytes(&row, key);
+        result = outbox__row_delete(context, &row, undo_version);
+    }
+    kv_close(cursor);
+    return result;
+}
+
+status view__take_file(struct catalog_context *context, const struct catalog__place *place,
+                       uint64_t id, struct str metadata_location, const struct json *metadata,
+                       struct catalog_response *out)
+{
+    static const enum key_part parts[] = {PART_PROPERTIES, PART_SCHEMA, PART_VIEW_VERSION,
+                                          PART_LOG};
+    struct view old, view;
+    bool pending = false;
+    view__init(&old, context->arena, context->diag);
+    view__init(&view, context->arena, context->diag);
+    struct view__edit edit = {.context = context, .place = place, .view = &view};
+    TRY(view__load(&old, context->view, place->warehouse.id, id));
+    view.header.next_log = old.header.next_log; /* V2 */
+    TRY(read_file(&edit, metadata));
+    view.header.metadata_location = metadata_location;
+    view.header.version = old.header.version + 1;
+    edit.moved = !str_eq(view.header.location, old.header.location);
+    TRY(outbox__pending(context, place->warehouse.id, id, &pending));
+    for (size_t i = 0; i < COUNTOF(parts); i++) {
+        struct key prefix = key_part(place->warehouse.id, KEY_VIEW, id, parts[i]);
+        TRY(delete_part(context, &prefix, pending ? view.header.version : 0));
+    }
+    TRY(view__store(&edit, id, pending ? view.header.version : 0));
+    return view__answer(place, id, metadata_location, true, out);
+}

@@ -1,0 +1,336 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * databases.c - a database is a namespace of one level.
+ *
+ * Its description, location and owner are the properties that Iceberg's own Hive catalog shows.
+ * The database "default" always seems to exist, since Spark and Flink do not start without it.
+ */
+#include "server/api/hive/hive_call.h"
+#include "state/catalog/administration.h"
+
+#define OWNER "hive.metastore.database.owner"
+#define OWNER_TYPE "hive.metastore.database.owner-type"
+/* The location as the client has spelled it. Only this one may lie outside the warehouse. */
+#define SPELLED "hive.location"
+
+static const char *const owner_types[] = {NULL, "USER", "ROLE", "GROUP"};
+
+static bool is_default(const struct hive_call *self)
+{
+    return str_is(self->table.database, HIVE_DEFAULT_DATABASE);
+}
+
+static struct str text_of(const struct json *properties, const char *name)
+{
+    struct str text = {NULL, 0};
+
+    (void)json_as_str(json_get(properties, name), &text);
+    return text;
+}
+
+static bool is_own_property(struct str name)
+{
+    return str_is(name, "comment") || str_is(name, "location") || str_is(name, SPELLED) ||
+           str_is(name, OWNER) || str_is(name, OWNER_TYPE);
+}
+
+/* *out is NULL for a "default" that is not there yet, or that the caller does not see. */
+static status load(struct hive_call *self, const struct json **out)
+{
+    struct catalog_request request = hive__request(self, CATALOG_NAMESPACE_LOAD);
+    struct json_limits limits = json_limits_document();
+    struct catalog_response response;
+    status result = self->table.database.size == 0 ? (status){STATUS_NO_SUCH_NAMESPACE}
+                                                   : hive__check(self, &request);
+
+    *out = NULL;
+    if (is_ok(result))
+        result = catalog_read(&self->context, &request, &response);
+    if (result.code == STATUS_NO_SUCH_NAMESPACE) {
+        diag_reset(self->diag);
+        return is_default(self)
+                   ? OK
+                   : FAIL(self->diag, NO_SUCH_NAMESPACE, "There is no database named %.*s",
+                          STR_ARG(str_cut(self->table.database, 200)));
+    }
+    TRY(result);
+    TRY(json_parse(self->arena, response.json, &limits, self->diag, out));
+    *out = json_get(*out, "properties");
+    return OK;
+}
+
+static status folder_of(struct hive_call *self, const struct json *properties, struct str *out)
+{
+    struct str location = text_of(properties, "location"), spelled = text_of(properties, SPELLED);
+    struct str same;
+
+    if (properties == NULL)
+        location = arena_printf(self->arena, "%.*s/" HIVE_DEFAULT_DATABASE,
+                                STR_ARG(self->warehouse.location));
+    if (spelled.size > 0 &&
+        (!is_ok(catalog_location_check(self->arena, &self->warehouse, spelled, "", NULL, &same)) ||
+         str_eq(same, location)))
+        location = spelled;
+    return hive__spell(self, location, out);
+}
+
+status hive__database_folder(struct hive_call *self, struct str *out)
+{
+    const struct json *properties;
+
+    TRY(load(self, &properties));
+    return folder_of(self, properties, out);
+}
+
+status hive__get_database(struct hive_call *self)
+{
+    const struct json *properties, *value;
+    struct buf *out = &self->out;
+    struct str name, text;
+    int64_t type = 1;
+
+    TRY(hive__take_names(self));
+    TRY(load(self, &properties));
+    TRY(folder_of(self, properties, &text));
+    hive_put_head(out, HIVE_STRUCT, self->result);
+    hive_put_text(out, DATABASE_NAME, self->table.database);
+    hive_put_text(out, DATABASE_DESCRIPTION, text_of(properties, "comment"));
+    hive_put_text(out, DATABASE_LOCATION, text);
+    struct hive_items parameters = hive_map_begin(out, DATABASE_PARAMETERS);
+    for (struct json_iter iter = json_iter(properties); json_next(&iter, &name, &value);)
+        if (!is_own_property(name) && json_as_str(value, &text))
+            hive_map_put(out, &parameters, name, text);
+    hive_items_end(out, parameters);
+    hive_put_text(out, DATABASE_OWNER, text_of(properties, OWNER));
+    for (int i = 1; i < (int)COUNTOF(owner_types); i++)
+        type = str_is(text_of(properties, OWNER_TYPE), owner_types[i]) ? i : type;
+    hive_put_number(out, HIVE_I32, DATABASE_OWNER_TYPE, type);
+    hive_put_text(out, DATABASE_CATALOG, self->table.catalog);
+    hive_put_number(out, HIVE_I32, DATABASE_TYPE, 1);
+    hive_put_end(out);
+    return OK;
+}
+
+/* --- lists --- */
+
+status hive__list_databases(struct hive_call *self, struct str pattern, struct buf *out)
+{
+    const struct catalog_hive_name always = {STR(HIVE_DEFAULT_DATABASE)};
+    struct buf all = hive__buf(self);
+    bool has_default = false;
+
+    TRY(hive__name(self, STR(""), pattern, STR("")));
+    pattern = self->table.database.size > 0 || str_ends(pattern, STR("#!")) ? self->table.database
+                                                                            : STR("*");
+    struct catalog_request request = hive__request(self, CATALOG_NAMESPACE_LIST);
+    TRY(hive__check(self, &request));
+    TRY(catalog_hive_list(&self->context, self->warehouse.id, STR(""), request.filter, NULL, &all));
+    const struct catalog_hive_name *names = BUF_ITEMS(all, struct catalog_hive_name);
+    size_t count = BUF_COUNT(all, struct catalog_hive_name);
+    for (size_t i = 0; i < count || !has_default;) {
+        int order = has_default ? -1 : i == count ? 1 : str_cmp(names[i].name, always.name);
+        const struct catalog_hive_name *next = order > 0 ? &always : &names[i++];
+        has_default |= order >= 0;
+        if (hive_pattern_matches(pattern, next->name))
+            buf_append(out, next, sizeof(*next));
+    }
+    return buf_finish(out, "a list", self->diag);
+}
+
+status hive__get_databases(struct hive_call *self)
+{
+    struct buf names = hive__buf(self);
+    status listed = hive__list_databases(self, hive__text(self, 'f'), &names);
+
+    if (listed.code != STATUS_NO_SUCH_WAREHOUSE || self->table.catalog.data == NULL ||
+        str_is(self->table.catalog, HIVE_CATALOG))
+        TRY(listed);
+    struct hive_items list = hive_list_begin(&self->out, self->result, HIVE_TEXT);
+    for (; list.count < BUF_COUNT(names, struct catalog_hive_name); list.count++)
+        hive_put_item(&self->out, BUF_ITEMS(names, struct catalog_hive_name)[list.count].name);
+    hive_items_end(&self->out, list);
+    return OK;
+}
+
+/* --- changes --- */
+
+static void put(struct json_writer *w, const char *name, struct str value)
+{
+    if (value.data == NULL)
+        return;
+    jw_key(w, name);
+    jw_str(w, value);
+}
+
+static status write_properties(struct hive_call *self, struct hive_value database,
+                               struct json_writer *w)
+{
+    uint64_t type = (uint64_t)hive_number(database, DATABASE_OWNER_TYPE, 0);
+    struct str location, inside, usual;
+    struct hive_value value;
+
+    jw_object(w);
+    for (struct hive_iter iter = hive_iter(hive_field(database, DATABASE_PARAMETERS, HIVE_MAP));
+         hive_next(&iter, &value);) {
+        if (is_own_property(hive_as_text(iter.key)))
+            continue;
+        jw_key_str(w, hive_as_text(iter.key));
+        jw_str(w, hive_as_text(value));
+    }
+    put(w, "comment", hive_text(database, DATABASE_DESCRIPTION));
+    put(w, OWNER, hive_text(database, DATABASE_OWNER));
+    put(w, OWNER_TYPE,
+        str_from(type > 1 && type < COUNTOF(owner_types) ? owner_types[type] : NULL));
+    TRY(hive__spell(self, hive_text(database, DATABASE_LOCATION), &location));
+    if (location.size > 0 && catalog_file_is_elsewhere(self->arena, &self->warehouse, location)) {
+        put(w, SPELLED, location);
+    } else if (location.size > 0) {
+        TRY(catalog_location_check(self->arena, &self->warehouse, location, "The location",
+                                   self->diag, &inside));
+        TRY(hive__spell(self, inside, &usual));
+        put(w, "location", inside);
+        put(w, SPELLED, str_eq(usual, location) ? (struct str){NULL, 0} : location);
+    }
+    jw_end(w);
+    return OK;
+}
+
+static status create(struct hive_call *self, struct hive_value database)
+{
+    struct catalog_request request = hive__request(self, CATALOG_NAMESPACE_CREATE);
+    struct buf body = hive__buf(self);
+    struct json_writer w;
+    struct str folder;
+
+    json_writer_init(&w, &body);
+    jw_object(&w);
+    jw_key(&w, "namespace");
+    jw_array(&w);
+    jw_str(&w, self->table.database);
+    jw_end(&w);
+    jw_key(&w, "properties");
+    TRY(write_properties(self, database, &w));
+    jw_end(&w);
+    TRY(hive__parse(self, &body, &request.body));
+    TRY(hive__submit(self, &request));
+    if (is_ok(hive__database_folder(self, &folder)))
+        hive__make_folder(self, folder);
+    return OK;
+}
+
+status hive__make_default(struct hive_call *self)
+{
+    const struct json *properties;
+    bool had_written = self->has_written;
+
+    if (!is_default(self))
+        return OK;
+    TRY(load(self, &properties));
+    status made = properties != NULL ? OK : create(self, (struct hive_value){HIVE_ABSENT});
+    self->has_written = had_written; /* for the client it was there before */
+    if (made.code != STATUS_ALREADY_EXISTS || self->snapshot == NULL)
+        return made;
+    diag_reset(self->diag);
+    return OK;
+}
+
+status hive__create_database(struct hive_call *self)
+{
+    struct str name = hive_text(self->fields, DATABASE_NAME);
+
+    if (name.data == NULL)
+        return FAIL(self->diag, INVALID, "Database name cannot be null.");
+    if (!hive_is_valid_name(name) || str_starts(name, STR("@")))
+        return FAIL(self->diag, ILLEGAL_ARGUMENT, "%.*s is not a valid database name",
+                    STR_ARG(str_cut(name, 200)));
+    if (hive_number(self->fields, DATABASE_TYPE, 1) != 1)
+        return FAIL(self->diag, INVALID, "tarn has no remote databases");
+    self->thrown = 'I';
+    TRY(hive__name(self, hive_text(self->fields, DATABASE_CATALOG), name, STR("")));
+    self->thrown = 0;
+    if (is_default(self))
+        return FAIL(self->diag, ALREADY_EXISTS, "Database default already exists");
+    return create(self, self->fields);
+}
+
+status hive__alter_database(struct hive_call *self)
+{
+    struct hive_value database = hive__argument(self, 'o');
+    struct buf wanted = hive__buf(self), body = hive__buf(self);
+    const struct json *before, *after, *value;
+    struct json_writer w;
+    struct str name, was, is;
+
+    TRY(hive__take_names(self));
+    if (hive_text(database, DATABASE_NAME).data == NULL)
+        return FAIL(self->diag, INVALID, "Database name cannot be null.");
+    TRY(hive__make_default(self));
+    TRY(load(self, &before));
+    json_writer_init(&w, &wanted);
+    TRY(write_properties(self, database, &w));
+    TRY(hive__parse(self, &wanted, &after));
+    TRY(folder_of(self, before, &was));
+    TRY(hive__spell(self, hive_text(database, DATABASE_LOCATION), &is));
+    /* A location that stays needs no privilege. */
+    const char *const kept[] = {is.size == 0 || str_eq(was, is) ? "location" : NULL, SPELLED, NULL};
+    json_writer_init(&w, &body);
+    jw_object(&w);
+    jw_key(&w, "updates");
+    jw_object(&w);
+    (void)jw_members(&w, after, kept);
+    jw_end(&w);
+    jw_key(&w, "removals");
+    jw_array(&w);
+    for (struct json_iter iter = json_iter(before); json_next(&iter, &name, &value);)
+        if (json_get_str(after, name) == NULL && !str_is(name, "location") &&
+            !str_is(name, "comment") && !(kept[0] != NULL && str_is(name, SPELLED)))
+            jw_str(&w, name);
+    jw_end(&w);
+    jw_end(&w);
+    struct catalog_request request = hive__request(self, CATALOG_NAMESPACE_PROPERTIES);
+    TRY(hive__parse(self, &body, &request.body));
+    return hive__submit(self, &request);
+}
+
+/* One table after the other, each with its own privilege and event. */
+static status drop_tables(struct hive_call *self)
+{
+    struct buf names = hive__buf(self);
+
+    TRY(hive__list_tables(self, &names));
+    for (size_t i = 0; i < BUF_COUNT(names, struct catalog_hive_name); i++) {
+        self->table.name = BUF_ITEMS(names, struct catalog_hive_name)[i].name;
+        TRY(hive__find(self, CATALOG_TABLE_LOAD));
+        TRY(hive__drop_found(self, hive__flag(self, 'x')));
+    }
+    return OK;
+}
+
+status hive__drop_database(struct hive_call *self)
+{
+    struct str folder;
+    status found = hive__take_names(self);
+
+    if (is_ok(found))
+        found = hive__database_folder(self, &folder);
+    if (status_class_of(found.code) == CLASS_NOT_FOUND && hive__flag(self, 'i'))
+        return OK;
+    TRY(found);
+    if (is_default(self))
+        return FAIL(self->diag, INVALID, "Can not drop default database in catalog %.*s",
+                    STR_ARG(str_cut(self->table.catalog, 128)));
+    struct catalog_request request = hive__request(self, CATALOG_NAMESPACE_DROP);
+    struct catalog_request copy = request;
+    bool is_protected = false;
+    if (hive__flag(self, 'k') && is_ok(hive__check(self, &copy))) {
+        TRY(catalog_is_protected(&self->context, self->warehouse.name, CATALOG_OBJECT_NAMESPACE,
+                                 &request.ident, &is_protected));
+        if (!is_protected)
+            TRY(drop_tables(self));
+    }
+    diag_reset(self->diag);
+    TRY(hive__submit(self, &request));
+    if (hive__flag(self, 'x'))
+        hive__remove_folder(self, folder, (struct str){NULL, 0});
+    return OK;
+}

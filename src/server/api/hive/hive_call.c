@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * hive_call.c - names, privileges and requests to the catalog, for all methods.
+ */
+#include "server/api/hive/hive_call.h"
+
+struct buf hive__buf(struct hive_call *self)
+{
+    struct buf buf;
+
+    buf_init(&buf, self->arena, SIZE_MAX);
+    return buf;
+}
+
+status hive__no_memory(struct hive_call *self)
+{
+    return FAIL(self->diag, NOMEM, "no memory for the call");
+}
+
+status hive__parse(struct hive_call *self, const struct buf *text, const struct json **out)
+{
+    struct json_limits limits = json_limits_document();
+
+    TRY(buf_finish(text, "a request", self->diag));
+    return json_parse(self->arena, buf_view(text), &limits, self->diag, out);
+}
+
+int64_t hive__now_s(const struct hive_call *self)
+{
+    return (int64_t)(self->call.exchange->caller->now_ms / 1000);
+}
+
+/* --- names --- */
+
+status hive__name(struct hive_call *self, struct str catalog, struct str database, struct str table)
+{
+    if (str_starts(database, STR("@")) && str_find(database, '#') > 0) {
+        database = str_from_pos(database, 1);
+        (void)str_split(&database, '#', &catalog);
+        database.size = str_is(database, "!") ? 0 : database.size; /* Hive's mark for none */
+    }
+    bool is_home = catalog.size == 0 || str_eq_nocase(catalog, STR(HIVE_CATALOG));
+    self->table = (struct catalog_hive_table){.catalog = is_home ? STR(HIVE_CATALOG) : catalog,
+                                              .database = hive_normal_name(self->arena, database),
+                                              .name = hive_normal_name(self->arena, table)};
+    if (self->table.database.data == NULL || self->table.name.data == NULL)
+        return hive__no_memory(self);
+    struct catalog_request request = {CATALOG_CONFIG, is_home ? self->home : catalog};
+    TRY(hive__check(self, &request));
+    TRY(catalog_warehouse_get(self->context.view, self->arena, request.warehouse,
+                              self->context.options, self->diag, &self->warehouse));
+    self->table.warehouse = self->warehouse.id;
+    return OK;
+}
+
+status hive__take_names(struct hive_call *self)
+{
+    struct str letters = str_from(self->method->arguments), database = hive__text(self, 'd');
+
+    if (str_find(letters, 'd') >= 0 && (database.data == NULL || str_ends(database, STR("#"))))
+        return FAIL(self->diag, INVALID, "The DB name cannot be null.");
+    if (str_find(letters, 't') >= 0 && hive__text(self, 't').data == NULL)
+        return FAIL(self->diag, INVALID, "The table name cannot be null.");
+    return hive__name(self, hive__text(self, 'c'), database, hive__text(self, 't'));
+}
+
+/* --- the catalog --- */
+
+struct catalog_request hive__request(struct hive_call *self, enum catalog_op op)
+{
+    bool is_of_database = op == CATALOG_NAMESPACE_LOAD || op == CATALOG_NAMESPACE_DROP ||
+                          op == CATALOG_NAMESPACE_PROPERTIES || op == CATALOG_TABLE_LIST ||
+                          op == CATALOG_VIEW_LIST;
+    bool is_of_root = op == CATALOG_NAMESPACE_LIST || op == CATALOG_NAMESPACE_CREATE;
+
+    return (struct catalog_request){op,
+                                    self->warehouse.name,
+                                    {&self->table.database, !is_of_root,
+                                     is_of_root || is_of_database ? STR("") : self->table.name},
+                                    .is_last_try = true};
+}
+
+status hive__check(struct hive_call *self, struct catalog_request *request)
+{
+    const struct checking *checking = &self->call.api->checking;
+    struct access_outcome outcome;
+    status result = checking_begin(checking, self->call.exchange, self->snapshot,
+                                   access_rule_of(request->op), self->diag, &self->access);
+
+    if (is_ok(result))
+        result = access_check_request(&self->access, request, false, &outcome);
+    if (!catalog_op_mutates(request->op))
+        checking_report_read(checking, &self->access, result);
+    return result;
+}
+
+static status missing(struct hive_call *self)
+{
+    diag_reset(self->diag);
+    return FAIL(self->diag, NO_SUCH_TABLE, "%.*s.%.*s.%.*s table not found",
+                STR_ARG(str_cut(self->table.catalog, 128)),
+                STR_ARG(str_cut(self->table.database, 128)),
+                STR_ARG(str_cut(self->table.name, 128)));
+}
+
+status hive__find(struct hive_call *self, enum catalog_op op)
+{
+    struct catalog_hive_table *table = &self->table;
+
+    if (table->database.size == 0 || table->name.size == 0)
+        return missing(self);
+    TRY(catalog_hive_find(&self->context, table));
+    struct catalog_request request =
+        hive__request(self, table->object == CATALOG_HIVE_VIEW ? CATALOG_VIEW_LOAD : op);
+    status allowed = hive__check(self, &request);
+    if (status_class_of(allowed.code) == CLASS_NOT_FOUND ||
+        (is_ok(allowed) && table->object == CATALOG_HIVE_NONE))
+        return missing(self);
+    TRY(allowed);
+    if ((self->method->flags & HIVE_WRITES) == 0 || table->object != CATALOG_HIVE_OWN)
+        return OK;
+    table->table.bytes = arena_copy(self->arena, table->table.bytes); /* outlives the snapshot */
+    return table->table.bytes.data != NULL ? OK : hive__no_memory(self);
+}
+
+status hive__submit(struct hive_call *self, const struct catalog_request *request)
+{
+    struct api_call *call = &self->call;
+
+    ASSERT(self->may_block);
+    kv_snapshot_close(self->snapshot);
+    self->snapshot = NULL;
+    call->request = *request;
+    call->sent = request->body;
+    call->delta = (struct catalog_delta){.steps = NULL};
+    call->request.delta = &call->delta;
+    call->response = (struct catalog_response){.http = 0};
+    call->verdict = (struct append_verdict){.checks = 0};
+    call->awaited = call->delta_tries = 0;
+    call->wait.deadline_ns = call->news.deadline_ns = 0;
+    call->matched = true;
+    self->has_ended = false;
+    call__submit_write(call);
+    pthread_mutex_lock(&self->lock);
+    while (!self->has_ended)
+        pthread_cond_wait(&self->wake, &self->lock);
+    pthread_mutex_unlock(&self->lock);
+    call__count(call);
+    kv_snapshot_close(call->snapshot);
+    call->snapshot = NULL;
+    self->has_written |= is_ok(call->result);
+    if (!is_ok(node_read(call->api->node, NULL, &self->snapshot)))
+        return is_ok(call->result)
+                   ? FAIL(self->diag, COMMIT_UNKNOWN, "the node has failed after the commit")
+                   : call->result;
+    self->context.view = &self->snapshot->reader;
+    self->table.storage.data = NULL;
+    return call->result;
+}
+
+/* A refused request is still evaluated, for its audit record. It has no id, so it changes nothing
+ * if the grants have changed meanwhile. */
+status hive__try(struct hive_call *self, const struct catalog_request *request)
+{
+    struct catalog_request copy = *request;
+    status allowed = hive__check(self, &copy);
+
+    if (is_ok(allowed) || !self->access.was_refused)
+        return allowed;
+    diag_reset(self->diag);
+    self->hive.id = 0;
+    return hive__submit(self, request);
+}

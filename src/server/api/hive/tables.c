@@ -1,0 +1,417 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * tables.c - creates, changes, renames and drops Hive tables. iceberg.c has the other tables.
+ */
+#include "base/property.h"
+#include "server/api/hive/hive_call.h"
+#include "state/catalog/ident.h"
+#include "table/hive/types.h"
+
+/* --- the row of a table --- */
+
+static status check_columns(struct hive_call *self, struct hive_value columns)
+{
+    struct hive_value column;
+
+    for (struct hive_iter iter = hive_iter(columns); hive_next(&iter, &column);) {
+        struct str type = hive_text(column, COLUMN_TYPE);
+        if (type.data == NULL || hive_text(column, COLUMN_NAME).size == 0)
+            return FAIL(self->diag, INVALID, "A column has no name or no type");
+        if (!hive_is_type(type))
+            return FAIL(self->diag, ILLEGAL_ARGUMENT, "Invalid column type: %.*s",
+                        STR_ARG(str_cut(type, 200)));
+    }
+    return OK;
+}
+
+static status check_table(struct hive_call *self, struct hive_value table)
+{
+    struct hive_value storage = hive_field(table, TABLE_STORAGE, HIVE_STRUCT);
+    struct hive_value keys = hive_field(table, TABLE_KEYS, HIVE_LIST);
+    const char *defect = hive_storage_defect(storage);
+
+    if (defect == NULL && hive_field(storage, STORAGE_COLUMNS, HIVE_LIST).type == HIVE_ABSENT)
+        defect = "it has no list of columns";
+    if (defect != NULL)
+        return FAIL(self->diag, INVALID, "The table cannot be stored: %s", defect);
+    TRY(check_columns(self, hive_field(storage, STORAGE_COLUMNS, HIVE_LIST)));
+    TRY(check_columns(self, keys));
+    if (hive_count(keys) > HIVE_KEYS_MAX)
+        return FAIL(self->diag, ILLEGAL_ARGUMENT, "A table has at most %d partition keys",
+                    HIVE_KEYS_MAX);
+    if (property_is_true(hive_parameter(table, "transactional")))
+        return FAIL(self->diag, INVALID, "tarn has no ACID tables of Hive: use an Iceberg table");
+    return OK;
+}
+
+/* Hive takes an EXTERNAL_TABLE without the parameter for a managed one, and deletes its files. */
+static struct str type_of(struct hive_value table)
+{
+    struct str type = hive_text(table, TABLE_TYPE), external = hive_parameter(table, "EXTERNAL");
+
+    if (type.size > 0 && !str_is(type, "MANAGED_TABLE") && !str_is(type, "EXTERNAL_TABLE"))
+        return type;
+    return property_is_true(external) || (external.data == NULL && str_is(type, "EXTERNAL_TABLE"))
+               ? STR("EXTERNAL_TABLE")
+               : STR("MANAGED_TABLE");
+}
+
+static status write_row(struct hive_call *self, struct hive_value table, struct str location,
+                        int64_t created_s)
+{
+    const uint64_t kept =
+        HIVE_BIT(TABLE_OWNER) | HIVE_BIT(TABLE_VIEW_TEXT) | HIVE_BIT(TABLE_VIEW_EXPANDED);
+    struct buf row = hive__buf(self);
+
+    hive_put_fields(&row, table, (HIVE_BIT(29) - 1) & ~kept);
+    hive_put_number(&row, HIVE_I32, TABLE_CREATED, created_s);
+    hive_put_number(&row, HIVE_I32, TABLE_ACCESSED, hive_number(table, TABLE_ACCESSED, 0));
+    hive_put_number(&row, HIVE_I32, TABLE_RETENTION, hive_number(table, TABLE_RETENTION, 0));
+    hive_put_storage(&row, TABLE_STORAGE, hive_field(table, TABLE_STORAGE, HIVE_STRUCT),
+                     location.size == 0 ? (struct str){NULL, 0} : location);
+    hive_put_columns(&row, TABLE_KEYS, hive_field(table, TABLE_KEYS, HIVE_LIST));
+    hive_put_parameters(&row, TABLE_PARAMETERS, hive_field(table, TABLE_PARAMETERS, HIVE_MAP),
+                        hive__now_s(self));
+    hive_put_text(&row, TABLE_TYPE, type_of(table));
+    hive_put_number(&row, HIVE_BOOL, TABLE_REWRITES, hive_number(table, TABLE_REWRITES, 0));
+    hive_put_number(&row, HIVE_I32, TABLE_OWNER_TYPE, hive_number(table, TABLE_OWNER_TYPE, 1));
+    hive_put_number(&row, HIVE_I64, TABLE_WRITE_ID, 0);
+    hive_put_end(&row);
+    self->hive.table = hive_struct_of(buf_view(&row));
+    return buf_finish(&row, "a table", self->diag);
+}
+
+static status check_name(struct hive_call *self, struct hive_value table)
+{
+    struct str name = hive_text(table, TABLE_NAME);
+
+    if (name.data == NULL || hive_text(table, TABLE_DATABASE).data == NULL)
+        return FAIL(self->diag, INVALID, "The table needs a name and a database");
+    return hive_is_valid_name(name)
+               ? OK
+               : FAIL(self->diag, ILLEGAL_ARGUMENT, "%.*s is not a valid object name",
+                      STR_ARG(str_cut(name, 200)));
+}
+
+/* Where a table of this name lies if its client names no place. */
+static status usual_folder(struct hive_call *self, struct str *out)
+{
+    struct buf folder = hive__buf(self);
+    struct str database;
+
+    TRY(hive__database_folder(self, &database));
+    buf_str(&folder, database);
+    buf_byte(&folder, '/');
+    for (size_t i = 0; i < self->table.name.size; i++) {
+        char c = self->table.name.data[i];
+        bool is_plain = (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_' || c == '-';
+        buf_printf(&folder, is_plain ? "%c" : "-%d-", c); /* as Hive does */
+    }
+    *out = buf_view(&folder);
+    return buf_finish(&folder, "a location", self->diag);
+}
+
+/* --- create and drop --- */
+
+static bool has_constraints(const struct hive_call *self)
+{
+    struct hive_value value;
+
+    for (struct hive_iter iter = hive_iter(self->fields); hive_next(&iter, &value);)
+        if (value.type == HIVE_LIST && hive_iter(value).item_type == HIVE_STRUCT &&
+            hive_count(value) > 0)
+            return true;
+    return false;
+}
+
+status hive__create_table(struct hive_call *self)
+{
+    struct hive_value table = hive__argument(self, 'o');
+    struct buf body = hive__buf(self);
+    struct str location, usual;
+
+    TRY(check_name(self, table));
+    if (has_constraints(self))
+        return FAIL(self->diag, INVALID, "tarn keeps no constraints of Hive tables");
+    status placed = hive__name(self, hive_text(table, TABLE_CATALOG),
+                               hive_text(table, TABLE_DATABASE), hive_text(table, TABLE_NAME));
+    if (is_ok(placed))
+        placed = hive__make_default(self);
+    if (is_ok(placed))
+        placed = usual_folder(self, &usual);
+    self->thrown = status_class_of(placed.code) == CLASS_NOT_FOUND ? 'I' : 0;
+    TRY(placed);
+    if (hive_format_of(table) != HIVE_OWN_FORMAT)
+        return hive__create_iceberg(self, table);
+    TRY(check_table(self, table));
+    TRY(hive__spell(self, hive_is_view(table) ? STR("") : hive_location(table), &location));
+    if (location.size == 0 && !hive_is_view(table))
+        TRY(catalog_hive_default_folder(&self->context, &self->warehouse, usual, &location));
+    TRY(write_row(self, table, location, hive__now_s(self)));
+    buf_str(&body, STR("{\"name\":"));
+    json_write_string(&body, self->table.name);
+    buf_str(&body, STR(",\"location\":"));
+    json_write_string(&body, location);
+    buf_byte(&body, '}');
+    struct catalog_request request = hive__request(self, CATALOG_TABLE_CREATE);
+    request.hive = &self->hive;
+    TRY(hive__parse(self, &body, &request.body));
+    TRY(hive__submit(self, &request));
+    hive__make_folder(self, location);
+    return OK;
+}
+
+/* Presto drops Iceberg tables with deleteData, and Hive keeps their files. So that is no purge. */
+status hive__drop_found(struct hive_call *self, bool deletes_files)
+{
+    const struct catalog_hive_table *table = &self->table;
+    struct catalog_request request = hive__request(
+        self, table->object == CATALOG_HIVE_VIEW ? CATALOG_VIEW_DROP : CATALOG_TABLE_DROP);
+    struct str location = hive_location(table->table);
+    struct hive_files files;
+
+    if (table->object != CATALOG_HIVE_OWN)
+        return hive__submit(self, &request);
+    self->hive = (struct catalog_hive){.id = table->id, .seen = table->table.bytes};
+    request.hive = &self->hive;
+    request.purge = deletes_files && hive_owns_files(table->table);
+    if (request.purge) {
+        TRY(hive__try(self, &request));
+        TRY(hive__list_files(self, location, &files));
+    }
+    TRY(hive__submit(self, &request));
+    if (self->hive.shares_files)
+        LOG(self->call.api->log, WARN, "purge.skipped", "the files of a dropped Hive table stay",
+            TEXT("location", location),
+            CSTR("why", "another table lies there, in it or around it"));
+    if (!request.purge || self->hive.shares_files)
+        return OK;
+    TRY(hive__delete_files(self, &files));
+    hive__remove_folder(self, location, STR(""));
+    return OK;
+}
+
+status hive__drop_table(struct hive_call *self)
+{
+    TRY(hive__take_names(self));
+    TRY(hive__find(self, CATALOG_TABLE_LOAD));
+    return hive__drop_found(self, hive__flag(self, 'x'));
+}
+
+/* --- changes --- */
+
+static struct str setting(const struct hive_call *self, const char *name)
+{
+    return hive_lookup(hive_field(hive__argument(self, 'e'), 1, HIVE_MAP), name);
+}
+
+static status check_keys(struct hive_call *self, struct hive_value table)
+{
+    struct hive_iter old = hive_iter(hive__keys(self));
+    struct hive_iter new = hive_iter(hive_field(table, TABLE_KEYS, HIVE_LIST));
+    struct hive_value a, b;
+    bool is_same = old.left == new.left;
+
+    while (is_same && hive_next(&old, &a) && hive_next(&new, &b))
+        is_same = str_eq_nocase(hive_text(a, COLUMN_NAME), hive_text(b, COLUMN_NAME));
+    return is_same ? OK : THROW(self, 'O', "partition keys can not be changed.");
+}
+
+/* The parameters that conditions of grants may name, as JSON; and in Thrift all that defines the
+ * table. */
+static status take_apart(struct hive_call *self, struct hive_value table,
+                         const struct json **out_access, struct hive_value *out_definition)
+{
+    struct buf access = hive__buf(self), definition = hive__buf(self);
+    struct hive_value value;
+    struct json_writer w;
+
+    hive_put_fields(&definition, table, HIVE_BIT(TABLE_ACCESSED) | HIVE_BIT(TABLE_PARAMETERS));
+    struct hive_items map = hive_map_begin(&definition, TABLE_PARAMETERS);
+    json_writer_init(&w, &access);
+    jw_object(&w);
+    for (struct hive_iter iter = hive_iter(hive_field(table, TABLE_PARAMETERS, HIVE_MAP));
+         hive_next(&iter, &value);) {
+        struct str name = hive_as_text(iter.key);
+        if (!hive_is_statistic(name))
+            hive_map_put(&definition, &map, name, hive_as_text(value));
+        if (str_starts(name, STR("access."))) {
+            jw_key_str(&w, name);
+            jw_str(&w, hive_as_text(value));
+        }
+    }
+    jw_end(&w);
+    hive_items_end(&definition, map);
+    *out_definition = hive_struct_of(buf_view(&definition));
+    TRY(buf_finish(&definition, "a table", self->diag));
+    return hive__parse(self, &access, out_access);
+}
+
+/* The request that gives the found table the row in self->hive. */
+static status describe_change(struct hive_call *self, struct catalog_request *out)
+{
+    struct hive_value old = self->table.table, new = self->hive.table, was, is;
+    struct buf body = hive__buf(self);
+    const struct json *before, *after;
+
+    TRY(take_apart(self, old, &before, &was));
+    TRY(take_apart(self, new, &after, &is));
+    buf_printf(&body, "{\"updates\":[{\"action\":\"%s\"}",
+               hive_equal(was, is) && !self->hive.cascades ? CATALOG_HIVE_STATISTICS
+                                                           : CATALOG_HIVE_ALTER);
+    catalog_hive_property_updates(before, after, &body);
+    if (!str_eq(hive_location(old), hive_location(new))) {
+        buf_str(&body, STR(",{\"action\":\"set-location\",\"location\":"));
+        json_write_string(&body, hive_location(new));
+        buf_byte(&body, '}');
+    }
+    buf_str(&body, STR("]}"));
+    *out = hive__request(self, CATALOG_TABLE_COMMIT);
+    out->hive = &self->hive;
+    return hive__parse(self, &body, &out->body);
+}
+
+static status rename_found(struct hive_call *self, const struct catalog_hive_table *to)
+{
+    struct catalog_request request = hive__request(
+        self, self->table.object == CATALOG_HIVE_VIEW ? CATALOG_VIEW_RENAME : CATALOG_TABLE_RENAME);
+    const struct catalog_ident destination = {&to->database, 1, to->name};
+    struct buf body = hive__buf(self);
+    struct json_writer w;
+
+    json_writer_init(&w, &body);
+    jw_object(&w);
+    for (int i = 0; i < 2; i++) {
+        jw_key(&w, i == 0 ? "source" : "destination");
+        jw_object(&w);
+        catalog_ident_write(&w, i == 0 ? &request.ident : &destination, "name");
+        jw_end(&w);
+    }
+    jw_end(&w);
+    TRY(hive__parse(self, &body, &request.body));
+    request.hive = self->table.object == CATALOG_HIVE_OWN ? &self->hive : NULL;
+    status result = hive__submit(self, &request);
+    if (result.code == STATUS_ALREADY_EXISTS) { /* Iceberg's client looks for these words */
+        diag_reset(self->diag);
+        return THROW(self, 'O', "new table %.*s.%.*s already exists", STR_ARG(to->database),
+                     STR_ARG(to->name));
+    }
+    TRY(result);
+    self->table.database = to->database;
+    self->table.name = to->name;
+    /* Another try would not find the old name. So from here on the call has the new one. */
+    self->arguments['d' - 'a'] = hive_field(hive__argument(self, 'o'), TABLE_DATABASE, HIVE_TEXT);
+    self->arguments['t' - 'a'] = hive_field(hive__argument(self, 'o'), TABLE_NAME, HIVE_TEXT);
+    return OK;
+}
+
+static status make_partition_folder(void *user, const struct catalog_hive_partition *partition)
+{
+    struct buf location = hive__buf(user);
+
+    catalog_hive_write_location(&location, partition);
+    hive__make_folder(user, buf_view(&location));
+    return OK;
+}
+
+/* Spark expects a managed table at the usual folder of its new name, and reads there from then on. */
+static status choose_location(struct hive_call *self, struct hive_value table,
+                              const struct catalog_hive_table *to, struct str *out)
+{
+    const struct catalog_hive_table from = self->table;
+    struct str old = hive_location(from.table), usual;
+    struct hive_files there;
+
+    TRY(hive__spell(self, hive_is_view(table) ? STR("") : hive_location(table), out));
+    if (out->size == 0 && !hive_is_view(table))
+        *out = old;
+    if (to == NULL || !str_eq(*out, old) ||
+        !str_is(hive_text(from.table, TABLE_TYPE), "MANAGED_TABLE"))
+        return OK;
+    TRY(usual_folder(self, &usual));
+    struct str path =
+        hive_lookup(hive_field(hive_field(hive_field(table, TABLE_STORAGE, HIVE_STRUCT),
+                                          STORAGE_SERDE, HIVE_STRUCT),
+                               SERDE_PARAMETERS, HIVE_MAP),
+                    "path");
+    TRY(hive__spell(self, path, &path));
+    self->table = *to;
+    status result = str_eq(usual, old) ? usual_folder(self, out) : OK;
+    self->table = from;
+    TRY(result);
+    if (path.size > 0 && !str_eq(path, old))
+        *out = path;
+    self->hive.moves = !str_eq(*out, old);
+    if (self->hive.moves)
+        TRY(hive__list_files(self, *out, &there));
+    return !self->hive.moves || there.entries.size == 0
+               ? OK
+               : THROW(self, 'O', "New location for this table already exists: %.*s",
+                       STR_ARG(str_cut(*out, 300)));
+}
+
+static status alter_own(struct hive_call *self, struct hive_value table,
+                        const struct catalog_hive_table *to)
+{
+    const struct hive_value old = self->table.table;
+    struct str key = arena_copy(self->arena, setting(self, "expected_parameter_key")), location;
+    struct str expected = setting(self, "expected_parameter_value");
+    struct catalog_request request;
+    struct hive_filter all = {.root = NULL};
+
+    if (hive_format_of(table) != HIVE_OWN_FORMAT)
+        return THROW(self, 'O', "To make a Hive table an Iceberg table, run: tarn table adopt");
+    if (key.size > 0 && expected.data != NULL && !str_eq(hive_parameter(old, key.data), expected))
+        return hive__modified(self, key, hive_parameter(old, key.data), expected);
+    TRY(check_table(self, table));
+    TRY(check_keys(self, table));
+    self->hive.id = self->table.id;
+    self->hive.seen = old.bytes;
+    self->hive.cascades = hive__flag(self, 'k') || property_is_true(setting(self, "CASCADE"));
+    TRY(choose_location(self, table, to, &location));
+    TRY(write_row(self, table, location, hive_number(old, TABLE_CREATED, 0)));
+    TRY(describe_change(self, &request));
+    if (to != NULL) {
+        TRY(hive__try(self, &request));
+        TRY(rename_found(self, to));
+        request.ident.name = to->name;
+    }
+    if (!self->hive.moves)
+        return hive_equal(old, self->hive.table) && !self->hive.cascades
+                   ? OK
+                   : hive__submit(self, &request);
+    TRY(hive__submit_move(self, &request, hive_location(old), location));
+    if (!self->hive.shares_files)
+        hive__remove_folder(self, hive_location(old), STR(""));
+    return catalog_hive_scan(&self->context, &self->table, &all, make_partition_folder, self);
+}
+
+status hive__alter_table(struct hive_call *self)
+{
+    struct hive_value table = hive__argument(self, 'o');
+    struct str catalog = hive_text(table, TABLE_CATALOG);
+
+    TRY(hive__take_names(self));
+    TRY(check_name(self, table));
+    TRY(hive__find(self, CATALOG_TABLE_LOAD));
+    struct catalog_hive_table to = self->table;
+    to.database = hive_normal_name(self->arena, hive_text(table, TABLE_DATABASE));
+    to.name = hive_normal_name(self->arena, hive_text(table, TABLE_NAME));
+    if (to.database.data == NULL || to.name.data == NULL)
+        return hive__no_memory(self);
+    if (catalog.size > 0 && !str_eq_nocase(catalog, to.catalog))
+        return THROW(self, 'O', "Tables cannot be moved between catalogs");
+    bool renames = !str_eq(to.database, self->table.database) || !str_eq(to.name, self->table.name);
+    if (renames) {
+        const struct catalog_hive_table from = self->table;
+        self->table = to;
+        TRY(hive__make_default(self));
+        self->table = from;
+    }
+    if (self->table.object == CATALOG_HIVE_OWN)
+        return alter_own(self, table, renames ? &to : NULL);
+    bool expects = str_is(setting(self, "expected_parameter_key"), HIVE_METADATA_LOCATION);
+    TRY(hive__alter_iceberg(
+        self, table, expects ? setting(self, "expected_parameter_value") : STR(""), renames));
+    return renames ? rename_found(self, &to) : OK;
+}

@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * claims_hive.c - the locations of Hive tables (claims.h).
+ */
+#include "state/catalog/claims_internal.h"
+#include "state/catalog/table/table.h"
+#include "table/delta/properties.h"
+
+/* A pointer to a Delta or Hudi table is how some engines come to know it. */
+static status check_neighbours(struct catalog_context *context, uint32_t warehouse, struct str path,
+                               bool owns_files, const char **out)
+{
+    struct claims_search search = {context, warehouse, CLAIMS_TABLES | CLAIMS_GUESTS, .max = 64};
+
+    TRY(claims__look_up(&search, path));
+    TRY(claims__look_down(&search, path));
+    for (size_t i = 0; i < search.count; i++) {
+        struct key key = claims__own_key(warehouse, search.found[i].id, path);
+        struct table_header header;
+        struct str row;
+        bool is_same = false;
+        TRY(kv_get(context->view, key_str(&key), context->diag, &row, &is_same));
+        TRY(table__header_get(context->view, context->arena, warehouse, search.found[i].id,
+                              context->diag, &header));
+        if (!table__is_followed(&header) &&
+            (owns_files || !is_same || header.delta_mode == DELTA_OFF))
+            *out = "an Iceberg table lies there, in it or around it";
+    }
+    return OK;
+}
+
+status claims__take_for_hive(struct catalog_context *context,
+                             const struct catalog_warehouse *warehouse, uint64_t id,
+                             struct str location, bool owns_files)
+{
+    const struct claims_owner owner = {id, .is_hive = true};
+    const char *why_not = NULL;
+    struct str path;
+
+    if (catalog_file_is_elsewhere(context->arena, warehouse, location))
+        return !owns_files
+                   ? OK
+                   : FAIL(context->diag, ILLEGAL_ARGUMENT,
+                          "A managed table cannot lie at %.*s: tarn deletes files only in its "
+                          "warehouse %.*s. Give the table or its database a location there, or "
+                          "make the table external",
+                          STR_ARG(str_cut(location, 150)),
+                          STR_ARG(str_cut(warehouse->location, 150)));
+    TRY(claims__path(context, warehouse, location, &path));
+    if (path.size == 0)
+        why_not = "it is the folder of the warehouse";
+    else if (!warehouse->shares_locations)
+        TRY(check_neighbours(context, warehouse->id, path, owns_files, &why_not));
+    if (why_not == NULL)
+        TRY(claims__guard_location(context, warehouse, owner, path, context->guard.may_locate,
+                                   &why_not));
+    if (why_not != NULL)
+        return FAIL(context->diag, ILLEGAL_ARGUMENT, "The location %.*s is taken: %s",
+                    STR_ARG(str_cut(location, 200)), why_not);
+    return claims__put(context, warehouse->id, owner, path);
+}
+
+status claims__is_shared(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                         uint64_t id, struct str folder, bool is_partition, bool *out)
+{
+    const unsigned others = CLAIMS_TABLES | CLAIMS_VIEWS | CLAIMS_GUESTS | CLAIMS_GRAVES;
+    struct claims_search search = {context, warehouse->id, others, id, .max = 1};
+    struct str path;
+
+    *out = false;
+    if (catalog_file_is_elsewhere(context->arena, warehouse, folder))
+        return OK;
+    TRY(catalog_file_check(context->arena, warehouse, folder, "The location", context->diag,
+                           &path));
+    path = str_from_pos(path, warehouse->location.size);
+    search.lists |= is_partition ? 0 : CLAIMS_HIVE;
+    TRY(claims__look_up(&search, path));
+    search.lists |= CLAIMS_HIVE;
+    TRY(claims__look_at(&search, path));
+    TRY(claims__look_down(&search, path));
+    *out = search.count > 0;
+    return OK;
+}

@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * hive.h - what the Hive Metastore's API adds to the catalog (docs/hive.md): Hive tables with their
+ * partitions, commits that name a finished metadata file, and locks.
+ *
+ * Such a request is one of Iceberg's with a struct catalog_hive beside it. Its body says in
+ * Iceberg's words what it does, so grants, audit and events need no rules of their own. The caller
+ * decides from a snapshot. The evaluation only checks that what the caller saw still holds.
+ */
+#include "state/catalog/catalog.h"
+#include "table/hive/filter.h"
+#include "table/hive/structs.h"
+
+/* Updates in the body of a change to a Hive table. */
+#define CATALOG_HIVE_ALTER "x-alter-hive-table"
+#define CATALOG_HIVE_STATISTICS "x-set-hive-statistics"
+#define CATALOG_HIVE_ADD "x-add-partitions"
+#define CATALOG_HIVE_REMOVE "x-remove-partitions"
+#define CATALOG_HIVE_PLACE "x-use-location" /* of a partition outside its table's folder */
+
+enum catalog_hive_kind {
+    CATALOG_HIVE_TABLE,    /* creates, changes, renames or drops a Hive table */
+    CATALOG_HIVE_CREATION, /* registers a file that lies in its new table, and needs no `locate` */
+    CATALOG_HIVE_FILE,     /* commits a table or view, whose version is the client's file */
+    CATALOG_HIVE_ADOPTION  /* registers an Iceberg table in place of a Hive table */
+};
+
+struct catalog_hive_change {
+    struct str name;
+    struct str before;           /* the partition's location; data == NULL: it must not exist */
+    struct hive_value partition; /* absent: it is dropped */
+    struct str location;         /* empty: it has none */
+    bool loses_files;            /* the caller will delete the files in `before` */
+};
+
+struct catalog_hive {
+    enum catalog_hive_kind kind;
+    uint64_t id; /* of the object that the caller saw */
+    /* A Hive table's row as the caller saw it; its location, if only partitions change; the
+     * metadata location of a table or view. */
+    struct str seen;
+    uint64_t seen_version; /* for an adoption */
+
+    struct hive_value table; /* its new row; absent: it stays */
+    bool moves;              /* the caller has copied its files to the new location */
+    bool cascades;           /* the partitions get its columns */
+    const struct catalog_hive_change *changes;
+    size_t change_count;
+
+    struct str file; /* as the client spells it */
+    const struct json *metadata;
+    const struct json **log; /* new entries of the snapshot log */
+    size_t log_count;
+    bool replaces_log;
+
+    /* Results. */
+    bool is_stale;     /* why it has failed: the caller must look again */
+    bool shares_files; /* another object may have files in the folder that the table has left */
+};
+
+/* --- names.c --- */
+
+enum catalog_hive_object {
+    CATALOG_HIVE_NONE,
+    CATALOG_HIVE_OWN,
+    CATALOG_HIVE_ICEBERG,
+    CATALOG_HIVE_VIEW
+};
+
+struct catalog_hive_table {
+    uint32_t warehouse;
+    struct str catalog, database, name;
+    enum catalog_hive_object object;
+    uint64_t id;
+    struct hive_value table; /* of CATALOG_HIVE_OWN: without its names; borrowed from the reader */
+    uint64_t storage_id;     /* the last storage that a partition has needed */
+    struct str storage;
+};
+
+/* Finds what has the names that `table` has. A missing database is no failure. */
+status catalog_hive_find(struct catalog_context *context, struct catalog_hive_table *table);
+/* Rises with each change of a Hive table or its partitions. */
+status catalog_hive_version(struct catalog_context *context, const struct catalog_hive_table *table,
+                            uint64_t *out);
+
+struct catalog_hive_name {
+    struct str name;
+    enum catalog_hive_object object;
+    uint64_t id;
+};
+/* Sorts such names, and keeps each once. */
+void catalog_hive_sort(struct buf *names);
+/* Appends the databases (`database` empty) or the tables and views of one, as far as Hive can name
+ * them and their filter shows them, in order. NO_SUCH_NAMESPACE. */
+status catalog_hive_list(struct catalog_context *context, uint32_t warehouse, struct str database,
+                         struct catalog_filter *tables, struct catalog_filter *views,
+                         struct buf *out);
+/* The folder for a new Hive table: <namespace>/<name>, with a uuid if that is taken. */
+status catalog_hive_default_folder(struct catalog_context *context,
+                                   const struct catalog_warehouse *warehouse, struct str folder,
+                                   struct str *out);
+
+/* --- partitions_read.c --- */
+
+/* All is borrowed from the reader. */
+struct catalog_hive_partition {
+    struct str name;
+    struct str fields;  /* of Thrift's struct, without its table and storage */
+    struct str storage; /* fields, without the location */
+    struct str base, path;
+};
+
+/* CANCELLED without a message ends the scan, which then succeeds. */
+typedef status catalog_hive_visit(void *context, const struct catalog_hive_partition *partition);
+/* In the order of their names. INVALID: the filter costs too much. */
+status catalog_hive_scan(struct catalog_context *context, struct catalog_hive_table *table,
+                         struct hive_filter *filter, catalog_hive_visit *visit, void *user);
+status catalog_hive_partition(struct catalog_context *context, struct catalog_hive_table *table,
+                              struct str name, struct catalog_hive_partition *out, bool *out_found);
+/* Appends nothing if it has no location. */
+void catalog_hive_write_location(struct buf *out, const struct catalog_hive_partition *partition);
+/* The fields and the end of Thrift's struct. */
+void catalog_hive_write_partition(struct buf *out, const struct catalog_hive_table *table,
+                                  const struct catalog_hive_partition *partition);
+
+/* --- difference.c --- */
+
+/* Writes the commit that turns the metadata `before` into hive->metadata, and sets the members of
+ * `hive` for the snapshot log. ILLEGAL_ARGUMENT: no update makes such a change. */
+status catalog_hive_table_commit(struct catalog_context *context, const struct json *before,
+                                 struct catalog_hive *hive, struct buf *out);
+status catalog_hive_view_commit(struct catalog_context *context, const struct json *before,
+                                const struct catalog_hive *hive, struct buf *out);
+/* Appends updates, each after a comma, that turn one object of properties into the other. */
+void catalog_hive_property_updates(const struct json *before, const struct json *after,
+                                   struct buf *out);
+
+/* --- versions.c --- */
+
+/* A table or view of Iceberg's, as much as Hive's struct has of it. In the arena. */
+struct catalog_hive_summary {
+    struct str location, metadata_location, sql;
+    const struct json *schema, *properties;
+    bool has_delta_log, is_followed;
+    bool is_in_outbox; /* its metadata file may not exist yet */
+};
+status catalog_hive_summarize(struct catalog_context *context,
+                              const struct catalog_hive_table *table,
+                              struct catalog_hive_summary *out);
+/* Whether the file is in the table's metadata log. */
+status catalog_hive_had_file(struct catalog_context *context,
+                             const struct catalog_hive_table *table, struct str file, bool *out);

@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * hive_internal.h - where the rest of the catalog calls this folder, and what its files share.
+ *
+ * A Hive table has an id like any table, so grants, conditions and drop jobs treat it as one. Its
+ * name is a row of another kind, which Iceberg's API does not see. Its rows, below T <id>:
+ *
+ *   H            Thrift's Table without its names        p      its parameters, as JSON
+ *   V            u64le: its version
+ *   P <name>     a partition: {storage u64le, name text (empty unless the key has only a hash of
+ *                it), path text, Thrift's fields}
+ *   S <u64>      a storage that partitions share: {base text, Thrift's fields without location}
+ *   N <u64>      u64le: how many partitions have it
+ *
+ * A partition lies at `path` if it has no base, at base/name if it has no path, and else at
+ * base/path. So a table moves by a change of its few storages.
+ */
+#include "state/catalog/hive/hive.h"
+#include "state/catalog/operations.h"
+
+struct table_edit;
+
+/* --- tables.c --- */
+
+OPERATION(hive__operate);
+/* Removes the Hive table that a registration replaces. */
+status hive__give_way(struct catalog_context *context, const struct catalog__place *place);
+/* COMMIT_FAILED, which makes the caller look again. */
+status hive__stale(struct catalog_context *context);
+
+/* --- names.c --- */
+
+status hive__get_number(struct catalog_context *context, const struct key *key, uint64_t *out);
+/* 0 deletes the row. */
+status hive__put_number(struct catalog_context *context, const struct key *key, uint64_t number);
+
+/* --- partitions_read.c --- */
+
+struct key hive__partition_key(const struct catalog_hive_table *table, struct str name);
+struct key hive__storage_key(const struct catalog_hive_table *table, enum key_part part,
+                             uint64_t id);
+
+/* --- partitions.c --- */
+
+status hive__change_partitions(struct catalog_context *context,
+                               const struct catalog_warehouse *warehouse,
+                               struct catalog_hive_table *table);
+/* Gives the partitions the location or the columns of context->hive->table. */
+status hive__follow_table(struct catalog_context *context, const struct catalog_hive_table *table);
+
+/* --- versions.c: a commit of an Iceberg table, with or without a file of the client --- */
+
+/* Before the updates. */
+status hive__begin(struct table_edit *edit);
+/* After them. */
+status hive__take_file(struct table_edit *edit);
+
+/* --- locks.c --- */
+
+/* HELD while a client of Hive's API has just locked the table's name. */
+status hive__wait_for_lock(struct catalog_context *context, const struct catalog__place *place);

@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * partitions.c - writes the partitions of a Hive table, and the storages that they share.
+ *
+ * P1  A storage has its row while a partition has it. Its id is the first one from the hash of its
+ *     bytes on that is free or has these bytes.
+ */
+#include "state/catalog/claims.h"
+#include "state/catalog/hive/hive_internal.h"
+
+struct writer {
+    struct catalog_context *context;
+    struct catalog_hive_table *table;
+    struct buf storage, row;
+};
+
+static status count_users(struct writer *writer, uint64_t id, int more)
+{
+    struct catalog_context *context = writer->context;
+    struct key key = hive__storage_key(writer->table, PART_HIVE_USERS, id);
+    uint64_t count = 0;
+
+    TRY(hive__get_number(context, &key, &count));
+    count += (uint64_t)(int64_t)more;
+    TRY(hive__put_number(context, &key, count));
+    key = hive__storage_key(writer->table, PART_HIVE_STORAGE, id);
+    return count > 0 ? OK : kv_delete(context->batch, key_str(&key), context->diag);
+}
+
+/* P1 */
+static status use_storage(struct writer *writer, uint64_t *out)
+{
+    struct catalog_context *context = writer->context;
+    struct str bytes = buf_view(&writer->storage), there;
+    bool found = false;
+
+    TRY(buf_finish(&writer->storage, "the storage of a partition", context->diag));
+    for (*out = hash128(bytes, writer->table->id).low;; ++*out) {
+        struct key key = hive__storage_key(writer->table, PART_HIVE_STORAGE, *out);
+        TRY(kv_get(context->view, key_str(&key), context->diag, &there, &found));
+        if (!found)
+            TRY(kv_put(context->batch, key_str(&key), bytes, context->diag));
+        if (!found || str_eq(there, bytes))
+            return count_users(writer, *out, 1);
+    }
+}
+
+/* What follows `folder` and a slash; data == NULL: the location is not inside it. */
+static struct str inside(struct str location, struct str folder)
+{
+    bool is_inside = folder.size > 0 && location.size > folder.size + 1 &&
+                     str_starts(location, folder) && location.data[folder.size] == '/';
+
+    return is_inside ? str_from_pos(location, folder.size + 1) : (struct str){NULL, 0};
+}
+
+static void split(struct str location, struct str table, struct str name, struct str *out_base,
+                  struct str *out_path)
+{
+    struct str before =
+        str_slice(location, 0, location.size - u64_min(location.size, name.size + 1));
+
+    *out_base = *out_path = STR("");
+    if (str_eq(inside(location, before), name)) {
+        *out_base = before;
+    } else if (inside(location, table).data != NULL) {
+        *out_base = table;
+        *out_path = inside(location, table);
+    } else {
+        *out_path = location;
+    }
+}
+
+static status put_partition(struct writer *writer, const struct catalog_hive_change *change,
+                            const struct key *key)
+{
+    struct hive_value storage = hive_field(change->partition, PARTITION_STORAGE, HIVE_STRUCT);
+    struct str base, path;
+    uint64_t id = 0;
+
+    split(change->location, hive_location(writer->table->table), change->name, &base, &path);
+    buf_clear(&writer->storage);
+    buf_text(&writer->storage, base);
+    hive_put_fields(&writer->storage, storage, HIVE_BIT(STORAGE_LOCATION));
+    TRY(use_storage(writer, &id));
+    buf_clear(&writer->row);
+    buf_u64le(&writer->row, id);
+    buf_text(&writer->row, change->name.size > KEY_NAME_MAX ? change->name : STR(""));
+    buf_text(&writer->row, path);
+    hive_put_fields(&writer->row, change->partition,
+                    HIVE_BIT(PARTITION_DATABASE) | HIVE_BIT(PARTITION_TABLE) |
+                        HIVE_BIT(PARTITION_CATALOG) | HIVE_BIT(PARTITION_STORAGE));
+    return rows__put(writer->context, key, &writer->row);
+}
+
+static status change_one(struct writer *writer, const struct catalog_warehouse *warehouse,
+                         const struct catalog_hive_change *change)
+{
+    struct catalog_context *context = writer->context;
+    struct key key = hive__partition_key(writer->table, change->name);
+    struct catalog_hive_partition old;
+    bool found = false, is_shared = false;
+
+    writer->table->storage.data = NULL; /* an earlier change may have deleted it */
+    TRY(catalog_hive_partition(context, writer->table, change->name, &old, &found));
+    uint64_t old_storage = writer->table->storage_id;
+    buf_clear(&writer->row);
+    if (found)
+        catalog_hive_write_location(&writer->row, &old);
+    if (found != (change->before.data != NULL) || !str_eq(buf_view(&writer->row), change->before))
+        return hive__stale(context);
+    if (change->loses_files)
+        TRY(claims__is_shared(context, warehouse, writer->table->id, change->before, true,
+                              &is_shared));
+    if (is_shared)
+        return FAIL(context->diag, INVALID,
+                    "Another table has files in the folder of the partition %.*s: drop that table "
+                    "first, or make this one external",
+                    STR_ARG(str_cut(change->name, 200)));
+    TRY(change->partition.type == HIVE_ABSENT
+            ? kv_delete(context->batch, key_str(&key), context->diag)
+            : put_partition(writer, change, &key));
+    return found ? count_users(writer, old_storage, -1) : OK;
+}
+
+status hive__change_partitions(struct catalog_context *context,
+                               const struct catalog_warehouse *warehouse,
+                               struct catalog_hive_table *table)
+{
+    struct writer writer = {context, table, rows__buf(context), rows__buf(context)};
+
+    for (size_t i = 0; i < context->hive->change_count; i++)
+        TRY(change_one(&writer, warehouse, &context->hive->changes[i]));
+    return OK;
+}
+
+static void write_followed(const struct catalog_hive *hive, struct str from, struct str row,
+                           struct buf *out)
+{
+    struct cursor in = cursor_of(row);
+    struct str base = cursor_text(&in), to = hive_location(hive->table);
+    struct hive_value fields = hive_struct_of(cursor_bytes(&in, cursor_left(&in)));
+    struct hive_value storage = hive_field(hive->table, TABLE_STORAGE, HIVE_STRUCT);
+    bool moves = hive->moves && (str_eq(base, from) || inside(base, from).data != NULL);
+
+    buf_varint(out, moves ? to.size + base.size - from.size : base.size);
+    buf_str(out, moves ? to : STR(""));
+    buf_str(out, str_from_pos(base, moves ? from.size : 0));
+    hive_put_value(out, STORAGE_COLUMNS,
+                   hive_field(hive->cascades ? storage : fields, STORAGE_COLUMNS, HIVE_LIST));
+    hive_put_fields(out, fields, HIVE_BIT(STORAGE_COLUMNS));
+}
+
+status hive__follow_table(struct catalog_context *context, const struct catalog_hive_table *table)
+{
+    struct key prefix = key_part(table->warehouse, KEY_TABLE, table->id, PART_HIVE_STORAGE);
+    struct buf row = rows__buf(context);
+    struct kv_cursor *cursor = NULL;
+    status result = OK;
+
+    TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
+    for (;;) {
+        struct str key, value;
+        bool found = false;
+        TRY_OUT(result, kv_next(cursor, context->diag, &key, &value, &found));
+        if (!found)
+            break;
+        struct key same =
+            hive__storage_key(table, PART_HIVE_STORAGE, key_read_u64(key, prefix.size));
+        buf_clear(&row);
+        write_followed(context->hive, hive_location(table->table), value, &row);
+        TRY_OUT(result, rows__put(context, &same, &row));
+    }
+out:
+    kv_close(cursor);
+    return result;
+}

@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * structs.h - the Metastore's structs: the ids of their fields, and what a table says about itself.
+ *
+ * Spec: hive_metastore.thrift in https://github.com/apache/hive (standalone-metastore)
+ */
+#include "table/hive/binary.h"
+
+enum {
+    DATABASE_NAME = 1,
+    DATABASE_DESCRIPTION,
+    DATABASE_LOCATION,
+    DATABASE_PARAMETERS,
+    DATABASE_OWNER = 6,
+    DATABASE_OWNER_TYPE,
+    DATABASE_CATALOG,
+    DATABASE_CREATED,
+    DATABASE_MANAGED_LOCATION,
+    DATABASE_TYPE
+};
+enum {
+    TABLE_NAME = 1,
+    TABLE_DATABASE,
+    TABLE_OWNER,
+    TABLE_CREATED,
+    TABLE_ACCESSED,
+    TABLE_RETENTION,
+    TABLE_STORAGE,
+    TABLE_KEYS,
+    TABLE_PARAMETERS,
+    TABLE_VIEW_TEXT,
+    TABLE_VIEW_EXPANDED,
+    TABLE_TYPE,
+    TABLE_PRIVILEGES,
+    TABLE_TEMPORARY,
+    TABLE_REWRITES,
+    TABLE_CATALOG = 17,
+    TABLE_OWNER_TYPE,
+    TABLE_WRITE_ID,
+    TABLE_STATISTICS = 21,
+    TABLE_ID = 25
+};
+enum {
+    STORAGE_COLUMNS = 1,
+    STORAGE_LOCATION,
+    STORAGE_INPUT_FORMAT,
+    STORAGE_OUTPUT_FORMAT,
+    STORAGE_COMPRESSED,
+    STORAGE_BUCKETS,
+    STORAGE_SERDE,
+    STORAGE_BUCKET_COLUMNS,
+    STORAGE_SORT_COLUMNS,
+    STORAGE_PARAMETERS,
+    STORAGE_SKEW,
+    STORAGE_HAS_SUBFOLDERS
+};
+enum { SERDE_NAME = 1, SERDE_LIBRARY, SERDE_PARAMETERS };
+enum { COLUMN_NAME = 1, COLUMN_TYPE, COLUMN_COMMENT };
+enum {
+    PARTITION_VALUES = 1,
+    PARTITION_DATABASE,
+    PARTITION_TABLE,
+    PARTITION_CREATED,
+    PARTITION_ACCESSED,
+    PARTITION_STORAGE,
+    PARTITION_PARAMETERS,
+    PARTITION_PRIVILEGES,
+    PARTITION_CATALOG,
+    PARTITION_WRITE_ID,
+    PARTITION_STATISTICS = 12
+};
+
+#define HIVE_CATALOG "hive" /* the name of a Metastore's first catalog */
+#define HIVE_DEFAULT_DATABASE "default"
+#define HIVE_METADATA_LOCATION "metadata_location"
+#define HIVE_PREVIOUS_LOCATION "previous_metadata_location"
+#define HIVE_CHANGE_TIME "transient_lastDdlTime"
+
+enum hive_format { HIVE_OWN_FORMAT, HIVE_ICEBERG_TABLE, HIVE_ICEBERG_VIEW };
+enum hive_format hive_format_of(struct hive_value table);
+
+/* data == NULL: the table has none. */
+struct str hive_parameter(struct hive_value table, const char *name);
+struct str hive_location(struct hive_value table);
+bool hive_is_view(struct hive_value table);
+/* Whether its files go when it is dropped. */
+bool hive_owns_files(struct hive_value table);
+/* Whether engines set the parameter whenever they write rows. */
+bool hive_is_statistic(struct str parameter);
+
+/* Writes a field with a StorageDescriptor, with all members that Hive's server always sends.
+ * `location` replaces that of `from`; with data == NULL it has none. */
+void hive_put_storage(struct buf *out, int id, struct hive_value from, struct str location);
+/* Writes a field with a list of columns, whose names become lower case. */
+void hive_put_columns(struct buf *out, int id, struct hive_value columns);
+/* Writes a field with the map, in which `key` has the value; with data == NULL it is left out. */
+void hive_put_map_with(struct buf *out, int id, struct hive_value map, const char *key,
+                       struct str value);
+/* Writes a field with a map of parameters that has a time of its last change. */
+void hive_put_parameters(struct buf *out, int id, struct hive_value map, int64_t now_s);
+/* Why Hive's readers could not use the storage; NULL: they can. */
+const char *hive_storage_defect(struct hive_value storage);
