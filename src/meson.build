@@ -4,6 +4,7 @@ foreach folder : [
   'base',
   'table/schema', 'table/avro', 'table/iceberg', 'table/scan', 'table/parquet', 'table/writer',
   'table/delta',
+  'table/hudi',
   'table/hive',
   'state/kv', 'state/catalog', 'state/etcd', 'state/jobs', 'state/pipelines', 'state/access',
   'state/command',

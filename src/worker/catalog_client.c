@@ -148,6 +148,18 @@ status remote_call(struct remote *remote, const char *method, struct str path, s
     return remote_send(remote, &request, arena, diag, out);
 }
 
+status remote_post_thrift(struct remote *remote, struct str message, struct arena *arena,
+                          struct diag *diag, struct remote_reply *out)
+{
+    const struct remote_request request = {.method = "POST", .body = message};
+    struct str url =
+        arena_printf(arena, "%.*s/metastore%.*s", STR_ARG(remote->uri), STR_ARG(remote->prefix));
+    if (url.data == NULL)
+        return FAIL(diag, NOMEM, "could not ask the catalog: memory is exhausted");
+    return call_url(remote, url.data, STR("application/x-thrift"), remote_token(remote, arena),
+                    &request, arena, diag, out);
+}
+
 status remote_manage(struct remote *remote, const char *method, struct str path, struct str body,
                      struct arena *arena, struct diag *diag, struct remote_reply *out)
 {

@@ -91,6 +91,9 @@ status remote_send(struct remote *remote, const struct remote_request *request, 
                    struct diag *diag, struct remote_reply *out);
 status remote_call(struct remote *remote, const char *method, struct str path, struct str body,
                    struct arena *arena, struct diag *diag, struct remote_reply *out);
+/* Sends a message of Thrift to the Metastore's API for the warehouse. */
+status remote_post_thrift(struct remote *remote, struct str message, struct arena *arena,
+                          struct diag *diag, struct remote_reply *out);
 /* Sends a request to the management API; an answer other than 2xx is a failure. */
 status remote_manage(struct remote *remote, const char *method, struct str path, struct str body,
                      struct arena *arena, struct diag *diag, struct remote_reply *out);

@@ -18,8 +18,14 @@
 
 #include <stdio.h>
 
-/* The end of a Delta table's location in a plan. The server makes its metadata file. */
+/* The ends of the locations of Delta and Hudi tables in a plan. The server makes their metadata
+ * files. */
 #define IMPORT_DELTA_LOG "/_delta_log"
+#define IMPORT_HUDI_FOLDER "/.hoodie"
+static inline bool import_is_of_log(struct str location)
+{
+    return str_ends(location, STR(IMPORT_DELTA_LOG)) || str_ends(location, STR(IMPORT_HUDI_FOLDER));
+}
 
 /* --- the plan --- */
 
@@ -32,16 +38,18 @@ enum import_outcome {
     IMPORT_RESUMED,  /* done by an earlier run, according to the --resume file */
     IMPORT_DIFFERENT,
     IMPORT_FAILED,
+    IMPORT_LEFT, /* tarn has no such objects */
     IMPORT_OUTCOMES
 };
 
 struct import_item {
     enum catalog_object kind;
     enum import_outcome outcome;
-    struct str source;   /* name in the source */
-    struct str target;   /* name in the other catalog */
-    struct str location; /* metadata file; empty: the source is asked for it later */
-    struct str reason;   /* of FAILED and DIFFERENT */
+    struct str source;     /* name in the source */
+    struct str target;     /* name in the other catalog */
+    struct str location;   /* metadata file; empty: the source is asked for it later */
+    struct str reason;     /* of FAILED, DIFFERENT and LEFT; else what was changed on the way */
+    const char *kind_name; /* NULL: that of `kind` */
 };
 struct import_namespace {
     struct str target;
@@ -64,6 +72,7 @@ struct import_plan {
     size_t exclude_count;
     size_t left_out;    /* objects that --only and --exclude left out */
     struct str read_as; /* what the columns of a list were taken for; empty: no list */
+    const char *never;  /* what the source may have, and no item tells of; may be NULL */
 };
 /* Adds an object unless the patterns leave it out. `location` may be empty. `reason`: why the
  * object cannot be imported; empty: it can. Texts are copied. */
@@ -98,6 +107,8 @@ bool import_metadata_version(struct str name, bool *out_hadoop, uint64_t *out);
 /* import_rest.c: everything that another catalog lists. It is asked for the metadata files
  * later. */
 status import_from_rest(struct import_plan *plan, struct remote *remote, struct diag *diag);
+/* import_hive.c: the databases and tables of a Hive Metastore. It is asked for each table later. */
+status import_from_hive(struct import_plan *plan, const char *address, struct diag *diag);
 
 /* --- import_run.c --- */
 
@@ -107,8 +118,10 @@ bool import_same_place(struct str a, struct str b);
 struct import_run {
     struct cli *cli;
     struct import_plan *plan;
-    struct remote *source; /* NULL: every item has its location */
-    struct remote *target; /* NULL: none; only locations are found, for a list */
+    struct remote *source;     /* NULL: every item has its location */
+    struct remote *target;     /* NULL: none; only locations are found, for a list */
+    const char *hive;          /* the address of a Metastore, in place of `source`; may be NULL */
+    _Atomic size_t partitions; /* of Hive tables that were read */
     size_t parallel;
     bool overwrite;
     bool dry_run;

@@ -3,8 +3,8 @@
  * import_folder.c - a plan from a tree of folders: ROOT/sales.db/orders/metadata/... is the table
  * sales.orders, with its newest metadata file (import_newest.c).
  *
- * A table is a folder with a sub-folder "metadata" that holds metadata files, or with a Delta log;
- * folders below it are not searched. Symbolic links are not followed. Hive's ending ".db" is
+ * A table is a folder with a sub-folder "metadata" that holds metadata files, with a Delta log or
+ * with Hudi's timeline; folders below it are not searched. Symbolic links are not followed. Hive's ending ".db" is
  * removed from the names of namespaces.
  */
 #include "cli/import/import.h"
@@ -57,10 +57,12 @@ static status look_for_table(struct tree *tree, const char *folder, struct diag 
         return FAIL(diag, NOMEM, "could not look at %s: memory is exhausted", folder);
     TRY(import_find_newest(arena, metadata, diag, &newest));
     bool has_log = is_folder(log.data + strlen("file://"));
-    *out_found = has_log || newest.file.size > 0;
+    struct str timeline = arena_printf(arena, "file://%s" IMPORT_HUDI_FOLDER, folder);
+    bool has_timeline = timeline.data != NULL && is_folder(timeline.data + strlen("file://"));
+    *out_found = has_log || has_timeline || newest.file.size > 0;
     if (!*out_found)
         return OK;
-    struct str location = log;
+    struct str location = has_timeline ? timeline : log;
     if (newest.file.size == 0)
         newest = (struct import_newest){.reason = STR(""), .kind = CATALOG_OBJECT_TABLE};
     else
@@ -71,6 +73,9 @@ static status look_for_table(struct tree *tree, const char *folder, struct diag 
         !leads_log(arena, folder, str_from_pos(location, strlen("file://"))))
         newest.reason = STR("it has Iceberg's metadata and a Delta log, and one may lag behind: "
                             "give `tarn table register` the one that its writers use");
+    if (has_timeline && (has_log || newest.file.size > 0))
+        newest.reason = STR("it has Hudi's timeline and the metadata of another format: give `tarn "
+                            "table register` the one that its writers use");
     if (tree->name.count + (tree->plan->prefix.size > 0 ? 1 : 0) < 2)
         newest.reason = STR("it lies at the root and has no namespace: give one with --prefix");
     return import_add(tree->plan, newest.kind, &tree->name, location, newest.reason, diag);
@@ -159,7 +164,7 @@ status import_from_folder(struct import_plan *plan, const char *location, struct
     if (memmem(path.data, path.size, "://", 3) != NULL)
         return FAIL(diag, NOT_IMPLEMENTED,
                     "%s: only local folders can be looked through; for an object store list the "
-                    "metadata files, or the folders _delta_log, and use --from-list",
+                    "metadata files, or the folders _delta_log and .hoodie, and use --from-list",
                     location);
     TRY(make_absolute(plan->arena, &path, diag));
     return walk(&tree, path.data, diag);

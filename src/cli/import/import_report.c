@@ -9,7 +9,13 @@ static const char *const outcome_names[IMPORT_OUTCOMES] = {
     [IMPORT_REPLACED] = "replaced",   [IMPORT_SAME] = "same",
     [IMPORT_AHEAD] = "ahead",         [IMPORT_RESUMED] = "resumed",
     [IMPORT_DIFFERENT] = "different", [IMPORT_FAILED] = "failed",
+    [IMPORT_LEFT] = "left",
 };
+
+static const char *kind_of(const struct import_item *item)
+{
+    return item->kind_name != NULL ? item->kind_name : catalog_kind_of(item->kind)->name;
+}
 
 static void print_json_report(const struct import_run *run, const size_t *counts)
 {
@@ -29,6 +35,12 @@ static void print_json_report(const struct import_run *run, const size_t *counts
         jw_key(&w, "read-as");
         jw_str(&w, plan->read_as);
     }
+    if (plan->never != NULL) {
+        jw_key(&w, "partitions");
+        jw_u64(&w, run->partitions);
+        jw_key(&w, "never-imported");
+        jw_cstr(&w, plan->never);
+    }
     for (size_t i = 0; i < IMPORT_OUTCOMES; i++) {
         jw_key(&w, outcome_names[i]);
         jw_u64(&w, counts[i]);
@@ -39,7 +51,7 @@ static void print_json_report(const struct import_run *run, const size_t *counts
         const struct import_item *item = &plan->items[i];
         jw_object(&w);
         jw_key(&w, "kind");
-        jw_cstr(&w, catalog_kind_of(item->kind)->name);
+        jw_cstr(&w, kind_of(item));
         jw_key(&w, "source");
         jw_str(&w, item->source);
         jw_key(&w, "name");
@@ -70,10 +82,10 @@ static void print_rows(const struct import_run *run)
         const struct import_item *item = &plan->items[i];
         bool is_bad = item->outcome == IMPORT_FAILED || item->outcome == IMPORT_DIFFERENT ||
                       item->outcome == IMPORT_PENDING;
-        if (!is_bad && !run->dry_run)
+        if (!is_bad && !run->dry_run && item->reason.size == 0)
             continue;
         const struct str cells[4] = {str_from(outcome_names[item->outcome]),
-                                     str_from(catalog_kind_of(item->kind)->name), item->target,
+                                     str_from(kind_of(item)), item->target,
                                      item->reason.size > 0 ? item->reason : item->location};
         table_row(&table, cells);
     }
@@ -87,12 +99,16 @@ static void print_text_report(const struct import_run *run, const char *verb, co
     if (run->plan->read_as.size > 0)
         fprintf(out, "%.*s\n", STR_ARG(run->plan->read_as));
     print_rows(run);
+    if (run->plan->never != NULL)
+        fprintf(out, "never imported: %s\n", run->plan->never);
     fprintf(out, "%s: %zu objects", run->dry_run ? "dry run" : verb, run->plan->count);
     for (size_t i = 0; i < IMPORT_OUTCOMES; i++)
         if (counts[i] > 0)
             fprintf(out, ", %zu %s", counts[i], outcome_names[i]);
     fprintf(out, "; %zu namespaces %s", run->namespaces_made,
             run->dry_run ? "to create" : "created");
+    if (run->partitions > 0)
+        fprintf(out, "; %zu partitions", (size_t)run->partitions);
     if (run->plan->left_out > 0)
         fprintf(out, "; %zu left out", run->plan->left_out);
     fputc('\n', out);

@@ -12,9 +12,12 @@
  *     seconds.
  */
 #include "base/property.h"
-#include "cli/import/import.h"
+#include "cli/client.h"
+#include "cli/import/hive.h"
 #include "io/env/wake.h"
 #include "state/catalog/ident.h"
+#include "table/delta/to_iceberg/foreign.h"
+#include "table/hudi/follow.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -42,6 +45,7 @@ struct worker {
     pthread_t thread;
     struct remote source;
     struct remote target;
+    struct hive_link hive;
     struct arena arena; /* of one item */
 };
 
@@ -76,16 +80,19 @@ static bool is_in_log(const struct json *metadata, struct str location)
     return false;
 }
 
-/* Whether the table has this Delta log. Then it is as new as the log, or soon will be. */
+/* Whether the table has this Delta log or Hudi timeline. Then it is as new as that, or soon will
+ * be. */
 static bool has_log(const struct json *metadata, struct str location)
 {
-    struct str folder = STR("");
+    const struct json *properties = json_get(metadata, "properties");
+    bool has_one = str_ends(location, STR(IMPORT_DELTA_LOG))
+                       ? property_flag(properties, DELTA_ENABLED, false)
+                       : json_get(properties, HUDI_FOLLOWED) != NULL ||
+                             json_get(properties, FOREIGN_ADOPTED) != NULL;
 
-    (void)json_as_str(json_get(metadata, "location"), &folder);
-    return str_ends(location, STR(IMPORT_DELTA_LOG)) &&
-           property_flag(json_get(metadata, "properties"), "delta-log.enabled", false) &&
-           import_same_place(folder,
-                             str_slice(location, 0, location.size - strlen(IMPORT_DELTA_LOG)));
+    return import_is_of_log(location) && has_one &&
+           import_same_place(reply_text(metadata, "location"),
+                             str_slice(location, 0, (size_t)str_rfind(location, '/')));
 }
 
 static status load(struct remote *remote, struct worker *worker, const struct name *name,
@@ -99,6 +106,13 @@ static status load(struct remote *remote, struct worker *worker, const struct na
     if (out->http != 200 && out->http != 404)
         return remote_refused(out, "GET", path, diag);
     return OK;
+}
+
+static void keep_location(struct worker *worker, struct import_item *item, struct str location)
+{
+    pthread_mutex_lock(&worker->shared->lock);
+    item->location = arena_copy(worker->shared->run->plan->arena, location);
+    pthread_mutex_unlock(&worker->shared->lock);
 }
 
 /* Asks the source for the object's metadata file. The location lives in the plan's arena. */
@@ -115,9 +129,7 @@ static status find_location(struct worker *worker, struct import_item *item, str
         return FAIL(diag, NOT_FOUND, "it is gone from the source since it was listed");
     if (!json_as_str(json_get(reply.json, "metadata-location"), &location) || location.size == 0)
         return FAIL(diag, INVALID, "the source does not say where its metadata file is");
-    pthread_mutex_lock(&worker->shared->lock);
-    item->location = arena_copy(worker->shared->run->plan->arena, location);
-    pthread_mutex_unlock(&worker->shared->lock);
+    keep_location(worker, item, location);
     return OK;
 }
 
@@ -145,7 +157,7 @@ static status send_register(struct worker *worker, const struct import_item *ite
         arena_printf(arena, "%.*s/%s",
                      STR_ARG(remote_namespace_path(&worker->target, arena, name, name->count - 1)),
                      item->kind == CATALOG_OBJECT_VIEW ? "register-view" : "register");
-    if (str_ends(item->location, STR(IMPORT_DELTA_LOG)))
+    if (import_is_of_log(item->location))
         remote_wait_long(&worker->target);
     TRY(remote_call(&worker->target, "POST", path, buf_view(&body), arena, diag, out));
     if (out->http != 200 && out->http != 409)
@@ -178,13 +190,33 @@ static status compare(struct worker *worker, const struct import_item *item,
     return OK;
 }
 
+/* *out stays PENDING for an Iceberg table or view, which is registered as any other. */
+static status take_from_hive(struct worker *worker, struct import_item *item, struct diag *diag,
+                             enum import_outcome *out, struct str *out_reason)
+{
+    struct hive_link target = {.remote = &worker->target};
+    struct hive_import import = {worker->shared->run, &worker->hive, &target,
+                                 &worker->arena,      diag,          .kind = item->kind};
+    status result = hive_import_table(&import, item->source);
+
+    keep_location(worker, item, import.location.size > 0 ? import.location : STR("-"));
+    item->kind = import.kind;
+    item->kind_name = import.kind_name;
+    *out = import.outcome;
+    *out_reason = import.reason;
+    return result;
+}
+
 static status import_one(struct worker *worker, struct import_item *item, struct diag *diag,
                          enum import_outcome *out, struct str *out_reason)
 {
     const struct import_run *run = worker->shared->run;
     struct remote_reply reply = {.http = 409};
     struct name name;
-    TRY(find_location(worker, item, diag));
+    TRY(run->hive != NULL ? take_from_hive(worker, item, diag, out, out_reason)
+                          : find_location(worker, item, diag));
+    if (*out != IMPORT_PENDING)
+        return OK;
     *out = IMPORT_REGISTERED;
     if (run->target == NULL)
         return OK;
@@ -280,12 +312,13 @@ static void worker_close(struct worker *worker)
 {
     remote_close(&worker->source);
     remote_close(&worker->target);
+    hive_link_close(&worker->hive);
     arena_deinit(&worker->arena);
 }
 
 static status worker_start(struct shared *shared, struct worker *worker, struct diag *diag)
 {
-    *worker = (struct worker){.shared = shared};
+    *worker = (struct worker){.shared = shared, .hive.address = shared->run->hive};
     arena_init(&worker->arena, allocator_heap(), ITEM_MEMORY_MAX);
     status result = OK;
     if (shared->run->source != NULL)
@@ -306,6 +339,8 @@ static void show_progress(const struct shared *shared)
     if (run->cli->is_interactive && run->plan->count > 0)
         fprintf(run->cli->err, "\r%zu of %zu (%zu %%) ", shared->done, run->plan->count,
                 shared->done * 100 / run->plan->count);
+    if (run->cli->is_interactive && run->partitions > 0)
+        fprintf(run->cli->err, "%zu partitions ", (size_t)run->partitions);
 }
 
 static void wait_for_workers(struct shared *shared)

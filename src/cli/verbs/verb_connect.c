@@ -9,11 +9,25 @@
  */
 #include "cli/args.h"
 #include "cli/client.h"
+#include "cli/import/hive.h"
 
-enum word { URI, WAREHOUSE, CA, CERT, KEY, IF_CA, IF_CERT, IF_FILES, IF_TOKEN, IF_OPEN, WORDS };
-static const char *const words[WORDS] = {"@URI@",      "@WAREHOUSE@", "@CA@",      "@CERT@",
-                                         "@KEY@",      "@IF_CA@",     "@IF_CERT@", "@IF_FILES@",
-                                         "@IF_TOKEN@", "@IF_OPEN@"};
+enum word {
+    URI,
+    WAREHOUSE,
+    THRIFT,
+    CA,
+    CERT,
+    KEY,
+    IF_CA,
+    IF_CERT,
+    IF_FILES,
+    IF_TOKEN,
+    IF_OPEN,
+    WORDS
+};
+static const char *const words[WORDS] = {"@URI@",      "@WAREHOUSE@", "@THRIFT@", "@CA@",
+                                         "@CERT@",     "@KEY@",       "@IF_CA@",  "@IF_CERT@",
+                                         "@IF_FILES@", "@IF_TOKEN@",  "@IF_OPEN@"};
 
 /* Java reads no PEM files. The trust store begins as a copy of Java's own, because the engine also
  * uses it for object stores. `c` begins a comment. */
@@ -125,6 +139,35 @@ static const struct engine engines[] = {
      "s3.region=us-east-1\n"
      "# tables in a local folder, which every Trino node must see: fs.hadoop.enabled=true\n",
      JAVA_TLS("#")},
+    {"presto",
+     "# Presto 0.284: one file in etc/catalog for each kind of table\n"
+     "# iceberg.properties\n"
+     "connector.name=iceberg\n"
+     "iceberg.catalog.type=hive\n"
+     "hive.metastore.uri=@THRIFT@\n"
+     "# hive.properties\n"
+     "connector.name=hive-hadoop2\n"
+     "hive.metastore.uri=@THRIFT@\n"
+     "# delta.properties\n"
+     "connector.name=delta\n"
+     "hive.metastore.uri=@THRIFT@\n"
+     "# hudi.properties\n"
+     "connector.name=hudi\n"
+     "hive.metastore.uri=@THRIFT@\n",
+     "@IF_TOKEN@# Presto acts as the user of its certificate, or as the node's --hive.user.\n"},
+    {"hive",
+     "<configuration>\n"
+     "  <!-- hive-site.xml, for Spark, Flink, Hudi's sync and other clients of a Metastore -->\n"
+     "  <property><name>hive.metastore.uris</name><value>@THRIFT@</value></property>\n"
+     "</configuration>\n"
+     "<!--\n"
+     "  Spark also needs spark.sql.catalogImplementation=hive, and spark.sql.warehouse.dir in\n"
+     "  the folder of the warehouse @WAREHOUSE@.\n"
+     "  Trino: hive.metastore.uri=@THRIFT@\n"
+     "  PyIceberg: load_catalog(\"tarn\", type=\"hive\", uri=\"@THRIFT@\")\n"
+     "@IF_TOKEN@  A client acts as the user of its certificate, or as the node's hive.user.\n"
+     "-->\n",
+     ""},
     {"flink",
      "-- Flink SQL 2.1, with these on the class path: iceberg-flink-runtime-2.1 and\n"
      "-- iceberg-aws-bundle 1.11.0, hadoop-client-api and hadoop-client-runtime 3.4.3\n"
@@ -304,6 +347,40 @@ static void print_as_json(struct cli *cli, const struct engine *engine,
     mem_free(text);
 }
 
+/* 0: the node does not tell it. */
+static uint64_t hive_port(struct cli *cli)
+{
+    struct remote remote = {.http = NULL};
+    struct hive_link link = {.remote = &remote};
+    struct hive_question ask = hive_ask_begin(&link, "get_config_value",
+                                              STR("metastore.thrift.port"), STR(""), cli->arena);
+    struct remote_options options;
+    struct hive_value answer;
+    uint64_t port = 0;
+
+    if (is_ok(client_options(cli, NULL, &options)) &&
+        is_ok(remote_connect(options.uri, options.tls, NULL, &remote)) &&
+        is_ok(remote_authorize(&remote, cli->arena, &options, NULL)) &&
+        is_ok(hive_ask(&ask, NULL, &answer)))
+        (void)str_to_u64(hive_as_text(answer), &port);
+    remote_close(&remote);
+    return port;
+}
+
+static const char *thrift_address(struct cli *cli, struct str uri)
+{
+    struct str host = str_from_pos(uri, (size_t)(str_find(uri, ':') + 3)), part = host;
+    uint64_t port = hive_port(cli);
+
+    (void)str_split(&host, '/', &part);
+    part = str_from_pos(part, (size_t)(str_rfind(part, '@') + 1));
+    if (str_rfind(part, ':') > str_rfind(part, ']'))
+        part.size = (size_t)str_rfind(part, ':');
+    return arena_printf(cli->arena, "thrift://%.*s:%u", STR_ARG(part),
+                        port > 0 ? (unsigned)port : 9083U)
+        .data;
+}
+
 int cli_connect(struct cli *cli)
 {
     const char *uri = client_uri(cli);
@@ -328,6 +405,8 @@ int cli_connect(struct cli *cli)
     for (size_t i = 0; i < COUNTOF(engines); i++) {
         if (strcmp(engines[i].name, cli->args->words[0]) != 0)
             continue;
+        if (strstr(engines[i].text, words[THRIFT]) != NULL)
+            values[THRIFT] = thrift_address(cli, str_from(uri));
         if (cli->format == CLI_JSON)
             print_as_json(cli, &engines[i], values);
         else

@@ -26,12 +26,17 @@ static status make_plan(struct cli *cli, struct import_plan *plan, struct remote
 {
     const char *folder = args_get(cli->args, "from-folder");
     const char *list = args_get(cli->args, "from-list");
-    int given = (folder != NULL) + (list != NULL) + args_has(cli->args, "from-rest");
+    const char *hive = args_get(cli->args, "from-hive");
+    int given =
+        (folder != NULL) + (list != NULL) + (hive != NULL) + args_has(cli->args, "from-rest");
     if (given != 1)
         return FAIL(diag, USAGE,
-                    "say where from: one of --from-rest, --from-folder, --from-list, --from-etcd");
+                    "say where from: one of --from-rest, --from-folder, --from-list, --from-hive, "
+                    "--from-etcd");
     if (folder != NULL)
         return import_from_folder(plan, folder, diag);
+    if (hive != NULL)
+        return import_from_hive(plan, hive, diag);
     if (list != NULL)
         return import_from_list(plan, list, diag);
     TRY(open_source(cli, diag, source));
@@ -54,6 +59,7 @@ int cli_import(struct cli *cli)
         result = import_open_own(cli, &diag, &target);
     if (is_ok(result)) {
         run.source = source.http == NULL ? NULL : &source;
+        run.hive = args_get(cli->args, "from-hive");
         run.target = &target;
         result = import_execute(&run, &diag);
     }

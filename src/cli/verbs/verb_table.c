@@ -4,6 +4,7 @@
  */
 #include "base/timefmt.h"
 #include "cli/args.h"
+#include "cli/import/import.h"
 #include "cli/verb.h"
 
 static struct str number_text(struct cli *cli, const struct json *value)
@@ -441,7 +442,7 @@ int cli_table_register(struct cli *cli)
     jw_end(&w);
     struct str path = arena_printf(cli->arena, "%.*s/register",
                                    STR_ARG(client_namespace_path(&client, &name, name.count - 1)));
-    if (str_ends(str_from(cli->args->words[1]), STR("/_delta_log")))
+    if (import_is_of_log(str_from(cli->args->words[1])))
         remote_wait_long(&client.remote);
     if (cli->dry_run)
         exit_code = look_before_register(&client, &name);

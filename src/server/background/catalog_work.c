@@ -214,8 +214,9 @@ static const struct catalog_work_kind orphans_kind = {"remove-orphans", orphans_
 
 const struct catalog_work_kind *catalog_work_find(struct str name)
 {
-    static const struct catalog_work_kind *const kinds[] = {&expire_kind, &orphans_kind,
-                                                            &delta_follow_kind, &delta_tidy_kind};
+    static const struct catalog_work_kind *const kinds[] = {&expire_kind,       &orphans_kind,
+                                                            &delta_follow_kind, &delta_tidy_kind,
+                                                            &hudi_follow_kind,  &hudi_adopt_kind};
 
     for (size_t i = 0; i < COUNTOF(kinds); i++)
         if (str_is(name, kinds[i]->name))

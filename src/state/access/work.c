@@ -25,7 +25,8 @@ enum { SCRATCH_BYTES = 16 << 20 };
 
 bool access_work_is_builtin(struct str kind)
 {
-    bool is_builtin = str_is(kind, CATALOG_DELTA_FOLLOW) || str_is(kind, CATALOG_DELTA_TIDY);
+    bool is_builtin = str_is(kind, CATALOG_DELTA_FOLLOW) || str_is(kind, CATALOG_DELTA_TIDY) ||
+                      str_is(kind, CATALOG_HUDI_FOLLOW) || str_is(kind, CATALOG_HUDI_ADOPT);
 #define WORKER_KIND(name, function) is_builtin |= str_is(kind, name);
 #include "state/jobs/worker_kinds.def"
 #undef WORKER_KIND
@@ -41,6 +42,8 @@ uint32_t access_work_needs(struct str kind, const struct json *input)
     bool removes_refs =
         str_is(kind, "expire-snapshots") && !json_is_null(json_get(input, "max-ref-age-ms"));
     bool writes = (removes_rows || removes_refs) && !property_flag(input, "dry-run", false);
+    if (str_is(kind, CATALOG_HUDI_ADOPT))
+        return PRIVILEGE_ALTER | PRIVILEGE_WRITE;
     return PRIVILEGE_MAINTAIN | (writes ? PRIVILEGE_WRITE : 0);
 }
 

@@ -1,7 +1,7 @@
 catalog_lib = static_library('catalog',
   'claims.c', 'claims_guard.c', 'claims_hive.c', 'claims_make.c', 'claims_search.c',
   'config.c', 'dispatch.c', 'etag.c', 'events.c', 'events_read.c',
-  'delta/delta_commit.c', 'delta/delta_index.c', 'delta/delta_rows.c', 'delta/delta_rules.c',
+  'delta/delta_commit.c', 'delta/delta_index.c', 'delta/delta_rows.c', 'delta/delta_rules.c', 'delta/hudi_rules.c',
   'delta/delta_steps.c',
   'hive/difference.c', 'hive/locks.c', 'hive/names.c', 'hive/partitions.c',
   'hive/partitions_read.c', 'hive/tables.c', 'hive/versions.c',

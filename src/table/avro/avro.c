@@ -269,6 +269,15 @@ status avro_next(struct avro_reader *reader, struct diag *diag, struct avro_valu
     return check_record(reader, diag);
 }
 
+status avro__first_record(struct avro_reader *reader, struct diag *diag,
+                          const struct avro_type **out_type, struct cursor *out)
+{
+    TRY(next_block(reader, diag));
+    *out_type = reader->type;
+    *out = reader->block;
+    return reader->left > 0 ? OK : wrong(diag, "it begins with a block without records");
+}
+
 struct avro_position avro_tell(const struct avro_reader *reader)
 {
     if (reader->left == 0)

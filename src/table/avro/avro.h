@@ -76,6 +76,10 @@ status avro_seek(struct avro_reader *reader, struct avro_position position, stru
 /* `reader` may be NULL. */
 void avro_close(struct avro_reader *reader);
 
+/* Writes the first record of a file as JSON, for files whose fields have names and no ids. Fields
+ * that are null are left out. An enum is its number. Reals and bytes are null. INVALID, NOMEM. */
+status avro_write_as_json(struct arena *arena, struct str file, struct diag *diag, struct buf *out);
+
 /*
  * Reads a value of kind ANY as rows, one level deep. A record is one row of its fields. An array
  * has a row for each element. A map with keys of any type, which Iceberg stores as an array of keys

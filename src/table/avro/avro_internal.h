@@ -27,7 +27,8 @@ enum avro_kind {
  * A type may contain itself, by its name. */
 struct avro_part {
     struct avro_type *type;
-    bool has_id; /* it is a record's field with a field-id */
+    struct str name; /* of a record's field */
+    bool has_id;     /* it is a record's field with a field-id */
     int32_t id;
 };
 struct avro_type {
@@ -56,6 +57,10 @@ static inline int64_t avro__read_long(struct cursor *at)
         raw = cursor_varint(at);
     return (int64_t)(raw >> 1) ^ -(int64_t)(raw & 1);
 }
+
+/* avro.c: the bytes from the first record on, which are not checked yet. */
+status avro__first_record(struct avro_reader *reader, struct diag *diag,
+                          const struct avro_type **out_type, struct cursor *out);
 
 /* avro_plan.c; *out is NULL when the schema has none of the wanted values */
 status avro__plan_make(struct arena *arena, const struct avro_type *type,

@@ -182,7 +182,7 @@ static status parse_field(struct parser *parser, const struct json *json, struct
                           struct avro_part *out)
 {
     const struct json *id = json_get(json, "field-id");
-    if (!json_is(json, JSON_OBJECT) || !json_is(json_get(json, "name"), JSON_STRING))
+    if (!json_as_str(json_get(json, "name"), &out->name))
         return wrong(parser, "a field has no name");
     out->has_id = id != NULL;
     if (id != NULL && !json_as_i32(id, &out->id))

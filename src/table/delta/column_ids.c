@@ -14,7 +14,8 @@ enum {
     /* Delta's next column takes maxColumnId + 1, so ids that tarn makes up lie far above. */
     MADE_UP_FIRST = 1000000,
     ID_MAX = 2147000000,
-    HIDDEN_FIRST = 2147483000 /* for columns of files that the table does not have */
+    HIDDEN_FIRST = 2147483000, /* for columns of files that the table does not have */
+    HIDDEN_COUNT = 6
 };
 
 struct known {
@@ -184,15 +185,37 @@ static void write_former(const struct delta_column *parent, struct buf *out)
     }
 }
 
-static void write_entries(const struct delta_column *parent, struct buf *out)
+/* Hive writes all names in lower case. Hudi and Hive have their own names for a list's element. */
+static void write_other_names(const struct delta_column *parent, struct str name, struct buf *out)
+{
+    size_t end = --out->size;
+    if (parent->type.kind == SCHEMA_LIST) {
+        buf_str(out, STR(",\"array\",\"array_element\"]"));
+        return;
+    }
+    bool differs = false;
+    buf_byte(out, ',');
+    json_write_string(out, name);
+    for (size_t i = end; i < out->size; i++) {
+        bool is_upper = out->data[i] >= 'A' && out->data[i] <= 'Z';
+        out->data[i] = (char)(out->data[i] + (is_upper ? 'a' - 'A' : 0));
+        differs |= is_upper;
+    }
+    out->size = differs ? out->size : end;
+    buf_byte(out, ']');
+}
+
+static void write_entries(const struct delta_column *parent, bool is_foreign, struct buf *out)
 {
     buf_byte(out, '[');
     for (size_t i = 0; i < parent->child_count; i++) {
         const struct delta_column *column = &parent->children[i];
         write_entry(out, column->id, column->physical);
+        if (is_foreign && out->failed == STATUS_OK)
+            write_other_names(parent, column->physical, out);
         if (column->child_count > 0) {
             buf_str(out, STR(",\"fields\":"));
-            write_entries(column, out);
+            write_entries(column, is_foreign, out);
             buf_byte(out, ']');
         }
         buf_byte(out, '}');
@@ -204,11 +227,15 @@ void delta_write_mapping(const struct delta_columns *columns, const struct json 
                          struct buf *out)
 {
     /* PyIceberg fails on a column of a file that has no id. */
-    const struct str hidden[] = {STR("_change_type"),
-                                 delta_text(configuration, DELTA_ROW_ID_COLUMN),
-                                 delta_text(configuration, DELTA_ROW_VERSION_COLUMN)};
-    write_entries(&columns->root, out);
-    for (size_t i = 0; i < COUNTOF(hidden); i++) {
+    const struct str of_delta[HIDDEN_COUNT] = {STR("_change_type"),
+                                               delta_text(configuration, DELTA_ROW_ID_COLUMN),
+                                               delta_text(configuration, DELTA_ROW_VERSION_COLUMN)};
+    const struct str of_hudi[HIDDEN_COUNT] = {
+        STR("_hoodie_commit_time"),    STR("_hoodie_commit_seqno"), STR("_hoodie_record_key"),
+        STR("_hoodie_partition_path"), STR("_hoodie_file_name"),    STR("_hoodie_operation")};
+    const struct str *hidden = columns->is_foreign ? of_hudi : of_delta;
+    write_entries(&columns->root, columns->is_foreign, out);
+    for (size_t i = 0; i < HIDDEN_COUNT; i++) {
         int32_t known = delta_mapped_id(columns->root.names, hidden[i]);
         if (hidden[i].size == 0 || delta_child_named(&columns->root, hidden[i], 0) != NULL ||
             (known > 0 && known <= ID_MAX))

@@ -30,6 +30,7 @@ struct delta_columns {
     struct delta_column root;
     bool is_mapped, is_mapped_by_id;
     bool allows_missing_ids;
+    bool is_foreign;                        /* of a Hudi or Hive table (to_iceberg/foreign.h) */
     bool has_variant;                       /* or another type that needs format version 3 */
     const struct delta_column **partitions; /* in the order of partitionColumns */
     size_t partition_count;

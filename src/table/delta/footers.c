@@ -42,13 +42,22 @@ static bool is_logical_name(const struct delta_column *parent, struct str name)
     return false;
 }
 
+static bool is_lower_case(struct str name)
+{
+    for (size_t i = 0; i < name.size; i++)
+        if (name.data[i] >= 'A' && name.data[i] <= 'Z')
+            return false;
+    return true;
+}
+
 /* *out is NULL for a column that the table does not have. */
 static status find_field(const struct check *check, const struct delta_column *parent,
                          const struct parquet_node *node, size_t at,
                          const struct delta_column **out)
 {
     const struct delta_column *by_name = delta_child_named(parent, node->name, at);
-    bool is_exact = by_name != NULL && str_eq(by_name->physical, node->name);
+    bool is_exact = by_name != NULL && (str_eq(by_name->physical, node->name) ||
+                                        (check->columns->is_foreign && is_lower_case(node->name)));
     int32_t mapped = is_exact ? by_name->id : delta_mapped_id(parent->names, node->name);
     *out = delta_child_with_id(parent, check->has_ids ? node->field_id : mapped, at);
     if (check->columns->is_mapped_by_id && check->has_ids && !check->footer->is_new)
@@ -133,8 +142,10 @@ static status check_leaf(const struct check *check, const struct delta_column *c
     if (!has_type(leaf, column->type.kind) ||
         (leaf->logical == PARQUET_DECIMAL && leaf->scale != (int32_t)column->type.scale))
         return refuse(check, node,
-                      "has a type that Iceberg cannot read as the table's. If the column was "
-                      "widened, rewrite the files with Delta's REORG or OPTIMIZE");
+                      check->columns->is_foreign
+                          ? "has a type that Iceberg cannot read as the table's. Rewrite the file"
+                          : "has a type that Iceberg cannot read as the table's. If the column was "
+                            "widened, rewrite the files with Delta's REORG or OPTIMIZE");
     bool is_int96 = leaf->physical == PARQUET_INT96;
     if ((is_int96 ? check->footer->has_old_times : has_ancient_values(file, node->first_column)) &&
         has_legacy_calendar(file, is_int96))

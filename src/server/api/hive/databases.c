@@ -106,6 +106,7 @@ status hive__get_database(struct hive_call *self)
         type = str_is(text_of(properties, OWNER_TYPE), owner_types[i]) ? i : type;
     hive_put_number(out, HIVE_I32, DATABASE_OWNER_TYPE, type);
     hive_put_text(out, DATABASE_CATALOG, self->table.catalog);
+    hive_put_number(out, HIVE_I32, DATABASE_CREATED, 0);
     hive_put_number(out, HIVE_I32, DATABASE_TYPE, 1);
     hive_put_end(out);
     return OK;
@@ -283,7 +284,9 @@ status hive__alter_database(struct hive_call *self)
     jw_array(&w);
     for (struct json_iter iter = json_iter(before); json_next(&iter, &name, &value);)
         if (json_get_str(after, name) == NULL && !str_is(name, "location") &&
-            !str_is(name, "comment") && !(kept[0] != NULL && str_is(name, SPELLED)))
+            !str_is(name, "comment") &&
+            !(str_is(name, OWNER_TYPE) && hive_number(database, DATABASE_OWNER_TYPE, 0) == 0) &&
+            !(kept[0] != NULL && str_is(name, SPELLED)))
             jw_str(&w, name);
     jw_end(&w);
     jw_end(&w);

@@ -22,10 +22,19 @@ static status repeat_names(struct hive_call *self)
     return OK;
 }
 
-static status give_default(struct hive_call *self)
+static status get_setting(struct hive_call *self)
 {
-    hive_put_text(&self->out, self->result,
-                  hive__text(self, 'f').data == NULL ? STR("") : hive__text(self, 'f'));
+    struct str name = hive__text(self, 'n'), value = hive__text(self, 'f');
+
+    if (str_is(name, "metastore.warehouse.dir") || str_is(name, "hive.metastore.warehouse.dir")) {
+        TRY(hive__name(self, STR(""), STR(""), STR("")));
+        struct catalog_request request = hive__request(self, CATALOG_NAMESPACE_LIST);
+        TRY(hive__check(self, &request));
+        TRY(hive__spell(self, self->warehouse.location, &value));
+    } else if (str_is(name, "metastore.thrift.port") && self->call.api->hive.options.port != 0) {
+        value = arena_printf(self->arena, "%u", self->call.api->hive.options.port);
+    }
+    hive_put_text(&self->out, self->result, value.data == NULL ? STR("") : value);
     return OK;
 }
 

@@ -294,9 +294,8 @@ status hive__get_table_objects(struct hive_call *self)
     if (hive__text(self, 'd').data == NULL)
         return THROW(self, 'D', "DB name is null or empty");
     TRY(hive__take_names(self));
-    TRY(hive__database_folder(self, &folder));
-    if (given.type == HIVE_ABSENT)
-        TRY(hive__list_tables(self, &names));
+    TRY(given.type == HIVE_ABSENT ? hive__list_tables(self, &names)
+                                  : hive__database_folder(self, &folder));
     for (struct hive_iter iter = hive_iter(given); hive_next(&iter, &name);) {
         struct catalog_hive_name one = {hive_normal_name(self->arena, hive_as_text(name))};
         if (one.name.data == NULL)
@@ -387,7 +386,9 @@ status hive__filter_tables(struct hive_call *self)
                               .filter = &filter};
     struct buf names = hive__buf(self);
 
+    self->thrown = 'D';
     TRY(hive__take_names(self));
+    self->thrown = 0;
     if (hive__text(self, 'f').data == NULL)
         return THROW(self, 'O', "cannot apply null filter");
     TRY(hive_filter_parse(&filter, hive__text(self, 'f'), self->arena, self->diag));

@@ -15,6 +15,7 @@
 #include "server/api/writing.h"
 #include "server/background/document.h"
 #include "state/catalog/delta/delta.h"
+#include "table/hive/adopt.h"
 
 /* appends.c */
 struct append_verdict {
@@ -120,8 +121,17 @@ status call__check_appends(struct api_call *call);
 status call__read_metadata_file(struct api_call *call);
 /* delta.c: makes the steps of call->delta ready. */
 status call__prepare_delta(struct api_call *call);
-/* delta.c: writes Iceberg's metadata for a Delta table, and names that file in the body. */
-status call__import_delta(struct api_call *call, struct str folder);
+/* delta.c: writes Iceberg's metadata for a table of another format in the folder, and names that
+ * file in the body. */
+struct call_import {
+    enum { IMPORT_OF_DELTA, IMPORT_OF_HUDI, IMPORT_OF_HIVE } format;
+    struct str folder;
+    struct hive_value table; /* of Hive */
+    struct buf partitions;   /* of struct hive_adopted_partition */
+};
+status call__import(struct api_call *call, const struct call_import *import);
+/* adopt.c: the same for the Hive table whose name the request registers. */
+status call__adopt_hive(struct api_call *call);
 /* table_folder.c: makes the folder of a new table. */
 void call__make_folder(struct api_call *call);
 /* verify.c: NOT_FOUND: the metadata file of the loaded object does not exist. */

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * delta.c - reads and writes the files for which an evaluation waits (state/catalog/delta/delta.h),
- * and those of a Delta table that is registered. Pool thread.
+ * and those of a table of another format that is registered. Pool thread.
  */
 #include "server/api/rest/call.h"
 #include "server/background/delta/files.h"
 #include "table/delta/to_iceberg/follow.h"
+#include "table/hudi/follow.h"
 
 enum { TRIES_MAX = 30, PATIENCE_S = 60 };
 
@@ -14,6 +15,7 @@ struct work {
     struct api_call *call;
     struct catalog_warehouse warehouse;
     struct catalog_delta_step *step;
+    const struct call_import *import;
     struct arena arena;
     struct diag diag;
 };
@@ -40,18 +42,17 @@ static status explain(struct work *work, status result, const char *before)
     if (class_ == CLASS_INVALID || class_ == CLASS_NOT_FOUND || class_ == CLASS_CONFLICT)
         return FAIL(diag, ILLEGAL_ARGUMENT, "%s: %s", before, why);
     return FAIL(diag, EXHAUSTED,
-                "could not use the Delta log: %s. Nothing was committed; try again", why);
+                "could not use the table's folder: %s. Nothing was committed; try again", why);
 }
 
-static status run(struct api_call *call, struct catalog_delta_step *step, struct str location,
-                  status (*act)(struct work *work), const char *before)
+static status run(struct work work, struct str location, status (*act)(struct work *work),
+                  const char *before)
 {
-    struct work work = {
-        .files = {.warehouse = &work.warehouse, .allows = step != NULL ? allows : NULL},
-        .call = call,
-        .step = step};
+    struct api_call *call = work.call;
     struct kv_snapshot *snapshot = NULL;
 
+    work.files.warehouse = &work.warehouse;
+    work.files.allows = work.step != NULL ? allows : NULL;
     TRY(node_read(call->api->node, &call->diag, &snapshot));
     status result =
         catalog_warehouse_get(&snapshot->reader, call->exchange->arena, call->request.warehouse,
@@ -87,15 +88,16 @@ static status make_ready(struct work *work)
 
 static status prepare_step(struct api_call *call, struct catalog_delta_step *step)
 {
+    const struct work work = {.call = call, .step = step};
     const struct json *metadata = NULL;
 
     if (call->delta.has_commit && step->table == 0)
-        return run(call, step, call->new_location, make_ready, "Cannot create the table");
+        return run(work, call->new_location, make_ready, "Cannot create the table");
     TRY(delta_parse(step->metadata, call->exchange->arena, &call->diag, &metadata));
     struct str location = delta_text(metadata, "location");
     if (call->delta.has_commit)
-        return run(call, step, location, make_ready, "Cannot take the Delta commit");
-    return run(call, step, location, make_ready,
+        return run(work, location, make_ready, "Cannot take the Delta commit");
+    return run(work, location, make_ready,
                step->request.state.version < 0 ? "The table cannot have a Delta log"
                                                : "The table's Delta log cannot take the commit");
 }
@@ -124,26 +126,48 @@ status call__prepare_delta(struct api_call *call)
 
 /* --- a table that is registered --- */
 
-static status import(struct work *work)
+static status write_metadata(struct work *work, struct str *out_location)
+{
+    const struct call_import *import = work->import;
+    struct delta_store *store = &work->files.all.base;
+    struct delta_imported imported;
+
+    if (import->format == IMPORT_OF_HUDI)
+        return hudi_import(store, false, &work->arena, &work->diag, out_location);
+    if (import->format == IMPORT_OF_HIVE)
+        return hive_adopt(store, import->table, (const void *)import->partitions.data,
+                          import->partitions.size / sizeof(struct hive_adopted_partition),
+                          &work->arena, &work->diag, out_location);
+    TRY(delta_import(store, &work->arena, &work->diag, &imported));
+    *out_location = imported.metadata_location;
+    return OK;
+}
+
+static status name_metadata(struct work *work)
 {
     static const char *const replaced[] = {"metadata-location", NULL};
     struct api_call *call = work->call;
-    struct delta_imported imported;
+    struct str location;
     struct json_writer w;
     struct buf body;
 
-    TRY(delta_import(&work->files.all.base, &work->arena, &work->diag, &imported));
+    TRY(write_metadata(work, &location));
     buf_init(&body, call->exchange->arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
     (void)jw_members(&w, call->request.body, replaced);
     jw_key(&w, replaced[0]);
-    jw_str(&w, imported.metadata_location);
+    jw_str(&w, location);
     jw_end(&w);
     return delta_parse_buf(&body, &work->diag, &call->request.body);
 }
 
-status call__import_delta(struct api_call *call, struct str folder)
+status call__import(struct api_call *call, const struct call_import *import)
 {
-    return run(call, NULL, folder, import, "Cannot show the Delta table as Iceberg");
+    static const char *const refusals[] = {"Cannot show the Delta table as Iceberg",
+                                           "Cannot show the Hudi table as Iceberg",
+                                           "Cannot adopt the Hive table"};
+
+    return run((struct work){.call = call, .import = import}, import->folder, name_metadata,
+               refusals[import->format]);
 }

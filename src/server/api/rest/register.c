@@ -9,6 +9,7 @@
 #include "server/api/rest/call.h"
 #include "state/catalog/lookup.h"
 #include "state/kv/cluster_version.h"
+#include "table/hudi/timeline.h"
 
 /* Twice the size of a log entry. A larger file could not be registered. */
 enum { METADATA_FILE_MAX_BYTES = 128 << 20 };
@@ -33,7 +34,7 @@ static status read_file(struct api_call *call, struct kv_reader *view, struct st
 }
 
 /* An import writes files, so it is not begun for a request that will be refused. */
-static status may_import(struct api_call *call, struct kv_reader *view, bool *out)
+static status may_import(struct api_call *call, struct kv_reader *view, bool is_hudi, bool *out)
 {
     struct catalog_context context = {
         .view = view, .arena = call->exchange->arena, .diag = &call->diag};
@@ -49,21 +50,26 @@ static status may_import(struct api_call *call, struct kv_reader *view, bool *ou
                               &call->diag, &warehouse));
     TRY(catalog_lookup(&context, warehouse.id, CATALOG_OBJECT_TABLE, &ident, ids, &count));
     *out = count == ident.level_count || (count > ident.level_count && overwrites);
-    return cluster_version_need(view, CLUSTER_VERSION_0_3_4, "a Delta table", &call->diag);
+    return is_hudi
+               ? cluster_version_need(view, CLUSTER_VERSION_0_3_5, "a Hudi table", &call->diag)
+               : cluster_version_need(view, CLUSTER_VERSION_0_3_4, "a Delta table", &call->diag);
 }
 
-/* The folder _delta_log stands for the Delta table around it. */
+/* The folders _delta_log and .hoodie stand for the table around them. */
 static status import_log(struct api_call *call, struct str *location)
 {
+    bool is_hudi = str_ends(*location, STR("/" HUDI_FOLDER));
+    const struct call_import import = {is_hudi ? IMPORT_OF_HUDI : IMPORT_OF_DELTA,
+                                       str_slice(*location, 0, (size_t)str_rfind(*location, '/'))};
     struct kv_snapshot *snapshot;
     bool may = false;
 
     TRY(node_read(call->api->node, &call->diag, &snapshot));
-    status result = may_import(call, &snapshot->reader, &may);
+    status result = may_import(call, &snapshot->reader, is_hudi, &may);
     kv_snapshot_close(snapshot);
     TRY(result);
     if (may)
-        TRY(call__import_delta(call, str_slice(*location, 0, location->size - sizeof(DELTA_LOG))));
+        TRY(call__import(call, &import));
     *location = may ? delta_text(call->request.body, "metadata-location") : STR("");
     return OK;
 }
@@ -74,7 +80,12 @@ status call__read_metadata_file(struct api_call *call)
     struct kv_snapshot *snapshot;
     TRY(json_need_str(call->request.body, "metadata-location", "register request", &call->diag,
                       &location));
-    if (call->request.op == CATALOG_TABLE_REGISTER && str_ends(location, STR("/" DELTA_LOG))) {
+    bool is_table = call->request.op == CATALOG_TABLE_REGISTER;
+    if (is_table && str_is(location, HIVE_ADOPTED_FILE)) {
+        TRY(call__adopt_hive(call));
+        location = delta_text(call->request.body, "metadata-location");
+    } else if (is_table && (str_ends(location, STR("/" DELTA_LOG)) ||
+                            str_ends(location, STR("/" HUDI_FOLDER)))) {
         TRY(import_log(call, &location));
         if (location.size == 0) /* the evaluation says why */
             return OK;

@@ -10,6 +10,7 @@
 #include "state/catalog/ident.h"
 #include "table/delta/tidy.h"
 #include "table/delta/to_iceberg/follow.h"
+#include "table/hudi/follow.h"
 
 #include <inttypes.h>
 
@@ -20,6 +21,7 @@ struct delta_task {
 
     struct str metadata, body;
     int64_t version;
+    struct str instant;
     bool has_more;
     struct delta_tidied tidied;
 };
@@ -112,7 +114,8 @@ static status commit(struct catalog_work *work, struct catalog_context *context)
     struct catalog_delta_log now;
 
     TRY(catalog_delta_get(context, work->place.warehouse.id, work->place.table.object_id, &now));
-    if (now.mode != DELTA_BY_PATH || now.state.version != work->delta->log.state.version)
+    if (now.mode != work->delta->log.mode || now.state.version != work->delta->log.state.version ||
+        !str_eq(now.hudi_state, work->delta->log.hudi_state))
         return FAIL(context->diag, COMMIT_FAILED, "the table has changed meanwhile");
     TRY(delta_parse(work->delta->body, context->arena, context->diag, &request.body));
     context->is_maintenance = true;
@@ -121,19 +124,79 @@ static status commit(struct catalog_work *work, struct catalog_context *context)
     return result;
 }
 
+static status commit_news(struct catalog_work *work, struct catalog_context *context,
+                          struct jobs_context *jobs)
+{
+    if (work->delta->body.size == 0)
+        return OK;
+    TRY(commit(work, context));
+    return work->delta->has_more ? jobs_again(jobs, work->task->id, work->task->fence) : OK;
+}
+
 static status follow_change(struct catalog_work *work, struct catalog_context *context,
                             struct jobs_context *jobs, struct buf *out)
 {
-    if (work->delta->body.size > 0)
-        TRY(commit(work, context));
-    if (work->delta->body.size > 0 && work->delta->has_more)
-        TRY(jobs_again(jobs, work->task->id, work->task->fence));
+    TRY(commit_news(work, context, jobs));
     buf_printf(out, "{\"version\":%" PRId64 "}", work->delta->version);
     return OK;
 }
 
 const struct catalog_work_kind delta_follow_kind = {CATALOG_DELTA_FOLLOW, follow_prepare,
                                                     follow_act, follow_change};
+
+/* --- following a Hudi timeline --- */
+
+static bool adopts(const struct catalog_work *work)
+{
+    return str_is(work->task->work.kind, CATALOG_HUDI_ADOPT);
+}
+
+static status hudi_prepare(struct catalog_work *work, struct catalog_context *context)
+{
+    TRY(prepare(work, context));
+    if (work->delta->log.hudi_state.size > 0)
+        return catalog_delta_metadata(context, work->place.warehouse.id,
+                                      work->place.table.object_id, &work->delta->metadata);
+    return adopts(work)
+               ? FAIL(context->diag, ILLEGAL_ARGUMENT, "the table follows no Hudi timeline")
+               : OK;
+}
+
+static status follow_hudi(struct delta_task *task, struct diag *diag)
+{
+    struct arena *arena = task->work->arena;
+    struct hudi_followed followed;
+    const struct table *table;
+    const struct json *json;
+
+    TRY(delta_parse(task->metadata, arena, diag, &json));
+    TRY(table_parse(json, arena, diag, &table));
+    TRY(hudi_follow(&task->files.all.base, table, adopts(task->work), arena, diag, &followed));
+    task->body = followed.body;
+    task->instant = followed.instant;
+    task->has_more = followed.has_more;
+    return OK;
+}
+
+static status hudi_act(struct catalog_work *work, struct diag *diag)
+{
+    return work->delta->metadata.size == 0 ? OK : with_files(work->delta, follow_hudi, diag);
+}
+
+static status hudi_change(struct catalog_work *work, struct catalog_context *context,
+                          struct jobs_context *jobs, struct buf *out)
+{
+    TRY(commit_news(work, context, jobs));
+    buf_str(out, STR("{\"instant\":"));
+    json_write_string(out, work->delta->instant.size > 0 ? work->delta->instant : STR(""));
+    buf_byte(out, '}');
+    return OK;
+}
+
+const struct catalog_work_kind hudi_follow_kind = {CATALOG_HUDI_FOLLOW, hudi_prepare, hudi_act,
+                                                   hudi_change};
+const struct catalog_work_kind hudi_adopt_kind = {CATALOG_HUDI_ADOPT, hudi_prepare, hudi_act,
+                                                  hudi_change};
 
 /* --- tidying --- */
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * tasks.h - the tasks of Delta logs, in the queue "catalog".
+ * tasks.h - the tasks of Delta logs and Hudi timelines, in the queue "catalog".
  *
  *   {"warehouse": "lake", "namespace": ["shop"], "table": "orders"}
  */
@@ -9,5 +9,7 @@
 
 /* Brings a followed table one version ahead, and is made again until the log has no newer one. */
 extern const struct catalog_work_kind delta_follow_kind;
+/* The same for a Hudi timeline. An adoption also shuts out Hudi's writers, and ends the following. */
+extern const struct catalog_work_kind hudi_follow_kind, hudi_adopt_kind;
 /* Writes a checkpoint, and deletes what the retention of the log lets go. */
 extern const struct catalog_work_kind delta_tidy_kind;

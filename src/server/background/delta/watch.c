@@ -2,8 +2,8 @@
 /*
  * watch.c - see watch.h.
  *
- * W1  A look is one request: does the next version exist? A table that has not changed for an hour
- *     gets one in each SELDOM passes.
+ * W1  A look is one request: does the next version exist? For Hudi it is a read and a listing. A
+ *     table that has not changed for an hour gets one in each SELDOM passes.
  * W2  In such a pass the table's own version must exist, too. Else its log was cleaned or made
  *     anew between two looks.
  * W3  A task that has failed for good stays for people to read. It is replaced after some minutes.
@@ -12,7 +12,9 @@
 
 #include "io/env/background.h"
 #include "replica/node/proposal.h"
+#include "server/background/delta/files.h"
 #include "state/catalog/delta/delta.h"
+#include "table/hudi/follow.h"
 
 enum { TABLES_AT_ONCE = 200, SELDOM = 30, SLOTS = 4096, ARENA_BYTES = 256 << 20 };
 enum { IDLE_MS = 3600 * 1000, PARKED_MS = 5 * 60 * 1000 };
@@ -102,6 +104,21 @@ static status has_version(struct look *look, int64_t version, const char *ending
     return result.code == STATUS_NOT_FOUND ? OK : result;
 }
 
+static bool is_behind_hudi(struct look *look)
+{
+    struct delta_table_files files = {.warehouse = &look->table.warehouse};
+    bool is_behind = true;
+
+    if (!is_ok(stores_get(look->watch->stores, files.warehouse, &look->diag, &files.all.store)))
+        return true;
+    status result =
+        delta_table_files_open(&files, look->watch->env, look->log.location, &look->diag);
+    if (is_ok(result))
+        result = hudi_is_behind(&files.all.base, look->log.hudi_state, look->arena, &look->diag,
+                                &is_behind);
+    return !is_ok(delta_files_close(&files.all, result, &look->diag)) || is_behind;
+}
+
 /* A log that cannot be read gets a task, too: its failure tells why. */
 static bool is_behind(struct look *look)
 {
@@ -111,6 +128,8 @@ static bool is_behind(struct look *look)
     if (look->has_task || look->log.commit_count > 0 ||
         (!is_thorough && look->log.updated_ms < look->now_ms - IDLE_MS)) /* W1 */
         return false;
+    if (look->log.hudi_state.size > 0)
+        return is_behind_hudi(look);
     if (state->must_rebuild || !is_ok(has_version(look, state->version + 1, ".json", &found)) ||
         found)
         return true;
@@ -128,7 +147,9 @@ static status submit(struct command *command, struct command_context *context)
 
     if (look->parked != 0 && !is_ok(jobs_forget(&context->jobs, look->parked)))
         diag_reset(context->jobs.diag);
-    TRY(command_submit_delta(&context->jobs, CATALOG_DELTA_FOLLOW, &table, 0, &task));
+    TRY(command_submit_delta(
+        &context->jobs, look->log.hudi_state.size > 0 ? CATALOG_HUDI_FOLLOW : CATALOG_DELTA_FOLLOW,
+        &table, 0, &task));
     look->made = task.id;
     return OK;
 }

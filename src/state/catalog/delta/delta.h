@@ -14,6 +14,8 @@
 /* Kinds of tasks of the queue "catalog". */
 #define CATALOG_DELTA_FOLLOW "follow-delta-log"
 #define CATALOG_DELTA_TIDY "tidy-delta-log"
+#define CATALOG_HUDI_FOLLOW "follow-hudi-timeline"
+#define CATALOG_HUDI_ADOPT "adopt-hudi-table"
 
 struct catalog_delta_step {
     struct catalog_delta_step *next;
@@ -73,6 +75,7 @@ struct catalog_delta_log {
     struct delta_state state;             /* version -1: the table has no log */
     struct catalog_delta_commit *commits; /* that may not be published yet, ascending */
     size_t commit_count;
+    struct str hudi_state; /* of a table that follows a Hudi timeline instead; else empty */
 };
 
 /* In the context's arena. NO_SUCH_TABLE. */

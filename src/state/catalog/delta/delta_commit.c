@@ -154,7 +154,7 @@ status delta__begin(struct table_edit *edit, bool *out_skips, bool *out_had_happ
     struct catalog_context *context = edit->context;
 
     *out_skips = *out_had_happened = false;
-    if (edit->base.delta_mode == DELTA_BY_PATH) /* its files are not tarn's */
+    if (table__is_followed(&edit->base)) /* its files are not tarn's */
         context->keep_expired_ms = 0;
     if (context->delta == NULL || !context->delta->has_commit)
         return OK;
@@ -275,6 +275,9 @@ status delta__decide(struct table_edit *edit)
 
     if (!edit->changed || (work != NULL && work->has_commit && edit->delta == NULL))
         return OK;
+    TRY(delta__check_hudi(edit));
+    if (edit->base.follows_hudi)
+        return OK;
     TRY(read_mode(edit, &to));
     edit->now.delta_mode = to;
     if (edit->delta != NULL)
@@ -357,7 +360,8 @@ status delta__finish(struct table_edit *edit, struct catalog_response *response)
 {
     struct catalog_context *context = edit->context;
 
-    if (!edit->creating && edit->now.delta_mode != edit->base.delta_mode) {
+    if (!edit->creating && (edit->now.delta_mode != edit->base.delta_mode ||
+                            edit->now.follows_hudi != edit->base.follows_hudi)) {
         TRY(delta__index(context, edit->place, edit->id, &edit->base, false));
         TRY(delta__index(context, edit->place, edit->id, &edit->now, true));
     }

@@ -38,7 +38,7 @@ status delta__index(struct catalog_context *context, const struct catalog__place
     struct key key = key_object(place->warehouse.id, KEY_DELTA_FOLLOWED, id);
     struct uuid uuid;
 
-    if (header->delta_mode == DELTA_BY_PATH)
+    if (table__is_followed(header))
         TRY(set_row(context, &key, place, is_there));
     if (header->delta_mode == DELTA_OFF || !uuid_parse(header->uuid, &uuid))
         return OK;

@@ -33,6 +33,13 @@ bool delta__is_news(const struct table_edit *edit);
 status delta__check_leaving(struct catalog_context *context, const struct catalog__place *place,
                             uint64_t id, bool *in_purges);
 
+/* --- hudi_rules.c --- */
+
+/* After the updates of any edit. ILLEGAL_ARGUMENT. */
+status delta__check_hudi(struct table_edit *edit);
+/* For a table that is registered, whose properties are loaded. UNSUPPORTED. */
+status delta__note_hudi(struct table_edit *edit);
+
 /* --- delta_rows.c --- */
 
 status delta__properties(struct catalog_context *context, uint32_t warehouse, uint64_t table,

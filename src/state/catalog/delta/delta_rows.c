@@ -9,6 +9,7 @@
 #include "state/catalog/delta/delta_internal.h"
 #include "state/catalog/rows.h"
 #include "state/catalog/table/scan_rows.h"
+#include "table/hudi/follow.h"
 
 #include <inttypes.h>
 
@@ -50,6 +51,11 @@ status delta__read_log(struct catalog_context *context, uint32_t warehouse, uint
                                       .location = header->location,
                                       .updated_ms = header->last_updated_ms};
     TRY(read_state(context, warehouse, table, header, &out->state));
+    if (header->follows_hudi) {
+        const struct json *properties = NULL;
+        TRY(delta__properties(context, warehouse, table, &properties));
+        out->hudi_state = delta_text(properties, HUDI_FOLLOWED);
+    }
     return outbox__delta_commits(context, warehouse, table, &out->commits, &out->commit_count);
 }
 

@@ -146,7 +146,7 @@ status delta__check_leaving(struct catalog_context *context, const struct catalo
                     "%.*s is an Iceberg table without a Delta log: drop it by Iceberg's API",
                     STR_ARG(str_cut(place->dotted, 200)));
     if (in_purges != NULL &&
-        (is_client ? header.delta_mode != DELTA_BY_CATALOG : header.delta_mode == DELTA_BY_PATH))
+        (is_client ? header.delta_mode != DELTA_BY_CATALOG : table__is_followed(&header)))
         *in_purges = false;
     return OK;
 }

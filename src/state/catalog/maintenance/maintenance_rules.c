@@ -194,7 +194,7 @@ static status check_snapshots(struct check *check)
                   count > maintenance__threshold(check, MAINTENANCE_EXPIRE, SNAPSHOTS_MANY) &&
                   first != 0 && first + age < now && check->marks.expired_ms + day_ms < now &&
                   (property_flag(check->properties, "gc.enabled", true) ||
-                   check->header.delta_mode == DELTA_BY_PATH);
+                   table__is_followed(&check->header));
     if (is_due)
         check->out->marks.expired_ms = now;
     check->out->advice[MAINTENANCE_EXPIRE].fewer = is_due ? count - 1 : 0;

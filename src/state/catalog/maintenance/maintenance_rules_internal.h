@@ -49,7 +49,7 @@ static inline uint64_t maintenance__threshold(const struct check *check, enum ma
 static inline bool maintenance__is_allowed(const struct check *check, enum maintenance_kind kind)
 {
     const struct policy_setting *setting = &check->settings[kind];
-    if (check->header.delta_mode == DELTA_BY_PATH && kind != MAINTENANCE_EXPIRE)
+    if (table__is_followed(&check->header) && kind != MAINTENANCE_EXPIRE)
         return false; /* it is read-only */
     return !check->out->is_off && (!setting->is_there || setting->enable);
 }

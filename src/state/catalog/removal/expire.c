@@ -96,7 +96,7 @@ static status read_properties(struct choice *choice, uint32_t warehouse, uint64_
         TRY(table__fragment(context, row, &choice->properties));
     /* A followed table loses only its rows (delta/delta_commit.c). */
     if (!property_flag(choice->properties, "gc.enabled", true) &&
-        choice->header.delta_mode != DELTA_BY_PATH)
+        !table__is_followed(&choice->header))
         return FAIL(context->diag, ILLEGAL_ARGUMENT,
                     "Cannot expire snapshots: GC is disabled (deleting files may corrupt other "
                     "tables)");

@@ -399,6 +399,8 @@ static status read_properties(struct registration *reg)
     if (table__properties_are_changed(reg->edit))
         TRY(delta__mode_of(reg->edit, &mode));
     reg->edit->now.delta_mode = mode;
+    if (table__properties_are_changed(reg->edit))
+        TRY(delta__note_hudi(reg->edit));
     return table__properties_store(reg->edit);
 }
 

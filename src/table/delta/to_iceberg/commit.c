@@ -135,13 +135,6 @@ static status add_live_file(void *context, const struct delta_action *add, struc
     return delta_snapshot_add(&rebuild->snapshot, add, NULL);
 }
 
-static int64_t total_of(const struct json *parent, const char *name)
-{
-    int64_t total = 0;
-    (void)str_to_i64(delta_text(json_get(parent, "summary"), name), &total);
-    return i64_max(total, 0);
-}
-
 static status replace_all_files(struct delta_draft *draft, const struct delta_segment *segment)
 {
     struct rebuild rebuild = {.paths.allocator = draft->store->allocator};
@@ -151,12 +144,7 @@ static status replace_all_files(struct delta_draft *draft, const struct delta_se
     bool only_adds = false;
     status result = OK;
     TRY_OUT(result, delta_snapshot_init(&rebuild.snapshot, draft));
-    rebuild.snapshot.writer.removed =
-        (struct snapshot_counts){.data_files = total_of(parent, "total-data-files"),
-                                 .position_files = total_of(parent, "total-delete-files"),
-                                 .records = total_of(parent, "total-records"),
-                                 .position_deletes = total_of(parent, "total-position-deletes"),
-                                 .size_bytes = total_of(parent, "total-files-size")};
+    delta_snapshot_remove_all(&rebuild.snapshot);
     TRY_OUT(result, delta_replay(segment, &reading, draft->diag));
     TRY_OUT(result, delta_snapshot_flush(&rebuild.snapshot));
     only_adds = parent == NULL && rebuild.snapshot.writer.added.position_deletes == 0;

@@ -211,6 +211,7 @@ status delta__define(struct delta_draft *draft, const struct delta_state *before
     bool is_first = table->schema == NULL, is_opened = !is_first && old.root.child_count == 0;
     TRY(delta_protocol_check(state->protocol, draft->is_checked, draft->diag));
     TRY(delta_columns_parse(state->metadata, draft->arena, draft->diag, &draft->columns));
+    draft->columns.is_foreign = draft->foreign.key.size > 0;
     status bound =
         delta_columns_bind(&draft->columns, &binding, draft->arena->allocator, draft->diag);
     draft->has_other_ids = binding.has_other_ids;
@@ -248,9 +249,10 @@ status delta_draft_open(struct delta_draft *draft, const struct table *table,
     bool is_new = false;
     begin(draft);
     draft->table = *table;
-    draft->state = *state;
+    draft->state = state != NULL ? *state : (struct delta_state){.version = -1};
+    draft->spec = table->spec;
     TRY(delta_mapping_of(table, draft->arena, draft->diag, &draft->mapping));
-    return delta__define(draft, state, &is_new);
+    return state != NULL ? delta__define(draft, state, &is_new) : OK;
 }
 
 status delta_draft_create(struct delta_draft *draft, struct str uuid, int32_t format_version)

@@ -17,6 +17,8 @@ struct delta_draft {
     struct arena *arena; /* for all that is here */
     struct diag *diag;
     bool is_checked; /* a client is committing: what is unusual is refused, and not read past */
+    /* Of a table in another format (foreign.h): what its next snapshot has in its summary. */
+    struct snapshot_property foreign;
 
     struct table table; /* it has no `snapshots`, only the current one */
     struct delta_state state;
@@ -32,7 +34,8 @@ struct delta_draft {
     bool has_other_ids;   /* why it has failed (struct delta_binding) */
 };
 
-/* Continues `table`, whose log has `state`. The caller has set the first four members. */
+/* Continues `table`, whose log has `state`; NULL: it has none. The caller has set the members above
+ * `table`. */
 status delta_draft_open(struct delta_draft *draft, const struct table *table,
                         const struct delta_state *state);
 /* Begins a table in the store's location, without columns. */
@@ -61,3 +64,14 @@ status delta_draft_commit(struct delta_draft *draft, const struct delta_segment 
 /* Replaces the table's definition and all its files by those of the segment's version. */
 status delta_draft_rebuild(struct delta_draft *draft, const struct delta_segment *segment,
                            int64_t timestamp_ms);
+
+/* --- documents.c --- */
+
+/* The commit that makes the draft of `table`, which it was opened with. */
+status delta_draft_write_commit(const struct delta_draft *draft, const struct table *table,
+                                struct str *out);
+/* Appends a member of an object, after a comma. */
+void delta_write_property(struct buf *out, struct str name, struct str value);
+/* Stores the first metadata file of a draft that was created. `properties` has such members. */
+status delta_draft_write_metadata(const struct delta_draft *draft, const struct buf *properties,
+                                  struct str *out_location);

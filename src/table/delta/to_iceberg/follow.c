@@ -108,29 +108,10 @@ static status state_text(const struct delta_draft *draft, struct str *out)
 static status write_body(struct delta_draft *draft, const struct table *table, struct str *out)
 {
     struct str state;
-    struct buf body;
     TRY(check_writers(&draft->state, table->uuid, draft->diag));
     TRY(state_text(draft, &state));
     delta_update_property(DELTA_FOLLOWED, state, &draft->own_updates);
-    TRY(buf_finish(&draft->updates, "a commit", draft->diag));
-    TRY(buf_finish(&draft->own_updates, "a commit", draft->diag));
-    buf_init(&body, draft->arena, TEXT_BYTES_MAX);
-    buf_str(&body, STR("{\"requirements\":[{\"type\":\"assert-table-uuid\",\"uuid\":"));
-    json_write_string(&body, table->uuid);
-    buf_printf(&body,
-               "},{\"type\":\"assert-current-schema-id\",\"current-schema-id\":%d},"
-               "{\"type\":\"assert-ref-snapshot-id\",\"ref\":\"main\",\"snapshot-id\":",
-               schema_id(table->schema));
-    if (table->current == NULL)
-        buf_str(&body, STR("null"));
-    else
-        buf_i64(&body, table->current->id);
-    buf_str(&body, STR("}],\"updates\":["));
-    buf_str(&body, str_from_pos(buf_view(&draft->own_updates), 1));
-    buf_str(&body, buf_view(&draft->updates));
-    buf_str(&body, STR("]}"));
-    *out = buf_view(&body);
-    return buf_finish(&body, "a commit", draft->diag);
+    return delta_draft_write_commit(draft, table, out);
 }
 
 /* *out_is_done is false if a whole version must be read (F1). */
@@ -259,94 +240,22 @@ static status take_history(struct delta_draft *draft, const struct delta_listing
     return OK;
 }
 
-static void write_text(struct buf *out, const char *before, struct str text)
-{
-    buf_str(out, str_from(before));
-    json_write_string(out, text);
-}
-
-static status write_properties(const struct delta_draft *draft, struct buf *out)
-{
-    const struct json *value;
-    struct buf mapping;
-    struct str key, state;
-    TRY(state_text(draft, &state));
-    buf_init(&mapping, draft->arena, TEXT_BYTES_MAX);
-    json_write(&mapping, draft->mapping);
-    buf_str(out,
-            STR(",\"properties\":{\"" DELTA_ENABLED "\":\"true\",\"" DELTA_WRITERS "\":\"path\","
-                "\"gc.enabled\":\"false\",\"write.parquet.compression-codec\":\"zstd\""));
-    write_text(out,
-               ",\"write.metadata.path\":", table_property(&draft->table, "write.metadata.path"));
-    write_text(out, ",\"" DELTA_NAME_MAPPING "\":", buf_view(&mapping));
-    write_text(out, ",\"" DELTA_FOLLOWED "\":", state);
-    for (struct json_iter iter = json_iter(delta_configuration(&draft->state));
-         json_next(&iter, &key, &value);) {
-        if (!str_starts(key, STR("delta.")) || !json_is(value, JSON_STRING))
-            continue;
-        write_text(out, ",", key);
-        buf_byte(out, ':');
-        json_write(out, value);
-    }
-    buf_byte(out, '}');
-    return buf_finish(&mapping, "a name mapping", draft->diag);
-}
-
-static status write_history(const struct delta_draft *draft, struct buf *out)
-{
-    const struct table_snapshot *current = draft->table.current;
-    const struct json *snapshots, *one;
-    const char *comma = "";
-    struct buf list;
-    buf_init(&list, draft->arena, TEXT_BYTES_MAX);
-    buf_printf(&list, "[%.*s]", STR_ARG(str_from_pos(buf_view(&draft->snapshots), 1)));
-    TRY(buf_finish(&draft->snapshots, "the snapshots of a Delta table", draft->diag));
-    TRY(delta_parse_buf(&list, draft->diag, &snapshots));
-    if (current != NULL)
-        buf_printf(out,
-                   ",\"current-snapshot-id\":%" PRId64
-                   ",\"refs\":{\"main\":{\"type\":\"branch\",\"snapshot-id\":%" PRId64 "}}",
-                   current->id, current->id);
-    buf_printf(out, ",\"snapshots\":%.*s,\"snapshot-log\":[", STR_ARG(buf_view(&list)));
-    for (struct json_iter iter = json_iter(snapshots); json_next(&iter, NULL, &one); comma = ",")
-        buf_printf(out, "%s{\"timestamp-ms\":%" PRId64 ",\"snapshot-id\":%" PRId64 "}", comma,
-                   delta_number(one, "timestamp-ms", 0), delta_number(one, "snapshot-id", 0));
-    buf_byte(out, ']');
-    return OK;
-}
-
 static status write_metadata(const struct delta_draft *draft, struct str *out_location)
 {
-    const struct table *table = &draft->table;
-    struct buf out;
-    buf_init(&out, draft->arena, TEXT_BYTES_MAX);
-    buf_printf(
-        &out,
-        "{\"format-version\":%d,\"last-sequence-number\":%" PRId64 ",\"last-updated-ms\":%" PRId64
-        ",\"last-column-id\":%d,\"current-schema-id\":%d,\"default-spec-id\":%d,"
-        "\"last-partition-id\":%d,\"default-sort-order-id\":0,"
-        "\"sort-orders\":[{\"order-id\":0,\"fields\":[]}]",
-        table->format_version, table->last_sequence_number, draft->store->now_ms,
-        table->last_column_id, schema_id(table->schema), table->spec->id, table->last_partition_id);
-    if (table->format_version >= 3)
-        buf_printf(&out, ",\"next-row-id\":%" PRId64, table->next_row_id);
-    write_text(&out, ",\"table-uuid\":", table->uuid);
-    write_text(&out, ",\"location\":", table->location);
-    buf_str(&out, STR(",\"schemas\":"));
-    json_write(&out, table->schemas);
-    for (size_t i = 0; i < table->spec_count; i++) {
-        buf_str(&out, i == 0 ? STR(",\"partition-specs\":[") : STR(","));
-        json_write(&out, table->specs[i].json);
-    }
-    buf_byte(&out, ']');
-    TRY(write_properties(draft, &out));
-    TRY(write_history(draft, &out));
-    buf_byte(&out, '}');
-    TRY(buf_finish(&out, "the metadata of a Delta table", draft->diag));
-    *out_location =
-        arena_printf(draft->arena, "%.*s/00000-%.*s.metadata.json",
-                     STR_ARG(table_property(table, "write.metadata.path")), STR_ARG(table->uuid));
-    return delta_put(draft->store, *out_location, buf_view(&out), draft->diag);
+    const struct json *value;
+    struct str key, state;
+    struct buf own;
+    TRY(state_text(draft, &state));
+    buf_init(&own, draft->arena, TEXT_BYTES_MAX);
+    delta_write_property(&own, STR(DELTA_ENABLED), STR("true"));
+    delta_write_property(&own, STR(DELTA_WRITERS), STR("path"));
+    delta_write_property(&own, STR("gc.enabled"), STR("false"));
+    delta_write_property(&own, STR(DELTA_FOLLOWED), state);
+    for (struct json_iter iter = json_iter(delta_configuration(&draft->state));
+         json_next(&iter, &key, &value);)
+        if (str_starts(key, STR("delta.")) && json_as_str(value, &state))
+            delta_write_property(&own, key, state);
+    return delta_draft_write_metadata(draft, &own, out_location);
 }
 
 status delta_import(struct delta_store *store, struct arena *arena, struct diag *diag,

@@ -6,7 +6,7 @@
  * to a prefix, so an upper bound may lie below a value. A vector becomes a vector in format
  * version 3, and a file of position deletes in version 2.
  */
-#include "table/delta/to_iceberg/snapshot.h"
+#include "table/delta/to_iceberg/foreign.h"
 #include "table/delta/values.h"
 #include "table/delta/vector.h"
 #include "table/iceberg/moved_deletes.h"
@@ -111,24 +111,30 @@ status delta_snapshot_flush(struct delta_snapshot *snapshot)
                : store->progress(store, draft->state.version, snapshot->files_done, draft->diag);
 }
 
-static status describe(struct delta_draft *draft, const struct delta_action *add,
-                       struct new_file *one)
+/* Begins the next file of the batch. */
+static status describe(struct delta_snapshot *snapshot, struct str key, int64_t size_bytes,
+                       const struct json *values)
 {
+    struct delta_draft *draft = snapshot->draft;
+    struct new_file *one = &snapshot->files[snapshot->file_count];
     struct data_file *file = &one->file;
-    if (!delta_key_is_inside(add->key))
+    arena_rewind(&one->arena, KEPT_BYTES);
+    positions_init(&one->deleted, &one->arena);
+    one->is_known = one->has_old_times = false;
+    one->vector = NULL;
+    if (!delta_key_is_inside(key))
         return FAIL(draft->diag, ILLEGAL_ARGUMENT,
                     "the file %.*s lies outside the table's folder, as those of a shallow clone do",
-                    STR_ARG(str_cut(add->key, 300)));
+                    STR_ARG(str_cut(key, 300)));
     *file = (struct data_file){
         .spec_id = draft->spec->id,
-        .path = delta_location_of_key(draft->store->location, add->key, &one->arena),
-        .size_bytes = i64_max(delta_number(add->body, "size", 0), 0),
+        .path = delta_location_of_key(draft->store->location, key, &one->arena),
+        .size_bytes = i64_max(size_bytes, 0),
         .partition = ARENA_ARRAY(&one->arena, struct avro_datum, draft->spec->field_count + 1),
         .partition_count = draft->spec->field_count};
     if (file->path.data == NULL || file->partition == NULL)
         return delta_exhausted(draft->diag);
-    TRY(delta_partition_read(&draft->columns, json_get(add->body, "partitionValues"), &one->arena,
-                             draft->diag, file->partition));
+    TRY(delta_partition_read(&draft->columns, values, &one->arena, draft->diag, file->partition));
     for (size_t i = 0; i < file->partition_count; i++)
         file->partition[i].id = draft->spec->fields[i].field_id;
     return OK;
@@ -156,12 +162,10 @@ status delta_snapshot_add(struct delta_snapshot *snapshot, const struct delta_ac
 {
     struct delta_draft *draft = snapshot->draft;
     struct new_file *one = &snapshot->files[snapshot->file_count];
-    arena_rewind(&one->arena, KEPT_BYTES);
-    positions_init(&one->deleted, &one->arena);
+    TRY(describe(snapshot, add->key, delta_number(add->body, "size", 0),
+                 json_get(add->body, "partitionValues")));
     one->is_known = known != NULL;
     one->has_old_times = delta_stats_have_old_times(delta_text(add->body, "stats"));
-    one->vector = NULL;
-    TRY(describe(draft, add, one));
     if (known != NULL && !is_in_partition(known, &one->file))
         return FAIL(draft->diag, UNPROCESSABLE,
                     "the commit moves the file %.*s to another partition",
@@ -170,5 +174,12 @@ status delta_snapshot_add(struct delta_snapshot *snapshot, const struct delta_ac
         one->file = *known;
     if (add->vector != NULL)
         TRY(delta_copy(add->vector, &one->arena, draft->diag, &one->vector));
+    return ++snapshot->file_count == DELTA_BATCH ? delta_snapshot_flush(snapshot) : OK;
+}
+
+status foreign_add(struct delta_snapshot *snapshot, struct str key, uint64_t size_bytes,
+                   const struct json *values)
+{
+    TRY(describe(snapshot, key, (int64_t)size_bytes, values));
     return ++snapshot->file_count == DELTA_BATCH ? delta_snapshot_flush(snapshot) : OK;
 }

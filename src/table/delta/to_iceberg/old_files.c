@@ -56,7 +56,8 @@ static status change_of(struct carry *carry, const struct data_file *file,
         delta_key_of_location(carry->snapshot->draft->store->location, path, &carry->entry);
     if (key.data == NULL)
         return delta_exhausted(carry->diag);
-    *out = id_set_find(&carry->changes->paths, delta_key_id(key));
+    *out = carry->changes->find != NULL ? carry->changes->find(carry->changes, key)
+                                        : id_set_find(&carry->changes->paths, delta_key_id(key));
     return OK;
 }
 
@@ -135,7 +136,7 @@ static status check_changes(struct carry *carry)
     for (size_t i = 0; i < carry->changes->paths.count; i++) {
         struct delta_change *change = id_set_at(&carry->changes->paths, i);
         bool is_exact = !carry->has_shared_deletes && change->delete_files <= 1;
-        if (change->is_removed && !change->is_found)
+        if (change->is_removed && !change->is_found && !change->may_be_missing)
             return FAIL(carry->diag, UNPROCESSABLE,
                         "the commit removes a file that the table does not have");
         if (change->is_found && is_exact && change->deleted_rows != change->rows_before)

@@ -10,6 +10,7 @@
 /* What a commit does to one path. A new vector is a remove and an add. */
 struct delta_change {
     bool is_added, is_removed;
+    bool may_be_missing;
     int64_t rows_before;                /* that Delta's vector had deleted */
     const struct data_file *known;      /* the table has the file, and keeps its entry */
     bool is_found;                      /* in the table */
@@ -20,6 +21,8 @@ struct delta_changes {
     size_t removed_count;
     /* An added file may be in the table already, in a manifest from this sequence number on. */
     int64_t doubted_from;
+    /* Finds a change by something else than the file's whole key. May be NULL. */
+    struct delta_change *(*find)(struct delta_changes *self, struct str key);
 };
 
 /* UNPROCESSABLE: the table lacks a removed file, or has other deletes for it. */

@@ -104,6 +104,24 @@ status delta_snapshot_put(struct delta_snapshot *snapshot, const struct data_ent
     return manifest_writer_add(open->writer, entry, snapshot->draft->diag);
 }
 
+static int64_t total_of(const struct json *parent, const char *name)
+{
+    int64_t total = 0;
+    (void)str_to_i64(delta_text(json_get(parent, "summary"), name), &total);
+    return i64_max(total, 0);
+}
+
+void delta_snapshot_remove_all(struct delta_snapshot *snapshot)
+{
+    const struct json *parent = snapshot->writer.base.parent;
+    snapshot->writer.removed =
+        (struct snapshot_counts){.data_files = total_of(parent, "total-data-files"),
+                                 .position_files = total_of(parent, "total-delete-files"),
+                                 .records = total_of(parent, "total-records"),
+                                 .position_deletes = total_of(parent, "total-position-deletes"),
+                                 .size_bytes = total_of(parent, "total-files-size")};
+}
+
 static status make_current(struct delta_snapshot *snapshot, struct str text)
 {
     static const char *const replaced[] = {"snapshot-id", "type", NULL};
@@ -149,7 +167,9 @@ status delta_snapshot_finish(struct delta_snapshot *snapshot, const char *operat
         return delta_exhausted(draft->diag);
     for (size_t i = 0; i < DELTA_OPEN_MANIFESTS; i++)
         TRY(close_manifest(snapshot, &snapshot->open[i]));
-    TRY(snapshot_writer_finish(&snapshot->writer, operation, &version, 1, draft->diag, &made));
+    TRY(snapshot_writer_finish(&snapshot->writer, operation,
+                               draft->foreign.key.size > 0 ? &draft->foreign : &version, 1,
+                               draft->diag, &made));
     ASSERT(made.file_count == 1); /* the list */
     TRY(delta_put(draft->store, made.files[0].location, made.files[0].bytes, draft->diag));
     return make_current(snapshot, made.json);

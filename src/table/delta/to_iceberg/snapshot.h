@@ -42,6 +42,8 @@ struct str delta_snapshot_file(struct delta_snapshot *snapshot, const char *endi
                                struct arena *arena);
 /* Writes an entry, and counts it if it is added or deleted. */
 status delta_snapshot_put(struct delta_snapshot *snapshot, const struct data_entry *entry);
+/* Counts all files of the parent as removed, for a snapshot that keeps none of its manifests. */
+void delta_snapshot_remove_all(struct delta_snapshot *snapshot);
 /* Stores the manifests and their list, and makes the snapshot the draft's current one. */
 status delta_snapshot_finish(struct delta_snapshot *snapshot, const char *operation);
 

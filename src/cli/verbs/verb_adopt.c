@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * verb_adopt.c - tarn table adopt and release.
+ *
+ * For Delta each sets the property that says who writes the table's log. A task adopts a table that
+ * follows Hudi. A Hive table is registered as an Iceberg table under its own name.
+ */
+#include "cli/args.h"
+#include "cli/task.h"
+#include "cli/verb.h"
+#include "state/catalog/delta/delta.h"
+#include "table/delta/to_iceberg/foreign.h"
+#include "table/hive/adopt.h"
+#include "table/hudi/follow.h"
+
+#include <poll.h>
+
+enum { PAUSE_MS = 250, WAIT_MS_MAX = 30 * 1000, TELL_MS = 5000 };
+
+/* 409: the table has not followed its log to the end yet. */
+static int commit(struct client *client, const struct name *name, struct str body)
+{
+    struct cli *cli = client->cli;
+    struct str path = client_object_path(client, name, "tables");
+    struct reply reply;
+
+    for (uint64_t waited_ms = 0;; waited_ms += PAUSE_MS) {
+        int exit_code = client_call(client, "POST", path, body, &reply);
+        if (exit_code != CLI_OK || reply.status_code == 200)
+            return exit_code;
+        if (reply.status_code != 409 || waited_ms >= WAIT_MS_MAX)
+            return verb_refused(client, "POST", path, &reply, name, "tables");
+        if (waited_ms % TELL_MS == TELL_MS - PAUSE_MS)
+            fputs("waiting until the table has followed its log; `tarn job tasks` shows the task "
+                  "follow-delta-log\n",
+                  cli->err);
+        (void)poll(NULL, 0, PAUSE_MS);
+    }
+}
+
+static int set_writers(struct client *client, const struct name *name, const char *writers)
+{
+    struct str body =
+        arena_printf(client->cli->arena,
+                     "{\"requirements\":[],\"updates\":[{\"action\":\"set-properties\","
+                     "\"updates\":{\"" DELTA_ENABLED "\":\"true\",\"" DELTA_WRITERS "\":\"%s\"}}]}",
+                     writers);
+
+    return client->cli->dry_run ? verb_look(client, name, "tables") : commit(client, name, body);
+}
+
+/* A name that no Hive table has is no failure here. */
+static int replace_hive_table(struct client *client, const struct name *name, bool *out_exists)
+{
+    struct cli *cli = client->cli;
+    struct str path = arena_printf(cli->arena, "%.*s/register",
+                                   STR_ARG(client_namespace_path(client, name, name->count - 1)));
+    struct reply reply;
+    struct buf body;
+
+    buf_init(&body, cli->arena, SIZE_MAX);
+    buf_printf(&body, "{\"metadata-location\":\"" HIVE_ADOPTED_FILE "\",\"overwrite\":%s,\"name\":",
+               cli->dry_run ? "false" : "true");
+    json_write_string(&body, name->levels[name->count - 1]);
+    buf_byte(&body, '}');
+    int exit_code = client_call(client, "POST", path, buf_view(&body), &reply);
+    /* Without "overwrite" the server only says that the name is taken. */
+    *out_exists = exit_code == CLI_OK && cli->dry_run && reply.status_code == 409;
+    if (exit_code != CLI_OK || *out_exists || reply.status_code == 200 || reply.status_code == 404)
+        return exit_code;
+    return verb_refused(client, "POST", path, &reply, name, NULL);
+}
+
+static int adopt(struct client *client, const struct name *name, bool *out_follows_hudi)
+{
+    struct str path = arena_printf(client->cli->arena, "%.*s?snapshots=refs",
+                                   STR_ARG(client_object_path(client, name, "tables")));
+    struct reply reply;
+    bool is_dry_hive = false;
+    int exit_code = client_call(client, "GET", path, STR(""), &reply);
+
+    if (exit_code == CLI_OK && reply.status_code == 404) {
+        exit_code = replace_hive_table(client, name, &is_dry_hive);
+        if (exit_code == CLI_OK && !is_dry_hive)
+            exit_code = client_call(client, "GET", path, STR(""), &reply);
+    }
+    if (exit_code != CLI_OK || is_dry_hive)
+        return exit_code;
+    if (reply.status_code != 200)
+        return verb_refused(client, "GET", path, &reply, name, "tables");
+    const struct json *properties = json_get(json_get(reply.json, "metadata"), "properties");
+    *out_follows_hudi = json_get(properties, HUDI_FOLLOWED) != NULL;
+    /* The command may be repeated, and then must not give the table a Delta log. */
+    bool is_done =
+        json_get(properties, FOREIGN_ADOPTED) != NULL && delta_mode_of(properties) == DELTA_OFF;
+    return *out_follows_hudi || is_done ? CLI_OK : set_writers(client, name, "catalog");
+}
+
+int cli_table_adopt(struct cli *cli)
+{
+    static const struct table_task of_hudi = {CATALOG_HUDI_ADOPT, "catalog", NULL};
+    const struct json *made = NULL;
+    struct client client;
+    struct name name;
+    bool follows_hudi = false;
+    int exit_code = verb_begin(cli, true, &name, &client);
+
+    if (exit_code != CLI_OK)
+        return exit_code;
+    remote_wait_long(&client.remote);
+    exit_code = adopt(&client, &name, &follows_hudi);
+    client_close(&client);
+    if (exit_code == CLI_OK && follows_hudi && !cli->dry_run)
+        exit_code = table_task_run(cli, &of_hudi, &made);
+    if (exit_code != CLI_OK || (made != NULL && cli->format != CLI_TABLE))
+        return exit_code;
+    return print_done(cli, "adopted table", cli->args->words[0]);
+}
+
+int cli_table_release(struct cli *cli)
+{
+    struct client client;
+    struct name name;
+    int exit_code = verb_begin(cli, true, &name, &client);
+
+    if (exit_code != CLI_OK)
+        return exit_code;
+    remote_wait_long(&client.remote);
+    exit_code = set_writers(&client, &name, "path");
+    client_close(&client);
+    return exit_code == CLI_OK ? print_done(cli, "released table", cli->args->words[0]) : exit_code;
+}

@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * hudi_rules.c - a table that follows a Hudi timeline changes only by that timeline.
+ */
+#include "state/catalog/delta/delta_internal.h"
+#include "state/kv/cluster_version.h"
+#include "table/hudi/follow.h"
+
+static bool has_state(struct table_edit *edit)
+{
+    struct str text;
+
+    return table__property_get(edit, HUDI_FOLLOWED, &text);
+}
+
+static status changes_properties(struct table_edit *edit, bool *out)
+{
+    static const char *const names[] = {HUDI_FOLLOWED, DELTA_NAME_MAPPING, DELTA_ENABLED,
+                                        "gc.enabled", "write.metadata.path"};
+    const struct json *before = NULL;
+
+    TRY(delta__properties(edit->context, edit->place->warehouse.id, edit->id, &before));
+    for (size_t i = 0; i < COUNTOF(names); i++) {
+        struct str now = STR("");
+        (void)table__property_get(edit, names[i], &now);
+        *out |= !str_eq(now, delta_text(before, names[i]));
+    }
+    return OK;
+}
+
+status delta__check_hudi(struct table_edit *edit)
+{
+    const struct table_header *base = &edit->base, *now = &edit->now;
+    struct catalog_context *context = edit->context;
+    bool has_properties = table__properties_are_changed(edit);
+
+    if (!base->follows_hudi)
+        return has_properties && has_state(edit)
+                   ? FAIL(context->diag, ILLEGAL_ARGUMENT,
+                          "Only tarn sets the property " HUDI_FOLLOWED)
+                   : OK;
+    if (context->delta != NULL && context->delta->is_follower) {
+        edit->now.follows_hudi = !has_properties || has_state(edit);
+        return OK;
+    }
+    bool is_changed = now->current_snapshot_id != base->current_snapshot_id ||
+                      now->next_snapshot != base->next_snapshot ||
+                      now->current_schema_id != base->current_schema_id ||
+                      edit->schemas.count > 0 || now->default_spec_id != base->default_spec_id ||
+                      now->format_version != base->format_version ||
+                      !str_eq(now->location, base->location);
+    if (has_properties)
+        TRY(changes_properties(edit, &is_changed));
+    if (!is_changed)
+        return OK;
+    return FAIL(context->diag, ILLEGAL_ARGUMENT,
+                "The table %.*s is read-only: it follows the timeline of Hudi's writers. To write "
+                "it here, run: tarn table adopt",
+                STR_ARG(str_cut(edit->place->dotted, 200)));
+}
+
+status delta__note_hudi(struct table_edit *edit)
+{
+    struct catalog_context *context = edit->context;
+
+    edit->now.follows_hudi = has_state(edit) && edit->now.delta_mode == DELTA_OFF;
+    if (!edit->now.follows_hudi)
+        return OK;
+    return cluster_version_need(context->view, CLUSTER_VERSION_0_3_5, "a Hudi table",
+                                context->diag);
+}

@@ -1,0 +1,285 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * adopt.c - see adopt.h.
+ *
+ * A1  Engines differ in whether they read the folders below a partition. Such a table is refused.
+ * A2  Hive has all names in lower case. Spark keeps its own schema in parameters, and its files have
+ *     those names.
+ */
+#include "table/hive/adopt.h"
+
+#include "base/property.h"
+#include "table/delta/id_set.h"
+#include "table/delta/to_iceberg/follow.h"
+#include "table/delta/to_iceberg/foreign.h"
+#include "table/hive/names.h"
+#include "table/hive/types.h"
+#include "table/hudi/follow.h"
+
+#include <stdio.h>
+
+#define SPARK_PROVIDER "spark.sql.sources.provider"
+#define SPARK_SCHEMA "spark.sql.sources.schema"
+
+enum { TEXT_BYTES_MAX = 64 << 20, KEPT_BYTES = 1 << 16 };
+
+static struct hive_value storage_of(struct hive_value table)
+{
+    return hive_field(table, TABLE_STORAGE, HIVE_STRUCT);
+}
+
+static bool has_provider(struct hive_value table, const char *name)
+{
+    return str_eq_nocase(hive_parameter(table, SPARK_PROVIDER), str_from(name));
+}
+
+static bool is_hudi(struct hive_value table)
+{
+    return has_provider(table, "hudi") ||
+           str_starts(hive_text(storage_of(table), STORAGE_INPUT_FORMAT), STR("org.apache.hudi."));
+}
+
+bool hive_is_plain(struct hive_value table)
+{
+    return !is_hudi(table) && !has_provider(table, "delta");
+}
+
+struct str hive_data_location(struct hive_value table)
+{
+    struct hive_value serde = hive_field(storage_of(table), STORAGE_SERDE, HIVE_STRUCT);
+    struct str path = hive_lookup(hive_field(serde, SERDE_PARAMETERS, HIVE_MAP), "path");
+
+    return path.size > 0 && hive_parameter(table, SPARK_PROVIDER).size > 0 ? path
+                                                                           : hive_location(table);
+}
+
+status hive_check_parquet(struct hive_value storage, struct str name, struct diag *diag)
+{
+    struct str format = hive_text(storage, STORAGE_INPUT_FORMAT);
+
+    if (str_ends(format, STR(".MapredParquetInputFormat")))
+        return OK;
+    return FAIL(diag, ILLEGAL_ARGUMENT, "%s%.*s has the format %.*s, and not Parquet",
+                name.size > 0 ? "the partition " : "it", STR_ARG(str_cut(name, 200)),
+                STR_ARG(str_cut(format, 150)));
+}
+
+static status check_table(struct hive_value table, struct diag *diag)
+{
+    bool is_sparks = hive_parameter(table, SPARK_PROVIDER).size > 0;
+
+    if (property_is_true(hive_parameter(table, "parquet.column.index.access")))
+        return FAIL(diag, ILLEGAL_ARGUMENT, "its readers find columns by their position");
+    if (is_sparks && hive_count(hive_field(table, TABLE_KEYS, HIVE_LIST)) > 0 &&
+        !str_is(hive_parameter(table, "spark.sql.partitionProvider"), "catalog"))
+        return FAIL(diag, ILLEGAL_ARGUMENT,
+                    "Spark finds its partitions by their folders: run MSCK REPAIR TABLE first");
+    return has_provider(table, "parquet") ? OK
+                                          : hive_check_parquet(storage_of(table), STR(""), diag);
+}
+
+/* --- columns --- */
+
+/* A2. It stays empty if the table has none. */
+static void write_spark_schema(struct hive_value table, struct buf *out)
+{
+    struct str part = hive_parameter(table, SPARK_SCHEMA);
+    char name[64];
+
+    for (unsigned i = 0; part.size > 0 || i == 0; i++) {
+        if (part.size > 0)
+            buf_str(out, part);
+        (void)snprintf(name, sizeof(name), SPARK_SCHEMA ".part.%u", i);
+        part = hive_parameter(table, name);
+    }
+}
+
+static status write_hive_schema(struct hive_value table, struct buf *out, struct diag *diag)
+{
+    const struct hive_value lists[] = {hive_field(storage_of(table), STORAGE_COLUMNS, HIVE_LIST),
+                                       hive_field(table, TABLE_KEYS, HIVE_LIST)};
+    const char *before = "{\"type\":\"struct\",\"fields\":[";
+    struct hive_value column;
+
+    for (size_t i = 0; i < COUNTOF(lists); i++) {
+        for (struct hive_iter iter = hive_iter(lists[i]); hive_next(&iter, &column); before = ",") {
+            buf_str(out, str_from(before));
+            TRY(hive_write_spark_field(column, out, diag));
+        }
+    }
+    buf_str(out, STR("]}"));
+    return OK;
+}
+
+static status define(struct delta_draft *draft, struct hive_value table)
+{
+    struct buf sparks, hives, keys;
+    const struct json *a = NULL, *b = NULL;
+    struct hive_value key;
+    bool is_new = false;
+
+    buf_init(&sparks, draft->arena, TEXT_BYTES_MAX);
+    keys = hives = sparks;
+    write_spark_schema(table, &sparks);
+    if (sparks.size > 0)
+        TRY(delta_parse_buf(&sparks, draft->diag, &a));
+    if (a == NULL || !has_provider(table, "parquet")) {
+        TRY(write_hive_schema(table, &hives, draft->diag));
+        TRY(delta_parse_buf(&hives, draft->diag, &b));
+    }
+    /* Another engine may have changed the columns since Spark did. */
+    bool is_current =
+        b == NULL || json_size(json_get(a, "fields")) == json_size(json_get(b, "fields"));
+    for (size_t i = 0; is_current && i < json_size(json_get(b, "fields")); i++)
+        is_current = str_eq_nocase(delta_text(json_at(json_get(a, "fields"), i), "name"),
+                                   delta_text(json_at(json_get(b, "fields"), i), "name"));
+    buf_byte(&keys, '[');
+    for (struct hive_iter iter = hive_iter(hive_field(table, TABLE_KEYS, HIVE_LIST));
+         hive_next(&iter, &key);) {
+        buf_str(&keys, keys.size > 1 ? STR(",") : STR(""));
+        json_write_string(&keys, hive_text(key, COLUMN_NAME));
+    }
+    buf_byte(&keys, ']');
+    TRY(buf_finish(&keys, "the partition columns", draft->diag));
+    return foreign_define(draft, buf_view(is_current ? &sparks : &hives), buf_view(&keys), &is_new);
+}
+
+/* --- files --- */
+
+struct listing {
+    struct delta_snapshot snapshot;
+    struct arena scratch; /* of one partition */
+    struct id_set folders;
+    struct str folder; /* below the table's, with a slash at its end */
+    const struct json *values;
+};
+
+static status take_file(void *context, const struct delta_entry *entry, struct diag *diag)
+{
+    struct listing *listing = context;
+
+    for (struct str rest = entry->name, part; rest.size > 0 && str_split(&rest, '/', &part);)
+        if (str_starts(part, STR(".")) || str_starts(part, STR("_")))
+            return OK;
+    if (entry->bytes == 0)
+        return OK;
+    struct str key =
+        arena_printf(&listing->scratch, "%.*s%.*s", STR_ARG(listing->folder), STR_ARG(entry->name));
+    if (key.data == NULL)
+        return delta_exhausted(diag);
+    if (str_find(entry->name, '/') >= 0) /* A1 */
+        return FAIL(diag, ILLEGAL_ARGUMENT,
+                    "the file %.*s lies in a further folder, which only some engines read",
+                    STR_ARG(str_cut(key, 300)));
+    return foreign_add(&listing->snapshot, key, entry->bytes, listing->values);
+}
+
+static status read_values(struct listing *listing, struct str name, struct diag *diag)
+{
+    struct str key, value;
+    struct json_writer w;
+    struct buf text;
+
+    buf_init(&text, &listing->scratch, TEXT_BYTES_MAX);
+    json_writer_init(&w, &text);
+    jw_object(&w);
+    while (name.size > 0) {
+        if (!hive_name_next(&name, &listing->scratch, &key, &value))
+            return delta_exhausted(diag);
+        jw_key_str(&w, key);
+        jw_str(&w, str_is(value, HIVE_NULL_PARTITION) ? STR("") : value);
+    }
+    jw_end(&w);
+    return delta_parse_buf(&text, diag, &listing->values);
+}
+
+static status add_partition(struct listing *listing, const struct hive_adopted_partition *partition)
+{
+    struct delta_draft *draft = listing->snapshot.draft;
+    struct str location = partition->location, folder = STR("");
+    bool is_new = false;
+
+    arena_rewind(&listing->scratch, KEPT_BYTES);
+    if (partition->name.size > 0) {
+        folder = delta_key_of_location(draft->store->location, location, &listing->scratch);
+        if (folder.data == NULL)
+            return delta_exhausted(draft->diag);
+        TRY(id_set_add(&listing->folders, delta_key_id(folder), draft->diag, NULL, &is_new));
+        if (folder.size == 0 || !delta_key_is_inside(folder) || !is_new)
+            return FAIL(draft->diag, ILLEGAL_ARGUMENT,
+                        "the partition %.*s has no folder of its own inside the table's: %.*s",
+                        STR_ARG(str_cut(partition->name, 150)), STR_ARG(str_cut(location, 200)));
+        folder = arena_printf(&listing->scratch, "%.*s/", STR_ARG(folder));
+    }
+    if ((listing->folder = folder).data == NULL)
+        return delta_exhausted(draft->diag);
+    TRY(read_values(listing, partition->name, draft->diag));
+    return draft->store->list(draft->store, location, take_file, listing, draft->diag);
+}
+
+static status add_files(struct delta_draft *draft, const struct hive_adopted_partition *partitions,
+                        size_t count)
+{
+    struct listing listing = {.folders.allocator = draft->store->allocator};
+    status result = OK;
+
+    arena_init(&listing.scratch, draft->store->allocator, DELTA_ARENA_BYTES_MAX);
+    TRY_OUT(result, delta_snapshot_init(&listing.snapshot, draft));
+    for (size_t i = 0; i < count; i++)
+        TRY_OUT(result, add_partition(&listing, &partitions[i]));
+    TRY_OUT(result, delta_snapshot_flush(&listing.snapshot));
+    TRY_OUT(result, delta_snapshot_finish(&listing.snapshot, "append"));
+out:
+    delta_snapshot_deinit(&listing.snapshot);
+    id_set_deinit(&listing.folders);
+    arena_deinit(&listing.scratch);
+    return result;
+}
+
+/* Those that people have set. */
+static void write_properties(struct hive_value table, struct buf *out)
+{
+    static const char *const others[] = {"spark.",        "EXTERNAL",       "external.",
+                                         "presto_",       "trino_",         "delta",
+                                         "hudi",          "write.",         "schema.",
+                                         "gc.",           "last_modified_", "bucketing_version",
+                                         "transactional", FOREIGN_ADOPTED};
+    struct hive_value value;
+
+    delta_write_property(out, STR(FOREIGN_ADOPTED), STR("hive"));
+    for (struct hive_iter iter = hive_iter(hive_field(table, TABLE_PARAMETERS, HIVE_MAP));
+         hive_next(&iter, &value);) {
+        struct str name = hive_as_text(iter.key);
+        bool is_kept = name.size > 0 && !hive_is_statistic(name);
+        for (size_t i = 0; i < COUNTOF(others) && is_kept; i++)
+            is_kept = !str_starts(name, str_from(others[i]));
+        if (is_kept)
+            delta_write_property(out, name, hive_as_text(value));
+    }
+}
+
+status hive_adopt(struct delta_store *store, struct hive_value table,
+                  const struct hive_adopted_partition *partitions, size_t count,
+                  struct arena *arena, struct diag *diag, struct str *out_location)
+{
+    struct delta_draft draft = {store, arena, diag, .foreign = {STR(FOREIGN_ADOPTED), STR("hive")}};
+    const struct hive_adopted_partition whole = {STR(""), store->location};
+    struct delta_imported imported;
+    struct buf properties;
+
+    if (is_hudi(table))
+        return hudi_import(store, true, arena, diag, out_location);
+    if (has_provider(table, "delta")) {
+        TRY(delta_import(store, arena, diag, &imported));
+        *out_location = imported.metadata_location;
+        return OK;
+    }
+    TRY(check_table(table, diag));
+    TRY(foreign_create(&draft));
+    TRY(define(&draft, table));
+    TRY(draft.columns.partition_count > 0 ? add_files(&draft, partitions, count)
+                                          : add_files(&draft, &whole, 1));
+    buf_init(&properties, arena, TEXT_BYTES_MAX);
+    write_properties(table, &properties);
+    return delta_draft_write_metadata(&draft, &properties, out_location);
+}

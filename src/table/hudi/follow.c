@@ -1,0 +1,347 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * follow.c - see follow.h.
+ *
+ * The state is "FLOOR,TIME,TIME...": the table has all commits that began before FLOOR, and these.
+ * One time would not do, since writers side by side complete their commits in any order.
+ *
+ * F1  Whenever a commit cannot be taken by itself, all file groups are read instead. So rollbacks,
+ *     restores, archived commits and a table that was made anew need no rule of their own.
+ */
+#include "table/hudi/follow.h"
+
+#include "table/delta/settings.h"
+#include "table/delta/to_iceberg/foreign.h"
+#include "table/delta/to_iceberg/old_files.h"
+#include "table/hudi/groups.h"
+#include "table/hudi/schema.h"
+
+#define SUMMARY_INSTANT "hudi.instant"
+
+enum { REMEMBERED = 50, STATE_BYTES_MAX = 32 << 20 };
+
+struct follower {
+    struct delta_draft draft;
+    struct hudi_timeline timeline;
+    bool *has; /* for each commit of the timeline */
+    const struct hudi_instant *next;
+    size_t missing_count;
+    bool
+        is_lost; /* the table has what the timeline has taken back, or lacks what it has archived */
+};
+
+static status read_timeline(struct follower *self, bool adopts)
+{
+    struct delta_draft *draft = &self->draft;
+
+    draft->foreign = (struct snapshot_property){STR(SUMMARY_INSTANT), STR("")};
+    TRY(hudi_timeline_read(draft->store, draft->arena, draft->diag, &self->timeline));
+    if (adopts)
+        TRY(hudi_fence(draft->store, draft->arena, draft->diag, &self->timeline));
+    self->has = ARENA_ARRAY(draft->arena, bool, self->timeline.commit_count + 1);
+    return self->has == NULL ? delta_exhausted(draft->diag) : OK;
+}
+
+/* --- the state --- */
+
+static void compare(struct follower *self, struct str state)
+{
+    const struct hudi_timeline *timeline = &self->timeline;
+    struct str floor = STR(""), time;
+    bool is_active = false, is_empty = true;
+
+    (void)str_split(&state, ',', &floor);
+    while (state.size > 0 && str_split(&state, ',', &time)) {
+        const struct hudi_instant *commit = hudi_commit_at(timeline, time);
+        if (commit != NULL)
+            self->has[commit - timeline->commits] = true;
+        self->is_lost |= commit == NULL && !hudi_is_archived(timeline, time);
+        is_active |= commit != NULL && str_cmp(time, timeline->archived_before) >= 0;
+        is_empty = false;
+    }
+    self->is_lost |= is_empty ? timeline->commit_count > 0 : !is_active;
+    for (size_t i = 0; i < timeline->commit_count; i++) {
+        const struct hudi_instant *commit = &timeline->commits[i];
+        self->has[i] |= str_cmp(commit->begin, floor) < 0;
+        self->missing_count += !self->has[i];
+        if (!self->has[i] && (self->next == NULL || str_cmp(commit->end, self->next->end) < 0))
+            self->next = commit;
+    }
+}
+
+static status write_state(const struct follower *self, struct str *out)
+{
+    const struct hudi_timeline *timeline = &self->timeline;
+    size_t first = 0;
+    struct buf text;
+
+    while (first + REMEMBERED < timeline->commit_count && self->has[first] &&
+           self->has[first + 1] &&
+           (timeline->pending_count == 0 ||
+            str_cmp(timeline->commits[first + 1].begin, timeline->pending[0]) < 0))
+        first++;
+    buf_init(&text, self->draft.arena, STATE_BYTES_MAX);
+    buf_str(&text, first > 0 ? timeline->commits[first].begin : STR("0"));
+    for (size_t i = first; i < timeline->commit_count; i++)
+        if (self->has[i])
+            buf_printf(&text, ",%.*s", STR_ARG(timeline->commits[i].begin));
+    *out = buf_view(&text);
+    return buf_finish(&text, "the commits of a Hudi table", self->draft.diag);
+}
+
+status hudi_is_behind(struct delta_store *store, struct str state, struct arena *arena,
+                      struct diag *diag, bool *out)
+{
+    struct follower self = {{store, arena, diag}};
+
+    TRY(read_timeline(&self, false));
+    compare(&self, state);
+    *out = self.is_lost || self.next != NULL;
+    return OK;
+}
+
+/* --- all files anew --- */
+
+static status define(struct delta_draft *draft, struct str avro, bool *out_is_new)
+{
+    struct str schema;
+
+    if (avro.size == 0)
+        return FAIL(draft->diag, ILLEGAL_ARGUMENT, "the Hudi table has no schema yet");
+    TRY(hudi_schema_convert(avro, draft->arena, draft->diag, &schema));
+    return foreign_define(draft, schema, STR("[]"), out_is_new);
+}
+
+static status add_base(struct delta_snapshot *snapshot, struct str key, uint64_t size_bytes)
+{
+    if (str_ends(key, STR(".parquet")))
+        return foreign_add(snapshot, key, size_bytes, NULL);
+    return FAIL(snapshot->draft->diag, ILLEGAL_ARGUMENT, "the base file %.*s is not Parquet",
+                STR_ARG(str_cut(key, 300)));
+}
+
+static status rebuild(struct follower *self)
+{
+    const struct hudi_timeline *timeline = &self->timeline;
+    struct delta_draft *draft = &self->draft;
+    struct delta_snapshot snapshot = {.draft = NULL};
+    struct hudi_groups groups;
+    bool is_new = false, is_first = draft->table.current == NULL;
+    status result = OK;
+
+    for (size_t i = 0; i < timeline->commit_count; i++) {
+        self->has[i] = true;
+        draft->foreign.value = timeline->commits[i].begin;
+    }
+    self->missing_count = 0;
+    TRY_OUT(result, hudi_groups_read(draft->store, timeline, draft->arena, draft->diag, &groups));
+    TRY_OUT(result, define(draft, groups.schema, &is_new));
+    if (is_first && timeline->commit_count == 0)
+        goto out;
+    TRY_OUT(result, delta_snapshot_init(&snapshot, draft));
+    delta_snapshot_remove_all(&snapshot);
+    for (size_t i = 0; i < groups.all.count; i++) {
+        const struct hudi_group *group = id_set_at(&groups.all, i);
+        if (group->base.key.size > 0)
+            TRY_OUT(result, add_base(&snapshot, group->base.key, group->size_bytes));
+    }
+    TRY_OUT(result, delta_snapshot_flush(&snapshot));
+    TRY_OUT(result, delta_snapshot_finish(&snapshot, is_first ? "append" : "overwrite"));
+out:
+    if (snapshot.draft != NULL)
+        delta_snapshot_deinit(&snapshot);
+    id_set_deinit(&groups.all);
+    return result;
+}
+
+/* --- one commit --- */
+
+struct group_change {
+    struct delta_change change;
+    struct str key; /* of its new base file; empty: it has none */
+    uint64_t size_bytes;
+};
+
+struct commit {
+    struct hudi_visitor visitor;
+    struct delta_changes changes; /* of struct group_change, by group */
+    struct str instant;
+    bool adds, is_overtaken;
+    struct delta_snapshot snapshot;
+};
+
+static status change_of(struct commit *commit, struct hash128 group, struct group_change **out)
+{
+    bool is_new = false;
+
+    TRY(id_set_add(&commit->changes.paths, group, commit->visitor.diag, (void *)out, &is_new));
+    commit->changes.removed_count += is_new;
+    if (is_new)
+        (*out)->change = (struct delta_change){.is_removed = true, .may_be_missing = true};
+    return OK;
+}
+
+static status note_written(struct hudi_visitor *visitor, const struct hudi_file *file,
+                           uint64_t size_bytes, bool had_base)
+{
+    struct commit *commit = CONTAINER_OF(visitor, struct commit, visitor);
+    struct group_change *group;
+
+    if (file->is_log)
+        return hudi_refuse_log(file->key, visitor->diag);
+    TRY(change_of(commit, file->group, &group));
+    if (group->key.size > 0 && !str_eq(group->key, file->key))
+        return FAIL(visitor->diag, UNPROCESSABLE, "the commit gives a group two base files");
+    group->change.may_be_missing &= !had_base;
+    group->key = file->key;
+    group->size_bytes = size_bytes;
+    commit->adds = true;
+    return OK;
+}
+
+static status note_replaced(struct hudi_visitor *visitor, struct hash128 id)
+{
+    struct group_change *group;
+
+    TRY(change_of(CONTAINER_OF(visitor, struct commit, visitor), id, &group));
+    group->key.size = 0;
+    return OK;
+}
+
+static struct delta_change *find_change(struct delta_changes *changes, struct str key)
+{
+    struct commit *commit = CONTAINER_OF(changes, struct commit, changes);
+    struct hudi_file file;
+    struct group_change *group =
+        hudi_file_parse(key, &file) ? id_set_find(&changes->paths, file.group) : NULL;
+
+    if (group == NULL)
+        return NULL;
+    commit->is_overtaken |= str_cmp(file.instant, commit->instant) > 0;
+    return &group->change;
+}
+
+static status make_snapshot(struct commit *commit, const struct json *json)
+{
+    struct delta_snapshot *snapshot = &commit->snapshot;
+    struct str operation = delta_text(json, "operationType");
+
+    TRY(delta_carry_old_files(snapshot, &commit->changes));
+    if (commit->is_overtaken)
+        return FAIL(commit->visitor.diag, UNPROCESSABLE, "a group has a newer base file");
+    for (size_t i = 0; i < commit->changes.paths.count; i++) {
+        const struct group_change *group = id_set_at(&commit->changes.paths, i);
+        if (group->key.size > 0)
+            TRY(add_base(snapshot, group->key, group->size_bytes));
+    }
+    TRY(delta_snapshot_flush(snapshot));
+    return delta_snapshot_finish(snapshot, snapshot->writer.removed.data_files == 0 ? "append"
+                                           : str_is(operation, "CLUSTER")           ? "replace"
+                                           : commit->adds                           ? "overwrite"
+                                                                                    : "delete");
+}
+
+static status take_next(struct follower *self)
+{
+    struct delta_draft *draft = &self->draft;
+    struct commit commit = {{note_written, note_replaced, draft->diag},
+                            {.paths = {draft->store->allocator, sizeof(struct group_change)},
+                             .doubted_from = INT64_MAX,
+                             .find = find_change},
+                            self->next->begin};
+    const struct json *json;
+    struct str schema;
+    bool is_new = false;
+    status result = OK;
+
+    draft->foreign.value = commit.instant;
+    TRY(hudi_commit_read(draft->store, &self->timeline, self->next, draft->arena, draft->diag,
+                         &json));
+    TRY(hudi_commit_schema(json, draft->diag, &schema));
+    TRY_OUT(result, hudi_commit_visit(json, &commit.visitor));
+    if (schema.size > 0 || commit.adds)
+        TRY_OUT(result, define(draft, schema, &is_new));
+    if (is_new)
+        TRY_OUT(result, FAIL(draft->diag, UNPROCESSABLE, "a column has another type"));
+    if (commit.changes.paths.count > 0) {
+        TRY_OUT(result, delta_snapshot_init(&commit.snapshot, draft));
+        TRY_OUT(result, make_snapshot(&commit, json));
+    }
+    self->has[self->next - self->timeline.commits] = true;
+    self->missing_count--;
+out:
+    if (commit.snapshot.draft != NULL)
+        delta_snapshot_deinit(&commit.snapshot);
+    id_set_deinit(&commit.changes.paths);
+    return result;
+}
+
+/* --- all --- */
+
+static status catch_up(struct follower *self, const struct table *table, bool adopts)
+{
+    struct delta_draft *draft = &self->draft;
+
+    TRY(delta_draft_open(draft, table, NULL));
+    if (!self->is_lost && self->next == NULL)
+        return OK;
+    if (!self->is_lost && !(adopts && self->missing_count > 1)) {
+        status taken = take_next(self);
+        if (taken.code != STATUS_NOT_FOUND && status_class_of(taken.code) != CLASS_INVALID)
+            return taken;
+        diag_reset(draft->diag); /* F1 */
+        TRY(delta_draft_open(draft, table, NULL));
+    }
+    return rebuild(self);
+}
+
+status hudi_follow(struct delta_store *store, const struct table *table, bool adopts,
+                   struct arena *arena, struct diag *diag, struct hudi_followed *out)
+{
+    struct follower self = {{store, arena, diag}};
+    struct buf *updates = &self.draft.own_updates;
+    struct str state = table_property(table, HUDI_FOLLOWED);
+
+    TRY(read_timeline(&self, adopts));
+    compare(&self, state);
+    TRY(catch_up(&self, table, adopts));
+    TRY(write_state(&self, &state));
+    *out = (struct hudi_followed){STR(""), str_from_pos(state, (size_t)(str_rfind(state, ',') + 1)),
+                                  self.missing_count > 0};
+    if (adopts) {
+        delta_update_property(FOREIGN_ADOPTED, STR("hudi"), updates);
+        buf_str(updates, STR(",{\"action\":\"remove-properties\",\"removals\":[\"" HUDI_FOLLOWED
+                             "\",\"gc.enabled\"]}"));
+    } else if (self.is_lost || self.next != NULL) {
+        delta_update_property(HUDI_FOLLOWED, state, updates);
+    } else {
+        return OK;
+    }
+    return delta_draft_write_commit(&self.draft, table, &out->body);
+}
+
+status hudi_import(struct delta_store *store, bool adopts, struct arena *arena, struct diag *diag,
+                   struct str *out_location)
+{
+    struct follower self = {{store, arena, diag}};
+    struct buf properties;
+    struct str state;
+
+    TRY(read_timeline(&self, adopts));
+    if (!adopts && self.timeline.fence.size > 0)
+        return FAIL(diag, ILLEGAL_ARGUMENT,
+                    "it was adopted as an Iceberg table, which may have newer rows. Register that "
+                    "table's metadata file, or go back to Hudi by deleting %.*s/%.*s",
+                    STR_ARG(str_cut(self.timeline.folder, 200)), STR_ARG(self.timeline.fence));
+    TRY(foreign_create(&self.draft));
+    TRY(rebuild(&self));
+    TRY(write_state(&self, &state));
+    buf_init(&properties, arena, 2 * STATE_BYTES_MAX);
+    if (adopts) {
+        delta_write_property(&properties, STR(FOREIGN_ADOPTED), STR("hudi"));
+    } else {
+        delta_write_property(&properties, STR(HUDI_FOLLOWED), state);
+        delta_write_property(&properties, STR("gc.enabled"), STR("false"));
+    }
+    return delta_draft_write_metadata(&self.draft, &properties, out_location);
+}

@@ -1,0 +1,245 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * groups.c - see groups.h.
+ *
+ * A base file is FOLDER/ID_TOKEN_INSTANT.parquet, a log FOLDER/.ID_INSTANT.log.N_TOKEN.
+ *
+ * G1  A task that was tried twice may leave a file that looks committed. So the files of an active
+ *     commit are those that it names.
+ * G2  Hudi archives a replacecommit only after it has deleted the groups that it replaced.
+ * G3  A log belongs to the newest base file if it was committed after that file's instant began.
+ *     In table version 6 a log has the instant of its base file.
+ */
+#include "table/hudi/groups.h"
+
+#include "table/delta/actions.h"
+
+static struct hash128 group_of(struct str folder, struct str id)
+{
+    return hash128(id, str_hash(folder));
+}
+
+bool hudi_file_parse(struct str key, struct hudi_file *out)
+{
+    ptrdiff_t slash = str_rfind(key, '/');
+    struct str rest = str_from_pos(key, (size_t)(slash + 1)), stem = STR(""), id = STR("");
+
+    *out = (struct hudi_file){key, str_slice(key, 0, (size_t)i64_max(slash, 0)),
+                              .is_log = str_starts(rest, STR("."))};
+    rest = str_from_pos(rest, out->is_log);
+    if (!str_split(&rest, '_', &id) || id.size == 0 || !str_split(&rest, '.', &stem))
+        return false;
+    out->group = group_of(out->folder, id);
+    out->instant = str_from_pos(stem, (size_t)(str_rfind(stem, '_') + 1));
+    if (out->is_log) /* a log of change data has no rows of the table */
+        return str_starts(rest, STR("log.")) && !str_ends(rest, STR(".cdc")) &&
+               !str_ends(rest, STR(".crc"));
+    return out->instant.size > 0 && out->instant.size < stem.size &&
+           (str_is(rest, "parquet") || str_is(rest, "orc") || str_is(rest, "hfile"));
+}
+
+status hudi_refuse_log(struct str key, struct diag *diag)
+{
+    return FAIL(diag, ILLEGAL_ARGUMENT,
+                "a file group has the log %.*s, and its base file alone has wrong rows. Run "
+                "Hudi's compaction first",
+                STR_ARG(str_cut(key, 250)));
+}
+
+/* --- one commit --- */
+
+static status visit_write(const struct json *write, struct hudi_visitor *visitor)
+{
+    struct str path = delta_text(write, "path"), before = delta_text(write, "prevCommit");
+    struct hudi_file file;
+
+    if (path.size == 0 || str_ends(path, STR(".cdc")))
+        return OK;
+    if (!hudi_file_parse(path, &file))
+        return FAIL(visitor->diag, ILLEGAL_ARGUMENT,
+                    "a commit has the file %.*s, whose name is not one of Hudi's",
+                    STR_ARG(str_cut(path, 300)));
+    return visitor->written(visitor, &file,
+                            (uint64_t)i64_max(delta_number(write, "fileSizeInBytes", 0), 0),
+                            before.size > 0 && !str_is(before, "null"));
+}
+
+status hudi_commit_visit(const struct json *commit, struct hudi_visitor *visitor)
+{
+    const struct json *list, *item;
+    struct str folder, id;
+
+    for (struct json_iter all = json_iter(json_get(commit, "partitionToWriteStats"));
+         json_next(&all, NULL, &list);)
+        for (struct json_iter iter = json_iter(list); json_next(&iter, NULL, &item);)
+            TRY(visit_write(item, visitor));
+    const struct json *replaced = json_get(commit, "partitionToReplaceFileIds");
+    for (struct json_iter all = json_iter(json_is(replaced, JSON_OBJECT) ? replaced : NULL);
+         json_next(&all, &folder, &list);)
+        for (struct json_iter iter = json_iter(list); json_next(&iter, NULL, &item);)
+            if (json_as_str(item, &id))
+                TRY(visitor->replaced(visitor, group_of(folder, id)));
+    return OK;
+}
+
+status hudi_commit_schema(const struct json *commit, struct diag *diag, struct str *out)
+{
+    const struct json *extra = json_get(commit, "extraMetadata");
+
+    *out = delta_text(extra, "schema");
+    if (str_is(*out, "\"null\""))
+        out->size = 0;
+    if (delta_text(extra, "latest_schema").size == 0)
+        return OK;
+    return FAIL(diag, ILLEGAL_ARGUMENT,
+                "it was written with hoodie.schema.on.read.enable, so its files may have columns "
+                "under other names");
+}
+
+/* --- all groups --- */
+
+struct reading {
+    struct hudi_visitor visitor;
+    struct delta_store *store;
+    const struct hudi_timeline *timeline;
+    struct arena *arena;
+    struct hudi_groups *groups;
+    struct id_set partitions; /* the folders that Hudi has marked */
+    struct str schema_end;
+};
+
+static status note_file(struct hudi_visitor *visitor, const struct hudi_file *file,
+                        uint64_t size_bytes, bool had_base)
+{
+    struct reading *reading = CONTAINER_OF(visitor, struct reading, visitor);
+    struct hudi_group *group;
+
+    (void)had_base;
+    if (file->is_log) /* the listing finds it */
+        return OK;
+    TRY(id_set_add(&reading->groups->all, file->group, visitor->diag, (void *)&group, NULL));
+    int order = group->base.key.size == 0 ? 1 : str_cmp(file->instant, group->base.instant);
+    if (order <= 0) {
+        group->is_twice |= order == 0 && !str_eq(file->key, group->base.key);
+        return OK;
+    }
+    struct str key = arena_copy(reading->arena, file->key);
+    if (key.data == NULL)
+        return delta_exhausted(visitor->diag);
+    (void)hudi_file_parse(key, &group->base);
+    group->size_bytes = size_bytes;
+    group->is_twice = false;
+    return OK;
+}
+
+static status note_replaced(struct hudi_visitor *visitor, struct hash128 id)
+{
+    struct reading *reading = CONTAINER_OF(visitor, struct reading, visitor);
+    struct hudi_group *group;
+
+    TRY(id_set_add(&reading->groups->all, id, visitor->diag, (void *)&group, NULL));
+    group->is_replaced = true;
+    return OK;
+}
+
+static status read_commit(struct reading *reading, const struct hudi_instant *commit,
+                          struct arena *scratch)
+{
+    struct diag *diag = reading->visitor.diag;
+    const struct json *json;
+    struct str schema;
+
+    TRY(hudi_commit_read(reading->store, reading->timeline, commit, scratch, diag, &json));
+    TRY(hudi_commit_schema(json, diag, &schema));
+    if (schema.size > 0 && str_cmp(commit->end, reading->schema_end) > 0) {
+        reading->schema_end = commit->end;
+        if ((reading->groups->schema = arena_copy(reading->arena, schema)).data == NULL)
+            return delta_exhausted(diag);
+    }
+    return hudi_commit_visit(json, &reading->visitor);
+}
+
+/* G3 */
+static status note_log(struct reading *reading, const struct hudi_file *log, struct diag *diag)
+{
+    const struct hudi_timeline *timeline = reading->timeline;
+    const struct hudi_instant *commit = hudi_commit_at(timeline, log->instant);
+    struct str end = commit != NULL ? commit->end : log->instant;
+    struct hudi_group *group;
+
+    if (commit == NULL && timeline->version > 6 && !hudi_is_archived(timeline, log->instant))
+        return OK;
+    TRY(id_set_add(&reading->groups->all, log->group, diag, (void *)&group, NULL));
+    if (group->log.size > 0 && str_cmp(end, group->log_end) <= 0)
+        return OK;
+    group->log = arena_copy(reading->arena, log->key);
+    group->log_end = arena_copy(reading->arena, end);
+    return group->log.data == NULL || group->log_end.data == NULL ? delta_exhausted(diag) : OK;
+}
+
+static status take_file(void *context, const struct delta_entry *entry, struct diag *diag)
+{
+    struct reading *reading = context;
+    struct hudi_file file;
+    bool is_hudis = hudi_file_parse(entry->name, &file);
+    struct str name = str_from_pos(entry->name, file.folder.size + (file.folder.size > 0));
+
+    if (str_starts(entry->name, STR(HUDI_FOLDER "/")))
+        return OK;
+    if (str_starts(name, STR(".hoodie_partition_metadata")))
+        return id_set_add(&reading->partitions, hash128(file.folder, 0), diag, NULL, NULL);
+    if (is_hudis && file.is_log)
+        return note_log(reading, &file, diag);
+    if (!is_hudis || !hudi_is_archived(reading->timeline, file.instant)) /* G1 */
+        return OK;
+    return note_file(&reading->visitor, &file, entry->bytes, false);
+}
+
+static status check_group(const struct reading *reading, struct hudi_group *group)
+{
+    const struct hudi_file *base = &group->base;
+    struct diag *diag = reading->visitor.diag;
+
+    if (base->key.size > 0 && hudi_is_archived(reading->timeline, base->instant) &&
+        id_set_find(&reading->partitions, hash128(base->folder, 0)) == NULL)
+        group->is_replaced = true; /* Hudi does not read this folder */
+    if (group->is_replaced) {
+        group->base.key.size = 0;
+        return OK;
+    }
+    if (group->log.size > 0 && (base->key.size == 0 || str_cmp(group->log_end, base->instant) >= 0))
+        return hudi_refuse_log(group->log, diag);
+    if (!group->is_twice)
+        return OK;
+    return FAIL(diag, ILLEGAL_ARGUMENT,
+                "the group of the file %.*s has another base file of the same instant",
+                STR_ARG(str_cut(base->key, 300)));
+}
+
+status hudi_groups_read(struct delta_store *store, const struct hudi_timeline *timeline,
+                        struct arena *arena, struct diag *diag, struct hudi_groups *out)
+{
+    struct reading reading = {{note_file, note_replaced, diag},
+                              store,
+                              timeline,
+                              arena,
+                              out,
+                              .partitions.allocator = store->allocator,
+                              .schema_end = STR("")};
+    struct arena scratch;
+    status result = OK;
+
+    *out = (struct hudi_groups){{store->allocator, sizeof(struct hudi_group)},
+                                timeline->created_schema};
+    arena_init(&scratch, store->allocator, DELTA_ARENA_BYTES_MAX);
+    /* Newest first, so that few names are copied and replaced again. */
+    for (size_t i = timeline->commit_count; i-- > 0; arena_reset(&scratch))
+        TRY_OUT(result, read_commit(&reading, &timeline->commits[i], &scratch));
+    TRY_OUT(result, store->list(store, store->location, take_file, &reading, diag));
+    for (size_t i = 0; i < out->all.count; i++)
+        TRY_OUT(result, check_group(&reading, id_set_at(&out->all, i)));
+out:
+    arena_deinit(&scratch);
+    id_set_deinit(&reading.partitions);
+    return result;
+}

@@ -1,0 +1,101 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Who a client of the Metastore's API is, and what it may do."""
+
+import json
+import ssl
+import subprocess
+
+import door
+import runner
+from door import t
+from lake import Lake, ids, refused, rows, start
+from thrift.transport import TSSLSocket
+
+
+def controlled(lake):
+    return Lake(lake.uri, token=json.loads(lake.tarn(
+        "auth", "init", "--data", lake.node.data, "-o", "json"))["token"])
+
+
+def test_it_is_off_unless_asked_for():
+    lake = start()
+    try:
+        assert lake.send("POST", "/metastore").status_code == 404
+    finally:
+        lake.node.stop()
+
+
+def test_grants_audit_and_events():
+    with door.started("--hive.user", "etl") as lake:
+        hive = door.client(lake.port)
+        hive.create_database(t.Database("ns"))
+        lake.create("t", {}).append(rows(1))
+        lake.create("hidden", {})
+        hive.create_table(door.table("h", "y int"))
+        admin = controlled(lake)
+        admin.tarn("grant", "append", "on", "table", "ns.t", "to", "etl")
+        admin.tarn("grant", "append", "on", "table", "ns.h", "to", "etl")
+        hive.set_ugi("admin", ["admin"])
+        assert hive.get_all_tables("ns") == ["h", "t"]
+        with refused("NoSuchObject"):
+            door.get(hive, "hidden")
+        catalog = door.catalog(lake.port)
+        catalog.load_table("ns.t").append(rows(2))
+        hive.add_partition(door.partition("h", "1"))
+        for forbidden in (lambda: catalog.load_table("ns.t").delete("id = 1"),
+                          lambda: hive.drop_partition("ns", "h", ["1"], True),
+                          lambda: hive.add_partition(door.partition(
+                              "h", "2", location=admin.folder("hidden"))),
+                          lambda: hive.drop_table("ns", "t", True),
+                          lambda: hive.create_table(door.table("new"))):
+            with refused("AccessControlException"):
+                forbidden()
+        assert ids(admin.as_iceberg("t")) == [1, 2]
+        assert "denied" in admin.tarn("audit", "search", "--for", "etl", "-o", "json")
+        assert "x-add-partitions" in json.dumps(admin.call("POST", "/v1/lake/events", {}))
+        assert "hidden" in door.over_http(lake.uri, admin.token).get_all_tables("ns")
+        with refused(""):
+            door.over_http(lake.uri).get_all_tables("ns")
+        etl = Lake(lake.uri, token=admin.tarn("token", "create", "etl").strip())
+        with refused("privilege"):
+            etl.tarn("table", "adopt", "ns.h")
+        admin.tarn("table", "adopt", "ns.h")
+        assert etl.table("h").properties["adopted-from"] == "hive"  # the grant has stayed
+
+
+def certificates():
+    folder = runner.scratch("tarn-tls-")
+    for name, more in (("ca", []), ("node", ["-addext", "subjectAltName=IP:127.0.0.1"]), ("etl", [])):
+        signer = ["-CA", "ca.pem", "-CAkey", "ca.key"] if name != "ca" else []
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
+                        "ec_paramgen_curve:prime256v1", "-nodes", "-subj", f"/CN={name}", "-keyout",
+                        f"{name}.key", "-out", f"{name}.pem", *signer, *more], cwd=folder,
+                       check=True, capture_output=True)
+    return folder
+
+
+def test_a_certificate_is_the_user():
+    folder = certificates()
+    with door.started() as lake:
+        lake.catalog.create_namespace("ns")
+        lake.create("t", {})
+        lake.create("hidden", {})
+        controlled(lake).tarn("grant", "read", "on", "table", "ns.t", "to", "etl")
+        with refused("AccessControlException"):
+            door.client(lake.port).get_all_tables("ns")
+        lake.node.stop()
+        lake.node.extra += ["--tls.cert", f"{folder}/node.pem", "--tls.key", f"{folder}/node.key",
+                            "--tls.client-ca", f"{folder}/ca.pem"]
+        lake.node.start()
+
+        def tables(name):
+            context = ssl.create_default_context(cafile=f"{folder}/ca.pem")
+            if name:
+                context.load_cert_chain(f"{folder}/{name}.pem", f"{folder}/{name}.key")
+            return door.client_on(TSSLSocket.TSSLSocket(
+                "127.0.0.1", lake.port, ssl_context=context,
+                validate_callback=lambda *_: None)).get_all_tables("ns")
+        assert tables("etl") == ["t"]
+        for stranger in (lambda: tables(None), lambda: door.client(lake.port).get_all_tables("ns")):
+            with refused(""):
+                stranger()

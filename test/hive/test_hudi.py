@@ -1,0 +1,188 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Hudi tables as Iceberg: imports, following and adoption."""
+
+import base64
+import datetime
+import decimal
+import glob
+import json
+import os
+import shutil
+import zipfile
+
+import door
+import pyarrow as pa
+import runner
+from harness import wait_for
+from lake import ids, refused, rows
+from timeline import Table
+
+
+def registered(lake, name, table):
+    lake.tarn("table", "register", f"ns.{name}", f"file://{table.folder}/.hoodie")
+
+
+def until(lake, name, wanted):
+    wait_for(lambda: ids(lake.as_iceberg(name)) == wanted, f"{name} has {wanted}")
+    assert ids(lake.iceberg_sql(f"FROM lake.ns.{name}")) == wanted
+
+
+def follow(version):
+    lake, name = door.shared()[0], f"follows{version}"
+    table = Table(f"{lake.root}/hudi/{name}", version)
+    first = table.commit(a=rows(1), b=rows(2))
+    table.commit(a=rows(1, 3))
+    slow = table.begin(c=rows(4))
+    registered(lake, name, table)
+    until(lake, name, [1, 2, 3])
+    assert table.ids() == [1, 2, 3] and lake.table(name).schema().column_names == ["id", "name"]
+    table.commit(replaces=["b"], d=rows(5))
+    until(lake, name, [1, 3, 5])
+    slow()
+    until(lake, name, table.ids())
+    wider = table.commit(a=rows(1).append_column("more", pa.array([6], pa.int32())))
+    until(lake, name, [1, 4, 5])
+    assert [each.summary["added-data-files"] for each in lake.table(name).snapshots()] == list("2111")
+    assert lake.as_iceberg(name).sort_by("id")["more"].to_pylist() == [6, None, None]
+    table.roll_back(wider)
+    until(lake, name, [1, 3, 4, 5])
+    table.archive(first)
+    table.commit(replaces=["c"])
+    until(lake, name, [1, 3, 5])
+
+
+def test_follows_version_6():
+    follow(6)
+
+
+def test_follows_version_9():
+    follow(9)
+
+
+def test_an_archived_timeline():
+    lake, _ = door.shared()
+    table = Table(f"{lake.root}/hudi/archived", 8)
+    failed = table.begin(x=rows(9))
+    old = [table.commit(a=rows(1), b=rows(2)), table.commit(a=rows(3))]
+    newest = table.commit(c=rows(4))
+    table.archive(*old)
+    copy = next(table.folder.glob(f"p/*_{newest}.parquet"))
+    shutil.copy(copy, table.folder / f"p/second-try-0_0-1-1_{newest}.parquet")
+    os.mkdir(table.folder / "backup")
+    shutil.copy(copy, table.folder / f"backup/a-0_0-1-1_{old[0]}.parquet")
+    registered(lake, "archived", table)
+    until(lake, "archived", [2, 3, 4])
+    failed()
+    for at in range(60):
+        table.commit(c=rows(100 + at))
+    until(lake, "archived", [2, 3, 9, 159])
+
+
+def test_what_is_refused():
+    lake, _ = door.shared()
+    table = Table(f"{lake.root}/hudi/refused", 9)
+    first = table.commit(a=rows(1))
+    for key, value, words in (("hoodie.table.version", 5, "version"),
+                              ("hoodie.table.base.file.format", "ORC", "not Parquet"),
+                              ("hoodie.bootstrap.base.path", "/x", "bootstrapped"),
+                              ("hoodie.datasource.write.drop.partition.columns", "true", "lack")):
+        table.configure(**{key: value})
+        with refused(words):
+            registered(lake, "refused", table)
+    table.configure()
+    log = table.folder / f"p/.a-0_{table.commit(b=rows(2))}.log.1_0-1-1"
+    log.touch()
+    with refused(log.name):
+        registered(lake, "refused", table)
+    table.commit(a=rows(3))  # as a compaction does
+    texts = table.commit(c=pa.table({"id": ["4"]}))
+    with refused("the column id of the file"):
+        registered(lake, "refused", table)
+    table.roll_back(texts)
+    table.archive(first)
+    registered(lake, "refused", table)
+    until(lake, "refused", [2, 3])
+
+
+def files_of(table):
+    return {each for each in table.folder.rglob("*") if "_iceberg" not in str(each)}
+
+
+def test_read_only_until_it_is_adopted():
+    lake, _ = door.shared()
+    table = Table(f"{lake.root}/tree/ns.db/adopted", 9)
+    table.commit(a=rows(1))
+    assert "1 registered" in lake.tarn("import", "--from-folder", f"{lake.root}/tree")
+    assert "1 same" in lake.tarn("import", "--from-folder", f"{lake.root}/tree")
+    table.commit(a=rows(1, 2))
+    until(lake, "adopted", [1, 2])
+    before = files_of(table)
+    for change in ({"gc.enabled": "true"}, {"hudi-timeline.state": "0"}, {"delta-log.enabled": "true"}):
+        with refused("read-only"):
+            lake.set("adopted", change)
+    with refused("GC is disabled"):
+        lake.tarn("table", "orphans", "ns.adopted")
+    assert lake.task("expire-snapshots", "adopted", **{"older-than-ms": 2**50, "keep": 1,
+                                                      "grace-ms": 1})["removed-snapshots"] == 1
+    lake.tarn("table", "drop", "ns.adopted", "--purge", "--yes")
+    registered(lake, "adopted", table)
+    assert files_of(table) == before
+    with refused("read-only"):
+        lake.table("adopted").append(rows(3))
+    complete = table.begin(b=rows(4))
+    with refused("is not completed"):
+        lake.tarn("table", "adopt", "ns.adopted")
+    complete()
+    table.commit(c=rows(5))
+    lake.tarn("table", "adopt", "ns.adopted")
+    lake.table("adopted").append(rows(3))
+    lake.compact("adopted")
+    until(lake, "adopted", [1, 2, 3, 4, 5])
+    assert files_of(table) > before and list(table.timeline.glob("*.restore.inflight"))
+    with refused("it was adopted"):
+        registered(lake, "again", table)
+
+
+# --- public tables ---
+
+def as_json(value):
+    """As Spark writes it."""
+    if isinstance(value, list) and value and isinstance(value[0], tuple):
+        value = dict(value)
+    if isinstance(value, dict):
+        return {key: as_json(each) for key, each in value.items() if each is not None}
+    if isinstance(value, list):
+        return [as_json(each) for each in value]
+    if isinstance(value, datetime.datetime):
+        return value.isoformat(timespec="milliseconds").replace("+00:00", "Z")
+    if isinstance(value, float | decimal.Decimal):
+        return float(value)
+    if isinstance(value, bytes):
+        return base64.b64encode(value).decode()
+    return value.isoformat() if isinstance(value, datetime.date) else value
+
+
+def as_lines(found):
+    return sorted(json.dumps(as_json(row), sort_keys=True) for row in found)
+
+
+def test_public_tables():
+    folder = os.environ.get("TARN_HUDI_TABLES")
+    if not folder:
+        raise runner.Skip("TARN_HUDI_TABLES names no folder of tables with expected.json")
+    with open(f"{folder}/expected.json", encoding="utf-8") as file:
+        expected = json.load(file)
+    lake, said = door.shared()[0], []
+    for name, wanted in expected.items():
+        with zipfile.ZipFile(f"{folder}/{name}.zip") as archive:
+            archive.extractall(f"{lake.root}/public")
+        try:
+            lake.tarn("table", "register", f"ns.{name}", *glob.glob(f"{lake.root}/public/{name}/.hoodie"))
+        except AssertionError as error:
+            assert ("has the log" if wanted["file-groups-with-logs"] else "has a type") in str(error), error
+            said.append(f"{name}: {str(error)[:250]}")
+            continue
+        for found in (lake.as_iceberg(name), lake.iceberg_sql(f"FROM lake.ns.{name}")):
+            assert as_lines(found.to_pylist()) == as_lines(wanted["rows"]), (name, found.to_pylist()[:1])
+    assert len(said) <= 1 + sum(each["file-groups-with-logs"] > 0 for each in expected.values())
+    return "\n".join([f"{len(expected) - len(said)} of {len(expected)} are right", *said])

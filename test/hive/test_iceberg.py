@@ -1,0 +1,153 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Iceberg and Delta tables through the Metastore's API, and its locks."""
+
+import concurrent.futures
+import itertools
+import json
+import random
+import threading
+import time
+
+import door
+import runner
+from door import t
+from harness import fresh_group, wait_for
+from lake import SHARED, Lake, ids, refused, rows
+from node import free_ports
+
+
+def test_one_table_through_both_doors():
+    lake, hive = door.shared()
+    catalog = door.catalog(lake.port)
+    catalog.create_table("ns.both", rows().schema).append(rows(1))
+    lake.table("both").append(rows(2))
+    table = catalog.load_table("ns.both")
+    table.delete("id = 1")
+    with table.update_schema() as change:
+        change.rename_column("name", "label")
+    catalog.rename_table("ns.both", "ns.renamed")
+    assert lake.as_iceberg("renamed").to_pylist() == [{"id": 2, "label": "n2"}]
+    assert lake.table("renamed").metadata_location == table.metadata_location
+    assert [each.name for each in door.get(hive, "renamed").sd.cols] == ["id", "label"]
+    lake.compact("renamed")
+    assert ids(catalog.load_table("ns.renamed").scan().to_arrow()) == [2]
+    catalog.drop_table("ns.renamed")
+    assert not lake.catalog.table_exists("ns.renamed")
+
+
+def staged(lake, hive, name, change):
+    """The table as a Hive client would commit it, after `change` to its metadata."""
+    entry = door.get(hive, name)
+    before = entry.parameters["metadata_location"]
+    with open(door.path(before), encoding="utf-8") as file:
+        metadata = json.load(file)
+    metadata.setdefault("metadata-log", []).append(
+        {"metadata-file": before, "timestamp-ms": metadata["last-updated-ms"]})
+    change(metadata)
+    after = f"file://{lake.folder(name)}/metadata/00009-{random.getrandbits(64):x}.metadata.json"
+    with open(door.path(after), "w", encoding="utf-8") as file:
+        json.dump(metadata, file)
+    entry.parameters.update(metadata_location=after, previous_metadata_location=before)
+    return entry
+
+
+def test_a_commit_is_never_lost_or_doubled():
+    lake, hive = door.shared()
+    lake.create("once", {}).append(rows(1))
+    late = staged(lake, hive, "once", lambda metadata: metadata["properties"].update(a="1"))
+    lake.table("once").append(rows(2))
+    with refused("The table has been modified"):
+        hive.alter_table("ns", "once", late)
+    good = staged(lake, hive, "once", lambda metadata: metadata["properties"].update(a="2"))
+    hive.alter_table("ns", "once", good)
+    lake.table("once").append(rows(3))
+    hive.alter_table("ns", "once", good)  # its answer was lost
+    assert ids(lake.as_iceberg("once")) == [1, 2, 3] and lake.table("once").properties["a"] == "2"
+    forged = staged(lake, hive, "once", lambda metadata: metadata["snapshots"][0].update(
+        {"manifest-list": metadata["snapshots"][1]["manifest-list"]}))
+    with refused("snapshot"):
+        hive.alter_table("ns", "once", forged)
+
+
+def test_a_delta_table_has_its_provider_and_path():
+    lake, hive = door.shared()
+    lake.create("delta", SHARED).append(rows(1))
+    entry = door.get(hive, "delta")
+    assert entry.parameters["spark.sql.sources.provider"] == "delta"
+    assert door.path(entry.sd.serdeInfo.parameters["path"]) == lake.folder("delta")
+    door.catalog(lake.port).load_table("ns.delta").append(rows(2))
+    assert ids(lake.as_delta("delta")) == [1, 2]
+
+
+def test_a_lock_ends_without_heartbeats():
+    with door.started("--hive.lock-timeout", "2s") as lake:
+        hive = door.client(lake.port)
+        first, second = door.lock(hive, "t"), door.lock(hive, "t")
+        assert (first.state, second.state) == (t.LockState.ACQUIRED, t.LockState.WAITING)
+        wait_for(lambda: hive.check_lock(t.CheckLockRequest(second.lockid)).state ==
+                 t.LockState.ACQUIRED, "the second has the lock")
+        with refused("NoSuchLock"):
+            hive.heartbeat(t.HeartbeatRequest(first.lockid))
+
+
+def cluster(group):
+    nodes = group.listed(3)
+    for node in nodes:
+        node.hive = free_ports(1)[0]
+        node.extra = ["--hive", f"127.0.0.1:{node.hive}", "--hive.lock-timeout", "20s"]
+        node.start()
+    group.whole()
+    lake = Lake(f"http://127.0.0.1:{nodes[0].api}")
+    lake.catalog.create_namespace("ns")
+    return nodes[0], lake
+
+
+def kill_leader(group, spared):
+    while (leader := group.leader()) is spared:
+        group.tarn("cluster", "transfer-leader", group.nodes[1].name, node=spared)
+    leader.kill()
+    time.sleep(0.3)
+    leader.launch()
+    group.whole()
+
+
+def test_both_doors_while_leaders_are_killed():
+    with fresh_group() as group:
+        node, lake = cluster(group)
+        hive = door.client(node.hive)
+        held = door.lock(hive, "other")
+        lake.create("t", {})
+        numbers, done, doubted, stop = itertools.count(), {"hive": [], "rest": []}, [], threading.Event()
+
+        def write(name, catalog):
+            while not stop.is_set():
+                one = next(numbers)
+                try:
+                    catalog.load_table("ns.t").append(rows(one))
+                    done[name].append(one)
+                except Exception as error:
+                    if "CommitFailed" not in repr(error):
+                        doubted.append(one)
+                time.sleep(random.random() / 20)
+
+        def progress():
+            before = {name: len(each) for name, each in done.items()}
+            wait_for(lambda: all(len(done[name]) > before[name] + 1 for name in done), "both commit")
+
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            pool.submit(write, "hive", door.catalog(node.hive))
+            pool.submit(write, "rest", lake.catalog)
+            try:
+                for _ in range(20 if runner.ALL else 3):
+                    hive.heartbeat(t.HeartbeatRequest(held.lockid))
+                    progress()
+                    kill_leader(group, node)
+                progress()
+            finally:
+                stop.set()
+        found = ids(lake.as_iceberg("t"))
+        assert [each for each in found if each not in doubted] == sorted(done["hive"] + done["rest"])
+        assert len(set(found)) == len(found)
+        assert door.lock(hive, "other").state == t.LockState.WAITING
+        group.same_state()
+        return f"{len(done['hive'])} and {len(done['rest'])} commits, {len(doubted)} in doubt"

@@ -1,0 +1,83 @@
+# SPDX-License-Identifier: Apache-2.0
+"""tarn import --from-hive. Here another tarn is the Metastore; test_peer.py has Hive's own."""
+
+import json
+import os
+
+import door
+import runner
+from door import t
+from lake import ids, refused, rows
+
+
+def outcomes(lake, port, *flags):
+    try:
+        report = lake.tarn("import", "--from-hive", f"thrift://127.0.0.1:{port}", "-o", "json", *flags)
+    except AssertionError as error:
+        report = str(error)
+    return {each["name"].removeprefix("ns."): each["outcome"]
+            for each in json.JSONDecoder().raw_decode(report)[0]["objects"]}
+
+
+def migrate(port, root):
+    """Fills the Metastore on this port, and takes it over."""
+    old, far = door.client(port), runner.scratch("tarn-far-")
+    old.create_database(t.Database("ns", "about", f"file:{root}/ns.db", {"team": "shop"}))
+    door.catalog(port).create_table("ns.ice", rows().schema).append(rows(1))
+    old.create_table(door.table("parts", "y int, c string", comment="kept"))
+    old.add_partitions([door.partition("parts", str(y), "a/b") for y in range(1100)])
+    file = door.put(old.get_partition("ns", "parts", ["7", "a/b"]).sd.location, rows(7))
+    old.create_table(door.table("far", location=f"file:{far}", EXTERNAL="TRUE"))
+    old.create_table(t.Table("view", "ns", sd=door.storage(), viewOriginalText="SELECT 1",
+                             tableType="VIRTUAL_VIEW"))
+    names = ("ice", "parts", "far", "view")
+    with door.started(root=root) as lake:
+        new = door.client(lake.port)
+        assert outcomes(lake, port, "--dry-run") == dict.fromkeys(names, "registered")
+        assert new.get_all_databases() == ["default"]
+        assert outcomes(lake, port) == dict.fromkeys(names, "registered")
+        assert outcomes(lake, port) == dict.fromkeys(names, "same")
+        database = new.get_database("ns")
+        assert (database.description, database.parameters) == ("about", {"team": "shop"})
+        assert door.path(database.locationUri) == f"{root}/ns.db"
+        assert ids(lake.as_iceberg("ice")) == [1]
+        assert door.get(new, "parts").parameters == door.get(old, "parts").parameters
+        assert sorted(new.get_partition_names("ns", "parts", -1)) == sorted(
+            old.get_partition_names("ns", "parts", -1))
+
+        new.drop_partition("ns", "parts", ["1", "a/b"], False)
+        old.drop_partition("ns", "parts", ["7", "a/b"], False)
+        door.catalog(port).load_table("ns.ice").append(rows(2))
+        same = dict.fromkeys(names, "same")
+        assert outcomes(lake, port) == same | {"ice": "different", "parts": "different"}
+        assert outcomes(lake, port, "--overwrite") == same | {"ice": "replaced", "parts": "replaced"}
+        assert outcomes(lake, port) == same and os.path.exists(file)
+        assert ids(lake.as_iceberg("ice")) == [1, 2]
+
+        entry = door.get(new, "parts")  # as a run leaves it that was killed
+        entry.parameters["tarn.import.unfinished"] = "true"
+        new.alter_table("ns", "parts", entry)
+        new.drop_partition("ns", "parts", ["2", "a/b"], False)
+        assert outcomes(lake, port) == same | {"parts": "registered"}
+        assert len(new.get_partition_names("ns", "parts", -1)) == 1099
+        lake.tarn("table", "adopt", "ns.parts")
+        assert outcomes(lake, port, "--overwrite") == same | {"parts": "ahead"}
+
+
+def test_from_a_metastore():
+    with door.started() as source:
+        migrate(source.port, source.root)
+
+
+def test_tables_outside_the_warehouse():
+    with door.started() as source, door.started() as lake:
+        old = door.client(source.port)
+        old.create_database(t.Database("ns"))
+        old.create_table(door.table("managed"))
+        source.create("ice", {})
+        assert outcomes(lake, source.port) == {"managed": "registered", "ice": "failed"}
+        assert door.get(door.client(lake.port), "managed").tableType == "EXTERNAL_TABLE"
+        assert outcomes(lake, source.port, "--only", "ns.m*") == {"managed": "same"}
+        with refused("gave no answer"):
+            lake.tarn("import", "--from-hive", f"127.0.0.1:{source.node.port}")
+        assert f"thrift://127.0.0.1:{lake.port}<" in lake.tarn("connect", "hive")

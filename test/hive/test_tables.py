@@ -1,0 +1,151 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Hive tables, their partitions and files, and their adoption."""
+
+import datetime
+import os
+import random
+import socket
+
+import door
+import pyarrow as pa
+from checksum import lines
+from door import t
+from lake import ids, refused, rows
+
+
+def test_filters_agree_with_a_model():
+    _, hive = door.shared()
+    hive.create_table(door.table("filtered", "y int, c string, d date"))
+    values = [(y, c, d) for y in (-5, 9, 10, 2024) for c in ("a", "a b", "x/y:=%", "é")
+              for d in ("1999-12-31", "2024-02-29")]
+    hive.add_partitions([door.partition("filtered", *map(str, each)) for each in values])
+    chance = random.Random(1)
+
+    def clause(depth):
+        if depth and chance.random() < 0.6:
+            word, (a, x), (b, y) = chance.choice(("and", "or")), clause(depth - 1), clause(depth - 1)
+            return f"({a} {word} {b})", x & y if word == "and" else x | y
+        key, sign = chance.randrange(3), chance.choice(("=", "!=", "<", "<=", ">", ">="))
+        value = chance.choice(values)[key]
+        return (f"{'ycd'[key]} {sign} " + (f'"{value}"' if key else str(value)),
+                {each for each in values if ((each[key] < value and sign in ("<", "<=", "!=")) or
+                                             (each[key] > value and sign in (">", ">=", "!=")) or
+                                             (each[key] == value and sign in ("=", "<=", ">=")))})
+
+    for text, wanted in (clause(3) for _ in range(300)):
+        found = hive.get_partitions_by_filter("ns", "filtered", text, -1)
+        assert sorted((int(each.values[0]), *each.values[1:]) for each in found) == sorted(wanted), text
+    assert hive.get_partition_names_ps("ns", "filtered", ["9", "x/y:=%", "2024-02-29"], -1) == [
+        "y=9/c=x%2Fy%3A%3D%25/d=2024-02-29"]
+
+
+def test_only_a_managed_table_loses_its_files():
+    lake, hive = door.shared()
+    hive.create_table(door.table("managed", "y int"))
+    hive.create_table(door.table("external", EXTERNAL="TRUE"))
+    kept = door.put(door.get(hive, "external").sd.location, rows(1))
+    hive.add_partitions([door.partition("managed", "1"), door.partition("managed", "2"),
+                         door.partition("managed", "3", location=os.path.dirname(kept))])
+    one, two = (door.put(hive.get_partition("ns", "managed", [y]).sd.location, rows(1)) for y in "12")
+    hive.drop_partition("ns", "managed", ["1"], True)
+    assert (os.path.exists(one), os.path.exists(two)) == (False, True)
+    entry = door.get(hive, "managed")
+    entry.tableName = "moved"
+    hive.alter_table("ns", "managed", entry)
+    moved = door.path(hive.get_partition("ns", "moved", ["2"]).sd.location) + "/part-0.parquet"
+    assert (os.path.exists(two), os.path.exists(moved)) == (False, True)
+    hive.drop_table("ns", "moved", True)
+    hive.drop_table("ns", "external", True)
+    assert (os.path.exists(moved), os.path.exists(kept)) == (False, True)
+    lake.create("neighbour", {})
+    with refused("is taken"):
+        hive.create_table(door.table("thief", location=lake.folder("neighbour")))
+    with refused("cannot lie"):
+        hive.create_table(door.table("far", location=os.path.dirname(lake.root)))
+    with refused("ACID"):
+        hive.create_table(door.table("acid", transactional="true"))
+
+
+def test_damaged_and_large_messages():
+    lake, hive = door.shared()
+    head = b"\x80\x01\x00\x01\x00\x00\x00\x09get_table\x00\x00\x00\x01"
+    for message in (b"GET / HTTP/1.1\r\n\r\n", head + b"\x0b\x00\x01\x7f\xff\xff\xff",
+                    head + b"\x0c\x00\x01" * 100, head + b"\x63\x00\x01"):
+        with socket.create_connection(("127.0.0.1", lake.port), timeout=20) as connection:
+            connection.sendall(message)
+            while connection.recv(1 << 16):
+                pass
+    with refused("get_open_txns"):
+        hive.get_open_txns()
+    assert "ns" in hive.get_all_databases()
+
+
+def test_adopt():
+    lake, hive = door.shared()
+    hive.create_table(door.table("old", "day date, kind string", comment="kept",
+                                 text="id bigint, name string, tags array<int>"))
+    given = [("2024-02-29", "x/y"), ("2024-02-29", "__HIVE_DEFAULT_PARTITION__")]
+    hive.add_partitions([door.partition("old", *each) for each in given])
+    files = [door.put(hive.get_partition("ns", "old", list(each)).sd.location,
+                      rows(at).append_column("tags", pa.array([[at, 7]], pa.list_(pa.int32()))))
+             for at, each in enumerate(given)]
+    folder = os.path.dirname(os.path.dirname(files[0]))
+    door.put(f"{folder}/kind=dropped", rows(9))
+    door.put(os.path.dirname(files[0]), rows(9), "_temporary/part-0.parquet")
+    lake.tarn("table", "adopt", "ns.old", "--dry-run")
+    assert not lake.catalog.table_exists("ns.old")
+    for _ in range(2):
+        lake.tarn("table", "adopt", "ns.old")
+    table, day = lake.table("old"), datetime.date(2024, 2, 29)
+    assert sorted(door.path(each.file.file_path) for each in table.scan().plan_files()) == sorted(files)
+    assert table.properties["comment"] == "kept" and "delta-log.enabled" not in table.properties
+    for _ in range(2):
+        found = lake.as_iceberg("old")
+        assert found.sort_by("id").to_pylist() == [
+            {"id": 0, "name": "n0", "tags": [0, 7], "day": day, "kind": "x/y"},
+            {"id": 1, "name": "n1", "tags": [1, 7], "day": day, "kind": None}]
+        assert lines(lake.iceberg_sql("FROM lake.ns.old")) == lines(found)
+        lake.compact("old")
+    with refused("Iceberg"):
+        hive.add_partition(door.partition("old", "2025-01-01", "late"))
+
+
+def test_what_adopt_refuses():
+    lake, hive = door.shared()
+
+    def check(name, words, content=None, file="part-0.parquet", change=lambda entry: None):
+        entry = door.table(name)
+        change(entry)
+        hive.create_table(entry)
+        door.put(door.get(hive, name).sd.location, content or rows(1), file)
+        with refused(words):
+            lake.tarn("table", "adopt", f"ns.{name}")
+        assert "table_type" not in door.get(hive, name).parameters
+
+    check("nested", "further folder", file="HIVE_UNION_SUBDIR_1/part-0.parquet")
+    check("typed", "the column id", pa.table({"id": ["1"]}))
+    check("cased", "letter case", pa.table({"Id": [1]}))
+    check("text", "not Parquet", change=lambda entry: setattr(entry.sd, "inputFormat", "Text"))
+    hive.create_table(door.table("spread", "y int"))
+    hive.add_partition(door.partition("spread", "1", location=f"{lake.root}/elsewhere"))
+    with refused("y=1 has no folder"):
+        lake.tarn("table", "adopt", "ns.spread")
+    with refused("does not exist"):
+        lake.tarn("table", "adopt", "ns.missing")
+
+
+def test_all_survives_a_kill():
+    with door.started() as lake:
+        hive = door.client(lake.port)
+        hive.create_database(t.Database("ns", "about", parameters={"a": "b"}))
+        hive.create_table(door.table("t", "y int"))
+        hive.add_partition(door.partition("t", "1"))
+        door.put(hive.get_partition("ns", "t", ["1"]).sd.location, rows(4))
+        before = hive.get_database("ns"), door.get(hive, "t"), hive.get_partitions("ns", "t", -1)
+        lake.node.kill()
+        lake.node.start()
+        hive = door.client(lake.port)
+        assert (hive.get_database("ns"), door.get(hive, "t"),
+                hive.get_partitions("ns", "t", -1)) == before
+        lake.tarn("table", "adopt", "ns.t")
+        assert ids(lake.as_iceberg("t")) == [4]
