@@ -71,6 +71,9 @@ HEADLINES = {
         ("delta", "1000000 files in commits", "replay_cpu_ratio_deltalake"),
     "tarn's peak memory for that checkpoint (MiB)":
         ("delta", "1000000 files in a checkpoint", "replay_peak"),
+    "Hive's time for get_table over tarn's": ("hive", "Hive over tarn", "get_table_ratio"),
+    "the same for the four calls of an Iceberg commit": ("hive", "Hive over tarn", "commit_ratio"),
+    "the same for a filter on a million partitions": ("hive", "Hive over tarn", "partitions_ratio"),
     "steps of tasks per second, 64 clients":
         ("scheduler", "64 clients, 1 task a request", "transitions_per_s"),
 }

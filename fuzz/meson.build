@@ -43,6 +43,8 @@ if is_variable('catalog_fixture_dep') # the tests are built
     'access': [access_fixture_dep],
     'commit_request': [catalog_fixture_dep],
     'delta': [memory_store_dep],
+    'hive': [hive_dep],
+    'hudi': [memory_store_dep, hudi_dep],
     'streams': [command_dep, jobs_fixture_dep],
     'table_metadata': [catalog_fixture_dep],
   }

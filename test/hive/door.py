@@ -73,9 +73,9 @@ def path(location):
     return "/" + location.removeprefix("file:").lstrip("/")
 
 
-def put(location, rows, name="part-0.parquet"):
+def put(location, rows, name="part-0.parquet", **options):
     os.makedirs(os.path.dirname(f"{path(location)}/{name}"), exist_ok=True)
-    pq.write_table(rows, f"{path(location)}/{name}")
+    pq.write_table(rows, f"{path(location)}/{name}", **options)
     return f"{path(location)}/{name}"
 
 
@@ -91,13 +91,21 @@ def launch(*flags, root=None):
     return lake
 
 
-@contextlib.contextmanager
+class Started(contextlib.AbstractContextManager):
+    """No generator: contextlib cannot pass Thrift's exceptions through one."""
+
+    def __init__(self, lake):
+        self.lake = lake
+
+    def __enter__(self):
+        return self.lake
+
+    def __exit__(self, *_):
+        self.lake.node.stop()
+
+
 def started(*flags, root=None):
-    lake = launch(*flags, root=root)
-    try:
-        yield lake
-    finally:
-        lake.node.stop()
+    return Started(launch(*flags, root=root))
 
 
 @functools.cache

@@ -47,12 +47,16 @@ def test_grants_audit_and_events():
                           lambda: hive.add_partition(door.partition(
                               "h", "2", location=admin.folder("hidden"))),
                           lambda: hive.drop_table("ns", "t", True),
+                          lambda: door.lock(hive, "new"),
                           lambda: hive.create_table(door.table("new"))):
             with refused("AccessControlException"):
                 forbidden()
         assert ids(admin.as_iceberg("t")) == [1, 2]
         assert "denied" in admin.tarn("audit", "search", "--for", "etl", "-o", "json")
         assert "x-add-partitions" in json.dumps(admin.call("POST", "/v1/lake/events", {}))
+        door.lock(door.over_http(lake.uri, admin.token), "hidden")
+        door.lock(hive, "h")
+        assert [each.tablename for each in hive.show_locks(t.ShowLocksRequest()).locks] == ["h"]
         assert "hidden" in door.over_http(lake.uri, admin.token).get_all_tables("ns")
         with refused(""):
             door.over_http(lake.uri).get_all_tables("ns")
@@ -80,13 +84,14 @@ def test_a_certificate_is_the_user():
         lake.catalog.create_namespace("ns")
         lake.create("t", {})
         lake.create("hidden", {})
-        controlled(lake).tarn("grant", "read", "on", "table", "ns.t", "to", "etl")
+        controlled(lake).tarn("grant", "read", "on", "table", "ns.t", "to", "user:cert~etl")
         with refused("AccessControlException"):
             door.client(lake.port).get_all_tables("ns")
         lake.node.stop()
         lake.node.extra += ["--tls.cert", f"{folder}/node.pem", "--tls.key", f"{folder}/node.key",
                             "--tls.client-ca", f"{folder}/ca.pem"]
-        lake.node.start()
+        lake.node.launch()
+        lake.node.wait_until(lake.node.listens)
 
         def tables(name):
             context = ssl.create_default_context(cafile=f"{folder}/ca.pem")

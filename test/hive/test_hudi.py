@@ -2,6 +2,7 @@
 """Hudi tables as Iceberg: imports, following and adoption."""
 
 import base64
+import contextlib
 import datetime
 import decimal
 import glob
@@ -23,7 +24,11 @@ def registered(lake, name, table):
 
 
 def until(lake, name, wanted):
-    wait_for(lambda: ids(lake.as_iceberg(name)) == wanted, f"{name} has {wanted}")
+    def has_them():
+        with contextlib.suppress(FileNotFoundError):  # Hudi has deleted a file
+            return ids(lake.as_iceberg(name)) == wanted
+        return False
+    wait_for(has_them, f"{name} has {wanted}")
     assert ids(lake.iceberg_sql(f"FROM lake.ns.{name}")) == wanted
 
 

@@ -4,6 +4,7 @@
 import concurrent.futures
 import itertools
 import json
+import logging
 import random
 import threading
 import time
@@ -112,6 +113,7 @@ def kill_leader(group, spared):
 
 
 def test_both_doors_while_leaders_are_killed():
+    logging.getLogger("pyiceberg").setLevel(logging.ERROR)  # it tells of each conflict
     with fresh_group() as group:
         node, lake = cluster(group)
         hive = door.client(node.hive)
@@ -128,7 +130,7 @@ def test_both_doors_while_leaders_are_killed():
                 except Exception as error:
                     if "CommitFailed" not in repr(error):
                         doubted.append(one)
-                time.sleep(random.random() / 20)
+                time.sleep(random.random() / 4)
 
         def progress():
             before = {name: len(each) for name, each in done.items()}

@@ -87,7 +87,8 @@ def test_adopt():
     given = [("2024-02-29", "x/y"), ("2024-02-29", "__HIVE_DEFAULT_PARTITION__")]
     hive.add_partitions([door.partition("old", *each) for each in given])
     files = [door.put(hive.get_partition("ns", "old", list(each)).sd.location,
-                      rows(at).append_column("tags", pa.array([[at, 7]], pa.list_(pa.int32()))))
+                      rows(at).append_column("tags", pa.array([[at, 7]], pa.list_(pa.int32()))),
+                      use_compliant_nested_type=at == 0)
              for at, each in enumerate(given)]
     folder = os.path.dirname(os.path.dirname(files[0]))
     door.put(f"{folder}/kind=dropped", rows(9))

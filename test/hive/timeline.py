@@ -23,6 +23,7 @@ COMMIT = {"type": "record", "name": "HoodieCommitMetadata", "fields": [
         ("partitionToReplaceFileIds", {"type": "array", "items": "string"}),
         ("extraMetadata", "string"))] + [{"name": "operationType", "type": TEXT}]}
 TYPES = {"int32": "int", "int64": "long", "string": "string"}
+OWN = ("commit_time", "commit_seqno", "record_key", "partition_path", "file_name")
 CLOCK = itertools.count(20260101000000000)
 
 
@@ -58,7 +59,8 @@ class Table:
         (self.timeline / f"{instant}.{action}.requested").touch()
         for name, rows in groups.items():
             path = f"p/{name}-0_0-{uuid.uuid4().int % 99}-1_{instant}.parquet"
-            pq.write_table(rows.add_column(0, "_hoodie_commit_time", pa.array([instant] * len(rows))),
+            pq.write_table(pa.table({**{f"_hoodie_{each}": [instant] * len(rows) for each in OWN},
+                                     **dict(zip(rows.column_names, rows.columns, strict=True))}),
                            self.folder / path)
             writes.append({"fileId": f"{name}-0", "path": path, "partitionPath": "p",
                            "prevCommit": self.groups.get(name, "null"),

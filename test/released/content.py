@@ -26,8 +26,10 @@ from pyiceberg.types import (DoubleType, LongType, NestedField, StringType, Time
                              TimestamptzType)
 from wire import bytes_text, etcd, exchange, quoted
 
+import door
 from broker import Broker
 from engines import duckdb_connection
+from timeline import Table
 
 SECRET = "never+shown/again=="
 SIGNING = "whsec_c2VjcmV0IG9mIHRoZSB3ZWJob29rIQ=="
@@ -468,6 +470,20 @@ def delta_tables(m: Maker, catalog: RestCatalog) -> None:
     catalog.register_table(("delta", "followed"), f"{folder}/_delta_log")
 
 
+def hive_tables(m: Maker, catalog: RestCatalog) -> None:
+    """A Hive table with partitions, a dropped one, a lock, and a table that follows Hudi."""
+    hive = door.over_http(m.uri)
+    hive.create_database(door.t.Database("ns", "of Hive"))
+    for name in ("parts", "gone"):
+        hive.create_table(door.table(name, "y int, c string"))
+        hive.add_partitions([door.partition(name, "1", "a/b"), door.partition(name, "2", "c")])
+    hive.drop_table("ns", "gone", True)
+    door.lock(hive, "parts")
+    hudi = Table(door.path(hive.get_database("ns").locationUri) + "/hudi", 9)
+    hudi.commit(a=pa.table({"id": [1, 2]}))
+    catalog.register_table(("ns", "hudi"), f"file://{hudi.folder}/.hoodie")
+
+
 def pipelines(m: Maker) -> None:
     """One with rejections, a missing change, a table's key and unfilled columns; one that has
     rejected a message when asked, and asks about the next."""
@@ -654,6 +670,7 @@ def fill(m: Maker, snapshots: int) -> list[dict[str, Any]]:
         step(m)
     compacted(m, catalog)
     delta_tables(m, catalog)
+    hive_tables(m, catalog)
     say("pipelines")
     pipelines(m)
     # The suite commits to this one.

@@ -57,11 +57,22 @@ def short(value: Any) -> str:
     return text if len(text) < 120 else text[:117] + "..."
 
 
+def hive(address: str, method: str, *arguments: Any) -> Any:
+    """The answer of the Metastore's API, as JSON would have it."""
+    from door import over_http  # it loads slowly, and older releases do not need it
+    answer = getattr(over_http(f"http://{address}", token()), method)(*arguments)
+    return json.loads(json.dumps(answer, default=lambda struct: {
+        name: value for name, value in vars(struct).items() if value is not None}))
+
+
 def judge(address: str, expected: dict[str, Any], now_ms: int,
           kept: dict[str, Any]) -> list[str] | None:
     """What is wrong with the answer to one expectation; None when it does not hold any more."""
     if now_ms > expected.get("until-ms", now_ms):
         return None
+    if "hive" in expected:
+        return [f"{expected['hive']}: {text}"
+                for text in differences(expected["answer"], hive(address, *expected["hive"]))]
     if "etcd" in expected:
         said = etcd(address, expected["etcd"], expected["message"])
         return [f"etcd {expected['etcd']} {short(expected['message'])}: {text}"

@@ -32,7 +32,7 @@ from wire import TOKEN, etcd, exchange, token
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 sys.path.insert(0, str(ROOT / "test" / "support"))
-sys.path.append(str(ROOT / "demo"))  # for content.py
+sys.path += [str(ROOT / each) for each in ("demo", "test/hive", "test/delta", "test/cluster")]
 import node as nodes  # noqa: E402
 
 PATIENCE_S = 60  # for what a node does in the background after its start
@@ -65,7 +65,7 @@ class Node(nodes.Node):
     def __init__(self, binary: str, folder: str, flags: list[str], log: str,
                  clock: dict[str, str] | None = None) -> None:
         super().__init__(binary, folder, log=log,
-                         arguments=["--worker", "off", "--log-format", "json", *flags])
+                         arguments=["--worker", "off", "--log-format", "json", "--hive.http", *flags])
         self.drop("--address-file")
         self.address, self.admin = f"127.0.0.1:{self.port}", f"127.0.0.1:{self.admin_port}"
         self.environment = {name: value for name, value in os.environ.items()

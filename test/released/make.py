@@ -21,7 +21,7 @@ import uuid
 from typing import Any
 
 from content import AWAY, SECRET, SIGNING, Maker, fill, repeated, rights, rows, say
-from expected import AMONG, ANY, paths
+from expected import AMONG, ANY, hive, paths
 from folders import ARCHIVE, HERE, ROOT, Clock, Node, held
 from formats import RECORD, release_number, stored_forms
 from interfaces import Inventory, collect
@@ -97,6 +97,9 @@ def record(m: Maker, again: list[Expectation]) -> list[Expectation]:
         found.append({"ask": ask, "status": 200,
                       "answer": {"events": [AMONG, *events["events"]]},
                       "until-ms": int(time.time() * 1000) + 6 * DAY_MS})
+    for call in (["get_database", "ns"], ["get_all_tables", "ns"], ["get_table", "ns", "parts"],
+                 ["get_partitions_by_filter", "ns", "parts", "y > 0", -1]):
+        found.append({"hive": call, "answer": hive(address, *call)})
     for item in again:
         if item.get("answer") == {}:
             item["answer"] = exchange(address, *item["ask"]).json

@@ -8,8 +8,8 @@ from harness import ROOT, TARN, expect
 WITHOUT_ACCESS, WITH_ACCESS, LAST = EARLIER = [
     os.path.join(ROOT, "build", "earlier", commit, "tarn")
     for commit in ("462cdd7", "c0ddf19", "73f625fd")]
-PREVIOUS = os.path.join(ROOT, "build", "earlier", "3189d558", "tarn")
-PREVIOUS_VERSION = 6
+PREVIOUS = os.path.join(ROOT, "build", "earlier", "b5dbeed5", "tarn")
+PREVIOUS_VERSION = 7
 HOLD = ("--hold-version", "2")
 
 

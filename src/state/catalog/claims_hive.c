@@ -3,6 +3,7 @@
  * claims_hive.c - the locations of Hive tables (claims.h).
  */
 #include "state/catalog/claims_internal.h"
+#include "state/catalog/hive/hive.h"
 #include "state/catalog/table/table.h"
 #include "table/delta/properties.h"
 
@@ -80,4 +81,24 @@ status claims__is_shared(struct catalog_context *context, const struct catalog_w
     TRY(claims__look_down(&search, path));
     *out = search.count > 0;
     return OK;
+}
+
+status catalog_hive_check_alone(struct catalog_context *context,
+                                const struct catalog_warehouse *warehouse, uint64_t id,
+                                struct str folder)
+{
+    struct claims_search search = {context, warehouse->id, CLAIMS_TABLES | CLAIMS_HIVE, id,
+                                   .max = 1};
+    struct str path;
+
+    TRY(claims__path(context, warehouse, folder, &path));
+    TRY(claims__look_up(&search, path));
+    TRY(claims__look_at(&search, path));
+    TRY(claims__look_down(&search, path));
+    if (search.count == 0 || warehouse->shares_locations)
+        return OK;
+    return FAIL(context->diag, ILLEGAL_ARGUMENT,
+                "Another table lies at %.*s, in it or around it. Drop that one first, without its "
+                "files. Hudi's sync makes such tables, whose names end with _ro and _rt",
+                STR_ARG(str_cut(folder, 200)));
 }

@@ -166,6 +166,15 @@ static bool lacks_inner_id(const struct parquet_node *node)
     return node->kind == PARQUET_MAP && node->children[0].children[0].field_id < 0;
 }
 
+/* DuckDB reads NULL for a list's element whose name the name mapping lacks (column_ids.c). */
+static bool has_mapped_element(const struct parquet_node *list)
+{
+    struct str group = list->is_repeated ? list->name : list->children[0].name;
+    struct str name = parquet_element(list)->name;
+    return str_is(group, "array") || str_is(group, "bag") ||
+           (str_is(group, "list") && (str_is(name, "element") || str_is(name, "item")));
+}
+
 static status check_inner(const struct check *check, const struct delta_column *column,
                           const struct parquet_node *node)
 {
@@ -182,6 +191,9 @@ static status check_node(const struct check *check, const struct delta_column *c
                       "is a list or map without field ids inside, which Iceberg's readers get "
                       "wrong until a compaction. To go on all the same, give the Delta table the "
                       "property " DELTA_MISSING_IDS "=true");
+    if (check->columns->is_foreign && column->type.kind == SCHEMA_LIST &&
+        !(node->kind == PARQUET_LIST && has_mapped_element(node)))
+        return refuse(check, node, "is no list in a form that all readers know. Rewrite the file");
     if (column->type.kind == SCHEMA_LIST && node->kind == PARQUET_LIST)
         return check_inner(check, &column->children[0], parquet_element(node));
     if (column->type.kind == SCHEMA_MAP && node->kind == PARQUET_MAP) {

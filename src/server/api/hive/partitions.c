@@ -104,7 +104,8 @@ static status put(struct hive_call *self, struct changes *changes,
     bool moves = !str_eq(change.location, change.before);
     changes->adds |= change.before.data == NULL;
     changes->removes |= change.before.data != NULL && moves;
-    if (moves && !is_in_table(self, change.location)) {
+    change.is_outside = moves && !is_in_table(self, change.location);
+    if (change.is_outside) {
         buf_str(&changes->places, STR(",{\"action\":\"" CATALOG_HIVE_PLACE "\",\"location\":"));
         json_write_string(&changes->places, change.location);
         buf_byte(&changes->places, '}');

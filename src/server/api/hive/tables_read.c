@@ -294,8 +294,9 @@ status hive__get_table_objects(struct hive_call *self)
     if (hive__text(self, 'd').data == NULL)
         return THROW(self, 'D', "DB name is null or empty");
     TRY(hive__take_names(self));
-    TRY(given.type == HIVE_ABSENT ? hive__list_tables(self, &names)
-                                  : hive__database_folder(self, &folder));
+    TRY(hive__database_folder(self, &folder));
+    if (given.type == HIVE_ABSENT)
+        TRY(hive__list_tables(self, &names));
     for (struct hive_iter iter = hive_iter(given); hive_next(&iter, &name);) {
         struct catalog_hive_name one = {hive_normal_name(self->arena, hive_as_text(name))};
         if (one.name.data == NULL)

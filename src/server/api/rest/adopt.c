@@ -64,6 +64,8 @@ static status read_table(struct adoption *self, struct api_call *call, struct ca
     if (self->import.table.bytes.data == NULL)
         return delta_exhausted(context->diag);
     self->import.folder = hive_data_location(self->import.table);
+    /* A Hudi table must not get its fence for a request that will be refused. */
+    TRY(catalog_hive_check_alone(context, &warehouse, table.id, self->import.folder));
     self->is_sparks = hive_parameter(table.table, "spark.sql.sources.provider").size > 0;
     hive_filter_init(&all, hive_field(table.table, TABLE_KEYS, HIVE_LIST));
     if (hive_is_plain(table.table))

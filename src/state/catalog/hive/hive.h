@@ -31,6 +31,7 @@ struct catalog_hive_change {
     struct str before;           /* the partition's location; data == NULL: it must not exist */
     struct hive_value partition; /* absent: it is dropped */
     struct str location;         /* empty: it has none */
+    bool is_outside;             /* `location` is new, and not in the table's folder */
     bool loses_files;            /* the caller will delete the files in `before` */
 };
 
@@ -100,6 +101,10 @@ status catalog_hive_list(struct catalog_context *context, uint32_t warehouse, st
 status catalog_hive_default_folder(struct catalog_context *context,
                                    const struct catalog_warehouse *warehouse, struct str folder,
                                    struct str *out);
+/* ILLEGAL_ARGUMENT: an Iceberg table could not take the folder from this Hive table. */
+status catalog_hive_check_alone(struct catalog_context *context,
+                                const struct catalog_warehouse *warehouse, uint64_t id,
+                                struct str folder);
 
 /* --- partitions_read.c --- */
 
