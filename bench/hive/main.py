@@ -75,7 +75,8 @@ class Committer:
             lock = door.lock(self.hive, "t")
             entry = door.get(self.hive, "t")
             assert entry.parameters["metadata_location"] == before
-            entry.parameters.update(metadata_location=self.location, previous_metadata_location=before)
+            entry.parameters.update(metadata_location=self.location,
+                                    previous_metadata_location=before)
             self.hive.alter_table_with_environment_context(
                 "ns", "t", entry, door.t.EnvironmentContext({"DO_NOT_UPDATE_STATS": "true"}))
             self.hive.unlock(door.t.UnlockRequest(lock.lockid))
@@ -101,8 +102,10 @@ def fill_by_sql(server: Any, hive: Any, days: int) -> None:
                          "TRIM(CHAR(s.n))")
     java.run_sql(server, [
         "CREATE TABLE N (n INT PRIMARY KEY)",
-        f"INSERT INTO N SELECT a * 100 + b * 10 + c FROM {digits} x(a), {digits} y(b), {digits} z(c)",
-        *(f"INSERT INTO {insert} {cells.format(first)}" for first in range(0, days, 10) for insert in (
+        f"INSERT INTO N SELECT a * 100 + b * 10 + c "
+        f"FROM {digits} x(a), {digits} y(b), {digits} z(c)",
+        *(f"INSERT INTO {insert} {cells.format(first)}" for first in range(0, days, 10)
+          for insert in (
             "PARTITIONS (PART_ID, CREATE_TIME, LAST_ACCESS_TIME, PART_NAME, TBL_ID) "
             f"SELECT {number}, 0, 0, 'day=' || {day} || '/shop=' || {shop}, TBL_ID",
             f"PARTITION_KEY_VALS SELECT {number}, {day}, 0",

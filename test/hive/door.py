@@ -84,7 +84,8 @@ def launch(*flags, root=None):
     root = root or f"{folder}/lake"
     os.makedirs(root, exist_ok=True)
     node = Node(TARN, f"{folder}/data", arguments=[
-        "--hive", f"127.0.0.1:{port}", "--warehouse", f"lake={root}", "--maintenance", "off", *flags])
+        "--hive", f"127.0.0.1:{port}", "--warehouse", f"lake={root}", "--maintenance", "off",
+        *flags])
     node.start()
     lake = Lake(node.uri)
     lake.node, lake.root, lake.port = node, root, port

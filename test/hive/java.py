@@ -60,8 +60,10 @@ def metastore(flags=QUICK):
         "metastore.warehouse.dir": f"file://{folder}/lake/w",
         "metastore.warehouse.external.dir": f"file://{folder}/lake/w-external",
         "javax.jdo.option.ConnectionURL": database,
-        "metastore.expression.proxy": "org.apache.hadoop.hive.metastore.DefaultPartitionExpressionProxy",
-        "metastore.task.threads.always": "org.apache.hadoop.hive.metastore.events.EventCleanerTask"})
+        "metastore.expression.proxy":
+            "org.apache.hadoop.hive.metastore.DefaultPartitionExpressionProxy",
+        "metastore.task.threads.always":
+            "org.apache.hadoop.hive.metastore.events.EventCleanerTask"})
     with running(["java", *flags, *OPENS, "-cp", f".:{home}/lib/*", HERE / "peer/Metastore.java",
                   database, home / "schema.sql"], folder, lambda: listens(port)) as server:
         server.port, server.root = port, f"{folder}/lake"
@@ -109,8 +111,9 @@ def query_engine(name, catalogs):
         (folder / "plugin" / plugin).symlink_to(home / f"opt/{name}-server/plugin" / plugin)
     (folder / "config").write_text(
         f"http-server.http.port={port}\ndiscovery.uri={uri}\ntask.concurrency=1\n" +
-        ("coordinator=true\nnode-scheduler.include-coordinator=true\ndiscovery-server.enabled=true\n"
-         "query.max-memory-per-node=300MB\nquery.max-total-memory-per-node=400MB\n" * is_presto))
+        ("coordinator=true\nnode-scheduler.include-coordinator=true\n"
+         "discovery-server.enabled=true\nquery.max-memory-per-node=300MB\n"
+         "query.max-total-memory-per-node=400MB\n" * is_presto))
 
     def sql(text):
         page, found = requests.post(f"{uri}/v1/statement", text.encode(), timeout=120,
@@ -145,7 +148,8 @@ def spark(lake, name, jars, settings):
         "spark.driver.extraClassPath": ":".join(
             each for pattern in jars for each in glob.glob(f"{ENGINES}/{pattern}")),
         "spark.driver.extraJavaOptions": " ".join([*QUICK, "-XX:+UseSerialGC"]),
-        "spark.driver.memory": "1500m", "spark.driver.host": "127.0.0.1", "spark.ui.enabled": "false",
+        "spark.driver.memory": "1500m", "spark.driver.host": "127.0.0.1",
+        "spark.ui.enabled": "false",
         "spark.local.dir": folder, "spark.hadoop.hive.exec.scratchdir": folder,
         "spark.sql.shuffle.partitions": "1", "spark.sql.session.timeZone": "UTC", **settings}
     home = f"{ENGINES}/{name}/python"

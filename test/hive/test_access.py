@@ -69,7 +69,8 @@ def test_grants_audit_and_events():
 
 def certificates():
     folder = runner.scratch("tarn-tls-")
-    for name, more in (("ca", []), ("node", ["-addext", "subjectAltName=IP:127.0.0.1"]), ("etl", [])):
+    for name, more in (("ca", []), ("node", ["-addext", "subjectAltName=IP:127.0.0.1"]),
+                       ("etl", [])):
         signer = ["-CA", "ca.pem", "-CAkey", "ca.key"] if name != "ca" else []
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
                         "ec_paramgen_curve:prime256v1", "-nodes", "-subj", f"/CN={name}", "-keyout",

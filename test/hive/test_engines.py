@@ -17,7 +17,8 @@ def test_spark():
                 "spark.sql.extensions": "io.delta.sql.DeltaSparkSessionExtension,"
                 "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions",
                 "spark.databricks.delta.snapshotPartitions": "1",
-                "spark.sql.catalog.spark_catalog": "org.apache.spark.sql.delta.catalog.DeltaCatalog",
+                "spark.sql.catalog.spark_catalog":
+                    "org.apache.spark.sql.delta.catalog.DeltaCatalog",
                 "spark.sql.catalog.ice": "org.apache.iceberg.spark.SparkCatalog",
                 "spark.sql.catalog.ice.type": "hive",
                 "spark.sql.catalog.ice.cache-enabled": "false"}) as sql:
@@ -52,7 +53,8 @@ def spark_on_iceberg(lake, sql):
 
 
 def spark_on_hive(lake, sql):
-    sql("CREATE TABLE ns.p (Id BIGINT, y INT, c STRING, d DATE) USING parquet PARTITIONED BY (y, c, d)")
+    sql("CREATE TABLE ns.p (Id BIGINT, y INT, c STRING, d DATE) USING parquet "
+        "PARTITIONED BY (y, c, d)")
     sql("INSERT INTO ns.p VALUES (1, 2024, 'a b', DATE '2024-01-01'), (2, 2025, 'x/y', NULL)")
     assert sql("SELECT id FROM ns.p WHERE y > 2024 AND c IN ('x/y', 'z') OR y = 7") == [[2]]
     assert sql("SELECT id FROM ns.p WHERE c LIKE 'a%' AND d >= DATE '2024-01-01'") == [[1]]
@@ -129,7 +131,8 @@ def each_kind(lake, sql):
 def test_presto():
     java.require("presto")
     with door.started() as lake:
-        catalogs = dict(re.findall(r"^# (\w+)\.properties\n([^#]+)", lake.tarn("connect", "presto"), re.M))
+        catalogs = dict(re.findall(r"^# (\w+)\.properties\n([^#]+)", lake.tarn("connect", "presto"),
+                                   re.M))
         catalogs["hive"] += "hive.allow-drop-table=true\n"
         with java.query_engine("presto", catalogs) as sql:
             each_kind(lake, sql)
@@ -138,7 +141,8 @@ def test_presto():
 def test_trino():
     java.require("trino_hive")
     with door.started() as lake, java.query_engine("trino", {
-            name.split("_")[0]: f"connector.name={name}\nhive.metastore.uri=thrift://127.0.0.1:{lake.port}\n"
+            name.split("_")[0]: f"connector.name={name}\n"
+            f"hive.metastore.uri=thrift://127.0.0.1:{lake.port}\n"
             + "hive.allow-drop-table=true\n" * (name == "hive")
             + "delta.enable-non-concurrent-writes=true\n" * (name == "delta_lake")
             for name in ("hive", "iceberg", "delta_lake", "hudi")}) as sql:

@@ -47,7 +47,8 @@ def follow(version):
     until(lake, name, table.ids())
     wider = table.commit(a=rows(1).append_column("more", pa.array([6], pa.int32())))
     until(lake, name, [1, 4, 5])
-    assert [each.summary["added-data-files"] for each in lake.table(name).snapshots()] == list("2111")
+    assert [each.summary["added-data-files"]
+            for each in lake.table(name).snapshots()] == list("2111")
     assert lake.as_iceberg(name).sort_by("id")["more"].to_pylist() == [6, None, None]
     table.roll_back(wider)
     until(lake, name, [1, 3, 4, 5])
@@ -122,7 +123,8 @@ def test_read_only_until_it_is_adopted():
     table.commit(a=rows(1, 2))
     until(lake, "adopted", [1, 2])
     before = files_of(table)
-    for change in ({"gc.enabled": "true"}, {"hudi-timeline.state": "0"}, {"delta-log.enabled": "true"}):
+    for change in ({"gc.enabled": "true"}, {"hudi-timeline.state": "0"},
+                   {"delta-log.enabled": "true"}):
         with refused("read-only"):
             lake.set("adopted", change)
     with refused("GC is disabled"):
@@ -182,12 +184,15 @@ def test_public_tables():
         with zipfile.ZipFile(f"{folder}/{name}.zip") as archive:
             archive.extractall(f"{lake.root}/public")
         try:
-            lake.tarn("table", "register", f"ns.{name}", *glob.glob(f"{lake.root}/public/{name}/.hoodie"))
+            lake.tarn("table", "register", f"ns.{name}",
+                      *glob.glob(f"{lake.root}/public/{name}/.hoodie"))
         except AssertionError as error:
-            assert ("has the log" if wanted["file-groups-with-logs"] else "has a type") in str(error), error
+            assert ("has the log" if wanted["file-groups-with-logs"]
+                    else "has a type") in str(error), error
             said.append(f"{name}: {str(error)[:250]}")
             continue
         for found in (lake.as_iceberg(name), lake.iceberg_sql(f"FROM lake.ns.{name}")):
-            assert as_lines(found.to_pylist()) == as_lines(wanted["rows"]), (name, found.to_pylist()[:1])
+            assert as_lines(found.to_pylist()) == as_lines(wanted["rows"]), (name,
+                                                                             found.to_pylist()[:1])
     assert len(said) <= 1 + sum(each["file-groups-with-logs"] > 0 for each in expected.values())
     return "\n".join([f"{len(expected) - len(said)} of {len(expected)} are right", *said])

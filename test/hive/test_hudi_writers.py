@@ -20,7 +20,8 @@ def writer(lake):
 
 def create(lake, sql, name, **more):
     settings = {"primaryKey": "id", "hoodie.metadata.enable": "false",
-                "hoodie.embed.timeline.server": "false", "hoodie.write.markers.type": "direct", **more}
+                "hoodie.embed.timeline.server": "false", "hoodie.write.markers.type": "direct",
+                **more}
     sql(f"CREATE TABLE ns.{name} (id BIGINT, n INT, tags ARRAY<INT>, p STRING) USING hudi "
         f"PARTITIONED BY (p) LOCATION 'file://{lake.root}/{name}' TBLPROPERTIES (" +
         ", ".join(f"'{key}' = '{value}'" for key, value in settings.items()) + ")")
@@ -52,8 +53,10 @@ def test_two_writers_in_conflict():
         create(lake, one, "t", **{
             "hoodie.write.concurrency.mode": "optimistic_concurrency_control",
             "hoodie.clean.failed.writes.policy": "LAZY",
-            "hoodie.write.lock.provider": "org.apache.hudi.hive.transaction.lock.HiveMetastoreBasedLockProvider",
-            "hoodie.write.lock.hivemetastore.database": "ns", "hoodie.write.lock.hivemetastore.table": "t",
+            "hoodie.write.lock.provider":
+                "org.apache.hudi.hive.transaction.lock.HiveMetastoreBasedLockProvider",
+            "hoodie.write.lock.hivemetastore.database": "ns",
+            "hoodie.write.lock.hivemetastore.table": "t",
             "hoodie.write.lock.wait_time_ms_between_retry": 200,
             "hoodie.write.lock.client.wait_time_ms_between_retry": 200,
             "hoodie.datasource.meta.sync.enable": "true", "hoodie.datasource.hive_sync.mode": "hms",
@@ -91,7 +94,8 @@ def test_archive_compaction_and_adoption():
                 "hoodie.write.table.version": version, "hoodie.keep.min.commits": 2,
                 "hoodie.keep.max.commits": 3, "hoodie.clean.commits.retained": 1,
                 "hoodie.commits.archival.batch": 1})
-            sql(f"INSERT INTO ns.{name} VALUES (1, 0, array(1), 'a'), (2, 0, NULL, 'b'), (3, 0, NULL, 'c')")
+            sql(f"INSERT INTO ns.{name} VALUES (1, 0, array(1), 'a'), (2, 0, NULL, 'b'), "
+                "(3, 0, NULL, 'c')")
             register(lake, name)
             first = lake.table(f"{name}_ice").current_snapshot().summary["hudi.instant"]
             sql(f"INSERT OVERWRITE ns.{name} PARTITION (p = 'b') VALUES (4, 0, array(4))")

@@ -119,7 +119,8 @@ def test_both_doors_while_leaders_are_killed():
         hive = door.client(node.hive)
         held = door.lock(hive, "other")
         lake.create("t", {})
-        numbers, done, doubted, stop = itertools.count(), {"hive": [], "rest": []}, [], threading.Event()
+        numbers, stop = itertools.count(), threading.Event()
+        done, doubted = {"hive": [], "rest": []}, []
 
         def write(name, catalog):
             while not stop.is_set():
@@ -134,7 +135,8 @@ def test_both_doors_while_leaders_are_killed():
 
         def progress():
             before = {name: len(each) for name, each in done.items()}
-            wait_for(lambda: all(len(done[name]) > before[name] + 1 for name in done), "both commit")
+            wait_for(lambda: all(len(done[name]) > before[name] + 1 for name in done),
+                     "both commit")
 
         with concurrent.futures.ThreadPoolExecutor() as pool:
             pool.submit(write, "hive", door.catalog(node.hive))
@@ -148,7 +150,8 @@ def test_both_doors_while_leaders_are_killed():
             finally:
                 stop.set()
         found = ids(lake.as_iceberg("t"))
-        assert [each for each in found if each not in doubted] == sorted(done["hive"] + done["rest"])
+        assert [each for each in found
+                if each not in doubted] == sorted(done["hive"] + done["rest"])
         assert len(set(found)) == len(found)
         assert door.lock(hive, "other").state == t.LockState.WAITING
         group.same_state()

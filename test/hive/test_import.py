@@ -12,7 +12,8 @@ from lake import ids, refused, rows
 
 def outcomes(lake, port, *flags):
     try:
-        report = lake.tarn("import", "--from-hive", f"thrift://127.0.0.1:{port}", "-o", "json", *flags)
+        report = lake.tarn("import", "--from-hive", f"thrift://127.0.0.1:{port}", "-o", "json",
+                           *flags)
     except AssertionError as error:
         report = str(error)
     return {each["name"].removeprefix("ns."): each["outcome"]
@@ -50,7 +51,8 @@ def migrate(port, root):
         door.catalog(port).load_table("ns.ice").append(rows(2))
         same = dict.fromkeys(names, "same")
         assert outcomes(lake, port) == same | {"ice": "different", "parts": "different"}
-        assert outcomes(lake, port, "--overwrite") == same | {"ice": "replaced", "parts": "replaced"}
+        assert outcomes(lake, port, "--overwrite") == same | {"ice": "replaced",
+                                                              "parts": "replaced"}
         assert outcomes(lake, port) == same and os.path.exists(file)
         assert ids(lake.as_iceberg("ice")) == [1, 2]
 

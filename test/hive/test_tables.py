@@ -23,7 +23,8 @@ def test_filters_agree_with_a_model():
 
     def clause(depth):
         if depth and chance.random() < 0.6:
-            word, (a, x), (b, y) = chance.choice(("and", "or")), clause(depth - 1), clause(depth - 1)
+            word, (a, x), (b,
+                           y) = chance.choice(("and", "or")), clause(depth - 1), clause(depth - 1)
             return f"({a} {word} {b})", x & y if word == "and" else x | y
         key, sign = chance.randrange(3), chance.choice(("=", "!=", "<", "<=", ">", ">="))
         value = chance.choice(values)[key]
@@ -34,7 +35,8 @@ def test_filters_agree_with_a_model():
 
     for text, wanted in (clause(3) for _ in range(300)):
         found = hive.get_partitions_by_filter("ns", "filtered", text, -1)
-        assert sorted((int(each.values[0]), *each.values[1:]) for each in found) == sorted(wanted), text
+        assert sorted((int(each.values[0]), *each.values[1:])
+                      for each in found) == sorted(wanted), text
     assert hive.get_partition_names_ps("ns", "filtered", ["9", "x/y:=%", "2024-02-29"], -1) == [
         "y=9/c=x%2Fy%3A%3D%25/d=2024-02-29"]
 
@@ -46,7 +48,8 @@ def test_only_a_managed_table_loses_its_files():
     kept = door.put(door.get(hive, "external").sd.location, rows(1))
     hive.add_partitions([door.partition("managed", "1"), door.partition("managed", "2"),
                          door.partition("managed", "3", location=os.path.dirname(kept))])
-    one, two = (door.put(hive.get_partition("ns", "managed", [y]).sd.location, rows(1)) for y in "12")
+    one, two = (door.put(hive.get_partition("ns", "managed", [y]).sd.location, rows(1))
+                for y in "12")
     hive.drop_partition("ns", "managed", ["1"], True)
     assert (os.path.exists(one), os.path.exists(two)) == (False, True)
     entry = door.get(hive, "managed")
@@ -98,7 +101,8 @@ def test_adopt():
     for _ in range(2):
         lake.tarn("table", "adopt", "ns.old")
     table, day = lake.table("old"), datetime.date(2024, 2, 29)
-    assert sorted(door.path(each.file.file_path) for each in table.scan().plan_files()) == sorted(files)
+    assert sorted(door.path(each.file.file_path)
+                  for each in table.scan().plan_files()) == sorted(files)
     assert table.properties["comment"] == "kept" and "delta-log.enabled" not in table.properties
     for _ in range(2):
         found = lake.as_iceberg("old")

@@ -67,7 +67,8 @@ class Table:
                            "fileSizeInBytes": (self.folder / path).stat().st_size})
             self.groups[name] = instant
             extra["schema"] = json.dumps({"type": "record", "name": "r", "fields": [
-                {"name": each.name, "type": ["null", TYPES[str(each.type)]]} for each in rows.schema]})
+                {"name": each.name, "type": ["null", TYPES[str(each.type)]]}
+                for each in rows.schema]})
         commit = {"partitionToWriteStats": {"p": writes}, "extraMetadata": extra,
                   "operationType": "INSERT_OVERWRITE" if replaces else "UPSERT",
                   "partitionToReplaceFileIds": {"p": [f"{each}-0" for each in replaces]}}

@@ -23,7 +23,7 @@ import urllib.parse
 from collections.abc import Iterator
 from typing import Any
 
-from wire import bytes_text, etcd, exchange, quoted
+from wire import bytes_text, etcd, exchange, quoted, token
 
 ANY, AMONG = "<any>", "<among>"
 

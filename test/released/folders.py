@@ -65,7 +65,8 @@ class Node(nodes.Node):
     def __init__(self, binary: str, folder: str, flags: list[str], log: str,
                  clock: dict[str, str] | None = None) -> None:
         super().__init__(binary, folder, log=log,
-                         arguments=["--worker", "off", "--log-format", "json", "--hive.http", *flags])
+                         arguments=["--worker", "off", "--log-format", "json", "--hive.http",
+                                    *flags])
         self.drop("--address-file")
         self.address, self.admin = f"127.0.0.1:{self.port}", f"127.0.0.1:{self.admin_port}"
         self.environment = {name: value for name, value in os.environ.items()

@@ -4,8 +4,8 @@
  * sales.orders, with its newest metadata file (import_newest.c).
  *
  * A table is a folder with a sub-folder "metadata" that holds metadata files, with a Delta log or
- * with Hudi's timeline; folders below it are not searched. Symbolic links are not followed. Hive's ending ".db" is
- * removed from the names of namespaces.
+ * with Hudi's timeline; folders below it are not searched. Symbolic links are not followed. Hive's
+ * ending ".db" is removed from the names of namespaces.
  */
 #include "cli/import/import.h"
 

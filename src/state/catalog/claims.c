@@ -4,11 +4,11 @@
  *
  * Row C <wh> l <path>: {"tables":[ids],"views":[ids],"graves":[ids],"leaving":[ids]}, and "path"
  * when the key has only a hash of it. "graves" are objects with the expired snapshots of a table.
- * "leaving" are objects whose files are being purged, and "hive" Hive tables. Row C <wh> L <id> <path>: {"path":".."}, the
- * same claim, to be found by its object. A path is the part of a canonical location after the
- * location of the warehouse. A table may also have files in a folder outside of its location, and
- * may share this folder with other tables. Then it has {"guests":[id]} at <path>//<id>, which is no
- * valid location, and "guest":true in the second row.
+ * "leaving" are objects whose files are being purged, and "hive" Hive tables. Row C <wh> L <id>
+ * <path>: {"path":".."}, the same claim, to be found by its object. A path is the part of a
+ * canonical location after the location of the warehouse. A table may also have files in a folder
+ * outside of its location, and may share this folder with other tables. Then it has {"guests":[id]}
+ * at <path>//<id>, which is no valid location, and "guest":true in the second row.
  *
  * With access control, the first row gets "left":{"user":"..","goes":bool} when its table is
  * dropped or staged: files may lie there that no table has. Only "user" may take the place again.

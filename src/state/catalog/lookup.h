@@ -7,8 +7,8 @@
 #include "state/catalog/administration.h"
 
 /* The ids of the namespaces of `ident` from the top, then that of the table or view, as far as
- * they exist. A Hive table counts as a table. `out_ids` has room for CATALOG_NAMESPACE_LEVELS_MAX + 1. INVALID: a name is not
- * valid. */
+ * they exist. A Hive table counts as a table. `out_ids` has room for CATALOG_NAMESPACE_LEVELS_MAX +
+ * 1. INVALID: a name is not valid. */
 status catalog_lookup(struct catalog_context *context, uint32_t warehouse, enum catalog_object kind,
                       const struct catalog_ident *ident, uint64_t *out_ids, size_t *out_count);
 /* Fails as every operation fails on an object that does not exist. */

@@ -1,7 +1,8 @@
 catalog_lib = static_library('catalog',
   'claims.c', 'claims_guard.c', 'claims_hive.c', 'claims_make.c', 'claims_search.c',
   'config.c', 'dispatch.c', 'etag.c', 'events.c', 'events_read.c',
-  'delta/delta_commit.c', 'delta/delta_index.c', 'delta/delta_rows.c', 'delta/delta_rules.c', 'delta/hudi_rules.c',
+  'delta/delta_commit.c', 'delta/delta_index.c', 'delta/delta_rows.c', 'delta/delta_rules.c',
+  'delta/hudi_rules.c',
   'delta/delta_steps.c',
   'hive/difference.c', 'hive/locks.c', 'hive/names.c', 'hive/partitions.c',
   'hive/partitions_read.c', 'hive/tables.c', 'hive/versions.c',
@@ -30,6 +31,7 @@ catalog_lib = static_library('catalog',
   'view/view_build.c', 'view/view_commit.c', 'view/view_json.c', 'view/view_register.c',
   'view/view_requirement.c', 'view/view_rows.c', 'view/view_store.c', 'view/view_update.c',
   'view/view_version.c',
-  include_directories: src_inc, dependencies: [base_dep, kv_dep, schema_dep, delta_dep, hive_dep, zstd_dep])
+  include_directories: src_inc, dependencies: [base_dep, kv_dep, schema_dep, delta_dep, hive_dep,
+  zstd_dep])
 catalog_dep = declare_dependency(link_with: catalog_lib, include_directories: src_inc,
   dependencies: [base_dep, kv_dep, schema_dep, delta_dep, hive_dep])

@@ -185,7 +185,8 @@ static void write_former(const struct delta_column *parent, struct buf *out)
     }
 }
 
-/* Hive writes all names in lower case. Hudi, Hive and Arrow have their own names for a list's element (footers.c). */
+/* Hive writes all names in lower case. Hudi, Hive and Arrow have their own names for a list's
+ * element (footers.c). */
 static void write_other_names(const struct delta_column *parent, struct str name, struct buf *out)
 {
     size_t end = --out->size;

@@ -3,8 +3,8 @@
  * adopt.c - see adopt.h.
  *
  * A1  Engines differ in whether they read the folders below a partition. Such a table is refused.
- * A2  Hive has all names in lower case. Spark keeps its own schema in parameters, and its files have
- *     those names.
+ * A2  Hive has all names in lower case. Spark keeps its own schema in parameters, and its files
+ *     have those names.
  */
 #include "table/hive/adopt.h"
 

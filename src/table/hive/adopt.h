@@ -17,11 +17,12 @@ struct hive_adopted_partition {
 struct str hive_data_location(struct hive_value table);
 /* Whether the table's files are found by its partitions, and not by a log in its folder. */
 bool hive_is_plain(struct hive_value table);
-/* ILLEGAL_ARGUMENT: the storage is not of Parquet files. `name` is that of a partition, or empty. */
+/* ILLEGAL_ARGUMENT: the storage is not of Parquet files. `name` is that of a partition, or
+ * empty. */
 status hive_check_parquet(struct hive_value storage, struct str name, struct diag *diag);
 
-/* Writes the metadata file of a table to register. A Delta table then follows its log. The store has
- * the location of hive_data_location. ILLEGAL_ARGUMENT: Iceberg would misread the table. */
+/* Writes the metadata file of a table to register. A Delta table then follows its log. The store
+ * has the location of hive_data_location. ILLEGAL_ARGUMENT: Iceberg would misread the table. */
 status hive_adopt(struct delta_store *store, struct hive_value table,
                   const struct hive_adopted_partition *partitions, size_t count,
                   struct arena *arena, struct diag *diag, struct str *out_location);

@@ -82,7 +82,8 @@ struct buf hive__buf(struct hive_call *self);
 status hive__no_memory(struct hive_call *self);
 status hive__parse(struct hive_call *self, const struct buf *text, const struct json **out);
 int64_t hive__now_s(const struct hive_call *self);
-/* Sets the warehouse and the names. `database` may begin with "@CATALOG#". Each text may be absent. */
+/* Sets the warehouse and the names. `database` may begin with "@CATALOG#". Each text may be
+ * absent. */
 status hive__name(struct hive_call *self, struct str catalog, struct str database,
                   struct str table);
 /* The same by the arguments c, d and t. INVALID: the method has one of the last two, and the call
@@ -90,7 +91,8 @@ status hive__name(struct hive_call *self, struct str catalog, struct str databas
 status hive__take_names(struct hive_call *self);
 /* The catalog's request for the call's database or table. */
 struct catalog_request hive__request(struct hive_call *self, enum catalog_op op);
-/* Checks the privileges for it in the snapshot. A filter that it sets lasts until the next check. */
+/* Checks the privileges for it in the snapshot. A filter that it sets lasts until the next
+ * check. */
 status hive__check(struct hive_call *self, struct catalog_request *request);
 /* Finds self->table, if the caller has what `op` needs. NO_SUCH_TABLE. */
 status hive__find(struct hive_call *self, enum catalog_op op);

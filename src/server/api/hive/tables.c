@@ -314,7 +314,8 @@ static status make_partition_folder(void *user, const struct catalog_hive_partit
     return OK;
 }
 
-/* Spark expects a managed table at the usual folder of its new name, and reads there from then on. */
+/* Spark expects a managed table at the usual folder of its new name, and reads there from then
+ * on. */
 static status choose_location(struct hive_call *self, struct hive_value table,
                               const struct catalog_hive_table *to, struct str *out)
 {

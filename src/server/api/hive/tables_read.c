@@ -2,12 +2,11 @@
 /*
  * tables_read.c - tables and views as Hive's clients expect them, and their lists.
  */
+#include "io/net/http/http_client.h"
 #include "server/api/hive/hive_call.h"
 #include "table/hive/types.h"
 
-#include <time.h>
-
-enum { SCRATCH_BYTES = 1 << 30, KEPT_BYTES = 256 << 10, POLL_NS = 2000000 };
+enum { SCRATCH_BYTES = 1 << 30, KEPT_BYTES = 256 << 10 };
 
 #define PROVIDER "spark.sql.sources.provider"
 
@@ -27,12 +26,12 @@ static status await_file(struct hive_call *self, struct str location)
     TRY(catalog_file_check(self->context.arena, &self->warehouse, location, "The metadata file",
                            self->diag, &location));
     TRY(hive__store(self, &store));
-    for (long pause_ns = POLL_NS; !is_ok(store->ops->size(store, location, NULL, &size));
-         pause_ns += pause_ns < 100 * POLL_NS ? pause_ns : 0) {
+    for (uint32_t pause_ms = 1; !is_ok(store->ops->size(store, location, NULL, &size));
+         pause_ms += pause_ms < 100 ? pause_ms : 0) {
         if (env->ops->monotonic_ns(env) > end_ns)
             return FAIL(self->diag, UNAVAILABLE,
                         "the table's newest metadata file is not written yet; try again");
-        (void)nanosleep(&(struct timespec){.tv_nsec = pause_ns}, NULL);
+        http_client_pause(pause_ms);
     }
     return OK;
 }
