@@ -35,7 +35,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         &arena);
     status result = hudi_import(&store.base, size % 2 == 0, &arena, &diag, &text);
     ASSERT(is_ok(result) || (diag.count > 0 && result.code != STATUS_INTERNAL));
-    (void)is_ok(hudi_is_behind(&store.base, input, &arena, NULL, &is_behind));
+    (void)is_ok(hudi_is_behind(&store.base, input, &arena, NULL, &is_behind, &(uint64_t){0}));
     arena_deinit(&arena);
     memory_store_deinit(&store);
     return 0;

@@ -29,8 +29,8 @@ def client(port):
     return client_on(TSocket.TSocket("127.0.0.1", port))
 
 
-def over_http(uri, token=None):
-    transport = THttpClient.THttpClient(f"{uri}/metastore")
+def over_http(uri, token=None, path=""):
+    transport = THttpClient.THttpClient(f"{uri}/metastore{path}")
     transport.setCustomHeaders({"Authorization": f"Bearer {token}"} if token else {})
     return ThriftHiveMetastore.Client(TBinaryProtocol.TBinaryProtocol(transport))
 

@@ -108,6 +108,12 @@ def test_what_is_refused():
     table.archive(first)
     registered(lake, "refused", table)
     until(lake, "refused", [2, 3])
+    table.commit(d=pa.table({"id": ["4"]}))
+    wait_for(lambda: "has a type" in json.dumps(lake.call("GET", "/management/v1/tasks")),
+             "the task is parked")
+    until(lake, "refused", [2, 3])
+    table.commit(d=rows(4))
+    until(lake, "refused", [2, 3, 4])
 
 
 def files_of(table):

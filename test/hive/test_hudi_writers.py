@@ -106,9 +106,12 @@ def test_archive_compaction_and_adoption():
             assert not glob.glob(f"{lake.root}/{name}/.hoodie/**/{first}*commit", recursive=True)
             register(lake, name, "--overwrite")
             assert len(follows(lake, sql, name)) == 3
+            with refused("Another table"):
+                lake.tarn("table", "adopt", f"ns.{name}_ice")
+            door.client(lake.port).drop_table("ns", name, False)
             lake.tarn("table", "adopt", f"ns.{name}_ice")
             with refused("pending restore"):
-                sql(f"INSERT INTO ns.{name} VALUES (9, 0, NULL, 'a')")
+                sql(["SELECT 9L id, 0 n, array(1) tags, 'a' p", f"file://{lake.root}/{name}"])
 
         create(lake, sql, "mor", type="mor")
         sql("INSERT INTO ns.mor VALUES (1, 0, array(1), 'a')")

@@ -1,16 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
 """Hive tables, their partitions and files, and their adoption."""
 
+import contextlib
 import datetime
 import os
 import random
 import socket
 
+import boto3
 import door
 import pyarrow as pa
+import runner
 from checksum import lines
 from door import t
 from lake import ids, refused, rows
+from world import World, moto, moto_program
 
 
 def test_filters_agree_with_a_model():
@@ -67,6 +71,44 @@ def test_only_a_managed_table_loses_its_files():
         hive.create_table(door.table("far", location=os.path.dirname(lake.root)))
     with refused("ACID"):
         hive.create_table(door.table("acid", transactional="true"))
+
+
+def test_files_that_others_use_stay():
+    lake, hive = door.shared()
+    for entry in (door.table("owner", "y int"), door.table("guest", "y int", EXTERNAL="TRUE")):
+        hive.create_table(entry)
+    file = door.put(hive.add_partition(door.partition("owner", "1")).sd.location, rows(1))
+    hive.add_partition(door.partition("owner", "2", location=os.path.dirname(file)))
+    hive.drop_partition("ns", "owner", ["2"], True)
+    hive.add_partition(door.partition("guest", "1", location=os.path.dirname(file)))
+    with refused("Another table"):
+        lake.tarn("table", "adopt", "ns.owner")
+    hive.drop_table("ns", "owner", True)
+    assert os.path.exists(file)
+
+
+def test_on_s3_with_the_markers_of_hadoop():
+    with door.started() as lake, moto(moto_program(), runner.scratch("tarn-moto-")) as store:
+        World(lake.uri, store).warehouse("cloud")
+        s3 = boto3.client("s3", endpoint_url=store, region_name="us-east-1",
+                          aws_access_key_id="any", aws_secret_access_key="any")
+        hive = door.over_http(lake.uri, path="/cloud")
+        hive.create_database(t.Database("ns", locationUri="s3a://lake/cloud/ns"))
+        hive.create_table(door.table("a", "y int"))
+        hive.add_partitions([door.partition("a", y) for y in "12"])
+        for key in ("a/", "a/y=1/", "a/y=1/f", "a/y=2/", "a/y=2/f", "b/"):
+            s3.put_object(Bucket="lake", Key=f"cloud/ns/{key}", Body=b"x" * key.endswith("f"))
+
+        def keys():
+            return [each["Key"].removeprefix("cloud/ns/") for each in
+                    s3.list_objects_v2(Bucket="lake", Prefix="cloud/ns/").get("Contents", [])]
+        hive.drop_partition("ns", "a", ["1"], True)
+        entry = door.get(hive, "a")
+        entry.tableName = "b"
+        hive.alter_table("ns", "a", entry)
+        assert keys() == ["b/", "b/y=2/f"]
+        hive.drop_table("ns", "b", True)
+        assert not keys()
 
 
 def test_damaged_and_large_messages():
@@ -135,6 +177,12 @@ def test_what_adopt_refuses():
     hive.add_partition(door.partition("spread", "1", location=f"{lake.root}/elsewhere"))
     with refused("y=1 has no folder"):
         lake.tarn("table", "adopt", "ns.spread")
+    hive.create_table(door.table("inside", "y int, c string"))
+    folder = hive.add_partition(door.partition("inside", "-1", "new")).sd.location
+    for value in ("old", "new"):
+        door.put(folder, pa.table({"id": [1], "y": pa.array([-1], pa.int32()), "c": [value]}))
+        with refused("is a partition column") if value == "old" else contextlib.nullcontext():
+            lake.tarn("table", "adopt", "ns.inside")
     with refused("does not exist"):
         lake.tarn("table", "adopt", "ns.missing")
 

@@ -275,6 +275,10 @@ static status copy_table(struct hive_import *self, struct hive_value table, stru
     bool is_same = !is_new && is_same_table(table, there);
     struct copy copy = {self, is_there, may_change && !self->run->dry_run};
 
+    if (is_there && !has_same(table, there, TABLE_KEYS, HIVE_LIST) && may_change)
+        return FAIL(self->diag, INVALID,
+                    "it has other partition keys in tarn: make it external there, drop it, and "
+                    "import again");
     if (copy.writes && !is_same)
         TRY(put_table(self, has_keys ? with(self, table, UNFINISHED, "true") : table, is_there));
     if (has_keys && (is_same || may_change))

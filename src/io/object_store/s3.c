@@ -88,7 +88,7 @@ static status remove_one(struct s3_store *store, struct str location, struct are
 {
     struct transport_answer answer;
     struct s3_call call = {.method = "DELETE"};
-    TRY(s3__key(store, location, diag, &call.key));
+    TRY(s3__removed_key(store, location, diag, &call.key));
     TRY(s3__call(store, &call, arena, diag, &answer));
     return http_store_removed(&store->profile, &answer, location, arena, diag);
 }

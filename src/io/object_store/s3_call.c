@@ -45,6 +45,16 @@ status s3__key(const struct s3_store *store, struct str location, struct diag *d
     return uri_key(store->root, &store->parts, location, diag, out);
 }
 
+status s3__removed_key(const struct s3_store *store, struct str location, struct diag *diag,
+                       struct str *out)
+{
+    bool is_marker = str_ends(location, STR("/"));
+    location.size -= is_marker;
+    TRY(s3__key(store, location, diag, out));
+    out->size += is_marker;
+    return OK;
+}
+
 static status build_path(const struct s3_store *store, const struct s3_call *call,
                          struct arena *arena, struct diag *diag, struct str *out)
 {

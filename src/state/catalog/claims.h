@@ -100,6 +100,11 @@ status claims__reserve(struct catalog_context *context, const struct catalog_war
 status claims__take_for_hive(struct catalog_context *context,
                              const struct catalog_warehouse *warehouse, uint64_t id,
                              struct str location, bool owns_files);
+/* For a partition outside its table's folder. If another table lies there, the table `id` gets a
+ * claim too, so that the files outlive the other table. DENIED. */
+status claims__take_for_partition(struct catalog_context *context,
+                                  const struct catalog_warehouse *warehouse, uint64_t id,
+                                  struct str location);
 /* Whether another object than `id` may have files in the folder. For `is_partition` Hive tables
  * around it do not count. */
 status claims__is_shared(struct catalog_context *context, const struct catalog_warehouse *warehouse,

@@ -83,6 +83,28 @@ status claims__is_shared(struct catalog_context *context, const struct catalog_w
     return OK;
 }
 
+status claims__take_for_partition(struct catalog_context *context,
+                                  const struct catalog_warehouse *warehouse, uint64_t id,
+                                  struct str location)
+{
+    bool is_shared = false;
+    struct str path;
+
+    TRY(claims__is_shared(context, warehouse, id, location, false, &is_shared));
+    if (!is_shared)
+        return OK;
+    /* An engine would read the other table's files for those who may read this one. */
+    if (context->guard.user.size > 0 && !context->guard.may_locate)
+        return FAIL(context->diag, DENIED,
+                    "another table lies at %.*s, so a partition there needs the privilege locate "
+                    "on the warehouse",
+                    STR_ARG(str_cut(location, 200)));
+    TRY(claims__path(context, warehouse, location, &path));
+    return path.size == 0 ? OK
+                          : claims__put(context, warehouse->id,
+                                        (struct claims_owner){id, .is_hive = true}, path);
+}
+
 status catalog_hive_check_alone(struct catalog_context *context,
                                 const struct catalog_warehouse *warehouse, uint64_t id,
                                 struct str folder)
@@ -99,6 +121,7 @@ status catalog_hive_check_alone(struct catalog_context *context,
         return OK;
     return FAIL(context->diag, ILLEGAL_ARGUMENT,
                 "Another table lies at %.*s, in it or around it. Drop that one first, without its "
-                "files. Hudi's sync makes such tables, whose names end with _ro and _rt",
+                "files. Hudi's sync makes such tables: one with the Hudi table's name, or with _ro "
+                "and _rt after it",
                 STR_ARG(str_cut(folder, 200)));
 }

@@ -156,6 +156,37 @@ static status check_leaf(const struct check *check, const struct delta_column *c
     return OK;
 }
 
+static bool has_only(struct parquet_chunk chunk, const struct avro_datum *value)
+{
+    /* Both are little-endian, so a 32-bit number is the beginning of its 64 bits. */
+    struct str wanted = value->kind == AVRO_DATUM_BYTES
+                            ? value->bytes
+                            : (struct str){(const char *)&value->i64, u64_min(chunk.lower.size, 8)};
+    if (value->kind == AVRO_DATUM_NULL || chunk.values == 0)
+        return chunk.nulls == chunk.values;
+    return value->kind != AVRO_DATUM_F64 && chunk.nulls == 0 && wanted.size > 0 &&
+           str_eq(chunk.lower, wanted) && str_eq(chunk.upper, wanted);
+}
+
+/* Hive's readers take the partition's value, and some of Iceberg's that of the file. */
+static status check_partition(const struct check *check, const struct delta_column *column,
+                              const struct parquet_node *node)
+{
+    const struct parquet_file *file = &check->footer->file;
+    size_t at = 0;
+    while (check->columns->partitions[at] != column)
+        at++;
+    bool is_same = node->kind == PARQUET_LEAF &&
+                   has_type(&check->leaves[node->first_column], column->type.kind);
+    for (size_t i = 0; i < file->row_group_count && is_same; i++)
+        is_same =
+            has_only(parquet_chunk(file, i, node->first_column), &check->footer->partition[at]);
+    return is_same ? OK
+                   : refuse(check, node,
+                            "is a partition column, and may have other values than its partition. "
+                            "Rewrite the file");
+}
+
 static status check_node(const struct check *check, const struct delta_column *column,
                          const struct parquet_node *node);
 
@@ -206,6 +237,8 @@ static status check_node(const struct check *check, const struct delta_column *c
         if (child != NULL)
             TRY(check_node(check, child, &node->children[i]));
     }
+    if (column->is_partition && check->columns->is_foreign)
+        return check_partition(check, column, node);
     if (column->is_partition || node->is_repeated || column->type.kind == SCHEMA_VARIANT ||
         (column->type.kind == SCHEMA_STRUCT && node->kind == PARQUET_STRUCT))
         return OK;

@@ -90,13 +90,16 @@ static status write_state(const struct follower *self, struct str *out)
 }
 
 status hudi_is_behind(struct delta_store *store, struct str state, struct arena *arena,
-                      struct diag *diag, bool *out)
+                      struct diag *diag, bool *out, uint64_t *out_mark)
 {
     struct follower self = {{store, arena, diag}};
 
     TRY(read_timeline(&self, false));
     compare(&self, state);
     *out = self.is_lost || self.next != NULL;
+    *out_mark = 0;
+    for (size_t i = 0; i < self.timeline.commit_count; i++)
+        *out_mark += str_hash(self.timeline.commits[i].begin);
     return OK;
 }
 

@@ -14,9 +14,9 @@
 status hudi_import(struct delta_store *store, bool adopts, struct arena *arena, struct diag *diag,
                    struct str *out_location);
 
-/* `state` is the value of HUDI_FOLLOWED. */
+/* `state` is the value of HUDI_FOLLOWED. *out_mark changes with the timeline's commits. */
 status hudi_is_behind(struct delta_store *store, struct str state, struct arena *arena,
-                      struct diag *diag, bool *out);
+                      struct diag *diag, bool *out, uint64_t *out_mark);
 
 struct hudi_followed {
     struct str body;    /* of a commit; empty: the timeline has nothing new */

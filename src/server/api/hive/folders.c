@@ -68,17 +68,24 @@ void hive__remove_folder(struct hive_call *self, struct str folder, struct str t
     }
 }
 
+static bool is_marker(const struct object_entry *entry)
+{
+    return str_ends(entry->location, STR("/"));
+}
+
 status hive__list_files(struct hive_call *self, struct str folder, struct hive_files *out)
 {
     struct object_page page = {.next = {"", 0}};
     struct object_store *store;
 
-    out->entries = hive__buf(self);
+    *out = (struct hive_files){.entries = hive__buf(self)};
     TRY(canonical(self, folder, self->diag, &out->folder));
     TRY(hive__store(self, &store));
     do {
         TRY(store->ops->list(store, out->folder, page.next, self->arena, self->diag, &page));
         buf_append(&out->entries, page.entries, page.count * sizeof(*page.entries));
+        for (size_t i = 0; i < page.count; i++)
+            out->has_files |= !is_marker(&page.entries[i]);
     } while (page.next.size > 0);
     return buf_finish(&out->entries, "the list of a table's files", self->diag);
 }
@@ -113,6 +120,8 @@ static status copy_files(struct hive_call *self, const struct hive_files *from,
 
     TRY(hive__store(self, &store));
     for (size_t i = 0; i < BUF_COUNT(from->entries, struct object_entry); i++) {
+        if (is_marker(&entries[i]))
+            continue;
         const struct object_part whole = {entries[i].location, 0, entries[i].bytes};
         const struct object_entry copy = {
             arena_printf(self->arena, "%.*s%.*s", STR_ARG(to->folder),
@@ -138,7 +147,7 @@ status hive__submit_move(struct hive_call *self, const struct catalog_request *r
 
     TRY(hive__try(self, request));
     TRY(hive__list_files(self, to, &new));
-    if (new.entries.size > 0)
+    if (new.has_files)
         return THROW(self, 'O', "The new location already exists, and has files: %.*s",
                      STR_ARG(str_cut(to, 300)));
     TRY(hive__list_files(self, from, &old));

@@ -125,6 +125,7 @@ void hive__remove_folder(struct hive_call *self, struct str folder, struct str t
 struct hive_files {
     struct str folder; /* canonical */
     struct buf entries;
+    bool has_files; /* other entries than the markers that Hadoop makes for folders on S3 */
 };
 status hive__list_files(struct hive_call *self, struct str folder, struct hive_files *out);
 status hive__delete_files(struct hive_call *self, const struct hive_files *files);

@@ -2,7 +2,7 @@
 /*
  * partitions.c - the methods that change partitions. Each call is one log entry.
  *
- * tarn deletes and moves the files of a partition only inside the folder of a managed table.
+ * tarn deletes and moves the files of a partition only in its usual folder in a managed table.
  */
 #include "server/api/hive/hive_call.h"
 
@@ -70,6 +70,15 @@ static bool is_in_table(struct hive_call *self, struct str location)
                 ? memmem(location.data, location.size, "/..", 3) == NULL
                 : is_ok(catalog_file_check(self->arena, &self->warehouse, location, "", NULL,
                                            &canonical)));
+}
+
+/* Another partition may have been pointed at any other folder. */
+static bool has_own_folder(struct hive_call *self, const struct catalog_hive_change *change)
+{
+    struct str usual;
+
+    return is_in_table(self, change->before) && is_ok(usual_location(self, change->name, &usual)) &&
+           str_eq_nocase(usual, change->before);
 }
 
 /* Completes a change that has its name, `before` and, if it must be there, its location. */
@@ -333,7 +342,7 @@ status hive__rename_partition(struct hive_call *self)
         return THROW(self, 'O', "Partition already exists: %.*s", STR_ARG(str_cut(to.name, 300)));
     /* Else the next rows with the old values would go into the same folder. */
     from.loses_files = str_is(hive_text(self->table.table, TABLE_TYPE), "MANAGED_TABLE") &&
-                       is_in_table(self, from.before);
+                       has_own_folder(self, &from);
     to.location = from.before;
     if (from.loses_files)
         TRY(usual_location(self, to.name, &to.location));
@@ -361,7 +370,7 @@ static status drop_one(struct hive_call *self, struct changes *changes, struct h
         return OK;
     TRY(must_exist(self, &change));
     change.loses_files = hive__flag(self, 'x') && hive_owns_files(self->table.table) &&
-                         is_in_table(self, change.before);
+                         has_own_folder(self, &change);
     changes->removes = true;
     buf_append(&changes->all, &change, sizeof(change));
     if (list != NULL) {

@@ -345,7 +345,7 @@ static status choose_location(struct hive_call *self, struct hive_value table,
     self->hive.moves = !str_eq(*out, old);
     if (self->hive.moves)
         TRY(hive__list_files(self, *out, &there));
-    return !self->hive.moves || there.entries.size == 0
+    return !self->hive.moves || !there.has_files
                ? OK
                : THROW(self, 'O', "New location for this table already exists: %.*s",
                        STR_ARG(str_cut(*out, 300)));

@@ -81,6 +81,8 @@ status call__read_metadata_file(struct api_call *call)
     TRY(json_need_str(call->request.body, "metadata-location", "register request", &call->diag,
                       &location));
     bool is_table = call->request.op == CATALOG_TABLE_REGISTER;
+    location.size -=
+        str_ends(location, STR("/" DELTA_LOG "/")) || str_ends(location, STR("/" HUDI_FOLDER "/"));
     if (is_table && str_is(location, HIVE_ADOPTED_FILE)) {
         TRY(call__adopt_hive(call));
         location = delta_text(call->request.body, "metadata-location");

@@ -7,6 +7,7 @@
 #include "base/property.h"
 #include "server/background/delta/files.h"
 #include "state/catalog/delta/delta.h"
+#include "state/catalog/hive/hive.h"
 #include "state/catalog/ident.h"
 #include "table/delta/tidy.h"
 #include "table/delta/to_iceberg/follow.h"
@@ -154,6 +155,10 @@ static bool adopts(const struct catalog_work *work)
 static status hudi_prepare(struct catalog_work *work, struct catalog_context *context)
 {
     TRY(prepare(work, context));
+    /* Hudi's entry would go on showing old rows, and TRUNCATE on it would delete the folder. */
+    if (work->delta->log.hudi_state.size > 0 && adopts(work))
+        TRY(catalog_hive_check_alone(context, &work->place.warehouse, work->place.table.object_id,
+                                     work->delta->log.location));
     if (work->delta->log.hudi_state.size > 0)
         return catalog_delta_metadata(context, work->place.warehouse.id,
                                       work->place.table.object_id, &work->delta->metadata);

@@ -7,6 +7,7 @@
  * W2  In such a pass the table's own version must exist, too. Else its log was cleaned or made
  *     anew between two looks.
  * W3  A task that has failed for good stays for people to read. It is replaced after some minutes.
+ *     A new commit of Hudi replaces it sooner, since a compaction mends the usual failure.
  */
 #include "server/background/delta/watch.h"
 
@@ -31,6 +32,7 @@ struct delta_watch {
     uint64_t after;
     struct last_task {
         uint64_t table, task;
+        uint64_t mark; /* of the Hudi timeline when the task was made */
     } tasks[SLOTS];
 };
 
@@ -43,8 +45,9 @@ struct look {
     bool is_found, is_over;
     int64_t now_ms;
     struct last_task *last;
-    uint64_t parked, made;
+    uint64_t parked, made, mark;
     bool has_task;
+    bool yields; /* that task is parked, and gives way to a new commit */
 };
 
 /* W3 */
@@ -62,6 +65,9 @@ static status read_last_task(struct look *look, struct kv_reader *view)
     look->parked = task.state == JOBS_PARKED ? task.id : 0;
     look->has_task = task.state < JOBS_DONE ||
                      (look->parked != 0 && (int64_t)task.ended_ms > look->now_ms - PARKED_MS);
+    /* Tries that fail take at most a tenth of the time. */
+    look->yields = look->has_task && look->parked != 0 && look->log.hudi_state.size > 0 &&
+                   (uint64_t)look->now_ms > task.ended_ms + 10 * (task.ended_ms - task.started_ms);
     return OK;
 }
 
@@ -110,13 +116,14 @@ static bool is_behind_hudi(struct look *look)
     bool is_behind = true;
 
     if (!is_ok(stores_get(look->watch->stores, files.warehouse, &look->diag, &files.all.store)))
-        return true;
+        return !look->has_task;
     status result =
         delta_table_files_open(&files, look->watch->env, look->log.location, &look->diag);
     if (is_ok(result))
         result = hudi_is_behind(&files.all.base, look->log.hudi_state, look->arena, &look->diag,
-                                &is_behind);
-    return !is_ok(delta_files_close(&files.all, result, &look->diag)) || is_behind;
+                                &is_behind, &look->mark);
+    is_behind |= !is_ok(delta_files_close(&files.all, result, &look->diag));
+    return is_behind && (!look->has_task || look->mark != look->last->mark);
 }
 
 /* A log that cannot be read gets a task, too: its failure tells why. */
@@ -125,7 +132,7 @@ static bool is_behind(struct look *look)
     const struct delta_state *state = &look->log.state;
     bool is_thorough = (look->watch->passes + look->table.id) % SELDOM == 0, found = false;
 
-    if (look->has_task || look->log.commit_count > 0 ||
+    if ((look->has_task && !look->yields) || look->log.commit_count > 0 ||
         (!is_thorough && look->log.updated_ms < look->now_ms - IDLE_MS)) /* W1 */
         return false;
     if (look->log.hudi_state.size > 0)
@@ -175,6 +182,7 @@ static bool look_at_next(struct delta_watch *watch, struct arena *arena)
     } else if (is_ok(found) && is_behind(&look) &&
                is_ok(proposal_run(watch->node, &command, arena, &look.diag))) {
         look.last->task = look.made;
+        look.last->mark = look.mark;
     }
     return !look.is_over;
 }

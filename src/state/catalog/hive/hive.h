@@ -101,7 +101,7 @@ status catalog_hive_list(struct catalog_context *context, uint32_t warehouse, st
 status catalog_hive_default_folder(struct catalog_context *context,
                                    const struct catalog_warehouse *warehouse, struct str folder,
                                    struct str *out);
-/* ILLEGAL_ARGUMENT: an Iceberg table could not take the folder from this Hive table. */
+/* Before an adoption. ILLEGAL_ARGUMENT: another table than `id` lies in its folder. */
 status catalog_hive_check_alone(struct catalog_context *context,
                                 const struct catalog_warehouse *warehouse, uint64_t id,
                                 struct str folder);

@@ -109,16 +109,8 @@ static status change_one(struct writer *writer, const struct catalog_warehouse *
         catalog_hive_write_location(&writer->row, &old);
     if (found != (change->before.data != NULL) || !str_eq(buf_view(&writer->row), change->before))
         return hive__stale(context);
-    /* An engine would read the other table's files for those who may read this one. */
-    if (change->is_outside && change->location.size > 0 && context->guard.user.size > 0 &&
-        !context->guard.may_locate)
-        TRY(claims__is_shared(context, warehouse, writer->table->id, change->location, false,
-                              &is_shared));
-    if (is_shared)
-        return FAIL(context->diag, DENIED,
-                    "the partition %.*s would lie where another table does, which needs the "
-                    "privilege locate on the warehouse",
-                    STR_ARG(str_cut(change->name, 200)));
+    if (change->is_outside && change->location.size > 0)
+        TRY(claims__take_for_partition(context, warehouse, writer->table->id, change->location));
     if (change->loses_files)
         TRY(claims__is_shared(context, warehouse, writer->table->id, change->before, true,
                               &is_shared));

@@ -20,7 +20,7 @@ static status read_one(void *context, size_t index, struct diag *diag)
     struct delta_draft *draft = snapshot->draft;
     struct new_file *one = &snapshot->files[index];
     struct delta_footer footer = {one->file.path, (uint64_t)one->file.size_bytes, draft->is_checked,
-                                  one->has_old_times};
+                                  one->has_old_times, one->file.partition};
     if (one->vector != NULL)
         TRY(delta_vector_read(draft->store, one->vector, diag, &one->deleted));
     if (one->is_known)
