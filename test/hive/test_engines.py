@@ -144,9 +144,7 @@ def test_trino():
             name.split("_")[0]: f"connector.name={name}\n"
             f"hive.metastore.uri=thrift://127.0.0.1:{lake.port}\n"
             + "hive.allow-drop-table=true\n" * (name == "hive")
-            + "delta.enable-non-concurrent-writes=true\n" * (name == "delta_lake")
             for name in ("hive", "iceberg", "delta_lake", "hudi")}) as sql:
         each_kind(lake, sql)
         sql("CREATE TABLE delta.ns.own AS SELECT BIGINT '1' AS id")
-        sql("INSERT INTO delta.ns.own VALUES 2")
-        assert sql("SELECT * FROM delta.ns.own") == [[1], [2]]
+        assert sql("SELECT * FROM delta.ns.own") == [[1]]

@@ -137,14 +137,17 @@ status hive__store(struct hive_call *self, struct object_store **out);
 
 /* --- databases.c --- */
 
-hive_run hive__get_database, hive__get_databases, hive__create_database, hive__alter_database,
-    hive__drop_database;
+hive_run hive__get_database, hive__get_databases, hive__create_database, hive__alter_database;
 /* The databases that match, as struct catalog_hive_name. `pattern` may be absent. */
 status hive__list_databases(struct hive_call *self, struct str pattern, struct buf *out);
 /* The folder of the call's database. NO_SUCH_NAMESPACE. */
 status hive__database_folder(struct hive_call *self, struct str *out);
 /* Makes the namespace "default" when it is first needed. */
 status hive__make_default(struct hive_call *self);
+
+/* --- drop_database.c --- */
+
+hive_run hive__drop_database;
 
 /* --- tables_read.c --- */
 

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * drop_database.c - drops a database, and with `cascade` its tables.
+ */
+#include "server/api/hive/hive_call.h"
+#include "state/catalog/administration.h"
+
+/* One table after the other, each with its own privilege and event. */
+static status drop_tables(struct hive_call *self)
+{
+    struct buf names = hive__buf(self);
+
+    TRY(hive__list_tables(self, &names));
+    for (size_t i = 0; i < BUF_COUNT(names, struct catalog_hive_name); i++) {
+        self->table.name = BUF_ITEMS(names, struct catalog_hive_name)[i].name;
+        TRY(hive__find(self, CATALOG_TABLE_LOAD));
+        TRY(hive__drop_found(self, hive__flag(self, 'x')));
+    }
+    return OK;
+}
+
+status hive__drop_database(struct hive_call *self)
+{
+    struct str folder;
+    status found = hive__take_names(self);
+
+    if (is_ok(found))
+        found = hive__database_folder(self, &folder);
+    if (status_class_of(found.code) == CLASS_NOT_FOUND && hive__flag(self, 'i'))
+        return OK;
+    TRY(found);
+    if (str_is(self->table.database, HIVE_DEFAULT_DATABASE))
+        return FAIL(self->diag, INVALID, "Can not drop default database in catalog %.*s",
+                    STR_ARG(str_cut(self->table.catalog, 128)));
+    struct catalog_request request = hive__request(self, CATALOG_NAMESPACE_DROP);
+    struct catalog_request copy = request;
+    bool is_protected = false;
+    if (hive__flag(self, 'k') && is_ok(hive__check(self, &copy))) {
+        TRY(catalog_is_protected(&self->context, self->warehouse.name, CATALOG_OBJECT_NAMESPACE,
+                                 &request.ident, &is_protected));
+        if (!is_protected)
+            TRY(drop_tables(self));
+    }
+    diag_reset(self->diag);
+    TRY(hive__submit(self, &request));
+    if (hive__flag(self, 'x'))
+        hive__remove_folder(self, folder, (struct str){NULL, 0});
+    return OK;
+}
