@@ -25,7 +25,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     memory_store_init(&store, 1);
     arena_init(&arena, allocator_heap(), 256 << 20);
-    (void)is_ok(hudi_schema_convert(input, &arena, NULL, &text));
+    (void)is_ok(hudi_schema_convert(input, &arena, &diag, &text));
+    diag_reset(&diag);
     put(&store.base, STR(".hoodie/timeline/20_21.commit"), input, &arena);
     for (size_t i = 0; i < 20 && str_starts(input, STR(".")) && str_split(&input, '\n', &text); i++)
         put(&store.base, text, STR("{}"), &arena);
@@ -35,7 +36,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         &arena);
     status result = hudi_import(&store.base, size % 2 == 0, &arena, &diag, &text);
     ASSERT(is_ok(result) || (diag.count > 0 && result.code != STATUS_INTERNAL));
-    (void)is_ok(hudi_is_behind(&store.base, input, &arena, NULL, &is_behind, &(uint64_t){0}));
+    (void)is_ok(hudi_is_behind(&store.base, input, &arena, &diag, &is_behind, &(uint64_t){0}));
     arena_deinit(&arena);
     memory_store_deinit(&store);
     return 0;

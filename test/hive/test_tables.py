@@ -14,6 +14,7 @@ import runner
 from checksum import lines
 from door import t
 from lake import ids, refused, rows
+from timeline import Table
 from world import World, moto, moto_program
 
 
@@ -202,3 +203,24 @@ def test_all_survives_a_kill():
                 hive.get_partitions("ns", "t", -1)) == before
         lake.tarn("table", "adopt", "ns.t")
         assert ids(lake.as_iceberg("t")) == [4]
+
+
+def test_an_older_cluster_stores_nothing_new():
+    with door.started("--hold-version", "7") as lake:
+        lake.catalog.create_namespace("ns")
+        hive, hudi = door.client(lake.port), Table(f"{lake.root}/hudi", 9)
+        hudi.commit(a=rows(1))
+        for new in (lambda: hive.create_table(door.table("t")), lambda: door.lock(hive, "t"),
+                    lambda: lake.tarn("table", "register", "ns.t", f"{hudi.folder}/.hoodie")):
+            with refused("version"):
+                new()
+
+
+def test_a_namespace_with_a_hive_table_is_not_empty():
+    lake, hive = door.shared()
+    lake.catalog.create_namespace("full")
+    hive.create_table(door.table("t", database="full"))
+    with refused("not empty"):
+        lake.catalog.drop_namespace("full")
+    with refused("already exists"):
+        lake.catalog.create_table("full.t", rows().schema)

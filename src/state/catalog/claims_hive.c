@@ -90,6 +90,10 @@ status claims__take_for_partition(struct catalog_context *context,
     bool is_shared = false;
     struct str path;
 
+    /* Hive takes any text. With access control tarn must know where it leads. */
+    if (context->guard.user.size == 0 &&
+        !is_ok(catalog_file_check(context->arena, warehouse, location, "", NULL, &path)))
+        return OK;
     TRY(claims__is_shared(context, warehouse, id, location, false, &is_shared));
     if (!is_shared)
         return OK;
