@@ -2,6 +2,7 @@
 """Who a client of the Metastore's API is, and what it may do."""
 
 import json
+import socket
 import ssl
 import subprocess
 
@@ -58,8 +59,7 @@ def test_grants_audit_and_events():
         door.lock(hive, "h")
         assert [each.tablename for each in hive.show_locks(t.ShowLocksRequest()).locks] == ["h"]
         assert "hidden" in door.over_http(lake.uri, admin.token).get_all_tables("ns")
-        with refused(""):
-            door.over_http(lake.uri).get_all_tables("ns")
+        assert lake.send("POST", "/metastore").status_code == 401
         etl = Lake(lake.uri, token=admin.tarn("token", "create", "etl").strip())
         with refused("privilege"):
             etl.tarn("table", "adopt", "ns.h")
@@ -102,6 +102,8 @@ def test_a_certificate_is_the_user():
                 "127.0.0.1", lake.port, ssl_context=context,
                 validate_callback=lambda *_: None)).get_all_tables("ns")
         assert tables("etl") == ["t"]
-        for stranger in (lambda: tables(None), lambda: door.client(lake.port).get_all_tables("ns")):
-            with refused(""):
-                stranger()
+        with refused("certificate"):
+            tables(None)
+        with socket.create_connection(("127.0.0.1", lake.port), timeout=20) as plain:
+            plain.sendall(b"\x80\x01\x00\x01\x00\x00\x00\x11get_all_databases\0\0\0\1\0")
+            assert plain.recv(1 << 16).startswith(b"HTTP/1.1 400")  # it says to use TLS

@@ -69,9 +69,9 @@ def spark_on_hive(lake, sql):
     wanted = sql("SELECT * FROM ns.q")
     lake.tarn("table", "adopt", "ns.q")
     assert sql("SELECT * FROM ice.ns.q") == wanted
-    with refused(""):
-        sql("REFRESH TABLE ns.q")
+    with refused("INSERT INTO ns.q"):
         sql("INSERT INTO ns.q VALUES (6, 2026, 'late', NULL)")
+    assert sql("SELECT * FROM ice.ns.q") == wanted
     sql("CREATE TABLE ns.h (a ARRAY<INT>, m MAP<STRING, INT>) STORED AS PARQUET")
     sql("SET spark.sql.hive.convertMetastoreParquet = false")
     sql("INSERT INTO ns.h VALUES (array(1, 2), map('k', 3))")

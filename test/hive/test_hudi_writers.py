@@ -77,9 +77,12 @@ def test_two_writers_in_conflict():
             return done
 
         two("SELECT * FROM ns.t")
+        hive = door.client(lake.port)
+        before = door.lock(hive, "probe").lockid
         with concurrent.futures.ThreadPoolExecutor() as pool:
             done = [each for part in pool.map(insert, (one, two), (10, 20)) for each in part]
         assert 0 < len(done) < 10, "no conflict"
+        assert door.lock(hive, "probe").lockid > before + 10, "the writers have taken no locks"
         one("REFRESH TABLE ns.t")
         assert [each[0] for each in follows(lake, one, "t")] == [1, *done]
         return f"{len(done)} of 10 commits won"

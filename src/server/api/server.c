@@ -19,6 +19,7 @@
 #include "server/api/console/console.h"
 #include "server/api/debug/debug.h"
 #include "server/api/forward_server.h"
+#include "server/api/hive/listeners.h"
 #include "server/api/origin.h"
 #include "server/api/rest/rebase.h"
 #include "server/api/rest/vend.h"
@@ -79,10 +80,7 @@ struct server {
     struct origin_guard admin_guard;
     struct origin_guard probes_guard;
     struct origin_guard plain_probes_guard;
-    struct hive_port {
-        struct origin_guard guard;
-        struct authenticator authenticator;
-    } hive_ports[2]; /* with TLS, and without */
+    struct hive_listeners hive_listeners;
     struct authenticator api_authenticator;
     struct authenticator plain_authenticator;
     struct authenticator admin_authenticator;
@@ -518,30 +516,6 @@ static size_t list_listeners(struct server *server, const struct server_addresse
     return addresses->count;
 }
 
-/* Spark and PyIceberg show no certificate, so the port also takes clients without TLS where the
- * other ports would. */
-static size_t list_hive_listeners(struct server *server, struct http_listener *out)
-{
-    const struct server_config *config = server->config;
-    const struct hive_options *hive = &config->hive;
-    size_t count = 0;
-    for (size_t i = 0; hive->host != NULL && i < COUNTOF(server->hive_ports); i++) {
-        struct hive_port *port = &server->hive_ports[i];
-        bool has_tls = i == 0;
-        if (has_tls ? !server__has_tls(config)
-                    : server->api_authenticator.needs_certificate && hive->user == NULL)
-            continue;
-        if (!has_tls && !server_may_listen(config, hive->host, false))
-            continue;
-        port->authenticator = has_tls ? server->api_authenticator : server->plain_authenticator;
-        port->authenticator.user = str_from(hive->user);
-        port->guard = (struct origin_guard){authenticate_handle, &port->authenticator};
-        out[count++] = (struct http_listener){hive->host, hive->port, has_tls ? server->tls : NULL,
-                                              &port->guard, &server->api.hive.bare};
-    }
-    return count;
-}
-
 /* File descriptors are reserved for the few connections of probes and scrapes
  * (io/net/http/http_server.c). Browsers at the console need more, or they could lock probes out.
  * The port takes more if the API's connections leave descriptors for them. */
@@ -577,7 +551,13 @@ static status open_http(struct server *server, struct diag *diag)
                                        .others = probes};
     api.other_count = list_listeners(server, &config->also_listen, &server->api_guard,
                                      &server->plain_guard, also);
-    api.other_count += list_hive_listeners(server, also + api.other_count);
+    if (config->hive.host != NULL)
+        api.other_count += hive_listeners_make(&server->hive_listeners, &server->api.hive, tls,
+                                               tls != NULL ? &server->api_authenticator : NULL,
+                                               server_may_listen(config, config->hive.host, false)
+                                                   ? &server->plain_authenticator
+                                                   : NULL,
+                                               also + api.other_count);
     admin.other_count = list_listeners(server, &config->probes, &server->probes_guard,
                                        &server->plain_probes_guard, probes);
     admin.limits.connections_max = admin_connections(config->limits.connections_max);

@@ -1,5 +1,5 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
-<!-- Hive 4.0.1 and later lack get_table, which PyIceberg and Spark call. -->
+<!-- Hive 4.1 lacks get_table, which PyIceberg and Spark call. -->
 <project>
   <modelVersion>4.0.0</modelVersion>
   <groupId>tarn</groupId>
