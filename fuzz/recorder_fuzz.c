@@ -12,13 +12,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void analyze(const struct bundle *bundle, struct arena *arena)
 {
-    const struct signs_options options = {.stuck_after_s = 30};
+    const struct history_options options = {.stuck_after_s = 30};
     struct analysis analysis;
     if (!is_ok(analysis_make(bundle, &options, arena, NULL, &analysis)))
         return;
     for (size_t i = 0; i < analysis.count; i++) {
         const struct finding *finding = &analysis.findings[i];
-        ASSERT((finding->until_ms == 0) == (i < analysis.lasting));
+        ASSERT((finding->until_ms == 0) == (i < analysis.lasting + analysis.notices));
         ASSERT(finding->cause == NULL || finding->cause < finding);
     }
 }

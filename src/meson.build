@@ -11,7 +11,8 @@ foreach folder : [
   'io/env', 'io/net', 'io/object_store', 'io/kafka', 'io/removal',
   'replica/raft', 'replica/storage', 'replica/node',
   'worker/decode', 'worker/duckdb', 'worker',
-  'server/bolt', 'server/plan', 'server/background', 'server/auth', 'server/recorder', 'server/api',
+  'server/bolt', 'server/plan', 'server/background', 'server/auth', 'server/conditions',
+  'server/recorder', 'server/api',
   'cli']
   subdir(folder)
 endforeach

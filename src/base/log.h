@@ -31,9 +31,11 @@ struct log_event {
     size_t field_count;
 };
 /* Safe to call from any thread: the sink must lock or queue. Never blocks on a slow reader. */
+struct condition_note;
 struct log {
     void (*emit)(struct log *self, const struct log_event *event);
     enum log_level threshold;
+    void (*note)(struct log *self, const struct condition_note *note); /* may be NULL */
 };
 
 #define U64(k, v) ((struct log_field){.key = (k), .kind = LOG_KIND_U64, .value.u64 = (v)})

@@ -13,7 +13,7 @@
 #include "cli/client.h"
 #include "cli/settings.h"
 #include "io/net/http/http_client.h"
-#include "server/recorder/history.h"
+#include "server/recorder/record_json.h"
 #include "server/recorder/ring.h"
 
 #include <inttypes.h>
@@ -209,7 +209,7 @@ static const struct json *from_port(struct collector *collector, struct bundle_n
         node->texts[BUNDLE_CLUSTER] = clean(collector, answer.body);
         members = json_get(json_of(collector->cli->arena, answer.body), "members");
         for (size_t i = 0; i < json_size(members); i++)
-            if (member_flag(json_at(members, i), "is-self") &&
+            if (reply_flag(json_at(members, i), "is-self") &&
                 member_text(json_at(members, i), "name").size > 0)
                 node->name = member_text(json_at(members, i), "name");
         fetch_records(collector, &port, node);
@@ -288,7 +288,7 @@ static void from_cluster(struct collector *collector)
         struct str address = api_address_of(collector, member);
         struct diag diag = {.count = 0};
         const char *uri = NULL;
-        if (member_flag(member, "is-self"))
+        if (reply_flag(member, "is-self"))
             continue;
         struct bundle_node *node = begin_node(collector, SAY("%.*s", STR_ARG(address)).data);
         node->name = member_text(member, "name");

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * verb_analyze.c - tarn debug analyze.
+ * verb_analyze.c - tarn debug analyze, and tarn conditions.
  */
+#include "base/timefmt.h"
 #include "cli/access/moment.h"
 #include "cli/args.h"
+#include "cli/client.h"
 #include "cli/debug/collect.h"
 #include "cli/print.h"
 #include "cli/settings.h"
@@ -23,36 +25,13 @@ static void write_text(struct json_writer *w, const char *key, struct str text)
     jw_str(w, str_is_utf8(text) ? text : STR("[not UTF-8]"));
 }
 
-static void write_findings(struct cli *cli, struct json_writer *w, const char *key,
-                           const struct analysis *analysis, size_t from, size_t to)
+static void write_findings(struct json_writer *w, const char *key, const struct analysis *analysis,
+                           size_t from, size_t to)
 {
     jw_key(w, key);
     jw_array(w);
-    for (size_t at = from; at < to; at++) {
-        const struct finding *finding = &analysis->findings[at];
-        const struct fault_facts *facts = fault_facts(finding->fault);
-        jw_object(w);
-        write_text(w, "fault", str_from(facts->name));
-        write_text(w, "node", finding->node);
-        write_text(w, "subject", finding->subject);
-        write_text(w, "summary", finding->summary);
-        write_text(w, "since", time_text(cli, finding->since_ms));
-        if (finding->until_ms != 0)
-            write_text(w, "until", time_text(cli, finding->until_ms));
-        jw_key(w, "evidence");
-        jw_array(w);
-        for (size_t i = 0; i < finding->evidence_count; i++)
-            jw_str(w,
-                   str_is_utf8(finding->evidence[i]) ? finding->evidence[i] : STR("[not UTF-8]"));
-        jw_end(w);
-        if (finding->cause != NULL) {
-            jw_key(w, "symptom-of");
-            jw_i64(w, finding->cause - analysis->findings);
-        }
-        write_text(w, "advice", str_from(facts->advice));
-        write_text(w, "page", arena_printf(cli->arena, "docs/%s", facts->page));
-        jw_end(w);
-    }
+    for (size_t at = from; at < to; at++)
+        finding_write(w, &analysis->findings[at], analysis->findings);
     jw_end(w);
 }
 
@@ -64,8 +43,10 @@ static void tell_json(struct cli *cli, const struct bundle *bundle, const struct
     json_writer_init(&w, &text);
     jw_object(&w);
     write_text(&w, "taken", time_text(cli, bundle->taken_ms));
-    write_findings(cli, &w, "findings", analysis, 0, analysis->lasting);
-    write_findings(cli, &w, "over", analysis, analysis->lasting, analysis->count);
+    size_t over = analysis->lasting + analysis->notices;
+    write_findings(&w, "findings", analysis, 0, analysis->lasting);
+    write_findings(&w, "notices", analysis, analysis->lasting, over);
+    write_findings(&w, "over", analysis, over, analysis->count);
     jw_key(&w, "nodes");
     jw_array(&w);
     for (size_t i = 0; i < bundle->count; i++) {
@@ -91,8 +72,11 @@ static void line(struct cli *cli, const char *title, struct str text)
 static void tell_finding(struct cli *cli, const struct analysis *analysis, size_t at)
 {
     const struct finding *finding = &analysis->findings[at];
-    const struct fault_facts *facts = fault_facts(finding->fault);
-    fprintf(cli->out, "%zu. %s%s: ", at + 1, facts->name, finding->until_ms == 0 ? "" : " (over)");
+    const struct condition_facts *facts = condition_facts(finding->kind);
+    fprintf(cli->out, "%zu. %s%s: ", at + 1, facts->name,
+            finding->until_ms != 0       ? " (over)"
+            : finding_is_notice(finding) ? " (notice)"
+                                         : "");
     print_safe(cli->out, finding->summary);
     fputc('\n', cli->out);
     line(cli, "since:", time_text(cli, finding->since_ms));
@@ -105,7 +89,7 @@ static void tell_finding(struct cli *cli, const struct analysis *analysis, size_
              arena_printf(cli->arena, "may be finding %td",
                           finding->cause - analysis->findings + 1));
     line(cli, "fix:", str_from(facts->advice));
-    fprintf(cli->out, "   %-10sdocs/%s\n\n", "see:", facts->page);
+    fprintf(cli->out, "   %-10sdocs/%s\n\n", "see:", finding_page(finding));
 }
 
 static void tell(struct cli *cli, const struct bundle *bundle, const struct analysis *analysis)
@@ -142,7 +126,7 @@ int cli_debug_analyze(struct cli *cli)
     int exit_code = collect(cli, false, &bundle);
     if (exit_code != CLI_OK)
         return exit_code;
-    const struct signs_options options = {.stuck_after_s = (double)stuck_after_ms / 1000};
+    const struct history_options options = {.stuck_after_s = (double)stuck_after_ms / 1000};
     status result = analysis_make(bundle, &options, cli->arena, &diag, &analysis);
     if (!is_ok(result))
         return print_status(cli, result, &diag, NULL);
@@ -153,4 +137,37 @@ int cli_debug_analyze(struct cli *cli)
     if (analysis.lasting > 0)
         return CLI_FAILURE;
     return analysis.examined < bundle->count ? CLI_PARTIAL : CLI_OK;
+}
+
+/* --- tarn conditions --- */
+
+int cli_conditions(struct cli *cli)
+{
+    struct analysis analysis = {.count = 0};
+    struct reply reply;
+    struct buf list;
+    int exit_code = client_manage(cli, "GET", STR("/conditions"), STR(""), &reply);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    const struct json *conditions = json_get(reply.json, "conditions");
+    findings_init(&list, cli->arena);
+    findings_unpack(conditions, &list);
+    analysis.findings = BUF_ITEMS(list, struct finding);
+    for (size_t i = 0; i < BUF_COUNT(list, struct finding); i++) {
+        struct finding *finding = &BUF_ITEMS(list, struct finding)[i];
+        uint64_t cause = 0;
+        (void)timefmt_read(reply_text(json_at(conditions, i), "since"), &finding->since_ms);
+        if (json_as_u64(json_get(json_at(conditions, i), "symptom-of"), &cause) && cause < i)
+            finding->cause = &analysis.findings[cause];
+        analysis.lasting += finding_is_notice(finding) ? 0 : 1;
+        if (cli->format == CLI_TABLE)
+            tell_finding(cli, &analysis, i);
+    }
+    if (cli->format != CLI_TABLE)
+        print_json_value(cli, reply.json);
+    else if (list.size == 0)
+        fputs(reply_flag(reply.json, "complete") ? "no condition\n"
+                                                 : "no condition concerns your tables\n",
+              cli->out);
+    return analysis.lasting > 0 ? CLI_FAILURE : CLI_OK;
 }

@@ -7,7 +7,7 @@
 #include "cli/args.h"
 #include "cli/debug/collect.h"
 #include "cli/print.h"
-#include "server/recorder/history.h"
+#include "server/recorder/record_json.h"
 
 enum { LIMIT_DEFAULT = 50 };
 

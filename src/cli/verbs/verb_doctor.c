@@ -5,6 +5,7 @@
  * Each check ends in PASS, WARN or FAIL, and prints what it found and what to do. It uses the same
  * settings as `tarn serve`, and changes nothing but temporary files that it removes.
  */
+#include "base/condition.h"
 #include "base/timefmt.h"
 #include "cli/args.h"
 #include "cli/client.h"
@@ -15,7 +16,6 @@
 #include "io/net/tls.h"
 #include "io/object_store/object.h"
 #include "replica/storage/wal_measure.h"
-#include "server/recorder/finding.h"
 #include "worker/duckdb/engine.h"
 
 #include <arpa/inet.h>

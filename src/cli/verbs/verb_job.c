@@ -284,6 +284,11 @@ int cli_job_retry(struct cli *cli)
     return change(cli, "POST", "tasks", "/retry", "task will be tried again:");
 }
 
+int cli_job_forget(struct cli *cli)
+{
+    return change(cli, "DELETE", "tasks", "", "removed task");
+}
+
 int cli_job_watch(struct cli *cli)
 {
     struct reply reply;

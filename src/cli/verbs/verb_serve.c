@@ -98,8 +98,8 @@ static int run_server(struct cli *cli, struct settings *settings, struct log *lo
     say_hello(cli, settings, server);
     notify_manager("READY=1");
     struct child_worker workers[CHILD_QUEUES] = {
-        child_worker(cli, settings, server, log, CHILD_TABLES),
-        child_worker(cli, settings, server, log, CHILD_STREAMS)};
+        child_worker(cli, settings, server, server_log(server), CHILD_TABLES),
+        child_worker(cli, settings, server, server_log(server), CHILD_STREAMS)};
     bool asked = wait_for_end(server, workers, is_etcd ? log : NULL);
     recorder_end(recorder, asked ? "stopping" : "failed", STR(""));
     notify_manager("STOPPING=1");

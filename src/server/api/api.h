@@ -14,6 +14,7 @@
 #include "server/api/hive/hive.h"
 #include "server/background/body_cache.h"
 #include "server/background/publisher.h"
+#include "server/conditions/board.h"
 #include "state/catalog/catalog.h"
 
 #include <pthread.h>
@@ -25,6 +26,7 @@ struct rebases;
 
 struct api {
     struct node *node;
+    struct board *board; /* the conditions */
     struct publisher *publisher;
     struct stores *stores;
     struct pool *pool; /* for work that blocks or takes long */

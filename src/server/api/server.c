@@ -14,26 +14,20 @@
 #include "io/net/process_metrics.h"
 #include "io/net/tracing/tracer.h"
 #include "replica/node/proposal.h"
-#include "server/api/admin/admin.h"
-#include "server/api/authenticate.h"
 #include "server/api/console/console.h"
 #include "server/api/debug/debug.h"
 #include "server/api/forward_server.h"
-#include "server/api/hive/listeners.h"
-#include "server/api/origin.h"
 #include "server/api/rest/rebase.h"
 #include "server/api/rest/vend.h"
 #include "server/api/server_internal.h"
 #include "server/background/delta/watch.h"
 #include "server/background/maintenance.h"
 #include "server/background/removal/drop_queue.h"
-#include "server/background/removal/inboxes.h"
 #include "server/background/scheduler.h"
 #include "server/background/webhook_sender.h"
 #include "state/jobs/jobs.h"
 
 #include <inttypes.h>
-#include <limits.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -45,309 +39,12 @@
 enum { POOL_THREADS = 32, POOL_QUEUE_MAX = 1024 };
 enum { ADMIN_CONNECTIONS_MIN = 24, ADMIN_CONNECTIONS_MAX = 256, RESIGN_NS = 1000000000 };
 static const uint64_t ASKED_GAP_NS = UINT64_C(60000000000); /* load balancers ask more often */
-enum { TELL_TURN = 150 };                                   /* turns of at least 20 ms */
 static const uint64_t WAITS_TOLD_AFTER_NS = UINT64_C(3000000000);
 static const uint64_t ASKED_FOR_NS = UINT64_C(1000000000);
 enum { ASKED_TIMES = 4 };
 static const struct event_waits_limits news_limits = {.look_ms = 50, .waits_max = 256};
 static const struct event_waits_limits held_limits = {.look_ms = 10, .waits_max = SIZE_MAX};
 enum { WORKERS_ARENA_BYTES = 64 << 20 };
-
-struct server {
-    const struct server_config *config;
-    struct env *env;
-    struct log *log;
-    struct metrics *metrics;
-    struct tracer *tracer; /* NULL: no traces */
-    struct node *node;
-    struct stores *stores;
-    struct publisher *publisher;
-    struct webhook_sender *webhook_sender;
-    struct inboxes inboxes;
-    struct drop_queue *drop_queue;
-    struct scheduler *scheduler;
-    struct maintenance *maintenance;
-    struct delta_watch *delta_watch;
-    struct pool *pool;
-    struct body_cache *bodies;
-    struct catalog_options catalog;
-    struct seal_keys keys;
-    struct arena texts; /* texts that live as long as the server */
-    struct api api;
-    struct admin admin;
-    struct origin_guard api_guard;
-    struct origin_guard plain_guard; /* for clients without TLS, beside a port with TLS */
-    struct origin_guard admin_guard;
-    struct origin_guard probes_guard;
-    struct origin_guard plain_probes_guard;
-    struct hive_listeners hive_listeners;
-    struct authenticator api_authenticator;
-    struct authenticator plain_authenticator;
-    struct authenticator admin_authenticator;
-    struct authenticator probes_authenticator;
-    struct rate_limit *rate;
-    struct rate_limit *tenant_rate;
-    struct tls_context *tls;
-    struct http_server *http;
-    struct http_server *admin_http;
-    struct forward_server *forwarding;
-    pthread_mutex_t forwarding_lock; /* for the pointer: requests may arrive during the close */
-    char api_address[SERVER_ADDRESS_SIZE];
-    pthread_t warehouses_thread;
-    pthread_mutex_t pause_lock; /* for that thread */
-    pthread_cond_t pause_wake;
-    bool has_warehouses_thread;
-    atomic_bool started;
-    atomic_bool draining;
-    uint64_t retired_ns;
-    char waits_for[sizeof(((struct node_status *)0)->waits_for)];
-    uint64_t waits_since_ns; /* 0: it has been logged */
-    /* A client that asks /readyz again and again is a load balancer. It must notice that this node
-     * stops. */
-    _Atomic uint64_t asked_first_ns;
-    _Atomic uint32_t asked_count; /* since then */
-    _Atomic uint64_t asked_last_ns;
-};
-
-/* --- warehouses --- */
-
-struct warehouse_wish {
-    struct arena *arena;
-    struct str name;
-    struct str location;
-    enum catalog_publish publish;
-};
-
-static status apply_warehouse(struct command *command, struct command_context *context)
-{
-    const struct warehouse_wish *wanted = command->user;
-    return catalog_warehouse_put(&context->catalog, wanted->name, wanted->location,
-                                 wanted->publish);
-}
-
-static const struct command_operation warehouse_put = {"WAREHOUSE_PUT", apply_warehouse};
-
-/* A path as an absolute file:// location; data == NULL: it could not be made. */
-static struct str location_of_path(const char *path, struct arena *arena)
-{
-    char *here = arena_alloc(arena, PATH_MAX);
-    if (path == NULL || here == NULL)
-        return (struct str){NULL, 0};
-    /* A location has no "..". Only the system knows where that leads, behind a link. */
-    const char *rest = NULL;
-    for (const char *at = path; (at = strstr(at, "..")) != NULL; at += 2)
-        if ((at == path || at[-1] == '/') && (at[2] == '/' || at[2] == '\0'))
-            rest = at + 2;
-    const char *up =
-        rest == NULL ? NULL : arena_printf(arena, "%.*s", (int)(rest - path), path).data;
-    if (up != NULL && realpath(up, here) != NULL)
-        return arena_printf(arena, "file://%s%s", here[1] == '\0' ? "" : here, rest);
-    if (getcwd(here, PATH_MAX) == NULL)
-        return (struct str){NULL, 0};
-    while (strncmp(path, "./", 2) == 0)
-        path += 2;
-    if (path[0] == '/')
-        return arena_printf(arena, "file://%s", path);
-    return arena_printf(arena, "file://%s/%s", here, path);
-}
-
-/* The default is in the data folder. */
-static struct str warehouse_location(const struct server *server,
-                                     const struct server_warehouse *warehouse, struct arena *arena)
-{
-    const char *location = warehouse->location;
-    if (location != NULL && strstr(location, ":/") != NULL)
-        return str_from(location);
-    if (location == NULL)
-        location =
-            arena_printf(arena, "%s/warehouse/%s", server->config->data_dir, warehouse->name).data;
-    return location_of_path(location, arena);
-}
-
-/* Whether the state has exactly this warehouse. Then nothing is written, so this works on a full
- * disk. */
-static bool has_warehouse(struct server *server, const struct warehouse_wish *wanted)
-{
-    struct catalog_warehouse present;
-    struct kv_snapshot *snapshot;
-    if (!is_ok(node_read(server->node, NULL, &snapshot)))
-        return false;
-    bool same = is_ok(catalog_warehouse_get(&snapshot->reader, wanted->arena, wanted->name,
-                                            &server->catalog, NULL, &present)) &&
-                str_eq(present.location, wanted->location) && present.publish == wanted->publish;
-    kv_snapshot_close(snapshot);
-    return same;
-}
-
-/* Adds a remedy to the error if a folder was restored or moved: its tables still name the old
- * place. */
-static void suggest_location(struct server *server, const struct warehouse_wish *wanted,
-                             struct diag *diag)
-{
-    struct catalog_warehouse present;
-    struct kv_snapshot *snapshot;
-    if (!is_ok(node_read(server->node, NULL, &snapshot)))
-        return;
-    if (is_ok(catalog_warehouse_get(&snapshot->reader, wanted->arena, wanted->name,
-                                    &server->catalog, NULL, &present)) &&
-        !str_eq(present.location, wanted->location))
-        (void)FAIL(diag, ILLEGAL_ARGUMENT,
-                   "--warehouse %.*s=%.*s leaves it where it is, with its tables",
-                   STR_ARG(present.name), STR_ARG(present.location));
-    kv_snapshot_close(snapshot);
-}
-
-static status put_warehouse(struct server *server, const struct server_warehouse *warehouse,
-                            struct diag *diag)
-{
-    struct arena arena;
-    struct warehouse_wish wanted = {
-        .arena = &arena, .name = str_from(warehouse->name), .publish = warehouse->publish};
-    const struct command command = {
-        .operation = &warehouse_put, .user = &wanted, .options = &server->catalog};
-    status result = OK;
-    arena_init(&arena, allocator_heap(), 1 << 20);
-    wanted.location = warehouse_location(server, warehouse, &arena);
-    if (wanted.location.data == NULL)
-        result = FAIL(diag, NOMEM, "could not make the location of a warehouse");
-    else if (!has_warehouse(server, &wanted))
-        result = proposal_run(server->node, &command, &arena, diag);
-    if (result.code == STATUS_ILLEGAL_ARGUMENT && diag != NULL)
-        suggest_location(server, &wanted, diag);
-    arena_deinit(&arena);
-    return result;
-}
-
-/* If the secrets of a warehouse cannot be opened, for example after a restore without their key,
- * only its storage is closed. Its tables are served, and it can get new credentials, which is
- * possible only while the node runs. */
-static status open_storage(struct server *server, const struct catalog_warehouse *warehouse,
-                           struct diag *diag)
-{
-    struct diag why = {.count = 0};
-    struct object_store *store;
-    status opened = stores_get(server->stores, warehouse, &why, &store);
-    if (opened.code == STATUS_DENIED && warehouse->secret.size > 0) {
-        LOG(server->log, WARN, "warehouse.storage.closed",
-            "the storage of a warehouse cannot be used; the catalog goes on without it",
-            TEXT("warehouse", warehouse->name), CSTR("why", diag_message(&why, opened.code)));
-        return OK;
-    }
-    if (!is_ok(opened) && diag != NULL)
-        *diag = why;
-    return opened;
-}
-
-static status open_warehouses(struct server *server, struct diag *diag)
-{
-    struct kv_snapshot *snapshot;
-    struct catalog_warehouse *all;
-    struct arena arena;
-    size_t count;
-    for (size_t i = 0; i < server->config->warehouse_count; i++)
-        TRY(put_warehouse(server, &server->config->warehouses[i], diag));
-    TRY(node_read(server->node, diag, &snapshot));
-    arena_init(&arena, allocator_heap(), 16 << 20);
-    status result = catalog_warehouse_list(&snapshot->reader, &arena, diag, &all, &count);
-    for (size_t i = 0; is_ok(result) && i < count; i++)
-        result = open_storage(server, &all[i], diag);
-    arena_deinit(&arena);
-    kv_snapshot_close(snapshot);
-    return result;
-}
-
-/* In a cluster the leader makes the warehouses, and each node waits until they exist. If no
- * location is given, the first leader chooses it, since data folders differ. */
-static bool find_warehouse(struct server *server, const struct server_warehouse *warehouse,
-                           struct arena *arena, struct catalog_warehouse *out)
-{
-    struct kv_snapshot *snapshot;
-    if (!is_ok(node_read(server->node, NULL, &snapshot)))
-        return false;
-    bool exists = is_ok(catalog_warehouse_get(&snapshot->reader, arena, str_from(warehouse->name),
-                                              &server->catalog, NULL, out));
-    kv_snapshot_close(snapshot);
-    return exists;
-}
-
-/* Logs that a location has no effect: the warehouse is in another place, and this node may not move
- * it. */
-static void tell_ignored(struct server *server, const struct server_warehouse *warehouse,
-                         const struct catalog_warehouse *present, struct arena *arena)
-{
-    struct str given = warehouse_location(server, warehouse, arena);
-    if (warehouse->location == NULL || given.data == NULL || str_eq(given, present->location))
-        return;
-    LOG(server->log, WARN, "warehouse.ignored",
-        "the warehouse has another location than in --warehouse, which is ignored",
-        TEXT("warehouse", present->name), TEXT("given", given), TEXT("lies", present->location));
-}
-
-static void tell_missing(struct server *server, const struct server_warehouse *warehouse,
-                         status put, const struct diag *diag)
-{
-    LOG(server->log, WARN, "warehouse.missing", "this node waits for a configured warehouse",
-        CSTR("warehouse", warehouse->name),
-        CSTR("why", is_ok(put) ? "the leader has not made it: give all nodes the same --warehouse, "
-                                 "or make it with `tarn warehouse create`"
-                               : diag_message(diag, put.code)));
-}
-
-/* Makes or changes a warehouse if this node leads. Returns whether it exists and nothing is left to
- * do. */
-static bool settle_warehouse(struct server *server, const struct server_warehouse *warehouse,
-                             bool tells)
-{
-    struct catalog_warehouse present;
-    struct arena arena;
-    struct diag diag = {.count = 0};
-    status put = OK;
-    arena_init(&arena, allocator_heap(), 1 << 20);
-    bool exists = find_warehouse(server, warehouse, &arena, &present);
-    bool leads = node_is_leader(server->node);
-    bool is_settled = exists;
-    if (leads && (!exists || warehouse->location != NULL)) {
-        put = put_warehouse(server, warehouse, &diag);
-        /* Refused: the warehouse is not empty, and keeps its location. */
-        is_settled = is_ok(put) || (exists && put.code == STATUS_ILLEGAL_ARGUMENT);
-    }
-    if (is_settled && exists && (!leads || !is_ok(put)))
-        tell_ignored(server, warehouse, &present, &arena);
-    else if (!is_settled && tells)
-        tell_missing(server, warehouse, put, &diag);
-    arena_deinit(&arena);
-    return is_settled;
-}
-
-static void pause_a_moment(struct server *server)
-{
-    uint64_t at = server->env->ops->monotonic_ns(server->env) + UINT64_C(20000000);
-    pthread_mutex_lock(&server->pause_lock);
-    (void)wake_wait(&server->pause_wake, &server->pause_lock, at);
-    pthread_mutex_unlock(&server->pause_lock);
-}
-
-static void *warehouses_main(void *argument)
-{
-    struct server *server = argument;
-    const size_t count = server->config->warehouse_count;
-    const uint64_t all = UINT64_MAX >> (64 - count);
-    uint64_t settled = 0;
-    unsigned turns = 0;
-    while (!atomic_load(&server->draining) && settled != all) {
-        for (size_t i = 0; i < count; i++)
-            if ((settled >> i & 1) == 0 &&
-                settle_warehouse(server, &server->config->warehouses[i], turns == TELL_TURN))
-                settled |= UINT64_C(1) << i;
-        struct node_status node;
-        node_status(server->node, &node);
-        turns += node.is_ready ? 1 : 0;
-        if (settled != all)
-            pause_a_moment(server);
-    }
-    atomic_store(&server->started, true);
-    return NULL;
-}
 
 /* --- opening --- */
 
@@ -598,6 +295,8 @@ static status on_forwarded(void *context, struct node *node, uint64_t from, uint
 {
     struct server *server = context;
     status result = {STATUS_NOT_LEADER};
+    if (sharing_answer(server->board, node, from, id, bytes))
+        return OK;
     pthread_mutex_lock(&server->forwarding_lock);
     if (server->forwarding != NULL)
         result = forward_serve(server->forwarding, node, from, id, deadline_ns, bytes);
@@ -609,6 +308,7 @@ static status open_admin(struct server *server, struct diag *diag)
 {
     server->admin = (struct admin){.api = &server->api,
                                    .metrics = server->metrics,
+                                   .sharing = &server->sharing,
                                    .started = &server->started,
                                    .draining = &server->draining};
     metrics_on_write(server->metrics, admin_refresh, &server->api);
@@ -692,7 +392,7 @@ static status find_warehouse_root(struct server *server, struct diag *diag)
     const char *root = config->warehouse_root;
     if (root == NULL)
         root = arena_printf(&server->texts, "%s/warehouse", config->data_dir).data;
-    struct str location = location_of_path(root, &server->texts);
+    struct str location = server__location_of_path(root, &server->texts);
     server->api.warehouse_root = (struct str){"", 0};
     if (location.data == NULL)
         return FAIL(diag, NOMEM, "could not make the location of the warehouse root");
@@ -722,10 +422,34 @@ static status open_background(struct server *server, struct diag *diag)
     return OK;
 }
 
+static status fill_api(struct server *server, struct diag *diag)
+{
+    server->api.board = server->board;
+    server->api.keys = &server->keys;
+    server->api.inboxes = &server->inboxes;
+    server->api.maintenance = server->maintenance;
+    server->api.node = server->node;
+    server->api.publisher = server->publisher;
+    server->api.stores = server->stores;
+    server->api.pool = server->pool;
+    server->api.bodies = server->bodies;
+    TRY(event_waits_open(server->env, server->node, &news_limits, diag, &server->api.waits));
+    TRY(event_waits_open(server->env, server->node, &held_limits, diag, &server->api.held));
+    TRY(vend_open(diag, &server->api.vend));
+    server->api.options = &server->catalog;
+    server->api.env = server->env;
+    server->api.data_dir = str_from(server->config->data_dir);
+    server->api.started = &server->started;
+    server->api.log = server->log;
+    server->api.metrics = server->metrics;
+    return OK;
+}
+
 static status open_parts(struct server *server, struct diag *diag)
 {
     const struct server_config *config = server->config;
     struct node_options options = config->node;
+    server->log = board_log(server->board);
     TRY(server_config_check(config, diag));
     options.data_dir = str_from(config->data_dir);
     /* A message must have room for the largest request of a client, and for its answer. */
@@ -753,27 +477,11 @@ static status open_parts(struct server *server, struct diag *diag)
     stores_use_keys(server->stores, &server->keys);
     stores_measure(server->stores, &(struct object_measures){server->metrics, server->tracer});
     if (!server__is_clustered(config))
-        TRY(open_warehouses(server, diag));
+        TRY(server__open_warehouses(server, diag));
     TRY(body_cache_create(config->body_cache_bytes, diag, &server->bodies));
     TRY(pool_open(POOL_THREADS, POOL_QUEUE_MAX, diag, &server->pool));
     TRY(open_background(server, diag));
-    server->api.keys = &server->keys;
-    server->api.inboxes = &server->inboxes;
-    server->api.maintenance = server->maintenance;
-    server->api.node = server->node;
-    server->api.publisher = server->publisher;
-    server->api.stores = server->stores;
-    server->api.pool = server->pool;
-    server->api.bodies = server->bodies;
-    TRY(event_waits_open(server->env, server->node, &news_limits, diag, &server->api.waits));
-    TRY(event_waits_open(server->env, server->node, &held_limits, diag, &server->api.held));
-    TRY(vend_open(diag, &server->api.vend));
-    server->api.options = &server->catalog;
-    server->api.env = server->env;
-    server->api.data_dir = str_from(config->data_dir);
-    server->api.started = &server->started;
-    server->api.log = server->log;
-    server->api.metrics = server->metrics;
+    TRY(fill_api(server, diag));
     TRY(rebases_open(&server->api, diag, &server->api.rebases));
     TRY(open_checking(server, diag));
     TRY(open_scheduler(server, diag));
@@ -837,14 +545,15 @@ status server_open(const struct server_config *config, struct env *env, struct l
         return FAIL(diag, NOMEM, "could not allocate the server");
     server->config = config;
     server->env = env;
-    server->log = log;
     arena_init(&server->texts, allocator_heap(), 1 << 20);
     pthread_mutex_init(&server->forwarding_lock, NULL);
     server->inboxes.leader_files_max = config->leader_files_max;
     server->inboxes.starts_worker = config->starts_worker && !server__is_clustered(config);
     inboxes_init(&server->inboxes);
     init_pause(server);
-    status result = open_parts(server, diag);
+    status result = board_open(env, log, str_from(config->node_name), diag, &server->board);
+    if (is_ok(result))
+        result = open_parts(server, diag);
     if (is_ok(result))
         result = write_address_file(server, diag);
     if (!is_ok(result)) {
@@ -853,7 +562,8 @@ status server_open(const struct server_config *config, struct env *env, struct l
     }
     if (!server__is_clustered(config)) {
         atomic_store(&server->started, true);
-    } else if (pthread_create(&server->warehouses_thread, NULL, warehouses_main, server) != 0) {
+    } else if (pthread_create(&server->warehouses_thread, NULL, server__await_warehouses, server) !=
+               0) {
         server_close(server);
         return FAIL(diag, NOMEM, "could not start a thread");
     } else {
@@ -861,6 +571,11 @@ status server_open(const struct server_config *config, struct env *env, struct l
     }
     *out = server;
     return OK;
+}
+
+struct log *server_log(const struct server *server)
+{
+    return server->log;
 }
 
 uint16_t server_port(const struct server *server)
@@ -943,7 +658,7 @@ static void wait_for_balancer(struct server *server)
     uint64_t until_ns = server->retired_ns + server->config->drain_wait_ms * UINT64_C(1000000);
     while (has_balancer(server) && server->env->ops->monotonic_ns(server->env) < until_ns &&
            !server_has_failed(server))
-        pause_a_moment(server);
+        server__pause_a_moment(server);
 }
 
 void server_close(struct server *server)
@@ -994,6 +709,8 @@ void server_close(struct server *server)
     tls_context_close(server->tls);
     tracer_close(server->tracer);
     metrics_destroy(server->metrics);
+    sharing_deinit(&server->sharing);
+    board_close(server->board);
     seal_keys_forget(&server->keys);
     arena_deinit(&server->texts);
     pthread_mutex_destroy(&server->forwarding_lock);

@@ -117,6 +117,8 @@ struct server;
  * serves. `config`, `env` and `log` must stay valid until server_close. */
 status server_open(const struct server_config *config, struct env *env, struct log *log,
                    struct diag *diag, struct server **out);
+/* The log that also leads to the node's conditions. Valid until server_close. */
+struct log *server_log(const struct server *server);
 uint16_t server_port(const struct server *server);
 uint16_t server_admin_port(const struct server *server);
 /* The bearer token for this process's own worker: a secret, and new with each start. */

@@ -113,6 +113,11 @@ static status run_round(struct scheduler *scheduler, struct diag *diag)
     TRY(node_read_own(scheduler->node, diag, &snapshot));
     arena_init(&arena, allocator_heap(), SCHEDULER_ARENA_BYTES);
     status result = jobs_due(&snapshot->reader, &arena, diag, &due_ms);
+    if (is_ok(result)) { /* what cannot be read there must not stop the jobs */
+        struct diag why = {.count = 0};
+        scheduler__log_failure(
+            scheduler, scheduler__watch_conditions(scheduler, snapshot, &arena, &why), &why);
+    }
     if (is_ok(result))
         result = scheduler__set_metrics(scheduler, snapshot, &arena, diag);
     if (is_ok(result))
@@ -150,6 +155,7 @@ static void *time_main(void *argument)
             scheduler__forget_metrics(scheduler);
             scheduler__forget_streams(scheduler);
             scheduler__forget_objects(scheduler);
+            scheduler__forget_conditions(scheduler);
             continue;
         }
         if (atomic_load(&scheduler->leads_since_ns) == 0)

@@ -7,6 +7,7 @@
 #include "replica/node/proposal.h"
 #include "server/background/catalog_work.h"
 #include "server/background/scheduler.h"
+#include "state/jobs/oldest.h"
 
 #include <stdatomic.h>
 
@@ -20,6 +21,13 @@ struct scheduler_seen {
     bool is_told;      /* the log has named the task */
 };
 enum { SCHEDULER_SEEN_MAX = 1024 };
+
+/* A task that has failed, and a hash of what it shares with later tasks that may make that good. */
+struct scheduler_failed {
+    uint64_t task;
+    uint64_t work;
+};
+enum { SCHEDULER_FAILED_MAX = 1024 };
 
 /* A thread for tasks of the queue "catalog". */
 enum { SCHEDULER_LANES = 3 };
@@ -52,6 +60,10 @@ struct scheduler {
     /* Two searches in one table would have the same hold, and one could end it for the other. */
     pthread_mutex_t deleting;
     uint64_t objects_due_ns; /* when the objects are counted next; 0: they have no metrics */
+    uint64_t conditions_ns;  /* when the state was last searched for conditions; 0: never */
+    struct jobs_ended_place ended_place;
+    size_t failed_count;
+    struct scheduler_failed failed[SCHEDULER_FAILED_MAX];
     size_t seen_count;
     struct scheduler_seen seen[SCHEDULER_SEEN_MAX]; /* ascending by task */
 };
@@ -86,6 +98,10 @@ void scheduler__forget_streams(struct scheduler *scheduler);
 status scheduler__count_objects(struct scheduler *scheduler, struct kv_snapshot *snapshot,
                                 struct arena *arena, struct diag *diag);
 void scheduler__forget_objects(struct scheduler *scheduler);
+/* scheduler_conditions.c: the same for conditions. The second also clears those of the others. */
+status scheduler__watch_conditions(struct scheduler *scheduler, struct kv_snapshot *snapshot,
+                                   struct arena *arena, struct diag *diag);
+void scheduler__forget_conditions(struct scheduler *scheduler);
 /* scheduler_work.c: starts the lanes. They must be closed after a failure, too. */
 status scheduler__open_lanes(struct scheduler *scheduler, struct diag *diag);
 void scheduler__close_lanes(struct scheduler *scheduler);

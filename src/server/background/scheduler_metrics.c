@@ -6,9 +6,11 @@
  * A task's row does not say when its progress last changed. So the leader remembers what it saw of
  * the oldest running tasks, and a new leader counts from its first look.
  */
+#include "base/condition.h"
 #include "base/hash.h"
 #include "server/background/scheduler_internal.h"
-#include "state/jobs/oldest.h"
+
+#include <inttypes.h>
 
 static const uint64_t every_ns = UINT64_C(2000000000);
 enum { QUEUES_MAX = 256 };
@@ -42,11 +44,14 @@ static void set_queue_metrics(struct metrics *metrics, const struct jobs_queue *
 /* --- ages --- */
 
 static const uint64_t SILENCE_TOLD_AFTER_NS = UINT64_C(15000000000);
+/* Earlier than their kinds settle, for `tarn debug analyze --stuck-after`. */
+static const uint64_t RAISED_AFTER_NS = UINT64_C(4000000000);
 
 /* The greatest ages of a queue's tasks. */
 struct ages {
     uint64_t ready_ns;
     uint64_t silent_ns;
+    struct str silent; /* which task that is */
 };
 struct look {
     struct scheduler *scheduler;
@@ -64,6 +69,18 @@ static status look_at_ready(struct look *look, size_t at)
     if (look->queues[at].load.tasks[JOBS_READY] > 0)
         TRY(jobs_ready_since(&look->context, look->queues[at].name, &since_ms));
     look->ages[at].ready_ns = (now_ms - u64_min(now_ms, since_ms)) * 1000000;
+    const struct jobs_load *load = &look->queues[at].load;
+    if (look->ages[at].ready_ns >= RAISED_AFTER_NS &&
+        (load->workers == 0 || load->tasks[JOBS_RUNNING] == 0))
+        condition_raise(
+            look->scheduler->log,
+            (struct condition_note){.kind = CONDITION_NO_WORKER,
+                                    .subject = look->queues[at].name,
+                                    .lasted_ms = load->workers > 0 ? 0 : now_ms - since_ms},
+            "a task has been ready for %" PRIu64 " s%s", (now_ms - since_ms) / 1000,
+            load->workers == 0 ? ""
+                               : "\nthe queue has workers, but they lack the memory, labels or "
+                                 "rights for it, or do other work");
     return OK;
 }
 
@@ -83,10 +100,15 @@ static status look_at_task(struct look *look, struct jobs_context *context,
             U64("task", task.id), TEXT("queue", task.work.queue), TEXT("kind", task.work.kind),
             TEXT("worker", task.worker), NS("silent", look->now_ns - seen->since_ns));
     }
-    for (size_t i = 0; i < look->count; i++)
-        if (str_eq(look->queues[i].name, task.work.queue))
-            look->ages[i].silent_ns =
-                u64_max(look->ages[i].silent_ns, look->now_ns - seen->since_ns);
+    uint64_t silent_ns = look->now_ns - seen->since_ns;
+    for (size_t i = 0; i < look->count; i++) {
+        if (!str_eq(look->queues[i].name, task.work.queue) || silent_ns <= look->ages[i].silent_ns)
+            continue;
+        look->ages[i].silent_ns = silent_ns;
+        look->ages[i].silent = arena_printf(
+            look->context.arena, "it is task %" PRIu64 " of the kind %.*s, on the worker %.*s",
+            task.id, STR_ARG(task.work.kind), STR_ARG(task.worker));
+    }
     return OK;
 }
 
@@ -114,6 +136,23 @@ static status look_at_running(struct look *look)
     memcpy(scheduler->seen, seen, count * sizeof(*seen));
     scheduler->seen_count = count;
     return OK;
+}
+
+/* The condition is as old as the silence of its task, also when that is another task now. */
+static void raise_stuck(const struct look *look)
+{
+    for (size_t i = 0; i < look->count; i++) {
+        const struct ages *ages = &look->ages[i];
+        if (ages->silent_ns >= RAISED_AFTER_NS)
+            condition_raise(look->scheduler->log,
+                            (struct condition_note){.kind = CONDITION_STUCK_TASK,
+                                                    .subject = look->queues[i].name,
+                                                    .lasted_ms = ages->silent_ns / 1000000},
+                            "it runs, and has shown no progress for %" PRIu64 " s\n%.*s",
+                            ages->silent_ns / 1000000000, STR_ARG(ages->silent));
+    }
+    condition_sweep(look->scheduler->log, CONDITION_STUCK_TASK);
+    condition_sweep(look->scheduler->log, CONDITION_NO_WORKER);
 }
 
 /* With `share` as in set_queue_metrics: queues without a label of their own get the greatest. */
@@ -163,6 +202,7 @@ status scheduler__set_metrics(struct scheduler *scheduler, struct kv_snapshot *s
     for (size_t i = 0; i < look.count; i++)
         (void)is_ok(look_at_ready(&look, i));
     (void)is_ok(look_at_running(&look));
+    raise_stuck(&look);
     forget_queues(metrics); /* queues that are empty now have no metrics */
     scheduler->metrics_ns = look.now_ns;
     for (int64_t share = 0; share <= 1; share++) {

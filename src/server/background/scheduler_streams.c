@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * scheduler_streams.c - the leader's metrics of pipelines, and its log lines about those that stand
- * still. Both are read from the state, so they are the same whichever request was the cause.
+ * scheduler_streams.c - the leader's metrics of pipelines, and its log lines and conditions about
+ * those that stand still. All are read from the state, so they are the same whichever request was the cause.
  */
+#include "base/condition.h"
 #include "server/background/scheduler_internal.h"
+
+#include <inttypes.h>
 
 enum { PIPELINES_MAX = 1000, PIPELINE_ARENA_BYTES = 64 << 20 };
 static const uint64_t every_ns = UINT64_C(2000000000);
@@ -107,6 +110,27 @@ static void log_trouble(struct pass *pass, struct str name, const struct streams
             TEXT("pipeline", name), TEXT("why", why));
 }
 
+static void raise_conditions(struct pass *pass, struct str name,
+                             const struct streams_pipeline *pipeline,
+                             const struct streams_health *health)
+{
+    struct log *log = pass->scheduler->log;
+    struct condition_note note = {.kind = CONDITION_PIPELINE, .subject = name};
+    if (health->state == STREAMS_BLOCKED) {
+        note.summary =
+            arena_printf(pass->arena, "the pipeline %.*s waits for an answer", STR_ARG(name));
+        note.lasted_ms = pass->now_ms - u64_min(pass->now_ms, pipeline->trouble_ms);
+        condition_raise(log, note, "%.*s", STR_ARG(pipeline->question_text));
+    } else if (health->problem.size > 0) {
+        condition_raise(log, note, "%.*s", STR_ARG(health->problem));
+    }
+    if (pipeline->missing_changes > 0 || pipeline->unfilled_tables > 0)
+        condition_raise(log, (struct condition_note){.kind = CONDITION_DIFFERS, .subject = name},
+                        "rejected changes that the tables lack: %" PRIu64
+                        "\ntables with columns that earlier rows may lack: %" PRIu64,
+                        pipeline->missing_changes, pipeline->unfilled_tables);
+}
+
 static status look_at(struct pass *pass, struct streams_context *context, struct str name)
 {
     enum { STALLED = STREAMS_BLOCKED + 1 };
@@ -128,6 +152,7 @@ static status look_at(struct pass *pass, struct streams_context *context, struct
                       .state = health.problem.size > 0 ? STALLED : (uint32_t)health.state};
     log_trouble(pass, name, &pipeline, &health);
     log_differences(pass, name, &pipeline);
+    raise_conditions(pass, name, &pipeline, &health);
     return OK;
 }
 
@@ -170,6 +195,8 @@ status scheduler__watch_streams(struct scheduler *scheduler, struct kv_snapshot 
     TRY(catalog_warehouse_list(&snapshot->reader, arena, diag, &warehouses, &count));
     for (size_t i = 0; i < count; i++)
         TRY(look_in(&pass, &snapshot->reader, &warehouses[i], diag));
+    condition_sweep(scheduler->log, CONDITION_PIPELINE);
+    condition_sweep(scheduler->log, CONDITION_DIFFERS);
     scheduler__forget_streams(scheduler);
     for (size_t i = 0; i < 2 * pass.count; i++)
         set_metrics(scheduler->metrics, &pass.seen[i % pass.count], i < pass.count);

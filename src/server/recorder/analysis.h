@@ -5,16 +5,17 @@
  * bundle: no clock, no network.
  */
 #include "server/recorder/bundle.h"
-#include "server/recorder/signs.h"
+#include "server/recorder/history.h"
 
 struct analysis {
-    const struct finding *findings; /* those that last, then those that are over */
+    const struct finding *findings; /* faults that last, notices, faults that are over */
     size_t count;
     size_t lasting;
+    size_t notices;
     struct str gaps[BUNDLE_NODES_MAX]; /* for each node: why it was not examined; else empty */
     size_t examined;                   /* nodes */
 };
 
 /* The bundle may hold anything. The result lives in the arena and borrows from it. NOMEM. */
-status analysis_make(const struct bundle *bundle, const struct signs_options *options,
+status analysis_make(const struct bundle *bundle, const struct history_options *options,
                      struct arena *arena, struct diag *diag, struct analysis *out);

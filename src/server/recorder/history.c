@@ -1,230 +1,135 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * history.c - replays samples and their changes. After a gap in the records' numbers, changes are
- * skipped until the next whole sample.
+ * history.c - goes through the lists of conditions that a run has recorded. A condition that one
+ * list has and the next lacks is over.
  */
 #include "server/recorder/history.h"
 
-#include "server/recorder/sample.h"
+#include "server/recorder/older.h"
+#include "server/recorder/record_json.h"
 
-#include <math.h>
-#include <stdio.h>
-#include <stdlib.h>
+enum { OVER_LASTED_MIN_MS = 20000, OVER_MAX = 100, LIST_BYTES_MAX = 32 << 20 };
 
-enum { LINES_MAX = 4096, NO_SERIES = HISTORY_SERIES_MAX, NUMBER_BYTES_MAX = 40 };
-
-struct replay {
-    struct history *history;
-    bool (*wants)(struct str metric);
-    struct arena *arena;
-    size_t capacity; /* samples */
-    size_t line_count;
-    uint16_t series_of_line[LINES_MAX];
-    double values[HISTORY_SERIES_MAX + 1]; /* the last takes what no series wants */
+struct walk {
+    struct str node;
+    const struct history_options *options;
+    struct arena arenas[2]; /* of the last list, and of the next */
+    size_t turn;
+    struct buf last;
+    uint64_t last_age_ms;
+    struct buf over;
 };
 
-static double number_of(struct str text)
+/* `later_ms` after its list was recorded. */
+static bool counts(const struct walk *walk, const struct finding *finding, uint64_t later_ms)
 {
-    char digits[NUMBER_BYTES_MAX] = "";
-    char *end = NULL;
-    memcpy(digits, text.data, u64_min(text.size, sizeof(digits) - 1));
-    double value = strtod(digits, &end);
-    return end != digits && fabs(value) < (double)UINT64_MAX ? value : (double)NAN;
+    if (finding->kind != CONDITION_STUCK_TASK && finding->kind != CONDITION_NO_WORKER)
+        return !finding->is_early;
+    return (double)(finding->lasted_ms + later_ms) >= 1000 * walk->options->stuck_after_s;
 }
 
-static size_t series_of(struct replay *replay, struct str name)
+/* The bundle's name for a node also tells nodes without a name apart. */
+static struct finding kept(const struct walk *walk, const struct finding *finding,
+                           struct arena *arena)
 {
-    struct history *history = replay->history;
-    ptrdiff_t brace = str_find(name, '{');
-    struct series series = {.metric = brace < 0 ? name : str_slice(name, 0, (size_t)brace)};
-    series.labels = str_from_pos(name, series.metric.size);
-    if (!replay->wants(series.metric))
-        return NO_SERIES;
-    for (size_t i = 0; i < history->series_count; i++)
-        if (str_eq(history->series[i].labels, series.labels) &&
-            str_eq(history->series[i].metric, series.metric))
-            return i;
-    if (history->series_count == HISTORY_SERIES_MAX)
-        return NO_SERIES;
-    series.values = arena_alloc(replay->arena, replay->capacity * sizeof(double));
-    if (series.values == NULL)
-        return SIZE_MAX;
-    for (size_t i = 0; i < replay->capacity; i++)
-        series.values[i] = (double)NAN;
-    history->series[history->series_count] = series;
-    return history->series_count++;
+    struct finding copy = finding_copy(finding, arena);
+    if (copy.kind != CONDITION_MEMBER_DOWN)
+        copy.node = walk->node;
+    return copy;
 }
 
-static bool take_sample(struct replay *replay, struct str lines)
+static struct finding *find(const struct buf *findings, const struct finding *like)
 {
-    struct str name;
-    struct str value;
-    for (size_t i = 0; i < HISTORY_SERIES_MAX; i++)
-        replay->values[i] = (double)NAN;
-    replay->line_count = 0;
-    while (replay->line_count < LINES_MAX && sample_next(&lines, &name, &value)) {
-        size_t series = series_of(replay, name);
-        if (series == SIZE_MAX)
-            return false;
-        replay->series_of_line[replay->line_count++] = (uint16_t)series;
-        if (series != NO_SERIES)
-            replay->values[series] = number_of(value);
+    for (size_t i = 0; i < BUF_COUNT(*findings, struct finding); i++) {
+        struct finding *other = &BUF_ITEMS(*findings, struct finding)[i];
+        if (other->kind == like->kind && str_eq(other->node, like->node) &&
+            (condition_facts(like->kind)->scope == SCOPE_SINGLE ||
+             str_eq(other->subject, like->subject)))
+            return other;
     }
-    return true;
+    return NULL;
 }
 
-static void take_changes(struct replay *replay, struct str lines)
+/* Keeps the last time of each condition. */
+static void note_over(struct walk *walk, const struct finding *finding, uint64_t later_ms)
 {
-    struct str index;
-    struct str value;
-    uint64_t line = 0;
-    while (sample_next(&lines, &index, &value))
-        if (str_to_u64(index, &line) && line < replay->line_count)
-            replay->values[replay->series_of_line[line]] = number_of(value);
+    if (!counts(walk, finding, later_ms) || finding_is_notice(finding) ||
+        finding->lasted_ms + later_ms < OVER_LASTED_MIN_MS)
+        return;
+    struct finding over = kept(walk, finding, walk->over.arena);
+    struct finding *earlier = find(&walk->over, &over);
+    over.until_ms = u64_max(finding->since_ms + finding->lasted_ms + later_ms, 1);
+    if (earlier != NULL)
+        *earlier = over;
+    else if (BUF_COUNT(walk->over, struct finding) < OVER_MAX)
+        buf_append(&walk->over, &over, sizeof(over));
 }
 
-static bool is_sample(const struct record *record)
+static struct buf next_list(struct walk *walk)
 {
-    return record->kind == RECORD_SAMPLE || record->kind == RECORD_CHANGES;
+    struct buf list;
+    arena_rewind(&walk->arenas[1 - walk->turn], 1 << 20);
+    findings_init(&list, &walk->arenas[1 - walk->turn]);
+    return list;
 }
 
-static bool replay_all(struct replay *replay, size_t left)
+static uint64_t later_ms(const struct walk *walk, const struct record *record)
 {
-    struct history *history = replay->history;
-    bool is_whole = false;
-    for (size_t i = 0; i < history->run.count; i++) {
-        const struct record *record = &history->run.items[i];
-        is_whole =
-            record->kind == RECORD_SAMPLE || (is_whole && record->number == record[-1].number + 1);
-        if (record->kind == RECORD_SAMPLE && !take_sample(replay, record->payload))
-            return false;
-        if (record->kind == RECORD_CHANGES)
-            take_changes(replay, record->payload);
-        if (!is_sample(record) || left-- > replay->capacity || !is_whole)
+    return record->age_ns / 1000000 - u64_min(record->age_ns / 1000000, walk->last_age_ms);
+}
+
+static void step(struct walk *walk, const struct record *record, const struct buf *list)
+{
+    for (size_t i = 0; i < BUF_COUNT(walk->last, struct finding); i++) {
+        const struct finding *finding = &BUF_ITEMS(walk->last, struct finding)[i];
+        if (find(list, finding) == NULL)
+            note_over(walk, finding, later_ms(walk, record));
+    }
+    walk->last = *list;
+    walk->last_age_ms = record->age_ns / 1000000;
+    walk->turn = 1 - walk->turn;
+}
+
+static status walk_all(struct walk *walk, struct records run, struct arena *arena,
+                       struct diag *diag)
+{
+    struct older *older = NULL;
+    if (records_last(run, RECORD_CONDITIONS) == NULL)
+        TRY(older_create(run, walk->node, walk->options->stuck_after_s, arena, diag, &older));
+    for (const struct record *record = run.items; record < run.items + run.count; record++) {
+        struct buf list = next_list(walk);
+        if (record->kind == RECORD_CONDITIONS)
+            findings_unpack(record_json(record, list.arena), &list);
+        else if (older == NULL || !older_replay(older, record, &list))
             continue;
-        for (size_t s = 0; s < history->series_count; s++)
-            history->series[s].values[history->count] = replay->values[s];
-        history->samples[history->count++] = record;
+        if (list.failed == STATUS_NOMEM)
+            return buf_finish(&list, "the conditions of a node", diag);
+        step(walk, record, &list);
     }
-    return true;
-}
-
-status history_read(struct records run, bool (*wants)(struct str metric), struct arena *arena,
-                    struct diag *diag, struct history **out)
-{
-    struct replay replay = {
-        .history = ARENA_NEW(arena, struct history), .wants = wants, .arena = arena};
-    size_t count = 0;
-    for (size_t i = 0; i < run.count; i++)
-        count += is_sample(&run.items[i]) ? 1 : 0;
-    replay.capacity = u64_min(count, HISTORY_SAMPLES_MAX);
-    const struct record **samples = ARENA_ARRAY(arena, const struct record *, replay.capacity + 1);
-    if (replay.history != NULL) {
-        replay.history->run = run;
-        replay.history->samples = samples;
-    }
-    if (replay.history == NULL || samples == NULL || !replay_all(&replay, count))
-        return FAIL(diag, NOMEM, "could not read the samples of a node: memory is exhausted");
-    *out = replay.history;
     return OK;
 }
 
-const struct series *history_find(const struct history *history, const char *metric,
-                                  struct str labels)
+status history_read(struct records run, struct str node, const struct history_options *options,
+                    struct diag *diag, struct buf *findings)
 {
-    const struct str wanted = str_from(metric);
-    for (size_t i = 0; i < history->series_count; i++)
-        if (str_eq(history->series[i].metric, wanted) && str_eq(history->series[i].labels, labels))
-            return &history->series[i];
-    return NULL;
-}
-
-double history_value(const struct series *series, size_t at)
-{
-    return series == NULL ? (double)NAN : series->values[at];
-}
-
-double history_seconds(const struct history *history, size_t from, size_t to)
-{
-    return ((double)history->samples[to]->age_ns - (double)history->samples[from]->age_ns) /
-           1000000000;
-}
-
-size_t history_before(const struct history *history, size_t at, unsigned seconds)
-{
-    size_t low = 0;
-    for (size_t high = at; low < high;) {
-        size_t middle = (low + high + 1) / 2;
-        if (history_seconds(history, middle, at) >= seconds)
-            low = middle;
-        else
-            high = middle - 1;
+    struct walk walk = {.node = node, .options = options};
+    arena_init(&walk.arenas[0], allocator_heap(), LIST_BYTES_MAX);
+    arena_init(&walk.arenas[1], allocator_heap(), LIST_BYTES_MAX);
+    findings_init(&walk.over, findings->arena);
+    status result = walk_all(&walk, run, findings->arena, diag);
+    for (size_t i = 0; i < BUF_COUNT(walk.last, struct finding); i++) {
+        const struct finding *last = &BUF_ITEMS(walk.last, struct finding)[i];
+        struct finding finding = kept(&walk, last, findings->arena);
+        finding.is_early = !counts(&walk, last, later_ms(&walk, &run.items[run.count - 1]));
+        buf_append(findings, &finding, sizeof(finding));
     }
-    return low;
-}
-
-double history_growth(const struct series *series, size_t from, size_t to)
-{
-    double first = history_value(series, from);
-    double last = history_value(series, to);
-    return isnan(last) ? 0 : isnan(first) ? last : last - first;
-}
-
-struct str series_subject(const struct series *series, struct arena *arena)
-{
-    struct str labels = series->labels;
-    struct buf text;
-    buf_init(&text, arena, 1024);
-    for (size_t i = (size_t)(str_find(labels, '"') + 1); i < labels.size && labels.data[i] != '"';
-         i++) {
-        bool is_escaped = labels.data[i] == '\\' && i + 1 < labels.size;
-        i += is_escaped ? 1 : 0;
-        buf_byte(&text, is_escaped && labels.data[i] == 'n' ? '\n' : labels.data[i]);
+    for (size_t i = 0; i < BUF_COUNT(walk.over, struct finding); i++) {
+        struct finding *over = &BUF_ITEMS(walk.over, struct finding)[i];
+        over->is_early = false;
+        if (find(&walk.last, over) == NULL)
+            buf_append(findings, over, sizeof(*over));
     }
-    return str_is_utf8(buf_view(&text)) ? buf_view(&text) : STR("?");
-}
-
-const struct json *record_json(const struct record *record, struct arena *arena)
-{
-    struct json_limits limits = json_limits_request();
-    const struct json *value = NULL;
-    limits.may_repeat_keys = true; /* an event may have a field with the name of a common one */
-    if (record == NULL || !is_ok(json_parse(arena, record->payload, &limits, NULL, &value)))
-        return NULL;
-    return value;
-}
-
-/* The name is among the first members of the line. */
-bool record_is_event(const struct record *record, const char *name)
-{
-    char mark[80];
-    (void)snprintf(mark, sizeof(mark), ",\"event\":\"%s\"", name);
-    return record->kind == RECORD_EVENT &&
-           memmem(record->payload.data, u64_min(record->payload.size, 160), mark, strlen(mark)) !=
-               NULL;
-}
-
-const struct record *history_record(const struct history *history, size_t at, enum record_kind kind,
-                                    const char *name)
-{
-    for (size_t i = (size_t)(history->samples[at] - history->run.items); i-- > 0;) {
-        const struct record *record = &history->run.items[i];
-        if (record->kind == kind && (name == NULL || record_is_event(record, name)))
-            return record;
-    }
-    return NULL;
-}
-
-struct str member_text(const struct json *object, const char *key)
-{
-    struct str text = STR("");
-    (void)json_as_str(json_get(object, key), &text);
-    return str_cut(text, 1024);
-}
-
-bool member_flag(const struct json *object, const char *key)
-{
-    bool flag = false;
-    (void)json_as_bool(json_get(object, key), &flag);
-    return flag;
+    arena_deinit(&walk.arenas[0]);
+    arena_deinit(&walk.arenas[1]);
+    return result;
 }

@@ -1,7 +1,7 @@
 recorder_lib = static_library('recorder',
-  'analysis.c', 'bundle.c', 'fatal.c', 'finding.c', 'history.c', 'record.c', 'recorder.c',
-  'ring.c', 'sample.c', 'signs.c', 'tar.c',
+  'analysis.c', 'bundle.c', 'fatal.c', 'history.c', 'older.c', 'record.c', 'recorder.c',
+  'record_json.c', 'ring.c', 'sample.c', 'tar.c',
   include_directories: src_inc,
-  dependencies: [base_dep, env_dep, object_store_dep, threads_dep, zlib_dep])
+  dependencies: [base_dep, conditions_dep, env_dep, object_store_dep, threads_dep, zlib_dep])
 recorder_dep = declare_dependency(link_with: recorder_lib, include_directories: src_inc,
-  dependencies: [base_dep, env_dep, object_store_dep, threads_dep, zlib_dep])
+  dependencies: [base_dep, conditions_dep, env_dep, object_store_dep, threads_dep, zlib_dep])

@@ -16,12 +16,13 @@ enum { RECORD_HEAD_BYTES = 48, RECORD_PAYLOAD_MAX = 96 << 10 };
 
 /* The numbers are on disk. */
 enum record_kind {
-    RECORD_ABOUT = 1,   /* JSON: the process and its settings */
-    RECORD_EVENT = 2,   /* a JSON line of the log */
-    RECORD_STATUS = 3,  /* JSON: the node and its members */
-    RECORD_SAMPLE = 4,  /* all metrics (sample.h) */
-    RECORD_CHANGES = 5, /* the metrics that differ from the sample before */
-    RECORD_END = 6      /* JSON: how the process ends; the last one of a run holds */
+    RECORD_ABOUT = 1,     /* JSON: the process and its settings */
+    RECORD_EVENT = 2,     /* a JSON line of the log */
+    RECORD_STATUS = 3,    /* JSON: the node and its members */
+    RECORD_SAMPLE = 4,    /* all metrics (sample.h) */
+    RECORD_CHANGES = 5,   /* the metrics that differ from the sample before */
+    RECORD_END = 6,       /* JSON: how the process ends; the last one of a run holds */
+    RECORD_CONDITIONS = 7 /* JSON: the node's conditions (server/conditions/finding.h) */
 };
 
 struct record {

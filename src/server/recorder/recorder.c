@@ -6,13 +6,15 @@
  * I2  Both rings hold the same stream of records. If the thread falls behind by more than the
  *     memory holds, the file gets a gap, which shows in the records' numbers.
  * I3  After each WHOLE_AFTER_BYTES the stream repeats what a reader needs to begin there: the
- *     process, the status and a whole sample.
+ *     process, the status, the conditions and a whole sample.
  * I4  Events of one name are limited, so that a flood does not push the past out of the ring.
  */
 #include "server/recorder/recorder.h"
 
+#include "base/hash.h"
 #include "base/json.h"
 #include "io/env/thread.h"
+#include "server/conditions/finding.h"
 #include "server/recorder/fatal.h"
 #include "server/recorder/ring.h"
 #include "server/recorder/sample.h"
@@ -28,6 +30,7 @@ enum { EVENT_BYTES_MAX = 4096, FIELDS_MAX = 32, FIELD_BYTES_MAX = 1024 };
 enum { RATE_SLOTS = 256, RATE_BURST = 100, CLOSE_WAIT_S = 2 };
 static const uint64_t RATE_GAP_NS = 500000000;
 static const uint64_t RETRY_NS = 1000000000;
+static const uint64_t EVIDENCE_NS = UINT64_C(20000000000);
 
 struct rate {
     uint64_t due_ns; /* when the events so far are paid for */
@@ -58,12 +61,15 @@ struct recorder {
     struct buf changes;
     uint64_t status_hash;
     uint64_t whole_at;
+    uint64_t conditions_hash;
+    uint64_t conditions_ns; /* when they were recorded */
 
     /* Of the recorder's thread. */
     struct ring ring;
     uint64_t written;
     uint64_t retry_ns;
     bool has_complained;
+    atomic_bool lacks_file;
 };
 
 static uint64_t age_ns(const struct recorder *recorder)
@@ -191,12 +197,34 @@ struct log *recorder_log(struct recorder *recorder)
     return &recorder->log;
 }
 
-void recorder_sample(struct recorder *recorder, struct str node, struct str metrics)
+/* The numbers in the evidence change all the time, and are worth a record only now and then. */
+static void add_conditions(struct recorder *recorder, const struct buf *findings, bool is_due)
+{
+    uint64_t hash = 1;
+    struct buf text;
+    for (size_t i = 0; i < BUF_COUNT(*findings, struct finding); i++) {
+        const struct finding *finding = &BUF_ITEMS(*findings, struct finding)[i];
+        hash = hash128(finding->summary, hash + (finding->is_early ? 1 : 0)).low;
+    }
+    is_due |= findings->size > 0 && age_ns(recorder) - recorder->conditions_ns >= EVIDENCE_NS;
+    if (!is_due && hash == recorder->conditions_hash)
+        return;
+    buf_init(&text, findings->arena, RECORD_PAYLOAD_MAX);
+    findings_pack(findings, RECORD_PAYLOAD_MAX, &text);
+    if (text.failed != STATUS_OK || findings->failed != STATUS_OK)
+        return;
+    add(recorder, RECORD_CONDITIONS, buf_view(&text));
+    recorder->conditions_hash = hash;
+    recorder->conditions_ns = age_ns(recorder);
+}
+
+void recorder_sample(struct recorder *recorder, struct str node, const struct buf *conditions,
+                     struct str metrics)
 {
     struct buf *changes = &recorder->changes;
     buf_clear(&recorder->sample);
     buf_clear(changes);
-    sample_from_metrics(metrics, &recorder->sample);
+    buf_str(&recorder->sample, metrics);
     const struct buf sample = recorder->sample;
     if (sample.failed != STATUS_OK || sample.size == 0)
         return;
@@ -209,6 +237,8 @@ void recorder_sample(struct recorder *recorder, struct str node, struct str metr
     if (is_due || str_hash(node) != recorder->status_hash)
         add(recorder, RECORD_STATUS, node);
     recorder->status_hash = str_hash(node);
+    if (conditions != NULL)
+        add_conditions(recorder, conditions, is_due);
     if (!is_due && sample_changes(buf_view(&recorder->before), buf_view(&sample), changes) &&
         changes->failed == STATUS_OK)
         add(recorder, RECORD_CHANGES, buf_view(changes));
@@ -260,11 +290,16 @@ static void tend_file(struct recorder *recorder, bool is_last)
     if (!is_last && age_ns(recorder) < recorder->retry_ns)
         return;
     status result = write_rest(recorder, is_serving, &diag);
+    if (is_ok(result))
+        atomic_store(&recorder->lacks_file, false);
     if (is_ok(result) || !is_serving || is_last || atomic_load(&recorder->is_closing))
         return;
     recorder->retry_ns = age_ns(recorder) + RETRY_NS;
     /* The lock is held for a moment by a reader, or by the process before this one. */
-    if (recorder->has_complained || result.code == STATUS_UNAVAILABLE)
+    if (result.code == STATUS_UNAVAILABLE)
+        return;
+    atomic_store(&recorder->lacks_file, true);
+    if (recorder->has_complained)
         return;
     recorder->has_complained = true;
     LOG(&recorder->log, WARN, "recorder.file.failed",
@@ -326,7 +361,7 @@ status recorder_open(const struct recorder_config *config, struct diag *diag, st
     if (recorder == NULL)
         return FAIL(diag, NOMEM, "could not allocate the recorder");
     bool debugs = config->next != NULL && config->next->threshold == LOG_DEBUG;
-    recorder->log = (struct log){emit, debugs ? LOG_DEBUG : LOG_INFO};
+    recorder->log = (struct log){.emit = emit, .threshold = debugs ? LOG_DEBUG : LOG_INFO};
     recorder->config = *config;
     (void)snprintf(recorder->path, sizeof(recorder->path), "%s", config->path);
     config->env->ops->random(config->env, &recorder->run, sizeof(recorder->run));
@@ -377,4 +412,9 @@ bool recorder_is_serving(const struct recorder *recorder)
 const char *recorder_path(const struct recorder *recorder)
 {
     return recorder->path;
+}
+
+bool recorder_lacks_file(const struct recorder *recorder)
+{
+    return atomic_load(&recorder->lacks_file);
 }

@@ -34,13 +34,15 @@ void recorder_close(struct recorder *recorder);
 /* Says that the node has opened its folder and serves. Before that no file is made. */
 void recorder_set_serving(struct recorder *recorder);
 bool recorder_is_serving(const struct recorder *recorder);
+bool recorder_lacks_file(const struct recorder *recorder);
 const char *recorder_path(const struct recorder *recorder);
 
 /* A log that records the events from INFO on, without their secrets. */
 struct log *recorder_log(struct recorder *recorder);
-/* Records the node's status (JSON) if it has changed, and the metrics (Prometheus' text). One
- * thread at a time. */
-void recorder_sample(struct recorder *recorder, struct str node, struct str metrics);
+/* Records the node's status (JSON) and its conditions (a list of findings, or NULL) if they have
+ * changed, and a sample of its metrics (sample.h). One thread at a time. */
+void recorder_sample(struct recorder *recorder, struct str node, const struct buf *conditions,
+                     struct str metrics);
 /* `how`: "stopping", "stopped" or "failed". `why` may be empty. */
 void recorder_end(struct recorder *recorder, const char *how, struct str why);
 /* A copy of the newest records, for records_find. data == NULL: no memory. */

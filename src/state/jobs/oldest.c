@@ -35,6 +35,17 @@ status jobs_ready_since(struct jobs_context *context, struct str queue, uint64_t
     return OK;
 }
 
+static status ids_of(struct jobs_context *context, const struct str *keys, size_t count,
+                     uint64_t **out)
+{
+    *out = ARENA_ARRAY(context->arena, uint64_t, count + 1);
+    if (*out == NULL)
+        return FAIL(context->diag, NOMEM, "could not list tasks: no memory");
+    for (size_t i = 0; i < count; i++)
+        (*out)[i] = key_read_u64(keys[i], keys[i].size - ID_BYTES);
+    return OK;
+}
+
 static int compare_ids(const void *a, const void *b)
 {
     uint64_t left = *(const uint64_t *)a;
@@ -51,13 +62,33 @@ status jobs_oldest_running(struct jobs_context *context, size_t max, uint64_t **
     TRY(rows__keys(context, &prefix, &prefix, max, &keys, &count));
     if (count == max)
         TRY(rows__keys(context, &prefix, &prefix, RUNNING_MAX, &keys, &count));
-    uint64_t *ids = ARENA_ARRAY(context->arena, uint64_t, count + 1);
-    if (ids == NULL)
-        return FAIL(context->diag, NOMEM, "could not list the running tasks: no memory");
-    for (size_t i = 0; i < count; i++)
-        ids[i] = key_read_u64(keys[i], keys[i].size - ID_BYTES);
-    qsort(ids, count, sizeof(*ids), compare_ids);
-    *out = ids;
+    TRY(ids_of(context, keys, count, out));
+    qsort(*out, count, sizeof(**out), compare_ids);
     *out_count = u64_min(count, max);
     return OK;
+}
+
+status jobs_ended_after(struct jobs_context *context, struct jobs_ended_place *place, size_t max,
+                        uint64_t **out, size_t *out_count)
+{
+    struct key prefix = key_jobs(KEY_JOBS_ENDED);
+    struct key from = prefix;
+    struct str *keys;
+    key_u64(&from, place->ended_ms);
+    key_u64(&from, place->task + 1);
+    TRY(rows__keys(context, &prefix, &from, max, &keys, out_count));
+    TRY(ids_of(context, keys, *out_count, out));
+    if (*out_count > 0)
+        *place = (struct jobs_ended_place){key_read_u64(keys[*out_count - 1], prefix.size),
+                                           (*out)[*out_count - 1]};
+    return OK;
+}
+
+status jobs_first_delayed(struct jobs_context *context, size_t max, uint64_t **out,
+                          size_t *out_count)
+{
+    struct key prefix = key_jobs(KEY_JOBS_DELAYED);
+    struct str *keys;
+    TRY(rows__keys(context, &prefix, &prefix, max, &keys, out_count));
+    return ids_of(context, keys, *out_count, out);
 }

@@ -199,17 +199,17 @@ static void test_an_assertion_is_recorded(void **state)
                     "assertion failed: strcmp(world->path, 'elsewhere') == 0"));
 }
 
-/* --- the analysis --- */
+/* --- the analysis of a release that records no conditions --- */
 
 static void sample(struct world *world, struct recorder *recorder, int seconds, const char *metrics)
 {
     for (int i = 0; i < seconds; i++, world->now_ns += second_ns)
-        recorder_sample(recorder, STR("{}"), str_from(metrics));
+        recorder_sample(recorder, STR("{}"), NULL, str_from(metrics));
 }
 
 static struct analysis analyze(struct world *world)
 {
-    const struct signs_options options = {.stuck_after_s = 30};
+    const struct history_options options = {.stuck_after_s = 30};
     struct bundle *bundle = ARENA_NEW(&world->arena, struct bundle);
     struct analysis analysis = {.count = 0};
     bundle->taken_ms = world->now_ns / 1000000;
@@ -234,7 +234,7 @@ static void test_a_fault_that_is_over_has_its_times(void **state)
     assert_int_equal(analysis.lasting, 0);
     assert_int_equal(analysis.count, 1);
     assert_int_equal(analysis.findings[0].since_ms, since_ms);
-    assert_int_equal(analysis.findings[0].until_ms, since_ms + 60000);
+    assert_int_equal(analysis.findings[0].until_ms, since_ms + 61000);
 }
 
 static void test_a_kill_at_the_limit_of_memory(void **state)
@@ -250,14 +250,15 @@ static void test_a_kill_at_the_limit_of_memory(void **state)
     recorder_close(recorder);
     struct analysis analysis = analyze(world);
     assert_int_equal(analysis.lasting, 1);
-    assert_int_equal(analysis.findings[0].fault, FAULT_RESTART);
+    assert_int_equal(analysis.findings[0].kind, CONDITION_RESTART);
     assert_non_null(strstr(analysis.findings[0].evidence[1].data, "limit: cgroup"));
 }
 
 static void test_causes_come_before_symptoms(void **state)
 {
-    static const enum fault wanted[] = {FAULT_SLOW_DISK, FAULT_QUORUM, FAULT_CLOCK_BEHIND,
-                                        FAULT_STORE_FAILS, FAULT_NO_WORKER};
+    static const enum condition_kind wanted[] = {CONDITION_SLOW_DISK, CONDITION_QUORUM,
+                                                 CONDITION_CLOCK_BEHIND, CONDITION_STORE_FAILS,
+                                                 CONDITION_NO_WORKER};
     struct world *world = *state;
     struct recorder *recorder = start(world, false);
     LOG(recorder_log(recorder), WARN, "publish.failed", "", CSTR("location", "s3://b/t"));
@@ -268,11 +269,11 @@ static void test_causes_come_before_symptoms(void **state)
     struct analysis analysis = analyze(world);
     assert_int_equal(analysis.lasting, COUNTOF(wanted));
     for (size_t i = 0; i < COUNTOF(wanted); i++)
-        assert_int_equal(analysis.findings[i].fault, wanted[i]);
+        assert_int_equal(analysis.findings[i].kind, wanted[i]);
     assert_ptr_equal(analysis.findings[1].cause, &analysis.findings[0]);
     assert_null(analysis.findings[2].cause);
-    for (unsigned fault = 0; fault < FAULT_COUNT; fault++)
-        assert_int_equal(fault_facts((enum fault)fault)->causes >> fault, 0);
+    for (unsigned fault = 0; fault < CONDITION_KINDS; fault++)
+        assert_int_equal(condition_facts((enum condition_kind)fault)->causes >> fault, 0);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)

@@ -13,10 +13,12 @@
 
 struct console;
 struct debug;
+struct sharing;
 
 struct admin {
     struct api *api;
     struct metrics *metrics;
+    struct sharing *sharing;
     atomic_bool *started;
     atomic_bool *draining;
     struct console *console;

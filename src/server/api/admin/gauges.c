@@ -133,6 +133,7 @@ void admin_write_metrics(const struct admin *admin, enum metrics_format format, 
 {
     pthread_mutex_lock(&admin->api->metrics_lock);
     health_set_metrics(admin);
+    board_set_metrics(admin->api->board, admin->metrics);
     metrics_write(admin->metrics, format, buf);
     pthread_mutex_unlock(&admin->api->metrics_lock);
 }

@@ -42,6 +42,21 @@ static void run_checks(const struct admin *admin, struct node_status *node,
     memcpy(out, checks, sizeof(checks));
 }
 
+/* Everybody may ask, so only the kinds are named. No condition makes a node unready: its cause may
+ * be the same on all nodes, and they serve many clients in spite of it. */
+static void list_conditions(const struct admin *admin, struct buf *text)
+{
+    struct buf all;
+    board_read_all(admin->api->board, text->arena, &all);
+    const struct finding *findings = BUF_ITEMS(all, struct finding);
+    for (size_t i = 0; i < BUF_COUNT(all, struct finding); i++) {
+        const struct condition_facts *facts = condition_facts(findings[i].kind);
+        if (i == 0 || findings[i - 1].kind != findings[i].kind)
+            buf_printf(text, "[%s] %s: see `tarn conditions`\n",
+                       condition_severity_name(facts->severity), facts->name);
+    }
+}
+
 void health_answer(const struct admin *admin, struct http_exchange *exchange, unsigned endpoint)
 {
     struct check checks[CHECK_COUNT];
@@ -59,6 +74,8 @@ void health_answer(const struct admin *admin, struct http_exchange *exchange, un
         buf_printf(&text, "[%s] %s%s%s\n", checks[i].passes ? "ok" : "FAIL", checks[i].name,
                    checks[i].passes ? "" : ": ", checks[i].passes ? "" : checks[i].trouble);
     }
+    if (verbose && endpoint == CHECK_READY)
+        list_conditions(admin, &text);
     buf_str(&text, passes ? STR("ok\n") : STR("failed\n"));
     const struct http_response response = {.status_code = passes ? 200 : 503,
                                            .content_type = STR("text/plain; charset=utf-8"),

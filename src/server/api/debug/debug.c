@@ -17,7 +17,7 @@ enum { PAGE_BYTES = 512 << 10, WAITS_FOR_OWN_DISK = 0x6469736b };
 struct debug {
     const struct admin *admin;
     const struct server_config *config;
-    struct sampler *sampler; /* NULL: the node has no recorder */
+    struct sampler *sampler;
 };
 
 status debug_open(const struct admin *admin, const struct server_config *config, struct diag *diag,
@@ -31,8 +31,7 @@ status debug_open(const struct admin *admin, const struct server_config *config,
     pthread_mutex_init(&admin->api->metrics_lock, NULL);
     admin->api->debug = debug;
     *out = debug;
-    return config->recorder == NULL ? OK
-                                    : sampler_open(admin, config->recorder, diag, &debug->sampler);
+    return sampler_open(admin, config->recorder, diag, &debug->sampler);
 }
 
 void debug_close(struct debug *debug)
@@ -124,7 +123,7 @@ static status send_page(struct debug *debug, struct http_exchange *exchange, str
 static status send_records(struct debug *debug, struct http_exchange *exchange, struct diag *diag)
 {
     TRY(check(debug, exchange, diag));
-    if (debug->sampler == NULL)
+    if (debug->config->recorder == NULL)
         return FAIL(diag, NOT_FOUND, "this node runs without its recorder; its log says why");
     if (exchange->query.size > 0)
         return send_page(debug, exchange, diag);

@@ -1,2 +1,2 @@
 debug_sources = files('debug.c', 'sampler.c')
-debug_deps = [recorder_dep]
+debug_deps = [conditions_dep, recorder_dep]

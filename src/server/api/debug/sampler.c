@@ -8,6 +8,9 @@
 #include "io/env/background.h"
 #include "io/env/thread.h"
 #include "replica/raft/raft_config.h"
+#include "server/api/admin/sharing.h"
+#include "server/conditions/gauges.h"
+#include "server/recorder/sample.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -26,7 +29,11 @@ struct sampler {
     struct arena arena;
     struct buf status; /* the buffers are kept, since memory may become scarce */
     struct buf metrics;
+    struct buf sample;
+    struct buf readings;
+    struct arena scratch;
     struct node_status node;
+    struct gauges_past past;
 };
 
 static void write_text(struct json_writer *w, const char *key, const char *text)
@@ -81,22 +88,71 @@ static void write_status(const struct node_status *node, struct buf *buf)
     jw_end(&w);
 }
 
+static void judge(struct sampler *sampler, uint64_t now_ns, struct arena *arena)
+{
+    const struct json_limits limits = json_limits_request();
+    struct api *api = sampler->admin->api;
+    struct gauges_sample sample = {.node = board_node(api->board),
+                                   .monotonic_ms = now_ns / 1000000,
+                                   .unix_ms = api->env->ops->wall_ns(api->env) / 1000000,
+                                   .arena = arena};
+    struct str name;
+    struct str value;
+    buf_clear(&sampler->readings);
+    for (struct str rest = buf_view(&sampler->sample); sample_next(&rest, &name, &value);) {
+        const struct reading reading = reading_of(name, value);
+        buf_append(&sampler->readings, &reading, sizeof(reading));
+    }
+    sample.readings = BUF_ITEMS(sampler->readings, struct reading);
+    sample.count = BUF_COUNT(sampler->readings, struct reading);
+    (void)is_ok(json_parse(arena, buf_view(&sampler->status), &limits, NULL, &sample.status));
+    board_set_clock_ahead(api->board, (int64_t)(sample.unix_ms - gauges_unix_ms(&sample)));
+    gauges_judge(&sampler->past, &sample, api->log);
+}
+
+static void record(struct sampler *sampler, struct arena *arena)
+{
+    const struct api *api = sampler->admin->api;
+    struct buf conditions;
+    if (recorder_lacks_file(sampler->recorder))
+        condition_raise(api->log, (struct condition_note){.kind = CONDITION_RECORDER},
+                        "it keeps the newest records in memory, and tries again");
+    condition_sweep(api->log, CONDITION_RECORDER);
+    findings_init(&conditions, arena);
+    board_read_own(api->board, &conditions);
+    recorder_sample(sampler->recorder, buf_view(&sampler->status), &conditions,
+                    buf_view(&sampler->sample));
+}
+
+static void take(struct sampler *sampler, uint64_t now_ns)
+{
+    const struct admin *admin = sampler->admin;
+    buf_clear(&sampler->status);
+    buf_clear(&sampler->metrics);
+    buf_clear(&sampler->sample);
+    arena_rewind(&sampler->scratch, 1 << 20);
+    node_status(admin->api->node, &sampler->node);
+    write_status(&sampler->node, &sampler->status);
+    admin_write_metrics(admin, METRICS_TEXT, &sampler->metrics);
+    sample_from_metrics(buf_view(&sampler->metrics), &sampler->sample);
+    if (sampler->status.failed != STATUS_OK || sampler->metrics.failed != STATUS_OK)
+        return;
+    judge(sampler, now_ns, &sampler->scratch);
+    if (sampler->recorder != NULL)
+        record(sampler, &sampler->scratch);
+    sharing_ask(admin->sharing, admin->api->board, admin->api->node, &sampler->node, now_ns);
+}
+
 void sampler_take(struct sampler *sampler)
 {
     struct env *env = sampler->admin->api->env;
-    if (!recorder_is_serving(sampler->recorder) || pthread_mutex_trylock(&sampler->lock) != 0)
+    if ((sampler->recorder != NULL && !recorder_is_serving(sampler->recorder)) ||
+        pthread_mutex_trylock(&sampler->lock) != 0)
         return;
     uint64_t now_ns = env->ops->monotonic_ns(env);
     if (now_ns - sampler->taken_ns >= GAP_MIN_NS) {
         sampler->taken_ns = now_ns;
-        buf_clear(&sampler->status);
-        buf_clear(&sampler->metrics);
-        node_status(sampler->admin->api->node, &sampler->node);
-        write_status(&sampler->node, &sampler->status);
-        admin_write_metrics(sampler->admin, METRICS_TEXT, &sampler->metrics);
-        if (sampler->status.failed == STATUS_OK && sampler->metrics.failed == STATUS_OK)
-            recorder_sample(sampler->recorder, buf_view(&sampler->status),
-                            buf_view(&sampler->metrics));
+        take(sampler, now_ns);
     }
     pthread_mutex_unlock(&sampler->lock);
 }
@@ -117,6 +173,7 @@ static void destroy(struct sampler *sampler)
 {
     pthread_mutex_destroy(&sampler->lock);
     arena_deinit(&sampler->arena);
+    arena_deinit(&sampler->scratch);
     mem_free(sampler);
 }
 
@@ -132,6 +189,9 @@ status sampler_open(const struct admin *admin, struct recorder *recorder, struct
     arena_init(&sampler->arena, allocator_heap(), 4 * TEXT_BYTES_MAX);
     buf_init(&sampler->status, &sampler->arena, RECORD_PAYLOAD_MAX);
     buf_init(&sampler->metrics, &sampler->arena, TEXT_BYTES_MAX);
+    buf_init(&sampler->sample, &sampler->arena, RECORD_PAYLOAD_MAX);
+    buf_init(&sampler->readings, &sampler->arena, TEXT_BYTES_MAX);
+    arena_init(&sampler->scratch, allocator_heap(), TEXT_BYTES_MAX);
     status result = background_start(&sampler->background, admin->api->env, run_thread, sampler,
                                      "the recorder's samples", diag);
     if (is_ok(result))

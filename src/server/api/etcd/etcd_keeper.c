@@ -8,6 +8,7 @@
  */
 #include "server/api/etcd/etcd_keeper.h"
 
+#include "base/condition.h"
 #include "io/env/wake.h"
 #include "replica/node/proposal.h"
 #include "state/etcd/alarm.h"
@@ -136,12 +137,21 @@ void etcd_keeper_refresh(struct etcd_keeper *keeper, struct metrics *metrics)
             LOG(keeper->etcd->log, INFO, "watcher.lags", "a client does not keep up with its watch",
                 TEXT("client", stream->client), TEXT("key", stream->key));
         }
+        if (at == keeper->laggards.next)
+            condition_raise(
+                keeper->etcd->log,
+                (struct condition_note){.kind = CONDITION_WATCHER,
+                                        .subject = stream->key,
+                                        .lasted_ms = (now - stream->since_ns) / 1000000},
+                "the client at %.*s watches the key \"%.*s\"", STR_ARG(stream->client),
+                STR_ARG(stream->key));
         lagging += atomic_load(&stream->watchers);
         longest_ns = u64_max(longest_ns, now - stream->since_ns);
         if (sent_to > 0 && keeper->hub.position - sent_to > revisions)
             revisions = keeper->hub.position - sent_to;
     }
     (void)pthread_mutex_unlock(&keeper->hub_lock);
+    condition_sweep(keeper->etcd->log, CONDITION_WATCHER);
     metric_set(metrics, METRIC_WATCHERS, none, (int64_t)etcd_keeper_watchers(keeper));
     metric_set(metrics, METRIC_WATCHERS_LAGGING, none, (int64_t)lagging);
     metric_set(metrics, METRIC_WATCH_LAG, none, (int64_t)longest_ns);

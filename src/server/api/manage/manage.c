@@ -114,6 +114,8 @@ static void read_ready(struct http_exchange *exchange)
 static void start_read(struct manage_call *call)
 {
     status parsed = reading_parse(call->exchange, &call->diag, &call->read.read);
+    if (call->route->is_local)
+        call->read.read.consistency = NODE_STALE;
     if (is_ok(parsed))
         reading_start(call->api->node, call->exchange, &call->read, &call->diag, read_ready);
     else

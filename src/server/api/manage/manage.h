@@ -5,7 +5,7 @@
  * /management/v1, on the port of the catalog. Paths and bodies are those of Lakekeeper where it has
  * the same function.
  *
- *   GET    /management/v1/info
+ *   GET    /management/v1/info                                   (also: /conditions)
  *   GET    /management/v1/warehouse                              POST: create
  *   GET    /management/v1/warehouse/{w}                          POST: update, DELETE: drop
  *   POST   /management/v1/warehouse/{w}/storage                  (also: storage-credential,

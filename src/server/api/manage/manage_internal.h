@@ -22,6 +22,7 @@ struct manage_route {
     enum http_method method;
     const char *path; /* behind its root; {w}, {ns}, {t}, {v} stand for segments */
     enum access_rule_id rule;
+    bool is_local; /* it reads what this node has, so it needs no quorum */
     /* Over a snapshot, on the loop thread. */
     status (*read)(struct manage_call *call);
     /* Over a snapshot, on a pool thread. */
@@ -235,5 +236,7 @@ status manage__policy_detach(struct manage_call *call, struct catalog_context *c
 status manage__policies_applicable(struct manage_call *call);
 /* manage_advice.c */
 status manage__advice(struct manage_call *call);
+/* manage_conditions.c */
+status manage__conditions(struct manage_call *call);
 /* manage_validate.c */
 status manage__validate(struct manage_call *call);

@@ -65,6 +65,7 @@ static status apply(struct command *command, struct command_context *context)
 
 static const struct manage_route own_routes[] = {
     READ("info", INFO, manage__info),
+    ROUTE(GET, "conditions", CONDITION_LIST, .is_local = true, .read = manage__conditions),
     READ("warehouse", WAREHOUSE_LIST, manage__warehouse_list),
     PREPARED(POST, "warehouse", WAREHOUSE_CREATE, manage__warehouse_prepare_create,
              manage__warehouse_change),

@@ -16,6 +16,7 @@
  * K5  Credentials allow no more than the caller's privileges on the table. Static keys open the
  *     whole warehouse, so they need privileges on all of it.
  */
+#include "base/condition.h"
 #include "base/hex.h"
 #include "base/percent.h"
 #include "io/net/digest.h"
@@ -242,6 +243,18 @@ static enum access_privilege privilege_of(const struct api_call *call,
     return (held & PRIVILEGE_APPEND) != 0 ? ACCESS_APPEND : ACCESS_READ;
 }
 
+/* Keys are made only when a client asks. */
+static void note_vending(const struct api_call *call, struct str warehouse, status made)
+{
+    enum { LAPSE_S = 600 };
+    const struct condition_note note = {
+        .kind = CONDITION_NO_CREDENTIALS, .subject = warehouse, .lapse_s = LAPSE_S};
+    if (is_ok(made))
+        condition_clear(call->api->log, note.kind, warehouse);
+    else if (status_class_of(made.code) != CLASS_INVALID)
+        condition_raise(call->api->log, note, "%s", diag_message(&call->diag, made.code));
+}
+
 static status get_keys(struct api_call *call, const struct table_place *place,
                        struct vend_credentials *out)
 {
@@ -256,7 +269,9 @@ static status get_keys(struct api_call *call, const struct table_place *place,
                                        .now_ms = env->ops->wall_ns(env) / 1000000};
     static const char *const names[] = {
         [ACCESS_READ] = "read", [ACCESS_WRITE] = "write", [ACCESS_APPEND] = "append"};
-    TRY(vend_get(call->api->vend, &wanted, call->exchange->arena, &call->diag, out));
+    status made = vend_get(call->api->vend, &wanted, call->exchange->arena, &call->diag, out);
+    note_vending(call, place->warehouse.name, made);
+    TRY(made);
     if (wanted.is_brief)
         LOG(call->api->log, INFO, "access.credentials", "a client gets credentials for a table",
             TEXT("user", call->request.user), TEXT("location", place->location),
