@@ -7,7 +7,7 @@ foreach folder : [
   'table/hudi',
   'table/hive',
   'state/kv', 'state/catalog', 'state/etcd', 'state/jobs', 'state/pipelines', 'state/access',
-  'state/command',
+  'state/usage', 'state/command',
   'io/env', 'io/net', 'io/object_store', 'io/kafka', 'io/removal',
   'replica/raft', 'replica/storage', 'replica/node',
   'worker/decode', 'worker/duckdb', 'worker',

@@ -20,6 +20,12 @@ static inline uint64_t hlc_ms(hlc_stamp stamp)
     return stamp.value >> 16;
 }
 
+/* The first stamp of a millisecond. */
+static inline hlc_stamp hlc_at_ms(uint64_t ms)
+{
+    return (hlc_stamp){ms << 16};
+}
+
 /* The stamp of a local event: later than every stamp given or seen before. */
 hlc_stamp hlc_tick(struct hlc *hlc, uint64_t wall_ms);
 /*

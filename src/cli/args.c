@@ -143,13 +143,15 @@ static status take_command(struct args *args, struct diag *diag)
         command = command_named(verb, sub);
     if (command == NULL && has_verb && sub == NULL && only_asks)
         return OK;
+    size_t own = command == NULL || command->sub[0] == 0 ? 1 : 2;
+    if (command == NULL && (sub == NULL || strchr(sub, '.') != NULL)) /* a table's name has a dot */
+        command = command_named(verb, "report");
     if (command == NULL && has_verb && sub == NULL) {
         (void)FAIL(diag, USAGE, "`tarn %s` needs a command", verb);
         return FAIL(diag, USAGE, "see `tarn help %s`", verb);
     }
     if (command == NULL)
         return args_unknown_command(verb, sub, diag);
-    size_t own = command->sub[0] == 0 ? 1 : 2;
     args->word_count -= own;
     memmove(args->words, args->words + own, args->word_count * sizeof args->words[0]);
     args->command = command;

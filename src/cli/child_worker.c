@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * child_worker.c - runs `tarn worker` as a child process of `tarn serve`.
+ * child_worker.c - runs `tarn worker` and previews as child processes of `tarn serve`.
  *
  * The child inherits only the standard descriptors, since a lock on a file is held as long as any
  * process has its descriptor. It has the same name each time, so its new session ends the previous
@@ -17,13 +17,15 @@
 #include "state/jobs/jobs.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { TEXT_MAX = 4200, END_MS = 3000, LOOK_MS = 20 };
+enum { TEXT_MAX = 4200, END_MS = 3000, LOOK_MS = 20, PREVIEW_S = 20, PREVIEW_BYTES_MAX = 8 << 20 };
 static const uint64_t second_ns = UINT64_C(1000000000);
 #define TOKEN_VARIABLE "TARN_PARENT_TOKEN"
 
@@ -49,20 +51,20 @@ struct child_worker child_worker(const struct cli *cli, const struct settings *s
 }
 
 /* The URI at which this machine reaches the server. "Any address" cannot be connected to. */
-static void write_uri(const struct child_worker *worker, char out[TEXT_MAX])
+static void write_uri(const struct settings *settings, const struct server *server,
+                      char out[TEXT_MAX])
 {
-    const char *host = worker->settings->listen.host;
+    const char *host = settings->listen.host;
     if (strcmp(host, "0.0.0.0") == 0)
         host = "127.0.0.1";
     if (strcmp(host, "::") == 0)
         host = "::1";
     (void)snprintf(out, TEXT_MAX, strchr(host, ':') != NULL ? "%s://[%s]:%u" : "%s://%s:%u",
-                   server_scheme(&worker->settings->server), host,
-                   (unsigned)server_port(worker->server));
+                   server_scheme(&settings->server), host, (unsigned)server_port(server));
 }
 
-/* Returns 0 or an errno. */
-static int spawn(const char *const *arguments, const char *token, pid_t *out_pid)
+/* `output` gets all that the child writes; -1: the node's own. Returns 0 or an errno. */
+static int spawn(const char *const *arguments, const char *token, int output, pid_t *out_pid)
 {
     char variable[TEXT_MAX];
     posix_spawn_file_actions_t actions;
@@ -76,6 +78,8 @@ static int spawn(const char *const *arguments, const char *token, pid_t *out_pid
     environment[0] = variable;
     memcpy(environment + 1, environ, (count + 1) * sizeof(*environment));
     (void)posix_spawn_file_actions_init(&actions);
+    for (int to = STDOUT_FILENO; to <= STDERR_FILENO && output >= 0; to++)
+        (void)posix_spawn_file_actions_adddup2(&actions, output, to);
     process_close_others(&actions);
     int error = posix_spawn(out_pid, "/proc/self/exe", &actions, NULL,
                             (char *const *)(uintptr_t)arguments, environment);
@@ -100,7 +104,7 @@ static void start(struct child_worker *worker)
     char scratch[TEXT_MAX];
     char parent[32];
     pid_t pid = 0;
-    write_uri(worker, uri);
+    write_uri(worker->settings, worker->server, uri);
     (void)snprintf(scratch, sizeof scratch, "%s/scratch", worker->settings->server.data_dir);
     (void)snprintf(parent, sizeof parent, "%d", (int)getpid());
     const char *const arguments[] = {"tarn",       "worker",
@@ -113,7 +117,7 @@ static void start(struct child_worker *worker)
                                      "--parent",   parent,
                                      "--idle",     "60s",
                                      NULL};
-    int error = spawn(arguments, server_worker_token(worker->server), &pid);
+    int error = spawn(arguments, server_worker_token(worker->server), -1, &pid);
     worker->started_ns = worker->env->ops->monotonic_ns(worker->env);
     worker->not_before_ns = worker->started_ns + kinds[worker->queue].pause_s * second_ns;
     worker->pid = error == 0 ? pid : 0;
@@ -161,4 +165,66 @@ void child_worker_end(struct child_worker *worker)
             (void)kill(worker->pid, SIGKILL);
         http_client_pause(LOOK_MS);
     }
+}
+
+/* --- previews --- */
+
+/* False: the child has not closed its output in time, or wrote too much. */
+static bool read_output(struct env *env, int from, struct buf *out)
+{
+    uint64_t deadline_ns = env->ops->monotonic_ns(env) + PREVIEW_S * second_ns;
+    while (env->ops->monotonic_ns(env) < deadline_ns && out->failed == STATUS_OK) {
+        char piece[TEXT_MAX];
+        if (poll(&(struct pollfd){.fd = from, .events = POLLIN}, 1, 1000) <= 0)
+            continue;
+        ssize_t size = read(from, piece, sizeof piece);
+        if (size == 0)
+            return true;
+        buf_append(out, piece, size < 0 ? 0 : (size_t)size);
+    }
+    return false;
+}
+
+static status preview(const struct previewer *base, const char *warehouse, const char *table,
+                      struct arena *arena, struct diag *diag, struct str *out)
+{
+    const struct child_previewer *self = (const void *)base;
+    const struct server *server = atomic_load(&self->server);
+    char uri[TEXT_MAX], scratch[TEXT_MAX];
+    struct buf output;
+    int ends[2], how = 0;
+    pid_t pid = 0;
+    if (server == NULL || pipe2(ends, O_CLOEXEC) != 0)
+        return FAIL(diag, UNAVAILABLE, "the node cannot start a process at present");
+    write_uri(self->settings, server, uri);
+    (void)snprintf(scratch, sizeof scratch, "%s/scratch", self->settings->server.data_dir);
+    const char *const arguments[] = {"tarn", "table",     "preview", "--json",      "--uri",
+                                     uri,    "--scratch", scratch,   "--warehouse", warehouse,
+                                     "--",   table,       NULL};
+    int error = spawn(arguments, server_worker_token(server), ends[1], &pid);
+    (void)close(ends[1]);
+    buf_init(&output, arena, PREVIEW_BYTES_MAX);
+    bool has_ended = error == 0 && read_output(self->env, ends[0], &output);
+    (void)close(ends[0]);
+    if (error != 0)
+        return FAIL(diag, UNAVAILABLE, "the node could not start a process: %s",
+                    strerrordesc_np(error));
+    if (!has_ended)
+        (void)kill(pid, SIGKILL);
+    while (waitpid(pid, &how, 0) < 0 && errno == EINTR)
+        continue;
+    *out = buf_view(&output);
+    if (!has_ended)
+        return FAIL(diag, UNAVAILABLE, "they need more than %d s or 8 MiB; use the command",
+                    PREVIEW_S);
+    if (!WIFEXITED(how) || WEXITSTATUS(how) != 0)
+        return FAIL(diag, UNAVAILABLE, "%.*s",
+                    STR_ARG(out->size > 0 ? str_cut(*out, 400) : STR("their reader has crashed")));
+    return OK;
+}
+
+void child_previewer_init(struct child_previewer *previewer, const struct settings *settings,
+                          struct env *env)
+{
+    *previewer = (struct child_previewer){{preview}, settings, env, NULL};
 }

@@ -8,6 +8,7 @@
  */
 #include "cli/cli.h"
 #include "cli/settings.h"
+#include "server/api/console/previewer.h"
 #include "worker/catalog_client.h"
 
 enum child_queue { CHILD_TABLES, CHILD_STREAMS };
@@ -35,5 +36,15 @@ void child_worker_tend(struct child_worker *worker);
  * back. Waits for seconds at most. */
 void child_worker_end(struct child_worker *worker);
 
-/* In the worker's process: sets the token and the TLS options for its parent's port. */
+/* Runs `tarn table preview` for the console. */
+struct child_previewer {
+    struct previewer base;
+    const struct settings *settings;
+    struct env *env;
+    _Atomic(const struct server *) server; /* NULL until it is open */
+};
+void child_previewer_init(struct child_previewer *previewer, const struct settings *settings,
+                          struct env *env);
+
+/* In the child's process: sets the token and the TLS options for its parent's port. */
 void child_worker_use_parent(struct remote_options *options);

@@ -196,6 +196,14 @@ const struct flag *flag_as_shown(const struct cli_command *command, const struct
     static const struct flag of_bundles[] = {
         {"file", 0, "FILE", "the archive (default tarn-bundle-TIME.tar.gz); - is standard output"},
         {"force", 0, "", "replace the file if it exists"}};
+    static const struct flag of_costs[] = {
+        {"days", 0, "N", "the last N days (default 30; into a table: all that are kept)"},
+        {"until", 0, "DATE", "the last day, as 2027-01-31 (default: today, in UTC)"},
+        {"warehouse", 0, "NAME",
+         "only this warehouse, or that of TABLE (TARN_WAREHOUSE; default: all)"}};
+    for (size_t i = 0; i < COUNTOF(of_costs); i++)
+        if (strcmp(command->verb, "cost") == 0 && strcmp(flag->name, of_costs[i].name) == 0)
+            return &of_costs[i];
     for (size_t i = 0; i < COUNTOF(of_bundles); i++)
         if (strcmp(command->verb, "debug") == 0 && strcmp(flag->name, of_bundles[i].name) == 0)
             return &of_bundles[i];

@@ -171,6 +171,7 @@ int task_outcome(struct cli *cli, const struct reply *reply)
 static status write_task(struct cli *cli, const struct table_task *task, const struct name *name,
                          struct buf *out, struct diag *diag)
 {
+    bool is_table = cli->args->word_count > 0;
     const char *warehouse = client_warehouse_given(cli);
     struct json_writer w;
     json_writer_init(&w, out);
@@ -185,7 +186,15 @@ static status write_task(struct cli *cli, const struct table_task *task, const s
     jw_object(&w);
     jw_key(&w, "warehouse");
     jw_cstr(&w, warehouse != NULL ? warehouse : "");
-    client_write_name(&w, name, "table");
+    if (is_table) {
+        client_write_name(&w, name, "table");
+    } else {
+        jw_key(&w, "namespace");
+        jw_array(&w);
+        for (size_t i = 0; i < name->count; i++)
+            jw_str(&w, name->levels[i]);
+        jw_end(&w);
+    }
     if (task->write != NULL)
         TRY(task->write(cli, &w, diag));
     jw_key(&w, "dry-run");
@@ -225,11 +234,16 @@ int table_task_run(struct cli *cli, const struct table_task *task, const struct 
     struct name name = {.count = 0};
     struct reply reply;
     struct buf body;
-    int exit_code = look_for_table(cli, &name);
+    const char *namespace = args_get(cli->args, "in");
+    int exit_code = cli->args->word_count > 0 ? look_for_table(cli, &name) : CLI_OK;
     if (exit_code != CLI_OK)
         return exit_code;
     buf_init(&body, cli->arena, SIZE_MAX);
-    status result = write_task(cli, task, &name, &body, &diag);
+    status result = OK;
+    if (name.count == 0 && namespace != NULL)
+        result = name_parse(cli->arena, str_from(namespace), &diag, &name);
+    if (is_ok(result))
+        result = write_task(cli, task, &name, &body, &diag);
     if (!is_ok(result))
         return print_status(cli, result, &diag, NULL);
     signals_take();

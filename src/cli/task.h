@@ -18,6 +18,7 @@ struct table_task {
     /* Members of the input beside the table's name and "dry-run"; may be NULL. */
     status (*write)(struct cli *cli, struct json_writer *w, struct diag *diag);
 };
-/* Makes a task for the table that the first argument names, and waits for it. `out` is the result
- * of a task that succeeded; with -o json it is printed already. */
+/* Makes a task for the table that the first argument names, else for the namespace of --in or the
+ * warehouse, and waits for it. `out` is the result of a task that succeeded; with -o json it is
+ * printed already. */
 int table_task_run(struct cli *cli, const struct table_task *task, const struct json **out);

@@ -6,6 +6,7 @@
 #include "cli/verb.h"
 
 #include "cli/args.h"
+#include "cli/cost/query.h"
 #include "cli/suggest.h"
 
 #include <stdlib.h>
@@ -266,6 +267,25 @@ int verb_rename(struct cli *cli, const char *kind)
     return exit_code;
 }
 
+static void tell_drop(struct cli *cli, const char *done, bool purges)
+{
+    const char *table = cli->args->words[0];
+    struct json_writer w;
+    struct buf text;
+    if (cli->format == CLI_TABLE) {
+        (void)print_done(cli, done, table);
+        cost_tell_table(cli, table, purges, NULL);
+        return;
+    }
+    buf_init(&text, cli->arena, SIZE_MAX);
+    json_writer_init(&w, &text);
+    jw_object(&w);
+    print_done_members(cli, done, table, &w);
+    cost_tell_table(cli, table, purges, &w);
+    jw_end(&w);
+    print_json(cli, buf_view(&text));
+}
+
 int verb_drop(struct cli *cli, const char *kind, const char *what)
 {
     struct client client;
@@ -282,7 +302,10 @@ int verb_drop(struct cli *cli, const char *kind, const char *what)
     struct str done = arena_printf(cli->arena, "dropped %s", what);
     if (cli->dry_run)
         exit_code = verb_look(&client, &name, kind);
-    if (exit_code == CLI_OK && print_confirm(cli, action.data, cli->args->words[0], &exit_code))
+    if (exit_code == CLI_OK && cli->dry_run && strcmp(kind, "tables") == 0)
+        tell_drop(cli, done.data, purge);
+    else if (exit_code == CLI_OK &&
+             print_confirm(cli, action.data, cli->args->words[0], &exit_code))
         exit_code = verb_send(&client, "DELETE", path, STR(""), &name, kind, done.data);
     client_close(&client);
     return exit_code;

@@ -271,3 +271,62 @@ status remote_append_rows(struct env *env, struct remote *remote, const struct r
     TRY(make_snapshot(&run, &file, &made));
     return commit(&run, remote, &made);
 }
+
+/* --- the table of an export --- */
+
+/* It is no failure when another exporter has just created it. */
+static status create_table(struct remote *remote, const struct name *name, struct str columns,
+                           struct arena *arena, struct diag *diag)
+{
+    struct str path = arena_printf(
+        arena, "%.*s/tables", STR_ARG(remote_namespace_path(remote, arena, name, name->count - 1)));
+    struct remote_reply reply;
+    struct buf body;
+    buf_init(&body, arena, SIZE_MAX);
+    buf_str(&body, STR("{\"name\":"));
+    json_write_string(&body, name->levels[name->count - 1]);
+    buf_printf(&body,
+               ",\"properties\":{\"format-version\":\"2\"},"
+               "\"schema\":{\"type\":\"struct\",\"fields\":%.*s}}",
+               STR_ARG(columns));
+    TRY(buf_finish(&body, "a new table", diag));
+    TRY(remote_call(remote, "POST", path, buf_view(&body), arena, diag, &reply));
+    return reply.http == 200 || reply.http == 409 ? OK : remote_refused(&reply, "POST", path, diag);
+}
+
+status remote_append_open(struct remote *remote, struct str columns, const char *commit_key,
+                          struct arena *arena, struct diag *diag, struct remote_table *table,
+                          const struct json **out_position)
+{
+    const struct table *history;
+    uint64_t oldest = 0, commit = UINT64_MAX;
+    struct str text = STR("");
+    status loaded = remote_table_load(remote, arena, diag, table);
+    if (loaded.code == STATUS_NO_SUCH_TABLE || loaded.code == STATUS_NO_SUCH_NAMESPACE) {
+        diag_reset(diag);
+        TRY(create_table(remote, &table->name, columns, arena, diag));
+        loaded = remote_table_load(remote, arena, diag, table);
+    }
+    TRY(loaded);
+    if (table->metadata->format_version < 2)
+        return FAIL(diag, UNSUPPORTED, "cannot export to a table of format version 1");
+    const struct table_snapshot *snapshot = table->metadata->current;
+    *out_position = snapshot == NULL ? NULL : snapshot->summary;
+    if (snapshot == NULL || json_get(snapshot->summary, commit_key) != NULL)
+        return OK;
+    TRY(remote_table_history(remote, table, arena, diag, &history));
+    for (size_t left = history->snapshot_count; left > 0 && snapshot != NULL; left--) {
+        *out_position = snapshot->summary;
+        if (json_get(snapshot->summary, commit_key) != NULL)
+            return OK;
+        oldest = (uint64_t)snapshot->sequence_number;
+        snapshot = table_find_snapshot(history, snapshot->parent_id);
+    }
+    *out_position = table->metadata->properties;
+    if (json_as_str(json_get(*out_position, commit_key), &text) && str_to_u64(text, &commit) &&
+        oldest > commit)
+        return OK;
+    return FAIL(diag, UNSUPPORTED,
+                "cannot tell which records the table has: no export wrote its rows, or it was "
+                "rolled back to a snapshot whose exports have expired");
+}

@@ -16,6 +16,18 @@ struct append_rows {
     const char *scratch; /* the root for scratch_open */
 };
 /*
+ * Loads the table of an export, which is created with these columns if it is missing. *out_position
+ * has the properties of the last export that main has; NULL: the table is empty. Each export sets
+ * `commit_key` to the sequence number of its snapshot.
+ *
+ * They are those of the nearest ancestor of main with that key, so they follow a rollback. When
+ * those snapshots have expired, they are the table's. These do not follow a rollback, and count
+ * only if all of main's snapshots are newer than they are. UNSUPPORTED: they are not known.
+ */
+status remote_append_open(struct remote *remote, struct str columns, const char *commit_key,
+                          struct arena *arena, struct diag *diag, struct remote_table *table,
+                          const struct json **out_position);
+/*
  * Commits to the branch main, if that is still as `table` has it. COMMIT_FAILED: it is not; load
  * the table again. The cause may be this very commit, when its first answer was lost, so look for
  * the properties before the next attempt. UNSUPPORTED: the table does not fit. DENIED,

@@ -20,6 +20,7 @@ struct remote_tokens {
 };
 
 struct http_client;
+struct spender;
 struct remote {
     struct str uri;                     /* without a slash at the end */
     struct str management;              /* base URI of the management API */
@@ -32,6 +33,7 @@ struct remote {
     int tries_max;            /* attempts of one request while the server answers "later" */
     /* For the stores of its tables. Requests continue the trace of its `scope`. */
     struct object_measures measures;
+    struct spender *spender; /* of its task, whose commits report it; may be NULL */
 };
 struct remote_options {
     const char *uri;

@@ -3,7 +3,8 @@ worker_lib = static_library('worker',
   'expire_rows.c', 'find_unneeded.c',
   'kinds.c', 'log_buffer.c',
   'manifest_walk.c', 'move_storage_class.c', 'name.c', 'parallel.c', 'program.c', 'remote_table.c',
-  'renewing_store.c', 'rewrite_manifests.c', 'scratch.c', 'snapshot_commit.c', 'task.c',
+  'renewing_store.c', 'rewrite_manifests.c', 'sample_rows.c', 'scratch.c',
+  'spending.c', 'snapshot_commit.c', 'task.c',
   'task_commit.c', 'task_per_table.c', 'task_span.c', 'tiers.c', 'verify_table.c', 'worker.c',
   'worker_task.c',
   'compact/compact.c', 'compact/compact_cache.c', 'compact/compact_carry.c',
@@ -31,8 +32,8 @@ worker_lib = static_library('worker',
   dependencies: [base_dep, kv_dep, catalog_dep, jobs_dep, env_dep, net_dep, object_store_dep,
                  iceberg_dep,
                  parquet_dep, duckdb_dep, scan_dep, threads_dep,
-                 decode_dep, kafka_dep, removal_dep, writer_dep, delta_dep])
+                 decode_dep, kafka_dep, removal_dep, writer_dep, delta_dep, usage_dep])
 worker_dep = declare_dependency(link_with: worker_lib, include_directories: src_inc,
   dependencies: [catalog_dep, env_dep, net_dep, object_store_dep, iceberg_dep, parquet_dep,
                  duckdb_dep,
-                 scan_dep, decode_dep, kafka_dep, removal_dep, writer_dep, delta_dep])
+                 scan_dep, decode_dep, kafka_dep, removal_dep, writer_dep, delta_dep, usage_dep])

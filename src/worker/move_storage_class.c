@@ -1,20 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * move_storage_class.c - the task move-storage-class: moves old data to cheaper storage, in place.
- * Files keep their names, so no commit is needed and readers notice nothing.
+ * Files keep their names, so no commit is needed. Readers pay a fee for each byte.
  *
  *   {"warehouse": "lake", "namespace": ["shop"], "table": "orders", "dry-run": true}
  *
  * tiers.h has the table's properties for this. A file never goes back to a warmer class, since
  * somebody may have chosen its class. Small files stay, and so do files that would be deleted
- * before the move has paid off. In a bucket that keeps old versions, a moved file is paid for twice
+ * before the move has paid off, and those that are read too often for it. In a bucket that keeps old versions, a moved file is paid for twice
  * until the old version is gone.
  *
  * Each file costs a request, even one that an earlier attempt has moved. So a checkpoint has the
  * manifests that are done, and the totals.
  */
 #include "base/property.h"
-#include "table/iceberg/cost.h"
+#include "state/usage/worth.h"
 #include "table/iceberg/snapshot_write.h"
 #include "worker/manifest_walk.h"
 #include "worker/parallel.h"
@@ -22,6 +22,7 @@
 #include "worker/tiers.h"
 
 #include <inttypes.h>
+#include <math.h>
 #include <pthread.h>
 #include <stdio.h>
 
@@ -34,14 +35,18 @@ struct due {
     enum tier tier;
 };
 struct totals {
-    uint64_t files, bytes, saved; /* saved: billionths of a dollar a month */
+    uint64_t files, bytes, saved; /* saved: billionths of the currency, a month */
 };
 struct mover {
     struct worker_task *task;
     struct remote_table table;
     struct arena arena;
     struct tiers tiers;
-    const struct tier_class *classes;
+    const char *const *classes;
+    struct prices prices;
+    const struct class_prices *class_prices;
+    double reads;            /* of each file, in a month */
+    const char *reads_known; /* from where */
     int64_t now_ms;
     bool dry_run;
     struct due batch[BATCH_FILES];
@@ -56,7 +61,7 @@ struct mover {
 static enum tier tier_named(const struct mover *mover, struct str name)
 {
     for (enum tier tier = TIER_HOT; tier < TIER_COUNT; tier++)
-        if (str_eq_nocase(name, str_from(mover->classes[tier].name)))
+        if (str_eq_nocase(name, str_from(mover->classes[tier])))
             return tier;
     return TIER_COUNT; /* an unknown class: the file stays there */
 }
@@ -65,16 +70,19 @@ static enum tier tier_named(const struct mover *mover, struct str name)
 static uint64_t judge_move(const struct mover *mover, const struct due *due, enum tier from,
                            bool is_versioned, uint64_t *out_cost)
 {
-    const struct tier_class *at = &mover->classes[from];
-    const struct tier_class *to = &mover->classes[due->tier];
-    uint64_t days_kept = (mover->tiers.versions_ms + 86399999) / 86400000;
-    *out_cost = to->move;
-    if (!is_versioned)
-        return tier_saving(at, to, due->bytes, due->days_left);
-    if (days_kept == 0) /* for ever */
+    const double billion = 1000000000;
+    const struct move_facts facts = {
+        .from = &mover->class_prices[from],
+        .to = &mover->class_prices[due->tier],
+        .bytes = due->bytes,
+        .reads = mover->reads,
+        .days_left = due->days_left,
+        .twice_days = is_versioned ? (mover->tiers.versions_ms + 86399999) / 86400000 : 0};
+    const struct move_worth worth = worth_of_move(&facts);
+    *out_cost = (uint64_t)fmin(worth.once * billion, billion * billion);
+    if (is_versioned && facts.twice_days == 0) /* for ever */
         return 0;
-    *out_cost += tier_old_version(at, due->bytes, days_kept);
-    return tier_saving_versioned(at, to, due->bytes, due->days_left, days_kept);
+    return (uint64_t)fmin(worth.monthly * billion, billion * billion);
 }
 
 static void count(struct mover *mover, const struct due *due, enum tier from, uint64_t saving,
@@ -119,8 +127,8 @@ static status move(struct mover *mover, const struct due *due, struct arena *are
     if (from < due->tier)
         saving = judge_move(mover, due, from, is_versioned, &cost);
     if (saving > 0 && !mover->dry_run)
-        result = ops->reclass(mover->table.store, location,
-                              str_from(mover->classes[due->tier].name), diag);
+        result =
+            ops->reclass(mover->table.store, location, str_from(mover->classes[due->tier]), diag);
     if (result.code == STATUS_NOT_FOUND)
         return OK;
     TRY(result);
@@ -273,12 +281,16 @@ static void write_result(const struct mover *mover, struct buf *out)
     jw_key(&w, "moved");
     jw_object(&w);
     for (enum tier tier = TIER_WARM; tier < TIER_COUNT; tier++) {
-        jw_key(&w, mover->classes[tier].name);
+        jw_key(&w, mover->classes[tier]);
         jw_object(&w);
         jw_key(&w, "files");
         jw_u64(&w, mover->moved[tier].files);
         jw_key(&w, "bytes");
         jw_u64(&w, mover->moved[tier].bytes);
+        double reads_max =
+            worth_reads_max(&mover->class_prices[TIER_HOT], &mover->class_prices[tier]);
+        if (reads_max >= 0)
+            prices_write_money(&w, "loses-above-reads-a-month", reads_max);
         jw_end(&w);
         saved += mover->moved[tier].saved;
     }
@@ -287,9 +299,59 @@ static void write_result(const struct mover *mover, struct buf *out)
     jw_u64(&w, mover->there_already);
     jw_key(&w, "files-that-do-not-pay");
     jw_u64(&w, mover->does_not_pay);
-    cost_write_dollars(&w, "saved-dollars-a-month", saved);
-    cost_write_dollars(&w, "cost-dollars", mover->cost);
+    prices_write_money(&w, "saved-dollars-a-month", (double)saved / 1000000000);
+    prices_write_money(&w, "cost-dollars", (double)mover->cost / 1000000000);
+    jw_key(&w, "currency");
+    jw_str(&w, mover->prices.currency);
+    prices_write_money(&w, "reads-a-month", mover->reads);
+    jw_key(&w, "reads-known-from");
+    jw_cstr(&w, mover->reads_known);
     jw_end(&w);
+}
+
+/* A catalog of an earlier release has neither prices nor meters. */
+static status ask_catalog(struct mover *mover, struct str path, struct diag *diag,
+                          const struct json **out)
+{
+    struct remote_reply reply;
+    status asked =
+        remote_manage(mover->task->remote, "GET", path, STR(""), &mover->arena, diag, &reply);
+    *out = is_ok(asked) ? reply.json : NULL;
+    if (status_class_of(asked.code) != CLASS_NOT_FOUND)
+        return asked;
+    diag_reset(diag);
+    return OK;
+}
+
+/* Reports do not say which files a scan reads, so old files count as read as often as all. */
+static status find_prices_and_reads(struct mover *mover, struct diag *diag)
+{
+    const struct remote_table *table = &mover->table;
+    const struct json *answer;
+    struct buf name;
+    struct buf path;
+    TRY(ask_catalog(mover, STR("/cost/prices"), diag, &answer));
+    TRY(answer == NULL ? prices_default(&mover->arena, diag, &mover->prices)
+                       : prices_parse(answer, diag, &mover->prices));
+    mover->class_prices = prices_of_store(&mover->prices, table->location)->classes;
+    mover->reads = mover->tiers.reads;
+    mover->reads_known = "storage-tier.reads-a-month";
+    if (mover->reads >= 0)
+        return OK;
+    buf_init(&name, &mover->arena, SIZE_MAX);
+    buf_init(&path, &mover->arena, SIZE_MAX);
+    name_write(&name, &table->name, table->name.count);
+    buf_str(&path, STR("/cost?warehouse="));
+    name_write_encoded(&path, table->warehouse);
+    buf_str(&path, STR("&table="));
+    name_write_encoded(&path, buf_view(&name));
+    TRY(buf_finish(&name, "a request", diag));
+    TRY(buf_finish(&path, "a request", diag));
+    TRY(ask_catalog(mover, buf_view(&path), diag, &answer));
+    mover->reads = 0;
+    (void)json_as_double(json_get(json_get(answer, "total"), "reads-a-month"), &mover->reads);
+    mover->reads_known = mover->reads > 0 ? "scan reports" : "nothing: no scan was reported";
+    return OK;
 }
 
 static status run(struct mover *mover, struct diag *diag)
@@ -298,7 +360,7 @@ static status run(struct mover *mover, struct diag *diag)
     struct worker_task *task = mover->task;
     TRY(remote_table_load(task->remote, &mover->arena, diag, &mover->table));
     (void)storage_kind_of(mover->table.location, &kind);
-    mover->classes = tier_classes(kind);
+    mover->classes = tier_names(kind);
     mover->now_ms = (int64_t)(task->env->ops->wall_ns(task->env) / 1000000);
     if (mover->classes == NULL)
         return FAIL(diag, ILLEGAL_ARGUMENT,
@@ -308,12 +370,13 @@ static status run(struct mover *mover, struct diag *diag)
         buf_printf(&task->result, "{\"skipped\":\"storage-tier.field is not set\"}");
         return OK;
     }
+    TRY(find_prices_and_reads(mover, diag));
     if (mover->table.metadata->current != NULL)
         TRY(move_all(mover, diag));
     for (enum tier tier = TIER_WARM; tier < TIER_COUNT; tier++)
         worker_task_log(task, LOG_INFO, "%" PRIu64 " files, %" PRIu64 " bytes, %s %s",
                         mover->moved[tier].files, mover->moved[tier].bytes,
-                        mover->dry_run ? "would go to" : "went to", mover->classes[tier].name);
+                        mover->dry_run ? "would go to" : "went to", mover->classes[tier]);
     if (mover->versioned > 0 && mover->tiers.versions_ms == 0)
         worker_task_log(task, LOG_WARN,
                         "%" PRIu64 " files stay: their bucket keeps old versions, so they would "

@@ -16,6 +16,7 @@
 #include "io/env/env.h"
 #include "state/catalog/lookup.h"
 #include "worker/renewing_store.h"
+#include "worker/spending.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -392,13 +393,16 @@ status remote_fenced_post(struct remote *remote, struct str path, struct str bod
                           const struct remote_fence *fence, struct arena *arena, struct diag *diag,
                           struct remote_reply *out)
 {
+    const struct spent spent = spender_take(remote->spender);
     const struct http_header headers[] = {
         {STR("tarn-task"),
          arena_printf(arena, "%" PRIu64 ":%" PRIu64 "%s%.*s", fence->task, fence->fence,
                       fence->ends ? ":done:" : "", STR_ARG(fence->result))},
-        {STR("idempotency-key"), new_key(arena)}};
+        {STR("idempotency-key"), new_key(arena)},
+        {STR("tarn-usage"), spent_text(spent, arena)}};
     /* A header without a value would not be sent, and the commit would have no fence. */
-    if (headers[0].value.data == NULL || headers[1].value.data == NULL)
+    if (headers[0].value.data == NULL || headers[1].value.data == NULL ||
+        headers[2].value.data == NULL)
         return FAIL(diag, NOMEM, "could not commit: no memory");
     const struct remote_request request = {.method = "POST",
                                            .path = path,
@@ -406,6 +410,8 @@ status remote_fenced_post(struct remote *remote, struct str path, struct str bod
                                            .headers = headers,
                                            .header_count = COUNTOF(headers)};
     TRY(remote_send(remote, &request, arena, diag, out));
+    if (out->http / 100 == 4 && !out->is_repeated)
+        spender_give_back(remote->spender, spent);
     return out->http / 100 == 2 ? OK : remote_refused(out, "POST", path, diag);
 }
 

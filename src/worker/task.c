@@ -28,6 +28,8 @@ bool worker__is_given_back(const struct worker_task *task)
 
 status worker_task_check(const struct worker_task *task, struct diag *diag)
 {
+    if (task->worker == NULL)
+        return OK;
     if (!worker__is_ours(task))
         return FAIL(diag, CANCELLED, "the task is not this worker's any more");
     if (worker__is_given_back(task))
@@ -38,6 +40,8 @@ status worker_task_check(const struct worker_task *task, struct diag *diag)
 void worker_task_progress(struct worker_task *task, const char *phase, uint64_t done,
                           uint64_t total, const char *unit)
 {
+    if (task->worker == NULL)
+        return;
     atomic_store(&task->shared->phase, phase);
     atomic_store(&task->shared->unit, unit);
     atomic_store(&task->shared->done, done);
@@ -70,6 +74,8 @@ void worker_task_progress_text(struct worker_task *task, struct str phase, uint6
 void worker_task_log(const struct worker_task *task, enum log_level severity, const char *format,
                      ...)
 {
+    if (task->worker == NULL)
+        return;
     struct worker_slot *slot = CONTAINER_OF(task->shared, struct worker_slot, progress);
     char text[JOBS_LINE_MAX + 8]; /* longer than a line, so that a cut character is noticed */
     va_list arguments;

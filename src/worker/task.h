@@ -44,7 +44,7 @@ struct worker_task {
     struct span span;         /* for task_span.c, like the next two */
     struct trace_scope ended_span;
     bool has_ended_span;
-    struct worker *worker;        /* for task.c */
+    struct worker *worker;        /* for task.c; NULL: a command does the work, and only reads */
     struct task_progress *shared; /* for task.c */
 };
 

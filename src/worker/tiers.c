@@ -1,26 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * tiers.c - see tiers.h.
- *
- * Prices: list prices of AWS us-east-1, Google us-central1, Azure East US (LRS), end of 2025.
  */
 #include "worker/tiers.h"
 
 #include "base/property.h"
 
-static const struct tier_class amazon[TIER_COUNT] = {
-    {"STANDARD", 23000000, 5000, 0, 0},
-    {"STANDARD_IA", 12500000, 10000, 128 << 10, 30},
-    {"GLACIER_IR", 4000000, 20000, 128 << 10, 90}};
-static const struct tier_class google[TIER_COUNT] = {{"STANDARD", 20000000, 5000, 0, 0},
-                                                     {"NEARLINE", 10000000, 10000, 0, 30},
-                                                     {"COLDLINE", 4000000, 20000, 0, 90}};
-static const struct tier_class azure[TIER_COUNT] = {{"Hot", 18000000, 5500, 0, 0},
-                                                    {"Cool", 10000000, 10000, 0, 30},
-                                                    {"Cold", 3600000, 18000, 0, 90}};
+#include <stdio.h>
 
-const struct tier_class *tier_classes(enum storage_kind kind)
+const char *const *tier_names(enum storage_kind kind)
 {
+    static const char *const amazon[TIER_COUNT] = {"STANDARD", "STANDARD_IA", "GLACIER_IR"};
+    static const char *const google[TIER_COUNT] = {"STANDARD", "NEARLINE", "COLDLINE"};
+    static const char *const azure[TIER_COUNT] = {"Hot", "Cool", "Cold"};
     return kind == STORAGE_S3     ? amazon
            : kind == STORAGE_GCS  ? google
            : kind == STORAGE_ADLS ? azure
@@ -37,6 +29,21 @@ static status read_age(const struct table *table, const char *name, struct diag 
                 STR_ARG(text));
 }
 
+static status read_reads(const struct table *table, struct diag *diag, double *out)
+{
+    struct str text = table_property(table, "storage-tier.reads-a-month");
+    char digits[32];
+    *out = -1;
+    if (text.size == 0)
+        return OK;
+    (void)snprintf(digits, sizeof(digits), "%.*s", STR_ARG(text));
+    if (strspn(digits, "0123456789.") == text.size && json_number_read(digits, out))
+        return OK;
+    return FAIL(diag, ILLEGAL_ARGUMENT,
+                "storage-tier.reads-a-month must be a number like 0.5, not \"%.*s\"",
+                STR_ARG(text));
+}
+
 status tiers_open(struct arena *arena, const struct table *table, struct diag *diag,
                   struct tiers *out)
 {
@@ -48,6 +55,7 @@ status tiers_open(struct arena *arena, const struct table *table, struct diag *d
     TRY(read_age(table, "storage-tier.warm-after", diag, &tiers.after_ms[TIER_WARM]));
     TRY(read_age(table, "storage-tier.cold-after", diag, &tiers.after_ms[TIER_COLD]));
     TRY(read_age(table, "storage-tier.old-versions-kept", diag, &tiers.versions_ms));
+    TRY(read_reads(table, diag, &tiers.reads));
     TRY(age_open(arena, table, field, diag, &tiers.age));
     tiers.age.in_seconds =
         str_is(table_property(table, "data-expire.datetime-number-format"), "TIMESTAMP_S");
@@ -67,39 +75,4 @@ enum tier tiers_of(const struct tiers *tiers, const struct data_file *file, int6
         if (tiers->after_ms[tier] > 0 && age_ms >= tiers->after_ms[tier])
             return tier;
     return TIER_HOT;
-}
-
-static double gigabytes(uint64_t size_bytes)
-{
-    return (double)size_bytes / (double)(1U << 30);
-}
-
-uint64_t tier_old_version(const struct tier_class *from, uint64_t size_bytes, uint64_t days_kept)
-{
-    return (uint64_t)(gigabytes(size_bytes) * (double)from->gigabyte_month * (double)days_kept /
-                      30);
-}
-
-static uint64_t saving(const struct tier_class *from, const struct tier_class *to,
-                       uint64_t size_bytes, uint64_t days_left, uint64_t once)
-{
-    double paid = gigabytes(u64_max(size_bytes, to->bytes_min));
-    double monthly =
-        gigabytes(size_bytes) * (double)from->gigabyte_month - paid * (double)to->gigabyte_month;
-    double months = (double)u64_max(to->days_min, 1) / 30;
-    if (days_left < to->days_min || monthly * months <= (double)(to->move + once))
-        return 0;
-    return (uint64_t)monthly;
-}
-
-uint64_t tier_saving(const struct tier_class *from, const struct tier_class *to,
-                     uint64_t size_bytes, uint64_t days_left)
-{
-    return saving(from, to, size_bytes, days_left, 0);
-}
-
-uint64_t tier_saving_versioned(const struct tier_class *from, const struct tier_class *to,
-                               uint64_t size_bytes, uint64_t days_left, uint64_t days_kept)
-{
-    return saving(from, to, size_bytes, days_left, tier_old_version(from, size_bytes, days_kept));
 }

@@ -391,6 +391,7 @@ void worker_close(struct worker *worker)
     remote_close(&worker->remote);
     pthread_cond_destroy(&worker->wake);
     pthread_mutex_destroy(&worker->lock);
+    spending_deinit(&worker->spending);
     arena_deinit(&worker->arena);
     mem_free(worker);
 }
@@ -450,6 +451,7 @@ status worker_open(const struct worker_options *options, struct env *env, struct
     worker->worked_ns = worker__now_ns(worker);
     arena_init(&worker->arena, allocator_heap(), REQUEST_ARENA_BYTES);
     init_lock(worker);
+    spending_init(&worker->spending);
     status started = start(worker, diag);
     if (!is_ok(started)) {
         worker_close(worker);

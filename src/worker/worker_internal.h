@@ -6,6 +6,7 @@
  */
 #include "worker/log_buffer.h"
 #include "worker/scratch.h"
+#include "worker/spending.h"
 #include "worker/task.h"
 #include "worker/worker.h"
 
@@ -36,7 +37,9 @@ struct worker_slot {
     atomic_bool yields; /* to be given back for a more urgent task */
     struct task_progress progress;
     struct log_buffer unsent_log;
+    struct spender spender;
 };
+_Static_assert((int)WORKER_PARALLEL_MAX <= (int)SPENDERS_MAX, "each slot can run a task");
 
 struct worker {
     struct worker_options options;
@@ -46,6 +49,7 @@ struct worker {
     struct arena arena; /* for the worker's lifetime; used only before the threads start */
     struct remote remote;
     struct scratch scratch;
+    struct spending spending;
     atomic_bool gives_back;               /* running tasks are given back */
     atomic_uint_least64_t lease_until_ns; /* monotonic clock; rather too early than too late */
     pthread_t heartbeat_thread;

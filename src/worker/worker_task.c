@@ -55,6 +55,8 @@ static status report_end(struct worker_slot *slot, const struct ending *end, str
     jw_object(&w);
     jw_key(&w, "fence");
     jw_u64(&w, slot->fence);
+    jw_key(&w, "usage");
+    jw_str(&w, spent_text(spender_take(&slot->spender), arena));
     if (!log_buffer_is_empty(&slot->unsent_log)) {
         jw_key(&w, "log");
         mark = log_buffer_write(&slot->unsent_log, &w);
@@ -225,7 +227,9 @@ static void run_task(struct worker_slot *slot, const struct json *given, struct 
     LOG(worker->log, INFO, "task.begun", "a task begins", U64("task", slot->task),
         TEXT("kind", task.kind), U64("attempt", task.attempt));
     worker__span_begin(&task, given);
-    remote.measures = (struct object_measures){worker->metrics, options->tracer, &task.scope};
+    remote.measures = (struct object_measures){worker->metrics, options->tracer, &task.scope,
+                                               &slot->spender.requests};
+    remote.spender = &slot->spender;
     worker_task_progress(&task, "begins", 0, 0, "");
     status result =
         task.scratch != NULL ? run_in(&task, &diag) : FAIL(&diag, NOMEM, "no memory for a task");
@@ -291,7 +295,9 @@ static void work_once(struct worker_slot *slot, uint64_t session)
     }
     if (is_ok(claimed) && given != NULL) {
         hold(slot, given);
+        spender_begin(&slot->spender, &worker->spending);
         run_task(slot, given, &arena);
+        spender_end(&slot->spender);
         hold(slot, NULL);
     }
     arena_deinit(&arena);

@@ -4,9 +4,7 @@
  *
  * E1  The table alone says where to go on. Each attempt loads it, finds the position, and commits
  *     rows and the new position together, if main has not moved. So any attempt may be repeated.
- * E2  The position is that of the nearest ancestor of main that has one, so it follows a rollback.
- *     When those snapshots have expired, it is in the table's properties. These do not follow a
- *     rollback, and count only if all of main's snapshots are newer than they are.
+ * E2  The position follows a rollback (remote_append_open).
  */
 #include "cli/access/records.h"
 #include "cli/args.h"
@@ -74,41 +72,6 @@ static struct str columns_text(struct arena *arena)
     return buf_view(&text);
 }
 
-/* It is no failure when another exporter has just created it. */
-static status create_table(struct attempt *attempt)
-{
-    const struct name *name = &attempt->table.name;
-    struct str path = arena_printf(
-        &attempt->arena, "%.*s/tables",
-        STR_ARG(remote_namespace_path(&attempt->remote, &attempt->arena, name, name->count - 1)));
-    struct remote_reply reply;
-    struct buf body;
-    buf_init(&body, &attempt->arena, SIZE_MAX);
-    buf_str(&body, STR("{\"name\":"));
-    json_write_string(&body, name->levels[name->count - 1]);
-    buf_str(&body, STR(",\"properties\":{\"format-version\":\"2\"},"
-                       "\"schema\":{\"type\":\"struct\",\"fields\":"));
-    buf_str(&body, columns_text(&attempt->arena));
-    buf_str(&body, STR("}}"));
-    TRY(buf_finish(&body, "a new table", &attempt->diag));
-    TRY(remote_call(&attempt->remote, "POST", path, buf_view(&body), &attempt->arena,
-                    &attempt->diag, &reply));
-    return reply.http == 200 || reply.http == 409
-               ? OK
-               : remote_refused(&reply, "POST", path, &attempt->diag);
-}
-
-static status load_table(struct attempt *attempt)
-{
-    status result =
-        remote_table_load(&attempt->remote, &attempt->arena, &attempt->diag, &attempt->table);
-    if (result.code != STATUS_NO_SUCH_TABLE && result.code != STATUS_NO_SUCH_NAMESPACE)
-        return result;
-    diag_reset(&attempt->diag);
-    TRY(create_table(attempt));
-    return remote_table_load(&attempt->remote, &attempt->arena, &attempt->diag, &attempt->table);
-}
-
 static bool set_position(struct attempt *attempt, uint64_t sequence, struct str hash)
 {
     if (sequence == 0 || hash.size != DIGEST_SHA256_HEX_SIZE)
@@ -118,38 +81,17 @@ static bool set_position(struct attempt *attempt, uint64_t sequence, struct str 
     return true;
 }
 
-static bool take_position(struct attempt *attempt, const struct json *properties)
-{
-    uint64_t sequence = 0;
-    return str_to_u64(reply_text(properties, KEY_SEQUENCE), &sequence) &&
-           set_position(attempt, sequence, reply_text(properties, KEY_HASH));
-}
-
 /* E2 */
 static status find_position(struct attempt *attempt)
 {
-    const struct json *properties = attempt->table.metadata->properties;
-    const struct table_snapshot *snapshot = attempt->table.metadata->current;
-    const struct table *history;
-    uint64_t oldest = 0, commit = UINT64_MAX;
-    if (attempt->table.metadata->format_version < 2)
-        return FAIL(&attempt->diag, UNSUPPORTED, "cannot export to a table of format version 1");
-    if (snapshot == NULL || take_position(attempt, snapshot->summary))
+    const struct json *found = NULL;
+    uint64_t sequence = 0;
+    TRY(remote_append_open(&attempt->remote, columns_text(&attempt->arena), KEY_COMMIT,
+                           &attempt->arena, &attempt->diag, &attempt->table, &found));
+    if (found == NULL || (str_to_u64(reply_text(found, KEY_SEQUENCE), &sequence) &&
+                          set_position(attempt, sequence, reply_text(found, KEY_HASH))))
         return OK;
-    TRY(remote_table_history(&attempt->remote, &attempt->table, &attempt->arena, &attempt->diag,
-                             &history));
-    for (size_t left = history->snapshot_count; left > 0 && snapshot != NULL; left--) {
-        if (take_position(attempt, snapshot->summary))
-            return OK;
-        oldest = (uint64_t)snapshot->sequence_number;
-        snapshot = table_find_snapshot(history, snapshot->parent_id);
-    }
-    (void)str_to_u64(reply_text(properties, KEY_COMMIT), &commit);
-    if (oldest > commit && take_position(attempt, properties))
-        return OK;
-    return FAIL(&attempt->diag, UNSUPPORTED,
-                "cannot tell which records the table has: no export wrote its rows, or it was "
-                "rolled back to a snapshot whose exports have expired");
+    return FAIL(&attempt->diag, UNSUPPORTED, "cannot tell which records the table has");
 }
 
 /* --- the records --- */
@@ -295,9 +237,7 @@ static int failed(struct attempt *attempt, status result)
 static int try_batch(struct attempt *attempt, bool may_lose)
 {
     struct exporter *exporter = attempt->exporter;
-    status result = load_table(attempt);
-    if (is_ok(result))
-        result = find_position(attempt);
+    status result = find_position(attempt);
     if (!is_ok(result))
         return failed(attempt, result);
     int exit_code = read_batch(attempt);

@@ -4,6 +4,7 @@
  * advise, verify.
  */
 #include "cli/args.h"
+#include "cli/cost/query.h"
 #include "cli/settings.h"
 #include "cli/task.h"
 #include "cli/verb.h"
@@ -56,6 +57,7 @@ int cli_table_expire(struct cli *cli)
     if (reply_number(made, "following-snapshots") > 0)
         (void)fprintf(cli->out, "further tasks remove %" PRIu64 " more snapshots\n",
                       reply_number(made, "following-snapshots"));
+    cost_print_freed(cli, made, "freed-bytes");
     return CLI_OK;
 }
 
@@ -103,6 +105,7 @@ int cli_table_orphans(struct cli *cli)
                   cli->dry_run ? "would remove" : "removed", reply_number(made, "orphan-files"),
                   reply_number(made, "listed-files"), reply_number(made, "orphan-bytes"),
                   reply_number(made, "young-files"));
+    cost_print_freed(cli, made, "orphan-bytes");
     return CLI_OK;
 }
 
@@ -127,14 +130,6 @@ int cli_table_rewrite_manifests(struct cli *cli)
 
 /* --- advise --- */
 
-static struct str digits_of(struct cli *cli, const struct json *object, const char *key)
-{
-    struct buf text;
-    buf_init(&text, cli->arena, 64);
-    json_write(&text, json_get(object, key));
-    return buf_view(&text);
-}
-
 /* The benefit and the cost, where files are merged. */
 static struct str worth_of(struct cli *cli, const struct json *item)
 {
@@ -151,8 +146,9 @@ static struct str worth_of(struct cli *cli, const struct json *item)
                      reply_number(costs, "cpu-seconds"));
     if (scans == 0)
         return text;
-    return arena_printf(cli->arena, "%.*s: $%.*s, paid after %" PRIu64 " scans", STR_ARG(text),
-                        STR_ARG(digits_of(cli, costs, "dollars")), scans);
+    return arena_printf(
+        cli->arena, "%.*s: %s %.*s with the old files, paid after %" PRIu64 " scans", STR_ARG(text),
+        cost_money(cli, costs, "dollars").data, STR_ARG(reply_text(costs, "currency")), scans);
 }
 
 static int print_advice(struct cli *cli, const struct json *advice)

@@ -88,12 +88,16 @@ static int run_server(struct cli *cli, struct settings *settings, struct log *lo
     struct recorder *recorder = settings->server.recorder;
     struct server *server = NULL;
     struct diag diag = {.count = 0};
+    struct child_previewer previewer;
+    child_previewer_init(&previewer, settings, cli->env);
+    settings->server.previewer = settings->worker == SETTINGS_OFF ? NULL : &previewer.base;
     status opened = server_open(&settings->server, cli->env, log, &diag, &server);
     if (!is_ok(opened)) {
         recorder_end(recorder, "failed", str_from(diag_message(&diag, opened.code)));
         int exit_code = print_status(cli, opened, &diag, NULL);
         return exit_code == CLI_UNAVAILABLE ? exit_code : CLI_FAILURE;
     }
+    atomic_store(&previewer.server, server);
     recorder_set_serving(recorder);
     say_hello(cli, settings, server);
     notify_manager("READY=1");

@@ -7,6 +7,8 @@
 #include "cli/import/import.h"
 #include "cli/verb.h"
 
+#include <inttypes.h>
+
 static struct str number_text(struct cli *cli, const struct json *value)
 {
     int64_t number = 0;
@@ -449,6 +451,46 @@ int cli_table_register(struct cli *cli)
     if (exit_code == CLI_OK)
         exit_code =
             verb_send(&client, "POST", path, buf_view(&body), &name, NULL, "registered table");
+    client_close(&client);
+    return exit_code;
+}
+
+int cli_table_drop_ref(struct cli *cli)
+{
+    const char *ref = cli->args->words[1];
+    struct client client;
+    struct reply reply;
+    struct name name;
+    struct buf body;
+    int64_t snapshot = 0;
+    if (strcmp(ref, "main") == 0)
+        return print_problem(cli, CLI_USAGE, "the branch main is the table itself", NULL,
+                             "`tarn table drop` drops the table");
+    int exit_code = verb_begin(cli, true, &name, &client);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    struct str path = client_object_path(&client, &name, "tables");
+    exit_code =
+        client_need(&client, "GET", arena_printf(cli->arena, "%.*s?snapshots=refs", STR_ARG(path)),
+                    STR(""), &reply);
+    if (exit_code == CLI_OK &&
+        !json_as_i64(json_get(json_get(json_get(json_get(reply.json, "metadata"), "refs"), ref),
+                              "snapshot-id"),
+                     &snapshot))
+        exit_code = print_problem(cli, CLI_NOT_FOUND, "the table has no such branch or tag", NULL,
+                                  "`tarn table refs` lists them");
+    buf_init(&body, cli->arena, SIZE_MAX);
+    buf_printf(&body,
+               "{\"requirements\":[{\"type\":\"assert-ref-snapshot-id\",\"snapshot-id\":%" PRId64
+               ",\"ref\":",
+               snapshot);
+    json_write_string(&body, str_from(ref));
+    buf_str(&body, STR("}],\"updates\":[{\"action\":\"remove-snapshot-ref\",\"ref-name\":"));
+    json_write_string(&body, str_from(ref));
+    buf_str(&body, STR("}]}"));
+    if (exit_code == CLI_OK && print_confirm(cli, "drop the branch or tag", ref, &exit_code))
+        exit_code = verb_send(&client, "POST", path, buf_view(&body), &name, "tables",
+                              "dropped a branch or tag of");
     client_close(&client);
     return exit_code;
 }

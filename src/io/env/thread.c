@@ -4,13 +4,34 @@
  */
 #include "io/env/thread.h"
 
+#include <sys/resource.h>
 #include <time.h>
+
+static uint64_t time_of(clockid_t clock)
+{
+    struct timespec time = {0, 0};
+    (void)clock_gettime(clock, &time);
+    return (uint64_t)time.tv_sec * 1000000000 + (uint64_t)time.tv_nsec;
+}
 
 uint64_t thread_time_ns(void)
 {
-    struct timespec time = {0, 0};
-    (void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
-    return (uint64_t)time.tv_sec * 1000000000 + (uint64_t)time.tv_nsec;
+    return time_of(CLOCK_THREAD_CPUTIME_ID);
+}
+
+uint64_t thread_time_of_ns(pthread_t thread)
+{
+    clockid_t clock;
+    return pthread_getcpuclockid(thread, &clock) == 0 ? time_of(clock) : 0;
+}
+
+uint64_t thread_time_of_process_ns(void)
+{
+    struct rusage children = {.ru_maxrss = 0};
+    (void)getrusage(RUSAGE_CHILDREN, &children);
+    return time_of(CLOCK_PROCESS_CPUTIME_ID) +
+           (uint64_t)(children.ru_utime.tv_sec + children.ru_stime.tv_sec) * 1000000000 +
+           (uint64_t)(children.ru_utime.tv_usec + children.ru_stime.tv_usec) * 1000;
 }
 
 void thread_pause_ms(uint32_t ms)

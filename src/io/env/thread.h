@@ -9,6 +9,10 @@
 
 /* Processor time of the calling thread. */
 uint64_t thread_time_ns(void);
+/* The same of any thread that runs; 0: it is not known. */
+uint64_t thread_time_of_ns(pthread_t thread);
+/* The same of all threads, and of the child processes that have been waited for. */
+uint64_t thread_time_of_process_ns(void);
 /* May be called in a signal handler. */
 void thread_pause_ms(uint32_t ms);
 /* False: the thread still runs after that time, and is detached. */

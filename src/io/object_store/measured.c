@@ -6,6 +6,7 @@
 #include "io/env/env.h"
 #include "io/object_store/object.h"
 
+#include <stdatomic.h>
 #include <sys/stat.h>
 
 /* Indices of LABEL_STORE_OPERATION, LABEL_STORE_RESULT and LABEL_DIRECTION. */
@@ -91,6 +92,11 @@ static status end(struct measure *measure, status result)
     struct metric_labels labels = metric_labels(store->kind, measure->operation, result_of(result));
     uint64_t took_ns = now_ns() - measure->began_ns;
     metric_observe_ns(store->measures.metrics, METRIC_OBJSTORE_REQUEST_DURATION, labels, took_ns);
+    struct object_counts *counts = store->measures.counts;
+    if (counts != NULL && measure->operation != DELETE)
+        atomic_fetch_add(measure->operation == PUT || measure->operation == LIST ? &counts->writes
+                                                                                 : &counts->reads,
+                         1);
     if (span_is_recorded(&measure->span)) {
         end_span(measure, result, measure->began_ns + took_ns);
         span_exemplar(&measure->span.scope, METRIC_OBJSTORE_REQUEST_DURATION, labels, took_ns);

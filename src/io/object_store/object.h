@@ -26,10 +26,16 @@ struct object_text {
 };
 struct object_text object_text(struct str text);
 
+/* Classes of all providers by their price. An archive must be restored before it can be read. */
+enum object_tier { OBJECT_HOT, OBJECT_WARM, OBJECT_COLD, OBJECT_ARCHIVE };
+/* By the provider's name of a class. One that is not known is hot. */
+enum object_tier object_tier_named(struct str name);
+
 struct object_entry {
     struct str location;
     uint64_t bytes;
     uint64_t modified_ms; /* unix time */
+    enum object_tier tier;
 };
 struct object_page {
     struct object_entry *entries; /* in the arena, ordered by the bytes of their locations */

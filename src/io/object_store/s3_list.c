@@ -66,11 +66,15 @@ static status read_entry(const struct s3_store *store, struct xml *xml, bool is_
         depth += event == XML_OPEN ? 1 : event == XML_CLOSE ? -1 : 0;
         bool is_key = str_is(xml->name, "Key");
         bool is_time = str_is(xml->name, "LastModified");
-        if (event != XML_OPEN || depth != 2 || !(is_key || is_time || str_is(xml->name, "Size")))
+        bool is_class = str_is(xml->name, "StorageClass");
+        if (event != XML_OPEN || depth != 2 ||
+            !(is_key || is_time || is_class || str_is(xml->name, "Size")))
             continue;
         TRY(xml_text_of(xml, arena, diag, &text));
         depth--;
-        if (is_key)
+        if (is_class)
+            entry.tier = object_tier_named(text);
+        else if (is_key)
             entry.location =
                 location_of(store, is_encoded ? percent_decode_form(arena, text) : text, arena);
         else if (is_time ? !timefmt_read(text, &entry.modified_ms)

@@ -34,6 +34,7 @@ struct api {
     struct event_waits *waits;       /* readers of the change feed */
     struct vend *vend;               /* credentials for clients, cached */
     struct maintenance *maintenance; /* gets a note of each commit; may be NULL */
+    struct loads *loads;             /* for the meters */
     struct inboxes *inboxes;         /* for workers that find unneeded files */
     struct rebases *rebases;         /* appends that lost a race */
     struct event_waits *held;        /* commits to tables whose old files are being deleted */

@@ -74,8 +74,8 @@ static struct str name_of(struct str host)
     return name;
 }
 
-/* A person follows a link from a dashboard or a chat. The other site cannot read the page, and the
- * console changes nothing. */
+/* A person follows a link from a dashboard or a chat. The other site cannot read the page, and no
+ * link changes anything. */
 static bool is_link_to_console(const struct http_exchange *exchange)
 {
     return exchange->method == HTTP_METHOD_GET && str_starts(exchange->path, STR("/console/")) &&

@@ -22,6 +22,7 @@
 #include "server/api/server_internal.h"
 #include "server/background/delta/watch.h"
 #include "server/background/maintenance.h"
+#include "server/background/meter/meter.h"
 #include "server/background/removal/drop_queue.h"
 #include "server/background/scheduler.h"
 #include "server/background/webhook_sender.h"
@@ -295,7 +296,8 @@ static status on_forwarded(void *context, struct node *node, uint64_t from, uint
 {
     struct server *server = context;
     status result = {STATUS_NOT_LEADER};
-    if (sharing_answer(server->board, node, from, id, bytes))
+    if (sharing_answer(server->board, node, from, id, bytes) ||
+        loads_hear(server->loads, node, from, id, bytes))
         return OK;
     pthread_mutex_lock(&server->forwarding_lock);
     if (server->forwarding != NULL)
@@ -314,6 +316,7 @@ static status open_admin(struct server *server, struct diag *diag)
     metrics_on_write(server->metrics, admin_refresh, &server->api);
     name_node(server);
     TRY(debug_open(&server->admin, server->config, diag, &server->admin.debug));
+    server->admin.previewer = server->config->previewer;
     return console_open(&server->admin, api_handle, diag, &server->admin.console);
 }
 
@@ -359,7 +362,7 @@ static status open_keys(struct server *server, struct diag *diag)
 static status open_scheduler(struct server *server, struct diag *diag)
 {
     return scheduler_open(server->env, server->node, server->stores, &server->inboxes,
-                          &server->catalog, &server->api.checking.audit, server->log,
+                          server->loads, &server->catalog, &server->api.checking.audit, server->log,
                           server->metrics, diag, &server->scheduler);
 }
 
@@ -416,6 +419,10 @@ static status open_background(struct server *server, struct diag *diag)
                             server->metrics, diag, &server->webhook_sender));
     TRY(delta_watch_open(server->env, server->node, server->stores, &server->catalog, diag,
                          &server->delta_watch));
+    TRY(meter_open(&(struct meter_config){server->env, server->node, server->stores, server->loads,
+                                          &server->catalog, server->log,
+                                          server->config->meter_every_ms},
+                   diag, &server->meter));
     if (!server->config->maintenance_off)
         TRY(maintenance_open(server->env, server->node, &server->catalog, server->log, diag,
                              &server->maintenance));
@@ -425,6 +432,7 @@ static status open_background(struct server *server, struct diag *diag)
 static status fill_api(struct server *server, struct diag *diag)
 {
     server->api.board = server->board;
+    server->api.loads = server->loads;
     server->api.keys = &server->keys;
     server->api.inboxes = &server->inboxes;
     server->api.maintenance = server->maintenance;
@@ -467,6 +475,7 @@ static status open_parts(struct server *server, struct diag *diag)
                                  .events_max = config->events_max,
                                  .events_age_ms = config->events_age_ms};
     TRY(open_metrics(server, diag));
+    TRY(loads_create(diag, &server->loads));
     TRY(tracer_open(&(struct tracer_identity){"tarn", config->node_name}, server->log,
                     server->metrics, diag, &server->tracer));
     options.tracer = server->tracer;
@@ -689,6 +698,7 @@ void server_close(struct server *server)
     event_waits_close(server->api.waits);
     event_waits_close(server->api.held);
     rebases_close(server->api.rebases);
+    meter_close(server->meter);
     maintenance_close(server->maintenance);
     delta_watch_close(server->delta_watch);
     scheduler_close(server->scheduler);
@@ -709,6 +719,7 @@ void server_close(struct server *server)
     tls_context_close(server->tls);
     tracer_close(server->tracer);
     metrics_destroy(server->metrics);
+    loads_destroy(server->loads);
     sharing_deinit(&server->sharing);
     board_close(server->board);
     seal_keys_forget(&server->keys);

@@ -29,6 +29,7 @@ struct server_addresses {
 };
 
 struct log_sink;
+struct previewer;
 struct recorder;
 
 enum { SERVER_WAREHOUSES_MAX = 64 };
@@ -77,6 +78,7 @@ struct server_config {
     bool maintenance_off;         /* tables are maintained only on request */
     uint32_t leader_files_max;    /* a worker reads larger tables for their removals; 0: no limit */
     bool starts_worker;           /* if it is a single node */
+    uint64_t meter_every_ms;      /* 0: bytes are measured only by tasks */
     uint32_t purge_rate;          /* files of dropped tables deleted in a second; 0: no limit */
     const char *default_warehouse; /* one of `warehouses` */
     struct server_warehouse warehouses[SERVER_WAREHOUSES_MAX];
@@ -94,7 +96,8 @@ struct server_config {
     const char *allowed_hosts;
     /* NULL, or where to write {"api":"http://..","admin":"http://..","pid":N} when ready. */
     const char *address_file;
-    struct recorder *recorder; /* kept; NULL: nothing is recorded */
+    const struct previewer *previewer; /* kept; NULL: the console shows no rows */
+    struct recorder *recorder;         /* kept; NULL: nothing is recorded */
 };
 /* Defaults: 127.0.0.1:8181, 127.0.0.1:8182, warehouse "lake" in the data folder, publish sync. */
 void server_config_default(struct server_config *config);

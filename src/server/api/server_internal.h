@@ -29,6 +29,8 @@ struct server {
     struct drop_queue *drop_queue;
     struct scheduler *scheduler;
     struct maintenance *maintenance;
+    struct loads *loads;
+    struct meter *meter;
     struct delta_watch *delta_watch;
     struct pool *pool;
     struct body_cache *bodies;

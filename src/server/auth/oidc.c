@@ -383,6 +383,17 @@ struct str oidc_names(const struct oidc *oidc)
     return buf_view(&oidc->names);
 }
 
+const struct oidc_issuer *oidc__with_login(const struct oidc *oidc, struct str name,
+                                           struct env **out_env)
+{
+    *out_env = oidc->env;
+    for (size_t i = 0; i < oidc->setting.count; i++)
+        if (oidc->setting.issuers[i].client_id != NULL &&
+            str_is(name, oidc->setting.issuers[i].rules.name))
+            return &oidc->setting.issuers[i];
+    return NULL;
+}
+
 void oidc_write_logins(const struct oidc *oidc, struct json_writer *w)
 {
     jw_array(w);

@@ -31,6 +31,18 @@ void oidc_fetch_keys(struct oidc *oidc, struct str token, struct arena *arena);
  * UNAVAILABLE: the keys of its issuer could not be fetched. No message has the token. */
 status oidc_verify(struct oidc *oidc, struct str token, struct arena *arena, struct diag *diag,
                    struct oidc_identity *out);
+/* The login of a browser: RFC 6749, 4.1, with PKCE (RFC 7636). Both functions ask the provider, and
+ * block for some seconds at most. NOT_FOUND: no issuer of that name has a client-id. UNAVAILABLE. */
+struct oidc_code_flow {
+    struct str issuer;   /* its name */
+    struct str redirect; /* where the provider sends the browser back */
+    struct str verifier, state;
+};
+status oidc_code_begin(struct oidc *oidc, const struct oidc_code_flow *flow, struct arena *arena,
+                       struct diag *diag, struct str *out_url);
+/* UNAUTHENTICATED: the provider refuses the code. The token is not verified yet. */
+status oidc_code_redeem(struct oidc *oidc, const struct oidc_code_flow *flow, struct str code,
+                        struct arena *arena, struct diag *diag, struct str *out_token);
 /* The names of the issuers, with blanks between them. */
 struct str oidc_names(const struct oidc *oidc);
 /* Writes the array of GET access/login: the issuers that have a client-id. */

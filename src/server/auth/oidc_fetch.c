@@ -97,7 +97,8 @@ static status read_document(struct fetch *fetch, const char *url_or_file, struct
     return OK;
 }
 
-static status discover(struct fetch *fetch, struct diag *diag, const char **out_url)
+static status discover(struct fetch *fetch, const char *member, struct diag *diag,
+                       const char **out_url)
 {
     struct str issuer = str_from(fetch->issuer->url);
     struct str base = str_ends(issuer, STR("/")) ? str_slice(issuer, 0, issuer.size - 1) : issuer;
@@ -110,14 +111,14 @@ static status discover(struct fetch *fetch, struct diag *diag, const char **out_
         return FAIL(diag, NOMEM, "no memory for a URL");
     TRY(read_document(fetch, url, diag, &document));
     TRY(json_need_str(document, "issuer", url, diag, &named));
-    TRY(json_need_str(document, "jwks_uri", url, diag, &keys));
+    TRY(json_need_str(document, member, url, diag, &keys));
     if (!str_is(named, fetch->issuer->discovered_url))
         return FAIL(diag, INVALID,
                     "%s names the issuer '%.*s'; the setting must have the same text", url,
                     STR_ARG(str_cut(named, 200)));
     bool loses_tls = str_starts(issuer, STR("https:")) && !str_starts(keys, STR("https:"));
     if (!oidc__is_safe_url(keys) || loses_tls)
-        return FAIL(diag, INVALID, "the jwks_uri of %s is no https:// URL", url);
+        return FAIL(diag, INVALID, "the %s of %s is no https:// URL", member, url);
     *out_url = arena_copy(&fetch->arena, keys).data;
     return *out_url == NULL ? FAIL(diag, NOMEM, "no memory for a URL") : OK;
 }
@@ -131,10 +132,23 @@ status oidc__fetch(const struct oidc_issuer *issuer, struct env *env, struct tra
     status result;
     arena_init(&fetch.arena, allocator_heap(), FETCH_BYTES_MAX);
     if (place == NULL)
-        TRY_OUT(result, discover(&fetch, diag, &place));
+        TRY_OUT(result, discover(&fetch, "jwks_uri", diag, &place));
     TRY_OUT(result, read_document(&fetch, place, diag, &document));
     result = jwks_create(document, diag, out);
 out:
+    arena_deinit(&fetch.arena);
+    return result;
+}
+
+status oidc__endpoint(const struct oidc_issuer *issuer, struct env *env,
+                      struct transport *transport, const char *member, struct arena *arena,
+                      struct diag *diag, const char **out)
+{
+    struct fetch fetch = {.issuer = issuer, .env = env, .transport = transport};
+    arena_init(&fetch.arena, allocator_heap(), FETCH_BYTES_MAX);
+    status result = discover(&fetch, member, diag, out);
+    if (is_ok(result) && (*out = arena_copy(arena, str_from(*out)).data) == NULL)
+        result = FAIL(diag, NOMEM, "no memory for a URL");
     arena_deinit(&fetch.arena);
     return result;
 }

@@ -49,3 +49,11 @@ status oidc__transport_open(const struct oidc_issuer *issuer, struct diag *diag,
 /* Reads the issuer's keys from its file or its provider. It blocks. */
 status oidc__fetch(const struct oidc_issuer *issuer, struct env *env, struct transport *transport,
                    struct diag *diag, struct jwks **out);
+/* Reads a URL of the issuer's discovery document into the arena. It blocks. */
+status oidc__endpoint(const struct oidc_issuer *issuer, struct env *env,
+                      struct transport *transport, const char *member, struct arena *arena,
+                      struct diag *diag, const char **out);
+struct oidc;
+/* The issuer of that name if it has a client-id, else NULL. */
+const struct oidc_issuer *oidc__with_login(const struct oidc *oidc, struct str name,
+                                           struct env **out_env);

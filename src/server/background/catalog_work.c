@@ -17,14 +17,16 @@
 
 #include "base/property.h"
 #include "server/background/delta/tasks.h"
+#include "server/background/meter/meter.h"
 #include "server/background/removal/unused_specs.h"
 #include "state/catalog/delta/delta.h"
 #include "state/catalog/ident.h"
 #include "state/command/command.h"
+#include "state/usage/worth.h"
 
 #include <inttypes.h>
 
-enum { SNAPSHOTS_MAX = 1000, TABLES_MAX = 200, ORPHAN_SHARE_DEFAULT = 20 };
+enum { SNAPSHOTS_MAX = 1000, WEIGHED_MAX = 1 << 20, TABLES_MAX = 200, ORPHAN_SHARE_DEFAULT = 20 };
 static const uint64_t grace_ms_default = UINT64_C(24) * 3600 * 1000;
 static const uint64_t orphan_age_ms_default = UINT64_C(3) * 24 * 3600 * 1000;
 
@@ -75,9 +77,9 @@ static status expire_prepare(struct catalog_work *work, struct catalog_context *
     TRY(prepare(work, context, &is_table));
     if (!is_table)
         return OK;
-    TRY(catalog_expiry_find(context, work->warehouse, &work->ident, &rules, SNAPSHOTS_MAX,
-                            &work->expiry));
-    return work->expiry.spec_count > 0
+    TRY(catalog_expiry_find(context, work->warehouse, &work->ident, &rules,
+                            work->dry_run ? WEIGHED_MAX : SNAPSHOTS_MAX, &work->expiry));
+    return work->expiry.spec_count > 0 || work->dry_run
                ? catalog_table_place(context, work->warehouse, &work->ident, &work->place)
                : OK;
 }
@@ -86,7 +88,12 @@ static status expire_prepare(struct catalog_work *work, struct catalog_context *
 static status expire_act(struct catalog_work *work, struct diag *diag)
 {
     struct object_store *store;
-    (void)diag;
+    if (work->dry_run && work->expiry.snapshot_count > 0) {
+        status weighed = meter_weigh_expiry(work, diag, &work->freed_bytes);
+        if (!is_ok(weighed))
+            work->result = arena_copy(work->arena, str_from(diag_message(diag, weighed.code)));
+        diag_reset(diag);
+    }
     if (work->expiry.spec_count > 0 &&
         is_ok(stores_get(work->stores, &work->place.warehouse, NULL, &store)))
         unused_specs_check(&work->expiry, store, &work->place.warehouse);
@@ -110,6 +117,50 @@ static status make_task_per_table(const struct catalog_work *work, struct jobs_c
     return OK;
 }
 
+/* What a month of these bytes costs. The meter knows their classes. */
+static status write_saving(const struct catalog_work *work, struct catalog_context *context,
+                           enum usage_holder holder, uint64_t bytes, struct json_writer *w)
+{
+    const struct catalog_table_place *place = &work->place;
+    struct usage_meter meter;
+    struct prices prices;
+    TRY(prices_get(context, &prices));
+    TRY(usage_meter_get(
+        context, (struct usage_resource){place->warehouse.id, place->table.object_id}, &meter));
+    prices_write_money(w, "saved-a-month",
+                       worth_of_part(prices_of_store(&prices, place->warehouse.location),
+                                     &meter.numbers.bytes, holder, bytes));
+    jw_key(w, "currency");
+    jw_str(w, prices.currency);
+    return OK;
+}
+
+static status write_freed(const struct catalog_work *work, struct catalog_context *context,
+                          struct json_writer *w)
+{
+    if (work->result.size > 0) {
+        jw_key(w, "bytes-unknown");
+        jw_str(w, str_is_utf8(work->result) ? work->result : STR("a manifest cannot be read"));
+        return OK;
+    }
+    jw_key(w, "freed-bytes");
+    jw_u64(w, work->freed_bytes);
+    return write_saving(work, context, HOLDER_HISTORY, work->freed_bytes, w);
+}
+
+struct number {
+    const char *name;
+    uint64_t value;
+};
+
+static void write_numbers(struct json_writer *w, const struct number *numbers, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        jw_key(w, numbers[i].name);
+        jw_u64(w, numbers[i].value);
+    }
+}
+
 static status expire_change(struct catalog_work *work, struct catalog_context *context,
                             struct jobs_context *jobs, struct buf *out)
 {
@@ -123,13 +174,20 @@ static status expire_change(struct catalog_work *work, struct catalog_context *c
     uint64_t following = work->dry_run ? 0 : expiry->more;
     if (following > 0)
         TRY(jobs_again(jobs, work->task->id, work->task->fence));
-    buf_printf(out,
-               "{\"removed-snapshots\":%" PRIu64 ",\"following-snapshots\":%" PRIu64
-               ",\"removed-refs\":%zu,\"kept-snapshots\":%" PRIu64
-               ",\"removed-schemas\":%zu,\"removed-specs\":%zu}",
-               expiry->snapshot_count + expiry->more - following, following, expiry->ref_count,
-               expiry->kept, expiry->schema_count,
-               expiry->has_checked_specs ? expiry->spec_count : 0);
+    const struct number numbers[] = {
+        {"removed-snapshots", expiry->snapshot_count + expiry->more - following},
+        {"following-snapshots", following},
+        {"removed-refs", expiry->ref_count},
+        {"kept-snapshots", expiry->kept},
+        {"removed-schemas", expiry->schema_count},
+        {"removed-specs", expiry->has_checked_specs ? expiry->spec_count : 0}};
+    struct json_writer w;
+    json_writer_init(&w, out);
+    jw_object(&w);
+    write_numbers(&w, numbers, COUNTOF(numbers));
+    if (work->dry_run)
+        TRY(write_freed(work, context, &w));
+    jw_end(&w);
     return OK;
 }
 
@@ -177,23 +235,21 @@ static status orphans_change(struct catalog_work *work, struct catalog_context *
 {
     const struct orphan_report *report = &work->report;
     struct json_writer w;
-    (void)context;
     if (work->tables != NULL)
         return make_task_per_table(work, jobs, out);
     json_writer_init(&w, out);
     jw_object(&w);
-    const struct {
-        const char *name;
-        uint64_t number;
-    } numbers[] = {{"listed-files", report->listed},
-                   {"young-files", report->young},
-                   {"orphan-files", report->orphans},
-                   {"orphan-bytes", report->bytes},
-                   {"removed-files", report->removed}};
-    for (size_t i = 0; i < COUNTOF(numbers); i++) {
-        jw_key(&w, numbers[i].name);
-        jw_u64(&w, numbers[i].number);
-    }
+    const struct number numbers[] = {{"listed-files", report->listed},
+                                     {"young-files", report->young},
+                                     {"orphan-files", report->orphans},
+                                     {"orphan-bytes", report->bytes},
+                                     {"removed-files", report->removed}};
+    write_numbers(&w, numbers, COUNTOF(numbers));
+    if (work->dry_run)
+        TRY(write_saving(work, context, HOLDER_ORPHANS, report->bytes, &w));
+    else if (report->removed > 0)
+        TRY(usage_ask_for_listing(context, (struct usage_resource){work->place.warehouse.id,
+                                                                   work->place.table.object_id}));
     jw_key(&w, "examples");
     jw_array(&w);
     for (size_t i = 0; i < report->example_count; i++) {
@@ -214,9 +270,9 @@ static const struct catalog_work_kind orphans_kind = {"remove-orphans", orphans_
 
 const struct catalog_work_kind *catalog_work_find(struct str name)
 {
-    static const struct catalog_work_kind *const kinds[] = {&expire_kind,       &orphans_kind,
-                                                            &delta_follow_kind, &delta_tidy_kind,
-                                                            &hudi_follow_kind,  &hudi_adopt_kind};
+    static const struct catalog_work_kind *const kinds[] = {
+        &expire_kind,      &orphans_kind,    &delta_follow_kind, &delta_tidy_kind,
+        &hudi_follow_kind, &hudi_adopt_kind, &meter_task_kind};
 
     for (size_t i = 0; i < COUNTOF(kinds); i++)
         if (str_is(name, kinds[i]->name))

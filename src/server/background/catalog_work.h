@@ -13,6 +13,8 @@
 #include "state/catalog/administration.h"
 #include "state/jobs/jobs.h"
 
+struct loads;
+
 struct catalog_work {
     const struct jobs_task *task;
     const struct json *input;
@@ -27,12 +29,15 @@ struct catalog_work {
     struct env *env;
     struct purge_host *host;
     struct stores *stores;
+    struct loads *loads;
     struct catalog_table_place place;
     bool has_delta_writers;
     struct orphan_rules rules;
     struct policy_queue queue;
     struct orphan_report report;
     struct str after;         /* where the next part of the warehouse begins; empty: at the end */
+    uint64_t freed_bytes;     /* by the dry run of an expiry */
+    struct str result;        /* made by `act`; of an expiry: why its bytes are not known */
     struct delta_task *delta; /* delta/tasks.c */
 };
 

@@ -18,6 +18,7 @@
 #include "io/env/background.h"
 #include "replica/node/proposal.h"
 #include "server/background/catalog_work.h"
+#include "server/background/compaction_worth.h"
 #include "state/catalog/administration.h"
 #include "state/catalog/ident.h"
 #include "state/jobs/names.h"
@@ -147,7 +148,8 @@ static status read_outcome(struct catalog_context *context, uint64_t id,
 status maintenance_find(struct catalog_context *context, struct str warehouse,
                         const struct catalog_ident *ident, struct maintenance_needs *out)
 {
-    return catalog_maintenance_find(context, warehouse, ident, read_outcome, out);
+    TRY(catalog_maintenance_find(context, warehouse, ident, read_outcome, out));
+    return compaction_hold_back(context, warehouse, out);
 }
 
 static status submit(struct visit *visit, enum maintenance_kind kind, struct jobs_context *jobs)

@@ -14,7 +14,7 @@ status maintenance_open(struct env *env, struct node *node, const struct catalog
                         struct log *log, struct diag *diag, struct maintenance **out);
 /* NULL is fine. */
 void maintenance_close(struct maintenance *maintenance);
-/* catalog_maintenance_find, with the tasks of the context's view. */
+/* catalog_maintenance_find, with the tasks and the meters of the context's view. */
 status maintenance_find(struct catalog_context *context, struct str warehouse,
                         const struct catalog_ident *ident, struct maintenance_needs *out);
 /* The queue for tasks of a built-in kind; NULL: there is no such kind. */

@@ -167,9 +167,10 @@ static void *time_main(void *argument)
 }
 
 status scheduler_open(struct env *env, struct node *node, struct stores *stores,
-                      struct inboxes *inboxes, const struct catalog_options *options,
-                      const struct audit_options *audit, struct log *log, struct metrics *metrics,
-                      struct diag *diag, struct scheduler **out)
+                      struct inboxes *inboxes, struct loads *loads,
+                      const struct catalog_options *options, const struct audit_options *audit,
+                      struct log *log, struct metrics *metrics, struct diag *diag,
+                      struct scheduler **out)
 {
     struct scheduler *scheduler = mem_zalloc(sizeof(*scheduler));
     if (scheduler == NULL)
@@ -178,6 +179,7 @@ status scheduler_open(struct env *env, struct node *node, struct stores *stores,
     scheduler->node = node;
     scheduler->stores = stores;
     scheduler->inboxes = inboxes;
+    scheduler->loads = loads;
     scheduler->options = options;
     scheduler->audit = audit;
     scheduler->log = log;

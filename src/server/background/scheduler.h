@@ -10,10 +10,12 @@
 #include "state/catalog/catalog.h"
 
 struct inboxes;
+struct loads;
 struct scheduler;
 /* Starts the threads. The arguments must stay valid until scheduler_close. */
 status scheduler_open(struct env *env, struct node *node, struct stores *stores,
-                      struct inboxes *inboxes, const struct catalog_options *options,
-                      const struct audit_options *audit, struct log *log, struct metrics *metrics,
-                      struct diag *diag, struct scheduler **out);
+                      struct inboxes *inboxes, struct loads *loads,
+                      const struct catalog_options *options, const struct audit_options *audit,
+                      struct log *log, struct metrics *metrics, struct diag *diag,
+                      struct scheduler **out);
 void scheduler_close(struct scheduler *scheduler);

@@ -44,6 +44,7 @@ struct scheduler {
     struct node *node;
     struct stores *stores;
     struct inboxes *inboxes;
+    struct loads *loads;
     const struct catalog_options *options;
     const struct audit_options *audit;
     struct log *log;

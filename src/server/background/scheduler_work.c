@@ -5,6 +5,7 @@
  * Its first lane does one task after another. The next lane takes tasks only while those before it
  * have long ones. So short tasks keep their order, and do not wait for the search in a large table.
  */
+#include "io/env/thread.h"
 #include "server/background/removal/delete_batch.h"
 #include "server/background/scheduler_internal.h"
 #include "state/command/owned.h"
@@ -117,7 +118,9 @@ static status work_off(struct scheduler_lane *lane, const struct jobs_task *task
                                 .arena = arena,
                                 .env = scheduler->env,
                                 .host = &lane->host,
-                                .stores = scheduler->stores};
+                                .stores = scheduler->stores,
+                                .loads = scheduler->loads};
+    uint64_t begun_cpu_ns = thread_time_ns();
     struct entry entry = {.fence = {.task = task->id, .fence = task->fence, .ends = true},
                           .work = &work,
                           .kind = catalog_work_find(task->work.kind),
@@ -136,6 +139,7 @@ static status work_off(struct scheduler_lane *lane, const struct jobs_task *task
     if (entry.failure.code == STATUS_FENCED) /* it was cancelled or stopped meanwhile */
         return OK;
     if (is_ok(entry.failure)) {
+        entry.fence.usage.cpu_ms = (thread_time_ns() - begun_cpu_ns) / 1000000;
         status result = scheduler__propose(scheduler, &change_and_end, &entry, arena, diag);
         if (status_class_of(result.code) == CLASS_INVALID) /* else it would be tried for ever */
             entry.failure = result;

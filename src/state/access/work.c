@@ -26,7 +26,8 @@ enum { SCRATCH_BYTES = 16 << 20 };
 bool access_work_is_builtin(struct str kind)
 {
     bool is_builtin = str_is(kind, CATALOG_DELTA_FOLLOW) || str_is(kind, CATALOG_DELTA_TIDY) ||
-                      str_is(kind, CATALOG_HUDI_FOLLOW) || str_is(kind, CATALOG_HUDI_ADOPT);
+                      str_is(kind, CATALOG_HUDI_FOLLOW) || str_is(kind, CATALOG_HUDI_ADOPT) ||
+                      str_is(kind, JOBS_MEASURE);
 #define WORKER_KIND(name, function) is_builtin |= str_is(kind, name);
 #include "state/jobs/worker_kinds.def"
 #undef WORKER_KIND

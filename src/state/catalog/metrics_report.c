@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * metrics_report.c - measurements that a client has made during a scan or a commit. They are
- * checked here and logged by the caller. They are not stored.
+ * checked here. The caller adds those of scans to the meters.
  *
  * A report of an unknown type is accepted, and its members are not checked. Java's parser reads
  * such a type as UNKNOWN, so newer clients may send new ones. A lost measurement must not fail
@@ -61,5 +61,7 @@ OPERATION(operation__table_metrics)
                           COUNTOF(commit_members)));
     TRY(names__object_find(context, warehouse, &request->ident, CATALOG_OBJECT_TABLE, &place, &id));
     out->http = 204;
+    out->warehouse = warehouse->id;
+    out->object_id = id;
     return OK;
 }

@@ -5,8 +5,8 @@
  * The position in the list is "<namespace id>/<name>". Ids never change and are never used twice.
  * So a list that is continued later misses no table that existed all the time.
  */
-#include "state/catalog/administration.h"
 #include "state/catalog/names.h"
+#include "state/catalog/removal/holdings.h"
 
 #include <inttypes.h>
 
@@ -15,6 +15,7 @@ enum { ROW_ARENA_BYTES = 1 << 20 };
 struct walk {
     struct catalog_context *context;
     uint32_t warehouse;
+    enum key_kind names;
     uint64_t namespace_id; /* whose levels these are; 0: none yet */
     const struct str *levels;
     size_t level_count;
@@ -53,13 +54,14 @@ static status read_levels(struct walk *walk, uint64_t namespace_id)
 }
 
 static status take_row(struct walk *walk, struct str key, struct str value,
-                       struct catalog_ident *out)
+                       struct catalog_ident *out, uint64_t *out_id)
 {
     const struct json *row = NULL;
     uint64_t namespace_id = key_read_u64(key, KEY_IN_SIZE);
     if (namespace_id != walk->namespace_id)
         TRY(read_levels(walk, namespace_id));
     TRY(rows__parse(walk->context, value, &row));
+    TRY(rows__u64(walk->context, row, "id", out_id));
     out->levels = walk->levels;
     out->level_count = walk->level_count;
     return rows__str(walk->context, row, "name", &out->name);
@@ -69,48 +71,49 @@ static status first_key(struct walk *walk, struct str after, struct key *out)
 {
     ptrdiff_t slash = str_find(after, '/');
     uint64_t namespace_id = 0;
-    *out = key_in(walk->warehouse, KEY_TABLE_NAME);
+    *out = key_in(walk->warehouse, walk->names);
     if (after.size == 0)
         return OK;
     if (slash < 0 || !str_to_u64(str_slice(after, 0, (size_t)slash), &namespace_id))
         return FAIL(walk->context->diag, INVALID, "\"%.*s\" is no place in a list of tables",
                     STR_ARG(after));
-    *out = key_child(walk->warehouse, KEY_TABLE_NAME, namespace_id,
+    *out = key_child(walk->warehouse, walk->names, namespace_id,
                      str_from_pos(after, (size_t)slash + 1));
     key_byte(out, 0); /* directly after it */
     return OK;
 }
 
 static status take_rows(struct walk *walk, struct kv_cursor *cursor, size_t max,
-                        struct catalog_ident *tables, size_t *out_count)
+                        struct catalog_named *tables, size_t *out_count)
 {
     struct str key;
     struct str value;
     bool found = true;
     for (*out_count = 0; *out_count < max; (*out_count)++) {
+        struct catalog_named *table = &tables[*out_count];
         TRY(kv_next(cursor, walk->context->diag, &key, &value, &found));
         if (!found)
             break;
-        TRY(take_row(walk, key, value, &tables[*out_count]));
+        TRY(take_row(walk, key, value, &table->ident, &table->id));
+        table->place = arena_printf(walk->context->arena, "%" PRIu64 "/%.*s", walk->namespace_id,
+                                    STR_ARG(table->ident.name));
+        if (table->place.data == NULL)
+            return FAIL(walk->context->diag, NOMEM, "could not list tables: no memory");
     }
     return OK;
 }
 
-status catalog_tables_walk(struct catalog_context *context, struct str warehouse, struct str after,
-                           size_t max, struct catalog_ident **out, size_t *out_count,
-                           struct str *out_after)
+status catalog_named_after(struct catalog_context *context, uint32_t warehouse, bool of_hive,
+                           struct str after, size_t max, struct catalog_named **out,
+                           size_t *out_count)
 {
-    struct catalog_warehouse found;
-    struct walk walk = {.context = context};
+    struct walk walk = {context, warehouse, of_hive ? KEY_HIVE_NAME : KEY_TABLE_NAME};
+    struct key prefix = key_in(warehouse, walk.names);
     struct kv_cursor *cursor;
     struct key from;
     struct str end;
     ASSERT(max > 0);
-    TRY(catalog_warehouse_get(context->view, context->arena, warehouse, context->options,
-                              context->diag, &found));
-    walk.warehouse = found.id;
-    struct key prefix = key_in(found.id, KEY_TABLE_NAME);
-    *out = ARENA_ARRAY(context->arena, struct catalog_ident, max + 1);
+    *out = ARENA_ARRAY(context->arena, struct catalog_named, max);
     if (*out == NULL)
         return FAIL(context->diag, NOMEM, "could not list tables: memory budget exhausted");
     TRY(first_key(&walk, after, &from));
@@ -118,13 +121,25 @@ status catalog_tables_walk(struct catalog_context *context, struct str warehouse
     TRY(kv_scan(context->view, context->arena, key_str(&from), end, context->diag, &cursor));
     status result = take_rows(&walk, cursor, max, *out, out_count);
     kv_close(cursor);
-    TRY(result);
-    *out_after = (struct str){"", 0};
-    if (*out_count == max)
-        *out_after = arena_printf(context->arena, "%" PRIu64 "/%.*s", walk.namespace_id,
-                                  STR_ARG((*out)[max - 1].name));
-    return out_after->data == NULL ? FAIL(context->diag, NOMEM, "could not list tables: no memory")
-                                   : OK;
+    return result;
+}
+
+status catalog_tables_walk(struct catalog_context *context, struct str warehouse, struct str after,
+                           size_t max, struct catalog_ident **out, size_t *out_count,
+                           struct str *out_after)
+{
+    struct catalog_warehouse found;
+    struct catalog_named *named;
+    TRY(catalog_warehouse_get(context->view, context->arena, warehouse, context->options,
+                              context->diag, &found));
+    TRY(catalog_named_after(context, found.id, false, after, max, &named, out_count));
+    *out = ARENA_ARRAY(context->arena, struct catalog_ident, *out_count + 1);
+    if (*out == NULL)
+        return FAIL(context->diag, NOMEM, "could not list tables: memory budget exhausted");
+    for (size_t i = 0; i < *out_count; i++)
+        (*out)[i] = named[i].ident;
+    *out_after = *out_count == max ? named[max - 1].place : STR("");
+    return OK;
 }
 
 /* --- the name of one table --- */
@@ -173,7 +188,7 @@ status catalog_table_name(struct catalog_context *context,
     TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
     status result = find_row(&walk, cursor, table, &key, &value, out_found);
     if (is_ok(result) && *out_found)
-        result = take_row(&walk, key, value, ident);
+        result = take_row(&walk, key, value, ident, &id);
     kv_close(cursor);
     *out_namespace = walk.namespace_id;
     return result;

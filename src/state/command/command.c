@@ -8,6 +8,7 @@
 #include "state/catalog/maintenance/maintenance_rules.h"
 #include "state/command/owned.h"
 #include "state/jobs/names.h"
+#include "state/usage/charge.h"
 
 #include <inttypes.h>
 
@@ -275,6 +276,9 @@ status command_evaluate(struct command *command, const struct command_entry *ent
         result = apply(command, &context);
     if (is_ok(result) && !command->is_replay)
         result = keep_fence(&command->fence, &context.jobs);
+    if (is_ok(result) && !command->is_replay && command->fence.task != 0)
+        charge_task(&context.catalog, &context.jobs, command->fence.task, context.pipeline,
+                    command->fence.usage);
     if (is_ok(result)) {
         tell_all_jobs(command, &context);
         ask_for_checkpoints(command, &context.jobs);

@@ -13,7 +13,7 @@
  *     Under the fence of a pipeline's task, a commit also moves the pipeline's offsets.
  *  3. The fence of the command's lock is checked, also if the operation has failed.
  *  4. The fence of the command's task is checked. If this is the task's last command, the task
- *     is ended.
+ *     is ended. What it has used goes to the meters.
  *  5. Jobs that wait for changes of tables get their tasks, and so do Delta logs that have grown.
  *  6. The change gets its audit record.
  *
@@ -55,8 +55,9 @@ struct command_operation {
 struct command_fence {
     uint64_t task; /* 0: none */
     uint64_t fence;
-    bool ends;         /* the task ends with this command */
-    struct str result; /* of the task that ends, a JSON value; empty: none */
+    bool ends;               /* the task ends with this command */
+    struct str result;       /* of the task that ends, a JSON value; empty: none */
+    struct jobs_usage usage; /* of the task, since its last report */
 };
 
 struct command {

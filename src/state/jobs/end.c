@@ -95,6 +95,14 @@ status jobs_complete(struct jobs_context *context, uint64_t id, uint64_t fence, 
     return trigger__again(context, &task);
 }
 
+status jobs_add_usage(struct jobs_context *context, struct jobs_task *task, struct jobs_usage usage)
+{
+    task->usage.cpu_ms += usage.cpu_ms;
+    task->usage.reads += usage.reads;
+    task->usage.writes += usage.writes;
+    return rows__task_put(context, task);
+}
+
 status jobs_again(struct jobs_context *context, uint64_t id, uint64_t fence)
 {
     struct jobs_task task;

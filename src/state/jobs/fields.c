@@ -211,6 +211,9 @@ static const struct field task_fields[] = {
     FIELD(struct jobs_task, "error", FIELD_TEXT, error, KEPT),
     FIELD(struct jobs_task, "error-class", FIELD_TEXT, error_class, KEPT),
     FIELD(struct jobs_task, "failures", FIELD_JSON, failures, KEPT),
+    FIELD(struct jobs_task, "cpu-ms", FIELD_U64, usage.cpu_ms, KEPT),
+    FIELD(struct jobs_task, "store-reads", FIELD_U64, usage.reads, KEPT),
+    FIELD(struct jobs_task, "store-writes", FIELD_U64, usage.writes, KEPT),
     FIELD(struct jobs_task, "traceparent", FIELD_TEXT, traceparent, KEPT)};
 const struct fields fields__task = {task_fields, COUNTOF(task_fields), "the task",
                                     .json_size_max = JOBS_INPUT_MAX};

@@ -24,6 +24,8 @@
 #define JOBS_STREAMS_QUEUE "streams"
 /* The kind of task in which a worker reads a large table for the leader. */
 #define JOBS_FIND_UNNEEDED "find-unneeded-files"
+/* The kind of task, in the queue "catalog", that counts the bytes of tables now. */
+#define JOBS_MEASURE "measure-bytes"
 
 enum {
     JOBS_NAME_MAX = NAME_RULE_BYTES_MAX, /* bytes of any name here */
@@ -116,6 +118,13 @@ struct jobs_work {
     struct jobs_owner owner;
 };
 
+/* What work has used: processor time, and requests to object stores. */
+struct jobs_usage {
+    uint64_t cpu_ms;
+    uint64_t reads;
+    uint64_t writes; /* and listings, which cost as much */
+};
+
 struct jobs_task {
     uint64_t id;
     struct str definition; /* empty: none */
@@ -140,8 +149,9 @@ struct jobs_task {
     struct str result;   /* JSON */
     struct str error;
     struct str error_class;
-    struct str failures;    /* JSON: the last failed attempts, with their workers */
-    struct str traceparent; /* of the request that made it, if that was sampled */
+    struct str failures;     /* JSON: the last failed attempts, with their workers */
+    struct str traceparent;  /* of the request that made it, if that was sampled */
+    struct jobs_usage usage; /* of all attempts, as far as they have reported it */
 };
 
 enum jobs_overlap { JOBS_FORBID, JOBS_QUEUE, JOBS_REPLACE };
@@ -315,6 +325,9 @@ status jobs_progress(struct jobs_context *context, uint64_t task, uint64_t fence
                      struct str progress);
 status jobs_complete(struct jobs_context *context, uint64_t task, uint64_t fence,
                      struct str result);
+/* Adds to what a task has used. It checks no fence. */
+status jobs_add_usage(struct jobs_context *context, struct jobs_task *task,
+                      struct jobs_usage usage);
 /* The work will not be complete with this task: when it has ended, another task with the same work
  * and unique name is made. */
 status jobs_again(struct jobs_context *context, uint64_t task, uint64_t fence);

@@ -11,7 +11,7 @@
  *
  *   M <text>                              facts of the cluster: "cluster-id", "next-warehouse-id",
  *                                         "gone-warehouse/<id>" until its rows are deleted,
- *                                         "version" (cluster_version.h)
+ *                                         "version" (cluster_version.h), "prices" (state/usage/)
  *   W <name>                              warehouse: JSON {id, name, location, publish, properties}
  *   C <wh:u32> z <text>                   counters of a warehouse: "next-id", "objects"
  *   C <wh:u32> n <parent:u64> <name>      namespace below parent (0 = root): JSON {id, name,
@@ -45,6 +45,8 @@
  *   C <wh:u32> O <pipeline:u64> <topic text> <partition:u32>   the offset of a partition
  *   C <wh:u32> I <pipeline:u64> <table>   its last snapshot in a table
  *   C <wh:u32> U <pipeline:u64> <number:u64>   what undoes one of its last commits
+ *   C <wh:u32> M <resource:u64>           its meter (state/usage/); warehouse 0 is the cluster
+ *   C <wh:u32> G <resource:u64> <day:u32>   its sums of one day
  *   C <wh:u32> i <uuid:16>                idempotency record
  *   C <wh:u32> e <expiry_ms:u64> <uuid:16>  idempotency records by expiry
  *   C <wh:u32> a <id:u64> <subject>       grants on a namespace, table or view (id 0: on the
@@ -164,6 +166,8 @@ enum key_kind {
     KEY_AUTHOR = 'o',
     KEY_DELTA_UUID = 'u',
     KEY_DELTA_FOLLOWED = 'F',
+    KEY_METER = 'M',
+    KEY_METER_DAY = 'G',
     KEY_EVENT = 'f',
     KEY_IDEMPOTENCY = 'i',
     KEY_IDEMPOTENCY_EXPIRY = 'e'

@@ -1,6 +1,6 @@
 iceberg_lib = static_library('iceberg',
   'append_check.c',
-  'append_list.c', 'cost.c', 'data_file.c', 'manifest.c', 'manifest_entries.c', 'manifest_spec.c',
+  'append_list.c', 'data_file.c', 'manifest.c', 'manifest_entries.c', 'manifest_spec.c',
   'manifest_write.c', 'moved_deletes.c', 'new_file.c', 'partition_stats.c', 'positions.c',
   'positions_format.c', 'puffin.c', 'replace.c', 'rewrite_manifests.c', 'snapshot_write.c',
   'stored_names.c', 'table.c', 'theta.c', 'time_text.c', 'transform.c', 'value.c',

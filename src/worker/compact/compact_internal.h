@@ -85,6 +85,7 @@ struct compact_job {
     /* For statistics: the snapshot leaves out the files that this snapshot has added, and has only
      * the deletes of the others. May be NULL. */
     bool (*leaves_out)(const struct compact_job *job, int64_t snapshot_id);
+    size_t files_max; /* for a sample: the snapshot has only so many data files; 0: all */
     struct compact_cache cache;
     atomic_uint_fast64_t files_named;
     uint32_t fetchers; /* files of a group that are read side by side */

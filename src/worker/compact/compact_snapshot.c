@@ -188,13 +188,15 @@ static status read_files(struct reader *reader, const struct compact_job *job, s
     const struct compact_view *view = &job->view;
     struct table_scan *scan = &reader->out->scan;
     TRY(table_scan_add_all(scan, view->lines, view->line_count));
-    if (job->leaves_out == NULL) /* also those that apply to nothing any more */
+    bool is_all =
+        job->leaves_out == NULL && (job->files_max == 0 || scan->options.keeps_all_deletes);
+    if (is_all) /* also those that apply to nothing any more */
         TRY(table_scan_read_deletes(scan));
     for (;;) {
         struct scan_file file;
         bool found;
         TRY(table_scan_next(scan, &file, &found));
-        if (!found)
+        if (!found || (job->files_max > 0 && reader->out->file_count == job->files_max))
             return OK;
         if (job->leaves_out == NULL || !job->leaves_out(job, file.entry.snapshot_id))
             TRY(take_data(reader, &file, diag));

@@ -144,7 +144,6 @@ static void only_what_pays_moves(void **state)
 {
     struct arena arena;
     struct tiers tiers;
-    const struct tier_class *classes = tier_classes(STORAGE_S3);
     struct avro_datum day = {.kind = AVRO_DATUM_I64};
     struct data_file file = {.spec_id = 2, .partition = &day, .partition_count = 1};
     (void)state;
@@ -158,11 +157,7 @@ static void only_what_pays_moves(void **state)
     assert_int_equal(tiers_of(&tiers, &file, 31 * day_ms), TIER_WARM);
     assert_int_equal(tiers_of(&tiers, &file, 91 * day_ms), TIER_COLD);
     assert_int_equal(tiers_of(&tiers, &file, 0), TIER_HOT);
-    const uint64_t gigabyte = 1 << 30;
-    assert_int_equal(tier_saving(&classes[0], &classes[TIER_COLD], gigabyte, UINT64_MAX), 19000000);
-    assert_int_equal(tier_saving(&classes[0], &classes[TIER_COLD], gigabyte, 89), 0);
-    assert_int_equal(tier_saving(&classes[0], &classes[TIER_COLD], 100 << 10, UINT64_MAX), 0);
-    assert_null(tier_classes(STORAGE_FILE));
+    assert_null(tier_names(STORAGE_FILE));
     arena_deinit(&arena);
 }
 

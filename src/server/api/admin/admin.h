@@ -22,6 +22,7 @@ struct admin {
     atomic_bool *started;
     atomic_bool *draining;
     struct console *console;
+    const struct previewer *previewer; /* may be NULL */
     struct debug *debug;
 };
 

@@ -26,6 +26,11 @@ static int length_of(const struct chart *chart, int64_t value, int size)
     return value <= 0 ? 0 : 1 + scaled((double)value, (double)most, size - 1);
 }
 
+static struct words words_for(const struct chart *chart, int64_t value)
+{
+    return chart->is_of_bytes ? words_of_bytes(value) : words_of_count(value);
+}
+
 static void begin(struct buf *out, const struct chart *chart, size_t height)
 {
     html(out, "<figure><figcaption>%s</figcaption>", chart->title);
@@ -35,7 +40,7 @@ static void begin(struct buf *out, const struct chart *chart, size_t height)
         html(out, " By %s.", chart->axis);
     for (size_t i = 0; i < chart->count; i++)
         html(out, " %.*s: %s.", STR_ARG(chart->bars[i].label),
-             words_of_count(chart->bars[i].value).text);
+             words_for(chart, chart->bars[i].value).text);
     html(out, "\">");
 }
 
@@ -92,7 +97,7 @@ void chart_bars(struct buf *out, const struct chart *chart)
         html(out, "<text class=\"value\" y=\"%zu\">%.*s%s</text>", y, STR_ARG(label),
              label.size < bar->label.size ? "…" : "");
         html(out, "<text class=\"right value\" x=\"100%%\" y=\"%zu\">%s</text>", y,
-             words_of_count(bar->value).text);
+             words_for(chart, bar->value).text);
         html(out, "<rect class=\"track\" width=\"100%%\" y=\"%zu\" height=\"10\" rx=\"3\"/>",
              y + 6);
         html(out, "<rect class=\"%s\" width=\"%d%%\" y=\"%zu\" height=\"10\" rx=\"3\"/>",

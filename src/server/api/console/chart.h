@@ -18,6 +18,7 @@ struct chart {
     const char *axis;   /* what the labels of columns mean */
     const struct chart_bar *bars;
     size_t count;
+    bool is_of_bytes;
 };
 /* A histogram: a few short labels. */
 void chart_columns(struct buf *out, const struct chart *chart);

@@ -6,12 +6,14 @@
  * 2. If the node knows a leader, the visit waits a moment for a state with all earlier writes.
  * 3. A thread of the console finds the visitor, writes the page and answers.
  *
- * Pages that wait for the store of a warehouse get only one of these threads (io/net/pool.h).
+ * Pages that wait for the store of a warehouse, or for an identity provider, get only one of these
+ * threads (io/net/pool.h).
  */
 #include "server/api/console/console.h"
 
 #include "server/api/admin/cluster.h"
 #include "server/api/authenticate.h"
+#include "server/api/console/actions.h"
 #include "server/api/console/login.h"
 #include "server/api/console/pages.h"
 #include "server/api/console/style.h"
@@ -42,7 +44,8 @@ enum {
     NEEDS_NAME = 1 << 1,
     NEEDS_NAMESPACE = 1 << 2 | NEEDS_WAREHOUSE | NEEDS_NAME,
     NEEDS_OBJECT = 1 << 3 | NEEDS_NAMESPACE,
-    READS_STORE = 1 << 4
+    READS_STORE = 1 << 4,
+    ASKS_PROVIDER = 1 << 5
 };
 
 static const struct route {
@@ -51,7 +54,8 @@ static const struct route {
     const char *section;
     unsigned flags;
 } routes[] = {
-    {"", page_home, "", 0},
+    {"", page_lake, "", 0},
+    {"act", action_page, "-", 0},
     {"cluster", page_cluster, "cluster", 0},
     {"warehouses", page_warehouses, "warehouses", 0},
     {"warehouse", page_warehouse, "warehouses", NEEDS_WAREHOUSE},
@@ -61,6 +65,7 @@ static const struct route {
     {"table/history", page_history, "warehouses", NEEDS_OBJECT},
     {"table/refs", page_refs, "warehouses", NEEDS_OBJECT},
     {"table/files", page_files, "warehouses", NEEDS_OBJECT | READS_STORE},
+    {"table/rows", page_rows, "warehouses", NEEDS_OBJECT | READS_STORE},
     {"view", page_view, "warehouses", NEEDS_OBJECT},
     {"search", page_search, "warehouses", 0},
     {"jobs", page_jobs, "jobs", 0},
@@ -71,7 +76,9 @@ static const struct route {
     {"pipeline", page_pipeline, "pipelines", NEEDS_WAREHOUSE | NEEDS_NAME},
     {"grants", page_grants, "grants", 0},
     {"audit", page_audit, "audit", 0},
-    {"login", login_form, "", 0},
+    {"login", login_form, "-", 0},
+    {"login/begin", NULL, "-", ASKS_PROVIDER},
+    {"login/end", NULL, "-", ASKS_PROVIDER},
 };
 
 struct call {
@@ -112,7 +119,7 @@ static void respond(struct http_exchange *exchange, struct http_response respons
         headers[count++] = (struct http_header){STR("allow"), STR("GET, HEAD")};
     if (visit != NULL && visit->cookie.size > 0)
         headers[count++] = (struct http_header){STR("set-cookie"), visit->cookie};
-    if (visit != NULL && visit->location.size > 0)
+    if (visit != NULL && response.status_code == 303)
         headers[count++] = (struct http_header){STR("location"), visit->location};
     response.headers = headers;
     response.header_count = count;
@@ -130,9 +137,10 @@ static void respond_file(struct http_exchange *exchange, struct str type, struct
 static void answer(struct call *call, status result)
 {
     struct visit *visit = &call->visit;
-    struct http_response response = {.status_code = visit->location.size > 0 ? 303 : visit->code,
-                                     .content_type = STR("text/html; charset=utf-8"),
-                                     .body = buf_view(&call->page)};
+    struct http_response response = {
+        .status_code = visit->location.size > 0 && !visit->goes_on_itself ? 303 : visit->code,
+        .content_type = STR("text/html; charset=utf-8"),
+        .body = buf_view(&call->page)};
     if (!is_ok(result))
         response = (struct http_response){
             .status_code = 503,
@@ -158,6 +166,10 @@ static void write_content(struct call *call)
         login_submit(sessions, visit);
     } else if (is_post_to(visit->exchange, "/console/logout")) {
         login_end(sessions, visit);
+    } else if (is_ok(call->problem) && str_is(visit->exchange->path, "/console/login/begin")) {
+        login_leave(visit);
+    } else if (is_ok(call->problem) && str_is(visit->exchange->path, "/console/login/end")) {
+        login_return(sessions, visit);
     } else if (!login_identify(sessions, visit)) {
         return;
     } else if (!is_ok(call->problem)) {
@@ -184,8 +196,13 @@ static status write_page(struct pool_job *job)
     buf_init(&visit->commands, &arena, PAGE_BYTES_MAX);
     buf_init(&visit->body, &arena, PAGE_BYTES_MAX);
     write_content(call);
+    if (visit->goes_on_itself)
+        html(&call->page,
+             "<!doctype html>\n<html lang=\"en\"><title>tarn</title><meta http-equiv=\"refresh\" "
+             "content=\"0; url=%.*s\"><a href=\"%.*s\">Go on</a></html>\n",
+             STR_ARG(visit->location), STR_ARG(visit->location));
     if (visit->location.size == 0)
-        frame_write(visit, call->route == NULL ? "" : call->route->section,
+        frame_write(visit, call->route == NULL ? "-" : call->route->section,
                     call->console->style_path.data, &call->page);
     const struct buf *parts[] = {&visit->path, &visit->commands, &visit->body, &call->page};
     status result = OK;
@@ -209,9 +226,9 @@ static void submit(struct call *call)
     bool waits = (flags & READS_STORE) != 0 ||
                  (api->verify_metadata_files && (flags & NEEDS_OBJECT) == NEEDS_OBJECT);
     call->job = (struct pool_job){.work = write_page, .done = page_written};
-    status result =
-        pool_job_submit(call->console->pool, api->env,
-                        waits ? str_hash(call->visit.query.warehouse) | 1 : 0, &call->job);
+    uint64_t lane = waits ? str_hash(call->visit.query.warehouse) | 1 : 0;
+    status result = pool_job_submit(call->console->pool, api->env,
+                                    (flags & ASKS_PROVIDER) != 0 ? 2 : lane, &call->job);
     if (!is_ok(result))
         answer(call, result);
 }
@@ -243,11 +260,11 @@ static status read_request(struct call *call)
     struct visit *visit = &call->visit;
     struct http_exchange *exchange = visit->exchange;
     struct diag *diag = &call->diag;
-    bool is_login = is_post_to(exchange, "/console/login");
-    TRY(visit_query_read(is_login ? exchange->body : exchange->query, exchange->arena, diag,
+    bool is_form = is_post_to(exchange, "/console/login") || is_post_to(exchange, "/console/act");
+    TRY(visit_query_read(is_form ? exchange->body : exchange->query, exchange->arena, diag,
                          &visit->query));
-    if (!is_login && exchange->method != HTTP_METHOD_GET && exchange->method != HTTP_METHOD_HEAD)
-        return FAIL(diag, METHOD_NOT_ALLOWED, "the console only reads");
+    if (!is_form && exchange->method != HTTP_METHOD_GET && exchange->method != HTTP_METHOD_HEAD)
+        return FAIL(diag, METHOD_NOT_ALLOWED, "this page takes no form");
     for (size_t i = 0; i < COUNTOF(routes); i++)
         if (str_is(str_from_pos(exchange->path, strlen("/console/")), routes[i].path))
             call->route = &routes[i];
@@ -274,8 +291,11 @@ static void begin_visit(struct console *console, struct http_exchange *exchange)
         return;
     }
     call->console = console;
-    call->visit = (struct visit){
-        .api = console->admin->api, .local = console->local, .exchange = exchange, .code = 200};
+    call->visit = (struct visit){.api = console->admin->api,
+                                 .local = console->local,
+                                 .previewer = console->admin->previewer,
+                                 .exchange = exchange,
+                                 .code = 200};
     buf_init(&call->page, exchange->arena, PAGE_BYTES_MAX);
     exchange->user = call;
     call->problem = read_request(call);

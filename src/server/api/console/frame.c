@@ -21,16 +21,28 @@ static void write_account(struct visit *visit, struct buf *out)
 
 static void write_header(struct visit *visit, const char *section, struct buf *out)
 {
-    static const char *const sections[][2] = {{"cluster", "Cluster"}, {"warehouses", "Catalog"},
-                                              {"jobs", "Jobs"},       {"pipelines", "Pipelines"},
-                                              {"grants", "Grants"},   {"audit", "Audit"}};
+    static const struct {
+        const char *page, *title;
+        enum access_rule_id rule;
+    } sections[] = {{"", "Lake", RULE_INFO},
+                    {"warehouses", "Catalog", RULE_INFO},
+                    {"jobs", "Jobs", RULE_INFO},
+                    {"pipelines", "Pipelines", RULE_INFO},
+                    {"grants", "Grants", RULE_INFO},
+                    {"audit", "Audit", RULE_AUDIT_READ},
+                    {"cluster", "Cluster", RULE_CLUSTER_SHOW}};
     html(out, "<header><a class=\"skip\" href=\"#main\">Skip to the content</a>"
               "<a class=\"brand\" href=\"/console/\">"
               "<img src=\"/console/icon.svg\" alt=\"\" width=\"24\" height=\"24\">tarn</a>"
               "<nav aria-label=\"Sections\">");
-    for (size_t i = 0; i < COUNTOF(sections); i++)
-        html(out, "<a href=\"/console/%s\" aria-current=\"%s\">%s</a>", sections[i][0],
-             strcmp(section, sections[i][0]) == 0 ? "true" : "false", sections[i][1]);
+    for (size_t i = 0; i < COUNTOF(sections); i++) {
+        bool has_only_tasks =
+            strcmp(sections[i].page, "jobs") == 0 && !visit_passes(visit, RULE_JOB_LIST);
+        if (visit_passes(visit, sections[i].rule))
+            html(out, "<a href=\"/console/%s\" aria-current=\"%s\">%s</a>",
+                 has_only_tasks ? "tasks" : sections[i].page,
+                 strcmp(section, sections[i].page) == 0 ? "true" : "false", sections[i].title);
+    }
     html(out,
          "</nav><form role=\"search\" action=\"/console/search\"><input type=\"search\" name=\"q\" "
          "aria-label=\"Search the catalog\" placeholder=\"Search tables\" value=\"%.*s\"></form>",
@@ -104,6 +116,75 @@ void frame_link(struct buf *out, const char *page, struct str warehouse, struct 
     write_parameter(out, "warehouse", warehouse, &has_any);
     write_parameter(out, "name", name, &has_any);
     html(out, "\">%.*s</a>", STR_ARG(text));
+}
+
+void frame_link_if(struct visit *visit, const char *page, struct str warehouse, struct str name,
+                   struct str text)
+{
+    bool is_pipeline = strcmp(page, "pipeline") == 0;
+    struct str object = is_pipeline ? visit_object(visit, STR("warehouse"), warehouse, STR(""))
+                                    : visit_object(visit, str_from(page), warehouse, name);
+    if (visit_may(visit, is_pipeline ? "own" : "describe", object))
+        frame_link(&visit->body, page, warehouse, name, text);
+    else
+        html(&visit->body, "%.*s", STR_ARG(text));
+}
+
+void frame_action(struct visit *visit, const char *text, const struct visit_query *action)
+{
+    const struct http_exchange *exchange = visit->exchange;
+    struct buf *out = &visit->body;
+    bool has_any = false;
+    html(out, "<a class=\"button\" href=\"/console/act");
+    write_parameter(out, "kind", action->kind, &has_any);
+    write_parameter(out, "type", action->type, &has_any);
+    write_parameter(out, "warehouse", action->warehouse, &has_any);
+    write_parameter(out, "name", action->name, &has_any);
+    write_parameter(out, "subject", action->subject, &has_any);
+    write_parameter(out, "value", action->value, &has_any);
+    write_parameter(out, "id", action->id, &has_any);
+    write_parameter(
+        out, "next",
+        visit_printf(visit, "%.*s?%.*s", STR_ARG(exchange->path), STR_ARG(exchange->query)),
+        &has_any);
+    html(out, "\">%s</a>", text);
+}
+
+void frame_hidden(struct buf *out, const char *key, struct str value)
+{
+    if (value.size > 0)
+        html(out, "<input type=\"hidden\" name=\"%s\" value=\"%.*s\">", key, STR_ARG(value));
+}
+
+void frame_filter(struct visit *visit, const char *subject_title, const char *text_title)
+{
+    const struct visit_query *query = &visit->query;
+    struct buf *out = &visit->body;
+    html(out, "<form class=\"filter\" aria-label=\"Filter\" action=\"%.*s\">",
+         STR_ARG(visit->exchange->path));
+    frame_hidden(out, "name", query->name);
+    frame_hidden(out, "kind", query->kind);
+    if (subject_title != NULL)
+        html(out, "<label>%s<input name=\"subject\" value=\"%.*s\"></label>", subject_title,
+             STR_ARG(query->subject));
+    html(out, "<label>%s<input name=\"text\" value=\"%.*s\"></label><button>Filter</button></form>",
+         text_title, STR_ARG(query->text));
+}
+
+void frame_chips(struct visit *visit, const char *label, const char *const *kinds, size_t count)
+{
+    const struct visit_query *query = &visit->query;
+    html(&visit->body, "<nav class=\"chips\" aria-label=\"%s\">", label);
+    for (size_t i = 0; i < count; i++) {
+        bool has_any = true;
+        html(&visit->body, "<a href=\"%.*s?name=%s&amp;kind=%s", STR_ARG(visit->exchange->path),
+             visit_encoded(visit, query->name), kinds[i]);
+        write_parameter(&visit->body, "subject", query->subject, &has_any);
+        write_parameter(&visit->body, "text", query->text, &has_any);
+        html(&visit->body, "\" aria-current=\"%s\">%s</a>",
+             str_is(query->kind, kinds[i]) ? "true" : "false", i == 0 ? "all" : kinds[i]);
+    }
+    html(&visit->body, "</nav>");
 }
 
 void frame_above(struct visit *visit, const char *page, struct str warehouse, struct str name,
@@ -209,6 +290,9 @@ static void write_page_link(struct visit *visit, struct str kind, struct str aft
     write_parameter(out, "warehouse", visit->query.warehouse, &has_any);
     write_parameter(out, "name", visit->query.name, &has_any);
     write_parameter(out, "q", visit->query.q, &has_any);
+    write_parameter(out, "type", visit->query.type, &has_any);
+    write_parameter(out, "subject", visit->query.subject, &has_any);
+    write_parameter(out, "text", visit->query.text, &has_any);
     write_parameter(out, "kind", kind, &has_any);
     write_parameter(out, "after", after, &has_any);
     html(out, "\">%s</a>", text);

@@ -12,6 +12,16 @@ void frame_write(struct visit *visit, const char *section, const char *style_pat
 /* A link to /console/PAGE. Empty parameters are left out. */
 void frame_link(struct buf *out, const char *page, struct str warehouse, struct str name,
                 struct str text);
+/* The same in the body, for an object that the visitor may not be allowed to open: then only text. */
+void frame_link_if(struct visit *visit, const char *page, struct str warehouse, struct str name,
+                   struct str text);
+/* A button that leads to the confirmation of an action (actions.c), and then back. */
+void frame_action(struct visit *visit, const char *text, const struct visit_query *action);
+void frame_hidden(struct buf *out, const char *key, struct str value);
+/* A form for the parameters `subject` (no title: none) and `text`. */
+void frame_filter(struct visit *visit, const char *subject_title, const char *text_title);
+/* Links for the values of the parameter `kind`. The first is "". */
+void frame_chips(struct visit *visit, const char *label, const char *const *kinds, size_t count);
 /* Adds a link to the path above the title. */
 void frame_above(struct visit *visit, const char *page, struct str warehouse, struct str name,
                  struct str text);

@@ -4,8 +4,6 @@
  */
 #include "server/api/console/html.h"
 
-#include "base/timefmt.h"
-
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -60,64 +58,6 @@ void html(struct buf *out, const char *format, ...)
     }
     buf_str(out, rest);
     va_end(values);
-}
-
-/* --- numbers in words --- */
-
-struct words words_of_count(int64_t count)
-{
-    struct words words = {{0}};
-    char digits[24];
-    size_t size = (size_t)snprintf(digits, sizeof(digits), "%" PRId64, count);
-    size_t at = 0;
-    for (size_t i = 0; i < size; i++) {
-        if (i > 0 && digits[i - 1] != '-' && (size - i) % 3 == 0)
-            words.text[at++] = ',';
-        words.text[at++] = digits[i];
-    }
-    return words;
-}
-
-struct words words_of_bytes(int64_t bytes)
-{
-    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
-    struct words words;
-    double value = (double)bytes;
-    size_t unit = 0;
-    for (; value >= 1024; unit++)
-        value /= 1024;
-    (void)snprintf(words.text, sizeof(words.text), "%.*f %s", unit > 0 && value < 100 ? 1 : 0,
-                   value, units[unit]);
-    return words;
-}
-
-struct words words_of_duration(int64_t ms)
-{
-    struct words words;
-    int64_t s = ms / 1000;
-    if (ms < 2000)
-        (void)snprintf(words.text, sizeof(words.text), "%" PRId64 " ms", ms);
-    else if (s < 120)
-        (void)snprintf(words.text, sizeof(words.text), "%" PRId64 " s", s);
-    else if (s < 2 * 3600)
-        (void)snprintf(words.text, sizeof(words.text), "%" PRId64 " min", s / 60);
-    else if (s < 2 * 86400)
-        (void)snprintf(words.text, sizeof(words.text), "%" PRId64 " h", s / 3600);
-    else
-        (void)snprintf(words.text, sizeof(words.text), "%" PRId64 " days", s / 86400);
-    return words;
-}
-
-struct words words_of_time(int64_t unix_ms)
-{
-    const int64_t year_10000_ms = INT64_C(253402300800000);
-    struct words words;
-    char iso[TIMEFMT_SIZE];
-    if (unix_ms < 0 || unix_ms >= year_10000_ms) /* clients choose the times of snapshots */
-        return words_of_count(unix_ms);
-    timefmt_iso_ms((uint64_t)unix_ms, iso);
-    (void)snprintf(words.text, sizeof(words.text), "%.10s %.8s", iso, iso + 11);
-    return words;
 }
 
 /* --- members of JSON --- */
@@ -210,9 +150,10 @@ void html_state(struct buf *out, struct str state)
     const char *tone = "plain";
     if (is_among(state, "ok,up,running,done,grant,append,leader"))
         tone = "good";
-    else if (is_among(state, "paused,delayed,due,behind,overwrite,delete,WARN"))
+    else if (is_among(state, "paused,delayed,due,behind,overwrite,delete,warning,WARN"))
         tone = "warn";
-    else if (is_among(state, "parked,blocked,stalled,denied,forbid,down,too old,disk full,ERROR"))
+    else if (is_among(state,
+                      "parked,blocked,stalled,denied,forbid,down,too old,disk full,critical,ERROR"))
         tone = "bad";
     html(out, "<span class=\"state %s\">%.*s</span>", tone, STR_ARG(str_cut(state, 64)));
 }
@@ -220,6 +161,7 @@ void html_state(struct buf *out, struct str state)
 void html_value(struct buf *out, const struct json *value, enum html_form form)
 {
     int64_t number = 0;
+    double money = 0;
     struct str text;
     bool is_number = as_number(value, &number);
     if (json_is_null(value) || (form == AS_TIME && is_number && number == 0)) /* 0: never */
@@ -230,6 +172,8 @@ void html_value(struct buf *out, const struct json *value, enum html_form form)
         html(out, "%s", words_of_count(number).text);
     } else if (form == AS_BYTES && is_number) {
         html(out, "%s", words_of_bytes(number).text);
+    } else if (form == AS_MONEY && json_as_double(value, &money)) {
+        html(out, "%s", words_of_money(money).text);
     } else if (form == AS_DURATION && is_number) {
         html(out, "%s", words_of_duration(number).text);
     } else if (form == AS_TIME && is_number) {
@@ -288,7 +232,9 @@ void html_members(struct buf *out, const char *heading, const struct json *objec
 
 static const char *class_of(enum html_form form)
 {
-    return form == AS_COUNT || form == AS_BYTES || form == AS_DURATION ? "number" : "text";
+    return form == AS_COUNT || form == AS_BYTES || form == AS_MONEY || form == AS_DURATION
+               ? "number"
+               : "text";
 }
 
 /* A table may be wider than the screen. Its box takes the focus, so that keys can scroll it. */

@@ -5,6 +5,7 @@
  * them.
  */
 #include "base/json.h"
+#include "base/words.h"
 
 /*
  * Appends markup. `format` is written as it is. The texts of %s and %.*s are escaped, so they are
@@ -12,20 +13,6 @@
  * PRId64 and %%.
  */
 TN_PRINTF(2, 3) void html(struct buf *out, const char *format, ...);
-
-/* --- numbers in words --- */
-
-struct words {
-    char text[48];
-};
-struct words words_of_count(int64_t count);  /* 1,234,567 */
-struct words words_of_bytes(int64_t bytes);  /* 1.2 MiB */
-struct words words_of_duration(int64_t ms);  /* 2 min 5 s */
-struct words words_of_time(int64_t unix_ms); /* 2027-01-31 09:00:00, in UTC */
-static inline const char *plural(int64_t count)
-{
-    return count == 1 ? "" : "s";
-}
 
 /* --- members of JSON; a path is "key" or "key/key" --- */
 
@@ -37,7 +24,7 @@ bool html_flag_at(const struct json *object, const char *path);
 
 /* --- values, lists of facts and tables --- */
 
-enum html_form { AS_TEXT, AS_CODE, AS_COUNT, AS_BYTES, AS_DURATION, AS_TIME, AS_STATE };
+enum html_form { AS_TEXT, AS_CODE, AS_COUNT, AS_BYTES, AS_MONEY, AS_DURATION, AS_TIME, AS_STATE };
 /* A list of fields ends with one that has no title. */
 struct html_field {
     const char *title;

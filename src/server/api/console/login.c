@@ -4,6 +4,9 @@
  */
 #include "server/api/console/login.h"
 
+#include "base/hex.h"
+#include "base/percent.h"
+#include "io/net/digest.h"
 #include "server/api/authenticate.h"
 #include "server/api/console/frame.h"
 #include "server/auth/credentials.h"
@@ -14,21 +17,21 @@ static const char whoami[] = "/management/v1/access/whoami";
 
 /* A browser sends a cookie to all ports of a host. With the port in the name, the consoles of
  * several nodes on one host keep their sessions. */
-static struct str cookie_name(struct visit *visit)
+static struct str cookie_name(struct visit *visit, const char *kind)
 {
     struct str host = http_header_get(visit->exchange, "host");
     ptrdiff_t colon = host.data == NULL ? -1 : str_rfind(host, ':');
     uint64_t port = 0;
     if (colon < 0 || !str_to_u64(str_from_pos(host, (size_t)colon + 1), &port))
-        return STR("tarn-console=");
-    return visit_printf(visit, "tarn-console-%u=", (unsigned)port);
+        return visit_printf(visit, "tarn-%s=", kind);
+    return visit_printf(visit, "tarn-%s-%u=", kind, (unsigned)port);
 }
 
 /* HTTP/2 may have a header for each cookie. */
-static struct str cookie_of(struct visit *visit)
+static struct str cookie_of(struct visit *visit, const char *kind)
 {
     const struct http_exchange *exchange = visit->exchange;
-    struct str name = cookie_name(visit);
+    struct str name = cookie_name(visit, kind);
     for (size_t i = 0; i < exchange->header_count; i++) {
         struct str rest = exchange->headers[i].value;
         if (!str_eq_nocase(exchange->headers[i].name, STR("cookie")))
@@ -40,14 +43,21 @@ static struct str cookie_of(struct visit *visit)
     return STR("");
 }
 
-/* An empty secret removes the cookie. Behind a proxy only the origin shows that there is TLS. */
+/* Behind a proxy only a header shows that there is TLS. */
+static bool has_tls(const struct http_exchange *exchange)
+{
+    struct str origin = http_header_get(exchange, "origin");
+    return exchange->channel.has_tls ||
+           (origin.data != NULL && str_starts(origin, STR("https://"))) ||
+           str_is(http_header_get(exchange, "x-forwarded-proto"), "https");
+}
+
+/* An empty secret removes the cookie. */
 static void set_cookie(struct visit *visit, struct str secret)
 {
     struct http_exchange *exchange = visit->exchange;
-    struct str origin = http_header_get(exchange, "origin");
-    struct str name = cookie_name(visit);
-    bool is_secure =
-        exchange->channel.has_tls || (origin.data != NULL && str_starts(origin, STR("https://")));
+    struct str name = cookie_name(visit, "console");
+    bool is_secure = has_tls(exchange);
     visit->cookie = arena_printf(
         exchange->arena, "%.*s%.*s; Path=/console/; HttpOnly; SameSite=Strict%s%s", STR_ARG(name),
         STR_ARG(secret), is_secure ? "; Secure" : "", secret.size == 0 ? "; Max-Age=0" : "");
@@ -56,12 +66,25 @@ static void set_cookie(struct visit *visit, struct str secret)
 /* --- the form --- */
 
 /* The page after the login is one of this console, whatever a link has asked for. */
-static struct str next_of(struct str wanted)
+struct str login_next(struct str wanted)
 {
     bool is_own = str_starts(wanted, STR("/console/")) && !str_starts(wanted, STR("/console/log"));
     for (size_t i = 0; i < wanted.size && is_own; i++)
         is_own = wanted.data[i] > ' ' && wanted.data[i] < 0x7f && wanted.data[i] != '\\';
     return is_own && wanted.size < 2000 ? wanted : STR("/console/");
+}
+
+static void write_providers(struct visit *visit, struct str next)
+{
+    const struct json *issuers =
+        json_get(visit_get(visit, "/management/v1/access/login"), "issuers");
+    for (size_t i = 0; i < json_size(issuers); i++) {
+        struct str name = html_text_at(json_at(issuers, i), "name");
+        html(&visit->body,
+             "<p><a class=\"button\" href=\"/console/login/begin?name=%s&amp;next=%s\">Log in at "
+             "%.*s</a></p>",
+             visit_encoded(visit, name), visit_encoded(visit, next), STR_ARG(name));
+    }
 }
 
 static void write_form(struct visit *visit, struct str next, struct str problem)
@@ -74,18 +97,19 @@ static void write_form(struct visit *visit, struct str next, struct str problem)
     frame_command(visit, "whoami", STR(""), STR(""));
     if (problem.size > 0)
         html(out, "<p class=\"alert bad\" role=\"alert\">%.*s</p>", STR_ARG(problem));
+    write_providers(visit, login_next(next));
     html(out,
          "<form class=\"login\" method=\"post\" action=\"/console/login\">"
          "<input type=\"hidden\" name=\"next\" value=\"%.*s\"><label for=\"token\">Token</label>"
          "<input id=\"token\" name=\"token\" type=\"password\" autocomplete=\"current-password\" "
          "aria-describedby=\"hint\" required autofocus><p class=\"note\" id=\"hint\">A token of "
-         "<code>tarn token create</code>, or one of your identity provider. You will see what it "
-         "allows you to read.</p><button>Log in</button></form>",
-         STR_ARG(next_of(next)));
+         "<code>tarn token create</code>, or one of your identity provider. You can see and do "
+         "what it allows.</p><button>Log in</button></form>",
+         STR_ARG(login_next(next)));
     /* A browser keeps the cookie back on a link from another site, but not on this one. */
     if (str_is(http_header_get(visit->exchange, "sec-fetch-site"), "cross-site"))
         html(out, "<p>If you are logged in already, <a href=\"%.*s\">go on to the page</a>.</p>",
-             STR_ARG(next_of(next)));
+             STR_ARG(login_next(next)));
 }
 
 void login_form(struct visit *visit)
@@ -113,7 +137,7 @@ static void become(struct visit *visit, struct access_caller *caller)
 
 bool login_identify(struct sessions *sessions, struct visit *visit)
 {
-    struct str secret = cookie_of(visit);
+    struct str secret = cookie_of(visit, "console");
     struct access_caller *caller = sessions_find(sessions, secret, visit->exchange->arena);
     if (caller != NULL)
         become(visit, caller);
@@ -121,7 +145,12 @@ bool login_identify(struct sessions *sessions, struct visit *visit)
     visit->user = html_text_at(answer, "user");
     /* After another failure each question of the page says what is wrong. */
     if (answer != NULL || visit->refusal_code != 401) {
+        struct access_context access;
+        (void)checking_locally(&visit->api->checking, visit->exchange, RULE_INFO, NULL, &access);
+        visit->is_controlled = access.is_enforced;
         visit->has_session = caller != NULL;
+        visit->proof =
+            sessions_proof(sessions, caller != NULL ? secret : STR(""), visit->user, visit->arena);
         return true;
     }
     visit->code = 401;
@@ -166,7 +195,7 @@ static status begin_session(struct sessions *sessions, struct visit *visit, stru
     if (answer == NULL)
         return FAIL(diag, UNAVAILABLE, "%.*s", STR_ARG(visit->refusal));
     struct str user = html_text_at(answer, "user");
-    sessions_end(sessions, cookie_of(visit));
+    sessions_end(sessions, cookie_of(visit, "console"));
     TRY(sessions_begin(sessions, visit->exchange->caller, user, visit->arena, diag, &secret));
     set_cookie(visit, secret);
     LOG(visit->api->log, INFO, "console.login", "a user has logged in to the console",
@@ -179,7 +208,7 @@ void login_submit(struct sessions *sessions, struct visit *visit)
     struct diag diag = {.count = 0};
     status result = begin_session(sessions, visit, &diag);
     if (is_ok(result)) {
-        visit->location = next_of(visit->query.next);
+        visit->location = login_next(visit->query.next);
         return;
     }
     visit->code = status_http(result.code);
@@ -188,7 +217,99 @@ void login_submit(struct sessions *sessions, struct visit *visit)
 
 void login_end(struct sessions *sessions, struct visit *visit)
 {
-    sessions_end(sessions, cookie_of(visit));
+    sessions_end(sessions, cookie_of(visit, "console"));
     set_cookie(visit, STR(""));
     visit->location = STR("/console/login");
+}
+
+/* --- at an identity provider --- */
+
+/*
+ * Until the browser is back, only it keeps the login: a cookie has VERIFIER:ISSUER:NEXT. The state
+ * is a hash of that cookie. So an answer counts only in the browser that has asked, and strangers
+ * cannot fill the node's memory.
+ */
+static status flow_of(struct visit *visit, struct str kept, struct diag *diag,
+                      struct oidc_code_flow *out, struct str *out_next)
+{
+    struct http_exchange *exchange = visit->exchange;
+    unsigned char hash[DIGEST_SHA256_SIZE];
+    TRY(digest_sha256(kept, diag, hash));
+    out->state = hex_encode(visit->arena, hash, sizeof(hash));
+    out->redirect =
+        visit_printf(visit, "%s://%.*s/console/login/end", has_tls(exchange) ? "https" : "http",
+                     STR_ARG(http_header_get(exchange, "host")));
+    if (kept.size == 0 || !str_split(&kept, ':', &out->verifier) ||
+        !str_split(&kept, ':', &out->issuer) || kept.data == NULL)
+        return FAIL(diag, UNAUTHENTICATED,
+                    "this browser has begun no login here, or 10 minutes have passed");
+    out->issuer = percent_decode(visit->arena, out->issuer);
+    *out_next = percent_decode(exchange->arena, kept);
+    if (out->state.data == NULL || out->issuer.data == NULL || out_next->data == NULL)
+        return FAIL(diag, NOMEM, "no memory for a login");
+    return OK;
+}
+
+static void fail_login(struct visit *visit, struct str next, status result, const struct diag *diag)
+{
+    visit->code = status_http(result.code);
+    write_form(visit, next, str_from(diag_message(diag, result.code)));
+}
+
+void login_leave(struct visit *visit)
+{
+    struct http_exchange *exchange = visit->exchange;
+    struct env *env = visit->api->env;
+    struct diag diag = {.count = 0};
+    struct oidc_code_flow flow;
+    struct str next = login_next(visit->query.next);
+    unsigned char random[DIGEST_SHA256_SIZE];
+    env->ops->random(env, random, sizeof(random));
+    struct str kept =
+        visit_printf(visit, "%.*s:%s:%s", STR_ARG(hex_encode(visit->arena, random, sizeof(random))),
+                     visit_encoded(visit, visit->query.name),
+                     visit_encoded(visit, next.size < 1000 ? next : STR("")));
+    status result = flow_of(visit, kept, &diag, &flow, &next);
+    if (is_ok(result))
+        result = oidc_code_begin(visit->api->checking.oidc, &flow, exchange->arena, &diag,
+                                 &visit->location);
+    if (!is_ok(result)) {
+        fail_login(visit, next, result, &diag);
+        return;
+    }
+    visit->cookie = arena_printf(
+        exchange->arena, "%.*s%.*s; Path=/console/login/; HttpOnly; SameSite=Lax; Max-Age=600%s",
+        STR_ARG(cookie_name(visit, "login")), STR_ARG(kept), has_tls(exchange) ? "; Secure" : "");
+}
+
+static status take_code(struct visit *visit, struct diag *diag, struct str *out_next)
+{
+    struct oidc *oidc = visit->api->checking.oidc;
+    struct oidc_code_flow flow;
+    TRY(flow_of(visit, cookie_of(visit, "login"), diag, &flow, out_next));
+    if (!digest_secrets_equal(flow.state, visit->query.state))
+        return FAIL(diag, UNAUTHENTICATED, "this answer belongs to another login; log in again");
+    if (visit->query.code.size == 0)
+        return FAIL(diag, UNAUTHENTICATED, "the identity provider has refused the login: %.*s",
+                    STR_ARG(str_cut(visit->query.problem, 100)));
+    TRY(oidc_code_redeem(oidc, &flow, visit->query.code, visit->arena, diag, &visit->query.token));
+    if (oidc_wants_keys(oidc, visit->query.token, visit->arena) != NULL)
+        oidc_fetch_keys(oidc, visit->query.token, visit->arena);
+    return OK;
+}
+
+/* A browser would keep the new cookie back after a redirect, since another site began it. */
+void login_return(struct sessions *sessions, struct visit *visit)
+{
+    struct diag diag = {.count = 0};
+    struct str next = STR("");
+    status result = take_code(visit, &diag, &next);
+    if (is_ok(result))
+        result = begin_session(sessions, visit, &diag);
+    if (!is_ok(result)) {
+        fail_login(visit, next, result, &diag);
+        return;
+    }
+    visit->location = login_next(next);
+    visit->goes_on_itself = true;
 }

@@ -16,3 +16,8 @@ void login_form(struct visit *visit);
 /* Both take a form that was sent. */
 void login_submit(struct sessions *sessions, struct visit *visit);
 void login_end(struct sessions *sessions, struct visit *visit);
+/* Sends the browser to the identity provider, and takes it back. Both wait for the provider. */
+void login_leave(struct visit *visit);
+void login_return(struct sessions *sessions, struct visit *visit);
+/* `wanted` if it is a page of this console, else the first page. */
+struct str login_next(struct str wanted);

@@ -8,6 +8,7 @@ style = configure_file(input: 'style.c.in', output: 'style.c', configuration: {
   'ICON': fs.read('icon.svg').replace('"', '\\"').replace('\n', '')})
 
 console_sources = [style] + files(
-  'chart.c', 'console.c', 'frame.c', 'html.c', 'login.c', 'page_access.c', 'page_catalog.c',
+  'actions.c', 'chart.c', 'console.c', 'frame.c', 'html.c', 'login.c', 'page_audit.c',
+  'page_catalog.c', 'page_grants.c', 'page_lake.c', 'page_rows.c',
   'page_cluster.c', 'page_files.c', 'page_jobs.c', 'page_pipelines.c', 'page_schema.c',
   'page_search.c', 'page_table.c', 'sessions.c', 'visit.c')

@@ -56,6 +56,7 @@ static const struct listing {
                 {"views", "Views", "view", "More views", "No views.",
                  (const struct html_field[]){{"View", NULL, AS_TEXT}, {NULL}}}};
 enum { LIST_NAMESPACES, LIST_TABLES };
+enum { TREE_ROWS = 12, TREE_ROWS_MAX = 300, TREE_LEVELS_MAX = 8 };
 
 /* The figures are left out if loads would ask the store, or have taken too long. */
 static void write_figures(struct visit *visit, struct html_table *table, struct str name)
@@ -84,12 +85,44 @@ static const struct json *ask_list(struct visit *visit, const struct listing *li
                      listing->kind, PAGE_ROWS, token);
 }
 
+/* The namespaces below one, as long as the page has room and time. */
+static void write_tree(struct visit *visit, const struct json *levels, size_t *room)
+{
+    const struct json *item;
+    struct name name;
+    if (*room == 0 || visit_is_late(visit) || !is_ok(name_read(levels, NULL, &name)) ||
+        name.count >= TREE_LEVELS_MAX)
+        return;
+    const struct json *answer =
+        visit_get(visit, "/v1/%s/namespaces?parent=%s&pageSize=%zu",
+                  visit_encoded(visit, visit->query.warehouse),
+                  visit_levels(visit, &name, name.count), (size_t)u64_min(*room, TREE_ROWS));
+    const struct json *list = json_get(answer, "namespaces");
+    if (json_size(list) == 0)
+        return;
+    *room -= u64_min(*room, json_size(list));
+    html(&visit->body, "<ul class=\"tree\">");
+    for (struct json_iter iter = json_iter(list); json_next(&iter, NULL, &item);) {
+        struct str last = STR("");
+        (void)json_as_str(json_at(item, json_size(item) - 1), &last);
+        html(&visit->body, "<li>");
+        frame_link(&visit->body, "namespace", visit->query.warehouse,
+                   visit_dotted(visit, item, STR("")), last);
+        write_tree(visit, item, room);
+        html(&visit->body, "</li>");
+    }
+    if (html_text_at(answer, "next-page-token").size > 0)
+        html(&visit->body, "<li class=\"note\">and more</li>");
+    html(&visit->body, "</ul>");
+}
+
 /* A further page has only the list that it continues. */
 static void write_list(struct visit *visit, const struct listing *listing, bool shows_empty)
 {
     bool is_namespace = listing == &listings[LIST_NAMESPACES];
     struct html_table table = {&visit->body, listing->title, listing->fields};
     const struct json *item;
+    size_t room = TREE_ROWS_MAX;
     if (visit->query.kind.size > 0 && !str_is(visit->query.kind, listing->kind))
         return;
     const struct json *answer = ask_list(visit, listing);
@@ -107,7 +140,12 @@ static void write_list(struct visit *visit, const struct listing *listing, bool 
             (void)json_as_str(json_at(item, json_size(item) - 1), &last);
         html_row(&table);
         html(table.out, "<td>");
-        frame_link(table.out, listing->page, visit->query.warehouse, dotted, last);
+        if (is_namespace) {
+            frame_link(table.out, listing->page, visit->query.warehouse, dotted, last);
+            write_tree(visit, item, &room);
+        } else {
+            frame_link_if(visit, listing->page, visit->query.warehouse, dotted, last);
+        }
         html(table.out, "</td>");
         if (listing == &listings[LIST_TABLES])
             write_figures(visit, &table, last);
@@ -115,6 +153,55 @@ static void write_list(struct visit *visit, const struct listing *listing, bool 
     html_table_end(&table, listing->if_empty);
     frame_next(visit, str_from(listing->kind), html_text_at(answer, "next-page-token"),
                listing->more);
+}
+
+static void write_access_link(struct visit *visit, const char *type)
+{
+    html(&visit->body,
+         "<p class=\"actions\"><a class=\"button\" "
+         "href=\"/console/grants?type=%s&amp;warehouse=%s&amp;name=%s\">Access</a></p>",
+         type, visit_encoded(visit, visit->query.warehouse),
+         visit_encoded(visit, visit->query.name));
+}
+
+static void write_dropped(struct visit *visit)
+{
+    static const struct html_field fields[] = {{"Name", NULL, AS_TEXT},
+                                               {"Type", "type", AS_TEXT},
+                                               {"Dropped", "deleted-at", AS_TEXT},
+                                               {"Kept until", "expiration-date", AS_TEXT},
+                                               {"Action", NULL, AS_TEXT},
+                                               {NULL}};
+    struct html_table table = {&visit->body, "Dropped tables and views", fields};
+    struct str warehouse = visit->query.warehouse;
+    const struct json *item;
+    if (!visit_may(visit, "own", visit_object(visit, STR("warehouse"), warehouse, STR(""))))
+        return;
+    const struct json *answer = visit_get(
+        visit, "/management/v1/warehouse/%s/deleted-tabulars?pageSize=%d&pageToken=%s",
+        visit_encoded(visit, warehouse), PAGE_ROWS,
+        visit_encoded(visit, str_is(visit->query.kind, "dropped") ? visit->query.after : STR("")));
+    for (struct json_iter iter = json_iter(json_get(answer, "tabulars"));
+         json_next(&iter, NULL, &item);) {
+        struct str name =
+            visit_dotted(visit, json_get(item, "namespace"), html_text_at(item, "name"));
+        if (table.rows == 0)
+            html(table.out, "<h2>%s</h2>", table.label);
+        html_row(&table);
+        html(table.out, "<td>%.*s</td>", STR_ARG(name));
+        html_cells(&table, item);
+        html(table.out, "<td>");
+        frame_action(visit, "Restore",
+                     &(struct visit_query){.kind = STR("restore"),
+                                           .warehouse = warehouse,
+                                           .name = name,
+                                           .id = html_text_at(item, "id")});
+        html(table.out, "</td>");
+    }
+    if (table.rows > 0)
+        html_table_end(&table, "");
+    frame_next(visit, STR("dropped"), html_text_at(answer, "next-page-token"),
+               "More dropped tables");
 }
 
 void page_warehouse(struct visit *visit)
@@ -136,7 +223,9 @@ void page_warehouse(struct visit *visit)
         frame_fail(visit);
         return;
     }
+    write_access_link(visit, "warehouse");
     write_list(visit, &listings[LIST_NAMESPACES], true);
+    write_dropped(visit);
     html(&visit->body, "<h2>Settings</h2>");
     html_facts(&visit->body, "facts", warehouse, facts);
     html_members(&visit->body, "Storage profile", json_get(warehouse, "storage"));
@@ -154,6 +243,7 @@ void page_namespace(struct visit *visit)
         frame_fail(visit);
         return;
     }
+    write_access_link(visit, "namespace");
     for (size_t i = 0; i < COUNTOF(listings); i++)
         write_list(visit, &listings[i], i == LIST_TABLES);
     html_members(&visit->body, "Properties", json_get(namespace, "properties"));

@@ -9,17 +9,6 @@
 
 enum { MEMBERS_MAX = 16, METRIC_BYTES_MAX = 64 << 10 };
 
-/* The first page that the visitor may see. Looking is no refused request, so it is not logged. */
-void page_home(struct visit *visit)
-{
-    struct access_context access;
-    status result =
-        checking_locally(&visit->api->checking, visit->exchange, RULE_CLUSTER_SHOW, NULL, &access);
-    visit->location = is_ok(result) || result.code == STATUS_UNAVAILABLE
-                          ? STR("/console/cluster")
-                          : STR("/console/warehouses");
-}
-
 static struct str label_of(const struct json *member)
 {
     struct str name = html_text_at(member, "name");
@@ -58,7 +47,7 @@ static const char *why_stopped(const struct json *cluster)
     return html_flag_at(cluster, "ready") ? NULL : "this node is not ready";
 }
 
-static void write_health(struct buf *out, const struct json *cluster)
+static void write_health(struct buf *out, const struct json *cluster, size_t conditions)
 {
     const struct json *members = json_get(cluster, "members");
     const char *stopped = why_stopped(cluster);
@@ -67,14 +56,15 @@ static void write_health(struct buf *out, const struct json *cluster)
     for (size_t i = 0; i < json_size(members); i++)
         troubled += strcmp(state_of(json_at(members, i)), "up") != 0 ? 1 : 0;
     html(out, "<p id=\"health\" class=\"alert %s\">",
-         stopped != NULL ? "bad" : (troubled > 0 ? "warn" : "good"));
+         stopped != NULL ? "bad" : (troubled + conditions > 0 ? "warn" : "good"));
     if (stopped != NULL)
         html(out, "<strong>Writes have stopped:</strong> %s", stopped);
     else if (json_size(members) <= 1)
-        html(out, "<strong>Healthy:</strong> this single node takes writes");
+        html(out, "<strong>%s:</strong> this single node takes writes",
+             conditions > 0 ? "Degraded" : "Healthy");
     else
         html(out, "<strong>%s:</strong> writes work, and %" PRId64 " more voter%s may fail",
-             troubled > 0 ? "Degraded" : "Healthy", tolerance, plural(tolerance));
+             troubled + conditions > 0 ? "Degraded" : "Healthy", tolerance, plural(tolerance));
     for (size_t i = 0; i < json_size(members); i++) {
         const char *state = state_of(json_at(members, i));
         struct str label = label_of(json_at(members, i));
@@ -83,6 +73,9 @@ static void write_health(struct buf *out, const struct json *cluster)
         else if (strcmp(state, "up") != 0)
             html(out, "; %.*s is %s", STR_ARG(label), state);
     }
+    if (conditions > 0)
+        html(out, "; <a href=\"/console/\">the first page</a> has %zu condition%s", conditions,
+             plural((int64_t)conditions));
     html(out, ".</p>\n");
 }
 
@@ -233,7 +226,10 @@ void page_cluster(struct visit *visit)
         frame_fail(visit);
         return;
     }
-    write_health(out, cluster);
+    const struct json *conditions = visit_get(visit, "/management/v1/conditions");
+    write_health(out, cluster,
+                 page_count_conditions(conditions, "critical") +
+                     page_count_conditions(conditions, "warning"));
     write_version(out, cluster);
     if (node != NULL)
         node_status(visit->api->node, node);

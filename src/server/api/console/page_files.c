@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * page_files.c - the sizes of a table's files, and the maintenance that it needs.
+ * page_files.c - the sizes of a table's files, its partitions, and the maintenance that it needs.
  *
  * The files come from the API's scan planning, which needs `read`, reads only the table's own
  * manifests, and keeps its answers in a cache. Of a large table only the first files are counted.
  */
 #include "server/api/console/chart.h"
 #include "server/api/console/pages.h"
+
+#include <stdlib.h>
 
 enum { FILES_MAX = 50000, SMALLEST_SHOWN = 10, PATH_BYTES_MAX = 1024, BODY_BYTES_MAX = 1 << 20 };
 enum { KIB = 1 << 10, MIB = 1 << 20 };
@@ -19,7 +21,15 @@ static const struct {
              {256 * MIB, "256M"}, {1024 * MIB, "1G"},  {INT64_MAX, "more"}};
 enum { SIZES = COUNTOF(sizes) };
 
+/* First of one file, then added up. */
+struct partition {
+    struct str name;
+    int64_t files, small_files, with_deletes, bytes;
+};
+
 struct census {
+    const struct json *specs;
+    struct buf partitions;
     int64_t small_below_bytes;
     int64_t files;
     int64_t small_files;
@@ -49,7 +59,89 @@ static void keep_if_smallest(struct census *census, const struct json *file, int
     memcpy(kept->path, path.data, path.size);
 }
 
-static void count_answer(struct census *census, const struct json *answer)
+static void add_partition(struct visit *visit, struct census *census, const struct json *task,
+                          int64_t bytes)
+{
+    const struct json *values = html_member_at(task, "data-file/partition");
+    const struct json *fields = json_get(
+        page_item(census->specs, "spec-id", html_number_at(task, "data-file/spec-id")), "fields");
+    struct buf name;
+    buf_init(&name, visit->arena, BODY_BYTES_MAX);
+    for (size_t i = 0; i < json_size(values); i++) {
+        buf_printf(&name, "%s%.*s=", i > 0 ? "/" : "",
+                   STR_ARG(html_text_at(json_at(fields, i), "name")));
+        json_write(&name, json_at(values, i));
+    }
+    const struct partition one = {
+        arena_copy(census->partitions.arena, name.size > 0
+                                                 ? str_cut(buf_view(&name), PATH_BYTES_MAX)
+                                                 : STR("(no partition)")),
+        1, bytes < census->small_below_bytes ? 1 : 0,
+        json_size(json_get(task, "delete-file-references")) > 0 ? 1 : 0,
+        bytes > 0 && bytes < INT64_C(1) << 44 ? bytes : 0};
+    if (one.name.data != NULL)
+        buf_append(&census->partitions, &one, sizeof(one));
+}
+
+static int by_name(const void *left, const void *right)
+{
+    return str_cmp(((const struct partition *)left)->name, ((const struct partition *)right)->name);
+}
+
+/* One small file cannot be merged with anything. */
+static int64_t trouble_of(const struct partition *partition)
+{
+    return (partition->small_files > 1 ? partition->small_files : 0) + partition->with_deletes;
+}
+
+static int by_trouble(const void *left, const void *right)
+{
+    int64_t a = trouble_of(left), b = trouble_of(right);
+    return a != b ? (a < b) - (a > b) : by_name(left, right);
+}
+
+static void write_partitions(struct buf *out, struct census *census, bool is_whole)
+{
+    static const struct html_field fields[] = {
+        {"Partition", NULL, AS_TEXT},    {"Files", NULL, AS_COUNT},
+        {"Small files", NULL, AS_COUNT}, {"Files with deletes", NULL, AS_COUNT},
+        {"Size", NULL, AS_BYTES},        {NULL}};
+    struct html_table table = {out, "Partitions", fields};
+    struct partition *all = BUF_ITEMS(census->partitions, struct partition);
+    size_t files = BUF_COUNT(census->partitions, struct partition), count = 1, troubled = 0;
+    if (files == 0)
+        return;
+    qsort(all, files, sizeof(*all), by_name);
+    for (const struct partition *file = all + 1; file < all + files; file++) {
+        struct partition *last = &all[count - 1];
+        if (!str_eq(last->name, file->name)) {
+            all[count++] = *file;
+            continue;
+        }
+        last->files++;
+        last->small_files += file->small_files;
+        last->with_deletes += file->with_deletes;
+        last->bytes += file->bytes;
+    }
+    qsort(all, count, sizeof(*all), by_trouble);
+    while (troubled < count && trouble_of(&all[troubled]) > 0)
+        troubled++;
+    html(out,
+         "<h2>Partitions</h2><p>With several small files or with deletes: %zu of %zu%s. The worst "
+         "stand first.</p>",
+         troubled, count, is_whole ? "" : " that the first files lie in");
+    for (const struct partition *one = all; one < all + u64_min(count, SMALLEST_SHOWN); one++) {
+        html_row(&table);
+        html(out, "<td><code>%.*s</code></td>", STR_ARG(one->name));
+        const int64_t counts[] = {one->files, one->small_files, one->with_deletes};
+        for (size_t i = 0; i < COUNTOF(counts); i++)
+            html(out, "<td class=\"number\">%s</td>", words_of_count(counts[i]).text);
+        html(out, "<td class=\"number\">%s</td>", words_of_bytes(one->bytes).text);
+    }
+    html_table_end(&table, "");
+}
+
+static void count_answer(struct visit *visit, struct census *census, const struct json *answer)
 {
     struct json_iter iter = json_iter(json_get(answer, "file-scan-tasks"));
     const struct json *item;
@@ -60,6 +152,7 @@ static void count_answer(struct census *census, const struct json *answer)
         while (size < SIZES - 1 && bytes >= sizes[size].below_bytes)
             size++;
         keep_if_smallest(census, json_get(item, "data-file"), bytes);
+        add_partition(visit, census, item, bytes);
         census->by_size[size]++;
         census->small_files += bytes < census->small_below_bytes ? 1 : 0;
         census->files++;
@@ -86,7 +179,7 @@ static bool count_files(struct visit *visit, struct census *census, struct str t
         visit_printf(visit, "%s/%s", visit_object_path(visit, "/v1", "tables", &visit->name),
                      task.size == 0 ? "plan" : "tasks"),
         buf_view(&body));
-    count_answer(census, answer);
+    count_answer(visit, census, answer);
     visit_scratch_end(visit, &scratch);
     return answer != NULL;
 }
@@ -162,7 +255,10 @@ void page_files(struct visit *visit)
     int64_t target = html_number_at(metadata, "properties/write.target-file-size-bytes");
     census->small_below_bytes = (target > 0 ? target : 512 * MIB) / 4;
     buf_init(&census->tasks, visit->arena, VISIT_BYTES_MAX);
-    bool is_read = count_files(visit, census, STR(""));
+    buf_init(&census->partitions, visit->arena, VISIT_BYTES_MAX);
+    census->specs = json_get(metadata, "partition-specs");
+    visit->refusal = STR("they need the privilege read");
+    bool is_read = visit_may_here(visit, "read") && count_files(visit, census, STR(""));
     size_t done = 0;
     while (is_read && done < BUF_COUNT(census->tasks, struct str) && census->files < FILES_MAX &&
            !visit_is_late(visit))
@@ -171,7 +267,17 @@ void page_files(struct visit *visit)
         frame_lack(visit, "The files");
     else if (census->files > 0)
         write_sizes(visit, census, done == BUF_COUNT(census->tasks, struct str));
+    if (is_read)
+        write_partitions(&visit->body, census, done == BUF_COUNT(census->tasks, struct str));
     write_advice(visit);
+    if (visit_may_here(visit, "maintain")) {
+        html(&visit->body, "<p class=\"actions\">");
+        frame_action(visit, "Compact",
+                     &(struct visit_query){.kind = STR("compact"),
+                                           .warehouse = visit->query.warehouse,
+                                           .name = visit->query.name});
+        html(&visit->body, "</p>");
+    }
     if (is_read)
         write_smallest(&visit->body, census);
 }

@@ -11,6 +11,8 @@ enum { SCAN_PAGE = 500, LOG_ROWS = 200 };
 static void write_tabs(struct visit *visit, const char *current)
 {
     bool is_jobs = strcmp(current, "jobs") == 0;
+    if (!visit_passes(visit, RULE_JOB_LIST))
+        return;
     html(&visit->body,
          "<nav class=\"tabs\" aria-label=\"Work\"><a href=\"/console/jobs\" aria-current=\"%s\">"
          "Jobs and workers</a><a href=\"/console/tasks\" aria-current=\"%s\">Tasks</a></nav>",
@@ -20,6 +22,27 @@ static void write_tabs(struct visit *visit, const char *current)
 static void write_task_link(struct visit *visit, int64_t id)
 {
     html(&visit->body, "<a href=\"/console/task?name=%" PRId64 "\">%" PRId64 "</a>", id, id);
+}
+
+/* The list has only what the visitor may see, and asking it is no refused request. */
+void page_task_link(struct visit *visit, int64_t id)
+{
+    const struct json *first = json_at(
+        json_get(visit_get(visit, "/management/v1/tasks?pageSize=1&pageToken=%" PRId64, id - 1),
+                 "tasks"),
+        0);
+    if (html_number_at(first, "id") == id)
+        write_task_link(visit, id);
+    else
+        html(&visit->body, "%" PRId64, id);
+}
+
+static void write_button(struct visit *visit, const char *text, const char *kind)
+{
+    html(&visit->body, "<p class=\"actions\">");
+    frame_action(visit, text,
+                 &(struct visit_query){.kind = str_from(kind), .name = visit->query.name});
+    html(&visit->body, "</p>");
 }
 
 /* --- lists of jobs and workers --- */
@@ -91,7 +114,7 @@ void page_jobs(struct visit *visit)
         html_state(table.out, state_of(job));
         html(table.out, "</td><td>");
         if (html_number_at(job, "last-task") > 0)
-            write_task_link(visit, html_number_at(job, "last-task"));
+            page_task_link(visit, html_number_at(job, "last-task"));
         html(table.out, "</td>");
         html_cells(&table, job);
     }
@@ -106,12 +129,8 @@ static void write_states(struct visit *visit)
 {
     static const char *const states[] = {"",        "running", "ready", "delayed",
                                          "blocked", "parked",  "done",  "cancelled"};
-    html(&visit->body, "<nav class=\"chips\" aria-label=\"State of tasks\">");
-    for (size_t i = 0; i < COUNTOF(states); i++)
-        html(&visit->body, "<a href=\"%.*s?name=%s&amp;kind=%s\" aria-current=\"%s\">%s</a>",
-             STR_ARG(visit->exchange->path), visit_encoded(visit, visit->query.name), states[i],
-             str_is(visit->query.kind, states[i]) ? "true" : "false", i == 0 ? "all" : states[i]);
-    html(&visit->body, "</nav>");
+    frame_filter(visit, NULL, "Kind, table, worker or error");
+    frame_chips(visit, "State of tasks", states, COUNTOF(states));
 }
 
 /* Adds the tasks behind *after that have the wanted state, until the table is full. Moves *after;
@@ -124,7 +143,9 @@ static bool add_tasks(struct visit *visit, struct html_table *table, uint64_t *a
     const struct json *task;
     for (struct json_iter iter = json_iter(json_get(answer, "tasks"));
          json_next(&iter, NULL, &task);) {
-        if (visit->query.kind.size > 0 && !str_eq(html_text_at(task, "state"), visit->query.kind))
+        if ((visit->query.kind.size > 0 &&
+             !str_eq(html_text_at(task, "state"), visit->query.kind)) ||
+            !visit_matches(visit, task))
             continue;
         if (table->rows == PAGE_ROWS)
             return true;
@@ -207,6 +228,8 @@ void page_job(struct visit *visit)
         html(&visit->body,
              "<p class=\"alert bad\"><strong>Its tasks are stopped:</strong> %.*s</p>",
              STR_ARG(html_text_at(job, "problem")));
+    bool is_paused = html_flag_at(job, "paused");
+    write_button(visit, is_paused ? "Resume" : "Pause", is_paused ? "resume" : "pause");
     html_facts(&visit->body, "facts", job, facts);
     html(&visit->body, "<h2>Tasks</h2>");
     write_tasks(visit);
@@ -251,6 +274,7 @@ void page_task(struct visit *visit)
                                               {"Created", "created-ms", AS_TIME},
                                               {"Started", "started-ms", AS_TIME},
                                               {"Ended", "ended-ms", AS_TIME},
+                                              {"CPU time", "cpu-ms", AS_DURATION},
                                               {"Input", "input", AS_CODE},
                                               {"Progress", "progress", AS_CODE},
                                               {"Result", "result", AS_CODE},
@@ -273,6 +297,8 @@ void page_task(struct visit *visit)
     if (html_text_at(task, "error").size > 0)
         html(out, "<p class=\"alert bad\"><strong>Last error:</strong> %.*s</p>",
              STR_ARG(html_text_at(task, "error")));
+    if (str_is(html_text_at(task, "state"), "parked"))
+        write_button(visit, "Retry", "retry");
     html_facts(out, "facts", task, facts);
     if (json_size(json_get(task, "failures")) > 0) {
         html(out, "<h2>Failed attempts</h2>");

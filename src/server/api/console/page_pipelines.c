@@ -2,6 +2,7 @@
 /*
  * page_pipelines.c - pipelines from Kafka into tables, and their lag.
  */
+#include "server/api/console/actions.h"
 #include "server/api/console/chart.h"
 #include "server/api/console/pages.h"
 
@@ -143,6 +144,12 @@ void page_pipelines(struct visit *visit)
     for (size_t i = range.from; i < range.to; i++) {
         struct str name = html_text_at(json_at(all, i), "name");
         struct visit_scratch scratch;
+        if (!visit_may(visit, "own", visit_object(visit, STR("warehouse"), name, STR("")))) {
+            html(&visit->body,
+                 "<p class=\"note\">Only owners of the warehouse %.*s see its pipelines.</p>",
+                 STR_ARG(name));
+            continue;
+        }
         if (i < range.from + COMMANDS_MAX)
             frame_command(visit, "pipeline ls", name, STR(""));
         visit_scratch_begin(visit, &scratch);
@@ -184,8 +191,9 @@ static void write_partitions(struct visit *visit, const struct json *partitions)
     frame_pager(visit, STR(""), range);
 }
 
-static void write_tasks(struct buf *out, const struct json *tasks)
+static void write_tasks(struct visit *visit, const struct json *tasks)
 {
+    struct buf *out = &visit->body;
     static const struct html_field fields[] = {{"Task", NULL, AS_TEXT},
                                                {"State", "state", AS_STATE},
                                                {"Worker", "worker", AS_TEXT},
@@ -196,9 +204,10 @@ static void write_tasks(struct buf *out, const struct json *tasks)
     const struct json *task;
     html(out, "<h2>Tasks</h2>");
     for (struct json_iter iter = json_iter(tasks); json_next(&iter, NULL, &task);) {
-        int64_t id = html_number_at(task, "task");
         html_row(&table);
-        html(out, "<td><a href=\"/console/task?name=%" PRId64 "\">%" PRId64 "</a></td>", id, id);
+        html(out, "<td>");
+        page_task_link(visit, html_number_at(task, "task"));
+        html(out, "</td>");
         html_cells(&table, task);
     }
     html_table_end(&table, "No tasks.");
@@ -235,6 +244,41 @@ static void write_unfilled(struct buf *out, const struct json *unfilled)
     html_list(&table, unfilled, "No columns.");
 }
 
+/* As in docs/streams.md. */
+static const char *answers_to(struct str question)
+{
+    static const char *const answers[][2] = {
+        {"truncated", "earliest"},           {"topic-changed", "earliest,latest"},
+        {"deletes-missed", "same,earliest"}, {"key-changed", "same"},
+        {"table-changed", "same"},           {"rejected", "same,reject"}};
+    for (size_t i = 0; i < COUNTOF(answers); i++)
+        if (str_is(question, answers[i][0]))
+            return answers[i][1];
+    return "same,earliest,latest";
+}
+
+static void write_actions(struct visit *visit, const struct json *pipeline)
+{
+    struct visit_query action = {.warehouse = visit->query.warehouse, .name = visit->query.name};
+    bool is_paused = str_is(html_text_at(pipeline, "state"), "paused");
+    if (json_is_null(json_get(pipeline, "question"))) {
+        action.kind = is_paused ? STR("resume") : STR("pause");
+        html(&visit->body, "<p class=\"actions\">");
+        frame_action(visit, is_paused ? "Resume" : "Pause", &action);
+        html(&visit->body, "</p>");
+        return;
+    }
+    action.kind = STR("answer");
+    action.id = action_question_id(visit, pipeline);
+    for (struct str rest = str_from(answers_to(html_text_at(pipeline, "question/kind")));
+         str_split(&rest, ',', &action.value);) {
+        html(&visit->body, "<p class=\"actions\">");
+        frame_action(visit, visit_printf(visit, "Answer %.*s", STR_ARG(action.value)).data,
+                     &action);
+        html(&visit->body, "%s</p>", action_answer_means(action.value));
+    }
+}
+
 void page_pipeline(struct visit *visit)
 {
     static const struct html_field tiles[] = {
@@ -260,6 +304,7 @@ void page_pipeline(struct visit *visit)
     html(out, "<p class=\"alert %s\"><strong>The pipeline is %.*s%s</strong> %.*s</p>",
          str_is(state, "running") ? "good" : (str_is(state, "paused") ? "warn" : "bad"),
          STR_ARG(state), why.size > 0 ? ":" : ".", STR_ARG(why));
+    write_actions(visit, pipeline);
     html_facts(out, "tiles", pipeline, is_lag_unknown(pipeline) ? tiles + 1 : tiles);
     if (html_number_at(pipeline, "last-commit-ms") > 0)
         html(out, "<p class=\"note\">The last commit was at %s. Its oldest message was %s old.</p>",
@@ -271,6 +316,6 @@ void page_pipeline(struct visit *visit)
     write_rejections(out, pipeline);
     write_unfilled(out, json_get(pipeline, "unfilled"));
     write_partitions(visit, json_get(pipeline, "partitions"));
-    write_tasks(out, json_get(pipeline, "tasks"));
+    write_tasks(visit, json_get(pipeline, "tasks"));
     html_members(out, "Definition", json_get(pipeline, "definition"));
 }

@@ -64,7 +64,10 @@ static void offer(struct search *search, const char *kind, struct str dotted, st
         return;
     html_row(&search->table);
     html(out, "<td>");
-    frame_link(out, kind, search->warehouse, dotted, dotted);
+    if (strcmp(kind, "namespace") == 0)
+        frame_link(out, kind, search->warehouse, dotted, dotted);
+    else
+        frame_link_if(search->visit, kind, search->warehouse, dotted, dotted);
     html(out, "</td><td>%s</td><td>%.*s</td>", kind, STR_ARG(search->warehouse));
 }
 

@@ -32,14 +32,16 @@ void page_table_tabs(struct visit *visit)
                                           {"/console/table/history", "History"},
                                           {"/console/table/refs", "Branches and tags"},
                                           {"/console/table/files", "Files and health"},
-                                          {"/console/grants", "Grants"}};
+                                          {"/console/table/rows", "Rows"},
+                                          {"/console/grants", "Access"}};
     const char *warehouse = visit_encoded(visit, visit->query.warehouse);
     const char *name = visit_encoded(visit, visit->query.name);
     html(&visit->body, "<nav class=\"tabs\" aria-label=\"Table\">");
     for (size_t i = 0; i < COUNTOF(tabs); i++)
-        html(&visit->body, "<a href=\"%s?warehouse=%s&amp;name=%s\" aria-current=\"%s\">%s</a>",
-             tabs[i][0], warehouse, name,
-             str_is(visit->exchange->path, tabs[i][0]) ? "page" : "false", tabs[i][1]);
+        if (strcmp(tabs[i][1], "Rows") != 0 || visit_may_here(visit, "read"))
+            html(&visit->body, "<a href=\"%s?warehouse=%s&amp;name=%s\" aria-current=\"%s\">%s</a>",
+                 tabs[i][0], warehouse, name,
+                 str_is(visit->exchange->path, tabs[i][0]) ? "page" : "false", tabs[i][1]);
     html(&visit->body, "</nav>\n");
 }
 
@@ -122,6 +124,28 @@ static void write_growth(struct visit *visit, const struct json *metadata)
     html(&visit->body, "</div>");
 }
 
+static void write_kind(struct visit *visit, const struct json *metadata)
+{
+    struct buf *out = &visit->body;
+    struct str writers = html_text_at(metadata, "properties/delta-log.writers");
+    if (html_text_at(metadata, "properties/comment").size > 0) {
+        html(out, "<p class=\"comment\">");
+        html_value(out, html_member_at(metadata, "properties/comment"), AS_TEXT);
+        html(out, "</p>");
+    }
+    html(out, "<p class=\"actions\" id=\"formats\">");
+    html_state(out,
+               visit_printf(visit, "Iceberg %d", (int)html_number_at(metadata, "format-version")));
+    if (str_is(writers, "path"))
+        html_state(out, STR("Delta Lake, which alone writes it"));
+    else if (str_eq_nocase(html_text_at(metadata, "properties/delta-log.enabled"), STR("true")))
+        html_state(out, str_is(writers, "catalog") ? STR("Delta Lake, read and written")
+                                                   : STR("Delta Lake, read"));
+    if (html_member_at(page_current_snapshot(metadata), "summary/hudi.instant") != NULL)
+        html_state(out, STR("from Hudi"));
+    html(out, "</p>");
+}
+
 void page_table(struct visit *visit)
 {
     static const struct html_field tiles[] = {
@@ -141,10 +165,15 @@ void page_table(struct visit *visit)
     if (metadata == NULL)
         return;
     const struct json *current = page_current_snapshot(metadata);
+    write_kind(visit, metadata);
     if (current == NULL)
         html(&visit->body, "<p class=\"note\">The table has no snapshot yet.</p>");
     html_facts(&visit->body, "tiles", current, tiles);
     write_growth(visit, metadata);
+    frame_command(visit, "cost report", visit->query.warehouse, visit->query.name);
+    page_cost(visit, visit_get(visit, "/management/v1/cost?warehouse=%s&table=%s",
+                               visit_encoded(visit, visit->query.warehouse),
+                               visit_encoded(visit, visit->query.name)));
     html(&visit->body, "<h2>Details</h2>");
     html_facts(&visit->body, "facts", metadata, facts);
     html_members(&visit->body, "Properties", json_get(metadata, "properties"));

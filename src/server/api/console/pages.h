@@ -5,8 +5,11 @@
  */
 #include "server/api/console/frame.h"
 
+/* page_lake.c */
+void page_lake(struct visit *visit);
+void page_cost(struct visit *visit, const struct json *report); /* NULL: it was refused */
+size_t page_count_conditions(const struct json *answer, const char *severity);
 /* page_cluster.c */
-void page_home(struct visit *visit);
 void page_cluster(struct visit *visit);
 /* page_catalog.c */
 void page_warehouses(struct visit *visit);
@@ -28,6 +31,8 @@ void page_schema(struct visit *visit);
 void page_columns(struct visit *visit, const struct json *schema);
 /* page_files.c */
 void page_files(struct visit *visit);
+/* page_rows.c */
+void page_rows(struct visit *visit);
 /* page_search.c */
 void page_search(struct visit *visit);
 /* page_jobs.c */
@@ -35,9 +40,13 @@ void page_jobs(struct visit *visit);
 void page_job(struct visit *visit);
 void page_tasks(struct visit *visit);
 void page_task(struct visit *visit);
+void page_task_link(struct visit *visit, int64_t id);
 /* page_pipelines.c */
 void page_pipelines(struct visit *visit);
 void page_pipeline(struct visit *visit);
-/* page_access.c */
+/* page_grants.c */
 void page_grants(struct visit *visit);
+/* An object of docs/access-api.md, with a link if the visitor may open it. */
+void page_object(struct visit *visit, const struct json *object);
+/* page_audit.c */
 void page_audit(struct visit *visit);

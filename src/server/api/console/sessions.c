@@ -22,6 +22,7 @@ struct session {
 
 struct sessions {
     struct env *env;
+    char key[SECRET_BYTES]; /* of the proofs */
     pthread_mutex_t lock;
     struct session all[SESSIONS_MAX];
 };
@@ -44,6 +45,7 @@ status sessions_create(struct env *env, struct diag *diag, struct sessions **out
     if (sessions == NULL)
         return FAIL(diag, NOMEM, "could not allocate the sessions of the console");
     sessions->env = env;
+    env->ops->random(env, sessions->key, sizeof(sessions->key));
     pthread_mutex_init(&sessions->lock, NULL);
     *out = sessions;
     return OK;
@@ -127,6 +129,19 @@ struct access_caller *sessions_find(struct sessions *sessions, struct str secret
         caller = access_caller_copy(session->caller, arena);
     pthread_mutex_unlock(&sessions->lock);
     return caller;
+}
+
+struct str sessions_proof(const struct sessions *sessions, struct str secret, struct str user,
+                          struct arena *arena)
+{
+    unsigned char hash[DIGEST_SHA256_SIZE];
+    struct str text =
+        arena_printf(arena, "%zu %.*s %.*s", secret.size, STR_ARG(secret), STR_ARG(user));
+    if (text.data == NULL ||
+        !is_ok(digest_hmac_sha256((struct str){sessions->key, SECRET_BYTES}, text, NULL, hash)))
+        return STR("");
+    text = hex_encode(arena, hash, sizeof(hash));
+    return text.data == NULL ? STR("") : text;
 }
 
 void sessions_end(struct sessions *sessions, struct str secret)

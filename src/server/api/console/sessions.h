@@ -24,4 +24,7 @@ status sessions_begin(struct sessions *sessions, const struct access_caller *cal
 /* The session's caller, in the arena. NULL: there is no such session, or no memory. */
 struct access_caller *sessions_find(struct sessions *sessions, struct str secret,
                                     struct arena *arena);
+/* What the forms of a visitor carry. Another site cannot read it, nor make it. Empty: no memory. */
+struct str sessions_proof(const struct sessions *sessions, struct str secret, struct str user,
+                          struct arena *arena);
 void sessions_end(struct sessions *sessions, struct str secret);

@@ -19,13 +19,14 @@ static struct str *parameter_of(struct visit_query *query, struct str key)
     const struct {
         const char *key;
         struct str *value;
-    } all[] = {{"warehouse", &query->warehouse},
-               {"name", &query->name},
-               {"kind", &query->kind},
-               {"q", &query->q},
-               {"after", &query->after},
-               {"token", &query->token},
-               {"next", &query->next}};
+    } all[] = {{"warehouse", &query->warehouse}, {"name", &query->name},
+               {"kind", &query->kind},           {"q", &query->q},
+               {"after", &query->after},         {"token", &query->token},
+               {"next", &query->next},           {"text", &query->text},
+               {"subject", &query->subject},     {"type", &query->type},
+               {"value", &query->value},         {"id", &query->id},
+               {"proof", &query->proof},         {"code", &query->code},
+               {"state", &query->state},         {"error", &query->problem}};
     for (size_t i = 0; i < COUNTOF(all); i++)
         if (str_is(key, all[i].key))
             return all[i].value;
@@ -36,7 +37,8 @@ status visit_query_read(struct str text, struct arena *arena, struct diag *diag,
                         struct visit_query *out)
 {
     const struct str none = {"", 0};
-    struct visit_query query = {none, none, none, none, none, none, none};
+    struct visit_query query = {none, none, none, none, none, none, none, none,
+                                none, none, none, none, none, none, none, none};
     *out = query;
     if (text.size > PARAMETER_BYTES_MAX)
         return FAIL(diag, INVALID, "the parameters may have %d bytes", PARAMETER_BYTES_MAX);
@@ -152,7 +154,8 @@ static void on_answer(void *context, const struct http_local_response *response)
     struct question *question = context;
     const struct json_limits limits = json_limits_document();
     const struct json *answer = NULL;
-    bool is_json = is_ok(json_parse(question->arena, response->body, &limits, NULL, &answer));
+    struct str body = response->status_code == 204 ? STR("{}") : response->body;
+    bool is_json = is_ok(json_parse(question->arena, body, &limits, NULL, &answer));
     pthread_mutex_lock(&question->lock);
     question->answer = is_json ? answer : NULL;
     question->code = response->status_code;
@@ -177,11 +180,12 @@ static void await(struct visit *visit, const struct http_local_request *request,
 
 /* Reads are stale: the page has waited for a fresh state once, if there is one to wait for. */
 static const struct json *ask(struct visit *visit, enum http_method method, struct str target,
-                              struct str body)
+                              struct str body, bool is_change)
 {
-    const struct http_header headers[] = {{STR("tarn-consistency"), STR("stale")},
+    const struct http_header headers[] = {{STR("user-agent"), STR("tarn/" TARN_VERSION)},
                                           {STR("content-type"), STR("application/json")},
-                                          {STR("x-request-id"), visit->exchange->request_id}};
+                                          {STR("x-request-id"), visit->exchange->request_id},
+                                          {STR("tarn-consistency"), STR("stale")}};
     struct question question = {.arena = visit->arena};
     struct buf envelope;
     ptrdiff_t mark = str_find(target, '?');
@@ -192,13 +196,14 @@ static const struct json *ask(struct visit *visit, enum http_method method, stru
                                                .path = path,
                                                .query = str_from_pos(target, path.size + 1),
                                                .headers = headers,
-                                               .header_count = COUNTOF(headers),
+                                               .header_count =
+                                                   COUNTOF(headers) - (is_change ? 1 : 0),
                                                .body = body,
                                                .client_address = visit->exchange->client_address,
                                                .envelope = buf_view(&envelope)};
     if (envelope.failed == STATUS_OK && visit->body.failed == STATUS_OK)
         await(visit, &request, &question);
-    if (question.code == 200 && question.answer != NULL)
+    if (question.code / 100 == 2 && question.answer != NULL)
         return question.answer;
     /* The message outlives a scratch arena. */
     struct str message =
@@ -214,12 +219,90 @@ const struct json *visit_get(struct visit *visit, const char *format, ...)
     va_start(values, format);
     struct str target = print(visit, format, values);
     va_end(values);
-    return ask(visit, HTTP_METHOD_GET, target, STR(""));
+    return ask(visit, HTTP_METHOD_GET, target, STR(""), false);
 }
 
 const struct json *visit_post(struct visit *visit, struct str target, struct str body)
 {
-    return ask(visit, HTTP_METHOD_POST, target, body);
+    return ask(visit, HTTP_METHOD_POST, target, body, false);
+}
+
+const struct json *visit_change(struct visit *visit, struct str target, struct str body)
+{
+    return ask(visit, HTTP_METHOD_POST, target, body, true);
+}
+
+bool visit_matches(struct visit *visit, const struct json *item)
+{
+    struct str wanted = str_trim(visit->query.text);
+    struct buf text;
+    if (wanted.size == 0)
+        return true;
+    buf_init(&text, visit->arena, VISIT_BYTES_MAX);
+    json_write(&text, item);
+    for (size_t at = 0; at + wanted.size <= text.size; at++)
+        if (str_eq_nocase((struct str){text.data + at, wanted.size}, wanted))
+            return true;
+    return false;
+}
+
+bool visit_passes(struct visit *visit, enum access_rule_id rule)
+{
+    struct access_context access;
+    return checking_locally(&visit->api->checking, visit->exchange, rule, NULL, &access).code !=
+           STATUS_DENIED;
+}
+
+struct str visit_object(struct visit *visit, struct str type, struct str warehouse, struct str name)
+{
+    bool is_namespace = str_is(type, "namespace");
+    struct name levels = {.count = 0};
+    struct json_writer w;
+    struct buf out;
+    buf_init(&out, visit->arena, TEXT_BYTES_MAX);
+    json_writer_init(&w, &out);
+    jw_object(&w);
+    jw_key(&w, "type");
+    jw_str(&w, type.size > 0 ? type : STR("table"));
+    if (warehouse.size > 0) {
+        jw_key(&w, "warehouse");
+        jw_str(&w, warehouse);
+    }
+    if (warehouse.size > 0 && name.size > 0 &&
+        is_ok(name_parse(visit->arena, name, NULL, &levels))) {
+        jw_key(&w, "namespace");
+        jw_array(&w);
+        for (size_t i = 0; i + (is_namespace ? 0 : 1) < levels.count; i++)
+            jw_str(&w, levels.levels[i]);
+        jw_end(&w);
+        name = levels.levels[levels.count - 1];
+    }
+    if (name.size > 0 && !is_namespace) {
+        jw_key(&w, str_is(type, "keys") ? "prefix" : "name");
+        jw_str(&w, name);
+    }
+    jw_end(&w);
+    return finished(visit, &out);
+}
+
+bool visit_may(struct visit *visit, const char *privilege, struct str object)
+{
+    int code = visit->refusal_code;
+    struct str refusal = visit->refusal;
+    if (!visit->is_controlled)
+        return true;
+    const struct json *answer = visit_post(
+        visit, STR("/management/v1/access/explain"),
+        visit_printf(visit, "{\"privilege\":\"%s\",\"on\":%.*s}", privilege, STR_ARG(object)));
+    visit->refusal_code = code;
+    visit->refusal = refusal;
+    return html_flag_at(answer, "allowed");
+}
+
+bool visit_may_here(struct visit *visit, const char *privilege)
+{
+    return visit_may(visit, privilege,
+                     visit_object(visit, STR(""), visit->query.warehouse, visit->query.name));
 }
 
 bool visit_is_late(const struct visit *visit)

@@ -10,6 +10,7 @@
 #include "io/net/http/http_local.h"
 #include "server/api/api.h"
 #include "server/api/console/html.h"
+#include "server/api/console/previewer.h"
 #include "worker/name.h"
 
 enum { PAGE_ROWS = 50, VISIT_BYTES_MAX = 256 << 20 };
@@ -23,6 +24,11 @@ struct visit_query {
     struct str after; /* where the page begins: a token of the API, or a number of rows */
     struct str token; /* of the login, like `next` */
     struct str next;
+    struct str text, subject;        /* filters of a list; `subject` is also that of a grant */
+    struct str type;                 /* of the object that `name` names; empty: a table */
+    struct str value, id;            /* of an action: privileges or an answer; what it is about */
+    struct str proof;                /* of a form */
+    struct str code, state, problem; /* from an identity provider */
 };
 /* Reads a query or the body of a form. INVALID. */
 status visit_query_read(struct str text, struct arena *arena, struct diag *diag,
@@ -30,12 +36,15 @@ status visit_query_read(struct str text, struct arena *arena, struct diag *diag,
 
 struct visit {
     struct api *api;
-    struct http_local *local; /* the API, inside this process */
+    struct http_local *local;          /* the API, inside this process */
+    const struct previewer *previewer; /* may be NULL */
     struct http_exchange *exchange;
     struct arena *arena; /* until the page is written */
     struct visit_query query;
     struct name name;     /* query.name, if the page is about a namespace, table or view */
     struct str user;      /* "user:etl"; empty: nobody */
+    struct str proof;     /* what this visitor's forms must carry */
+    bool is_controlled;   /* grants decide */
     bool has_session;     /* so the visitor can log out */
     bool is_old;          /* no leader has confirmed that the state is the newest */
     uint64_t deadline_ns; /* pages that ask many questions stop then */
@@ -49,6 +58,7 @@ struct visit {
     struct buf commands;
     struct buf body;
     struct str location; /* not empty: the answer sends the browser there */
+    bool goes_on_itself; /* ... as a step of this site, with its cookie */
     struct str cookie;   /* not empty: the value of Set-Cookie */
 };
 
@@ -70,7 +80,22 @@ const char *visit_object_path(struct visit *visit, const char *root, const char 
 TN_PRINTF(2, 3) const struct json *visit_get(struct visit *visit, const char *format, ...);
 /* Only for routes that read. */
 const struct json *visit_post(struct visit *visit, struct str target, struct str body);
+/* Only for actions.c. An answer without a body is an empty object. */
+const struct json *visit_change(struct visit *visit, struct str target, struct str body);
 bool visit_is_late(const struct visit *visit);
+/* Whether the JSON has the parameter `text`, in any letter case. */
+bool visit_matches(struct visit *visit, const struct json *item);
+
+/* --- what the visitor may do. Asking is no refused request, so it leaves no audit record --- */
+
+/* For rules about the server. */
+bool visit_passes(struct visit *visit, enum access_rule_id rule);
+/* An object of docs/access-api.md as JSON. `name` is as on the command line, or empty. */
+struct str visit_object(struct visit *visit, struct str type, struct str warehouse,
+                        struct str name);
+bool visit_may(struct visit *visit, const char *privilege, struct str object);
+/* The same for the table of the page. */
+bool visit_may_here(struct visit *visit, const char *privilege);
 
 /* For answers that are needed only for a moment. Between the two calls the visit's arena is a
  * scratch arena, which the second call frees. The markup that was written meanwhile stays. */

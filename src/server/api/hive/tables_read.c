@@ -4,6 +4,7 @@
  */
 #include "io/net/http/http_client.h"
 #include "server/api/hive/hive_call.h"
+#include "server/background/meter/loads.h"
 #include "table/hive/types.h"
 
 enum { SCRATCH_BYTES = 1 << 30, KEPT_BYTES = 256 << 10 };
@@ -127,6 +128,10 @@ status hive__get_table(struct hive_call *self)
 {
     TRY(hive__take_names(self));
     TRY(hive__find(self, CATALOG_TABLE_LOAD));
+    if (self->table.object != CATALOG_HIVE_VIEW)
+        loads_note(self->call.api->loads,
+                   (struct usage_resource){self->table.warehouse, self->table.id},
+                   (struct load_counts){.loads = 1});
     hive_put_head(&self->out, HIVE_STRUCT, self->result);
     return hive__write_table(self, true, &self->out);
 }

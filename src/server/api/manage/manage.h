@@ -18,6 +18,7 @@
  *   GET    /management/v1/warehouse/{w}/webhooks/{n}             DELETE; POST .../pause, .../resume
  *   GET    /management/v1/warehouse/{w}/protection               POST: set; also below
  *          .../namespaces/{ns}, .../namespaces/{ns}/tables/{t} and .../namespaces/{ns}/views/{v}
+ *   GET    /management/v1/cost                                   (also: /focus, /prices)
  *   GET    /management/v1/jobs                                   POST: define one
  *   GET    /management/v1/jobs/{n}                               DELETE; POST .../run|pause|resume
  *   GET    /management/v1/tasks?job={n}                          POST: submit one

@@ -4,8 +4,8 @@
  */
 #include "io/object_store/profile.h"
 #include "server/api/manage/manage_internal.h"
+#include "server/background/compaction_worth.h"
 #include "server/background/maintenance.h"
-#include "table/iceberg/cost.h"
 
 /* Whether each request costs money: the store is a cloud's own, not one behind an endpoint. */
 static bool is_priced(const struct catalog_warehouse *warehouse)
@@ -15,33 +15,43 @@ static bool is_priced(const struct catalog_warehouse *warehouse)
            json_is_null(json_get(warehouse->storage, "endpoint"));
 }
 
-static void write_worth(struct json_writer *w, const struct maintenance_advice *advice, bool priced)
+static void write_worth(struct json_writer *w, const struct maintenance_advice *advice,
+                        const struct compaction_sum *sum, bool priced)
 {
-    struct cost cost = cost_of_compaction(advice->files, advice->fewer, advice->work_bytes / 2);
+    const struct compaction_worth *worth = &sum->worth;
     jw_key(w, "saves");
     jw_object(w);
     jw_key(w, "requests-per-scan");
-    jw_u64(w, cost.scan_requests);
+    jw_u64(w, advice->fewer);
     if (priced)
-        cost_write_dollars(w, "dollars-per-scan", cost.scan_saving);
+        prices_write_money(w, "dollars-per-scan", worth->scan_saving);
     jw_end(w);
     jw_key(w, "costs");
     jw_object(w);
     jw_key(w, "bytes");
     jw_u64(w, advice->work_bytes / 2);
     jw_key(w, "cpu-seconds");
-    jw_u64(w, cost.cpu_seconds);
-    if (priced)
-        cost_write_dollars(w, "dollars", cost.cost);
+    jw_u64(w, worth->cpu_seconds);
+    if (priced) {
+        prices_write_money(w, "dollars", worth->work + worth->old_files);
+        prices_write_money(w, "old-files", worth->old_files);
+        prices_write_money(w, "old-files-days", sum->kept_days);
+        prices_write_money(w, "old-files-a-month", sum->monthly);
+        jw_key(w, "currency");
+        jw_str(w, sum->prices.currency);
+    }
     jw_end(w);
+    jw_key(w, "reads-in-30-days");
+    jw_u64(w, sum->reads);
     if (priced) {
         jw_key(w, "paid-after-scans");
-        jw_u64(w, cost.scans);
+        jw_u64(w, worth->scans);
     }
 }
 
 static void write_advice(struct json_writer *w, enum maintenance_kind kind,
-                         const struct maintenance_advice *advice, bool priced)
+                         const struct maintenance_advice *advice, const struct compaction_sum *sum,
+                         bool priced)
 {
     jw_object(w);
     jw_key(w, "kind");
@@ -59,7 +69,7 @@ static void write_advice(struct json_writer *w, enum maintenance_kind kind,
     jw_key(w, "work-bytes");
     jw_u64(w, advice->work_bytes);
     if (advice->files > 0 && advice->fewer > 0)
-        write_worth(w, advice, priced);
+        write_worth(w, advice, sum, priced);
     jw_end(w);
 }
 
@@ -81,8 +91,15 @@ status manage__advice(struct manage_call *call)
     jw_bool(&w, !needs.is_off);
     jw_key(&w, "advice");
     jw_array(&w);
-    for (int kind = 0; kind < MAINTENANCE_KINDS; kind++)
-        write_advice(&w, (enum maintenance_kind)kind, &needs.advice[kind], is_priced(&warehouse));
+    for (int kind = 0; kind < MAINTENANCE_KINDS; kind++) {
+        const struct maintenance_advice *advice = &needs.advice[kind];
+        const struct compaction_facts facts = {advice->files, advice->fewer,
+                                               advice->work_bytes / 2};
+        struct compaction_sum sum = {.reads = 0};
+        if (advice->files > 0)
+            TRY(compaction_sum_of(&context, &warehouse, needs.table, facts, &sum));
+        write_advice(&w, (enum maintenance_kind)kind, advice, &sum, is_priced(&warehouse));
+    }
     jw_end(&w);
     jw_end(&w);
     return OK;

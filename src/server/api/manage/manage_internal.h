@@ -238,5 +238,11 @@ status manage__policies_applicable(struct manage_call *call);
 status manage__advice(struct manage_call *call);
 /* manage_conditions.c */
 status manage__conditions(struct manage_call *call);
+/* ../cost/ */
+status manage__cost(struct manage_call *call);
+status manage__cost_focus(struct manage_call *call);
+status manage__cost_columns(struct manage_call *call);
+status manage__prices(struct manage_call *call);
+status manage__prices_set(struct manage_call *call, struct catalog_context *context);
 /* manage_validate.c */
 status manage__validate(struct manage_call *call);

@@ -9,6 +9,7 @@
 #include "state/access/work.h"
 #include "state/catalog/ident.h"
 #include "state/jobs/names.h"
+#include "state/usage/charge.h"
 
 #include <inttypes.h>
 
@@ -494,11 +495,31 @@ status manage__task_say(struct manage_call *call, struct jobs_context *context)
     return manage__say(context, task, fence, call->body);
 }
 
+/* Before the task ends: afterwards it is no pipeline's any more. A refused end takes this back. */
+static status charge(struct manage_call *call, struct jobs_context *context,
+                     const struct word *word)
+{
+    struct catalog_context catalog = {.batch = context->batch,
+                                      .view = context->view,
+                                      .arena = context->arena,
+                                      .stamp = context->stamp,
+                                      .options = call->api->options,
+                                      .diag = context->diag};
+    struct streams_writer *pipeline = NULL;
+    struct str usage;
+    if (!json_as_str(json_get(call->body, "usage"), &usage))
+        return OK;
+    TRY(streams_writer_of(&catalog, context, word->task, word->fence, &pipeline));
+    charge_task(&catalog, context, word->task, pipeline, charge_parse(usage));
+    return OK;
+}
+
 status manage__task_complete(struct manage_call *call, struct jobs_context *context)
 {
     struct word word;
     TRY(read_word(call, "result", &word));
     TRY(manage__say(context, word.task, word.fence, json_get(call->body, "log")));
+    TRY(charge(call, context, &word));
     return jobs_complete(context, word.task, word.fence, word.json);
 }
 
@@ -519,6 +540,7 @@ status manage__task_fail(struct manage_call *call, struct jobs_context *context)
                     "\"error-class\" must be one of transient, conflict, throttled, permanent, "
                     "yielded");
     TRY(manage__say(context, word.task, word.fence, json_get(call->body, "log")));
+    TRY(charge(call, context, &word));
     return jobs_fail(context, word.task, word.fence, failure, wait_ms, why);
 }
 

@@ -8,6 +8,7 @@
 #include "server/api/rest/tag.h"
 #include "server/auth/credentials.h"
 #include "state/jobs/jobs.h"
+#include "state/usage/charge.h"
 
 /* Binds an Idempotency-Key to method, path, query and body: a key may not be used for two different
  * requests. */
@@ -74,6 +75,7 @@ static status parse_fence(struct api_call *call)
     if (text.data == NULL || !catalog_op_mutates(call->request.op))
         return OK;
     fence->result = STR("");
+    fence->usage = charge_parse(http_header_get(call->exchange, "tarn-usage"));
     bool valid = str_split(&rest, ':', &part) && str_to_u64(part, &fence->task) &&
                  fence->task != 0 && str_split(&rest, ':', &part) &&
                  str_to_u64(part, &fence->fence);

@@ -12,6 +12,7 @@
 #include "server/api/rest/gate.h"
 #include "server/api/rest/rebase.h"
 #include "server/background/maintenance.h"
+#include "server/background/meter/loads.h"
 
 enum { HELD_MS_MAX = 10000 };
 
@@ -166,6 +167,17 @@ static status check_read(struct api_call *call, struct access_context *access)
     return access_check_request(access, &call->request, call->task_fence.task != 0, &call->access);
 }
 
+/* tarn's own programs do not use a table by looking at it. */
+static void count_use(const struct api_call *call)
+{
+    const struct usage_resource table = {call->response.warehouse, call->response.object_id};
+    if (call->request.op == CATALOG_TABLE_METRICS)
+        loads_note(call->api->loads, table, loads_of_report(call->request.body));
+    else if (call->request.op == CATALOG_TABLE_LOAD &&
+             !str_starts(http_header_get(call->exchange, "user-agent"), STR("tarn/")))
+        loads_note(call->api->loads, table, (struct load_counts){.loads = 1});
+}
+
 static status evaluate_read(struct api_call *call)
 {
     struct access_context access;
@@ -181,7 +193,9 @@ static status evaluate_read(struct api_call *call)
             TEXT("for", call->access.for_user), TEXT("path", call->exchange->path),
             TEXT("client", call->exchange->client_address));
     context.stamp = call->snapshot->meta.stamp;
-    return catalog_read(&context, &call->request, &call->response);
+    TRY(catalog_read(&context, &call->request, &call->response));
+    count_use(call);
+    return OK;
 }
 
 static void read_ready(struct http_exchange *exchange)

@@ -137,6 +137,8 @@ static bool has_more_small_files(struct check *check, const struct figures *now)
     uint64_t bytes = less(now->bytes, before);
     uint64_t surplus = less(files, bytes / now->target);
     bool has_shrunk = now->files * MAINTENANCE_DROP_SHARE <= marks->files;
+    check->out->advice[MAINTENANCE_COMPACT].new_files = surplus;
+    check->out->advice[MAINTENANCE_COMPACT].new_bytes = bytes;
     if (has_shrunk || surplus >= more || (surplus == 0 && files >= more)) {
         marks->files = now->files;
         marks->bytes = now->bytes;
@@ -153,7 +155,10 @@ static bool is_due(struct check *check, const struct figures *now)
         return false;
     uint64_t more = maintenance__threshold(check, MAINTENANCE_COMPACT, DELETES_MORE);
     bool due = has_more_small_files(check, now);
-    due |= maintenance__has_grown(now->deletes, more, &marks->deletes);
+    bool has_deletes = maintenance__has_grown(now->deletes, more, &marks->deletes);
+    if (!due || has_deletes || marks->is_behind)
+        check->out->advice[MAINTENANCE_COMPACT].new_files = 0;
+    due |= has_deletes;
     return due || (marks->is_behind &&
                    marks->spent_ms + day_ms / 2 < (uint64_t)catalog_now_ms(check->context));
 }

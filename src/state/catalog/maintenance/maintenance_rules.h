@@ -29,8 +29,10 @@ struct maintenance_advice {
     uint64_t files;      /* data files, deletes or manifests that the task reads */
     uint64_t fewer;      /* files or snapshots that the task would remove */
     uint64_t work_bytes; /* bytes that the task reads and writes */
-    struct str policy;   /* name of the policy that decides; empty: the general rules */
-    struct str options;  /* of the task, from the policy or the rules: a JSON object, or empty */
+    /* Of a compaction that is due only for its small files: those that are new, and their bytes. */
+    uint64_t new_files, new_bytes;
+    struct str policy;  /* name of the policy that decides; empty: the general rules */
+    struct str options; /* of the task, from the policy or the rules: a JSON object, or empty */
     struct policy_owner owner; /* of the policy that decides, and so of the task */
 };
 

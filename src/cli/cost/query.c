@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * query.c - see query.h.
+ */
+#include "cli/cost/query.h"
+
+#include "base/percent.h"
+#include "cli/args.h"
+
+void cost_parameter(struct buf *path, const char *key, const char *value)
+{
+    if (value == NULL)
+        return;
+    buf_printf(path, "%c%s=", str_find(buf_view(path), '?') < 0 ? '?' : '&', key);
+    percent_encode(path, str_from(value), false);
+}
+
+struct buf cost_path(struct cli *cli, const char *route, const char *table, bool of_warehouse)
+{
+    struct buf path;
+    buf_init(&path, cli->arena, SIZE_MAX);
+    buf_str(&path, str_from(route));
+    cost_parameter(&path, "warehouse", of_warehouse ? client_warehouse_given(cli) : NULL);
+    cost_parameter(&path, "table", table);
+    cost_parameter(&path, "in", args_get(cli->args, "in"));
+    return path;
+}
+
+struct str cost_bytes(struct cli *cli, const struct json *object, const char *key)
+{
+    uint64_t bytes = u64_min(reply_number(object, key), INT64_MAX);
+    return arena_printf(cli->arena, "%s", words_of_bytes((int64_t)bytes).text);
+}
+
+struct str cost_money(struct cli *cli, const struct json *object, const char *key)
+{
+    double money = 0;
+    (void)json_as_double(json_get(object, key), &money);
+    return arena_printf(cli->arena, "%s", words_of_money(money).text);
+}
+
+void cost_print_freed(struct cli *cli, const struct json *result, const char *bytes_key)
+{
+    struct str unknown = reply_text(result, "bytes-unknown");
+    if (unknown.size > 0)
+        print_safe(cli->out,
+                   arena_printf(cli->arena, "the bytes are not known: %.*s", STR_ARG(unknown)));
+    else if (json_get(result, "saved-a-month") != NULL)
+        print_safe(cli->out, arena_printf(cli->arena, "that frees %s, which cost %s %.*s a month",
+                                          cost_bytes(cli, result, bytes_key).data,
+                                          cost_money(cli, result, "saved-a-month").data,
+                                          STR_ARG(reply_text(result, "currency"))));
+    else
+        return;
+    fputc('\n', cli->out);
+}
+
+void cost_tell_table(struct cli *cli, const char *table, bool purges, struct json_writer *w)
+{
+    struct buf path = cost_path(cli, "/cost", table, true);
+    struct reply reply = {.status_code = 0};
+    struct client client;
+    if (client_open_management(cli, &client) != CLI_OK)
+        return;
+    (void)client_call(&client, "GET", buf_view(&path), STR(""), &reply);
+    client_close(&client);
+    const struct json *total = json_get(reply.json, "total");
+    if (reply.status_code != 200 || total == NULL)
+        return;
+    struct str basis = reply_text(json_get(total, "basis"), "storage");
+    if (w != NULL) {
+        const struct json *const values[] = {
+            json_get(total, "bytes"), json_get(total, "storage-a-month"),
+            json_get(reply.json, "currency"), json_get(json_get(total, "basis"), "storage")};
+        static const char *const keys[] = {"bytes", "storage-a-month", "currency", "basis"};
+        for (size_t i = 0; i < COUNTOF(keys); i++) {
+            if (values[i] == NULL)
+                continue;
+            jw_key(w, keys[i]);
+            jw_value(w, values[i]);
+        }
+        return;
+    }
+    print_safe(cli->out, arena_printf(cli->arena, "%s %s%s, which cost %s %.*s a month",
+                                      purges ? "that frees" : "without --purge its files stay:",
+                                      str_is(basis, "measured")   ? ""
+                                      : str_is(basis, "estimate") ? "about "
+                                                                  : "at least ",
+                                      cost_bytes(cli, total, "bytes").data,
+                                      cost_money(cli, total, "storage-a-month").data,
+                                      STR_ARG(reply_text(reply.json, "currency"))));
+    fputc('\n', cli->out);
+}

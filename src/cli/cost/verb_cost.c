@@ -1,0 +1,264 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * verb_cost.c - tarn cost report, advise, measure and prices.
+ */
+#include "cli/args.h"
+#include "cli/cost/query.h"
+#include "cli/import/import.h"
+#include "cli/settings.h"
+#include "cli/task.h"
+#include "state/usage/prices.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+
+static const char *table_of(const struct cli *cli)
+{
+    return cli->args->word_count > 0 ? cli->args->words[0] : NULL;
+}
+
+static int ask(struct cli *cli, struct buf *path, struct reply *out)
+{
+    cost_parameter(path, "pageSize", args_get(cli->args, "limit"));
+    return client_manage(cli, "GET", buf_view(path), STR(""), out);
+}
+
+TN_PRINTF(2, 3) static void say(struct cli *cli, const char *format, ...)
+{
+    char line[1024];
+    va_list values;
+    va_start(values, format);
+    (void)vsnprintf(line, sizeof(line), format, values);
+    va_end(values);
+    print_safe(cli->out, str_from(line));
+    fputc('\n', cli->out);
+}
+
+/* --- report --- */
+
+static struct str name_of(struct cli *cli, const struct json *group)
+{
+    struct str warehouse = reply_text(group, "warehouse");
+    struct str name = reply_text(group, "name");
+    struct str type = reply_text(group, "type");
+    bool is_plain = type.size == 0 || str_is(type, "table");
+    if (name.size == 0 && is_plain)
+        name = STR("(none)");
+    return arena_printf(cli->arena, "%.*s%s%.*s%s%.*s%s", STR_ARG(warehouse),
+                        warehouse.size > 0 && name.size > 0 ? "/" : "", STR_ARG(name),
+                        is_plain                         ? ""
+                        : warehouse.size + name.size > 0 ? " ("
+                                                         : "(",
+                        STR_ARG(is_plain ? STR("") : type), is_plain ? "" : ")");
+}
+
+static void add_row(struct print_table *table, struct str name, const struct json *sums)
+{
+    static const char *const holders[] = {"live",     "history", "branches-and-tags",
+                                          "metadata", "dropped", "orphans"};
+    struct cli *cli = table->cli;
+    struct str cells[COUNTOF(holders) + 4] = {name, cost_money(cli, sums, "cost"),
+                                              cost_bytes(cli, sums, "bytes")};
+    for (size_t i = 0; i < COUNTOF(holders); i++)
+        cells[3 + i] = reply_number(json_get(sums, "holders"), holders[i]) == 0
+                           ? STR("-")
+                           : cost_bytes(cli, json_get(sums, "holders"), holders[i]);
+    cells[COUNTOF(cells) - 1] = reply_text(json_get(sums, "basis"), "storage");
+    table_row(table, cells);
+}
+
+static int print_groups(struct cli *cli, const struct json *report)
+{
+    static const char *const titles[] = {"name",  "#cost",     "#bytes",   "#live",    "#history",
+                                         "#refs", "#metadata", "#dropped", "#orphans", "basis"};
+    const struct json *others = json_get(report, "others");
+    const struct json *group;
+    struct print_table table;
+    table_init(&table, cli, titles, COUNTOF(titles));
+    for (struct json_iter iter = json_iter(json_get(report, "groups"));
+         json_next(&iter, NULL, &group);)
+        add_row(&table, name_of(cli, group), group);
+    if (others != NULL)
+        add_row(&table,
+                arena_printf(cli->arena, "(%" PRIu64 " others)", reply_number(others, "groups")),
+                others);
+    if (table.rows != 1)
+        add_row(&table, STR("(total)"), json_get(report, "total"));
+    return table_print(&table);
+}
+
+static int print_days(struct cli *cli, const struct json *report)
+{
+    static const char *const titles[] = {"day", "#cost", "#storage", "#bytes"};
+    const struct json *day;
+    struct print_table table;
+    table_init(&table, cli, titles, COUNTOF(titles));
+    for (struct json_iter iter = json_iter(json_get(report, "days")); json_next(&iter, NULL, &day);)
+        table_row(&table, (const struct str[]){reply_text(day, "day"), cost_money(cli, day, "cost"),
+                                               cost_money(cli, day, "storage"),
+                                               cost_bytes(cli, day, "bytes")});
+    return table_print(&table);
+}
+
+static void print_saved(struct cli *cli, const struct json *report)
+{
+    const struct json *total = json_get(report, "total");
+    if (reply_number(total, "deleted-bytes") + reply_number(total, "moved-bytes") > 0)
+        say(cli,
+            "Saved since %.*s: %s were deleted and %s moved to colder classes, which saves %s %.*s "
+            "a month.",
+            STR_ARG(reply_text(report, "from")), cost_bytes(cli, total, "deleted-bytes").data,
+            cost_bytes(cli, total, "moved-bytes").data,
+            cost_money(cli, total, "saved-a-month").data, STR_ARG(reply_text(report, "currency")));
+    if (reply_number(total, "tables-not-measured") > 0)
+        say(cli,
+            "Not measured yet: %" PRIu64 " of %" PRIu64 " tables. `tarn cost measure` does it now.",
+            reply_number(total, "tables-not-measured"), reply_number(total, "tables"));
+}
+
+static void print_total(struct cli *cli, const struct json *report)
+{
+    const struct json *total = json_get(report, "total");
+    struct str currency = reply_text(report, "currency");
+    fputc('\n', cli->out);
+    say(cli, "From %.*s to %.*s: %s %.*s, at the prices of %.*s.",
+        STR_ARG(reply_text(report, "from")), STR_ARG(reply_text(report, "until")),
+        cost_money(cli, total, "cost").data, STR_ARG(currency),
+        STR_ARG(reply_text(report, "prices-of")));
+    say(cli, "Storage %s (%.*s), work at least %s, reads at least %s, nodes about %s.",
+        cost_money(cli, total, "storage").data,
+        STR_ARG(reply_text(json_get(total, "basis"), "storage")),
+        cost_money(cli, total, "work").data, cost_money(cli, total, "reads").data,
+        cost_money(cli, total, "nodes").data);
+    say(cli, "These bytes cost %s %.*s a month.", cost_money(cli, total, "storage-a-month").data,
+        STR_ARG(currency));
+    print_saved(cli, report);
+    if (reply_number(report, "savings-count") > 0)
+        say(cli, "`tarn cost advise` shows how to save %s %.*s a month.",
+            cost_money(cli, report, "savings-a-month").data, STR_ARG(currency));
+}
+
+int cli_cost_report(struct cli *cli)
+{
+    const char *by = args_get(cli->args, "by");
+    bool is_by_day = by != NULL && strcmp(by, "day") == 0;
+    struct buf path = cost_path(cli, "/cost", table_of(cli), true);
+    struct reply reply;
+    cost_parameter(&path, "by", is_by_day ? "warehouse" : by);
+    cost_parameter(&path, "days", args_get(cli->args, "days"));
+    cost_parameter(&path, "until", args_get(cli->args, "until"));
+    int exit_code = ask(cli, &path, &reply);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    if (cli->format != CLI_TABLE) {
+        print_json_value(cli, reply.json);
+        return CLI_OK;
+    }
+    exit_code = (is_by_day ? print_days : print_groups)(cli, reply.json);
+    print_total(cli, reply.json);
+    return exit_code;
+}
+
+/* --- advise --- */
+
+int cli_cost_advise(struct cli *cli)
+{
+    const char *unused = args_get(cli->args, "unused-for");
+    struct buf path = cost_path(cli, "/cost", table_of(cli), true);
+    const struct json *saving;
+    struct reply reply;
+    uint64_t ms = 0;
+    if (unused != NULL && !settings_duration_ms(unused, &ms))
+        return print_problem(cli, CLI_USAGE, "--unused-for takes a time", NULL, "for example 90d");
+    cost_parameter(&path, "by", "warehouse");
+    cost_parameter(&path, "unused-ms",
+                   unused == NULL ? NULL : arena_printf(cli->arena, "%" PRIu64, ms).data);
+    int exit_code = ask(cli, &path, &reply);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    const struct json *savings = json_get(reply.json, "savings");
+    struct str currency = reply_text(reply.json, "currency");
+    if (cli->format != CLI_TABLE) {
+        print_json_value(cli, reply.json);
+        return CLI_OK;
+    }
+    for (struct json_iter iter = json_iter(savings); json_next(&iter, NULL, &saving);) {
+        say(cli, "%s %.*s a month, %s: %.*s/%.*s", cost_money(cli, saving, "saves-a-month").data,
+            STR_ARG(currency), cost_bytes(cli, saving, "bytes").data,
+            STR_ARG(reply_text(saving, "warehouse")), STR_ARG(reply_text(saving, "table")));
+        say(cli, "  why: %.*s", STR_ARG(reply_text(saving, "why")));
+        fputs("  do:  ", cli->out);
+        print_safe(cli->out, reply_text(saving, "command"));
+        fputs("\n\n", cli->out);
+    }
+    if (json_size(savings) == 0)
+        say(cli, "No saving is known.");
+    else
+        say(cli, "Shown: %zu of %" PRIu64 " savings. All of them save %s %.*s a month.",
+            json_size(savings), reply_number(reply.json, "savings-count"),
+            cost_money(cli, reply.json, "savings-a-month").data, STR_ARG(currency));
+    print_saved(cli, reply.json);
+    return CLI_OK;
+}
+
+/* --- measure --- */
+
+static status write_measure(struct cli *cli, struct json_writer *w, struct diag *diag)
+{
+    if (table_of(cli) != NULL && args_has(cli->args, "in"))
+        return FAIL(diag, USAGE, "name one table or one namespace");
+    jw_key(w, "changes-only");
+    jw_bool(w, args_has(cli->args, "changes-only"));
+    return OK;
+}
+
+int cli_cost_measure(struct cli *cli)
+{
+    static const struct table_task measure = {"measure-bytes", "catalog", write_measure};
+    const struct json *made = NULL;
+    int exit_code = table_task_run(cli, &measure, &made);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    if (cli->format == CLI_TABLE)
+        say(cli, "%" PRIu64 " tables hold %s; %" PRIu64 " were listed, %" PRIu64 " followed",
+            reply_number(made, "tables"), cost_bytes(cli, made, "bytes").data,
+            reply_number(made, "listed"), reply_number(made, "followed"));
+    if (reply_number(made, "failed") == 0)
+        return CLI_OK;
+    return print_problem(cli, CLI_PARTIAL,
+                         arena_printf(cli->arena, "%" PRIu64 " tables could not be measured",
+                                      reply_number(made, "failed"))
+                             .data,
+                         NULL, "`tarn conditions` names them");
+}
+
+/* --- prices --- */
+
+int cli_cost_prices(struct cli *cli)
+{
+    const char *file = table_of(cli);
+    bool is_default = file != NULL && strcmp(file, "default") == 0;
+    struct diag diag = {.count = 0};
+    struct str sheet = STR("");
+    struct reply reply;
+    if (file == NULL) {
+        int exit_code = client_manage(cli, "GET", STR("/cost/prices"), STR(""), &reply);
+        if (exit_code == CLI_OK)
+            print_json_value(cli, reply.json);
+        return exit_code;
+    }
+    status read = is_default ? OK : import_read_text(cli->arena, file, &diag, &sheet);
+    if (is_ok(read) && !is_default) {
+        const struct json_limits limits = json_limits_request();
+        const struct json *json = NULL;
+        struct prices prices;
+        read = json_parse(cli->arena, sheet, &limits, &diag, &json);
+        read = is_ok(read) ? prices_parse(json, &diag, &prices) : read;
+    }
+    if (!is_ok(read))
+        return print_status(cli, read, &diag, "begin with the output of `tarn cost prices`");
+    int exit_code = cli->dry_run ? CLI_OK
+                                 : client_manage(cli, is_default ? "DELETE" : "PUT",
+                                                 STR("/cost/prices"), sheet, &reply);
+    return exit_code == CLI_OK ? print_done(cli, "set the prices to", file) : exit_code;
+}

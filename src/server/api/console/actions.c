@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * actions.c - see actions.h.
+ */
+#include "server/api/console/actions.h"
+
+#include "io/net/digest.h"
+#include "server/api/console/frame.h"
+#include "server/api/console/login.h"
+
+#include <inttypes.h>
+
+enum { BODY_BYTES_MAX = 1 << 20 };
+
+struct action {
+    struct visit *visit;
+    const struct visit_query *query;
+    struct str what;   /* the question, without its mark */
+    const char *means; /* the effect, in a sentence */
+    struct str target;
+    struct buf body;
+};
+
+static void add_text(struct action *action, const char *before, struct str text)
+{
+    buf_str(&action->body, str_from(before));
+    json_write_string(&action->body, text);
+}
+
+static bool refuse(struct visit *visit, int code, const char *why)
+{
+    visit->refusal_code = code;
+    visit->refusal = str_from(why);
+    return false;
+}
+
+static bool plan_grant(struct action *action)
+{
+    const struct visit_query *query = action->query;
+    struct visit *visit = action->visit;
+    bool grants = str_is(query->kind, "grant");
+    struct str privileges = query->value, one;
+    struct str subject = str_trim(query->subject);
+    action->what = visit_printf(
+        visit, "%s %.*s on %.*s %.*s%s%.*s %s %.*s",
+        grants                          ? "Grant"
+        : str_is(query->kind, "revoke") ? "Revoke"
+                                        : "End the forbid of",
+        STR_ARG(privileges), STR_ARG(query->type.size > 0 ? query->type : STR("table")),
+        STR_ARG(query->warehouse), query->warehouse.size > 0 && query->name.size > 0 ? ": " : "",
+        STR_ARG(query->name), grants ? "to" : "from", STR_ARG(subject));
+    action->means = grants ? "The grant holds for everything below the object too."
+                           : "It ends with all of its conditions. Other grants and forbids stay.";
+    action->target = STR("/management/v1/access/changes");
+    add_text(action, "{\"changes\":[{\"action\":", query->kind);
+    add_text(action, ",\"subject\":", subject);
+    for (const char *before = ",\"privileges\":["; str_split(&privileges, ',', &one); before = ",")
+        add_text(action, before, one);
+    buf_printf(&action->body, "],\"on\":%.*s}]}",
+               STR_ARG(visit_object(visit, query->type, query->warehouse, query->name)));
+    return (subject.size > 0 && query->value.size > 0) ||
+           refuse(visit, 400, "name a subject and a privilege");
+}
+
+static bool plan_restore(struct action *action)
+{
+    struct visit *visit = action->visit;
+    const char *warehouse = visit_encoded(visit, action->query->warehouse);
+    action->what = visit_printf(visit, "Restore %.*s in %.*s", STR_ARG(action->query->name),
+                                STR_ARG(action->query->warehouse));
+    action->means = "It comes back under its old name, with its snapshots and its grants.";
+    action->target =
+        visit_printf(visit, "/management/v1/warehouse/%s/deleted-tabulars/undrop", warehouse);
+    add_text(action, "{\"targets\":[{\"id\":", action->query->id);
+    buf_str(&action->body, STR("}]}"));
+    return true;
+}
+
+static bool plan_compact(struct action *action)
+{
+    struct visit *visit = action->visit;
+    struct name name;
+    if (!is_ok(name_parse_object(visit->arena, action->query->name, NULL, &name)))
+        return refuse(visit, 400, "the address names no table");
+    action->what = visit_printf(visit, "Compact %.*s in %.*s", STR_ARG(action->query->name),
+                                STR_ARG(action->query->warehouse));
+    action->means = "A worker merges its small files and applies its deletes. The old files stay "
+                    "until their snapshots expire.";
+    action->target = STR("/management/v1/tasks");
+    add_text(action,
+             "{\"kind\":\"compact\",\"queue\":\"tables\",\"band\":\"interactive\",\"input\":{"
+             "\"warehouse\":",
+             action->query->warehouse);
+    for (size_t i = 0; i + 1 < name.count; i++)
+        add_text(action, i == 0 ? ",\"namespace\":[" : ",", name.levels[i]);
+    add_text(action, "],\"table\":", name.levels[name.count - 1]);
+    buf_str(&action->body, STR("}}"));
+    return true;
+}
+
+static struct str pipeline_path(struct action *action)
+{
+    struct visit *visit = action->visit;
+    return visit_printf(visit, "/management/v1/warehouse/%s/pipelines/%s",
+                        visit_encoded(visit, action->query->warehouse),
+                        visit_encoded(visit, action->query->name));
+}
+
+/* Of a pipeline, or without a warehouse of a job. */
+static bool plan_pause(struct action *action)
+{
+    struct visit *visit = action->visit;
+    bool pauses = str_is(action->query->kind, "pause");
+    bool is_job = action->query->warehouse.size == 0;
+    struct str path = is_job ? visit_printf(visit, "/management/v1/jobs/%s",
+                                            visit_encoded(visit, action->query->name))
+                             : pipeline_path(action);
+    action->what = visit_printf(visit, "%s the %s %.*s", pauses ? "Pause" : "Resume",
+                                is_job ? "job" : "pipeline", STR_ARG(action->query->name));
+    action->means = !pauses  ? "It goes on where it has stopped."
+                    : is_job ? "It makes no tasks until it is resumed."
+                             : "It reads nothing until it is resumed. The brokers may delete old "
+                               "messages meanwhile.";
+    action->target = visit_printf(visit, "%s/%s", path.data, pauses ? "pause" : "resume");
+    buf_str(&action->body, STR("{}"));
+    return true;
+}
+
+static bool plan_retry(struct action *action)
+{
+    struct visit *visit = action->visit;
+    action->what = visit_printf(visit, "Retry task %.*s", STR_ARG(action->query->name));
+    action->means = "It runs again, with the same input.";
+    action->target = visit_printf(visit, "/management/v1/tasks/%s/retry",
+                                  visit_encoded(visit, action->query->name));
+    buf_str(&action->body, STR("{}"));
+    return true;
+}
+
+const char *action_answer_means(struct str answer)
+{
+    static const char *const answers[][2] = {
+        {"earliest", "It reads from the oldest message that the brokers have. What they have "
+                     "deleted stays lost."},
+        {"latest", "It skips all messages that the brokers have now."},
+        {"same", "It goes on at its present offsets, and you accept what the question says."},
+        {"reject", "It puts the message into the table of rejected messages, and goes on."}};
+    for (size_t i = 0; i < COUNTOF(answers); i++)
+        if (str_is(answer, answers[i][0]))
+            return answers[i][1];
+    return NULL;
+}
+
+struct str action_question_id(struct visit *visit, const struct json *pipeline)
+{
+    struct buf text;
+    buf_init(&text, visit->arena, BODY_BYTES_MAX);
+    if (json_get(pipeline, "question") != NULL)
+        json_write(&text, json_get(pipeline, "question"));
+    return visit_printf(visit, "%016" PRIx64, str_hash(buf_view(&text)));
+}
+
+static bool plan_answer(struct action *action)
+{
+    struct visit *visit = action->visit;
+    struct str path = pipeline_path(action);
+    const struct json *pipeline = visit_get(visit, "%s", path.data);
+    action->what = visit_printf(visit, "Answer “%.*s” to the pipeline %.*s",
+                                STR_ARG(action->query->value), STR_ARG(action->query->name));
+    action->means = action_answer_means(action->query->value);
+    if (pipeline == NULL)
+        return false;
+    if (action->means == NULL || !str_eq(action_question_id(visit, pipeline), action->query->id))
+        return refuse(visit, 409, "the pipeline no longer has this question; look at it again");
+    html(&visit->body, "<p class=\"alert warn\">%.*s</p>",
+         STR_ARG(html_text_at(pipeline, "question/text")));
+    action->target = visit_printf(visit, "%s/resume", path.data);
+    add_text(action, "{\"from\":", action->query->value);
+    buf_byte(&action->body, '}');
+    return true;
+}
+
+static bool plan(struct action *action)
+{
+    static const struct {
+        const char *kind;
+        bool (*plan)(struct action *action);
+    } kinds[] = {{"grant", plan_grant},     {"revoke", plan_grant},    {"unforbid", plan_grant},
+                 {"restore", plan_restore}, {"compact", plan_compact}, {"pause", plan_pause},
+                 {"resume", plan_pause},    {"retry", plan_retry},     {"answer", plan_answer}};
+    for (size_t i = 0; i < COUNTOF(kinds); i++)
+        if (str_is(action->query->kind, kinds[i].kind))
+            return kinds[i].plan(action);
+    return refuse(action->visit, 404, "the console has no such action");
+}
+
+static void write_confirmation(const struct action *action)
+{
+    const struct visit_query *query = action->query;
+    struct buf *out = &action->visit->body;
+    const struct {
+        const char *key;
+        struct str value;
+    } fields[] = {
+        {"kind", query->kind}, {"type", query->type},       {"warehouse", query->warehouse},
+        {"name", query->name}, {"subject", query->subject}, {"value", query->value},
+        {"id", query->id},     {"next", query->next},       {"proof", action->visit->proof}};
+    html(out,
+         "<form class=\"confirm\" method=\"post\" "
+         "action=\"/console/act\"><p><strong>%.*s?</strong></p><p>%s</p>",
+         STR_ARG(action->what), action->means);
+    for (size_t i = 0; i < COUNTOF(fields); i++)
+        frame_hidden(out, fields[i].key, fields[i].value);
+    html(out,
+         "<p class=\"actions\"><button>Confirm</button><a class=\"button\" "
+         "href=\"%.*s\">Cancel</a></p></form>",
+         STR_ARG(login_next(query->next)));
+}
+
+static bool act(struct action *action)
+{
+    struct visit *visit = action->visit;
+    if (visit->proof.size == 0 || !digest_secrets_equal(visit->proof, action->query->proof))
+        return refuse(visit, 403,
+                      "nothing was done: the form is not from this login; open the page again");
+    if (action->body.failed != STATUS_OK)
+        return refuse(visit, 503, "nothing was done: the node lacks memory");
+    const struct json *answer = visit_change(visit, action->target, buf_view(&action->body));
+    if (answer == NULL && visit->refusal_code >= 500)
+        visit->refusal =
+            visit_printf(visit, "%.*s. It may have been done; look before you repeat it.",
+                         STR_ARG(visit->refusal));
+    if (answer == NULL)
+        return false;
+    visit->location = str_is(action->query->kind, "compact")
+                          ? arena_printf(visit->exchange->arena, "/console/task?name=%" PRId64,
+                                         html_number_at(answer, "id"))
+                          : login_next(action->query->next);
+    return true;
+}
+
+void action_page(struct visit *visit)
+{
+    struct action action = {.visit = visit, .query = &visit->query};
+    bool acts = visit->exchange->method == HTTP_METHOD_POST;
+    buf_init(&action.body, visit->arena, BODY_BYTES_MAX);
+    visit->title = STR("Please confirm");
+    if (!plan(&action) || (acts && !act(&action))) {
+        visit->title = action.what.size > 0 ? action.what : STR("No such action");
+        frame_fail(visit);
+        html(&visit->body, "<p><a class=\"button\" href=\"%.*s\">Back</a></p>",
+             STR_ARG(login_next(visit->query.next)));
+    } else if (!acts) {
+        write_confirmation(&action);
+    }
+}

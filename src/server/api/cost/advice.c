@@ -1,0 +1,286 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * advice.c - what a table could save, by its meter, and the command for it.
+ *
+ * Savings of one table never overlap: a table that is not used gets no other advice.
+ */
+#include "server/api/cost/cost.h"
+#include "state/catalog/table/scan_rows.h"
+
+#include <inttypes.h>
+
+enum { COMMAND_BYTES_MAX = 1 << 20, HISTORY_DAYS = 5 };
+
+struct saving {
+    const char *kind;
+    struct str warehouse, table, why, command;
+    uint64_t bytes;
+    double monthly;
+};
+
+struct adviser {
+    const struct cost_query *query;
+    const struct cost_item *item;
+    const struct usage_numbers *numbers;
+    struct arena *arena;
+    uint64_t now_ms;
+    struct cost_savings *savings;
+};
+
+/* For a shell. A backslash stands outside the quotes like a quote, because fish reads it inside. */
+static void write_word(struct buf *out, struct str word)
+{
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-/:=";
+    bool is_plain = true;
+    for (size_t i = 0; i < word.size; i++)
+        is_plain &= memchr(plain, word.data[i], sizeof(plain) - 1) != NULL;
+    buf_str(out, is_plain ? STR(" ") : STR(" '"));
+    for (size_t i = 0; i < word.size; i++)
+        if (word.data[i] == '\'' || word.data[i] == '\\')
+            buf_printf(out, "'\\%c'", word.data[i]);
+        else
+            buf_byte(out, word.data[i]);
+    buf_str(out, is_plain ? STR("") : STR("'"));
+}
+
+/* `tarn table VERB --warehouse=W TABLE MORE...`. `more` ends with an empty text. */
+static struct str command_for(const struct adviser *adviser, const char *verb,
+                              const struct str *more)
+{
+    const struct cost_item *item = adviser->item;
+    struct buf text;
+    buf_init(&text, adviser->query->context.arena, COMMAND_BYTES_MAX);
+    buf_printf(&text, "tarn table %s", verb);
+    write_word(&text,
+               arena_printf(adviser->arena, "--warehouse=%.*s", STR_ARG(item->warehouse->name)));
+    if (str_starts(item->name, STR("-")) || (more != NULL && str_starts(*more, STR("-"))))
+        buf_str(&text, STR(" --"));
+    write_word(&text, item->name);
+    for (; more != NULL && more->size > 0; more++)
+        write_word(&text, *more);
+    return text.failed == STATUS_OK ? buf_view(&text) : (struct str){NULL, 0};
+}
+
+static int compare_savings(const void *left, const void *right)
+{
+    const struct saving *a = left;
+    const struct saving *b = right;
+    return a->monthly > b->monthly   ? -1
+           : a->monthly < b->monthly ? 1
+                                     : (a->bytes < b->bytes) - (a->bytes > b->bytes);
+}
+
+/* The list is in order, so most savings of a large lake cost one comparison. */
+static status offer(const struct adviser *adviser, struct saving saving, const char *verb,
+                    const struct str *more)
+{
+    struct cost_savings *savings = adviser->savings;
+    struct arena *arena = adviser->query->context.arena;
+    size_t at = BUF_COUNT(savings->items, struct saving);
+    if (saving.bytes == 0)
+        return OK;
+    savings->count++;
+    savings->monthly += saving.monthly;
+    if (at < adviser->query->limit)
+        buf_append(&savings->items, &saving, sizeof(saving));
+    else if (compare_savings(&saving, &BUF_ITEMS(savings->items, struct saving)[--at]) >= 0)
+        return OK;
+    saving.warehouse = adviser->item->warehouse->name;
+    saving.table = arena_copy(arena, adviser->item->name);
+    saving.why = saving.why.data == NULL ? saving.why : arena_copy(arena, saving.why);
+    saving.command = command_for(adviser, verb, more);
+    if (saving.table.data == NULL || saving.why.data == NULL || saving.command.data == NULL ||
+        savings->items.failed != STATUS_OK)
+        return FAIL(adviser->query->context.diag, NOMEM, "no memory for the savings");
+    struct saving *all = BUF_ITEMS(savings->items, struct saving);
+    for (; at > 0 && compare_savings(&saving, &all[at - 1]) < 0; at--)
+        all[at] = all[at - 1];
+    all[at] = saving;
+    return OK;
+}
+
+static struct saving part_of(const struct adviser *adviser, const char *kind,
+                             enum usage_holder holder, uint64_t bytes, struct str why)
+{
+    return (struct saving){
+        .kind = kind,
+        .why = why,
+        .bytes = bytes,
+        .monthly = worth_of_part(adviser->item->store, &adviser->numbers->bytes, holder, bytes)};
+}
+
+static uint64_t days_since(const struct adviser *adviser, uint64_t ms)
+{
+    return (adviser->now_ms - u64_min(adviser->now_ms, ms)) / USAGE_DAY_MS;
+}
+
+static bool is_long_ago(const struct adviser *adviser, uint64_t ms)
+{
+    return adviser->now_ms - u64_min(adviser->now_ms, ms) >= adviser->query->unused_ms;
+}
+
+static status open_rows(const struct adviser *adviser, struct catalog_scan_table *out)
+{
+    const struct cost_item *item = adviser->item;
+    return catalog_scan_open(item->context->view, adviser->arena, item->resource.warehouse,
+                             item->resource.id, item->context->diag, out);
+}
+
+/* --- branches and tags whose newest snapshot is older than the table's history --- */
+
+static status advise_refs(const struct adviser *adviser)
+{
+    const struct cost_item *item = adviser->item;
+    uint64_t age_ms = HISTORY_DAYS * USAGE_DAY_MS;
+    struct catalog_scan_table rows;
+    struct buf refs;
+    struct str text;
+    buf_init(&refs, adviser->arena, SIZE_MAX);
+    TRY(catalog_held_refs(item->context, &item->table, &refs));
+    if (catalog_heads_hash(&refs) != adviser->numbers->refs_hash)
+        return OK;
+    TRY(open_rows(adviser, &rows));
+    TRY(cost_property(item, STR("history.expire.max-snapshot-age-ms"), &text));
+    (void)str_to_u64(text, &age_ms);
+    for (size_t i = 0; i < USAGE_REFS_MAX; i++) {
+        const struct usage_share *share = &adviser->numbers->refs[i];
+        const struct json *snapshot = NULL;
+        uint64_t ms = UINT64_MAX;
+        if (share->bytes == 0 || share->of - 1 >= BUF_COUNT(refs, struct catalog_head))
+            continue;
+        const struct catalog_head *ref = &BUF_ITEMS(refs, struct catalog_head)[share->of - 1];
+        TRY(catalog_scan_snapshot(&rows, ref->snapshot, item->context->diag, &snapshot));
+        (void)json_as_u64(json_get(snapshot, "timestamp-ms"), &ms);
+        struct str why = arena_printf(adviser->arena,
+                                      "only the branch or tag %.*s holds these files, and its "
+                                      "snapshot is %" PRIu64 " days old; an expiry frees them then",
+                                      STR_ARG(ref->name), days_since(adviser, ms));
+        if (ms < adviser->now_ms && adviser->now_ms - ms > age_ms)
+            TRY(offer(adviser, part_of(adviser, "drop-ref", HOLDER_REFS, share->bytes, why),
+                      "drop-ref", (const struct str[]){ref->name, STR("")}));
+    }
+    return OK;
+}
+
+/* --- a colder class for a table that is not written any more --- */
+
+/* Empty: it has none. */
+static status find_time_column(const struct adviser *adviser, struct str *out)
+{
+    struct catalog_scan_table rows;
+    const struct json *schema = NULL;
+    const struct json *field;
+    *out = STR("");
+    TRY(open_rows(adviser, &rows));
+    TRY(catalog_scan_schema(&rows, rows.current_schema_id, adviser->item->context->diag, &schema));
+    for (struct json_iter iter = json_iter(json_get(schema, "fields"));
+         out->size == 0 && json_next(&iter, NULL, &field);) {
+        struct str type = STR("");
+        (void)json_as_str(json_get(field, "type"), &type);
+        if (str_is(type, "date") || str_starts(type, STR("timestamp")))
+            (void)json_as_str(json_get(field, "name"), out);
+    }
+    return OK;
+}
+
+static status advise_tier(const struct adviser *adviser)
+{
+    const struct cost_item *item = adviser->item;
+    const struct class_prices *classes = item->store->classes;
+    uint64_t hot = adviser->numbers->bytes.of[HOLDER_LIVE][STORED_HOT];
+    uint64_t files = u64_max(adviser->numbers->listed_files, 1);
+    struct usage_day month = {.loads = 0};
+    struct saving best = {.kind = "tier", .bytes = hot};
+    enum usage_class class_ = STORED_HOT;
+    struct str column;
+    TRY(cost_property(item, STR("storage-tier.field"), &column));
+    if (column.size > 0 || hot == 0 ||
+        strcmp(prices_store_name(item->warehouse->location), "file") == 0)
+        return OK;
+    TRY(usage_last_month(item->context, item->resource, &month));
+    /* Each load without a report may have read all. */
+    double reads = (double)month.scanned_bytes /
+                       (double)usage_of_holder(&adviser->numbers->bytes, HOLDER_LIVE) +
+                   (double)(month.loads - u64_min(month.loads, month.scans));
+    for (enum usage_class at = STORED_WARM; at <= STORED_COLD; at++) {
+        const struct move_facts facts = {
+            &classes[STORED_HOT], &classes[at], hot / files, reads, UINT64_MAX, 0};
+        double monthly = worth_of_move(&facts).monthly * (double)files;
+        class_ = monthly > best.monthly ? at : class_;
+        best.monthly = monthly > best.monthly ? monthly : best.monthly;
+    }
+    TRY(find_time_column(adviser, &column));
+    if (class_ == STORED_HOT || column.size == 0)
+        return OK;
+    best.why = arena_printf(adviser->arena,
+                            "nothing was written for %" PRIu64 " days, and it is read at most %.2f "
+                            "times a month; the move loses above %.2f",
+                            days_since(adviser, item->table.updated_ms), reads,
+                            worth_reads_max(&classes[STORED_HOT], &classes[class_]));
+    const struct str more[] = {
+        arena_printf(adviser->arena, "storage-tier.field=%.*s", STR_ARG(column)),
+        arena_printf(adviser->arena, "storage-tier.%s-after=30d", usage_class_name(class_)),
+        STR("")};
+    return offer(adviser, best, "properties set", more);
+}
+
+/* --- all --- */
+
+/* Others read a Delta log or a Hive table without asking, and own the files of a followed table. */
+status cost_advise(const struct cost_query *query, const struct cost_item *item,
+                   struct cost_savings *savings)
+{
+    const struct usage_numbers *numbers = &item->meter.numbers;
+    const struct adviser adviser = {
+        query,  item, numbers, item->context->arena, (uint64_t)catalog_now_ms(&query->context),
+        savings};
+    if (item->type != COST_TABLE || numbers->measured_ms == 0 || item->table.is_followed)
+        return OK;
+    uint64_t written_ms = u64_max(item->table.updated_ms, numbers->first_ms);
+    bool is_quiet = is_long_ago(&adviser, written_ms) && !item->table.has_delta_log;
+    if (is_quiet && is_long_ago(&adviser, numbers->used_ms)) {
+        const struct saving unused = {
+            .kind = "unused-table",
+            .bytes = usage_total(&numbers->bytes),
+            .monthly = worth_of_bytes(item->store, &numbers->bytes),
+            .why = arena_printf(adviser.arena,
+                                "no load, scan or commit was counted for %" PRIu64
+                                " days; programs that read its files by their path are not seen",
+                                days_since(&adviser, u64_max(written_ms, numbers->used_ms)))};
+        return offer(&adviser, unused, "drop --purge", NULL);
+    }
+    TRY(offer(
+        &adviser,
+        part_of(&adviser, "expire", HOLDER_HISTORY, numbers->expirable,
+                STR("only snapshots hold these files that are older than the table's rules keep")),
+        "expire", NULL));
+    TRY(offer(&adviser,
+              part_of(&adviser, "orphans", HOLDER_ORPHANS, numbers->old_orphans,
+                      STR("no snapshot names these files, and they are older than 3 days")),
+              "orphans", NULL));
+    if (usage_of_holder(&numbers->bytes, HOLDER_REFS) > 0)
+        TRY(advise_refs(&adviser));
+    return is_quiet ? advise_tier(&adviser) : OK;
+}
+
+void cost_write_savings(struct json_writer *w, struct cost_savings *savings)
+{
+    jw_key(w, "savings");
+    jw_array(w);
+    for (size_t i = 0; i < BUF_COUNT(savings->items, struct saving); i++) {
+        const struct saving *saving = &BUF_ITEMS(savings->items, struct saving)[i];
+        jw_object(w);
+        cost_write_text(w, "kind", str_from(saving->kind));
+        cost_write_text(w, "warehouse", saving->warehouse);
+        cost_write_text(w, "table", saving->table);
+        cost_write_count(w, "bytes", saving->bytes);
+        prices_write_money(w, "saves-a-month", saving->monthly);
+        cost_write_text(w, "why", saving->why);
+        cost_write_text(w, "command", saving->command);
+        jw_end(w);
+    }
+    jw_end(w);
+    cost_write_count(w, "savings-count", savings->count);
+    prices_write_money(w, "savings-a-month", savings->monthly);
+}

@@ -1,0 +1,202 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * census.c - see census.h. Sizes and classes are the listing's, so the sums are those of the store.
+ */
+#include "server/background/meter/census.h"
+
+#include "io/removal/hadoop_files.h"
+#include "server/background/meter/ledger.h"
+
+enum { PAGE_BYTES_MAX = 64 << 20, OLD_DAYS = 3 /* as in `tarn table orphans` */ };
+static const uint64_t YOUNG_MS = 6 * 3600 * 1000;
+_Static_assert((int)OBJECT_ARCHIVE == (int)STORED_ARCHIVE, "a tier is a class");
+
+typedef status take_page(void *user, const struct object_page *page, struct arena *arena);
+
+static status each_page(struct meter_host *host, struct object_store *store, struct str folder,
+                        take_page *take, void *user, struct diag *diag)
+{
+    struct arena arenas[2]; /* two, since the next page begins with a name in this one */
+    struct object_page page = {.next = STR("")};
+    status result = OK;
+    arena_init(&arenas[0], allocator_heap(), PAGE_BYTES_MAX);
+    arena_init(&arenas[1], allocator_heap(), PAGE_BYTES_MAX);
+    size_t turn = 0;
+    do {
+        struct arena *arena = &arenas[turn++ % 2];
+        arena_rewind(arena, 1 << 20);
+        TRY_OUT(result, meter_go_on(host, diag));
+        TRY_OUT(result, store->ops->list(store, folder, page.next, arena, diag, &page));
+        TRY_OUT(result, take(user, &page, arena));
+    } while (page.next.size > 0);
+out:
+    arena_deinit(&arenas[1]);
+    arena_deinit(&arenas[0]);
+    return result;
+}
+
+/* --- a table --- */
+
+struct census {
+    struct ledger ledger;
+    struct str folder;
+    uint64_t now_ms;
+    uint64_t files, old_orphans, young_orphans;
+};
+
+/* What no snapshot names. A table that others write has its history in their format. */
+static void count_unnamed(struct census *census, const struct object_entry *entry)
+{
+    const struct family *family = census->ledger.family;
+    struct str path = str_from_pos(entry->location, census->folder.size + 1);
+    enum usage_holder holder = HOLDER_ORPHANS;
+    if (hadoop_files_has(&(struct hadoop_files){STR("")}, path))
+        holder = HOLDER_METADATA;
+    else if (family->table.is_hive)
+        holder = HOLDER_LIVE;
+    else if (family->table.is_followed)
+        holder = HOLDER_HISTORY;
+    census->ledger.tallies[AFTER].bytes.of[holder][entry->tier] += entry->bytes;
+    if (holder != HOLDER_ORPHANS)
+        return;
+    if (entry->modified_ms + YOUNG_MS > census->now_ms)
+        census->young_orphans += entry->bytes;
+    if (entry->modified_ms + OLD_DAYS * USAGE_DAY_MS < census->now_ms &&
+        (str_starts(path, STR("data/")) || str_starts(path, STR("metadata/"))))
+        census->old_orphans += entry->bytes;
+}
+
+static status count_page(void *user, const struct object_page *page, struct arena *arena)
+{
+    struct census *census = user;
+    struct ledger *ledger = &census->ledger;
+    (void)arena;
+    for (const struct object_entry *entry = page->entries; entry < page->entries + page->count;
+         entry++) {
+        enum place place = PLACE_OWN;
+        bool is_in_slice = false;
+        const struct ledger_file *file = ledger_find(ledger, entry->location, &is_in_slice);
+        if (!is_in_slice)
+            continue;
+        census->files++;
+        if (file != NULL) {
+            tally_add(&ledger->tallies[AFTER], file, AFTER, (enum usage_class)entry->tier,
+                      entry->bytes);
+            continue;
+        }
+        TRY(family_place(ledger->family, entry->location, &place));
+        if (place == PLACE_OWN)
+            count_unnamed(census, entry);
+    }
+    return OK;
+}
+
+static status settle(struct ledger *ledger)
+{
+    struct census *census = ledger->user;
+    struct family *family = ledger->family;
+    if (ledger->slice == 0)
+        census->files = census->old_orphans = census->young_orphans = 0;
+    for (size_t i = 0; i < BUF_COUNT(family->folders, struct str); i++) {
+        census->folder = BUF_ITEMS(family->folders, struct str)[i];
+        TRY(each_page(family->host, family->store, census->folder, count_page, census,
+                      family->diag));
+    }
+    for (size_t i = 0; i < ledger->file_capacity; i++)
+        if (ledger->files[i].hash != 0 && ledger->files[i].is_outside)
+            tally_add(&ledger->tallies[AFTER], &ledger->files[i], AFTER, STORED_HOT,
+                      ledger->files[i].bytes);
+    return OK;
+}
+
+/* The refs that hold most. */
+static void keep_shares(const struct family *family, const struct tally *tally,
+                        struct usage_numbers *out)
+{
+    for (size_t ref = 0; ref < u64_min(BUF_COUNT(family->refs, struct catalog_head), OWNER_MANY);
+         ref++) {
+        struct usage_share *least = &out->refs[0];
+        for (struct usage_share *at = out->refs; at < out->refs + USAGE_REFS_MAX; at++)
+            least = least->of != 0 && (at->of == 0 || at->bytes < least->bytes) ? at : least;
+        if (least->of == 0 || least->bytes < tally->refs[ref])
+            *least = (struct usage_share){ref + 1, tally->refs[ref]};
+    }
+    for (size_t i = 0; i < u64_min(BUF_COUNT(family->graves, uint64_t), USAGE_GRAVES_MAX); i++)
+        out->graves[i] =
+            (struct usage_share){BUF_ITEMS(family->graves, uint64_t)[i], tally->graves[i]};
+}
+
+status census_of_table(struct family *family, uint64_t now_ms, struct usage_numbers *out)
+{
+    size_t count = BUF_COUNT(family->members, struct member);
+    struct source *sources = ARENA_ARRAY(family->arena, struct source, count + 1);
+    struct census *census = ARENA_NEW(family->arena, struct census);
+    if (sources == NULL || census == NULL)
+        return FAIL(family->diag, NOMEM, "no memory for the snapshots of a table");
+    for (size_t i = 0; i < count; i++) {
+        const struct member *member = family_member(family, i);
+        sources[i] = (struct source){&member->snapshot, {member->hold, member->hold}};
+    }
+    census->now_ms = now_ms;
+    census->ledger = (struct ledger){.family = family,
+                                     .sources = sources,
+                                     .source_count = count,
+                                     .settle = settle,
+                                     .user = census};
+    TRY(ledger_run(&census->ledger));
+    const struct tally *tally = &census->ledger.tallies[AFTER];
+    bool is_sure = !census->ledger.is_unsure;
+    *out = (struct usage_numbers){.bytes = tally->bytes,
+                                  .listed_ms = now_ms,
+                                  .listed_version = family->table.version,
+                                  .listed_files = census->files,
+                                  .is_unsure = !is_sure,
+                                  .expirable = is_sure ? tally->expirable : 0,
+                                  .old_orphans =
+                                      is_sure && family->may_delete ? census->old_orphans : 0,
+                                  .young_orphans = census->young_orphans,
+                                  .outside = tally->outside};
+    keep_shares(family, tally, out);
+    return OK;
+}
+
+/* --- the rest of a warehouse --- */
+
+struct rest_page {
+    struct census_rest *rest;
+    const struct object_page *page;
+};
+
+static status count_rest(struct catalog_context *context, void *user)
+{
+    const struct rest_page *given = user;
+    struct census_rest *rest = given->rest;
+    enum catalog_occupant occupant = CATALOG_NOBODY;
+    struct str folder = STR("");
+    uint64_t table = 0;
+    for (size_t i = 0; i < given->page->count; i++) {
+        const struct object_entry *entry = &given->page->entries[i];
+        struct str above = str_slice(entry->location, 0, (size_t)str_rfind(entry->location, '/'));
+        if (!str_eq(above, folder))
+            TRY(catalog_occupant_of(context, rest->warehouse, above, &occupant, &table));
+        folder = above;
+        rest->files++;
+        if (occupant != CATALOG_A_TABLE && occupant != CATALOG_A_PURGE)
+            rest->bytes.of[occupant == CATALOG_A_VIEW    ? HOLDER_METADATA
+                           : occupant == CATALOG_A_GRAVE ? HOLDER_DROPPED
+                                                         : HOLDER_ORPHANS][entry->tier] +=
+                entry->bytes;
+    }
+    return OK;
+}
+
+static status take_rest(void *user, const struct object_page *page, struct arena *arena)
+{
+    struct rest_page given = {user, page};
+    return meter_read(given.rest->host, arena, given.rest->diag, count_rest, &given);
+}
+
+status census_of_rest(struct census_rest *rest, struct str folder)
+{
+    return each_page(rest->host, rest->store, folder, take_rest, rest, rest->diag);
+}

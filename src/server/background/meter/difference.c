@@ -1,0 +1,309 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * difference.c - see difference.h.
+ *
+ * D1  A file that has left a line of snapshots does not come back. A commit that adds it again has
+ *     it counted twice until the next listing.
+ * D2  So a file of a snapshot that goes is in a snapshot that stays only if it is in one next to the
+ *     gap: a parent or child, or the end of a line that an earlier expiry has cut.
+ * D3  New files are hot. What a holder loses is taken from its warmest class.
+ */
+#include "server/background/meter/difference.h"
+
+#include "server/background/meter/ledger.h"
+
+#include <stdlib.h>
+
+static const struct hold live = {RANK_LIVE, 0}, history = {RANK_HISTORY, 0}, none = {RANK_NONE, 0};
+
+static void add_source(struct buf *sources, const struct member *member, struct hold before,
+                       struct hold after)
+{
+    const struct source source = {&member->snapshot, {before, after}};
+    buf_append(sources, &source, sizeof(source));
+}
+
+static status compare(struct family *family, const struct buf *sources, struct ledger **out)
+{
+    *out = ARENA_NEW(family->arena, struct ledger);
+    if (*out == NULL || sources->failed != STATUS_OK)
+        return FAIL(family->diag, NOMEM, "no memory for the snapshots of a table");
+    (*out)->family = family;
+    (*out)->sources = BUF_ITEMS(*sources, struct source);
+    (*out)->source_count = BUF_COUNT(*sources, struct source);
+    (*out)->only_differences = true;
+    return ledger_run(*out);
+}
+
+/* --- snapshots that go (D2) --- */
+
+struct link {
+    int64_t id;
+    const struct member *member;
+    bool goes, has_child, is_next_to_gap;
+};
+
+static int compare_links(const void *a, const void *b)
+{
+    int64_t left = ((const struct link *)a)->id;
+    int64_t right = ((const struct link *)b)->id;
+    return (left > right) - (left < right);
+}
+
+static struct link *find_link(struct link *links, size_t count, int64_t id)
+{
+    return bsearch(&(struct link){.id = id}, links, count, sizeof(*links), compare_links);
+}
+
+/* Of all members, by their ids. */
+static status make_links(struct family *family, struct link **out, size_t *out_count)
+{
+    *out_count = BUF_COUNT(family->members, struct member);
+    *out = ARENA_ARRAY(family->arena, struct link, *out_count + 1);
+    if (*out == NULL)
+        return FAIL(family->diag, NOMEM, "no memory for the snapshots of a table");
+    for (size_t i = 0; i < *out_count; i++)
+        (*out)[i] = (struct link){family_member(family, i)->snapshot.id, family_member(family, i)};
+    qsort(*out, *out_count, sizeof(**out), compare_links);
+    return OK;
+}
+
+static bool stays(const struct link *link)
+{
+    return link != NULL && !link->goes && link->member->hold.rank != RANK_GRAVE;
+}
+
+static status compare_gone(struct family *family, struct link *links, size_t count,
+                           struct ledger **out)
+{
+    uint64_t last_gone = 0;
+    struct buf sources;
+    buf_init(&sources, family->arena, SIZE_MAX);
+    for (struct link *link = links; link < links + count; link++) {
+        struct link *parent = find_link(links, count, link->member->snapshot.parent);
+        link->is_next_to_gap |= !stays(parent);
+        if (parent != NULL) {
+            parent->has_child |= stays(link);
+            parent->is_next_to_gap |= !stays(link);
+        }
+        if (link->goes)
+            last_gone = u64_max(last_gone, link->member->snapshot.ordinal);
+    }
+    for (const struct link *link = links; link < links + count; link++) {
+        const struct member *member = link->member;
+        bool is_older_end = !link->has_child && member->snapshot.ordinal < last_gone;
+        if (link->goes)
+            add_source(&sources, member, history,
+                       member->hold.rank == RANK_GRAVE ? member->hold
+                                                       : (struct hold){RANK_GRAVE, 0});
+        else if (stays(link) && (link->is_next_to_gap || is_older_end || family->has_neighbours))
+            add_source(&sources, member, history, history);
+    }
+    return compare(family, &sources, out);
+}
+
+status difference_of_expiry(struct family *family, const int64_t *snapshots, size_t count,
+                            uint64_t *out_bytes)
+{
+    struct ledger *ledger;
+    struct link *links;
+    size_t link_count;
+    TRY(make_links(family, &links, &link_count));
+    for (size_t i = 0; i < count; i++) {
+        struct link *link = find_link(links, link_count, snapshots[i]);
+        if (link != NULL)
+            link->goes = true;
+    }
+    TRY(compare_gone(family, links, link_count, &ledger));
+    if (ledger->is_unsure)
+        return FAIL(family->diag, INVALID, "a manifest of the table is missing or damaged");
+    *out_bytes = usage_of_holder(&ledger->tallies[AFTER].bytes, HOLDER_DROPPED);
+    return OK;
+}
+
+/* --- following --- */
+
+struct follow {
+    struct family *family;
+    struct usage_numbers *numbers;
+    size_t first_new;          /* among the members */
+    const struct member *base; /* the current snapshot of the last measure; NULL: there was none */
+    bool is_unsure;
+};
+
+static uint64_t less(uint64_t value, uint64_t by)
+{
+    return value - u64_min(value, by);
+}
+
+/* D3 */
+static void change_holder(struct usage_bytes *bytes, enum usage_holder holder, uint64_t before,
+                          uint64_t after)
+{
+    uint64_t *classes = bytes->of[holder];
+    classes[STORED_HOT] += after;
+    for (int class_ = 0; class_ < USAGE_CLASSES; class_++) {
+        uint64_t taken = u64_min(classes[class_], before);
+        classes[class_] -= taken;
+        before -= taken;
+    }
+}
+
+static void apply(struct follow *follow, const struct ledger *ledger)
+{
+    struct usage_numbers *numbers = follow->numbers;
+    const struct tally *before = &ledger->tallies[BEFORE];
+    const struct tally *after = &ledger->tallies[AFTER];
+    follow->is_unsure |= ledger->is_unsure;
+    for (int holder = 0; holder < HOLDERS; holder++)
+        change_holder(&numbers->bytes, (enum usage_holder)holder,
+                      before->bytes.of[holder][STORED_HOT], after->bytes.of[holder][STORED_HOT]);
+    numbers->outside = less(numbers->outside + after->outside, before->outside);
+    for (struct usage_share *ref = numbers->refs; ref < numbers->refs + USAGE_REFS_MAX; ref++)
+        if (ref->of != 0 && ref->of <= OWNER_MANY)
+            ref->bytes = less(ref->bytes + after->refs[ref->of - 1], before->refs[ref->of - 1]);
+    /* The listing may have met these files before their commit. */
+    uint64_t taken = u64_min(numbers->young_orphans,
+                             less(usage_total(&after->bytes), usage_total(&before->bytes)));
+    numbers->young_orphans -= taken;
+    change_holder(&numbers->bytes, HOLDER_ORPHANS, taken, 0);
+}
+
+static const struct usage_share *share_of(const struct usage_numbers *numbers, uint64_t grave)
+{
+    for (size_t i = 0; i < USAGE_GRAVES_MAX; i++)
+        if (numbers->graves[i].of == grave)
+            return &numbers->graves[i];
+    return NULL;
+}
+
+static bool has_just_expired(const struct follow *follow, const struct member *member)
+{
+    return member->hold.rank == RANK_GRAVE &&
+           share_of(follow->numbers,
+                    BUF_ITEMS(follow->family->graves, uint64_t)[member->hold.owner]) == NULL;
+}
+
+/* Each snapshot of the last measure stays or has expired, and the new ones are a line from it. */
+static bool can_follow(struct follow *follow)
+{
+    const struct family *family = follow->family;
+    const struct usage_numbers *numbers = follow->numbers;
+    int64_t head = (int64_t)numbers->current;
+    size_t known = 0;
+    if (numbers->listed_ms == 0 || numbers->is_unsure != 0 || family->table.is_hive ||
+        family->has_neighbours || family->table.version < numbers->version ||
+        BUF_COUNT(family->graves, uint64_t) > USAGE_GRAVES_MAX ||
+        catalog_heads_hash(&family->refs) != numbers->refs_hash)
+        return false;
+    for (size_t i = 0; i < BUF_COUNT(family->members, struct member); i++) {
+        const struct member *member = family_member(family, i);
+        bool is_new = member->snapshot.ordinal >= numbers->next_ordinal;
+        bool is_own = i < family->own_count;
+        if (is_new && (!is_own || member->snapshot.parent != head || member->snapshot.is_picked))
+            return false;
+        if (is_own && member->snapshot.id == (int64_t)numbers->current)
+            follow->base = member;
+        head = is_new ? member->snapshot.id : head;
+        follow->first_new += is_own && !is_new ? 1 : 0;
+        known += !is_new && (is_own || has_just_expired(follow, member)) ? 1 : 0;
+    }
+    return known == numbers->snapshots && head == family->table.current &&
+           (follow->base != NULL || (int64_t)numbers->current == -1);
+}
+
+/* Refs matter only if a file has left main, and an old one may share no manifest with it. */
+static status follow_commits(struct follow *follow)
+{
+    struct family *family = follow->family;
+    struct ledger *ledger;
+    struct buf sources;
+    if (follow->first_new == family->own_count)
+        return OK;
+    buf_init(&sources, family->arena, SIZE_MAX);
+    if (follow->base != NULL)
+        add_source(&sources, follow->base, live, history);
+    for (size_t i = follow->first_new; i < family->own_count; i++)
+        add_source(&sources, family_member(family, i), none,
+                   i + 1 == family->own_count ? live : history);
+    TRY(compare(family, &sources, &ledger));
+    if (family->refs.size > 0 &&
+        usage_of_holder(&ledger->tallies[AFTER].bytes, HOLDER_HISTORY) > 0) {
+        for (size_t i = 0; i < follow->first_new; i++)
+            if (family_member(family, i)->hold.rank == RANK_REF)
+                add_source(&sources, family_member(family, i), family_member(family, i)->hold,
+                           family_member(family, i)->hold);
+        TRY(compare(family, &sources, &ledger));
+    }
+    apply(follow, ledger);
+    return OK;
+}
+
+static status follow_graves(struct follow *follow, uint64_t *out_deleted)
+{
+    struct family *family = follow->family;
+    struct usage_numbers *numbers = follow->numbers;
+    struct usage_share graves[USAGE_GRAVES_MAX] = {{0, 0}};
+    struct ledger *ledger = NULL;
+    struct link *links;
+    size_t count;
+    bool any = false;
+    TRY(make_links(family, &links, &count));
+    for (size_t i = 0; i < count; i++)
+        any |= links[i].goes = has_just_expired(follow, links[i].member);
+    if (any) {
+        TRY(compare_gone(family, links, count, &ledger));
+        apply(follow, ledger);
+        numbers->expirable = 0;
+    }
+    for (size_t i = 0; i < USAGE_GRAVES_MAX; i++)
+        *out_deleted += numbers->graves[i].bytes;
+    for (size_t i = 0; i < BUF_COUNT(family->graves, uint64_t); i++) {
+        graves[i].of = BUF_ITEMS(family->graves, uint64_t)[i];
+        const struct usage_share *known = share_of(numbers, graves[i].of);
+        graves[i].bytes = known != NULL ? known->bytes : any ? ledger->tallies[AFTER].graves[i] : 0;
+        *out_deleted -= known != NULL ? known->bytes : 0;
+    }
+    memcpy(numbers->graves, graves, sizeof(graves));
+    change_holder(&numbers->bytes, HOLDER_DROPPED, *out_deleted, 0);
+    return OK;
+}
+
+/* Each version has a metadata.json. Those that the table's log has dropped already count as large as
+ * the oldest that it has, and as orphans. */
+static status follow_versions(struct follow *follow)
+{
+    struct family *family = follow->family;
+    uint64_t left = family->table.version - follow->numbers->version;
+    uint64_t bytes = 0;
+    if (family->table.deletes_old_metadata)
+        return OK;
+    for (size_t i = BUF_COUNT(family->loose, struct loose_file); i-- > 0 && left > 0;) {
+        const struct loose_file *loose = &BUF_ITEMS(family->loose, struct loose_file)[i];
+        struct str file;
+        if (!loose->is_version)
+            continue;
+        left--;
+        TRY(meter_go_on(family->host, family->diag));
+        if (is_ok(catalog_file_check(family->arena, family->warehouse, loose->location, "File",
+                                     NULL, &file)) &&
+            is_ok(family->store->ops->size(family->store, file, NULL, &bytes)))
+            change_holder(&follow->numbers->bytes, HOLDER_METADATA, 0, bytes);
+    }
+    change_holder(&follow->numbers->bytes, HOLDER_ORPHANS, 0, left * bytes);
+    return OK;
+}
+
+status difference_follow(struct family *family, struct usage_numbers *numbers, bool *out_follows,
+                         uint64_t *out_deleted)
+{
+    struct follow follow = {.family = family, .numbers = numbers};
+    *out_deleted = 0;
+    *out_follows = can_follow(&follow);
+    if (!*out_follows)
+        return OK;
+    TRY(follow_commits(&follow));
+    TRY(follow_graves(&follow, out_deleted));
+    *out_follows = !follow.is_unsure;
+    return follow_versions(&follow);
+}

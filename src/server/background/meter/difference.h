@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * difference.h - keeps a table's bytes up by the manifests that have changed.
+ */
+#include "server/background/meter/family.h"
+#include "state/usage/meters.h"
+
+/* Brings `numbers` from the last measure up to the family, if only commits to main and expiries lie
+ * between. Else *out_follows is false, and they are of no use. *out_deleted: bytes of expired
+ * snapshots that are gone since. Blocks. */
+status difference_follow(struct family *family, struct usage_numbers *numbers, bool *out_follows,
+                         uint64_t *out_deleted);
+/* The bytes that only these snapshots of the table hold. Blocks. */
+status difference_of_expiry(struct family *family, const int64_t *snapshots, size_t count,
+                            uint64_t *out_bytes);

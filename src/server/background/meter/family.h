@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * family.h - a table, and all snapshots that hold files in its folders, as the state has them.
+ */
+#include "io/object_store/object.h"
+#include "replica/node/node.h"
+#include "server/background/stores.h"
+#include "state/catalog/removal/holdings.h"
+
+/* What the thread that measures provides. */
+struct meter_host {
+    struct node *node;
+    struct stores *stores;
+    const struct catalog_options *options;
+    struct log *log;
+    bool (*go_on)(struct meter_host *self); /* false ends the work with CANCELLED */
+};
+status meter_go_on(struct meter_host *host, struct diag *diag);
+/* Calls `read` with the newest state, which is closed afterwards. So texts must be copied. */
+typedef status meter_reader(struct catalog_context *context, void *user);
+status meter_read(struct meter_host *host, struct arena *arena, struct diag *diag,
+                  meter_reader *read, void *user);
+
+/* Why a snapshot keeps its files, the strongest reason first. */
+enum rank {
+    RANK_LIVE,
+    RANK_REF,
+    RANK_HISTORY,
+    RANK_EXPIRABLE,
+    RANK_NEIGHBOUR, /* another table in the same place */
+    RANK_GRAVE,
+    RANK_NONE
+};
+enum { OWNER_MANY = 255 };
+struct hold {
+    uint8_t rank;
+    uint8_t owner; /* the place of a ref among the refs, or of a grave among the graves */
+};
+
+struct member {
+    struct catalog_held snapshot;
+    struct hold hold;
+};
+/* A metadata.json, or statistics. */
+struct loose_file {
+    struct str location;
+    struct hold hold;
+    bool is_version; /* a metadata.json of the table itself; the newest is the last */
+};
+
+struct family {
+    struct meter_host *host;
+    const struct catalog_warehouse *warehouse;
+    struct arena *arena; /* for all below */
+    struct diag *diag;
+    struct catalog_holding table;
+    struct object_store *store;
+    struct buf members; /* the table's own come first, in the order of their commits */
+    size_t own_count;
+    struct buf refs;    /* struct catalog_head */
+    struct buf graves;  /* uint64_t: objects with its expired snapshots, oldest first */
+    struct buf loose;   /* struct loose_file */
+    struct buf folders; /* struct str */
+    bool is_alone;      /* no other table lies in its folders */
+    bool has_neighbours;
+    bool may_delete;
+    struct str asked_folder; /* family_place's last question, and its answer */
+    uint64_t asked_table;
+    char asked_text[1024];
+};
+/* The caller sets the members down to `diag`. Sets the others, but for `store`. With a name, the
+ * snapshots that the table's rules would expire get RANK_EXPIRABLE. */
+status family_read(struct family *family, struct catalog_context *context, uint64_t id,
+                   const struct catalog_ident *name);
+static inline struct member *family_member(const struct family *family, size_t at)
+{
+    return &BUF_ITEMS(family->members, struct member)[at];
+}
+
+enum place {
+    PLACE_OWN,
+    PLACE_OUTSIDE, /* in no table's folder */
+    PLACE_FOREIGN  /* another table counts the file */
+};
+/* Of a canonical file in the warehouse. No snapshot of the state may be open. */
+status family_place(struct family *family, struct str file, enum place *out);

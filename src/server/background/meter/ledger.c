@@ -1,0 +1,371 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * ledger.c - see ledger.h. It reads each manifest list once, and then each manifest once a slice.
+ *
+ * A file is known by 64 bits of its name's hash. Among 100 million files of one table, two have the
+ * same once in 4,000 such tables.
+ */
+#include "server/background/meter/ledger.h"
+
+#include "base/hash.h"
+#include "io/removal/referenced_files.h"
+
+#include <stdlib.h>
+
+enum { SLOTS_MIN = 1 << 8, SLOTS_MAX = 1 << 22, SLICES_MAX = 1 << 12 };
+enum { FILE_BYTES_MAX = 256 << 20, FILE_ARENA_BYTES_MAX = FILE_BYTES_MAX + (64 << 20) };
+
+static struct hold stronger(struct hold a, struct hold b)
+{
+    if (a.rank != b.rank)
+        return a.rank < b.rank ? a : b;
+    /* A file goes with the last of its graves, and with none of several refs alone. */
+    if (a.rank == RANK_REF && a.owner != b.owner)
+        return (struct hold){RANK_REF, OWNER_MANY};
+    return a.owner > b.owner ? a : b;
+}
+
+static void merge(struct hold to[2], const struct hold from[2])
+{
+    to[BEFORE] = stronger(to[BEFORE], from[BEFORE]);
+    to[AFTER] = stronger(to[AFTER], from[AFTER]);
+}
+
+void tally_add(struct tally *tally, const struct ledger_file *file, int moment,
+               enum usage_class class_, uint64_t bytes)
+{
+    static const enum usage_holder holders[] = {
+        [RANK_LIVE] = HOLDER_LIVE,       [RANK_REF] = HOLDER_REFS,
+        [RANK_HISTORY] = HOLDER_HISTORY, [RANK_EXPIRABLE] = HOLDER_HISTORY,
+        [RANK_NEIGHBOUR] = HOLDER_LIVE,  [RANK_GRAVE] = HOLDER_DROPPED};
+    const struct hold hold = file->holds[moment];
+    if (hold.rank == RANK_NONE)
+        return;
+    bool is_metadata = file->is_metadata && hold.rank != RANK_GRAVE;
+    tally->bytes.of[is_metadata ? HOLDER_METADATA : holders[hold.rank]][class_] += bytes;
+    tally->expirable += hold.rank == RANK_EXPIRABLE ? bytes : 0;
+    tally->outside += file->is_outside ? bytes : 0;
+    tally->refs[hold.owner] += hold.rank == RANK_REF && !is_metadata ? bytes : 0;
+    tally->graves[hold.owner] += hold.rank == RANK_GRAVE ? bytes : 0;
+}
+
+/* --- files --- */
+
+static struct ledger_file *slot_of(struct ledger_file *files, size_t capacity, uint64_t hash)
+{
+    size_t at = (hash >> 1) & (capacity - 1);
+    while (files[at].hash != 0 && files[at].hash != hash)
+        at = (at + 1) & (capacity - 1);
+    return &files[at];
+}
+
+const struct ledger_file *ledger_find(const struct ledger *ledger, struct str file,
+                                      bool *out_in_slice)
+{
+    struct hash128 hash = hash128(file, 0);
+    *out_in_slice = hash.high % ledger->slice_count == ledger->slice;
+    const struct ledger_file *slot =
+        ledger->files == NULL ? NULL : slot_of(ledger->files, ledger->file_capacity, hash.low | 1);
+    return slot == NULL || slot->hash == 0 ? NULL : slot;
+}
+
+static status make_room(struct ledger *ledger)
+{
+    size_t capacity = u64_max(2 * ledger->file_capacity, SLOTS_MIN);
+    if (4 * ledger->file_count < 3 * ledger->file_capacity)
+        return OK;
+    ledger->is_full = capacity > SLOTS_MAX;
+    if (ledger->is_full)
+        return FAIL(ledger->family->diag, EXHAUSTED, "a table has too many files to measure them");
+    struct ledger_file *files = mem_zalloc(capacity * sizeof(*files));
+    if (files == NULL)
+        return FAIL(ledger->family->diag, NOMEM, "no memory for the files of a table");
+    for (size_t i = 0; i < ledger->file_capacity; i++)
+        if (ledger->files[i].hash != 0)
+            *slot_of(files, capacity, ledger->files[i].hash) = ledger->files[i];
+    mem_free(ledger->files);
+    ledger->files = files;
+    ledger->file_capacity = capacity;
+    return OK;
+}
+
+/* A list, a manifest or another file of metadata. */
+struct known {
+    struct str location; /* canonical */
+    uint64_t bytes;
+    struct hold holds[2];
+    bool is_manifest;
+    size_t sources;     /* that have it */
+    size_t last_source; /* plus 1 */
+};
+
+struct reading {
+    struct ledger *ledger;
+    struct family *family;
+    struct arena file; /* for the present list or manifest */
+    struct arena name; /* for the present location */
+    struct buf known;  /* struct known */
+    uint32_t *index;   /* places in `known`, plus 1, by the hash of their location */
+    size_t index_size;
+    size_t source; /* the present one */
+};
+
+/* data == NULL: it is not in the warehouse, so it costs nothing here. */
+static struct str canonical(struct reading *reading, struct str location)
+{
+    struct str inside = {NULL, 0};
+    arena_rewind(&reading->name, 1 << 16);
+    return is_ok(catalog_file_check(&reading->name, reading->family->warehouse, location, "File",
+                                    NULL, &inside))
+               ? inside
+               : (struct str){NULL, 0};
+}
+
+static status add_file(struct ledger *ledger, struct str file, uint64_t bytes,
+                       const struct hold holds[2], bool is_metadata)
+{
+    struct hash128 hash = hash128(file, 0);
+    enum place place = PLACE_OWN;
+    if (hash.high % ledger->slice_count != ledger->slice)
+        return OK;
+    TRY(make_room(ledger));
+    struct ledger_file *slot = slot_of(ledger->files, ledger->file_capacity, hash.low | 1);
+    if (slot->hash != 0) {
+        merge(slot->holds, holds);
+        return OK;
+    }
+    TRY(family_place(ledger->family, file, &place));
+    if (place == PLACE_FOREIGN || (place == PLACE_OUTSIDE && holds[AFTER].rank == RANK_NEIGHBOUR))
+        return OK;
+    *slot = (struct ledger_file){
+        hash.low | 1, bytes, {holds[BEFORE], holds[AFTER]}, is_metadata, place == PLACE_OUTSIDE};
+    ledger->file_count++;
+    return OK;
+}
+
+/* --- lists --- */
+
+static uint32_t *index_slot(const struct reading *reading, struct str location)
+{
+    const struct known *all = BUF_ITEMS(reading->known, struct known);
+    size_t at = hash128(location, 0).low & (reading->index_size - 1);
+    while (reading->index[at] != 0 && !str_eq(all[reading->index[at] - 1].location, location))
+        at = (at + 1) & (reading->index_size - 1);
+    return &reading->index[at];
+}
+
+static status grow_index(struct reading *reading)
+{
+    size_t count = BUF_COUNT(reading->known, struct known);
+    if (2 * count < reading->index_size)
+        return OK;
+    reading->index_size = u64_max(4 * reading->index_size, SLOTS_MIN);
+    reading->index = ARENA_ARRAY(reading->known.arena, uint32_t, reading->index_size);
+    if (reading->index == NULL)
+        return FAIL(reading->family->diag, NOMEM, "no memory for the manifests of a table");
+    for (size_t i = 0; i < count; i++)
+        *index_slot(reading, BUF_ITEMS(reading->known, struct known)[i].location) = (uint32_t)i + 1;
+    return OK;
+}
+
+static status know(struct reading *reading, struct str file, uint64_t bytes,
+                   const struct hold holds[2], bool is_manifest)
+{
+    TRY(grow_index(reading));
+    uint32_t *slot = index_slot(reading, file);
+    if (*slot == 0) {
+        const struct known fresh = {arena_copy(reading->known.arena, file),
+                                    bytes,
+                                    {holds[BEFORE], holds[AFTER]},
+                                    is_manifest,
+                                    0,
+                                    0};
+        buf_append(&reading->known, &fresh, sizeof(fresh));
+        if (fresh.location.data == NULL || reading->known.failed != STATUS_OK)
+            return FAIL(reading->family->diag, NOMEM, "no memory for the manifests of a table");
+        *slot = (uint32_t)BUF_COUNT(reading->known, struct known);
+    }
+    struct known *known = &BUF_ITEMS(reading->known, struct known)[*slot - 1];
+    merge(known->holds, holds);
+    known->sources += known->last_source == reading->source + 1 ? 0 : 1;
+    known->last_source = reading->source + 1;
+    return OK;
+}
+
+static status take_line(void *context, const struct manifest_file *line)
+{
+    struct reading *reading = context;
+    struct str file = canonical(reading, line->path);
+    reading->ledger->is_unsure |= file.data == NULL;
+    return file.data == NULL
+               ? OK
+               : know(reading, file, line->length_bytes > 0 ? (uint64_t)line->length_bytes : 0,
+                      reading->ledger->sources[reading->source].holds, true);
+}
+
+/* A file of expired snapshots may be gone already. Another that is gone or damaged makes the result
+ * unsure. A store that does not answer gives no result. */
+static status tolerate(struct reading *reading, status result, const struct hold holds[2])
+{
+    enum status_class class_ = status_class_of(result.code);
+    if (class_ != CLASS_NOT_FOUND && class_ != CLASS_INVALID)
+        return result;
+    reading->ledger->is_unsure |= stronger(holds[BEFORE], holds[AFTER]).rank != RANK_GRAVE;
+    diag_reset(reading->family->diag);
+    return OK;
+}
+
+static status read_file(struct reading *reading, struct str file, struct str *out)
+{
+    struct family *family = reading->family;
+    TRY(meter_go_on(family->host, family->diag));
+    arena_rewind(&reading->file, 4 << 20);
+    return family->store->ops->read(family->store, file, FILE_BYTES_MAX, &reading->file,
+                                    family->diag, out);
+}
+
+static status read_list(struct reading *reading, const struct source *source)
+{
+    const struct json *item;
+    struct str bytes;
+    for (struct json_iter iter = json_iter(source->snapshot->inline_);
+         json_next(&iter, NULL, &item);) {
+        struct manifest_file line = referenced_files_unlisted(STR(""));
+        (void)json_as_str(item, &line.path);
+        TRY(take_line(reading, &line));
+    }
+    if (source->snapshot->list.size == 0)
+        return OK;
+    struct str file = canonical(reading, source->snapshot->list);
+    if (file.data == NULL)
+        return FAIL(reading->family->diag, INVALID, "a manifest list lies outside the warehouse");
+    TRY(read_file(reading, file, &bytes));
+    TRY(know(reading, file, bytes.size, source->holds, false));
+    return referenced_files_in_list(&reading->file, bytes, take_line, reading,
+                                    reading->family->diag);
+}
+
+/* A listing has the sizes of those in the table's folders. */
+static status read_loose(struct reading *reading, const struct loose_file *loose)
+{
+    struct family *family = reading->family;
+    const struct hold holds[2] = {loose->hold, loose->hold};
+    struct str file = canonical(reading, loose->location);
+    enum place place = PLACE_FOREIGN;
+    uint64_t bytes = 0;
+    if (file.data != NULL)
+        TRY(family_place(family, file, &place));
+    status sized = place == PLACE_OUTSIDE
+                       ? family->store->ops->size(family->store, file, family->diag, &bytes)
+                       : OK;
+    if (sized.code == STATUS_NOT_FOUND)
+        diag_reset(family->diag);
+    else
+        TRY(sized);
+    return place == PLACE_FOREIGN ? OK : know(reading, file, bytes, holds, false);
+}
+
+static status read_lists(struct reading *reading)
+{
+    const struct ledger *ledger = reading->ledger;
+    const struct buf *loose = &reading->family->loose;
+    for (; reading->source < ledger->source_count; reading->source++) {
+        const struct source *source = &ledger->sources[reading->source];
+        TRY(tolerate(reading, read_list(reading, source), source->holds));
+    }
+    for (size_t i = 0; i < BUF_COUNT(*loose, struct loose_file) && !ledger->only_differences; i++)
+        TRY(read_loose(reading, &BUF_ITEMS(*loose, struct loose_file)[i]));
+    return OK;
+}
+
+/* --- manifests --- */
+
+static status take_entries(struct reading *reading, struct manifest *manifest,
+                           const struct known *known)
+{
+    for (;;) {
+        struct manifest_entry entry;
+        bool found = false;
+        TRY(manifest_next(manifest, reading->family->diag, &entry, &found));
+        if (!found)
+            return OK;
+        struct str file = entry.status_of == MANIFEST_DELETED ? (struct str){NULL, 0}
+                                                              : canonical(reading, entry.path);
+        /* A writer may claim any size. */
+        uint64_t bytes =
+            entry.size_bytes > 0 ? u64_min((uint64_t)entry.size_bytes, UINT64_C(1) << 43) : 0;
+        if (file.data != NULL)
+            TRY(add_file(reading->ledger, file, bytes, known->holds, false));
+    }
+}
+
+static status read_manifest(struct reading *reading, struct known *known)
+{
+    struct manifest *manifest = NULL;
+    struct str bytes;
+    TRY(read_file(reading, known->location, &bytes));
+    known->bytes = bytes.size;
+    TRY(manifest_open(&reading->file, bytes, reading->family->diag, &manifest));
+    status result = take_entries(reading, manifest, known);
+    manifest_close(manifest);
+    return result;
+}
+
+static status read_slice(struct reading *reading)
+{
+    struct ledger *ledger = reading->ledger;
+    ledger->file_count = 0;
+    if (ledger->files != NULL)
+        memset(ledger->files, 0, ledger->file_capacity * sizeof(*ledger->files));
+    for (size_t i = 0; i < BUF_COUNT(reading->known, struct known); i++) {
+        struct known *known = &BUF_ITEMS(reading->known, struct known)[i];
+        if (ledger->only_differences && known->sources == ledger->source_count &&
+            known->holds[BEFORE].rank == known->holds[AFTER].rank)
+            continue;
+        if (known->is_manifest)
+            TRY(tolerate(reading, read_manifest(reading, known), known->holds));
+        TRY(add_file(ledger, known->location, known->bytes, known->holds, true));
+    }
+    if (ledger->settle != NULL)
+        return ledger->settle(ledger);
+    for (size_t i = 0; i < ledger->file_capacity; i++)
+        for (int moment = BEFORE; moment <= AFTER && ledger->files[i].hash != 0; moment++)
+            tally_add(&ledger->tallies[moment], &ledger->files[i], moment, STORED_HOT,
+                      ledger->files[i].bytes);
+    return OK;
+}
+
+static status read_slices(struct reading *reading)
+{
+    struct ledger *ledger = reading->ledger;
+    for (ledger->slice_count = 1; ledger->slice < ledger->slice_count;) {
+        status result = read_slice(reading);
+        ledger->slice++;
+        if (!ledger->is_full || ledger->slice_count == SLICES_MAX) {
+            TRY(result);
+            continue;
+        }
+        diag_reset(reading->family->diag);
+        memset(ledger->tallies, 0, sizeof(ledger->tallies));
+        ledger->is_full = false;
+        ledger->slice = 0;
+        ledger->slice_count *= 2;
+    }
+    return OK;
+}
+
+status ledger_run(struct ledger *ledger)
+{
+    struct reading reading = {.ledger = ledger, .family = ledger->family};
+    arena_init(&reading.file, allocator_heap(), FILE_ARENA_BYTES_MAX);
+    arena_init(&reading.name, allocator_heap(), FILE_ARENA_BYTES_MAX);
+    buf_init(&reading.known, ledger->family->arena, SIZE_MAX);
+    status result = read_lists(&reading);
+    if (is_ok(result))
+        result = read_slices(&reading);
+    arena_deinit(&reading.name);
+    arena_deinit(&reading.file);
+    mem_free(ledger->files);
+    ledger->files = NULL;
+    return result;
+}

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * ledger.h - the files of some snapshots, each once, with the strongest reason to keep it. Each file
+ * has that reason for two moments, so that one pass finds a difference.
+ *
+ * Memory is bounded. If the files do not fit, names are cut into slices by their hash, and the
+ * manifests are read for each slice.
+ */
+#include "server/background/meter/family.h"
+#include "state/usage/meters.h"
+
+enum { BEFORE, AFTER };
+struct source {
+    const struct catalog_held *snapshot;
+    struct hold holds[2];
+};
+
+struct ledger_file {
+    uint64_t hash; /* 0: the slot is free */
+    uint64_t bytes;
+    struct hold holds[2];
+    bool is_metadata;
+    bool is_outside;
+};
+
+/* Bytes by their reason. */
+struct tally {
+    struct usage_bytes bytes;
+    uint64_t expirable, outside;
+    uint64_t refs[OWNER_MANY + 1], graves[OWNER_MANY + 1];
+};
+void tally_add(struct tally *tally, const struct ledger_file *file, int moment,
+               enum usage_class class_, uint64_t bytes);
+
+struct ledger {
+    struct family *family;
+    const struct source *sources;
+    size_t source_count;
+    /* Leaves out the manifests that all sources have. Their files are in no other manifest of
+     * these, so they make no difference. */
+    bool only_differences;
+    /* Called when a slice is whole, to fill `tallies`. NULL: with the sizes in the manifests. */
+    status (*settle)(struct ledger *ledger);
+    void *user;
+
+    struct tally tallies[2]; /* results */
+    bool is_unsure;          /* a file that a table needs could not be read */
+    uint64_t slice, slice_count;
+
+    struct ledger_file *files;
+    size_t file_count, file_capacity;
+    bool is_full;
+};
+/* The caller sets the members down to `user`, and the others to zero. Blocks. */
+status ledger_run(struct ledger *ledger);
+
+/* For `settle`. *out_in_slice false: the file is for another call. NULL: no source has it. */
+const struct ledger_file *ledger_find(const struct ledger *ledger, struct str file,
+                                      bool *out_in_slice);

@@ -1,0 +1,234 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * loads.c - see loads.h. A message is MARK, and for each table the six numbers of struct count as
+ * varints.
+ */
+#include "server/background/meter/loads.h"
+
+#include "replica/node/proposal.h"
+#include "state/catalog/removal/holdings.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#define MARK STR("\377loads") /* no forwarded request begins so */
+
+enum { SLOTS_MIN = 1 << 8, SLOTS_MAX = 1 << 21, AT_ONCE = 200, ARENA_BYTES = 256 << 20 };
+static const uint64_t NUMBER_MAX = UINT64_C(1) << 56;
+static const uint64_t PATIENCE_NS = UINT64_C(5000000000);
+
+struct count {
+    struct usage_resource table; /* id 0: the slot is free */
+    struct load_counts counts;
+};
+struct counts {
+    struct count *slots;
+    size_t capacity, used;
+};
+
+struct loads {
+    pthread_mutex_t lock;
+    struct counts counts;
+    struct node_forward forward;
+    struct arena message;
+    struct diag diag;
+    atomic_bool waits;
+};
+
+status loads_create(struct diag *diag, struct loads **out)
+{
+    *out = mem_zalloc(sizeof(**out));
+    if (*out == NULL)
+        return FAIL(diag, NOMEM, "could not allocate the counts of loads");
+    pthread_mutex_init(&(*out)->lock, NULL);
+    arena_init(&(*out)->message, allocator_heap(), ARENA_BYTES);
+    return OK;
+}
+
+void loads_destroy(struct loads *loads)
+{
+    if (loads == NULL)
+        return;
+    pthread_mutex_destroy(&loads->lock);
+    arena_deinit(&loads->message);
+    mem_free(loads->counts.slots);
+    mem_free(loads);
+}
+
+/* --- counting --- */
+
+static struct count *slot_of(const struct counts *counts, struct usage_resource table)
+{
+    size_t at = (table.id + ((uint64_t)table.warehouse << 20)) * UINT64_C(0x9e3779b97f4a7c15) >> 40;
+    for (;; at++) {
+        struct count *slot = &counts->slots[at & (counts->capacity - 1)];
+        if (slot->table.id == 0 ||
+            (slot->table.id == table.id && slot->table.warehouse == table.warehouse))
+            return slot;
+    }
+}
+
+static bool has_room(struct counts *counts)
+{
+    struct counts larger = {.capacity = u64_max(2 * counts->capacity, SLOTS_MIN),
+                            .used = counts->used};
+    if (4 * counts->used < 3 * counts->capacity)
+        return true;
+    larger.slots =
+        larger.capacity > SLOTS_MAX ? NULL : mem_zalloc(larger.capacity * sizeof(struct count));
+    if (larger.slots == NULL)
+        return false;
+    for (size_t i = 0; i < counts->capacity; i++)
+        if (counts->slots[i].table.id != 0)
+            *slot_of(&larger, counts->slots[i].table) = counts->slots[i];
+    mem_free(counts->slots);
+    *counts = larger;
+    return true;
+}
+
+static void add(uint64_t *to, uint64_t more)
+{
+    *to = u64_min(*to + u64_min(more, NUMBER_MAX), NUMBER_MAX);
+}
+
+void loads_note(struct loads *loads, struct usage_resource table, struct load_counts counts)
+{
+    if (table.id == 0 || counts.loads + counts.scans == 0)
+        return;
+    pthread_mutex_lock(&loads->lock);
+    if (has_room(&loads->counts)) {
+        struct count *slot = slot_of(&loads->counts, table);
+        loads->counts.used += slot->table.id == 0 ? 1 : 0;
+        slot->table = table;
+        add(&slot->counts.loads, counts.loads);
+        add(&slot->counts.scans, counts.scans);
+        add(&slot->counts.files, counts.files);
+        add(&slot->counts.bytes, counts.bytes);
+    }
+    pthread_mutex_unlock(&loads->lock);
+}
+
+static uint64_t counter_of(const struct json *report, const char *name)
+{
+    uint64_t value = 0;
+    (void)json_as_u64(json_get(json_get(json_get(report, "metrics"), name), "value"), &value);
+    return u64_min(value, NUMBER_MAX);
+}
+
+struct load_counts loads_of_report(const struct json *report)
+{
+    struct str type = STR("");
+    if (!json_as_str(json_get(report, "report-type"), &type) || !str_is(type, "scan-report"))
+        return (struct load_counts){.loads = 0};
+    return (struct load_counts){.scans = 1,
+                                .files = counter_of(report, "result-data-files") +
+                                         counter_of(report, "result-delete-files"),
+                                .bytes = counter_of(report, "total-file-size-in-bytes") +
+                                         counter_of(report, "total-delete-file-size-in-bytes")};
+}
+
+/* The caller frees `slots`, whose first `used` are the counts. */
+static struct counts take(struct loads *loads)
+{
+    pthread_mutex_lock(&loads->lock);
+    struct counts taken = loads->counts;
+    loads->counts = (struct counts){.slots = NULL};
+    pthread_mutex_unlock(&loads->lock);
+    taken.used = 0;
+    for (size_t i = 0; i < taken.capacity; i++)
+        if (taken.slots[i].table.id != 0)
+            taken.slots[taken.used++] = taken.slots[i];
+    return taken;
+}
+
+/* --- from a follower to the leader --- */
+
+static void sent(struct node_forward *forward, status result, struct str reply)
+{
+    (void)result;
+    (void)reply;
+    atomic_store(&CONTAINER_OF(forward, struct loads, forward)->waits, false);
+}
+
+void loads_send(struct loads *loads, struct node *node, uint64_t now_ns)
+{
+    struct buf message;
+    if (atomic_load(&loads->waits))
+        return;
+    struct counts taken = take(loads);
+    arena_reset(&loads->message);
+    buf_init(&message, &loads->message, SIZE_MAX);
+    buf_str(&message, MARK);
+    for (const struct count *at = taken.slots; taken.used-- > 0; at++) {
+        const uint64_t numbers[] = {at->table.warehouse, at->table.id,     at->counts.loads,
+                                    at->counts.scans,    at->counts.files, at->counts.bytes};
+        for (size_t i = 0; i < COUNTOF(numbers); i++)
+            buf_varint(&message, numbers[i]);
+    }
+    mem_free(taken.slots);
+    if (message.size == MARK.size || message.failed != STATUS_OK)
+        return;
+    diag_reset(&loads->diag);
+    loads->forward = (struct node_forward){.bytes = buf_view(&message),
+                                           .deadline_ns = now_ns + PATIENCE_NS,
+                                           .done = sent,
+                                           .diag = &loads->diag};
+    atomic_store(&loads->waits, true);
+    node_forward_submit(node, &loads->forward);
+}
+
+bool loads_hear(struct loads *loads, struct node *node, uint64_t from, uint64_t id,
+                struct str bytes)
+{
+    if (!str_starts(bytes, MARK))
+        return false;
+    for (struct cursor in = cursor_of(str_from_pos(bytes, MARK.size));
+         cursor_left(&in) > 0 && !in.failed;) {
+        uint64_t numbers[6];
+        for (size_t i = 0; i < COUNTOF(numbers); i++)
+            numbers[i] = cursor_varint(&in);
+        if (!in.failed)
+            loads_note(loads, (struct usage_resource){(uint32_t)numbers[0], numbers[1]},
+                       (struct load_counts){numbers[2], numbers[3], numbers[4], numbers[5]});
+    }
+    node_reply(node, from, id, OK, STR(""));
+    return true;
+}
+
+/* --- into the meters --- */
+
+static status apply_counts(struct command *command, struct command_context *context)
+{
+    const struct counts *some = command->user;
+    for (const struct count *at = some->slots; at < some->slots + some->used; at++) {
+        const struct usage_day sums = {.loads = at->counts.loads,
+                                       .scans = at->counts.scans,
+                                       .scanned_files = at->counts.files,
+                                       .scanned_bytes = at->counts.bytes};
+        struct catalog_holding table;
+        TRY(catalog_holding_get(&context->catalog, at->table.warehouse, at->table.id, &table));
+        if (table.standing == CATALOG_NAMED)
+            TRY(usage_add(&context->catalog, at->table, STR(""), &sums));
+    }
+    return OK;
+}
+
+static const struct command_operation counted = {"METERS_COUNTED", apply_counts};
+
+status loads_store(struct loads *loads, struct node *node, const struct catalog_options *options,
+                   struct diag *diag)
+{
+    struct counts taken = take(loads);
+    struct arena arena;
+    status result = OK;
+    arena_init(&arena, allocator_heap(), ARENA_BYTES);
+    for (size_t at = 0; at < taken.used && is_ok(result); at += AT_ONCE) {
+        struct counts some = {taken.slots + at, 0, u64_min(taken.used - at, AT_ONCE)};
+        const struct command command = {.operation = &counted, .user = &some, .options = options};
+        arena_rewind(&arena, 1 << 20);
+        result = proposal_run(node, &command, &arena, diag);
+    }
+    arena_deinit(&arena);
+    mem_free(taken.slots);
+    return result;
+}

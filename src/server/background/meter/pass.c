@@ -1,0 +1,481 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * pass.c - see pass.h.
+ *
+ * P1  No commit does anything for the meters. A pass finds changed tables by their versions.
+ * P2  A listing that nobody has asked for waits in proportion to the last one's files, a day at most.
+ * P3  A table that is gone is settled before the rest of its warehouse is listed. So the files that
+ *     it has left are counted once.
+ */
+#include "server/background/meter/pass.h"
+
+#include "base/condition.h"
+#include "replica/node/proposal.h"
+#include "server/background/meter/census.h"
+#include "server/background/meter/difference.h"
+#include "state/catalog/lookup.h"
+#include "state/kv/cluster_version.h"
+#include "worker/name.h"
+
+enum { AT_ONCE = 100, FAILURES_MAX = 3, WAIT_MS_A_FILE = 100, WEEK_DAYS = 7, MONTH_DAYS = 30 };
+enum { PAGE_BYTES_MAX = 256 << 20, TABLE_BYTES_MAX = 1 << 30, NAME_BYTES_MAX = 1 << 16 };
+
+struct result {
+    struct usage_resource resource;
+    struct usage_meter meter;
+    uint64_t deleted;
+    bool only_tidies, exists;
+};
+
+struct pass {
+    struct meter_host *host;
+    const struct pass_wish *wish;
+    struct pass_result *sums;
+    struct diag *diag;
+    struct arena arena; /* for the whole pass */
+    struct arena page;  /* for some names, and their results */
+    struct arena table; /* for one table */
+    struct catalog_warehouse warehouse;
+    struct object_store *store;
+    struct buf results;
+    unsigned failures; /* in a row */
+    uint64_t outside;
+    struct usage_bytes left_behind; /* by tables that are gone */
+
+    /* The present page. */
+    bool of_hive;
+    struct str after;
+    uint64_t next_id;
+    struct catalog_named *named;
+    size_t count;
+};
+
+/* One table. */
+struct visit {
+    struct pass *pass;
+    const struct catalog_named *named; /* without a name if it has none */
+    struct str name;
+    struct family family;
+    struct result result;
+    bool is_due, must_list;
+};
+
+static uint64_t now_ms(const struct pass *pass)
+{
+    return node_log_time_ms(pass->host->node);
+}
+
+static uint64_t less(uint64_t value, uint64_t by)
+{
+    return value - u64_min(value, by);
+}
+
+/* --- results --- */
+
+static status apply_results(struct command *command, struct command_context *context)
+{
+    const struct pass *pass = command->user;
+    struct catalog_context *catalog = &context->catalog;
+    struct catalog_warehouse now;
+    TRY(catalog_warehouse_get(catalog->view, catalog->arena, pass->warehouse.name, catalog->options,
+                              catalog->diag, &now));
+    for (size_t i = 0; i < BUF_COUNT(pass->results, struct result) && now.id == pass->warehouse.id;
+         i++) {
+        const struct result *result = &BUF_ITEMS(pass->results, struct result)[i];
+        TRY(result->only_tidies
+                ? usage_tidy(catalog, result->resource, result->exists)
+                : usage_put_measure(catalog, result->resource, &result->meter, result->deleted));
+    }
+    return OK;
+}
+
+static const struct command_operation measured = {"METERS_MEASURED", apply_results};
+
+static status store_results(struct pass *pass)
+{
+    const struct command command = {
+        .operation = &measured, .user = pass, .options = pass->host->options};
+    TRY(buf_finish(&pass->results, "the results of the meters", pass->diag));
+    if (pass->results.size > 0)
+        TRY(proposal_run(pass->host->node, &command, &pass->page, pass->diag));
+    buf_clear(&pass->results);
+    return OK;
+}
+
+static status keep(struct pass *pass, struct result result)
+{
+    result.meter.numbers.measured_ms = now_ms(pass);
+    result.meter.name = arena_copy(&pass->page, result.meter.name);
+    result.meter.folder = arena_copy(&pass->page, result.meter.folder);
+    if (result.meter.name.data == NULL || result.meter.folder.data == NULL)
+        return FAIL(pass->diag, NOMEM, "no memory for the result of a meter");
+    buf_append(&pass->results, &result, sizeof(result));
+    return OK;
+}
+
+static status open_store(struct pass *pass)
+{
+    return pass->store != NULL
+               ? OK
+               : stores_get(pass->host->stores, &pass->warehouse, pass->diag, &pass->store);
+}
+
+/* --- one table --- */
+
+/* Only a listing sees orphans, classes, and what has become old. */
+static bool is_listing_due(const struct pass *pass, const struct usage_numbers *numbers,
+                           const struct catalog_holding *table)
+{
+    uint64_t days = less(now_ms(pass), numbers->listed_ms) / USAGE_DAY_MS;
+    bool may_differ = table->is_hive || table->version != numbers->listed_version ||
+                      numbers->young_orphans > 0 ||
+                      usage_of_holder(&numbers->bytes, HOLDER_HISTORY) > numbers->expirable;
+    return pass->wish->lists_all || days >= (may_differ ? WEEK_DAYS : MONTH_DAYS);
+}
+
+static status read_meter(struct catalog_context *context, struct visit *visit)
+{
+    struct usage_meter *meter = &visit->result.meter;
+    TRY(usage_meter_get(context, visit->result.resource, meter));
+    meter->name = arena_copy(context->arena, meter->name);
+    meter->folder = arena_copy(context->arena, meter->folder);
+    return meter->name.data != NULL && meter->folder.data != NULL
+               ? OK
+               : FAIL(context->diag, NOMEM, "no memory for a meter");
+}
+
+static status look_at_table(struct catalog_context *context, void *user)
+{
+    struct visit *visit = user;
+    const struct usage_numbers *numbers = &visit->result.meter.numbers;
+    struct catalog_holding *table = &visit->family.table;
+    TRY(read_meter(context, visit));
+    TRY(catalog_holding_get(context, visit->pass->warehouse.id, visit->named->id, table));
+    uint64_t dropped = usage_of_holder(&numbers->bytes, HOLDER_DROPPED);
+    bool is_named = table->standing == CATALOG_NAMED;
+    if (!is_named && table->standing != CATALOG_DROPPED)
+        return OK;
+    visit->must_list = is_listing_due(visit->pass, numbers, table) ||
+                       (is_named && dropped > 0 && dropped == usage_total(&numbers->bytes));
+    visit->is_due =
+        visit->must_list ||
+        (is_named && (table->version != numbers->version || numbers->graves[0].of != 0));
+    if (!visit->is_due)
+        return OK;
+    return family_read(&visit->family, context, table->id,
+                       is_named && !table->is_hive ? &visit->named->ident : NULL);
+}
+
+/* P2 */
+static bool may_list(const struct pass *pass, const struct usage_numbers *numbers)
+{
+    return pass->wish->is_asked ||
+           less(now_ms(pass), numbers->listed_ms) >=
+               u64_min(numbers->listed_files * WAIT_MS_A_FILE, USAGE_DAY_MS);
+}
+
+/* What a listing shows to be deleted. A removal of orphans may hide behind new commits. */
+static uint64_t deleted_between(const struct usage_numbers *before,
+                                const struct usage_numbers *after)
+{
+    uint64_t freed = less(before->old_orphans, usage_of_holder(&after->bytes, HOLDER_ORPHANS));
+    for (size_t i = 0; i < USAGE_GRAVES_MAX; i++) {
+        bool stays = false;
+        for (size_t k = 0; k < USAGE_GRAVES_MAX; k++)
+            stays |= after->graves[k].of == before->graves[i].of;
+        freed += stays ? 0 : before->graves[i].bytes;
+    }
+    return u64_max(freed, less(usage_total(&before->bytes), usage_total(&after->bytes)));
+}
+
+static status measure(struct visit *visit)
+{
+    struct pass *pass = visit->pass;
+    struct family *family = &visit->family;
+    struct usage_meter *meter = &visit->result.meter;
+    struct usage_numbers now = meter->numbers;
+    bool follows = false;
+    TRY(open_store(pass));
+    family->store = pass->store;
+    if (!visit->must_list)
+        TRY(difference_follow(family, &now, &follows, &visit->result.deleted));
+    if (!follows && !visit->must_list && !may_list(pass, &meter->numbers)) {
+        visit->result.deleted = 0;
+        return OK;
+    }
+    if (!follows) {
+        TRY(census_of_table(family, now_ms(pass), &now));
+        visit->result.deleted = deleted_between(&meter->numbers, &now);
+    }
+    *(follows ? &pass->sums->followed : &pass->sums->listed) += 1;
+    now.version = family->table.version;
+    now.current = (uint64_t)family->table.current;
+    now.next_ordinal = family->table.next_ordinal;
+    now.snapshots = family->own_count;
+    now.refs_hash = catalog_heads_hash(&family->refs);
+    meter->numbers = now;
+    if (family->folders.size > 0)
+        meter->folder = BUF_ITEMS(family->folders, struct str)[0];
+    return OK;
+}
+
+/* P3 */
+static status settle_gone(struct visit *visit)
+{
+    struct pass *pass = visit->pass;
+    struct usage_meter *meter = &visit->result.meter;
+    TRY(open_store(pass));
+    struct census_rest rest = {pass->host, &pass->warehouse, pass->store, pass->diag};
+    if (meter->folder.size > 0 && str_starts(meter->folder, pass->warehouse.location))
+        TRY(census_of_rest(&rest, meter->folder));
+    for (int holder = 0; holder < HOLDERS; holder++)
+        for (int class_ = 0; class_ < USAGE_CLASSES; class_++)
+            pass->left_behind.of[holder][class_] += rest.bytes.of[holder][class_];
+    visit->result.deleted = less(less(usage_total(&meter->numbers.bytes), meter->numbers.outside),
+                                 usage_total(&rest.bytes));
+    meter->numbers = (struct usage_numbers){.version = 0};
+    return OK;
+}
+
+static status update(struct visit *visit)
+{
+    struct pass *pass = visit->pass;
+    struct usage_meter *meter = &visit->result.meter;
+    TRY(meter_read(pass->host, &pass->table, pass->diag, look_at_table, visit));
+    const struct usage_meter before = *meter;
+    enum catalog_standing standing = visit->family.table.standing;
+    if (standing == CATALOG_GONE && usage_total(&meter->numbers.bytes) > 0)
+        TRY(settle_gone(visit));
+    else if (visit->is_due)
+        TRY(measure(visit));
+    if (standing == CATALOG_DROPPED || standing == CATALOG_LEAVING)
+        meter->numbers.bytes = usage_all_to(&meter->numbers.bytes, HOLDER_DROPPED);
+    if (visit->name.size > 0)
+        meter->name = visit->name;
+    bool has_changed = memcmp(&before.numbers, &meter->numbers, sizeof(meter->numbers)) != 0 ||
+                       !str_eq(before.name, meter->name);
+    return has_changed ? keep(pass, visit->result) : OK;
+}
+
+static struct str name_of(const struct catalog_ident *ident, struct arena *arena)
+{
+    struct name name = {.count = u64_min(ident->level_count, NAME_LEVELS_MAX - 1)};
+    struct buf text;
+    if (ident->name.size == 0)
+        return STR("");
+    memcpy(name.levels, ident->levels, name.count * sizeof(*name.levels));
+    name.levels[name.count++] = ident->name;
+    buf_init(&text, arena, NAME_BYTES_MAX);
+    name_write(&text, &name, name.count);
+    return buf_view(&text);
+}
+
+static status visit_table(struct pass *pass, const struct catalog_named *named)
+{
+    TRY(meter_go_on(pass->host, pass->diag));
+    arena_rewind(&pass->table, 1 << 20);
+    struct visit visit = {.pass = pass,
+                          .named = named,
+                          .name = name_of(&named->ident, &pass->table),
+                          .family = {pass->host, &pass->warehouse, &pass->table, pass->diag},
+                          .result = {.resource = {pass->warehouse.id, named->id}}};
+    status result = update(&visit);
+    pass->sums->tables += visit.name.size > 0 ? 1 : 0;
+    pass->sums->bytes += usage_total(&visit.result.meter.numbers.bytes);
+    pass->outside += visit.result.meter.numbers.outside;
+    if (!visit.is_due && is_ok(result))
+        return OK;
+    const struct condition_note note = {.kind = CONDITION_METER,
+                                        .subject = arena_printf(&pass->page, "%.*s/%.*s",
+                                                                STR_ARG(pass->warehouse.name),
+                                                                STR_ARG(visit.name)),
+                                        .lapse_s = 86400};
+    pass->failures = status_class_of(result.code) == CLASS_RETRY ? pass->failures + 1 : 0;
+    if (is_ok(result))
+        condition_clear(pass->host->log, note.kind, note.subject);
+    if (is_ok(result) || result.code == STATUS_CANCELLED)
+        return result;
+    pass->sums->failed++;
+    condition_raise(pass->host->log, note, "%s", diag_message(pass->diag, result.code));
+    if (pass->wish->scope.name.size > 0 || pass->failures == FAILURES_MAX)
+        return result;
+    diag_reset(pass->diag);
+    return OK;
+}
+
+/* --- many tables --- */
+
+static status read_names(struct catalog_context *context, void *user)
+{
+    struct pass *pass = user;
+    return catalog_named_after(context, pass->warehouse.id, pass->of_hive, pass->after, AT_ONCE,
+                               &pass->named, &pass->count);
+}
+
+/* Tables that can be restored. Some have no meter yet. */
+static status read_dropped(struct catalog_context *context, void *user)
+{
+    struct pass *pass = user;
+    struct catalog_dropped *dropped;
+    TRY(catalog_dropped_list(context->view, context->arena, pass->warehouse.id, pass->next_id,
+                             AT_ONCE, context->diag, &dropped, &pass->count));
+    pass->named = ARENA_ARRAY(context->arena, struct catalog_named, AT_ONCE);
+    if (pass->named == NULL)
+        return FAIL(context->diag, NOMEM, "no memory for dropped tables");
+    for (size_t i = 0; i < pass->count; i++) {
+        pass->next_id = dropped[i].id;
+        if (dropped[i].kind == CATALOG_OBJECT_TABLE && !dropped[i].is_snapshots)
+            pass->named[i] = (struct catalog_named){.id = dropped[i].id, .ident = dropped[i].ident};
+    }
+    return OK;
+}
+
+/* Meters whose tables leave or are gone. Old days are found on the way. */
+static status read_meters(struct catalog_context *context, void *user)
+{
+    struct pass *pass = user;
+    pass->named = ARENA_ARRAY(context->arena, struct catalog_named, AT_ONCE);
+    if (pass->named == NULL)
+        return FAIL(context->diag, NOMEM, "no memory for meters");
+    for (pass->count = 0; pass->count < AT_ONCE; pass->count++, pass->next_id++) {
+        struct catalog_holding table;
+        struct result tidying = {.only_tidies = true};
+        bool found = false;
+        TRY(usage_meter_next(context, pass->warehouse.id, &pass->next_id, &tidying.meter, &found));
+        if (!found)
+            break;
+        TRY(catalog_holding_get(context, pass->warehouse.id, pass->next_id, &table));
+        bool has_bytes = usage_total(&tidying.meter.numbers.bytes) > 0;
+        if (has_bytes && (table.standing == CATALOG_GONE || table.standing == CATALOG_LEAVING))
+            pass->named[pass->count].id = pass->next_id;
+        tidying.resource = (struct usage_resource){pass->warehouse.id, pass->next_id};
+        tidying.exists = has_bytes || table.standing != CATALOG_GONE || pass->next_id == USAGE_REST;
+        if (pass->wish->tidies)
+            TRY(usage_is_untidy(context, tidying.resource, tidying.exists, &found));
+        if (pass->wish->tidies && found)
+            buf_append(&pass->results, &tidying, sizeof(tidying));
+    }
+    return OK;
+}
+
+static status visit_all(struct pass *pass, meter_reader *read_page)
+{
+    pass->after = STR("");
+    pass->next_id = 0;
+    struct buf after;
+    buf_init(&after, &pass->arena, SIZE_MAX);
+    do {
+        arena_rewind(&pass->page, 1 << 20);
+        buf_init(&pass->results, &pass->page, SIZE_MAX);
+        TRY(meter_read(pass->host, &pass->page, pass->diag, read_page, pass));
+        status visited = OK;
+        for (size_t i = 0; i < pass->count && is_ok(visited); i++)
+            if (pass->named[i].id != 0 &&
+                command_is_below(&pass->named[i].ident, &pass->wish->scope))
+                visited = visit_table(pass, &pass->named[i]);
+        status stored = store_results(pass);
+        TRY(visited);
+        TRY(stored);
+        buf_clear(&after);
+        if (pass->count > 0)
+            buf_str(&after, pass->named[pass->count - 1].place);
+        TRY(buf_finish(&after, "the name of a table", pass->diag));
+        pass->after = buf_view(&after);
+    } while (pass->count == AT_ONCE);
+    return OK;
+}
+
+/* --- the warehouse --- */
+
+static status read_rest(struct catalog_context *context, void *user)
+{
+    return read_meter(context, user);
+}
+
+static status visit_rest(struct pass *pass)
+{
+    struct visit visit = {.pass = pass, .result = {.resource = {pass->warehouse.id, USAGE_REST}}};
+    struct usage_numbers *numbers = &visit.result.meter.numbers;
+    TRY(meter_read(pass->host, &pass->table, pass->diag, read_rest, &visit));
+    uint64_t days = less(now_ms(pass), numbers->listed_ms) / USAGE_DAY_MS;
+    bool lists = pass->wish->lists_all ||
+                 days >= (usage_of_holder(&numbers->bytes, HOLDER_DROPPED) > 0 ? 1 : WEEK_DAYS);
+    for (int holder = 0; holder < HOLDERS; holder++)
+        for (int class_ = 0; class_ < USAGE_CLASSES; class_++)
+            numbers->bytes.of[holder][class_] += pass->left_behind.of[holder][class_];
+    if (lists) {
+        TRY(open_store(pass));
+        struct census_rest rest = {pass->host, &pass->warehouse, pass->store, pass->diag};
+        TRY(census_of_rest(&rest, pass->warehouse.location));
+        uint64_t outside = pass->outside;
+        for (int class_ = 0; class_ < USAGE_CLASSES; class_++) {
+            uint64_t *orphans = &rest.bytes.of[HOLDER_ORPHANS][class_];
+            uint64_t taken = u64_min(*orphans, outside);
+            *orphans -= taken;
+            outside -= taken;
+        }
+        visit.result.deleted = less(usage_total(&numbers->bytes), usage_total(&rest.bytes));
+        *numbers = (struct usage_numbers){
+            .bytes = rest.bytes, .listed_ms = now_ms(pass), .listed_files = rest.files};
+    }
+    pass->sums->bytes += usage_total(&numbers->bytes);
+    if (lists || usage_total(&pass->left_behind) > 0)
+        TRY(keep(pass, visit.result));
+    return store_results(pass);
+}
+
+static status begin(struct catalog_context *context, void *user)
+{
+    struct pass *pass = user;
+    const struct catalog_ident *scope = &pass->wish->scope;
+    uint64_t ids[CATALOG_NAMESPACE_LEVELS_MAX + 1];
+    size_t count = 0;
+    TRY(cluster_version_need(context->view, CLUSTER_VERSION_0_3_6, "a meter", context->diag));
+    TRY(catalog_warehouse_get(context->view, context->arena, pass->wish->warehouse,
+                              context->options, context->diag, &pass->warehouse));
+    if (!pass->warehouse.has_claims)
+        return FAIL(context->diag, UNAVAILABLE,
+                    "which tables share files is not known yet after an upgrade; try again");
+    if (scope->level_count == 0)
+        return OK;
+    enum catalog_object kind =
+        scope->name.size > 0 ? CATALOG_OBJECT_TABLE : CATALOG_OBJECT_NAMESPACE;
+    TRY(catalog_lookup(context, pass->warehouse.id, kind, scope, ids, &count));
+    if (count < scope->level_count + (kind == CATALOG_OBJECT_TABLE ? 1 : 0))
+        return catalog_missing(context, kind, scope);
+    pass->next_id = ids[count - 1];
+    return OK;
+}
+
+static status run(struct pass *pass)
+{
+    TRY(meter_read(pass->host, &pass->arena, pass->diag, begin, pass));
+    if (pass->wish->scope.name.size > 0) {
+        buf_init(&pass->results, &pass->page, SIZE_MAX);
+        TRY(visit_table(pass,
+                        &(struct catalog_named){.id = pass->next_id, .ident = pass->wish->scope}));
+        return store_results(pass);
+    }
+    TRY(visit_all(pass, read_names));
+    pass->of_hive = true;
+    TRY(visit_all(pass, read_names));
+    TRY(visit_all(pass, read_dropped));
+    if (pass->wish->scope.level_count > 0)
+        return OK;
+    TRY(visit_all(pass, read_meters));
+    return visit_rest(pass);
+}
+
+status pass_run(struct meter_host *host, const struct pass_wish *wish, struct diag *diag,
+                struct pass_result *out)
+{
+    struct pass pass = {.host = host, .wish = wish, .sums = out, .diag = diag};
+    arena_init(&pass.arena, allocator_heap(), PAGE_BYTES_MAX);
+    arena_init(&pass.page, allocator_heap(), PAGE_BYTES_MAX);
+    arena_init(&pass.table, allocator_heap(), TABLE_BYTES_MAX);
+    status result = run(&pass);
+    arena_deinit(&pass.table);
+    arena_deinit(&pass.page);
+    arena_deinit(&pass.arena);
+    return result;
+}

@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * task.c - measuring in tasks of the queue "catalog": the kind measure-bytes, and dry runs.
+ *
+ *   {"warehouse": "lake", "namespace": ["shop"], "table": "orders", "changes-only": false}
+ *
+ * Without a table the task is for the namespace, or for the warehouse.
+ */
+#include "base/property.h"
+#include "server/background/meter/difference.h"
+#include "server/background/meter/meter.h"
+#include "server/background/meter/pass.h"
+#include "state/catalog/ident.h"
+
+#include <inttypes.h>
+
+enum { CHECK_EVERY = 64 };
+
+struct task_host {
+    struct meter_host base;
+    struct purge_host *lane;
+    unsigned calls;
+};
+
+/* The check reads the task's row and its owner's grants. */
+static bool go_on(struct meter_host *base)
+{
+    struct task_host *host = CONTAINER_OF(base, struct task_host, base);
+    struct diag diag = {.count = 0};
+    return host->calls++ % CHECK_EVERY != 0 ||
+           is_ok(host->lane->handover->check(host->lane, &diag));
+}
+
+static struct task_host host_of(const struct catalog_work *work)
+{
+    const struct handover_host *node = work->host->handover;
+    return (struct task_host){{node->node, work->stores, node->options, node->log, go_on},
+                              work->host};
+}
+
+/* --- measure-bytes --- */
+
+static status measure_prepare(struct catalog_work *work, struct catalog_context *context)
+{
+    (void)json_as_str(json_get(work->input, "warehouse"), &work->warehouse);
+    if (json_get(work->input, "table") != NULL)
+        return catalog_ident_read(work->input, "table", "the task", work->arena, context->diag,
+                                  &work->ident);
+    return catalog_levels_read(json_get(work->input, "namespace"), "a namespace", work->arena,
+                               context->diag, &work->ident);
+}
+
+static status measure_act(struct catalog_work *work, struct diag *diag)
+{
+    struct task_host host = host_of(work);
+    const struct pass_wish wish = {.warehouse = work->warehouse,
+                                   .scope = work->ident,
+                                   .lists_all = !property_flag(work->input, "changes-only", false),
+                                   .is_asked = true,
+                                   .tidies = true};
+    struct pass_result sums = {.tables = 0};
+    TRY(meter_store_own(host.base.node, work->loads, host.base.options, diag));
+    status result = pass_run(&host.base, &wish, diag, &sums);
+    if (result.code == STATUS_CANCELLED)
+        TRY(host.lane->handover->check(host.lane, diag));
+    TRY(result);
+    work->result =
+        arena_printf(work->arena,
+                     "{\"tables\":%" PRIu64 ",\"listed\":%" PRIu64 ",\"followed\":%" PRIu64
+                     ",\"failed\":%" PRIu64 ",\"bytes\":%" PRIu64 "}",
+                     sums.tables, sums.listed, sums.followed, sums.failed, sums.bytes);
+    return OK;
+}
+
+static status measure_change(struct catalog_work *work, struct catalog_context *context,
+                             struct jobs_context *jobs, struct buf *out)
+{
+    (void)context;
+    (void)jobs;
+    buf_str(out, work->result);
+    return OK;
+}
+
+const struct catalog_work_kind meter_task_kind = {JOBS_MEASURE, measure_prepare, measure_act,
+                                                  measure_change};
+
+/* --- an expiry --- */
+
+struct weighing {
+    struct family family;
+    uint64_t table;
+};
+
+static status read_family(struct catalog_context *context, void *user)
+{
+    struct weighing *weighing = user;
+    return family_read(&weighing->family, context, weighing->table, NULL);
+}
+
+status meter_weigh_expiry(struct catalog_work *work, struct diag *diag, uint64_t *out_bytes)
+{
+    struct task_host host = host_of(work);
+    struct weighing weighing = {{&host.base, &work->place.warehouse, work->arena, diag},
+                                work->place.table.object_id};
+    TRY(meter_read(&host.base, work->arena, diag, read_family, &weighing));
+    *out_bytes = 0;
+    if (weighing.family.table.is_followed) /* it loses only rows */
+        return OK;
+    TRY(stores_get(work->stores, &work->place.warehouse, diag, &weighing.family.store));
+    return difference_of_expiry(&weighing.family, work->expiry.snapshots,
+                                work->expiry.snapshot_count, out_bytes);
+}

@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * sample_rows.c - see sample_rows.h. It reads files as a compaction does, so deletes, field ids and
+ * defaults hold.
+ */
+#include "worker/sample_rows.h"
+
+#include "worker/compact/compact_internal.h"
+#include "worker/duckdb/show_rows.h"
+#include "worker/scratch.h"
+
+enum { FILES_MAX = 64, MEMORY_BYTES = 512 << 20, FETCHED_BYTES_MAX = 1 << 30, REQUESTS = 4 };
+
+static status show_file(struct compact_job *job, size_t index, struct str schema, struct diag *diag,
+                        uint64_t *left, struct json_writer *w)
+{
+    struct env *env = job->task->env;
+    struct arena *arena = job->task->arena;
+    const struct compact_group group = {.files = &(struct compact_file){.index = index},
+                                        .file_count = 1};
+    struct engine_rewrite read = {.schema = schema};
+    struct str folder = compact_scratch(job, "rows", arena);
+    struct compact_made made;
+    if (folder.data == NULL)
+        return FAIL(diag, NOMEM, "no memory to read a file");
+    TRY(env->ops->mkdir(env, folder.data, diag));
+    TRY(compact_made_init(job, &group, arena, diag, &made));
+    TRY(compact_bring(job, &made, folder.data, arena, diag, &read));
+    TRY(compact_take_engine(job, diag));
+    status result = engine_show_live(job->engine, &read, arena, diag, left, w);
+    compact_give_engine(job);
+    TRY(result);
+    return scratch_remove(env, folder.data, diag);
+}
+
+/* The smallest Parquet file that was not taken yet; the number of files if there is none. */
+static size_t take_smallest(struct compact_snapshot *snapshot)
+{
+    size_t best = snapshot->file_count;
+    for (size_t i = 0; i < snapshot->file_count; i++)
+        if (!snapshot->files[i].stays && snapshot->files[i].is_parquet &&
+            (best == snapshot->file_count ||
+             snapshot->files[i].size_bytes < snapshot->files[best].size_bytes))
+            best = i;
+    if (best < snapshot->file_count)
+        snapshot->files[best].stays = true;
+    return best;
+}
+
+static status show_files(struct compact_job *job, uint64_t left, struct diag *diag,
+                         struct json_writer *w)
+{
+    struct compact_snapshot *snapshot = &job->snapshot;
+    uint64_t bytes = 0, read = 0;
+    struct buf schema;
+    buf_init(&schema, job->task->arena, SIZE_MAX);
+    TRY(compact_view_open(job, NULL, diag));
+    TRY(compact_snapshot_read(job, NULL, job->task->arena, diag));
+    TRY(table_write_stored_schema(job->table.metadata, diag, &schema));
+    jw_key(w, "table-uuid");
+    jw_str(w, job->table.metadata->uuid);
+    jw_key(w, "rows");
+    jw_array(w);
+    for (size_t at; left > 0 && (at = take_smallest(snapshot)) < snapshot->file_count; read++) {
+        bytes += u64_min(snapshot->files[at].size_bytes, FETCHED_BYTES_MAX + 1);
+        if (bytes > FETCHED_BYTES_MAX)
+            break;
+        TRY(show_file(job, at, buf_view(&schema), diag, &left, w));
+    }
+    jw_end(w);
+    if (read == 0 && snapshot->file_count > 0)
+        return FAIL(diag, UNSUPPORTED,
+                    "none of the table's first %d files is a Parquet file of at most 1 GiB",
+                    FILES_MAX);
+    jw_key(w, "more");
+    jw_bool(w, left == 0 || read < snapshot->file_count || read == FILES_MAX);
+    return OK;
+}
+
+status remote_sample_rows(struct env *env, struct remote *remote, const struct sample_rows *sample,
+                          struct arena *arena, struct diag *diag, struct buf *out)
+{
+    struct scratch scratch;
+    struct json_writer w;
+    TRY(scratch_open(env, sample->scratch, arena, diag, &scratch));
+    struct worker_task task = {.env = env,
+                               .arena = arena,
+                               .remote = remote,
+                               .scratch = scratch.path,
+                               .scratch_bytes = FETCHED_BYTES_MAX,
+                               .memory_bytes = MEMORY_BYTES,
+                               .threads = 1,
+                               .requests = REQUESTS};
+    struct compact_job job = {.task = &task,
+                              .table = {.warehouse = sample->warehouse, .name = sample->name},
+                              .files_max = FILES_MAX,
+                              .fetchers = REQUESTS,
+                              .lock = PTHREAD_MUTEX_INITIALIZER};
+    json_writer_init(&w, out);
+    jw_object(&w);
+    status result = show_files(&job, sample->count, diag, &w);
+    engine_close(job.engine);
+    compact_view_close(&job);
+    scratch_close(&scratch);
+    TRY(result);
+    jw_end(&w);
+    return buf_finish(out, "some rows", diag);
+}

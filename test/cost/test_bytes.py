@@ -1,0 +1,180 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Bytes by holder, against a listing of the store and against PyIceberg."""
+
+import os
+import pathlib
+import random
+import warnings
+
+import boto3
+import deltalake
+import door
+import runner
+import timeline
+import world
+from books import Books, books, judge, listed_bytes, listing
+from harness import wait_for
+from lake import ON, SHARED, rows
+
+SEEDS = range(20 if runner.LONG else 2)
+DATA = ("live", "history", "branches-and-tags")
+
+
+def some_rows(chance):
+    return rows(*chance.sample(range(1000), chance.randint(1, 30)))
+
+
+def change(lake, name, chance):
+    """One random commit."""
+    table, kind = lake.table(name), chance.randrange(8)
+    old = chance.choice(table.snapshots()).snapshot_id if table.snapshots() else None
+    others = [ref for ref in table.refs() if ref != "main"]
+    branches = [ref for ref in others if ref.startswith("b")]
+    with warnings.catch_warnings(action="ignore"):
+        if kind <= 1 or old is None:
+            table.append(some_rows(chance))
+        elif kind == 2:
+            table.delete(f"id < {chance.randrange(1000)}")
+        elif kind == 3:
+            table.overwrite(some_rows(chance))
+        elif kind == 4:
+            lake.commit(name, {"action": "set-snapshot-ref", "snapshot-id": old} | chance.choice([
+                {"ref-name": f"t{old}", "type": "tag"}, {"ref-name": f"b{old}", "type": "branch"}]))
+        elif kind == 5 and branches:
+            table.append(some_rows(chance), branch=chance.choice(branches))
+        elif kind == 6 and others:
+            lake.tarn("table", "drop-ref", f"ns.{name}", chance.choice(others), "--yes")
+        elif not table.properties.get("delta-log.enabled"):
+            lake.commit(name, {"action": "set-snapshot-ref", "snapshot-id": old,
+                               "ref-name": "main", "type": "branch"})
+
+
+def test_random_histories_of_iceberg_tables():
+    with books() as lake:
+        for seed in SEEDS:
+            chance, name, followed = random.Random(seed), f"t{seed}", 0
+            lake.create(name, ON if seed % 2 else {})
+            lake.measure(f"ns.{name}")
+            for step in range(12):
+                for _ in range(chance.randint(1, 2)):
+                    change(lake, name, chance)
+                followed += lake.measure(f"ns.{name}", "--changes-only")["followed"]
+                found, wanted = lake.holders(f"ns.{name}"), judge(lake.table(name))
+                assert [found.get(each) for each in DATA] == [wanted.get(each) for each in DATA], \
+                    f"seed {seed}, step {step}: {found}, not {wanted}"
+            assert followed >= 6, f"only {followed} measures followed the changes"
+            pathlib.Path(lake.folder(name), "data", "stray.parquet").write_bytes(bytes(777))
+            lake.measure(f"ns.{name}")
+            assert lake.holders(f"ns.{name}") == judge(lake.table(name)), f"seed {seed}"
+            assert lake.holders(f"ns.{name}")["orphans"] >= 777
+        lake.measure()
+        assert lake.cost()["total"]["bytes"] == listed_bytes(lake.root)
+
+
+def test_all_formats_add_up_to_the_store():
+    for seed in SEEDS[:len(SEEDS) // 2]:
+        with books() as lake:
+            all_formats(lake, random.Random(seed))
+
+
+def all_formats(lake, chance):
+    hive, by_path = door.client(lake.port), f"{lake.root}/delta/ns/path"
+    hudi = timeline.Table(f"{lake.root}/hudi/ns/hudi", 8)
+    hudi.commit(a=rows(1))
+    deltalake.write_deltalake(by_path, rows(1))
+    lake.tarn("import", "--from-folder", f"{lake.root}/delta")
+    lake.tarn("table", "register", "ns.hudi", f"file://{hudi.folder}/.hoodie")
+    hive.create_table(door.table("hive", "day string"))
+    lake.create("shared", SHARED)
+    for name in ("plain", "gone", "purged"):
+        lake.create(name, {}).append(rows(1))
+    for step in range(4):
+        change(lake, "plain", chance)
+        lake.table("shared").append(some_rows(chance))
+        deltalake.write_deltalake(by_path, some_rows(chance),
+                                  mode=chance.choice(["append", "overwrite"]))
+        hudi.commit(**{chance.choice("ab"): some_rows(chance)})
+        partition = hive.add_partition(door.partition("hive", str(step)))
+        door.put(partition.sd.location, some_rows(chance))
+    lake.until_followed("path", 4)
+    wait_for(lambda: sorted(lake.as_iceberg("hudi")["id"].to_pylist()) == sorted(hudi.ids()), "Hudi")
+    lake.compact("shared")
+    lake.tarn("table", "expire", "ns.plain", "--older-than", "1ms")
+    lake.tarn("warehouse", "update", "lake", "--undrop-seconds", "3600")
+    dropped = listed_bytes(lake.folder("gone")) + listed_bytes(lake.folder("purged"))
+    lake.tarn("table", "drop", "ns.gone", "--yes")
+    lake.tarn("table", "drop", "ns.purged", "--purge", "--yes")
+    pathlib.Path(lake.root, "nobodys.bin").write_bytes(bytes(4321))
+
+    def adds_up():  # tarn may still be writing a checkpoint
+        lake.measure()
+        return lake.cost()["total"]["bytes"] == listed_bytes(lake.root)
+    wait_for(adds_up, "the holders add up to the listing", 20)
+    report = lake.cost()
+    groups = {(each["type"], each["name"]): each for each in report["groups"]}
+    assert sum(report["total"]["holders"].values()) == report["total"]["bytes"]
+    assert report["total"]["holders"]["dropped"] >= dropped, report["total"]
+    assert groups["warehouse", ""]["holders"]["orphans"] == 4321, groups["warehouse", ""]
+    assert groups["hive-table", "ns.hive"]["holders"]["live"] == \
+        listed_bytes(door.path(door.get(hive, "hive").sd.location))
+    assert groups["table", "ns.path"]["holders"]["live"] == \
+        sum(map(os.path.getsize, deltalake.DeltaTable(by_path).file_uris()))
+    for name in ("hudi", "shared", "plain"):
+        live = sum(task.file.file_size_in_bytes for task in lake.table(name).scan().plan_files())
+        assert groups["table", f"ns.{name}"]["holders"]["live"] == live, name
+        assert groups["table", f"ns.{name}"]["bytes"] == listed_bytes(lake.folder(name)), name
+
+
+def test_a_commit_is_metered_without_older_manifests():
+    with books() as lake:
+        table = lake.create("t", {})
+        for each in range(3):
+            table.append(rows(each))
+        lake.measure()
+        older = [each for each in listing(lake.folder("t")) if each.endswith("-m0.avro")]
+        table.append(rows(9))
+        wanted = judge(lake.table("t"))["live"]
+        for each in older:
+            os.unlink(each)
+        assert lake.measure("ns.t", "--changes-only")["followed"] == 1
+        assert lake.holders("ns.t")["live"] == wanted
+
+
+def test_it_measures_by_itself_and_keeps_the_days_over_a_kill():
+    with books("--measure-every", "200ms") as lake:
+        table = lake.create("t", {})
+        table.append(rows(1))
+        first = wait_for(lambda: lake.cost()["total"]["tables-not-measured"] == 0 and
+                         lake.holders().get("live"), "the first measure")
+        lake.pass_days(2)
+        table.append(rows(2))
+        wait_for(lambda: lake.holders()["live"] > first, "the second one")
+        before = [day["bytes"] for day in lake.cost()["days"][-4:-1]]
+        assert before[0] == 0 and before[1] == before[2] > first, before
+        lake.node.kill()
+        lake.node.start()
+        assert [day["bytes"] for day in lake.cost()["days"][-4:-1]] == before
+        lake.pass_days(150)
+        assert lake.cost("--days", "100")["days"][0]["bytes"] > before[1]
+
+
+def test_storage_classes_on_s3():
+    with books() as node, world.moto(world.moto_program(), runner.scratch("tarn-s3-")) as store:
+        world.World(node.uri, store).warehouse("cloud")
+        lake = Books(node.uri, "cloud")
+        lake.catalog = world.World(node.uri, store).catalog("cloud", "remote-signing")
+        lake.catalog.create_namespace("ns")
+        lake.create("t", {})
+        s3 = boto3.client("s3", endpoint_url=store, region_name="us-east-1",
+                          aws_access_key_id="a", aws_secret_access_key="b")
+        folder = lake.folder("t").removeprefix("s3://lake/")
+        for name, size in (("STANDARD", 1000), ("STANDARD_IA", 200000), ("GLACIER_IR", 300000)):
+            s3.put_object(Bucket="lake", Key=f"{folder}/data/{name}", Body=bytes(size),
+                          StorageClass=name)
+        lake.measure()
+        total = lake.cost()["total"]
+        hot = sum(each["Size"] for each in s3.list_objects_v2(Bucket="lake")["Contents"]) - 500000
+        assert total["classes"] == {"hot": hot, "warm": 200000, "cold": 300000, "archive": 0}, total
+        wanted = (hot * 0.023 + 200000 * 0.0125 + 300000 * 0.004) / (1 << 30)
+        assert abs(total["storage-a-month"] / wanted - 1) < 0.001, total
+        assert total["store-reads"] > 0, "the listing's own requests count"

@@ -1,0 +1,213 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Sums, advice and its commands, grants, and the export."""
+
+import csv
+import io
+import json
+import os
+import pathlib
+import re
+import shlex
+import subprocess
+
+import runner
+from books import GIB, books, listed_bytes
+from harness import wait_for
+from lake import refused, rows
+
+FORMULA = '=HYPERLINK("x"),1'
+
+
+def near(found, wanted):
+    return abs(found - wanted) <= abs(wanted) * 1e-6
+
+
+def test_sums_by_group_and_day():
+    with books() as lake:
+        lake.set_price(30 * GIB)  # a byte costs 1 a day
+        lake.catalog.create_namespace(("ns", "eu"))
+        lake.create("a", {"owner": "ann"}).append(rows(1))
+        lake.create("b", {"owner": "ann"}).append(rows(2, 3))
+        lake.catalog.create_table(("ns", "eu", "c"), rows().schema).append(rows(4))
+        assert lake.cost()["total"]["basis"]["storage"] == "lower-bound"
+        assert "Not measured yet: 3 of 3" in lake.tarn("cost")
+        lake.measure()
+        size, anns = listed_bytes(lake.root), sum(listed_bytes(lake.folder(each)) for each in "ab")
+        assert lake.cost()["total"]["basis"]["storage"] == "measured"
+        lake.pass_days(4)
+        assert near(lake.cost()["total"]["storage"], 5 * size)
+        assert near(lake.cost("--days", "2")["total"]["storage"], 2 * size)
+        for by, name, wanted in (("property:owner", "ann", anns), ("namespace", "ns.eu", size - anns),
+                                 ("warehouse", "lake", size), ("tenant", "", size)):
+            groups = {each["name"]: each for each in lake.cost("--by", by)["groups"]}
+            assert groups[name]["bytes"] == wanted and near(groups[name]["storage"], 5 * wanted), by
+        assert lake.cost("--in", "ns.eu")["total"]["bytes"] == size - anns
+        cut = lake.cost("--limit", "1")
+        assert cut["groups"][0]["bytes"] + cut["others"]["bytes"] == size
+        assert len(lake.tarn("cost", "--by", "day", "--days", "3").split("\n\n")[0].split("\n")) == 4
+        assert "lake/ns.a" in lake.tarn("cost", "ns.a")
+        for words, why in ((["--days", "101"], "100 days"), (["--by", "x"], "property:NAME"),
+                           (["ns.none"], "ns.none"), (["--until", "1999-01-01"], "last day")):
+            with refused(why):
+                lake.cost(*words)
+        with refused("gib-month"):
+            lake.set_price(-1)
+        lake.tarn("cost", "prices", "default")
+        assert lake.cost()["total"]["storage"] < 1
+
+
+def test_work_and_reads():
+    with books("--measure-every", "200ms") as lake:
+        table = lake.create("t", {})
+        table.append(rows(1))
+        table.append(rows(2))
+        lake.compact("t")
+        (task,) = lake.call("GET", "/management/v1/tasks")["tasks"]
+        assert task["cpu-ms"] > 0 and task["store-reads"] > 0 and task["store-writes"] > 0, task
+        assert lake.cost("ns.t")["total"]["cpu-ms"] >= task["cpu-ms"]
+        lake.call("POST", "/v1/lake/namespaces/ns/tables/t/metrics", {
+            "report-type": "scan-report", "table-name": "ns.t", "snapshot-id": 1, "filter": True,
+            "schema-id": 0, "projected-field-ids": [1], "projected-field-names": ["id"],
+            "metrics": {"total-file-size-in-bytes": {"unit": "bytes", "value": 5 * GIB}}})
+        wait_for(lambda: lake.cost("ns.t")["total"]["scanned-bytes"] == 5 * GIB, "the scan")
+        loads = lake.cost("ns.t")["total"]["loads"]
+        lake.table("t")
+        wait_for(lambda: lake.cost("ns.t")["total"]["loads"] == loads + 1, "the load")
+
+
+def test_advice_comes_true():
+    with books() as lake:
+        lake.set_price(GIB)  # a byte costs 1 a month
+        for name in ("old", "tagged it's", "stray", "unused"):
+            lake.create(name, {}).append(rows(*range(500)))
+        tagged = lake.table("tagged it's")
+        tagged.manage_snapshots().create_tag(tagged.current_snapshot().snapshot_id, "-v 1").commit()
+        for name in ("old", "tagged it's"):
+            lake.table(name).overwrite(rows(1))
+        pathlib.Path(lake.folder("stray"), "data", "lost.parquet").write_bytes(bytes(50000))
+        lake.measure()
+        assert lake.cost("advise")["savings"] == [], "young things are no savings"
+        lake.pass_days(40)
+        for name in ("old", "tagged it's", "stray"):
+            lake.table(name)
+        lake.measure()
+        savings = lake.cost("advise")["savings"]
+        by_kind = {each["kind"]: each for each in savings}
+        assert {kind: each["table"] for kind, each in by_kind.items()} == {
+            "orphans": "ns.stray", "unused-table": "ns.unused", "expire": "ns.old",
+            "drop-ref": "ns.tagged it's"}, savings
+        assert [each["bytes"] for each in savings] == sorted(
+            (round(each["saves-a-month"]) for each in savings), reverse=True)
+        assert by_kind["unused-table"]["bytes"] == listed_bytes(lake.folder("unused"))
+
+        def run(kind, *more):
+            verb, sub, *words = shlex.split(by_kind[kind]["command"])[1:]
+            return lake.tarn(verb, sub, *more, *words)
+        for kind, member in (("expire", "freed-bytes"), ("orphans", "orphan-bytes"),
+                             ("unused-table", "bytes")):
+            dry = json.loads(run(kind, "--dry-run", "-o", "json"))
+            assert dry[member] >= by_kind[kind]["bytes"] > 0, (kind, dry)
+            assert re.search(r"frees .*B, which cost \d+\.\d\d USD a month", run(kind, "--dry-run"))
+        freed = json.loads(run("expire", "--dry-run", "-o", "json"))["freed-bytes"]
+        old = {each for each in pathlib.Path(lake.folder("old")).rglob("*") if each.is_file()}
+        sizes = {each: each.stat().st_size for each in old}
+        run("expire", "--grace", "1ms")
+        run("orphans")
+        run("drop-ref", "--yes")
+        run("unused-table", "--yes")
+        wait_for(lambda: sum(sizes[each] for each in old if not each.exists()) == freed,
+                 "the expiry frees what its dry run has said")
+        wanted = freed + 50000 + by_kind["unused-table"]["bytes"]
+
+        def is_shown():
+            lake.measure()
+            return lake.cost()["total"]["deleted-bytes"] >= wanted - 5000  # new metadata is less
+        wait_for(is_shown, "the saving is shown", 30)
+        total = lake.cost()["total"]
+        assert near(total["saved-a-month"], total["deleted-bytes"]), total
+        assert total["bytes"] == listed_bytes(lake.root)
+        assert "Saved since" in lake.tarn("cost", "advise")
+
+
+def test_within_the_grants():
+    with books() as lake:
+        for name in ("open", "secret"):
+            lake.create(name, {}).append(rows(1))
+        lake.measure()
+        size = listed_bytes(lake.folder("open"))
+        lake.token = pathlib.Path(lake.node.data, "bootstrap.token").read_text().strip()
+        lake.token = lake.call("POST", "/management/v1/access/init", {"name": "admin"})["token"]
+        ann = lake.user("ann", "describe", type="table", namespace=["ns"], name="open")
+        for route in ("cost?unused-ms=0", "cost?by=warehouse", "cost/focus"):
+            assert "secret" not in ann.send("GET", f"/management/v1/{route}").text
+        assert ann.cost()["total"]["bytes"] == size
+        assert ann.call("GET", "/management/v1/cost")["total"]["nodes"] == 0
+        assert lake.call("GET", "/management/v1/cost")["total"]["nodes"] > 0
+        assert ann.send("GET", "/management/v1/cost?table=ns.secret").status_code in (403, 404)
+        assert ann.send("DELETE", "/management/v1/cost/prices").status_code == 403
+        for words in ([], ["ns.open"], ["--in", "ns"]):
+            with refused("maintain"):
+                ann.measure(*words)
+        assert lake.user("bob", "maintain", type="namespace", namespace=["ns"]).measure(
+            "--in", "ns")["tables"] == 2
+
+
+def exported(lake):
+    lake.catalog.create_namespace(FORMULA)
+    lake.catalog.create_namespace("007")
+    lake.catalog.create_table((FORMULA, "t"), rows().schema).append(rows(1))
+    lake.catalog.create_table(("007", "5"), rows().schema).append(rows(1))
+    for each in range(2):
+        (lake.table("t") if each else lake.create("t", {"owner": "-ann"})).append(rows(each))
+    lake.compact("t")
+    lake.measure()
+    lake.pass_days(2)
+    lake.warehouse = ""  # with the cluster's nodes
+    text = lake.tarn("cost", "export")
+    lake.warehouse = "lake"
+    return text
+
+
+def test_export():
+    with books() as lake:
+        found = list(csv.DictReader(io.StringIO(exported(lake))))
+        report = lake.call("GET", "/management/v1/cost")
+        assert near(sum(float(row["EffectiveCost"]) for row in found), report["total"]["cost"])
+        assert not [cell for row in found for cell in row.values() if cell.startswith(tuple("=+-@"))]
+        assert {"'007.5", "ns.t", "nodes"} <= {row["ResourceName"] for row in found}
+        assert {row["Tags"] for row in found if row["ResourceName"] == "ns.t"} == {'{"owner":"-ann"}'}
+        today = max(row["ChargePeriodStart"] for row in found)
+        finished = [row for row in found if row["ChargePeriodStart"] < today]
+        assert lake.cost("export", "ns.costs") == {"days": 2, "rows": len(finished)}
+        assert lake.cost("export", "ns.costs") == {"days": 0, "rows": 0}
+        first = lake.table("costs").snapshots()[0].snapshot_id
+        lake.commit("costs", {"action": "set-snapshot-ref", "snapshot-id": first,
+                              "ref-name": "main", "type": "branch"})
+        assert lake.cost("export", "ns.costs")["days"] == 1, "it follows a rollback"
+        table = lake.as_iceberg("costs")
+        assert table.num_rows == len(finished) and "007.5" in table["ResourceName"].to_pylist()
+        assert near(sum(table["EffectiveCost"].to_pylist()),
+                    sum(float(row["EffectiveCost"]) for row in finished))
+        with refused("new table"):
+            lake.cost("export", "ns.t")
+
+
+def test_the_official_validator():
+    python = os.environ.get("TARN_FOCUS_PYTHON")
+    if not python:
+        raise runner.Skip("TARN_FOCUS_PYTHON names no Python with the validator: see README.md")
+    file = os.path.join(runner.scratch("tarn-focus-"), "costs.csv")
+    with books() as lake:
+        pathlib.Path(file).write_text(exported(lake))
+    criteria = ("PUBLIC_PRICE_LIST", "USAGE_MEASUREMENT", "UNIT_PRICING", "SUB_ACCOUNT", "TAGGING",
+                "BILLING_BASED_ON_PROVISIONED_RESOURCES", "RESOURCE_TYPE_ASSIGNMENT")
+    folder = pathlib.Path(python).parent
+    report = subprocess.run(
+        [folder / "focus-validator", "--data-file", file, "--validate-version", "1.2",
+         "--block-download", "--applicability-criteria",
+         ",".join(f"{each}_SUPPORTED" for each in criteria)], check=True, text=True,
+        capture_output=True, cwd=next(folder.parent.glob("lib/python3.12/site-packages"))).stdout
+    passed, failed = map(int, re.search(r"Total:.*Pass: (\d+).*Fail: (\d+)", report).groups())
+    # One branch of an "or" must fail: the rows are on no invoice.
+    failures = set(re.findall(r"(\S+): FAIL", report))
+    assert passed > 200 and (failed, failures) == (1, {"InvoiceId-C-005-C"}), (failed, failures)
