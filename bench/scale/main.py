@@ -40,7 +40,7 @@ READ_ALL = ("plan all", "plan one value", "compact --dry-run", "expire a compact
             "orphans --dry-run", "purge")
 REMOVALS = ("compact one changed partition", "expire a compaction", "orphans --dry-run")
 PLANS = ("plan one day", "plan one value", "plan all")
-PARTS = ("large", "workers", "tables")
+PARTS = ("large", "meter", "workers", "tables")
 
 
 def own_mib(process: Any) -> float:
@@ -81,7 +81,8 @@ def new_world(folder: str) -> Iterator[Any]:
     """A node that deletes as fast as it can, and has a worker read tables of either size."""
     with tempfile.TemporaryDirectory(prefix="tarn-scale-", dir=folder) as own, \
             contextlib.closing(worlds.World(worlds.nodes.TARN, own, "--purge-rate", "0",
-                                            "--leader-files-max", "1000")) as world:
+                                            "--leader-files-max", "1000",
+                                            "--measure-every", "1d")) as world:
         yield world
 
 
@@ -230,6 +231,24 @@ def large_tables(options: argparse.Namespace) -> None:
         say("goals", f"expiry_cpu_ratio_java{suffix}", whole[name]["java_ratio"], "ratio")
 
 
+def meter(world: Any, files: int) -> None:
+    """A listing of a table whose files all exist, and then the difference of one commit."""
+    table = large.make(world, "t", files, files)
+    size = large.manifest_bytes(table) / 1e6
+
+    def run(how: str, **options: Any) -> None:
+        done = world.wait(world.submit("t", "measure-bytes", "catalog", **options), 7200)
+        assert done[how] == 1, done
+    found = {"measure all": measure(world.node, lambda: run("listed"))}
+    large.add_small_files(table, 1)
+    found["measure a commit"] = measure(world.node,
+                                        lambda: run("followed", **{"changes-only": True}))
+    for name, figures in found.items():
+        for (metric, value), unit in zip(figures.items(), ("s", "MiB", "MB")):
+            say(f"{name}, {files} files", metric, value, unit)
+    say("goals", "meter_read_share", found["measure a commit"]["read_mb"] / size, "ratio")
+
+
 def main() -> None:
     """Measures; each part prints the figures of its goals last."""
     parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
@@ -250,6 +269,9 @@ def main() -> None:
             one_size(world, options.files, options.listed, REMOVALS)
     if "large" in parts:
         large_tables(options)
+    if "meter" in parts:
+        with new_world(options.data) as world:
+            meter(world, options.files // 10)
     if "workers" in parts:
         seconds = []
         for workers in 1, 2:

@@ -31,6 +31,22 @@ SECONDS = "{{ $value | humanizeDuration }}"
 SHARE = "{{ $value | humanizePercentage }}"
 REQUESTS = "http_server_request_duration_seconds_count"
 EXPIRY = "tarn_tls_certificate_expiry_timestamp_seconds"
+# These conditions have rules of their own, which wait longer or work without the node.
+RULED = ("full-disk|memory-at-limit|expired-certificate|diverged|slow-disk|lost-quorum|clock-.*|"
+         "member-down|leader-flapping|state-quota|store-throttles|hot-table|lagging-watcher|"
+         "stuck-task|no-worker|stalled-pipeline|traces-lost|requests-fail")
+
+
+def condition(name: str) -> str:
+    """A node has a condition of this name (docs/conditions.md)."""
+    return f'max by ({NODE}) (tarn_conditions{{condition=~"{name}"}}) > 0'
+
+
+def others(severity: str) -> str:
+    """A cluster has a condition that no other rule covers."""
+    return (f"max by ({CLUSTER}, condition) "
+            f'(tarn_conditions{{severity="{severity}",condition!~"{RULED}"}}) > 0')
+
 
 GROUPS = {
     "tarn-cluster": [
@@ -48,11 +64,11 @@ GROUPS = {
               f"max by ({CLUSTER}) (increase(tarn_raft_leader_changes_total[15m])) > 5",
               f"The leader of {OF} has changed more than five times in 15 minutes."),
         Alert("diverged", "critical", "0s",
-              "tarn_raft_diverged_total > 0",
+              condition("diverged"),
               f"The state of {AT} differs from the leader's, and the node has stopped serving."),
         Alert("clock-ahead", "warning", "5m",
-              "abs(tarn_clock_offset_seconds) > 5",
-              f"The clock of {AT} differs from the cluster's time by {SECONDS}."),
+              condition("clock-ahead|clock-behind"),
+              f"The clock of {AT} differs from the cluster's time."),
         Alert("expired-certificate", "critical", "0s",
               f"time() - {EXPIRY} > 0",
               f"The {{{{ $labels.role }}}} certificate of {AT} expired {SECONDS} ago."),
@@ -62,19 +78,17 @@ GROUPS = {
     ],
     "tarn-node": [
         Alert("slow-disk", "warning", "10m",
-              f"histogram_quantile(0.9, sum by ({NODE}, le) "
-              "(rate(tarn_wal_fsync_duration_seconds_bucket[5m]))) > 0.1 "
-              f"or max by ({NODE}) (tarn_wal_stalled) == 1",
-              f"Writes to the log of {AT} take more than 100 ms, or hang."),
+              condition("slow-disk"),
+              f"Writes to the log of {AT} are slow, or hang."),
         Alert("full-disk", "critical", "1m",
-              "tarn_disk_full == 1",
+              condition("full-disk"),
               f"The disk of {AT} is full. The node takes no writes."),
         Alert("filling-disk", "warning", "10m",
-              "tarn_disk_free_bytes - tarn_disk_reserve_bytes < tarn_disk_size_bytes * 0.1",
+              condition("filling-disk|full-disk"),
               f"Less than a tenth of the disk of {AT} is left above its reserve."),
         Alert("state-quota", "warning", "5m",
-              'tarn_state_size_bytes{area="used"} / ignoring (area) tarn_state_quota_bytes > 0.8',
-              f"The state of {AT} takes {SHARE} of its quota."),
+              condition("state-quota"),
+              f"The state of {AT} takes more than 80 % of its quota."),
         Alert("memory-at-limit", "warning", "5m",
               "tarn_memory_used_bytes / tarn_memory_limit_bytes > 0.9",
               f"{AT} is at {SHARE} of its memory limit ({{{{ $labels.limit }}}})."),
@@ -83,6 +97,10 @@ GROUPS = {
               f"{AT} loses {{{{ $labels.signal }}}} data."),
     ],
     "tarn-service": [
+        Alert("critical-condition", "critical", "1m", others("critical"),
+              f"{OF} has the condition {{{{ $labels.condition }}}}."),
+        Alert("condition", "warning", "5m", others("warning"),
+              f"{OF} has the condition {{{{ $labels.condition }}}}."),
         Alert("error-rate", "critical", "5m",
               f'sum by ({CLUSTER}) (rate({REQUESTS}{{http_response_status_code=~"5.."}}[5m]) '
               f"and on ({NODE}) tarn_raft_term) / sum by ({CLUSTER}) (rate({REQUESTS}[5m]) "

@@ -35,7 +35,7 @@ groups:
           summary: "The leader of {{ $labels.job }} has changed more than five times in 15 minutes."
           runbook_url: "docs/alerts.md#leader-flapping"
       - alert: TarnDiverged
-        expr: "tarn_raft_diverged_total > 0"
+        expr: "max by (namespace, job, instance) (tarn_conditions{condition=~\"diverged\"}) > 0"
         for: 0s
         labels:
           severity: critical
@@ -43,12 +43,12 @@ groups:
           summary: "The state of {{ $labels.instance }} differs from the leader's, and the node has stopped serving."
           runbook_url: "docs/alerts.md#diverged"
       - alert: TarnClockAhead
-        expr: "abs(tarn_clock_offset_seconds) > 5"
+        expr: "max by (namespace, job, instance) (tarn_conditions{condition=~\"clock-ahead|clock-behind\"}) > 0"
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "The clock of {{ $labels.instance }} differs from the cluster's time by {{ $value | humanizeDuration }}."
+          summary: "The clock of {{ $labels.instance }} differs from the cluster's time."
           runbook_url: "docs/alerts.md#clock-ahead"
       - alert: TarnExpiredCertificate
         expr: "time() - tarn_tls_certificate_expiry_timestamp_seconds > 0"
@@ -69,15 +69,15 @@ groups:
   - name: tarn-node
     rules:
       - alert: TarnSlowDisk
-        expr: "histogram_quantile(0.9, sum by (namespace, job, instance, le) (rate(tarn_wal_fsync_duration_seconds_bucket[5m]))) > 0.1 or max by (namespace, job, instance) (tarn_wal_stalled) == 1"
+        expr: "max by (namespace, job, instance) (tarn_conditions{condition=~\"slow-disk\"}) > 0"
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "Writes to the log of {{ $labels.instance }} take more than 100 ms, or hang."
+          summary: "Writes to the log of {{ $labels.instance }} are slow, or hang."
           runbook_url: "docs/alerts.md#slow-disk"
       - alert: TarnFullDisk
-        expr: "tarn_disk_full == 1"
+        expr: "max by (namespace, job, instance) (tarn_conditions{condition=~\"full-disk\"}) > 0"
         for: 1m
         labels:
           severity: critical
@@ -85,7 +85,7 @@ groups:
           summary: "The disk of {{ $labels.instance }} is full. The node takes no writes."
           runbook_url: "docs/alerts.md#full-disk"
       - alert: TarnFillingDisk
-        expr: "tarn_disk_free_bytes - tarn_disk_reserve_bytes < tarn_disk_size_bytes * 0.1"
+        expr: "max by (namespace, job, instance) (tarn_conditions{condition=~\"filling-disk|full-disk\"}) > 0"
         for: 10m
         labels:
           severity: warning
@@ -93,12 +93,12 @@ groups:
           summary: "Less than a tenth of the disk of {{ $labels.instance }} is left above its reserve."
           runbook_url: "docs/alerts.md#filling-disk"
       - alert: TarnStateQuota
-        expr: "tarn_state_size_bytes{area=\"used\"} / ignoring (area) tarn_state_quota_bytes > 0.8"
+        expr: "max by (namespace, job, instance) (tarn_conditions{condition=~\"state-quota\"}) > 0"
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "The state of {{ $labels.instance }} takes {{ $value | humanizePercentage }} of its quota."
+          summary: "The state of {{ $labels.instance }} takes more than 80 % of its quota."
           runbook_url: "docs/alerts.md#state-quota"
       - alert: TarnMemoryAtLimit
         expr: "tarn_memory_used_bytes / tarn_memory_limit_bytes > 0.9"
@@ -118,6 +118,22 @@ groups:
           runbook_url: "docs/alerts.md#dropped-telemetry"
   - name: tarn-service
     rules:
+      - alert: TarnCriticalCondition
+        expr: "max by (namespace, job, condition) (tarn_conditions{severity=\"critical\",condition!~\"full-disk|memory-at-limit|expired-certificate|diverged|slow-disk|lost-quorum|clock-.*|member-down|leader-flapping|state-quota|store-throttles|hot-table|lagging-watcher|stuck-task|no-worker|stalled-pipeline|traces-lost|requests-fail\"}) > 0"
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.job }} has the condition {{ $labels.condition }}."
+          runbook_url: "docs/alerts.md#critical-condition"
+      - alert: TarnCondition
+        expr: "max by (namespace, job, condition) (tarn_conditions{severity=\"warning\",condition!~\"full-disk|memory-at-limit|expired-certificate|diverged|slow-disk|lost-quorum|clock-.*|member-down|leader-flapping|state-quota|store-throttles|hot-table|lagging-watcher|stuck-task|no-worker|stalled-pipeline|traces-lost|requests-fail\"}) > 0"
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job }} has the condition {{ $labels.condition }}."
+          runbook_url: "docs/alerts.md#condition"
       - alert: TarnErrorRate
         expr: "sum by (namespace, job) (rate(http_server_request_duration_seconds_count{http_response_status_code=~\"5..\"}[5m]) and on (namespace, job, instance) tarn_raft_term) / sum by (namespace, job) (rate(http_server_request_duration_seconds_count[5m]) and on (namespace, job, instance) tarn_raft_term) > 0.05"
         for: 5m

@@ -78,3 +78,18 @@ struct words words_of_money(double money)
     (void)snprintf(words.text, sizeof(words.text), "%s%.*f", money < 0 ? "-" : "", digits, size);
     return words;
 }
+
+struct words words_of_decimal(double number)
+{
+    struct words words;
+    int digits = 14;
+    for (double shown = number; shown > 0 && shown < 1 && digits < 30; shown *= 10)
+        digits++;
+    for (double shown = number; shown >= 10 && digits > 1; shown /= 10)
+        digits--;
+    (void)snprintf(words.text, sizeof(words.text), "%.*f", digits, number);
+    for (size_t size = strlen(words.text);
+         size > 2 && words.text[size - 1] == '0' && words.text[size - 2] != '.';)
+        words.text[--size] = '\0';
+    return words;
+}

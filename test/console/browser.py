@@ -2,11 +2,14 @@
 """Chromium without a screen, with axe-core."""
 
 import base64
+import hashlib
 import os
 import pathlib
 import shutil
 from typing import Any
 
+from cryptography import x509
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from harness import PATIENCE_S, ROOT, expect, wait_for
 from selenium import webdriver
 from selenium.webdriver import ActionChains, Keys
@@ -30,7 +33,8 @@ axe.run(options).then(r => done([r.passes.length, r.violations.map(
 
 
 class Browser:
-    def __init__(self, folder: str) -> None:
+    def __init__(self, folder: str, certificate: str = "") -> None:
+        """It trusts the key of `certificate`."""
         program, driver = shutil.which("chromium"), shutil.which("chromedriver")
         expect(program and driver and AXE.exists(), "run test/console/setup")
         options = webdriver.ChromeOptions()
@@ -38,6 +42,11 @@ class Browser:
         root = ["--no-sandbox"] if os.geteuid() == 0 else []
         for flag in [*FLAGS, *root, f"--user-data-dir={folder}/chromium"]:
             options.add_argument(flag)
+        if certificate:
+            key = x509.load_pem_x509_certificate(pathlib.Path(certificate).read_bytes()).public_key()
+            digest = hashlib.sha256(key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo))
+            options.add_argument("--ignore-certificate-errors-spki-list="
+                                 + base64.b64encode(digest.digest()).decode())
         options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
         self.driver = webdriver.Chrome(options, webdriver.ChromeService(driver))
         self.driver.set_script_timeout(PATIENCE_S)

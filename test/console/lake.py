@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """A node with something on each page of the console."""
 
+import contextlib
 import pathlib
+import sys
 import time
 import urllib.parse
 from typing import Any
@@ -10,6 +12,9 @@ import pyarrow
 from harness import Group, Node, expect, request
 from pyiceberg.catalog.rest import RestCatalog
 from visitor import Visitor, address
+
+sys.path.append(str(pathlib.Path(__file__).parents[1] / "login"))
+from provider import Provider
 
 MANAGE = "/management/v1"
 # Each would show if it were read as markup, by a shell, or as a flag.
@@ -103,6 +108,17 @@ def make_tables(admin: Client) -> None:
                  "sql": f"SELECT id\nFROM orders\nWHERE price > 100 -- {MARKUP}"}]}})
 
 
+def with_provider(group: Group, at_end: contextlib.ExitStack, *flags: str) -> tuple[Client, Any]:
+    """A node whose administrator has granted everything to the group of the provider's user."""
+    provider = Provider(at_end)
+    admin = administrator(single(
+        group, "--oidc", f"corp={provider.issuer},audience=tarn,client-id=cli,groups-claim=groups", *flags))
+    admin.post(MANAGE + "/access/changes", {"changes": [
+        {"action": "grant", "subject": "group:corp~/analysts", "privileges": ["own"],
+         "on": {"type": "server"}}]})
+    return admin, provider
+
+
 def claim(admin: Client, queue: str) -> Any:
     worker = admin.post(MANAGE + "/workers", {"name": f"{queue}-1", "queues": [queue],
                                               "lease-ms": 600000, "capacity": {"cpu-milli": 4000}})
@@ -138,6 +154,7 @@ def fill(admin: Client) -> dict[str, str]:
     odd = {"warehouse": "lake", "name": dotted(ODD_SPACE, ODD_TABLE)}
     return {name: address(name) for name in
             ("cluster", "warehouses", "jobs", "tasks", "pipelines", "grants", "audit")} | {
+        "lake": address(""),
         "warehouse": address("warehouse", warehouse="lake"),
         "namespace": address("namespace", warehouse="lake", name="shop"),
         "odd-namespace": address("namespace", warehouse="lake", name=dotted(ODD_SPACE)),
@@ -147,6 +164,7 @@ def fill(admin: Client) -> dict[str, str]:
         "history": address("table/history", **orders),
         "refs": address("table/refs", **orders),
         "files": address("table/files", **orders),
+        "rows": address("table/rows", **orders),
         "table-grants": address("grants", **odd),
         "view": address("view", warehouse="lake", name="shop.large_orders"),
         "job": address("job", name="nightly"),

@@ -45,7 +45,7 @@ def test_each_page_answers_as_the_api(group: Group) -> None:
         expect("orders" not in Visitor(admin.node.admin).get(path, 401).text, "without a login")
 
     reader = users["reader"].visitor()
-    expect(reader.get("/console/", 303).headers["location"] == address("warehouses"), "first page")
+    expect("secret" not in reader.get("/console/").shows("shop.orders").source, "first page")
     found = reader.get(address("search", q="*")).rows
     expect([row[0] for row in found] == ["shop", "shop.orders"], found)
     expect(len(admin.visitor().get(address("search", q="orders")).rows) == 3, "the others exist")

@@ -1,17 +1,23 @@
 # SPDX-License-Identifier: Apache-2.0
 """The console in Chromium. A start of the browser is dear, so one test has all steps."""
 
+import concurrent.futures
+import contextlib
+import http.client
+import json
 import os
+import time
 
 import lake
 from browser import FOCUS, Browser
 from harness import Group, expect, wait_for
+from runner import ALL
 from selenium.webdriver import Keys
 from visitor import Visitor, address
 
 ALL_RULES = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"]
 WITH_MARKUP = {"table", "odd-schema", "refs", "view", "task", "tasks", "pipeline", "search",
-               "grants", "audit", "missing"}
+               "grants", "audit", "missing", "confirmation"}
 
 
 def check(browser: Browser, origin: str, name: str) -> None:
@@ -43,8 +49,8 @@ def log_in_by_keyboard(browser: Browser, origin: str, token: str) -> None:
     browser.driver.get(origin)
     check(browser, origin, "login")
     wait_for(lambda: browser.run(FOCUS)[0] == "Token", "the focus")
-    browser.type(token)
-    browser.enter("/console/cluster")
+    browser.type(token, Keys.ENTER)
+    wait_for(lambda: browser.driver.title.startswith("Lake"), "the first page")
     expect(browser.run("return document.cookie") == "", "a script can read the cookie")
 
 
@@ -101,7 +107,7 @@ def see_a_cluster_without_quorum(browser: Browser, group: Group) -> None:
         visitor = Visitor(leader.admin)
         wait_for(lambda: "Writes have stopped" in visitor.get(address("cluster")).text,
                  "the loss of the quorum")
-        browser.driver.get(origin)
+        browser.driver.get(origin + address("cluster"))
         expect(browser.run("return document.querySelector('#old') != null"), "the page may be old")
         check(browser, origin, "cluster-without-quorum")
     finally:
@@ -114,7 +120,8 @@ def test_every_page(group: Group) -> None:
     admin.user("analyst", ("read", {"type": "table", "warehouse": "lake",
                                     "namespace": [lake.ODD_SPACE], "name": lake.ODD_TABLE}))
     pages["missing"] = address("table", warehouse="lake", name=lake.dotted("shop", lake.MARKUP))
-    del pages["odd-namespace"], pages["schema"], pages["table-grants"]  # others are of their kind
+    pages["confirmation"] = address("act", kind="retry", name=lake.MARKUP)
+    del pages["odd-namespace"], pages["schema"], pages["rows"]  # others are of their kind
     origin = f"http://127.0.0.1:{admin.node.admin}"
     with Browser(group.folder) as browser:
         log_in_by_keyboard(browser, origin, admin.token)
@@ -125,3 +132,58 @@ def test_every_page(group: Group) -> None:
         follow_a_link_from_another_site(browser, origin)
         walk_by_keyboard(browser, origin)
         see_a_cluster_without_quorum(browser, group)
+
+
+def make_many_tables(admin: lake.Client, count: int) -> None:
+    def make(space: str) -> None:
+        admin.post("/v1/lake/namespaces", {"namespace": ["shop", space]})
+        connection = http.client.HTTPConnection("127.0.0.1", admin.node.api)
+        for number in range(count // 20):
+            connection.request("POST", f"/v1/lake/namespaces/shop%1F{space}/tables",
+                               json.dumps({"name": f"t{number:05}", "schema": lake.SCHEMA}),
+                               {"authorization": f"Bearer {admin.token}"})
+            answer = connection.getresponse()
+            expect(answer.read() and answer.status == 200, answer.status)
+    with concurrent.futures.ThreadPoolExecutor(20) as pool:
+        list(pool.map(make, [f"team{each:02}" for each in range(20)]))
+
+
+def test_an_owner_over_tls(group: Group) -> None:
+    """Logs in at the provider, which is another site, finds a table, and grants."""
+    tables, tls = 100_000 if ALL else 100, os.path.join(group.folder, "tls")
+    with contextlib.ExitStack() as at_end:
+        admin, provider = lake.with_provider(group, at_end)
+        lake.make_tables(admin)
+        make_many_tables(admin, tables)
+        node = admin.node
+        node.stop()
+        group.tarn("cert", "ca", "--out", tls)
+        group.tarn("cert", "node", "--out", tls, "--name", "n1", "--host", "localhost")
+        node.extra += ["--tls.cert", f"{tls}/n1.crt", "--tls.key", f"{tls}/n1.key",
+                       "--worker", "auto"]
+        node.start()
+        origin = f"https://localhost:{node.admin}"
+        provider.redirects.append(origin + "/console/login/end")
+        browser = at_end.enter_context(Browser(group.folder, f"{tls}/n1.crt"))
+
+        def click(text: str, shows: str, by: str = "link text") -> None:
+            begin = time.monotonic()
+            browser.driver.find_element(by, text).click()
+            wait_for(lambda: shows in browser.run("return document.body?.textContent ?? ''"), shows)
+            if ALL:
+                print(f"{time.monotonic() - begin:.2f} s: {text}")
+        browser.driver.get(origin + address("warehouses"))
+        click("Log in at corp", "I am ann")
+        click("I am ann", "user:corp~ann")
+        expect(browser.driver.current_url == origin + address("warehouses"), "the wanted page")
+        click("Lake", f"of {tables + 4:,} tables")
+        browser.keep_picture("lake-large")
+        for text, shows in (("Catalog", "Storage"), ("lake", "team03"), ("team03", "t00004"),
+                            ("shop", "orders"), ("orders", "Size and cost"), ("Rows", "n7919"),
+                            ("Access", "group:corp~/analysts")):
+            click(text, shows)
+            browser.keep_picture(f"owner-{text}")
+        browser.driver.find_element("name", "subject").send_keys("etl")
+        click("main form button", "Grant read on table lake: shop.orders to etl?", "css selector")
+        click("main form button", "user:etl", "css selector")
+        expect(not (said := browser.complaints()), said)

@@ -45,7 +45,7 @@ def test_a_node_that_waits_for_its_cluster(group: Group) -> None:
     node.start()
     visitor = Visitor(node.admin)
     visitor.get(address("cluster")).shows("Writes have stopped", "Why: ")
-    expect(visitor.get("/console/", 303).headers["location"] == address("cluster"), "first page")
+    visitor.get("/console/").shows("waits for a cluster")
 
 
 def test_a_store_that_hangs(group: Group) -> None:

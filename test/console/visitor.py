@@ -25,6 +25,7 @@ class Page(html.parser.HTMLParser):
         self.commands: list[str] = []
         self.pictures: list[str] = []  # their text alternatives
         self.rows: list[list[str]] = []
+        self.fields: dict[str, str] = {}  # the hidden ones of its forms
         self._open: list[tuple[str, dict[str, str | None], int]] = []
         self.feed(self.source[self.source.find("<main"):self.source.find("</main>")])
 
@@ -34,6 +35,8 @@ class Page(html.parser.HTMLParser):
             self.pictures.append(found["aria-label"] or "")
         if tag == "tr" and self._open[-1][0] == "tbody":
             self.rows.append([])
+        if found.get("type") == "hidden":
+            self.fields[found["name"] or ""] = found["value"] or ""
         if tag != "input":
             self._open.append((tag, found, len(self.text)))
 
@@ -87,6 +90,12 @@ class Visitor:
         page = self.send("POST", "/console/login", {"token": token})
         expect(page.status == 303, f"login: {page.status} {page.text}")
         return self
+
+    def act(self, link: str, status: int = 303) -> Page:
+        """Follows a link to a confirmation, and confirms."""
+        page = self.send("POST", "/console/act", self.get(link).fields)
+        expect(page.status == status, f"{link}: {page.status}, wanted {status}: {page.text}")
+        return page
 
     def all_rows(self, path: str, further: str) -> list[list[str]]:
         """The rows of a page, and of all that its link `further` leads to."""

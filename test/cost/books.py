@@ -30,10 +30,12 @@ class Books(Lake):
         return {name: size for name, size in found.items() if size}
 
     def pass_days(self, days):
+        """A node believes a jump of its clock at once only when it starts."""
         self.days += days
+        self.node.stop()
         with open(self.dial, "r+b") as file:
             file.write(struct.pack("=q", self.days * DAY_NS))
-        self.call("POST", "/v1/lake/namespaces/ns/properties", {"updates": {"d": str(self.days)}})
+        self.node.start()
 
     def set_price(self, gib_month):
         """Of folders. A high price gives small tables sums that can be compared."""
@@ -41,7 +43,7 @@ class Books(Lake):
         sheet["stores"]["file"]["hot"]["gib-month"] = gib_month
         self.call("PUT", "/management/v1/cost/prices", sheet)
 
-    def user(self, name, privilege, **on):
+    def user(self, name, privilege, /, **on):
         self.call("POST", "/management/v1/access/changes", {"changes": [
             {"action": "grant", "subject": name, "privileges": [privilege], "on": on}]})
         token = self.call("POST", "/management/v1/access/tokens", {"user": name})["token"]

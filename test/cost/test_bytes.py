@@ -177,4 +177,4 @@ def test_storage_classes_on_s3():
         assert total["classes"] == {"hot": hot, "warm": 200000, "cold": 300000, "archive": 0}, total
         wanted = (hot * 0.023 + 200000 * 0.0125 + 300000 * 0.004) / (1 << 30)
         assert abs(total["storage-a-month"] / wanted - 1) < 0.001, total
-        assert total["store-reads"] > 0, "the listing's own requests count"
+        assert total["store-writes"] > 0, "the listing's own requests count"

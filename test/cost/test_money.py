@@ -92,7 +92,7 @@ def test_advice_comes_true():
             lake.table(name)
         lake.measure()
         savings = lake.cost("advise")["savings"]
-        by_kind = {each["kind"]: each for each in savings}
+        by_kind = {each["kind"]: each for each in reversed(savings)}  # the largest of each
         assert {kind: each["table"] for kind, each in by_kind.items()} == {
             "orphans": "ns.stray", "unused-table": "ns.unused", "expire": "ns.old",
             "drop-ref": "ns.tagged it's"}, savings
@@ -149,7 +149,8 @@ def test_within_the_grants():
             with refused("maintain"):
                 ann.measure(*words)
         assert lake.user("bob", "maintain", type="namespace", namespace=["ns"]).measure(
-            "--in", "ns")["tables"] == 2
+            "ns.open")["tables"] == 1
+        assert lake.measure("--in", "ns")["tables"] == 2
 
 
 def exported(lake):

@@ -8,7 +8,7 @@ import time
 
 import debug
 from debug import Json
-from harness import ROOT, Group, Node, expect, wait_for
+from harness import ROOT, Group, Node, demo, expect, request, wait_for
 
 import faults  # isort: skip (debug.py has put its folder on the path)
 
@@ -146,3 +146,27 @@ def test_a_healthy_cluster_has_no_finding(group: Group) -> None:
         seen = debug.answer(group, (0, 1), "analyze", "--admin-uri", debug.url(scene.nodes[0]),
                             "--timeout", "60s")
         expect([each.get("not-examined") for each in seen["nodes"]] == [None] * 3, seen)
+
+
+def test_one_list_for_all_readers(group: Group) -> None:
+    """A follower cannot reach a provider, and the leader knows of a job that fails."""
+    issuer = f"http://127.0.0.1:{demo.free_ports(1)[0]}"
+    group.three(["--oidc", f"corp={issuer},audience=tarn"])
+    first, second = group.followers()
+    task = faults.fail_a_job(second)
+    faults.show_a_token_of(first, issuer)
+
+    def listed(node: Node) -> set[tuple[str, str]]:
+        found = request(node.api, "GET", "/management/v1/conditions")[1]["conditions"]
+        return {(each["fault"], each["subject"]) for each in found}
+    wanted = {("provider-down", "corp"), ("job-fails", "nightly")}
+    wait_for(lambda: all(wanted <= listed(each) for each in (first, second, group.leader())),
+             "each member lists both")
+    expect("provider-down" in group.tarn("conditions", node=second, code=1), "the command")
+    wait_for(lambda: wanted <= {(each["fault"], each["subject"]) for each in
+                                debug.findings(group, "--admin-uri", debug.url(second))}, "analyze")
+    wait_for(lambda: debug.metrics(first).get(
+        'tarn_conditions{condition="provider-down",severity="critical"}') == 1, "the metric")
+    expect(first.is_ready(), "a condition takes no node out of service")
+    group.tarn("job", "forget", str(task), node=second)
+    wait_for(lambda: ("job-fails", "nightly") not in listed(first), "the condition ends")

@@ -309,6 +309,9 @@ WAREHOUSES = [
       for case in (
           Case(f"{kind.upper()}_PROTECTION", f"GET {W}/{part}/protection", kind, "describe"),
           Case(f"{kind.upper()}_PROTECT", f"POST {W}/{part}/protection", kind, "alter", PROTECT))),
+    Case("CONDITION_LIST", f"GET {M}/conditions", "server", ""),
+    Case("COST_PRICES", f"GET {M}/cost/prices", "server", ""),
+    Case("COST_PRICES_SET", f"DELETE {M}/cost/prices", "server", "operate"),
     Case("TABLE_ADVICE", f"GET {W}/{{t}}/advice", "table", "describe"),
     Case("POLICY_LIST", f"GET {P}/{{ns}}/policies", "namespace", "describe"),
     Case("POLICY_CREATE", f"POST {P}/{{ns}}/policies", "namespace", "maintain", policy_body("new")),

@@ -21,6 +21,7 @@ OWN_KINDS = ("compact rewrite-manifests compute-statistics expire-rows move-stor
              "verify-table expire-snapshots remove-orphans").split()
 # Operations that need no grant, or have another port: the tests that try them.
 ELSEWHERE = {
+    "the suite cost: money.within_the_grants": "COST_REPORT",
     "the suite hive: access.grants_audit_and_events": "HIVE_LOCK HIVE_LOCK_LIST",
     "identity.ways_to_send_a_token": "OAUTH_TOKEN",
     "identity.the_first_token_works_once": "ACCESS_STATUS ACCESS_LOGIN ACCESS_INIT",

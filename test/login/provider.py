@@ -1,14 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-"""An identity provider with the device code flow. Each refresh token works once."""
+"""An identity provider with the device code flow and the code flow. Each code and each refresh
+token works once.
+"""
 
 import base64
 import contextlib
+import hashlib
 import json
 import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
-from urllib.parse import parse_qsl
+from urllib.parse import parse_qsl, urlencode
 
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
@@ -28,6 +31,8 @@ class Provider:
         self.bearers: list[str | None] = []
         self.issued = 0
         self.audience = "tarn"
+        self.redirects: list[str] = []  # that the client has registered
+        self.codes: dict[str, dict[str, str]] = {}
         provider = self
 
         class Handler(BaseHTTPRequestHandler):
@@ -35,8 +40,10 @@ class Provider:
                 form = self.rfile.read(int(self.headers.get("content-length", 0))).decode()
                 provider.bearers.append(self.headers.get("authorization"))
                 status, answer = provider.answer(self.path, dict(parse_qsl(form)))
-                body = json.dumps(answer).encode()
+                body = (answer if isinstance(answer, str) else json.dumps(answer)).encode()
                 self.send_response(status)
+                self.send_header("content-type",
+                                 "text/html" if isinstance(answer, str) else "application/json")
                 self.send_header("content-length", str(len(body)))
                 self.end_headers()
                 self.wfile.write(body)
@@ -66,17 +73,41 @@ class Provider:
         token = self.sign(aud=self.audience, sub="ann", groups=["/analysts"], jti=str(self.issued))
         return {"access_token": token, "expires_in": 300, "refresh_token": f"refresh+{self.issued}"}
 
+    def authorize(self, query: dict[str, str]) -> tuple[int, Any]:
+        """A page whose link stands for the user's password."""
+        wanted = {"response_type": "code", "client_id": "cli", "code_challenge_method": "S256"}
+        if wanted.items() - query.items() or query["redirect_uri"] not in self.redirects or \
+                "openid" not in query["scope"].split():
+            return 400, {"error": "invalid_request"}
+        code = f"c/{time.monotonic_ns()}"
+        self.codes[code] = query
+        back = urlencode({"code": code, "state": query["state"]})
+        return 200, f'<main><a href="{query["redirect_uri"]}?{back}">I am ann</a></main>'
+
+    def redeem(self, form: dict[str, str]) -> tuple[int, Any]:
+        """RFC 6749, 4.1.3, and RFC 7636, 4.6."""
+        asked, verifier = self.codes.pop(form["code"], {}), form["code_verifier"]
+        if asked.get("redirect_uri") != form["redirect_uri"] or not 43 <= len(verifier) <= 128 or \
+                asked["code_challenge"] != encode(hashlib.sha256(verifier.encode()).digest()):
+            return 400, {"error": "invalid_grant"}
+        return 200, self.tokens()
+
     def answer(self, path: str, form: dict[str, str]) -> tuple[int, Any]:
         """Status and body."""
         if path == "/.well-known/openid-configuration":
             return 200, {"issuer": self.issuer, "jwks_uri": f"{self.url}/keys",
+                         "authorization_endpoint": f"{self.url}/authorize",
                          "token_endpoint": f"{self.url}/token",
                          "device_authorization_endpoint": f"{self.url}/device"}
         if path == "/keys":
             modulus = encode(self.key.public_key().public_numbers().n.to_bytes(256, "big"))
             return 200, {"keys": [{"kty": "RSA", "kid": "1", "n": modulus, "e": "AQAB"}]}
+        if path.startswith("/authorize?"):
+            return self.authorize(dict(parse_qsl(path.split("?", 1)[1])))
         if form.get("client_id") != "cli":
             return 404, {}
+        if form.get("grant_type") == "authorization_code":
+            return self.redeem(form)
         if path == "/device":
             return 200, {"device_code": "d&1", "user_code": "ABCD-EFGH", "interval": 1,
                          "verification_uri": f"{self.url}/confirm", "expires_in": 60}

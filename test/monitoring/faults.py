@@ -13,6 +13,7 @@ docs/alerts.md.
 """
 
 import base64
+import base64
 import contextlib
 import dataclasses
 import datetime
@@ -429,6 +430,31 @@ def store_throttles(group: Group, size: int = 3, before: Before = None) -> Itera
             scene.subject, scene.heal = "s3", lambda: setattr(proxy, "is_busy", False)
             wait_for(lambda: proxy.refused >= 3, "the store refuses requests")
             yield scene
+
+
+def fail_a_job(node: Node) -> int:
+    """The task of the job `nightly` fails for good; its id."""
+    def post(path: str, body: Any) -> Any:
+        code, answer = request(node.api, "POST", "/management/v1" + path, body)
+        expect(200 <= code < 300, f"{path}: {code} {answer}")
+        return answer
+    post("/jobs", {"name": "nightly", "kind": "load", "queue": "nights", "schedule": "0 3 1 1 *"})
+    post("/jobs/nightly/run", {})
+    worker = post("/workers", {"name": "owl", "queues": ["nights"], "lease-ms": 600000})
+    (task,) = post("/workers/owl/claim", {"session": worker["session"], "wait-ms": 10000})["tasks"]
+    post(f"/tasks/{task['id']}/fail",
+         {"fence": task["fence"], "error": "no input", "error-class": "permanent"})
+    return int(task["id"])
+
+
+def show_a_token_of(node: Node, issuer: str) -> None:
+    """Makes the node ask for the issuer's keys."""
+    parts = ({"alg": "RS256", "kid": "k"},
+             {"iss": issuer, "aud": "tarn", "sub": "ann", "exp": int(time.time()) + 600}, "x" * 254)
+    token = b".".join(base64.urlsafe_b64encode(json.dumps(each).encode()).rstrip(b"=")
+                      for each in parts)
+    request(node.api, "GET", "/management/v1/access/whoami", None,
+            {"authorization": f"Bearer {token.decode()}"})
 
 
 @contextlib.contextmanager

@@ -119,6 +119,19 @@ def test_what_nobody_looks_after(group: Group) -> None:
     expect("expired-certificate" not in found and "stuck-task" not in found, found)
 
 
+def test_conditions_without_a_rule_of_their_own(group: Group) -> None:
+    """An identity provider is gone, and a job has failed for good."""
+    (node,) = faults.listed(group, 1)
+    issuer = f"http://127.0.0.1:{demo.free_ports(1)[0]}"
+    node.extra += ["--oidc", f"corp={issuer},audience=tarn"]
+    with faults.running(group, [node], None):
+        faults.fail_a_job(node)
+        faults.show_a_token_of(node, issuer)
+        found = Tape(group, pause_s=0.2).until_fired("critical-condition", "condition")
+    expect(about(found, "critical-condition", "condition") == ["provider-down"], found)
+    expect("job-fails" in about(found, "condition", "condition"), found)
+
+
 def test_state_quota(group: Group) -> None:
     node = group.node("n1")
     node.command = ["env", f"TARN_ADMIN=127.0.0.1:{node.admin}", group.binary, "etcd",

@@ -484,6 +484,13 @@ def hive_tables(m: Maker, catalog: RestCatalog) -> None:
     catalog.register_table(("ns", "hudi"), f"file://{hudi.folder}/.hoodie")
 
 
+def costs(m: Maker) -> None:
+    """Meters of all tables, and a price sheet of the user's."""
+    sheet = m.ask("GET", "/management/v1/cost/prices")
+    m.ask("PUT", "/management/v1/cost/prices", sheet | {"currency": "NOK", "cpu-hour": 0.5})
+    m.cli("cost", "measure")
+
+
 def pipelines(m: Maker) -> None:
     """One with rejections, a missing change, a table's key and unfilled columns; one that has
     rejected a message when asked, and asks about the next."""
@@ -671,6 +678,7 @@ def fill(m: Maker, snapshots: int) -> list[dict[str, Any]]:
     compacted(m, catalog)
     delta_tables(m, catalog)
     hive_tables(m, catalog)
+    costs(m)
     say("pipelines")
     pipelines(m)
     # The suite commits to this one.

@@ -8,8 +8,8 @@ from harness import ROOT, TARN, expect
 WITHOUT_ACCESS, WITH_ACCESS, LAST = EARLIER = [
     os.path.join(ROOT, "build", "earlier", commit, "tarn")
     for commit in ("462cdd7", "c0ddf19", "73f625fd")]
-PREVIOUS = os.path.join(ROOT, "build", "earlier", "b5dbeed5", "tarn")
-PREVIOUS_VERSION = 7
+PREVIOUS = os.path.join(ROOT, "build", "earlier", "7953f5de", "tarn")
+PREVIOUS_VERSION = 8
 HOLD = ("--hold-version", "2")
 
 

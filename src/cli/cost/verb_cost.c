@@ -63,7 +63,8 @@ static void add_row(struct print_table *table, struct str name, const struct jso
         cells[3 + i] = reply_number(json_get(sums, "holders"), holders[i]) == 0
                            ? STR("-")
                            : cost_bytes(cli, json_get(sums, "holders"), holders[i]);
-    cells[COUNTOF(cells) - 1] = reply_text(json_get(sums, "basis"), "storage");
+    cells[COUNTOF(cells) - 1] = reply_text(
+        json_get(sums, "basis"), str_is(reply_text(sums, "type"), "nodes") ? "nodes" : "storage");
     table_row(table, cells);
 }
 
@@ -220,8 +221,8 @@ int cli_cost_measure(struct cli *cli)
     if (exit_code != CLI_OK)
         return exit_code;
     if (cli->format == CLI_TABLE)
-        say(cli, "%" PRIu64 " tables hold %s; %" PRIu64 " were listed, %" PRIu64 " followed",
-            reply_number(made, "tables"), cost_bytes(cli, made, "bytes").data,
+        say(cli, "%s; tables: %" PRIu64 ", of these %" PRIu64 " listed and %" PRIu64 " followed",
+            cost_bytes(cli, made, "bytes").data, reply_number(made, "tables"),
             reply_number(made, "listed"), reply_number(made, "followed"));
     if (reply_number(made, "failed") == 0)
         return CLI_OK;

@@ -48,7 +48,7 @@ static void print_cell(struct cli *cli, struct str key, const struct json *value
     struct str text;
     double number = 0;
     if (json_as_double(value, &number))
-        fprintf(cli->out, "%.*f", number > 0 && number < 1 ? 20 : 10, number);
+        fputs(words_of_decimal(number).text, cli->out);
     if (!json_as_str(value, &text))
         return;
     fputs(needs_guard(key, text) ? "\"'" : "\"", cli->out);

@@ -198,9 +198,10 @@ status scheduler__watch_conditions(struct scheduler *scheduler, struct kv_snapsh
                                    struct arena *arena, struct diag *diag)
 {
     uint64_t now_ns = scheduler->env->ops->monotonic_ns(scheduler->env);
+    struct diag ignored = {.count = 0};
     struct arena scratch;
     struct jobs_context jobs = {.view = &snapshot->reader, .arena = arena, .diag = diag};
-    struct jobs_context one = {.view = jobs.view, .arena = &scratch};
+    struct jobs_context one = {.view = jobs.view, .arena = &scratch, .diag = &ignored};
     if (now_ns - scheduler->conditions_ns < every_ns)
         return OK;
     scheduler->conditions_ns = now_ns;

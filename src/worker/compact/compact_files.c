@@ -189,6 +189,8 @@ struct str compact_scratch(struct compact_job *job, const char *what, struct are
 static uint32_t count_threads(const struct worker_task *task)
 {
     struct worker *worker = task->worker;
+    if (worker == NULL)
+        return task->threads;
     size_t busy = 0;
     pthread_mutex_lock(&worker->lock);
     for (size_t i = 0; i < worker->slot_count; i++)

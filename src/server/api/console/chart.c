@@ -126,12 +126,21 @@ static void write_steps(struct buf *out, const struct chart_point *points, size_
     }
 }
 
+/* The sums of days have only a date. */
+static struct words words_of_moment(int64_t unix_ms)
+{
+    struct words words = words_of_time(unix_ms);
+    if (unix_ms > 0 && unix_ms % 86400000 == 0)
+        words.text[strcspn(words.text, " ")] = '\0';
+    return words;
+}
+
 void chart_steps(struct buf *out, const char *title, const struct chart_point *points, size_t count,
                  struct words (*words_of)(int64_t value))
 {
     ASSERT(count > 0);
-    const struct words from = words_of_time(points[0].time_ms);
-    const struct words to = words_of_time(points[count - 1].time_ms);
+    const struct words from = words_of_moment(points[0].time_ms);
+    const struct words to = words_of_moment(points[count - 1].time_ms);
     const struct words first = words_of(points[0].value);
     const struct words last = words_of(points[count - 1].value);
     int64_t most = 0;

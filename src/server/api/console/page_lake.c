@@ -45,9 +45,19 @@ static void write_condition(struct visit *visit, struct html_table *table,
     }
     if (page != NULL && str_split(&name, '/', &warehouse) && name.size > 0)
         frame_link_if(visit, page, warehouse, name, subject);
+    if (str_is(html_text_at(condition, "fault"), "job-fails") &&
+        visit_may(visit, "own", STR("{\"type\":\"server\"}")))
+        frame_link(out, "job", STR(""), subject, subject);
     html(out, "</td><td class=\"time\">%.*s %.*s</td>", STR_ARG(str_cut(since, 10)),
          STR_ARG(str_cut(str_from_pos(since, 11), 8)));
-    html_cells(table, condition);
+    html(out, "<td>");
+    struct str advice = html_text_at(condition, "advice");
+    for (struct str text, command; str_split(&advice, '`', &text);) {
+        html(out, "%.*s", STR_ARG(text));
+        if (str_split(&advice, '`', &command))
+            html(out, "<code>%.*s</code>", STR_ARG(command));
+    }
+    html(out, "</td>");
 }
 
 static void write_conditions(struct visit *visit, const struct json *list, bool of_objects)
@@ -55,7 +65,7 @@ static void write_conditions(struct visit *visit, const struct json *list, bool 
     static const struct html_field fields[] = {{"Severity", NULL, AS_TEXT},
                                                {"What is wrong", NULL, AS_TEXT},
                                                {"Since", NULL, AS_TEXT},
-                                               {"What to do", "advice", AS_TEXT},
+                                               {"What to do", NULL, AS_TEXT},
                                                {NULL}};
     const char *title = of_objects ? "Tables and pipelines that need attention" : "Conditions";
     struct html_table table = {&visit->body, title, fields};

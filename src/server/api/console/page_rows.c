@@ -62,7 +62,7 @@ void page_rows(struct visit *visit)
     frame_command(visit, "table preview", visit->query.warehouse, visit->query.name);
     if (metadata == NULL)
         return;
-    /* The API says why not, and records the refusal. */
+    /* The API says why not, and logs the refusal. */
     const char *path = visit_object_path(visit, "/v1", "tables", &visit->name);
     if (!visit_may_here(visit, "read")) {
         if (visit_get(visit, "%s/credentials", path) != NULL) {

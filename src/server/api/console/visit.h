@@ -86,7 +86,7 @@ bool visit_is_late(const struct visit *visit);
 /* Whether the JSON has the parameter `text`, in any letter case. */
 bool visit_matches(struct visit *visit, const struct json *item);
 
-/* --- what the visitor may do. Asking is no refused request, so it leaves no audit record --- */
+/* --- what the visitor may do. Asking is no refused request, so it is not logged --- */
 
 /* For rules about the server. */
 bool visit_passes(struct visit *visit, enum access_rule_id rule);

@@ -16,8 +16,8 @@ const char *cost_basis_name(enum cost_basis basis)
 enum cost_basis cost_basis_of(const struct cost_item *item)
 {
     const struct usage_numbers *numbers = &item->meter.numbers;
-    if (item->type == COST_PIPELINE || item->type == COST_OTHER_WORK)
-        return BASIS_MEASURED; /* they store nothing */
+    if (item->type == COST_PIPELINE || item->type == COST_OTHER_WORK || item->type == COST_NODES)
+        return BASIS_MEASURED; /* they have no bytes in the lake */
     if (item->type == COST_DROPPED && item->table.standing == CATALOG_GONE)
         return usage_total(&numbers->bytes) == 0 ? BASIS_MEASURED : BASIS_ESTIMATE;
     if (numbers->measured_ms == 0)

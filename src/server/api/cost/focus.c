@@ -5,9 +5,8 @@
  * Spec: https://focus.finops.org/focus-specification/v1-2/. Nobody is billed for these rows, so their
  * BilledCost is 0. The sheet's price is both the list price and the contracted one.
  */
+#include "base/words.h"
 #include "server/api/cost/cost.h"
-
-#include <stdio.h>
 
 enum { PAGE_BYTES = 8 << 20, TAG_BYTES_MAX = 1024, MONTH_BYTES = 7 };
 
@@ -53,13 +52,8 @@ static void write_periods(struct json_writer *w, uint32_t day, struct arena *are
 /* One byte of one day is 3e-11 GiB-months, so quantities get more digits than money. */
 static void write_exact(struct json_writer *w, const char *key, double number)
 {
-    char text[400]; /* any double fits */
-    struct str digits = {
-        text, (size_t)snprintf(text, sizeof(text), "%.*f", number < 1 ? 20 : 12, number)};
-    while (digits.data[digits.size - 1] == '0' && digits.data[digits.size - 2] != '.')
-        digits.size--;
     jw_key(w, key);
-    jw_raw(w, digits);
+    jw_raw(w, str_from(words_of_decimal(number).text));
 }
 
 static void write_amounts(struct export *export, const struct cost_charge *charge)

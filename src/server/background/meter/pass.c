@@ -18,12 +18,14 @@
 #include "worker/name.h"
 
 enum { AT_ONCE = 100, FAILURES_MAX = 3, WAIT_MS_A_FILE = 100, WEEK_DAYS = 7, MONTH_DAYS = 30 };
+enum { PAGE_FILES = 1000 };
 enum { PAGE_BYTES_MAX = 256 << 20, TABLE_BYTES_MAX = 1 << 30, NAME_BYTES_MAX = 1 << 16 };
 
 struct result {
     struct usage_resource resource;
     struct usage_meter meter;
     uint64_t deleted;
+    uint64_t pages; /* of a listing; stores price them as writes */
     bool only_tidies, exists;
 };
 
@@ -85,6 +87,9 @@ static status apply_results(struct command *command, struct command_context *con
         TRY(result->only_tidies
                 ? usage_tidy(catalog, result->resource, result->exists)
                 : usage_put_measure(catalog, result->resource, &result->meter, result->deleted));
+        if (result->pages > 0)
+            TRY(usage_add(catalog, result->resource, STR(""),
+                          &(struct usage_day){.writes = result->pages}));
     }
     return OK;
 }
@@ -205,6 +210,7 @@ static status measure(struct visit *visit)
     }
     if (!follows) {
         TRY(census_of_table(family, now_ms(pass), &now));
+        visit->result.pages = now.listed_files / PAGE_FILES + 1;
         visit->result.deleted = deleted_between(&meter->numbers, &now);
     }
     *(follows ? &pass->sums->followed : &pass->sums->listed) += 1;
@@ -414,6 +420,7 @@ static status visit_rest(struct pass *pass)
             *orphans -= taken;
             outside -= taken;
         }
+        visit.result.pages = rest.files / PAGE_FILES + 1;
         visit.result.deleted = less(usage_total(&numbers->bytes), usage_total(&rest.bytes));
         *numbers = (struct usage_numbers){
             .bytes = rest.bytes, .listed_ms = now_ms(pass), .listed_files = rest.files};

@@ -1,0 +1,157 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a visitor can change, what it is offered, and its login at a provider."""
+
+import contextlib
+import html
+import re
+import urllib.request
+
+import lake
+from harness import Group, expect, wait_for
+from lake import MANAGE
+from visitor import Visitor, address
+
+ORDERS = {"warehouse": "lake", "name": "shop.orders"}
+ON_ORDERS = {"type": "table", "warehouse": "lake", "namespace": ["shop"], "name": "orders"}
+ON_SHOP = {"type": "namespace", "warehouse": "lake", "namespace": ["shop"]}
+CLICKS = MANAGE + "/warehouse/lake/pipelines/clicks"
+
+
+def test_each_action_works_and_is_recorded(group: Group) -> None:
+    admin = lake.administrator(lake.single(group))
+    pages = lake.fill(admin)
+    visitor = admin.user("owner", ("own", {"type": "server"})).visitor()
+    access = address("grants", **ORDERS)
+
+    def press(page: str, button: str) -> str:
+        return str(visitor.act(visitor.get(page).links[button]).headers["location"])
+
+    def state(path: str) -> str:
+        return str(admin.send("GET", path)[1]["state"])
+    visitor.get(address("act", kind="grant", subject="etl", value="read", **ORDERS))
+    expect("etl" not in visitor.get(access).text.split("Grant")[-1], "a link has changed something")
+    visitor.act(address("act", kind="grant", subject="etl", value="read", **ORDERS))
+    visitor.get(access).shows("user:etl")
+    expect(press(access, "Revoke") == access and "user:etl" not in visitor.get(access).text, "revoke")
+
+    task = press(pages["files"], "Compact")
+    visitor.get(task).shows("compact", "orders", "user:owner")
+    press(pages["task"], "Retry")
+    expect(state(f"{MANAGE}/tasks/{pages['task'].split('=')[1]}") == "ready", "retry")
+    press(pages["job"], "Pause")
+    press(pages["job"], "Resume")
+    press(pages["pipeline"], "Pause")
+    expect(state(CLICKS) == "paused", "pause")
+    press(pages["pipeline"], "Resume")
+
+    task = lake.claim(admin, "streams")
+    admin.post(CLICKS + "/report", {
+        "task": task["id"], "fence": task["fence"], "question": {
+            "kind": "truncated", "topic": "clicks", "partitions": [0], "text": "messages are gone"}})
+    wait_for(lambda: "lake/clicks" in visitor.get(pages["lake"]).links, "the first page names it")
+    expect("Healthy" not in visitor.get(pages["lake"]).text + visitor.get(pages["cluster"]).text, "")
+    answer = visitor.get(pages["pipeline"]).links["Answer earliest"]
+    form = visitor.get(answer).shows("messages are gone").fields
+    visitor.act(answer)
+    expect(state(CLICKS) == "running", "answer")
+    expect(visitor.send("POST", "/console/act", form).status == 409, "an answer to no question")
+
+    group.tarn("warehouse", "update", "lake", "--undrop-seconds", "600", "--token", admin.token,
+               node=admin.node)
+    admin.send("DELETE", "/v1/lake/namespaces/shop/tables/orders")
+    press(pages["warehouse"], "Restore")
+    visitor.get(pages["table"])
+    done = [row[3] for row in visitor.get(address("audit", subject="owner", kind="ok")).rows]
+    expect(done[::-1] == ["ACCESS_CHANGE", "ACCESS_CHANGE", "TASK_SUBMIT", "TASK_RETRY", "JOB_PAUSE",
+                          "JOB_RESUME", "PIPELINE_PAUSE", "PIPELINE_RESUME", "PIPELINE_RESUME",
+                          "OBJECT_UNDROP"], done)
+
+
+def test_forged_requests_on_a_follower(group: Group) -> None:
+    group.three(["--worker", "off"])
+    admin = lake.Client(group.followers()[0], lake.administrator(group.leader()).token)
+    admin.post("/v1/lake/namespaces", {"namespace": ["shop"]})
+    visitor, other, reader = admin.visitor(), admin.visitor(), admin.user("reader").visitor()
+    link = address("act", kind="grant", type="namespace", warehouse="lake", name="shop",
+                   subject="thief", value="own", next="https://example.org/")
+    form = visitor.get(link).fields
+    for sender, fields, headers in (
+            (visitor, form | {"proof": ""}, {}), (other, form, {}),
+            (visitor, form, {"origin": "http://127.0.0.1:1"}),
+            (visitor, form, {"sec-fetch-site": "cross-site"}), (reader, reader.get(link).fields, {})):
+        code = sender.send("POST", "/console/act", fields, headers).status
+        expect(code in (403, 404), f"{fields} {headers}: {code}")
+    expect(Visitor(admin.node.admin).send("POST", "/console/act", form).status == 401, "no login")
+    expect("thief" not in str(admin.post(MANAGE + "/access/grants", {})), "it was granted")
+    expect(visitor.act(link).headers["location"] == "/console/", "it leads to another site")
+    visitor.get(address("grants", subject="thief")).shows("user:thief")
+
+
+def test_no_link_is_refused(group: Group) -> None:
+    admin = lake.administrator(lake.single(group))
+    lake.fill(admin)
+    server, warehouse = {"type": "server"}, {"type": "warehouse", "warehouse": "lake"}
+    for number, grant in enumerate([("describe", ON_ORDERS), ("read", ON_SHOP), ("grant", ON_ORDERS),
+                                    ("maintain", ON_ORDERS), ("own", warehouse), ("audit", server),
+                                    ("work", server), ("operate", server), ("create", ON_SHOP)]):
+        visitor = admin.user(f"u{number}", grant).visitor()
+        found = {"/console/": "", address("search", q="*"): ""}
+        waiting = list(found)
+        while waiting:
+            page = visitor.send("GET", path := waiting.pop())
+            expect(page.status == 200, f"{grant}: {found[path]} links to {path}: {page.text}")
+            for link in map(html.unescape, re.findall(r'<a [^>]*href="(/console/[^"]*)', page.source)):
+                if link not in found and "/act?" not in link:
+                    found[link] = path
+                    waiting.append(link)
+
+
+def test_readers_rows_and_filters(group: Group) -> None:
+    admin = lake.administrator(lake.single(group, "--worker", "auto"))
+    lake.make_tables(admin)
+    admin.post(MANAGE + "/access/changes", {"changes": [
+        {"action": "create-role", "role": "all"}, {"action": "create-role", "role": "eu"},
+        {"action": "add-member", "role": "all", "subject": "role:eu"},
+        {"action": "add-member", "role": "eu", "subject": "eva"},
+        {"action": "grant", "subject": "role:all", "privileges": ["write"], "on": ON_SHOP}]})
+    visitor, looker = admin.visitor(), admin.user("looker", ("describe", ON_ORDERS)).visitor()
+    readers = visitor.get(address("grants", **ORDERS)).rows
+    expect(["role:all", "grant", "write", "", "namespace lake: shop", "role:eu, user:eva"] in readers,
+           readers)
+    rows = admin.user("eva").visitor().get(address("table/rows", **ORDERS)).rows
+    expect(len(rows) == 20 and rows[2][:2] == ["2", "2.74"] and "n15838" in rows[2][2], rows)
+    expect("n7919" not in looker.get(address("table/rows", **ORDERS), 403).source, "it sees rows")
+    visitor.get(address("table/files", **ORDERS)).shows("deletes: 1 of 1.")
+    expect(len(visitor.get(address("grants", text="DESCRIBE")).rows) == 1 + 2, "one grant, two roles")
+    looker.act(address("act", kind="compact", **ORDERS), 403)
+    (denied,) = wait_for(lambda: visitor.get(address("audit", kind="denied", text="submit")).rows,
+                         "the record of the refusal")
+    expect(denied[2] == "user:looker", denied)
+    admin.post(MANAGE + "/tasks", {"tasks": [{"kind": "load"}, {"kind": "unload"}]})
+    expect([row[2] for row in visitor.get(address("tasks", text="unl")).rows] == ["unload"], "tasks")
+
+
+def test_logins_at_a_provider_that_must_fail(group: Group) -> None:
+    with contextlib.ExitStack() as at_end:
+        admin, provider = lake.with_provider(group, at_end)
+        origin = f"http://127.0.0.1:{admin.node.admin}"
+        provider.redirects.append(origin + "/console/login/end")
+
+        def begin() -> tuple[Visitor, str]:
+            visitor = Visitor(admin.node.admin)
+            left = visitor.get(visitor.get("/console/", 401).links["Log in at corp"], 303)
+            with urllib.request.urlopen(left.headers["location"]) as page:
+                return visitor, page.read().decode().split('"')[1].removeprefix(origin)
+        (ann, anns), (thief, thiefs) = begin(), begin()
+        ann.get(thiefs, 401).shows("another login")
+        Visitor(admin.node.admin).get(anns, 401).shows("no login")
+        thief.get(anns.split("&")[0] + "&" + thiefs.split("&")[1], 401).shows("invalid_grant")
+        thief.get(re.sub("code=[^&]*", "error=access_denied", thiefs), 401).shows("access_denied")
+        provider.audience = "another"
+        thief.get(thiefs, 401).shows("audience")
+        provider.audience = "tarn"
+        ann, anns = begin()
+        ann.get(anns)
+        ann.get(address("audit"))
+        ann.get(address("login/begin", name="other"), 404)
+    ann.get(address("login/begin", name="corp"), 503)
