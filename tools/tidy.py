@@ -62,7 +62,8 @@ BANNED = [
                  "main.c"]),
     ("threads", re.compile(r"(?<![\w.>])(pthread_\w+|thrd_create|uv_thread_create)\s*\("),
      "io/env/", ["io/env", "io/net", "io/object_store", "replica/storage", "replica/node", "worker",
-                 "server/background", "server/auth", "server/api", "server/recorder", "cli"]),
+                 "server/background", "server/auth", "server/api", "server/recorder",
+                 "server/conditions", "cli"]),
 ]
 
 CODE_NOISE = re.compile(r'"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\'|/\*.*?\*/|//[^\n]*', re.DOTALL)

@@ -7,8 +7,8 @@
  *
  * tiers.h has the table's properties for this. A file never goes back to a warmer class, since
  * somebody may have chosen its class. Small files stay, and so do files that would be deleted
- * before the move has paid off, and those that are read too often for it. In a bucket that keeps old versions, a moved file is paid for twice
- * until the old version is gone.
+ * before the move has paid off, and those that are read too often for it. In a bucket that keeps
+ * old versions, a moved file is paid for twice until the old version is gone.
  *
  * Each file costs a request, even one that an earlier attempt has moved. So a checkpoint has the
  * manifests that are done, and the totals.

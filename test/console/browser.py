@@ -43,8 +43,10 @@ class Browser:
         for flag in [*FLAGS, *root, f"--user-data-dir={folder}/chromium"]:
             options.add_argument(flag)
         if certificate:
-            key = x509.load_pem_x509_certificate(pathlib.Path(certificate).read_bytes()).public_key()
-            digest = hashlib.sha256(key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo))
+            key = x509.load_pem_x509_certificate(
+                pathlib.Path(certificate).read_bytes()).public_key()
+            digest = hashlib.sha256(key.public_bytes(Encoding.DER,
+                                                     PublicFormat.SubjectPublicKeyInfo))
             options.add_argument("--ignore-certificate-errors-spki-list="
                                  + base64.b64encode(digest.digest()).decode())
         options.set_capability("goog:loggingPrefs", {"browser": "ALL"})

@@ -112,7 +112,8 @@ def with_provider(group: Group, at_end: contextlib.ExitStack, *flags: str) -> tu
     """A node whose administrator has granted everything to the group of the provider's user."""
     provider = Provider(at_end)
     admin = administrator(single(
-        group, "--oidc", f"corp={provider.issuer},audience=tarn,client-id=cli,groups-claim=groups", *flags))
+        group, "--oidc", f"corp={provider.issuer},audience=tarn,client-id=cli,groups-claim=groups",
+        *flags))
     admin.post(MANAGE + "/access/changes", {"changes": [
         {"action": "grant", "subject": "group:corp~/analysts", "privileges": ["own"],
          "on": {"type": "server"}}]})

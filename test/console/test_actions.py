@@ -32,7 +32,8 @@ def test_each_action_works_and_is_recorded(group: Group) -> None:
     expect("etl" not in visitor.get(access).text.split("Grant")[-1], "a link has changed something")
     visitor.act(address("act", kind="grant", subject="etl", value="read", **ORDERS))
     visitor.get(access).shows("user:etl")
-    expect(press(access, "Revoke") == access and "user:etl" not in visitor.get(access).text, "revoke")
+    expect(press(access, "Revoke") == access and "user:etl" not in visitor.get(access).text,
+           "revoke")
 
     task = press(pages["files"], "Compact")
     visitor.get(task).shows("compact", "orders", "user:owner")
@@ -47,9 +48,11 @@ def test_each_action_works_and_is_recorded(group: Group) -> None:
     task = lake.claim(admin, "streams")
     admin.post(CLICKS + "/report", {
         "task": task["id"], "fence": task["fence"], "question": {
-            "kind": "truncated", "topic": "clicks", "partitions": [0], "text": "messages are gone"}})
+            "kind": "truncated", "topic": "clicks", "partitions": [0],
+            "text": "messages are gone"}})
     wait_for(lambda: "lake/clicks" in visitor.get(pages["lake"]).links, "the first page names it")
-    expect("Healthy" not in visitor.get(pages["lake"]).text + visitor.get(pages["cluster"]).text, "")
+    expect("Healthy" not in visitor.get(pages["lake"]).text + visitor.get(pages["cluster"]).text,
+           "")
     answer = visitor.get(pages["pipeline"]).links["Answer earliest"]
     form = visitor.get(answer).shows("messages are gone").fields
     visitor.act(answer)
@@ -62,7 +65,8 @@ def test_each_action_works_and_is_recorded(group: Group) -> None:
     press(pages["warehouse"], "Restore")
     visitor.get(pages["table"])
     done = [row[3] for row in visitor.get(address("audit", subject="owner", kind="ok")).rows]
-    expect(done[::-1] == ["ACCESS_CHANGE", "ACCESS_CHANGE", "TASK_SUBMIT", "TASK_RETRY", "JOB_PAUSE",
+    expect(done[::-1] == ["ACCESS_CHANGE", "ACCESS_CHANGE", "TASK_SUBMIT", "TASK_RETRY",
+                          "JOB_PAUSE",
                           "JOB_RESUME", "PIPELINE_PAUSE", "PIPELINE_RESUME", "PIPELINE_RESUME",
                           "OBJECT_UNDROP"], done)
 
@@ -78,7 +82,8 @@ def test_forged_requests_on_a_follower(group: Group) -> None:
     for sender, fields, headers in (
             (visitor, form | {"proof": ""}, {}), (other, form, {}),
             (visitor, form, {"origin": "http://127.0.0.1:1"}),
-            (visitor, form, {"sec-fetch-site": "cross-site"}), (reader, reader.get(link).fields, {})):
+            (visitor, form, {"sec-fetch-site": "cross-site"}),
+            (reader, reader.get(link).fields, {})):
         code = sender.send("POST", "/console/act", fields, headers).status
         expect(code in (403, 404), f"{fields} {headers}: {code}")
     expect(Visitor(admin.node.admin).send("POST", "/console/act", form).status == 401, "no login")
@@ -91,7 +96,8 @@ def test_no_link_is_refused(group: Group) -> None:
     admin = lake.administrator(lake.single(group))
     lake.fill(admin)
     server, warehouse = {"type": "server"}, {"type": "warehouse", "warehouse": "lake"}
-    for number, grant in enumerate([("describe", ON_ORDERS), ("read", ON_SHOP), ("grant", ON_ORDERS),
+    for number, grant in enumerate([("describe", ON_ORDERS), ("read", ON_SHOP),
+                                    ("grant", ON_ORDERS),
                                     ("maintain", ON_ORDERS), ("own", warehouse), ("audit", server),
                                     ("work", server), ("operate", server), ("create", ON_SHOP)]):
         visitor = admin.user(f"u{number}", grant).visitor()
@@ -100,7 +106,8 @@ def test_no_link_is_refused(group: Group) -> None:
         while waiting:
             page = visitor.send("GET", path := waiting.pop())
             expect(page.status == 200, f"{grant}: {found[path]} links to {path}: {page.text}")
-            for link in map(html.unescape, re.findall(r'<a [^>]*href="(/console/[^"]*)', page.source)):
+            for link in map(html.unescape,
+                            re.findall(r'<a [^>]*href="(/console/[^"]*)', page.source)):
                 if link not in found and "/act?" not in link:
                     found[link] = path
                     waiting.append(link)
@@ -116,19 +123,22 @@ def test_readers_rows_and_filters(group: Group) -> None:
         {"action": "grant", "subject": "role:all", "privileges": ["write"], "on": ON_SHOP}]})
     visitor, looker = admin.visitor(), admin.user("looker", ("describe", ON_ORDERS)).visitor()
     readers = visitor.get(address("grants", **ORDERS)).rows
-    expect(["role:all", "grant", "write", "", "namespace lake: shop", "role:eu, user:eva"] in readers,
+    expect(["role:all", "grant", "write", "", "namespace lake: shop",
+            "role:eu, user:eva"] in readers,
            readers)
     rows = admin.user("eva").visitor().get(address("table/rows", **ORDERS)).rows
     expect(len(rows) == 20 and rows[2][:2] == ["2", "2.74"] and "n15838" in rows[2][2], rows)
     expect("n7919" not in looker.get(address("table/rows", **ORDERS), 403).source, "it sees rows")
     visitor.get(address("table/files", **ORDERS)).shows("deletes: 1 of 1.")
-    expect(len(visitor.get(address("grants", text="DESCRIBE")).rows) == 1 + 2, "one grant, two roles")
+    expect(len(visitor.get(address("grants", text="DESCRIBE")).rows) == 1 + 2,
+           "one grant, two roles")
     looker.act(address("act", kind="compact", **ORDERS), 403)
     (denied,) = wait_for(lambda: visitor.get(address("audit", kind="denied", text="submit")).rows,
                          "the record of the refusal")
     expect(denied[2] == "user:looker", denied)
     admin.post(MANAGE + "/tasks", {"tasks": [{"kind": "load"}, {"kind": "unload"}]})
-    expect([row[2] for row in visitor.get(address("tasks", text="unl")).rows] == ["unload"], "tasks")
+    expect([row[2] for row in visitor.get(address("tasks", text="unl")).rows] == ["unload"],
+           "tasks")
 
 
 def test_logins_at_a_provider_that_must_fail(group: Group) -> None:

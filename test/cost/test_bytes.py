@@ -97,7 +97,8 @@ def all_formats(lake, chance):
         partition = hive.add_partition(door.partition("hive", str(step)))
         door.put(partition.sd.location, some_rows(chance))
     lake.until_followed("path", 4)
-    wait_for(lambda: sorted(lake.as_iceberg("hudi")["id"].to_pylist()) == sorted(hudi.ids()), "Hudi")
+    wait_for(lambda: sorted(lake.as_iceberg("hudi")["id"].to_pylist()) == sorted(hudi.ids()),
+             "Hudi")
     lake.compact("shared")
     lake.tarn("table", "expire", "ns.plain", "--older-than", "1ms")
     lake.tarn("warehouse", "update", "lake", "--undrop-seconds", "3600")

@@ -37,14 +37,16 @@ def test_sums_by_group_and_day():
         lake.pass_days(4)
         assert near(lake.cost()["total"]["storage"], 5 * size)
         assert near(lake.cost("--days", "2")["total"]["storage"], 2 * size)
-        for by, name, wanted in (("property:owner", "ann", anns), ("namespace", "ns.eu", size - anns),
+        for by, name, wanted in (("property:owner", "ann", anns),
+                                 ("namespace", "ns.eu", size - anns),
                                  ("warehouse", "lake", size), ("tenant", "", size)):
             groups = {each["name"]: each for each in lake.cost("--by", by)["groups"]}
             assert groups[name]["bytes"] == wanted and near(groups[name]["storage"], 5 * wanted), by
         assert lake.cost("--in", "ns.eu")["total"]["bytes"] == size - anns
         cut = lake.cost("--limit", "1")
         assert cut["groups"][0]["bytes"] + cut["others"]["bytes"] == size
-        assert len(lake.tarn("cost", "--by", "day", "--days", "3").split("\n\n")[0].split("\n")) == 4
+        assert len(lake.tarn("cost", "--by", "day", "--days",
+                             "3").split("\n\n")[0].split("\n")) == 4
         assert "lake/ns.a" in lake.tarn("cost", "ns.a")
         for words, why in ((["--days", "101"], "100 days"), (["--by", "x"], "property:NAME"),
                            (["ns.none"], "ns.none"), (["--until", "1999-01-01"], "last day")):
@@ -174,9 +176,11 @@ def test_export():
         found = list(csv.DictReader(io.StringIO(exported(lake))))
         report = lake.call("GET", "/management/v1/cost")
         assert near(sum(float(row["EffectiveCost"]) for row in found), report["total"]["cost"])
-        assert not [cell for row in found for cell in row.values() if cell.startswith(tuple("=+-@"))]
+        assert not [cell for row in found for cell in row.values()
+                    if cell.startswith(tuple("=+-@"))]
         assert {"'007.5", "ns.t", "nodes"} <= {row["ResourceName"] for row in found}
-        assert {row["Tags"] for row in found if row["ResourceName"] == "ns.t"} == {'{"owner":"-ann"}'}
+        assert {row["Tags"] for row in found
+                if row["ResourceName"] == "ns.t"} == {'{"owner":"-ann"}'}
         today = max(row["ChargePeriodStart"] for row in found)
         finished = [row for row in found if row["ChargePeriodStart"] < today]
         assert lake.cost("export", "ns.costs") == {"days": 2, "rows": len(finished)}

@@ -13,7 +13,6 @@ docs/alerts.md.
 """
 
 import base64
-import base64
 import contextlib
 import dataclasses
 import datetime

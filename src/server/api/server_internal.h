@@ -88,6 +88,7 @@ void server__fill_peers(const struct server_config *config, char api_address[SER
 struct str server__location_of_path(const char *path, struct arena *arena);
 /* For a single node: makes the configured warehouses, and opens the storage of all. */
 status server__open_warehouses(struct server *server, struct diag *diag);
-/* For a member: a thread that ends when they exist, and sets `started`. `argument` is the server. */
+/* For a member: a thread that ends when they exist, and sets `started`. `argument` is the
+ * server. */
 void *server__await_warehouses(void *argument);
 void server__pause_a_moment(struct server *server);

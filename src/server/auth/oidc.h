@@ -32,7 +32,8 @@ void oidc_fetch_keys(struct oidc *oidc, struct str token, struct arena *arena);
 status oidc_verify(struct oidc *oidc, struct str token, struct arena *arena, struct diag *diag,
                    struct oidc_identity *out);
 /* The login of a browser: RFC 6749, 4.1, with PKCE (RFC 7636). Both functions ask the provider, and
- * block for some seconds at most. NOT_FOUND: no issuer of that name has a client-id. UNAVAILABLE. */
+ * block for some seconds at most. NOT_FOUND: no issuer of that name has a client-id.
+ * UNAVAILABLE. */
 struct oidc_code_flow {
     struct str issuer;   /* its name */
     struct str redirect; /* where the provider sends the browser back */

@@ -12,8 +12,10 @@ background_lib = static_library('background',
   'removal/inboxes.c', 'removal/purgers.c', 'removal/unused_specs.c',
   'removal/orphan_files.c', 'removal/purge_files.c', 'removal/referenced_tables.c',
   include_directories: src_inc,
-  dependencies: [access_dep, etcd_dep, jobs_dep, proposal_dep, removal_dep, object_store_dep, iceberg_dep,
+  dependencies: [access_dep, etcd_dep, jobs_dep, proposal_dep, removal_dep, object_store_dep,
+  iceberg_dep,
                  net_dep, threads_dep, worker_dep])
 background_dep = declare_dependency(link_with: background_lib, include_directories: src_inc,
-  dependencies: [access_dep, etcd_dep, jobs_dep, proposal_dep, removal_dep, object_store_dep, iceberg_dep,
+  dependencies: [access_dep, etcd_dep, jobs_dep, proposal_dep, removal_dep, object_store_dep,
+  iceberg_dep,
                  worker_dep])

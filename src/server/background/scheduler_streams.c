@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * scheduler_streams.c - the leader's metrics of pipelines, and its log lines and conditions about
- * those that stand still. All are read from the state, so they are the same whichever request was the cause.
+ * those that stand still. All are read from the state, so they are the same whichever request was
+ * the cause.
  */
 #include "base/condition.h"
 #include "server/background/scheduler_internal.h"

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * board.h - the conditions of a running node, and those that other members have told it. Any thread.
+ * board.h - the conditions of a running node, and those that other members have told it. Any
+ * thread.
  */
 #include "base/metric.h"
 #include "base/redact.h"

@@ -349,7 +349,8 @@ static const enum condition_kind kinds[] = {
     CONDITION_DIVERGED,    CONDITION_ELECTIONS,    CONDITION_THROTTLING,  CONDITION_HOT_TABLE,
     CONDITION_REQUESTS};
 
-/* The newest moment that is a window old, else the oldest. The place of the next one is left out. */
+/* The newest moment that is a window old, else the oldest. The place of the next one is left
+ * out. */
 static const struct gauges_moment *window_start(const struct gauges_past *past, uint64_t now_ms)
 {
     const struct gauges_moment *found = NULL;

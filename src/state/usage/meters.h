@@ -3,8 +3,9 @@
 /*
  * meters.h - what each resource holds and has used, as rows of the state (docs/cost.md).
  *
- * A resource has a meter: its bytes now, and how they were found. It has a row for each day on which
- * something was added or has changed. The bytes of a day hold until the next day that has some.
+ * A resource has a meter: its bytes now, and how they were found. It has a row for each day on
+ * which something was added or has changed. The bytes of a day hold until the next day that has
+ * some.
  */
 #include "state/catalog/catalog.h"
 #include "state/jobs/jobs.h"

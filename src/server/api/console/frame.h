@@ -12,7 +12,8 @@ void frame_write(struct visit *visit, const char *section, const char *style_pat
 /* A link to /console/PAGE. Empty parameters are left out. */
 void frame_link(struct buf *out, const char *page, struct str warehouse, struct str name,
                 struct str text);
-/* The same in the body, for an object that the visitor may not be allowed to open: then only text. */
+/* The same in the body, for an object that the visitor may not be allowed to open: then only
+ * text. */
 void frame_link_if(struct visit *visit, const char *page, struct str warehouse, struct str name,
                    struct str text);
 /* A button that leads to the confirmation of an action (actions.c), and then back. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * previewer.h - how the console gets rows. The node itself decodes no data file, since a damaged one
- * could end it. The program that runs the node starts another process for that.
+ * previewer.h - how the console gets rows. The node itself decodes no data file, since a damaged
+ * one could end it. The program that runs the node starts another process for that.
  */
 #include "base/arena.h"
 

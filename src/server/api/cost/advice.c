@@ -10,6 +10,7 @@
 #include <inttypes.h>
 
 enum { COMMAND_BYTES_MAX = 1 << 20, HISTORY_DAYS = 5 };
+enum { WORTH_ONE_IN = 1000 }; /* a smaller part of a table is not worth the loss of its history */
 
 struct saving {
     const char *kind;
@@ -78,7 +79,7 @@ static status offer(const struct adviser *adviser, struct saving saving, const c
     struct cost_savings *savings = adviser->savings;
     struct arena *arena = adviser->query->context.arena;
     size_t at = BUF_COUNT(savings->items, struct saving);
-    if (saving.bytes == 0)
+    if (saving.bytes <= usage_total(&adviser->numbers->bytes) / WORTH_ONE_IN)
         return OK;
     savings->count++;
     savings->monthly += saving.monthly;
@@ -253,7 +254,7 @@ status cost_advise(const struct cost_query *query, const struct cost_item *item,
     TRY(offer(
         &adviser,
         part_of(&adviser, "expire", HOLDER_HISTORY, numbers->expirable,
-                STR("only snapshots hold these files that are older than the table's rules keep")),
+                STR("these files are only in snapshots that the table's rules no longer keep")),
         "expire", NULL));
     TRY(offer(&adviser,
               part_of(&adviser, "orphans", HOLDER_ORPHANS, numbers->old_orphans,

@@ -2,8 +2,8 @@
 /*
  * focus.c - GET /management/v1/cost/focus: each charge of each day as a row of FOCUS 1.2.
  *
- * Spec: https://focus.finops.org/focus-specification/v1-2/. Nobody is billed for these rows, so their
- * BilledCost is 0. The sheet's price is both the list price and the contracted one.
+ * Spec: https://focus.finops.org/focus-specification/v1-2/. Nobody is billed for these rows, so
+ * their BilledCost is 0. The sheet's price is both the list price and the contracted one.
  */
 #include "base/words.h"
 #include "server/api/cost/cost.h"
@@ -244,7 +244,8 @@ static const char *type_of(struct str column, const struct json *example)
                : "string";
 }
 
-/* The columns are those of a row that is written for this purpose, so no list can differ from it. */
+/* The columns are those of a row that is written for this purpose, so no list can differ from
+ * it. */
 status manage__cost_columns(struct manage_call *call)
 {
     struct arena *arena = call->exchange->arena;

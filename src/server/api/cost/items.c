@@ -3,7 +3,8 @@
  * items.c - the resources that a caller may know.
  *
  * A table is found by its name, which its grants follow. What has no name needs `own` on its
- * warehouse, and the cluster `operate`. A place is "WAREHOUSE/STAGE/WHERE", with the warehouse's id.
+ * warehouse, and the cluster `operate`. A place is "WAREHOUSE/STAGE/WHERE", with the warehouse's
+ * id.
  */
 #include "server/api/cost/cost.h"
 #include "state/access/rows.h"

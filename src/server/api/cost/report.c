@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * report.c - GET /management/v1/cost: the sums of groups and of days, and the savings, from one walk.
+ * report.c - GET /management/v1/cost: the sums of groups and of days, and the savings, from one
+ * walk.
  */
 #include "server/api/cost/cost.h"
 #include "state/catalog/table/scan_rows.h"

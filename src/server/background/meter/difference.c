@@ -4,8 +4,8 @@
  *
  * D1  A file that has left a line of snapshots does not come back. A commit that adds it again has
  *     it counted twice until the next listing.
- * D2  So a file of a snapshot that goes is in a snapshot that stays only if it is in one next to the
- *     gap: a parent or child, or the end of a line that an earlier expiry has cut.
+ * D2  So a file of a snapshot that goes is in a snapshot that stays only if it is in one next to
+ *     the gap: a parent or child, or the end of a line that an earlier expiry has cut.
  * D3  New files are hot. What a holder loses is taken from its warmest class.
  */
 #include "server/background/meter/difference.h"
@@ -269,8 +269,8 @@ static status follow_graves(struct follow *follow, uint64_t *out_deleted)
     return OK;
 }
 
-/* Each version has a metadata.json. Those that the table's log has dropped already count as large as
- * the oldest that it has, and as orphans. */
+/* Each version has a metadata.json. Those that the table's log has dropped already count as large
+ * as the oldest that it has, and as orphans. */
 static status follow_versions(struct follow *follow)
 {
     struct family *family = follow->family;

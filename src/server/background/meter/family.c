@@ -14,7 +14,7 @@ status meter_go_on(struct meter_host *host, struct diag *diag)
 }
 
 status meter_read(struct meter_host *host, struct arena *arena, struct diag *diag,
-                  meter_reader *read, void *user)
+                  meter_reader *reader, void *user)
 {
     struct kv_snapshot *snapshot;
     TRY(node_read_own(host->node, diag, &snapshot));
@@ -23,7 +23,7 @@ status meter_read(struct meter_host *host, struct arena *arena, struct diag *dia
                                       .stamp = hlc_at_ms(node_log_time_ms(host->node)),
                                       .options = host->options,
                                       .diag = diag};
-    status result = read(&context, user);
+    status result = reader(&context, user);
     kv_snapshot_close(snapshot);
     return result;
 }

@@ -20,7 +20,7 @@ status meter_go_on(struct meter_host *host, struct diag *diag);
 /* Calls `read` with the newest state, which is closed afterwards. So texts must be copied. */
 typedef status meter_reader(struct catalog_context *context, void *user);
 status meter_read(struct meter_host *host, struct arena *arena, struct diag *diag,
-                  meter_reader *read, void *user);
+                  meter_reader *reader, void *user);
 
 /* Why a snapshot keeps its files, the strongest reason first. */
 enum rank {

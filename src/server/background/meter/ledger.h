@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * ledger.h - the files of some snapshots, each once, with the strongest reason to keep it. Each file
- * has that reason for two moments, so that one pass finds a difference.
+ * ledger.h - the files of some snapshots, each once, with the strongest reason to keep it. Each
+ * file has that reason for two moments, so that one pass finds a difference.
  *
  * Memory is bounded. If the files do not fit, names are cut into slices by their hash, and the
  * manifests are read for each slice.

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * meter.c - on the leader, a pass over all warehouses in each period. On a follower it only sends the
- * counts of loads.
+ * meter.c - on the leader, a pass over all warehouses in each period. On a follower it only sends
+ * the counts of loads.
  */
 #include "server/background/meter/meter.h"
 

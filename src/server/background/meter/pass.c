@@ -3,7 +3,8 @@
  * pass.c - see pass.h.
  *
  * P1  No commit does anything for the meters. A pass finds changed tables by their versions.
- * P2  A listing that nobody has asked for waits in proportion to the last one's files, a day at most.
+ * P2  A listing that nobody has asked for waits in proportion to the last one's files, a day at
+ * most.
  * P3  A table that is gone is settled before the rest of its warehouse is listed. So the files that
  *     it has left are counted once.
  */

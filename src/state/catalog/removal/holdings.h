@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * holdings.h - what the meters need to know: which snapshots hold a table's files, and whose a place
- * in the warehouse is. These functions change nothing. Results are in the context's arena.
+ * holdings.h - what the meters need to know: which snapshots hold a table's files, and whose a
+ * place in the warehouse is. These functions change nothing. Results are in the context's arena.
  */
 #include "state/catalog/administration.h"
 
