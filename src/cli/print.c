@@ -185,7 +185,10 @@ static void print_cell(struct print_table *table, size_t column, struct str text
     size_t gap = width > used ? width - used : 0;
     if (table->is_number[column])
         print_spaces(out, gap);
-    print_safe(out, text);
+    for (struct str line; str_split(&text, '\n', &line);) {
+        print_safe(out, line);
+        fputs(text.data != NULL ? " " : "", out); /* a row is one line */
+    }
     if (column + 1 == table->columns)
         return;
     print_spaces(out, (table->is_number[column] ? 0 : gap) + 2);
@@ -342,7 +345,9 @@ int print_done(struct cli *cli, const char *action, const char *object)
         print_json(cli, buf_view(&buf));
         return CLI_OK;
     }
-    fprintf(cli->out, "%s%s ", cli->dry_run ? "would have " : "", action);
+    fputs(cli->dry_run ? "would have " : "", cli->out);
+    print_safe(cli->out, str_from(action));
+    fputc(' ', cli->out);
     print_safe(cli->out, str_from(object));
     fputc('\n', cli->out);
     return CLI_OK;

@@ -75,6 +75,7 @@ static const char *catalog_text(enum key_kind kind)
     case KEY_DELTA_FOLLOWED: return "tables that follow a Delta log";
     case KEY_METER: return "meters";
     case KEY_METER_DAY: return "daily sums of meters";
+    case KEY_SHARERS: return "tables that share files";
     case KEY_EVENT: return "change feed";
     case KEY_IDEMPOTENCY: return "idempotency records";
     case KEY_IDEMPOTENCY_EXPIRY: return "idempotency records by expiry";

@@ -250,12 +250,13 @@ int table_task_run(struct cli *cli, const struct table_task *task, const struct 
     exit_code = client_manage(cli, "POST", STR("/tasks"), buf_view(&body), &reply);
     if (exit_code == CLI_OK)
         exit_code = task_wait(cli, id_of(cli, &reply), true, &reply);
-    if (exit_code == CLI_OK)
-        exit_code = task_outcome(cli, &reply);
     if (exit_code != CLI_OK)
         return exit_code;
+    exit_code = task_outcome(cli, &reply);
     if (cli->dry_run)
         forget(cli, id_of(cli, &reply));
+    if (exit_code != CLI_OK)
+        return exit_code;
     *out = json_get(reply.json, "result");
     if (cli->format != CLI_TABLE)
         print_json_value(cli, *out);

@@ -22,7 +22,6 @@
 #include "worker/tiers.h"
 
 #include <inttypes.h>
-#include <math.h>
 #include <pthread.h>
 #include <stdio.h>
 
@@ -79,10 +78,10 @@ static uint64_t judge_move(const struct mover *mover, const struct due *due, enu
         .days_left = due->days_left,
         .twice_days = is_versioned ? (mover->tiers.versions_ms + 86399999) / 86400000 : 0};
     const struct move_worth worth = worth_of_move(&facts);
-    *out_cost = (uint64_t)fmin(worth.once * billion, billion * billion);
+    *out_cost = (uint64_t)((worth.once < billion ? worth.once : billion) * billion);
     if (is_versioned && facts.twice_days == 0) /* for ever */
         return 0;
-    return (uint64_t)fmin(worth.monthly * billion, billion * billion);
+    return (uint64_t)((worth.monthly < billion ? worth.monthly : billion) * billion);
 }
 
 static void count(struct mover *mover, const struct due *due, enum tier from, uint64_t saving,

@@ -6,6 +6,7 @@
 #include "worker/sample_rows.h"
 
 #include "worker/compact/compact_internal.h"
+#include "worker/duckdb/columns.h"
 #include "worker/duckdb/show_rows.h"
 #include "worker/scratch.h"
 
@@ -47,6 +48,50 @@ static size_t take_smallest(struct compact_snapshot *snapshot)
     return best;
 }
 
+static bool is_readable(const struct json *field, struct arena *arena)
+{
+    struct column ignored;
+    struct buf alone;
+    buf_init(&alone, arena, SIZE_MAX);
+    buf_str(&alone, STR("{\"type\":\"struct\",\"fields\":["));
+    json_write(&alone, field);
+    buf_str(&alone, STR("]}"));
+    return is_ok(columns_of_schema(arena, buf_view(&alone), &(struct diag){.count = 0}, &ignored));
+}
+
+/* Takes the columns that the engine refuses out of the schema, and writes their names. */
+static status leave_out(struct buf *schema, struct diag *diag, struct json_writer *w)
+{
+    const struct json_limits limits = json_limits_document();
+    struct arena *arena = schema->arena;
+    const struct json *whole, *field;
+    size_t kept = 0;
+    TRY(json_parse(arena, buf_view(schema), &limits, diag, &whole));
+    struct str *names = ARENA_ARRAY(arena, struct str, json_size(json_get(whole, "fields")) + 1);
+    if (names == NULL)
+        return FAIL(diag, NOMEM, "no memory for the columns of a table");
+    buf_init(schema, arena, SIZE_MAX);
+    buf_str(schema, STR("{\"type\":\"struct\",\"fields\":["));
+    jw_key(w, "left-out");
+    jw_array(w);
+    for (struct json_iter iter = json_iter(json_get(whole, "fields"));
+         json_next(&iter, NULL, &field);) {
+        size_t same = 0;
+        TRY(json_need_str(field, "name", "a column", diag, &names[kept]));
+        while (!str_eq_nocase(names[same], names[kept]))
+            same++;
+        if (same < kept || !is_readable(field, arena)) {
+            jw_str(w, names[kept]);
+            continue;
+        }
+        buf_str(schema, kept++ > 0 ? STR(",") : STR(""));
+        json_write(schema, field);
+    }
+    jw_end(w);
+    buf_str(schema, STR("]}"));
+    return buf_finish(schema, "a schema", diag);
+}
+
 static status show_files(struct compact_job *job, uint64_t left, struct diag *diag,
                          struct json_writer *w)
 {
@@ -57,6 +102,7 @@ static status show_files(struct compact_job *job, uint64_t left, struct diag *di
     TRY(compact_view_open(job, NULL, diag));
     TRY(compact_snapshot_read(job, NULL, job->task->arena, diag));
     TRY(table_write_stored_schema(job->table.metadata, diag, &schema));
+    TRY(leave_out(&schema, diag, w));
     jw_key(w, "table-uuid");
     jw_str(w, job->table.metadata->uuid);
     jw_key(w, "rows");

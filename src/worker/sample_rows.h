@@ -12,7 +12,7 @@ struct sample_rows {
     uint64_t count;
     const char *scratch; /* the root for scratch_open */
 };
-/* Writes {"table-uuid", "rows": [{COLUMN: TEXT}], "more"}. `more` says that the table may have rows
- * that are not shown. Fails like the catalog, the store and the engine. */
+/* Writes {"left-out": [COLUMN], "table-uuid", "rows": [{COLUMN: TEXT}], "more"}. `more` says that
+ * the table may have rows that are not shown. Fails like the catalog, the store and the engine. */
 status remote_sample_rows(struct env *env, struct remote *remote, const struct sample_rows *sample,
                           struct arena *arena, struct diag *diag, struct buf *out);

@@ -7,8 +7,10 @@ import re
 import urllib.request
 
 import lake
+import pyarrow
 from harness import Group, expect, wait_for
 from lake import MANAGE
+from pyiceberg.catalog.rest import RestCatalog
 from visitor import Visitor, address
 
 ORDERS = {"warehouse": "lake", "name": "shop.orders"}
@@ -129,6 +131,11 @@ def test_readers_rows_and_filters(group: Group) -> None:
     rows = admin.user("eva").visitor().get(address("table/rows", **ORDERS)).rows
     expect(len(rows) == 20 and rows[2][:2] == ["2", "2.74"] and "n15838" in rows[2][2], rows)
     expect("n7919" not in looker.get(address("table/rows", **ORDERS), 403).source, "it sees rows")
+    odd = pyarrow.table({"a": ["x"], "A": ["y"], "f": pyarrow.array([b"ab"], pyarrow.binary(2))})
+    RestCatalog("tarn", uri=f"http://127.0.0.1:{admin.node.api}", warehouse="lake",
+                token=admin.token).create_table("shop.odd", odd.schema).append(odd)
+    page = visitor.get(address("table/rows", warehouse="lake", name="shop.odd"))
+    expect(page.shows("A, f").rows == [["x"]], page.text)
     visitor.get(address("table/files", **ORDERS)).shows("deletes: 1 of 1.")
     expect(len(visitor.get(address("grants", text="DESCRIBE")).rows) == 1 + 2,
            "one grant, two roles")
@@ -165,3 +172,4 @@ def test_logins_at_a_provider_that_must_fail(group: Group) -> None:
         ann.get(address("audit"))
         ann.get(address("login/begin", name="other"), 404)
     ann.get(address("login/begin", name="corp"), 503)
+    ann.get(address("")).shows("identity provider corp")

@@ -4,6 +4,7 @@
 import os
 import pathlib
 import random
+import shutil
 import warnings
 
 import boto3
@@ -14,7 +15,7 @@ import timeline
 import world
 from books import Books, books, judge, listed_bytes, listing
 from harness import wait_for
-from lake import ON, SHARED, rows
+from lake import ON, SHARED, ids, refused, rows
 
 SEEDS = range(20 if runner.LONG else 2)
 DATA = ("live", "history", "branches-and-tags")
@@ -179,3 +180,68 @@ def test_storage_classes_on_s3():
         wanted = (hot * 0.023 + 200000 * 0.0125 + 300000 * 0.004) / (1 << 30)
         assert abs(total["storage-a-month"] / wanted - 1) < 0.001, total
         assert total["store-writes"] > 0, "the listing's own requests count"
+
+
+def test_files_that_tables_share():
+    with books() as lake:
+        owner = lake.create("owner", {})
+        owner.append(rows(1))
+        lent = door.put(f"{lake.folder('owner')}/data", rows(2), "lent.parquet")
+        outside = door.put(f"{lake.root}/ext/day=1", rows(3))
+        os.utime(lent, (1, 1))
+        lake.create("borrower", {}).add_files([f"file://{lent}"])
+        for name in ("first", "second"):
+            lake.create(name, {}).add_files([f"file://{outside}"])
+        lake.create("far", {}).add_files(
+            [f"file://{door.put(runner.scratch('tarn-far-'), rows(4))}"])
+        lake.measure()
+        assert lake.cost()["total"]["bytes"] == listed_bytes(lake.root)
+        assert "orphans" not in lake.holders("ns.owner") and not lake.cost("advise")["savings"]
+        assert lake.cost("ns.far")["total"]["basis"]["storage"] == "lower-bound"
+        lake.tarn("table", "orphans", "ns.owner")
+        for name in ("owner", "first"):
+            last = door.path(lake.table(name).metadata_location)
+            lake.tarn("table", "drop", f"ns.{name}", "--purge", "--yes")
+            wait_for(lambda last=last: not os.path.exists(last), f"{name} is purged")
+        assert [ids(lake.as_iceberg(name)) for name in ("borrower", "second")] == [[2], [3]]
+
+
+def test_a_drop_without_a_purge_saves_nothing():
+    with books() as lake:
+        lake.create("t", {"gc.enabled": "false"}).append(rows(1))
+        lake.measure()
+        assert "frees 0 B" in lake.tarn("table", "drop", "ns.t", "--purge", "--dry-run")
+        lake.tarn("table", "drop", "ns.t", "--yes")
+        for days in (0, 1):
+            lake.measure()
+            total = lake.cost()["total"]
+            assert (total["bytes"], total["deleted-bytes"]) == (listed_bytes(lake.root), 0), days
+            lake.pass_days(1)
+
+
+def test_lost_files_are_a_condition():
+    def damaged():
+        return {each["subject"] for each in lake.call("GET", "/management/v1/conditions")[
+            "conditions"] if each["fault"] == "table-damaged"}
+    with books() as lake:
+        lost = []
+        for name, ending in (("a", ".parquet"), ("b", "-m0.avro"), ("whole", "none")):
+            lake.create(name, {}).append(rows(1))
+            lost += [each for each in listing(lake.folder(name)) if each.endswith(ending)]
+        lake.measure()
+        for each in lost:
+            os.rename(each, each + ".away")
+        lake.measure()
+        assert damaged() == {"lake/ns.a", "lake/ns.b"}
+        os.rename(lost[0] + ".away", lost[0])
+        lake.tarn("table", "drop", "ns.b", "--yes")
+        lake.measure()
+        assert not damaged()
+
+        os.rename(lake.root, lake.root + ".away")
+        with refused("is gone"):
+            lake.measure("ns.a")
+        shutil.copytree(lake.root + ".away", lake.root)
+        lake.set("a", {"k": "v"})
+        assert os.path.exists(door.path(lake.table("a").metadata_location)), "it follows the name"
+        assert lake.cost()["total"]["deleted-bytes"] == 0

@@ -66,6 +66,9 @@ def marked(path: str, answer: Any) -> tuple[Any, int | None]:
         for partition in answer["partitions"]:
             if partition.get("behind-ms"):
                 partition["behind-ms"] = ANY
+    if text == "/management/v1/cost":  # the sums grow with the days, the bytes do not
+        live = {"live": answer["total"]["holders"]["live"]}
+        answer = {"total": {"holders": live, "tables-not-measured": 0}}
     if text.endswith("/workers"):
         answer = {"workers": ANY}
     if "/webhooks" in text:
@@ -81,7 +84,8 @@ def record(m: Maker, again: list[Expectation]) -> list[Expectation]:
     """Every answer, as expectations; last those of the requests that were repeated."""
     address = m.node.address
     found: list[Expectation] = []
-    for path in [*paths(address), *DELTA_PATHS]:
+    for path in [*paths(address), *DELTA_PATHS, "/management/v1/cost/prices",
+                 "/management/v1/cost?table=shop.orders"]:
         answer = exchange(address, "GET", path)
         expected: Expectation = {"ask": ["GET", path], "status": answer.status}
         body, until = marked(path, answer.json)

@@ -67,27 +67,34 @@ void cost_tell_table(struct cli *cli, const char *table, bool purges, struct jso
     const struct json *total = json_get(reply.json, "total");
     if (reply.status_code != 200 || total == NULL)
         return;
+    const struct json *sums = purges ? reply.json : total;
+    const char *bytes = purges ? "purge-frees-bytes" : "bytes";
+    const char *money = purges ? "purge-saves-a-month" : "storage-a-month";
     struct str basis = reply_text(json_get(total, "basis"), "storage");
-    if (w != NULL) {
-        const struct json *const values[] = {
-            json_get(total, "bytes"), json_get(total, "storage-a-month"),
-            json_get(reply.json, "currency"), json_get(json_get(total, "basis"), "storage")};
-        static const char *const keys[] = {"bytes", "storage-a-month", "currency", "basis"};
-        for (size_t i = 0; i < COUNTOF(keys); i++) {
-            if (values[i] == NULL)
-                continue;
-            jw_key(w, keys[i]);
-            jw_value(w, values[i]);
-        }
-        return;
+    const struct {
+        const char *key;
+        const struct json *value;
+    } members[] = {{"bytes", json_get(sums, bytes)},
+                   {"storage-a-month", json_get(sums, money)},
+                   {"currency", json_get(reply.json, "currency")},
+                   {"basis", json_get(json_get(total, "basis"), "storage")}};
+    for (size_t i = 0; i < COUNTOF(members) && w != NULL && members[i].value != NULL; i++) {
+        jw_key(w, members[i].key);
+        jw_value(w, members[i].value);
     }
-    print_safe(cli->out, arena_printf(cli->arena, "%s %s%s, which cost %s %.*s a month",
-                                      purges ? "that frees" : "without --purge its files stay:",
-                                      str_is(basis, "measured")   ? ""
-                                      : str_is(basis, "estimate") ? "about "
-                                                                  : "at least ",
-                                      cost_bytes(cli, total, "bytes").data,
-                                      cost_money(cli, total, "storage-a-month").data,
-                                      STR_ARG(reply_text(reply.json, "currency"))));
-    fputc('\n', cli->out);
+    if (w != NULL)
+        return;
+    print_safe(cli->out,
+               arena_printf(cli->arena, "%s %s%s, which cost %s %.*s a month\n",
+                            purges ? "that frees" : "without --purge its files stay:",
+                            str_is(basis, "measured")   ? ""
+                            : str_is(basis, "estimate") ? "about "
+                                                        : "at least ",
+                            cost_bytes(cli, sums, bytes).data, cost_money(cli, sums, money).data,
+                            STR_ARG(reply_text(reply.json, "currency"))));
+    if (reply_number(sums, bytes) < reply_number(total, "bytes"))
+        fputs(
+            "other files stay: a purge leaves orphans, the files of a table with gc.enabled=false, "
+            "and those that other writers own\n",
+            cli->out);
 }

@@ -65,6 +65,12 @@ int cli_table_expire(struct cli *cli)
 
 static status write_orphans(struct cli *cli, struct json_writer *w, struct diag *diag)
 {
+    uint64_t share = 0;
+    TRY(args_u64(cli->args, "max-share", diag, &share));
+    if (args_has(cli->args, "max-share")) {
+        jw_key(w, "max-share");
+        jw_u64(w, u64_min(share, 100));
+    }
     return write_duration(cli, w, "older-than", "older-than-ms", true, diag);
 }
 
@@ -101,11 +107,14 @@ int cli_table_orphans(struct cli *cli)
     }
     (void)fprintf(cli->out,
                   "%s %" PRIu64 " of %" PRIu64 " files, %" PRIu64 " bytes; %" PRIu64
-                  " are too young to be judged\n",
+                  " are too young to be judged, or lie outside data/ and metadata/\n",
                   cli->dry_run ? "would remove" : "removed", reply_number(made, "orphan-files"),
                   reply_number(made, "listed-files"), reply_number(made, "orphan-bytes"),
                   reply_number(made, "young-files"));
     cost_print_freed(cli, made, "orphan-bytes");
+    if (reply_number(made, "needs-max-share") > 0)
+        (void)fprintf(cli->out, "so many files go only with --max-share %" PRIu64 "\n",
+                      reply_number(made, "needs-max-share"));
     return CLI_OK;
 }
 

@@ -78,6 +78,9 @@ int cli_table_preview(struct cli *cli)
     status result = read_rows(cli, &diag, &sample);
     if (!is_ok(result))
         return print_status(cli, result, &diag, NULL);
+    if (cli->format == CLI_TABLE && json_size(json_get(sample, "left-out")) > 0)
+        print_safe(cli->err, arena_printf(cli->arena, "these columns cannot be shown: %.*s\n",
+                                          STR_ARG(reply_list(cli->arena, sample, "left-out"))));
     if (cli->format == CLI_TABLE)
         return print_rows(cli, json_get(sample, "rows"));
     print_json_value(cli, sample);

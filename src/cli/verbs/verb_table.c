@@ -490,7 +490,7 @@ int cli_table_drop_ref(struct cli *cli)
     buf_str(&body, STR("}]}"));
     if (exit_code == CLI_OK && print_confirm(cli, "drop the branch or tag", ref, &exit_code))
         exit_code = verb_send(&client, "POST", path, buf_view(&body), &name, "tables",
-                              "dropped a branch or tag of");
+                              arena_printf(cli->arena, "dropped %s of", ref).data);
     client_close(&client);
     return exit_code;
 }

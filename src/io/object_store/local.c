@@ -57,6 +57,9 @@ static status failed(struct diag *diag, int error, const char *what, struct str 
     case ENOSPC:
     case EDQUOT:
         return FAIL(diag, NOSPACE, "could not %s %.*s: the disk is full", what, STR_ARG(location));
+    case ENODEV:
+        return FAIL(diag, IO, "could not %s %.*s: the folder of the warehouse is gone", what,
+                    STR_ARG(location));
     case ENOSYS: /* openat2 */
         return FAIL(diag, IO, "cannot %s %.*s: a warehouse in a folder needs Linux 5.6 or newer",
                     what, STR_ARG(location));
@@ -110,11 +113,30 @@ static int open_beneath(const struct local_store *store, const char *path, int f
     }
 }
 
+/* Clients use the root's name. If that now leads to another folder, so does the store. False, with
+ * errno: it leads nowhere, and files in the old folder would be found by nobody. */
+static bool follow_root(const struct local_store *store)
+{
+    const char *path = store->root_uri + strlen("file://");
+    struct stat named, held;
+    if (stat(path, &named) != 0 || fstat(store->root_fd, &held) != 0) {
+        errno = errno == ENOENT || errno == ENOTDIR ? ENODEV : errno;
+        return false;
+    }
+    if (named.st_dev == held.st_dev && named.st_ino == held.st_ino)
+        return true;
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    bool has_followed = fd >= 0 && dup3(fd, store->root_fd, O_CLOEXEC) >= 0;
+    if (fd >= 0)
+        close(fd);
+    return has_followed;
+}
+
 /* Opens the folder of `path`, creating the missing ones; *out_name is the last component. */
 static int open_parent(const struct local_store *store, char *path, const char **out_name)
 {
     char *slash = path;
-    int at = open_beneath(store, ".", O_PATH | O_DIRECTORY);
+    int at = follow_root(store) ? open_beneath(store, ".", O_PATH | O_DIRECTORY) : -1;
     while (at >= 0 && (slash = strchr(path, '/')) != NULL) {
         *slash = '\0';
         if (mkdirat(at, path, 0755) != 0 && errno != EEXIST) {
@@ -639,7 +661,7 @@ static status local_list(struct object_store *self, struct str folder, struct st
         TRY(relative(store, folder, diag, path));
     if (from.size > 0)
         TRY(relative(store, from, diag, after));
-    int fd = open_beneath(store, path, O_RDONLY | O_DIRECTORY);
+    int fd = follow_root(store) ? open_beneath(store, path, O_RDONLY | O_DIRECTORY) : -1;
     if (fd < 0 && (errno == ENOENT || errno == ENOTDIR)) {
         *out = (struct object_page){.next = {"", 0}};
         return OK;

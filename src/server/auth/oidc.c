@@ -384,8 +384,9 @@ struct str oidc_names(const struct oidc *oidc)
 }
 
 const struct oidc_issuer *oidc__with_login(const struct oidc *oidc, struct str name,
-                                           struct env **out_env)
+                                           struct env **out_env, struct log **out_log)
 {
+    *out_log = oidc->log;
     *out_env = oidc->env;
     for (size_t i = 0; i < oidc->setting.count; i++)
         if (oidc->setting.issuers[i].client_id != NULL &&

@@ -3,13 +3,14 @@
  * oidc_code.c - the two steps of a browser's login at a provider.
  */
 #include "base/base64.h"
+#include "base/condition.h"
 #include "base/percent.h"
 #include "io/net/digest.h"
 #include "io/net/http/transport.h"
 #include "server/auth/oidc.h"
 #include "server/auth/oidc_internal.h"
 
-enum { TEXT_BYTES_MAX = 64 << 10, ANSWER_BYTES_MAX = 1 << 20 };
+enum { TEXT_BYTES_MAX = 64 << 10, ANSWER_BYTES_MAX = 1 << 20, DOWN_FOR_S = 900 };
 
 struct step {
     const struct oidc_code_flow *flow;
@@ -30,17 +31,24 @@ static status step_open(struct step *step, struct oidc *oidc, const char *endpoi
                         struct arena *arena, struct diag *diag)
 {
     struct env *env = NULL;
-    step->issuer = oidc__with_login(oidc, step->flow->issuer, &env);
+    struct log *log = NULL;
+    step->issuer = oidc__with_login(oidc, step->flow->issuer, &env, &log);
     if (step->issuer == NULL)
         return FAIL(diag, NOT_FOUND, "this node has no such identity provider with a client-id");
     buf_init(&step->form, arena, TEXT_BYTES_MAX);
     add(&step->form, "client_id", str_from(step->issuer->client_id));
     add(&step->form, "redirect_uri", step->flow->redirect);
     TRY(oidc__transport_open(step->issuer, diag, &step->transport));
-    return is_ok(oidc__endpoint(step->issuer, env, step->transport, endpoint, arena, diag,
-                                &step->url))
-               ? OK
-               : (status){STATUS_UNAVAILABLE};
+    const struct condition_note note = {
+        .kind = CONDITION_PROVIDER, .subject = step->flow->issuer, .lapse_s = DOWN_FOR_S};
+    status found =
+        oidc__endpoint(step->issuer, env, step->transport, endpoint, arena, diag, &step->url);
+    if (is_ok(found))
+        condition_clear(log, note.kind, note.subject);
+    else
+        condition_raise(log, note, "a login to the console has failed: %s",
+                        diag_message(diag, found.code));
+    return is_ok(found) ? OK : (status){STATUS_UNAVAILABLE};
 }
 
 status oidc_code_begin(struct oidc *oidc, const struct oidc_code_flow *flow, struct arena *arena,

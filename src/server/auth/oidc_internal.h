@@ -53,7 +53,8 @@ status oidc__fetch(const struct oidc_issuer *issuer, struct env *env, struct tra
 status oidc__endpoint(const struct oidc_issuer *issuer, struct env *env,
                       struct transport *transport, const char *member, struct arena *arena,
                       struct diag *diag, const char **out);
+struct log;
 struct oidc;
 /* The issuer of that name if it has a client-id, else NULL. */
 const struct oidc_issuer *oidc__with_login(const struct oidc *oidc, struct str name,
-                                           struct env **out_env);
+                                           struct env **out_env, struct log **out_log);

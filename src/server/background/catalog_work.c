@@ -239,11 +239,13 @@ static status orphans_change(struct catalog_work *work, struct catalog_context *
         return make_task_per_table(work, jobs, out);
     json_writer_init(&w, out);
     jw_object(&w);
-    const struct number numbers[] = {{"listed-files", report->listed},
-                                     {"young-files", report->young},
-                                     {"orphan-files", report->orphans},
-                                     {"orphan-bytes", report->bytes},
-                                     {"removed-files", report->removed}};
+    const struct number numbers[] = {
+        {"listed-files", report->listed},
+        {"young-files", report->young},
+        {"orphan-files", report->orphans},
+        {"orphan-bytes", report->bytes},
+        {"removed-files", report->removed},
+        {"needs-max-share", orphan_share_needed(report, &work->rules)}};
     write_numbers(&w, numbers, COUNTOF(numbers));
     if (work->dry_run)
         TRY(write_saving(work, context, HOLDER_ORPHANS, report->bytes, &w));

@@ -72,17 +72,23 @@ static void remember(struct scheduler *scheduler, const struct jobs_task *task, 
         scheduler->failed[at] = scheduler->failed[--scheduler->failed_count];
     if (!is_failure || at == SCHEDULER_FAILED_MAX)
         return;
-    scheduler->failed[at] = (struct scheduler_failed){task->id, work};
+    uint64_t since_ms = at < scheduler->failed_count ? scheduler->failed[at].since_ms : 0;
+    scheduler->failed[at] =
+        (struct scheduler_failed){task->id, work, since_ms != 0 ? since_ms : task->ended_ms};
     scheduler->failed_count = u64_max(scheduler->failed_count, at + 1);
 }
 
 /* A task that a person has started once is that person's concern. */
-static void raise_for(struct scheduler *scheduler, const struct jobs_task *task,
-                      struct arena *arena)
+static void raise_for(struct scheduler *scheduler, const struct jobs_task *task, uint64_t since_ms,
+                      struct jobs_context *jobs)
 {
+    struct arena *arena = jobs->arena;
+    struct jobs_definition job;
     uint64_t now_ms = node_log_time_ms(scheduler->node);
     bool is_parked = task->state == JOBS_PARKED;
     struct condition_note note = {.kind = CONDITION_JOB_FAILS, .subject = task->definition};
+    if (note.subject.size > 0 && !is_ok(jobs_get_definition(jobs, task->definition, &job)))
+        return;
     if (note.subject.size == 0 && jobs_name_is_reserved(task->work.unique))
         note =
             (struct condition_note){.kind = CONDITION_CARE_FAILS, .subject = table_of(task, arena)};
@@ -91,7 +97,7 @@ static void raise_for(struct scheduler *scheduler, const struct jobs_task *task,
     if (note.subject.size == 0)
         note = (struct condition_note){.kind = CONDITION_PARKED,
                                        .subject = arena_printf(arena, "%" PRIu64, task->id)};
-    note.lasted_ms = is_parked ? now_ms - u64_min(now_ms, task->ended_ms) : 0;
+    note.lasted_ms = since_ms != 0 ? now_ms - u64_min(now_ms, since_ms) : 0;
     condition_raise(scheduler->log, note,
                     "task %" PRIu64 " of the kind %.*s %s attempt %" PRIu64 "\n%.*s", task->id,
                     STR_ARG(task->work.kind), is_parked ? "is parked after" : "is at",
@@ -126,7 +132,7 @@ static status look_at_tasks(struct scheduler *scheduler, struct jobs_context *jo
         if (!is_ok(jobs_get_task(one, scheduler->failed[i].task, &task)) || !has_failed(&task))
             scheduler->failed[i] = scheduler->failed[--scheduler->failed_count];
         else if (is_caught_up)
-            raise_for(scheduler, &task, one->arena);
+            raise_for(scheduler, &task, scheduler->failed[i].since_ms, one);
     }
     return OK;
 }

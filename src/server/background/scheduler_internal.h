@@ -26,6 +26,7 @@ enum { SCHEDULER_SEEN_MAX = 1024 };
 struct scheduler_failed {
     uint64_t task;
     uint64_t work;
+    uint64_t since_ms; /* of the first failure in a row; 0: not known */
 };
 enum { SCHEDULER_FAILED_MAX = 1024 };
 

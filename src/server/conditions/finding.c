@@ -62,9 +62,12 @@ static bool is_same(const struct finding *a, const struct finding *b)
            (condition_facts(a->kind)->scope == SCOPE_SINGLE || str_eq(a->subject, b->subject));
 }
 
+enum { NOTICED_LATER_MS = 15000 }; /* a cause may take longer to show than its symptom */
+
 static bool explains(const struct finding *cause, const struct finding *symptom)
 {
     return cause->until_ms == 0 && symptom->until_ms == 0 &&
+           cause->since_ms <= symptom->since_ms + NOTICED_LATER_MS &&
            (condition_facts(symptom->kind)->causes >> cause->kind & 1) != 0 &&
            (!is_of_a_node(symptom->kind) || !is_of_a_node(cause->kind) ||
             str_eq(cause->node, symptom->node));

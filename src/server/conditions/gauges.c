@@ -141,8 +141,8 @@ static void disk_speed(const struct look *look)
     double waited_ms = 1000 * growth(look);
     double writes = growth_of(look, 1, plain(look, "tarn_wal_fsync_duration_seconds_count"));
     if (waited_ms >= SLOW_TOTAL_MS && waited_ms >= SLOW_WRITE_MS * writes)
-        RAISE(SLOW_DISK, "%.0f durable writes in %.0f s took %.0f ms each", fmax(writes, 1),
-              window_s(look), waited_ms / fmax(writes, 1));
+        RAISE(SLOW_DISK, "%.0f durable writes in %.0f s took %.0f ms each",
+              (writes > 1 ? writes : 1), window_s(look), waited_ms / (writes > 1 ? writes : 1));
 }
 
 /* A log also stands while it waits for space. */

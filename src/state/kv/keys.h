@@ -47,6 +47,7 @@
  *   C <wh:u32> U <pipeline:u64> <number:u64>   what undoes one of its last commits
  *   C <wh:u32> M <resource:u64>           its meter (state/usage/); warehouse 0 is the cluster
  *   C <wh:u32> G <resource:u64> <day:u32>   its sums of one day
+ *   C <wh:u32> B <one:u64> <other:u64>    tables and folders that share files (sharers.h)
  *   C <wh:u32> i <uuid:16>                idempotency record
  *   C <wh:u32> e <expiry_ms:u64> <uuid:16>  idempotency records by expiry
  *   C <wh:u32> a <id:u64> <subject>       grants on a namespace, table or view (id 0: on the
@@ -168,6 +169,7 @@ enum key_kind {
     KEY_DELTA_FOLLOWED = 'F',
     KEY_METER = 'M',
     KEY_METER_DAY = 'G',
+    KEY_SHARERS = 'B',
     KEY_EVENT = 'f',
     KEY_IDEMPOTENCY = 'i',
     KEY_IDEMPOTENCY_EXPIRY = 'e'

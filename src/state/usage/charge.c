@@ -66,7 +66,8 @@ static status charge(struct catalog_context *catalog, struct jobs_context *jobs,
     TRY(jobs_get_task(jobs, id, &task));
     TRY(jobs_add_usage(jobs, &task, usage));
     const struct usage_resource resource = resource_of(catalog, &task);
-    if (usage.writes > 0 && str_is(task.work.kind, "move-storage-class"))
+    if ((usage.writes > 0 && str_is(task.work.kind, "move-storage-class")) ||
+        str_is(task.work.kind, "verify-table"))
         TRY(usage_ask_for_listing(catalog, resource));
     return usage_add(catalog, resource, STR(""), &sums);
 }

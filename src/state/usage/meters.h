@@ -70,6 +70,9 @@ struct usage_numbers {
     } refs[USAGE_REFS_MAX];
     struct usage_share graves[USAGE_GRAVES_MAX]; /* of expired snapshots, by their object's id */
     uint64_t nodes;
+    uint64_t
+        missing; /* files of the current snapshot that the listing lacked, or that are damaged */
+    uint64_t has_beyond; /* some files lie outside the warehouse, and are not counted */
 };
 struct usage_day {
     struct usage_bytes bytes; /* as last measured on that day */

@@ -173,7 +173,7 @@ static bool is_one_of(const char *word, const char *words)
 /* A new noun fails here until it has its row in nouns.def, or is named as one without objects. */
 static void every_noun_lists_and_removes(void **state)
 {
-    static const char without_objects[] = "config cert auth audit debug inspect snapshot";
+    static const char without_objects[] = "config cert cost auth audit debug inspect snapshot";
     size_t count = 0;
     const struct cli_command *table = command_table(&count);
     (void)state;

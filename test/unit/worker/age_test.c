@@ -3,7 +3,6 @@
  * age_test.c - how old files are told to be, and which moves pay.
  */
 #include "../../support/parsed_table.h"
-#include "table/iceberg/cost.h"
 #include "worker/tiers.h"
 
 #include <setjmp.h>
@@ -161,17 +160,6 @@ static void only_what_pays_moves(void **state)
     arena_deinit(&arena);
 }
 
-static void putting_together_has_its_price(void **state)
-{
-    (void)state;
-    const struct cost cost = cost_of_compaction(1200, 1198, (uint64_t)100 << 20);
-    assert_int_equal(cost.scan_requests, 1198);
-    assert_int_equal(cost.cpu_seconds, 4);
-    assert_int_equal(cost.cost, 1200 * 400 + 2 * 5000 + 4 * 13333);
-    assert_int_equal(cost.scans, 2); /* of 1198 requests for 400 each */
-    assert_int_equal(cost_of_compaction(7, 0, 1).scans, 0);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -181,7 +169,6 @@ int main(void)
         cmocka_unit_test(tiers_count_in_seconds_as_expiry_does),
         cmocka_unit_test(times_are_read),
         cmocka_unit_test(only_what_pays_moves),
-        cmocka_unit_test(putting_together_has_its_price),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

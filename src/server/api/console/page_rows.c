@@ -30,6 +30,10 @@ static void write_rows(struct visit *visit, const struct json *sample)
     html_table_end(&table, "No row was found.");
     if (html_flag_at(sample, "more"))
         html(table.out, "<p class=\"note\">The table may have more rows.</p>");
+    if (json_size(json_get(sample, "left-out")) > 0)
+        html_facts(table.out, "facts", sample,
+                   (const struct html_field[]){
+                       {"Columns that cannot be shown", "left-out", AS_TEXT}, {NULL}});
     if (columns.left > 0)
         html(table.out,
              "<p class=\"note\">These are the first %d columns. The command shows all.</p>",

@@ -229,6 +229,20 @@ static status advise_tier(const struct adviser *adviser)
 /* --- all --- */
 
 /* Others read a Delta log or a Hive table without asking, and own the files of a followed table. */
+status cost_purgeable(const struct cost_item *item, struct usage_bytes *bytes)
+{
+    const struct catalog_drop_job job = {.warehouse = item->resource.warehouse,
+                                         .object_id = item->resource.id};
+    bool may = false;
+    if (item->type == COST_TABLE && !item->table.is_followed)
+        TRY(catalog_files_may_delete(item->context->view, item->context->arena, &job,
+                                     item->context->diag, &may));
+    for (int holder = 0; holder < HOLDERS; holder++)
+        if (!may || holder == HOLDER_ORPHANS)
+            memset(bytes->of[holder], 0, sizeof(bytes->of[holder]));
+    return OK;
+}
+
 status cost_advise(const struct cost_query *query, const struct cost_item *item,
                    struct cost_savings *savings)
 {
@@ -236,15 +250,18 @@ status cost_advise(const struct cost_query *query, const struct cost_item *item,
     const struct adviser adviser = {
         query,  item, numbers, item->context->arena, (uint64_t)catalog_now_ms(&query->context),
         savings};
-    if (item->type != COST_TABLE || numbers->measured_ms == 0 || item->table.is_followed)
+    if (item->type != COST_TABLE || numbers->measured_ms == 0 || item->table.is_followed ||
+        numbers->listed_ms == 0 || numbers->missing > 0)
         return OK;
     uint64_t written_ms = u64_max(item->table.updated_ms, numbers->first_ms);
     bool is_quiet = is_long_ago(&adviser, written_ms) && !item->table.has_delta_log;
     if (is_quiet && is_long_ago(&adviser, numbers->used_ms)) {
+        struct usage_bytes freed = numbers->bytes;
+        TRY(cost_purgeable(item, &freed));
         const struct saving unused = {
             .kind = "unused-table",
-            .bytes = usage_total(&numbers->bytes),
-            .monthly = worth_of_bytes(item->store, &numbers->bytes),
+            .bytes = usage_total(&freed),
+            .monthly = worth_of_bytes(item->store, &freed),
             .why = arena_printf(adviser.arena,
                                 "no load, scan or commit was counted for %" PRIu64
                                 " days; programs that read its files by their path are not seen",

@@ -20,8 +20,10 @@ enum cost_basis cost_basis_of(const struct cost_item *item)
         return BASIS_MEASURED; /* they have no bytes in the lake */
     if (item->type == COST_DROPPED && item->table.standing == CATALOG_GONE)
         return usage_total(&numbers->bytes) == 0 ? BASIS_MEASURED : BASIS_ESTIMATE;
-    if (numbers->measured_ms == 0)
+    if (numbers->measured_ms == 0 || numbers->has_beyond != 0)
         return BASIS_LOWER_BOUND;
+    if (numbers->is_unsure != 0 || numbers->outside > 0) /* sizes from manifests, unchecked */
+        return BASIS_ESTIMATE;
     bool is_as_listed =
         numbers->listed_ms != 0 && numbers->listed_version == item->table.version &&
         numbers->measured_ms - u64_min(numbers->measured_ms, numbers->listed_ms) < USAGE_DAY_MS;

@@ -94,6 +94,8 @@ struct cost_savings {
     size_t count;     /* of all */
     double monthly;
 };
+/* Leaves of a table's bytes those that a purge would delete. */
+status cost_purgeable(const struct cost_item *item, struct usage_bytes *bytes);
 status cost_advise(const struct cost_query *query, const struct cost_item *item,
                    struct cost_savings *savings);
 void cost_write_savings(struct json_writer *w, struct cost_savings *savings);

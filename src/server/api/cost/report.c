@@ -38,6 +38,8 @@ struct report {
         double money, storage;
     } days[USAGE_DAYS_KEPT];
     struct cost_savings savings;
+    uint64_t purged_bytes; /* of a report on one table */
+    double purged_monthly;
 
     const struct cost_item *item; /* the present one */
     struct sums sums;
@@ -233,6 +235,12 @@ static status visit(void *user, const struct cost_item *item)
     TRY(sum_item(report, item));
     add_sums(&report->total, &report->sums);
     TRY(cost_advise(query, item, &report->savings));
+    if (query->scope.name.size > 0) {
+        struct usage_bytes freed = report->sums.use.bytes;
+        TRY(cost_purgeable(item, &freed));
+        report->purged_bytes = usage_total(&freed);
+        report->purged_monthly = worth_of_bytes(item->store, &freed);
+    }
     struct str warehouse = item->warehouse == NULL ? STR("") : item->warehouse->name;
     struct group group = {.warehouse = STR(""), .sums = report->sums};
     switch (query->by) {
@@ -372,6 +380,10 @@ status manage__cost(struct manage_call *call)
     jw_object(&w);
     write_sums(&w, &report->total);
     jw_end(&w);
+    if (query->scope.name.size > 0) {
+        cost_write_count(&w, "purge-frees-bytes", report->purged_bytes);
+        prices_write_money(&w, "purge-saves-a-month", report->purged_monthly);
+    }
     write_groups(&w, report);
     write_days(&w, report);
     cost_write_savings(&w, &report->savings);

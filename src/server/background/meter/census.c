@@ -41,7 +41,7 @@ struct census {
     struct ledger ledger;
     struct str folder;
     uint64_t now_ms;
-    uint64_t files, old_orphans, young_orphans;
+    uint64_t files, missing, old_orphans, young_orphans;
 };
 
 /* What no snapshot names. A table that others write has its history in their format. */
@@ -75,11 +75,12 @@ static status count_page(void *user, const struct object_page *page, struct aren
          entry++) {
         enum place place = PLACE_OWN;
         bool is_in_slice = false;
-        const struct ledger_file *file = ledger_find(ledger, entry->location, &is_in_slice);
+        struct ledger_file *file = ledger_find(ledger, entry->location, &is_in_slice);
         if (!is_in_slice)
             continue;
         census->files++;
         if (file != NULL) {
+            file->is_listed = true;
             tally_add(&ledger->tallies[AFTER], file, AFTER, (enum usage_class)entry->tier,
                       entry->bytes);
             continue;
@@ -96,16 +97,19 @@ static status settle(struct ledger *ledger)
     struct census *census = ledger->user;
     struct family *family = ledger->family;
     if (ledger->slice == 0)
-        census->files = census->old_orphans = census->young_orphans = 0;
+        census->files = census->missing = census->old_orphans = census->young_orphans = 0;
     for (size_t i = 0; i < BUF_COUNT(family->folders, struct str); i++) {
         census->folder = BUF_ITEMS(family->folders, struct str)[i];
         TRY(each_page(family->host, family->store, census->folder, count_page, census,
                       family->diag));
     }
-    for (size_t i = 0; i < ledger->file_capacity; i++)
-        if (ledger->files[i].hash != 0 && ledger->files[i].is_outside)
-            tally_add(&ledger->tallies[AFTER], &ledger->files[i], AFTER, STORED_HOT,
-                      ledger->files[i].bytes);
+    for (const struct ledger_file *file = ledger->files;
+         file != NULL && file < ledger->files + ledger->file_capacity; file++) {
+        if (file->hash != 0 && file->is_outside)
+            tally_add(&ledger->tallies[AFTER], file, AFTER, STORED_HOT, file->bytes);
+        else if (file->hash != 0 && !file->is_listed && file->holds[AFTER].rank == RANK_LIVE)
+            census->missing++;
+    }
     return OK;
 }
 
@@ -146,16 +150,18 @@ status census_of_table(struct family *family, uint64_t now_ms, struct usage_numb
     TRY(ledger_run(&census->ledger));
     const struct tally *tally = &census->ledger.tallies[AFTER];
     bool is_sure = !census->ledger.is_unsure;
-    *out = (struct usage_numbers){.bytes = tally->bytes,
-                                  .listed_ms = now_ms,
-                                  .listed_version = family->table.version,
-                                  .listed_files = census->files,
-                                  .is_unsure = !is_sure,
-                                  .expirable = is_sure ? tally->expirable : 0,
-                                  .old_orphans =
-                                      is_sure && family->may_delete ? census->old_orphans : 0,
-                                  .young_orphans = census->young_orphans,
-                                  .outside = tally->outside};
+    *out = (struct usage_numbers){
+        .bytes = tally->bytes,
+        .listed_ms = now_ms,
+        .listed_version = family->table.version,
+        .listed_files = census->files,
+        .is_unsure = !is_sure,
+        .expirable = is_sure ? tally->expirable : 0,
+        .old_orphans = is_sure && family->may_delete ? census->old_orphans : 0,
+        .young_orphans = census->young_orphans,
+        .outside = tally->outside,
+        .missing = u64_max(census->missing, census->ledger.lacks_list ? 1 : 0),
+        .has_beyond = census->ledger.has_beyond};
     keep_shares(family, tally, out);
     return OK;
 }

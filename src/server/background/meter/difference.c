@@ -154,7 +154,8 @@ static void apply(struct follow *follow, const struct ledger *ledger)
     struct usage_numbers *numbers = follow->numbers;
     const struct tally *before = &ledger->tallies[BEFORE];
     const struct tally *after = &ledger->tallies[AFTER];
-    follow->is_unsure |= ledger->is_unsure;
+    follow->is_unsure |=
+        ledger->is_unsure || (ledger->has_beyond && follow->numbers->has_beyond == 0);
     for (int holder = 0; holder < HOLDERS; holder++)
         change_holder(&numbers->bytes, (enum usage_holder)holder,
                       before->bytes.of[holder][STORED_HOT], after->bytes.of[holder][STORED_HOT]);

@@ -4,9 +4,11 @@
  */
 #include "server/background/meter/family.h"
 
+#include "state/catalog/removal/sharers.h"
+
 #include <stdlib.h>
 
-enum { ASK_BYTES_MAX = 16 << 20, EXPIRABLE_MAX = 1 << 20 };
+enum { ASK_BYTES_MAX = 16 << 20, EXPIRABLE_MAX = 1 << 20, LINKS_MAX = 1024 };
 
 status meter_go_on(struct meter_host *host, struct diag *diag)
 {
@@ -90,7 +92,7 @@ static status add_relatives(struct family *family, struct catalog_context *conte
     qsort(others, count, sizeof(*others), compare_jobs);
     for (size_t i = 0; i < count; i++) {
         struct catalog_holding other;
-        struct hold hold = {RANK_NEIGHBOUR, 0};
+        struct hold hold = {RANK_NEIGHBOUR, others[i].object_id < self.object_id ? 1 : 0};
         TRY(catalog_holding_get(context, self.warehouse, others[i].object_id, &other));
         if (other.is_hive || other.standing == CATALOG_GONE)
             continue;
@@ -149,12 +151,13 @@ static void mark_heads(struct family *family)
 status family_read(struct family *family, struct catalog_context *context, uint64_t id,
                    const struct catalog_ident *name)
 {
-    struct buf *const lists[] = {&family->members, &family->refs, &family->graves, &family->loose,
-                                 &family->folders};
+    struct buf *const lists[] = {&family->members, &family->refs,   &family->graves, &family->loose,
+                                 &family->folders, &family->shared, &family->links};
     for (size_t i = 0; i < COUNTOF(lists); i++)
         buf_init(lists[i], family->arena, SIZE_MAX);
     TRY(catalog_holding_get(context, family->warehouse->id, id, &family->table));
-    TRY(catalog_own_folders(context, family->warehouse, id, &family->folders, &family->is_alone));
+    TRY(catalog_own_folders(context, family->warehouse, id, &family->folders, &family->shared,
+                            &family->is_alone));
     if (family->table.is_hive || family->table.standing == CATALOG_GONE)
         return OK;
     TRY(add_object(family, context, &family->table, (struct hold){RANK_HISTORY, 0}));
@@ -176,10 +179,10 @@ static status ask_state(struct catalog_context *context, void *user)
                                &family->asked_table);
 }
 
-static bool is_in_own_folder(const struct family *family, struct str file)
+static bool is_in(const struct buf *folders, struct str file)
 {
-    for (size_t i = 0; i < BUF_COUNT(family->folders, struct str); i++) {
-        struct str folder = BUF_ITEMS(family->folders, struct str)[i];
+    for (size_t i = 0; i < BUF_COUNT(*folders, struct str); i++) {
+        struct str folder = BUF_ITEMS(*folders, struct str)[i];
         if (file.size > folder.size && file.data[folder.size] == '/' && str_starts(file, folder))
             return true;
     }
@@ -191,7 +194,7 @@ status family_place(struct family *family, struct str file, enum place *out)
     struct str folder =
         str_slice(file, 0, (size_t)u64_max((uint64_t)(str_rfind(file, '/') + 1), 1) - 1);
     *out = PLACE_OWN;
-    if (family->is_alone && is_in_own_folder(family, file))
+    if (family->is_alone && is_in(&family->folders, file))
         return OK;
     if (family->asked_folder.size == 0 || !str_eq(folder, family->asked_folder)) {
         struct arena arena;
@@ -208,4 +211,20 @@ status family_place(struct family *family, struct str file, enum place *out)
            : family->asked_table == 0              ? PLACE_OUTSIDE
                                                    : PLACE_FOREIGN;
     return OK;
+}
+
+/* Thousands of tables may write to one shared folder, each files of its own. */
+void family_link(struct family *family, struct str file, enum place place)
+{
+    size_t count = BUF_COUNT(family->links, uint64_t);
+    if (place == PLACE_OWN || count == LINKS_MAX || is_in(&family->shared, file) ||
+        is_in(&family->folders, file))
+        return;
+    uint64_t other = place == PLACE_FOREIGN
+                         ? family->asked_table
+                         : sharers_folder(str_from_pos(file, family->warehouse->location.size));
+    while (count > 0 && BUF_ITEMS(family->links, uint64_t)[count - 1] != other)
+        count--;
+    if (count == 0)
+        buf_append(&family->links, &other, sizeof(other));
 }

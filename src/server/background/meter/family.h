@@ -35,7 +35,8 @@ enum rank {
 enum { OWNER_MANY = 255 };
 struct hold {
     uint8_t rank;
-    uint8_t owner; /* the place of a ref among the refs, or of a grave among the graves */
+    uint8_t owner; /* the place of a ref among the refs, or of a grave among the graves;
+                    * of a neighbour: 1 if it is older than the table */
 };
 
 struct member {
@@ -62,6 +63,8 @@ struct family {
     struct buf graves;  /* uint64_t: objects with its expired snapshots, oldest first */
     struct buf loose;   /* struct loose_file */
     struct buf folders; /* struct str */
+    struct buf shared;  /* struct str: folders of write.*.path outside these */
+    struct buf links;   /* uint64_t: where else it has files, as sharers.h names it */
     bool is_alone;      /* no other table lies in its folders */
     bool has_neighbours;
     bool may_delete;
@@ -85,3 +88,5 @@ enum place {
 };
 /* Of a canonical file in the warehouse. No snapshot of the state may be open. */
 status family_place(struct family *family, struct str file, enum place *out);
+/* Notes that the table itself has a file at that place, which family_place has just given. */
+void family_link(struct family *family, struct str file, enum place place);

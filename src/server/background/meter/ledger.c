@@ -39,7 +39,7 @@ void tally_add(struct tally *tally, const struct ledger_file *file, int moment,
         [RANK_HISTORY] = HOLDER_HISTORY, [RANK_EXPIRABLE] = HOLDER_HISTORY,
         [RANK_NEIGHBOUR] = HOLDER_LIVE,  [RANK_GRAVE] = HOLDER_DROPPED};
     const struct hold hold = file->holds[moment];
-    if (hold.rank == RANK_NONE)
+    if (hold.rank == RANK_NONE || file->is_others)
         return;
     bool is_metadata = file->is_metadata && hold.rank != RANK_GRAVE;
     tally->bytes.of[is_metadata ? HOLDER_METADATA : holders[hold.rank]][class_] += bytes;
@@ -59,12 +59,11 @@ static struct ledger_file *slot_of(struct ledger_file *files, size_t capacity, u
     return &files[at];
 }
 
-const struct ledger_file *ledger_find(const struct ledger *ledger, struct str file,
-                                      bool *out_in_slice)
+struct ledger_file *ledger_find(const struct ledger *ledger, struct str file, bool *out_in_slice)
 {
     struct hash128 hash = hash128(file, 0);
     *out_in_slice = hash.high % ledger->slice_count == ledger->slice;
-    const struct ledger_file *slot =
+    struct ledger_file *slot =
         ledger->files == NULL ? NULL : slot_of(ledger->files, ledger->file_capacity, hash.low | 1);
     return slot == NULL || slot->hash == 0 ? NULL : slot;
 }
@@ -130,11 +129,15 @@ static status add_file(struct ledger *ledger, struct str file, uint64_t bytes,
         return OK;
     TRY(make_room(ledger));
     struct ledger_file *slot = slot_of(ledger->files, ledger->file_capacity, hash.low | 1);
-    if (slot->hash != 0) {
+    if (slot->hash != 0) { /* the table's own manifests come first */
+        slot->is_others |=
+            slot->is_outside && holds[AFTER].rank == RANK_NEIGHBOUR && holds[AFTER].owner == 1;
         merge(slot->holds, holds);
         return OK;
     }
     TRY(family_place(ledger->family, file, &place));
+    if (holds[AFTER].rank < RANK_NEIGHBOUR)
+        family_link(ledger->family, file, place);
     if (place == PLACE_FOREIGN || (place == PLACE_OUTSIDE && holds[AFTER].rank == RANK_NEIGHBOUR))
         return OK;
     *slot = (struct ledger_file){
@@ -211,6 +214,7 @@ static status tolerate(struct reading *reading, status result, const struct hold
     if (class_ != CLASS_NOT_FOUND && class_ != CLASS_INVALID)
         return result;
     reading->ledger->is_unsure |= stronger(holds[BEFORE], holds[AFTER]).rank != RANK_GRAVE;
+    reading->ledger->lacks_list |= holds[AFTER].rank == RANK_LIVE;
     diag_reset(reading->family->diag);
     return OK;
 }
@@ -294,6 +298,8 @@ static status take_entries(struct reading *reading, struct manifest *manifest,
         /* A writer may claim any size. */
         uint64_t bytes =
             entry.size_bytes > 0 ? u64_min((uint64_t)entry.size_bytes, UINT64_C(1) << 43) : 0;
+        reading->ledger->has_beyond |= file.data == NULL && entry.status_of != MANIFEST_DELETED &&
+                                       known->holds[AFTER].rank < RANK_NEIGHBOUR;
         if (file.data != NULL)
             TRY(add_file(reading->ledger, file, bytes, known->holds, false));
     }

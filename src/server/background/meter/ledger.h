@@ -22,6 +22,8 @@ struct ledger_file {
     struct hold holds[2];
     bool is_metadata;
     bool is_outside;
+    bool is_others; /* it lies outside, and an older table counts it */
+    bool is_listed;
 };
 
 /* Bytes by their reason. */
@@ -46,6 +48,8 @@ struct ledger {
 
     struct tally tallies[2]; /* results */
     bool is_unsure;          /* a file that a table needs could not be read */
+    bool lacks_list;         /* the list or a manifest of the current snapshot is unreadable */
+    bool has_beyond;         /* the table has files outside the warehouse */
     uint64_t slice, slice_count;
 
     struct ledger_file *files;
@@ -56,5 +60,4 @@ struct ledger {
 status ledger_run(struct ledger *ledger);
 
 /* For `settle`. *out_in_slice false: the file is for another call. NULL: no source has it. */
-const struct ledger_file *ledger_find(const struct ledger *ledger, struct str file,
-                                      bool *out_in_slice);
+struct ledger_file *ledger_find(const struct ledger *ledger, struct str file, bool *out_in_slice);

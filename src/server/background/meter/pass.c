@@ -14,9 +14,13 @@
 #include "replica/node/proposal.h"
 #include "server/background/meter/census.h"
 #include "server/background/meter/difference.h"
+#include "state/access/access.h"
 #include "state/catalog/lookup.h"
+#include "state/catalog/removal/sharers.h"
 #include "state/kv/cluster_version.h"
 #include "worker/name.h"
+
+#include <inttypes.h>
 
 enum { AT_ONCE = 100, FAILURES_MAX = 3, WAIT_MS_A_FILE = 100, WEEK_DAYS = 7, MONTH_DAYS = 30 };
 enum { PAGE_FILES = 1000 };
@@ -26,8 +30,9 @@ struct result {
     struct usage_resource resource;
     struct usage_meter meter;
     uint64_t deleted;
-    uint64_t pages; /* of a listing; stores price them as writes */
-    bool only_tidies, exists;
+    uint64_t pages;   /* of a listing; stores price them as writes */
+    struct str links; /* of family_link */
+    bool only_tidies, exists, is_gone;
 };
 
 struct pass {
@@ -42,6 +47,7 @@ struct pass {
     struct object_store *store;
     struct buf results;
     unsigned failures; /* in a row */
+    bool has_new_links;
     uint64_t outside;
     struct usage_bytes left_behind; /* by tables that are gone */
 
@@ -75,9 +81,37 @@ static uint64_t less(uint64_t value, uint64_t by)
 
 /* --- results --- */
 
+/* With access control a table may not use the files of another, and so cannot keep them. */
+static status link_tables(struct catalog_context *catalog, const struct result *result,
+                          bool *out_any)
+{
+    uint32_t warehouse = result->resource.warehouse;
+    bool is_controlled = false, is_initialized = false, has_new = false;
+    struct buf others;
+    if (result->is_gone)
+        return sharers_forget(catalog, warehouse, result->resource.id);
+    if (result->links.size > 0)
+        TRY(access_switch_read(catalog->view, catalog->diag, &is_controlled, &is_initialized));
+    for (size_t at = 0; at < result->links.size && !is_controlled; at += sizeof(uint64_t)) {
+        uint64_t other;
+        bool is_new = false;
+        memcpy(&other, result->links.data + at, sizeof(other));
+        TRY(sharers_link(catalog, warehouse, result->resource.id, other, &is_new));
+        has_new |= is_new;
+    }
+    buf_init(&others, catalog->arena, SIZE_MAX);
+    if (has_new)
+        TRY(sharers_of(catalog, warehouse, result->resource.id, &others));
+    for (size_t i = 0; i < BUF_COUNT(others, uint64_t); i++)
+        TRY(usage_ask_for_listing(
+            catalog, (struct usage_resource){warehouse, BUF_ITEMS(others, uint64_t)[i]}));
+    *out_any |= others.size > 0;
+    return others.size > 0 ? usage_ask_for_listing(catalog, result->resource) : OK;
+}
+
 static status apply_results(struct command *command, struct command_context *context)
 {
-    const struct pass *pass = command->user;
+    struct pass *pass = command->user;
     struct catalog_context *catalog = &context->catalog;
     struct catalog_warehouse now;
     TRY(catalog_warehouse_get(catalog->view, catalog->arena, pass->warehouse.name, catalog->options,
@@ -92,6 +126,10 @@ static status apply_results(struct command *command, struct command_context *con
             TRY(usage_add(catalog, result->resource, STR(""),
                           &(struct usage_day){.writes = result->pages}));
     }
+    for (size_t i = 0; i < BUF_COUNT(pass->results, struct result) && now.id == pass->warehouse.id;
+         i++)
+        TRY(link_tables(catalog, &BUF_ITEMS(pass->results, struct result)[i],
+                        &pass->has_new_links));
     return OK;
 }
 
@@ -113,7 +151,9 @@ static status keep(struct pass *pass, struct result result)
     result.meter.numbers.measured_ms = now_ms(pass);
     result.meter.name = arena_copy(&pass->page, result.meter.name);
     result.meter.folder = arena_copy(&pass->page, result.meter.folder);
-    if (result.meter.name.data == NULL || result.meter.folder.data == NULL)
+    result.links = arena_copy(&pass->page, result.links.size > 0 ? result.links : STR(""));
+    if (result.meter.name.data == NULL || result.links.data == NULL ||
+        result.meter.folder.data == NULL)
         return FAIL(pass->diag, NOMEM, "no memory for the result of a meter");
     buf_append(&pass->results, &result, sizeof(result));
     return OK;
@@ -136,6 +176,8 @@ static bool is_listing_due(const struct pass *pass, const struct usage_numbers *
     bool may_differ = table->is_hive || table->version != numbers->listed_version ||
                       numbers->young_orphans > 0 ||
                       usage_of_holder(&numbers->bytes, HOLDER_HISTORY) > numbers->expirable;
+    if (numbers->missing > 0) /* until it is repaired */
+        return pass->wish->lists_all || days >= 1 || table->version != numbers->listed_version;
     return pass->wish->lists_all || days >= (may_differ ? WEEK_DAYS : MONTH_DAYS);
 }
 
@@ -159,6 +201,15 @@ static status look_at_table(struct catalog_context *context, void *user)
     TRY(catalog_holding_get(context, visit->pass->warehouse.id, visit->named->id, table));
     uint64_t dropped = usage_of_holder(&numbers->bytes, HOLDER_DROPPED);
     bool is_named = table->standing == CATALOG_NAMED;
+    if (table->standing == CATALOG_LEAVING && visit->result.meter.folder.size > 0) {
+        enum catalog_occupant occupant = CATALOG_A_PURGE;
+        uint64_t other = 0;
+        if (str_starts(visit->result.meter.folder, visit->pass->warehouse.location))
+            TRY(catalog_occupant_of(context, &visit->pass->warehouse, visit->result.meter.folder,
+                                    &occupant, &other));
+        if (occupant == CATALOG_NOBODY) /* only its rows go, and its files are nobody's already */
+            table->standing = CATALOG_GONE;
+    }
     if (!is_named && table->standing != CATALOG_DROPPED)
         return OK;
     visit->must_list = is_listing_due(visit->pass, numbers, table) ||
@@ -214,6 +265,9 @@ static status measure(struct visit *visit)
         visit->result.pages = now.listed_files / PAGE_FILES + 1;
         visit->result.deleted = deleted_between(&meter->numbers, &now);
     }
+    TRY(buf_finish(&family->links, "the links of a table", pass->diag));
+    visit->result.links = buf_view(&family->links);
+    visit->result.deleted = now.missing > 0 ? 0 : visit->result.deleted; /* a loss is no saving */
     *(follows ? &pass->sums->followed : &pass->sums->listed) += 1;
     now.version = family->table.version;
     now.current = (uint64_t)family->table.current;
@@ -241,7 +295,29 @@ static status settle_gone(struct visit *visit)
     visit->result.deleted = less(less(usage_total(&meter->numbers.bytes), meter->numbers.outside),
                                  usage_total(&rest.bytes));
     meter->numbers = (struct usage_numbers){.version = 0};
+    visit->result.is_gone = true;
     return OK;
+}
+
+static void tell_damage(const struct visit *visit, const struct usage_meter *before)
+{
+    struct pass *pass = visit->pass;
+    const struct usage_meter *now = &visit->result.meter;
+    struct condition_note note = {.kind = CONDITION_TABLE_DAMAGED};
+    bool is_damaged = now->numbers.missing > 0 && visit->family.table.standing == CATALOG_NAMED;
+    const struct str names[] = {before->name, now->name};
+    for (size_t i = 0; i < COUNTOF(names) && before->numbers.missing + now->numbers.missing > 0;
+         i++) {
+        note.subject = arena_printf(&pass->table, "%.*s/%.*s", STR_ARG(pass->warehouse.name),
+                                    STR_ARG(names[i]));
+        if (is_damaged && str_eq(names[i], now->name))
+            condition_raise(
+                pass->host->log, note,
+                "files of its current snapshot that are missing or unreadable: at least %" PRIu64,
+                now->numbers.missing);
+        else
+            condition_clear(pass->host->log, note.kind, note.subject);
+    }
 }
 
 static status update(struct visit *visit)
@@ -259,6 +335,7 @@ static status update(struct visit *visit)
         meter->numbers.bytes = usage_all_to(&meter->numbers.bytes, HOLDER_DROPPED);
     if (visit->name.size > 0)
         meter->name = visit->name;
+    tell_damage(visit, &before);
     bool has_changed = memcmp(&before.numbers, &meter->numbers, sizeof(meter->numbers)) != 0 ||
                        !str_eq(before.name, meter->name);
     return has_changed ? keep(pass, visit->result) : OK;
@@ -422,7 +499,9 @@ static status visit_rest(struct pass *pass)
             outside -= taken;
         }
         visit.result.pages = rest.files / PAGE_FILES + 1;
-        visit.result.deleted = less(usage_total(&numbers->bytes), usage_total(&rest.bytes));
+        /* Orphans also become fewer when a table takes them. */
+        visit.result.deleted = u64_min(less(usage_total(&numbers->bytes), usage_total(&rest.bytes)),
+                                       usage_of_holder(&numbers->bytes, HOLDER_DROPPED));
         *numbers = (struct usage_numbers){
             .bytes = rest.bytes, .listed_ms = now_ms(pass), .listed_files = rest.files};
     }
@@ -464,7 +543,13 @@ static status run(struct pass *pass)
                         &(struct catalog_named){.id = pass->next_id, .ident = pass->wish->scope}));
         return store_results(pass);
     }
+    const struct pass_result before = *pass->sums;
     TRY(visit_all(pass, read_names));
+    if (pass->has_new_links) { /* some tables were measured without the files of others */
+        *pass->sums = before;
+        pass->outside = 0;
+        TRY(visit_all(pass, read_names));
+    }
     pass->of_hive = true;
     TRY(visit_all(pass, read_names));
     TRY(visit_all(pass, read_dropped));

@@ -4,7 +4,7 @@
  *
  *   {"warehouse": "lake", "namespace": ["shop"], "table": "orders", "changes-only": false}
  *
- * Without a table the task is for the namespace, or for the warehouse.
+ * Without a table the task is for the namespace, the warehouse, or "all-warehouses".
  */
 #include "base/property.h"
 #include "server/background/meter/difference.h"
@@ -50,17 +50,36 @@ static status measure_prepare(struct catalog_work *work, struct catalog_context 
                                context->diag, &work->ident);
 }
 
+struct warehouses {
+    struct catalog_warehouse *all;
+    size_t count;
+};
+
+static status read_warehouses(struct catalog_context *context, void *user)
+{
+    struct warehouses *found = user;
+    return catalog_warehouse_list(context->view, context->arena, context->diag, &found->all,
+                                  &found->count);
+}
+
 static status measure_act(struct catalog_work *work, struct diag *diag)
 {
     struct task_host host = host_of(work);
-    const struct pass_wish wish = {.warehouse = work->warehouse,
-                                   .scope = work->ident,
-                                   .lists_all = !property_flag(work->input, "changes-only", false),
-                                   .is_asked = true,
-                                   .tidies = true};
+    struct pass_wish wish = {.warehouse = work->warehouse,
+                             .scope = work->ident,
+                             .lists_all = !property_flag(work->input, "changes-only", false),
+                             .is_asked = true,
+                             .tidies = true};
     struct pass_result sums = {.tables = 0};
     TRY(meter_store_own(host.base.node, work->loads, host.base.options, diag));
-    status result = pass_run(&host.base, &wish, diag, &sums);
+    struct warehouses found = {NULL, 0};
+    if (work->ident.level_count == 0 && property_flag(work->input, "all-warehouses", false))
+        TRY(meter_read(&host.base, work->arena, diag, read_warehouses, &found));
+    status result = found.count == 0 ? pass_run(&host.base, &wish, diag, &sums) : OK;
+    for (size_t i = 0; i < found.count && is_ok(result); i++) {
+        wish.warehouse = found.all[i].name;
+        result = pass_run(&host.base, &wish, diag, &sums);
+    }
     if (result.code == STATUS_CANCELLED)
         TRY(host.lane->handover->check(host.lane, diag));
     TRY(result);

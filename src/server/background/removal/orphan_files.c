@@ -197,11 +197,17 @@ static status check_spelling(const struct search *search)
     return OK;
 }
 
+uint64_t orphan_share_needed(const struct orphan_report *report, const struct orphan_rules *rules)
+{
+    if (report->orphans <= FEW || report->orphans * 100 <= report->listed * rules->share_max)
+        return 0;
+    return report->orphans * 100 / u64_max(report->listed, 1) + 1;
+}
+
 static status check_share(const struct search *search)
 {
     const struct orphan_report *report = &search->report;
-    if (search->rules->dry_run || report->orphans <= FEW ||
-        report->orphans * 100 <= report->listed * search->rules->share_max)
+    if (search->rules->dry_run || orphan_share_needed(report, search->rules) == 0)
         return OK;
     return FAIL(search->diag, ILLEGAL_ARGUMENT,
                 "Nothing was removed: %" PRIu64 " of %" PRIu64

@@ -33,3 +33,5 @@ struct orphan_job {
  * spells names differently from the tables, or too many files would be removed. */
 status orphan_files_remove(const struct orphan_job *job, const struct orphan_rules *rules,
                            struct arena *arena, struct diag *diag, struct orphan_report *out);
+/* The share_max with which these orphans would be removed; 0: that of the rules is enough. */
+uint64_t orphan_share_needed(const struct orphan_report *report, const struct orphan_rules *rules);

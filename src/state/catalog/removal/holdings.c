@@ -162,7 +162,7 @@ uint64_t catalog_heads_hash(const struct buf *heads)
 
 struct folders {
     const struct catalog_warehouse *warehouse;
-    struct buf *out;
+    struct buf *out, *shared;
     bool is_alone;
 };
 
@@ -176,12 +176,14 @@ static status take_folder(struct catalog_context *context, uint32_t warehouse,
                                    .lists = CLAIMS_TABLES | CLAIMS_HIVE,
                                    .self = owner.id,
                                    .max = 1};
-    if (owner.is_shared_folder)
-        return OK;
     struct str folder = arena_printf(context->arena, "%.*s%.*s",
                                      STR_ARG(folders->warehouse->location), STR_ARG(path));
     if (folder.data == NULL)
         return FAIL(context->diag, NOMEM, "no memory for the folders of a table");
+    if (owner.is_shared_folder) {
+        buf_append(folders->shared, &folder, sizeof(folder));
+        return buf_finish(folders->shared, "the folders of a table", context->diag);
+    }
     for (size_t i = 0; i < BUF_COUNT(*folders->out, struct str); i++) {
         struct str outer = BUF_ITEMS(*folders->out, struct str)[i];
         if (str_starts(folder, outer) && folder.data[outer.size] == '/')
@@ -196,9 +198,9 @@ static status take_folder(struct catalog_context *context, uint32_t warehouse,
 
 status catalog_own_folders(struct catalog_context *context,
                            const struct catalog_warehouse *warehouse, uint64_t id, struct buf *out,
-                           bool *out_is_alone)
+                           struct buf *shared, bool *out_is_alone)
 {
-    struct folders folders = {warehouse, out, true};
+    struct folders folders = {warehouse, out, shared, true};
     TRY(claims__each(context, warehouse->id, (struct claims_owner){.id = id}, take_folder,
                      &folders));
     *out_is_alone = folders.is_alone;

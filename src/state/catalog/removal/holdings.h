@@ -70,10 +70,11 @@ uint64_t catalog_heads_hash(const struct buf *heads);
 /* --- places --- */
 
 /* Appends the canonical folders (struct str) that only this table has or had. None lies in another.
- * *out_is_alone: no other table lies in them, or at them. */
+ * `shared` gets those of write.*.path outside them. *out_is_alone: no other table lies in them, or
+ * at them. */
 status catalog_own_folders(struct catalog_context *context,
                            const struct catalog_warehouse *warehouse, uint64_t id, struct buf *out,
-                           bool *out_is_alone);
+                           struct buf *shared, bool *out_is_alone);
 
 enum catalog_occupant {
     CATALOG_NOBODY,

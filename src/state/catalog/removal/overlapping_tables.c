@@ -5,11 +5,12 @@
  *
  * If a table was registered twice, or created in the folder of another one, both tables name the
  * same files. If locations do not overlap, files are shared only when a client adds files of
- * another table to its own. The client must then set gc.enabled=false.
+ * another table to its own. These count once the meter has seen them (sharers.h).
  */
 #include "state/catalog/administration.h"
 #include "state/catalog/claims.h"
 #include "state/catalog/names.h"
+#include "state/catalog/removal/sharers.h"
 #include "state/catalog/table/table.h"
 
 /* Whether the list already has the table. Each of its locations finds it once. */
@@ -28,18 +29,28 @@ status catalog_overlapping_tables(struct kv_reader *view, struct arena *arena,
     struct catalog_context context = {.view = view, .arena = arena, .diag = diag};
     struct claims_owner dropped = {job->object_id, job->kind};
     struct claims_owner *owners = NULL;
+    struct buf ids;
     size_t owner_count = 0;
     size_t count = 0;
     if (job->kind == CATALOG_OBJECT_TABLE)
         TRY(claims__overlapping(&context, job->warehouse, dropped, &owners, &owner_count));
-    struct catalog_drop_job *jobs = ARENA_ARRAY(arena, struct catalog_drop_job, owner_count + 1);
-    if (jobs == NULL)
-        return FAIL(diag, NOMEM, "could not look for shared files: memory is exhausted");
+    buf_init(&ids, arena, SIZE_MAX);
     for (size_t i = 0; i < owner_count; i++) {
         ASSERT(owners[i].id != job->object_id); /* its own files would never be deleted */
-        if (!is_listed(jobs, count, owners[i].id))
-            jobs[count++] =
-                (struct catalog_drop_job){.warehouse = job->warehouse, .object_id = owners[i].id};
+        buf_append(&ids, &owners[i].id, sizeof(uint64_t));
+    }
+    /* Expired snapshots have the links of their table, which is among the owners. */
+    for (size_t i = 0; i <= owner_count && job->kind == CATALOG_OBJECT_TABLE; i++)
+        TRY(sharers_of(&context, job->warehouse, i < owner_count ? owners[i].id : job->object_id,
+                       &ids));
+    struct catalog_drop_job *jobs =
+        ARENA_ARRAY(arena, struct catalog_drop_job, BUF_COUNT(ids, uint64_t) + 1);
+    if (jobs == NULL)
+        return FAIL(diag, NOMEM, "could not look for shared files: memory is exhausted");
+    for (size_t i = 0; i < BUF_COUNT(ids, uint64_t); i++) {
+        uint64_t id = BUF_ITEMS(ids, uint64_t)[i];
+        if (id != job->object_id && !is_listed(jobs, count, id))
+            jobs[count++] = (struct catalog_drop_job){.warehouse = job->warehouse, .object_id = id};
     }
     *out = jobs;
     *out_count = count;
