@@ -20,6 +20,7 @@ dependencies:
   - cmocka
   - isa-l
   - libcurl
+  - libhwloc
   - libnghttp2
   - librdkafka
   - libuv

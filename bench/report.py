@@ -74,6 +74,13 @@ HEADLINES = {
     "Hive's time for get_table over tarn's": ("hive", "Hive over tarn", "get_table_ratio"),
     "the same for the four calls of an Iceberg commit": ("hive", "Hive over tarn", "commit_ratio"),
     "the same for a filter on a million partitions": ("hive", "Hive over tarn", "partitions_ratio"),
+    "choice among 16 GPUs, the worst size (ms)": ("gpu", "goals", "choice_ms_max"),
+    "share of tasks whose GPUs are linked, in a simulated fleet":
+        ("gpu", "goals", "linked_share_tarn"),
+    "the same with first-fit": ("gpu", "goals", "linked_share_first_fit"),
+    "size of a compaction's files with `write.layout=gpu` over the usual":
+        ("gpu", "goals", "layout_size_ratio"),
+    "DuckDB's CPU time for a scan of them over the usual": ("gpu", "goals", "layout_scan_ratio"),
     "steps of tasks per second, 64 clients":
         ("scheduler", "64 clients, 1 task a request", "transitions_per_s"),
 }

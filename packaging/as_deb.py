@@ -22,7 +22,7 @@ Maintainer: The tarn developers
 Installed-Size: {size_kib}
 Depends: libc6 (>= 2.31), libgcc-s1, libstdc++6 (>= 5), passwd, tzdata
 Recommends: ca-certificates
-Suggests: python3 (>= 3.9), libsasl2-modules-gssapi-mit
+Suggests: python3 (>= 3.9), libsasl2-modules-gssapi-mit, libhwloc15
 Section: database
 Priority: optional
 Description: {summary}

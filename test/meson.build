@@ -33,5 +33,6 @@ endif
 # Programs that the suites of these names drive.
 subdir('stores')
 subdir('rewrite')
+subdir('gpu')
 subdir('scale')
 subdir('parquet')

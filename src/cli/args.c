@@ -51,6 +51,9 @@ static status take_flag(struct line *line, const struct flag *flag, const char *
             return FAIL(diag, USAGE, "--%s takes no value", flag->name);
         return add_flag(args, flag, "", diag);
     }
+    if (value == NULL && flag->value[0] == '[' &&
+        (line->at == line->count || line->words[line->at][0] == '-'))
+        value = "";
     if (value == NULL) {
         if (line->at == line->count)
             return FAIL(diag, USAGE, "--%s needs a value: --%s %s", flag->name, flag->name,
@@ -224,4 +227,30 @@ status args_u64(const struct args *args, const char *name, struct diag *diag, ui
     if (text == NULL || str_to_u64(str_from(text), out))
         return OK;
     return FAIL(diag, USAGE, "--%s: '%s' is not a number", name, text);
+}
+
+status args_write_pairs(const struct args *args, const char *name, bool are_numbers,
+                        struct json_writer *w, struct diag *diag)
+{
+    const char *words[ARGS_MAX];
+    size_t count = args_all(args, name, words);
+    jw_object(w);
+    for (size_t i = 0; i < count; i++) {
+        struct str value = str_from(words[i]), key;
+        uint64_t number = 0;
+        if (str_find(value, '=') <= 0 || !str_split(&value, '=', &key) ||
+            (are_numbers && !str_to_u64(value, &number)))
+            return FAIL(diag, USAGE, "--%s takes %s, not '%s'", name,
+                        flag_named(str_from(name))->value, words[i]);
+        for (size_t k = 0; k < i; k++)
+            if (strncmp(words[k], words[i], key.size + 1) == 0)
+                return FAIL(diag, USAGE, "--%s names '%.*s' twice", name, STR_ARG(key));
+        jw_key_str(w, key);
+        if (are_numbers)
+            jw_u64(w, number);
+        else
+            jw_str(w, value);
+    }
+    jw_end(w);
+    return OK;
 }

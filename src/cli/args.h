@@ -6,6 +6,7 @@
  * Flags may stand anywhere: --flag VALUE, --flag=VALUE, -fVALUE, -f VALUE; "--" ends them. A flag's
  * arity is the same in every command, so the line can be read before the command is known.
  */
+#include "base/json.h"
 #include "base/status.h"
 #include "cli/command.h"
 
@@ -41,3 +42,6 @@ const char *args_or_env(const struct args *args, const char *name, const char *v
 size_t args_all(const struct args *args, const char *name, const char *out[ARGS_MAX]);
 /* Decimal; absent leaves *out as it is. */
 status args_u64(const struct args *args, const char *name, struct diag *diag, uint64_t *out);
+/* Writes the values KEY=VALUE of a flag as a JSON object. USAGE. */
+status args_write_pairs(const struct args *args, const char *name, bool are_numbers,
+                        struct json_writer *w, struct diag *diag);

@@ -17,12 +17,13 @@ enum { MODE = 0755, COPY_BYTES = 1 << 30 };
 #define PLACE "share/tarn/programs"
 static const struct {
     const char *name;
-    const char *engine, *kind; /* NULL: the programs use this file */
+    const char *engine, *kind; /* NULL: no engine has this file as its program */
 } files[] = {{"tarn_task.py", NULL, NULL},
              {"tarn_catalog.py", NULL, NULL},
              {"tarn_where.py", NULL, NULL},
              {"tarn_spark.py", NULL, NULL},
              {"TarnFiles.java", NULL, NULL},
+             {PROGRAMS_POLARS, NULL, NULL},
              {"compact-with-spark.py", "spark", "compact"},
              {"find-with-spark.py", "spark", JOBS_FIND_UNNEEDED},
              {"compact-with-trino.py", "trino", "compact"}};
@@ -48,21 +49,28 @@ static status find_folder(struct arena *arena, struct diag *diag, struct str *ou
     return FAIL(diag, NOT_FOUND, "the programs for engines are not in ../" PLACE " beside tarn");
 }
 
+status programs_find(const char *name, struct arena *arena, struct diag *diag, const char **out)
+{
+    struct str folder;
+    TRY(find_folder(arena, diag, &folder));
+    struct str path = arena_printf(arena, "%s/%s", folder.data, name);
+    *out = path.data;
+    return need_path(path, diag);
+}
+
 status programs_add(const char *engine, struct arena *arena, struct diag *diag,
                     struct worker_options *options)
 {
-    struct str folder;
+    const char *path = NULL;
     ASSERT(options->program_count == 0);
     for (size_t i = 0; i < COUNTOF(files); i++) {
         if (files[i].engine == NULL || strcmp(files[i].engine, engine) != 0)
             continue;
-        TRY(find_folder(arena, diag, &folder));
-        struct str path = arena_printf(arena, "%s/%s", folder.data, files[i].name);
-        TRY(need_path(path, diag));
-        if (access(path.data, X_OK) != 0)
-            return FAIL(diag, NOT_FOUND, "'%s' is no program that this user may start", path.data);
+        TRY(programs_find(files[i].name, arena, diag, &path));
+        if (access(path, X_OK) != 0)
+            return FAIL(diag, NOT_FOUND, "'%s' is no program that this user may start", path);
         options->programs[options->program_count++] =
-            (struct worker_program){str_from(files[i].kind), path.data};
+            (struct worker_program){str_from(files[i].kind), path};
     }
     return options->program_count > 0
                ? OK

@@ -102,6 +102,7 @@ static const char *jobs_text(enum key_jobs_kind kind)
     case KEY_JOBS_POOL: return "use of pools";
     case KEY_JOBS_BLOCKED: return "tasks that wait for room in a pool";
     case KEY_JOBS_WORKER: return "workers";
+    case KEY_JOBS_TOPOLOGY: return "GPUs of workers";
     case KEY_JOBS_LEASE: return "workers by the end of their lease";
     case KEY_JOBS_LEASED: return "tasks by worker";
     case KEY_JOBS_STOP: return "tasks to be given back, by time";

@@ -67,6 +67,12 @@ static void tell_if_stuck(struct client *client, const char *id, const struct js
     const struct json *worker;
     bool is_shared =
         str_is(queue, "tables") && access_tenant_in(reply_text(task, "owner")).size > 0;
+    if (reply_text(task, "waiting").size > 0) {
+        print_safe(cli->err, arena_printf(cli->arena, "task %s waits: %.*s", id,
+                                          STR_ARG(reply_text(task, "waiting"))));
+        (void)fputc('\n', cli->err);
+        return;
+    }
     if (!str_is(reply_text(task, "state"), "ready") || str_is(queue, "catalog") || is_shared ||
         client_need(client, "GET", STR("/workers"), STR(""), &reply) != CLI_OK)
         return;
@@ -168,6 +174,18 @@ int task_outcome(struct cli *cli, const struct reply *reply)
 
 /* --- tasks about one table --- */
 
+status task_write_needs(struct cli *cli, struct json_writer *w, struct diag *diag)
+{
+    static const char *const flags[] = {"need", "require"};
+    for (size_t i = 0; i < COUNTOF(flags); i++) {
+        if (!args_has(cli->args, flags[i]))
+            continue;
+        jw_key(w, flags[i]);
+        TRY(args_write_pairs(cli->args, flags[i], i == 0, w, diag));
+    }
+    return OK;
+}
+
 static status write_task(struct cli *cli, const struct table_task *task, const struct name *name,
                          struct buf *out, struct diag *diag)
 {
@@ -179,7 +197,8 @@ static status write_task(struct cli *cli, const struct table_task *task, const s
     jw_key(&w, "kind");
     jw_cstr(&w, task->kind);
     jw_key(&w, "queue");
-    jw_cstr(&w, task->queue);
+    jw_cstr(&w, args_has(cli->args, "queue") ? args_get(cli->args, "queue") : task->queue);
+    TRY(task_write_needs(cli, &w, diag));
     jw_key(&w, "band");
     jw_cstr(&w, "interactive");
     jw_key(&w, "input");

@@ -12,6 +12,9 @@ int task_wait(struct cli *cli, const char *task, bool is_own, struct reply *out)
 /* CLI_OK for a task that succeeded; otherwise prints why it did not. */
 int task_outcome(struct cli *cli, const struct reply *reply);
 
+/* Writes --need and --require as members of a task or a job. USAGE. */
+status task_write_needs(struct cli *cli, struct json_writer *w, struct diag *diag);
+
 struct table_task {
     const char *kind;
     const char *queue; /* "catalog": the servers do it; "tables": a worker */

@@ -11,17 +11,18 @@
  */
 #include "io/env/process.h"
 #include "state/jobs/jobs.h"
-#include "worker/task.h"
+#include "worker/worker_internal.h"
 
 #include <inttypes.h>
 
-enum { VARIABLES_MAX = 11, EVIDENCE_BYTES = 1500, SCRATCH_BYTES = 1 << 20 };
+enum { VARIABLES_MAX = 13, EVIDENCE_BYTES = 1500, SCRATCH_BYTES = 1 << 20 };
 static const uint64_t look_every_ns = UINT64_C(1000000000);
 enum { CODE_AGAIN = 75, CODE_CONFLICT = 76, CODE_SIGNAL = 128 }; /* 75: EX_TEMPFAIL */
 
 /* A running program, and the current line of each of its two output streams. */
 struct program {
     struct worker_task *task;
+    bool is_rewriter;                   /* it only has a log and a result */
     struct str token_path, token_draft; /* empty: the worker has no token */
     uint64_t token_hash;                /* of the one in the file */
     uint64_t looked_ns;
@@ -122,8 +123,8 @@ static bool take_report(struct program *program, struct str line)
 static void end_line(struct program *program, struct stream *stream)
 {
     bool is_output = stream == &program->streams[false];
-    if (stream->size > 0 &&
-        !(is_output && take_report(program, (struct str){stream->line, stream->size})))
+    if (stream->size > 0 && !(is_output && !program->is_rewriter &&
+                              take_report(program, (struct str){stream->line, stream->size})))
         worker_task_log(program->task, LOG_INFO, "%.*s", (int)stream->size, stream->line);
     stream->size = 0;
     stream->begins_anew = false;
@@ -145,6 +146,62 @@ static void log_output(void *context, bool is_error, struct str output)
                 stream->line[stream->size++] = output.data[i];
         }
     }
+}
+
+/* --- its GPUs --- */
+
+static const struct gpu_locks *gpus_of(const struct worker_task *task)
+{
+    return &CONTAINER_OF(task->shared, struct worker_slot, progress)->gpus;
+}
+
+static void write_gpus(struct json_writer *w, const struct worker_task *task)
+{
+    jw_key(w, "gpus");
+    jw_array(w);
+    for (size_t i = 0; i < GPUS_MAX; i++)
+        if ((gpus_of(task)->set >> i & 1) != 0)
+            jw_cstr(w, task->worker->options.gpus->devices[i].id);
+    jw_end(w);
+}
+
+/* A task without GPUs sees none of those that the worker gives to others. */
+static void add_gpus(const struct worker_task *task, struct arena *arena, const char **variables,
+                     size_t *count)
+{
+    const struct gpu_machine *machine = task->worker->options.gpus;
+    if (machine == NULL)
+        return;
+    variables[(*count)++] = gpu_machine_variable(machine, gpus_of(task)->set, arena).data;
+    variables[(*count)++] = "CUDA_DEVICE_ORDER=PCI_BUS_ID"; /* as nvidia-smi and hwloc count */
+}
+
+static status run_near_gpus(struct program *program, struct process_order order,
+                            struct arena *arena, struct diag *diag, struct process_end *out)
+{
+    const struct worker_task *task = program->task;
+    const struct gpu_machine *machine = task->worker->options.gpus;
+    const struct gpu_locks *locks = gpus_of(task);
+    struct gpu_binding binding = {.has_cpus = false};
+    order.tail_bytes = JOBS_INPUT_MAX;
+    order.check = check;
+    order.on_output = log_output;
+    order.context = program;
+    order.inherited = locks->files;
+    order.inherited_count = locks->count;
+    if (locks->set != 0)
+        gpu_bind(machine, locks->set, &binding);
+    if (locks->set != 0 && !machine->is_unseen && !(binding.has_cpus && binding.has_memory))
+        worker_task_log(task, LOG_WARN,
+                        "this worker may not bind its program to the %s near its GPUs",
+                        binding.has_cpus     ? "memory"
+                        : binding.has_memory ? "CPUs"
+                                             : "CPUs and memory");
+    status ended = process_run(&order, arena, diag, out);
+    gpu_unbind(&binding);
+    end_line(program, &program->streams[false]);
+    end_line(program, &program->streams[true]);
+    return ended;
 }
 
 /* --- its start and its end --- */
@@ -183,6 +240,8 @@ static void write_task(struct buf *out, const struct worker_task *task, struct s
         jw_key(&w, "plan");
         jw_raw(&w, plan);
     }
+    if (gpus_of(task)->set != 0)
+        write_gpus(&w, task);
     jw_key(&w, "checkpoint");
     if (task->checkpoint != NULL)
         jw_value(&w, task->checkpoint);
@@ -225,6 +284,7 @@ static status environment(const struct program *program, struct diag *diag,
     add(task, out, &count, "TARN_TABLE", buf_view(&name));
     if (remote_traceparent(task->remote, parent))
         add(task, out, &count, "TRACEPARENT", (struct str){parent, sizeof(parent)});
+    add_gpus(task, task->arena, out, &count);
     out[count] = NULL;
     for (size_t i = 0; i < count; i++)
         if (out[i] == NULL)
@@ -233,18 +293,18 @@ static status environment(const struct program *program, struct diag *diag,
 }
 
 /* The result is the last line that is a JSON object, if any. */
-static void take_result(struct worker_task *task, struct str output)
+static struct str find_result(struct str output, struct arena *arena, const struct json **out)
 {
     const struct json_limits limits = json_limits_request();
-    while (output.size > 0 && task->result.size == 0) {
+    while (output.size > 0) {
         size_t begin = (size_t)(str_rfind(output, '\n') + 1);
         struct str line = str_from_pos(output, begin);
-        const struct json *value = NULL;
-        if (str_starts(line, STR("{")) &&
-            is_ok(json_parse(task->arena, line, &limits, NULL, &value)))
-            buf_str(&task->result, line);
+        if (str_starts(line, STR("{")) && is_ok(json_parse(arena, line, &limits, NULL, out)))
+            return line;
         output = str_slice(output, 0, begin == 0 ? 0 : begin - 1);
     }
+    *out = NULL;
+    return STR("");
 }
 
 /* The end of the program's output as text, since a program may write any bytes. */
@@ -303,6 +363,7 @@ status worker_run_program(struct worker_task *task, const char *path, struct str
                           struct diag *diag)
 {
     struct program program = {.task = task};
+    const struct json *result;
     struct process_end end;
     struct buf input;
     const char *variables[VARIABLES_MAX];
@@ -311,22 +372,41 @@ status worker_run_program(struct worker_task *task, const char *path, struct str
     TRY(make_token_file(&program, diag));
     TRY(environment(&program, diag, variables));
     TRY(buf_finish(&input, "a program's input", diag));
-    const struct process_order order = {.program = path,
-                                        .environment = variables,
-                                        .input = buf_view(&input),
-                                        .tail_bytes = JOBS_INPUT_MAX,
-                                        .check = check,
-                                        .on_output = log_output,
-                                        .context = &program};
+    const struct process_order order = {
+        .program = path, .environment = variables, .input = buf_view(&input)};
     worker_task_progress(task, "runs a program", 0, 0, "");
-    status ended = process_run(&order, task->arena, diag, &end);
-    end_line(&program, &program.streams[false]);
-    end_line(&program, &program.streams[true]);
-    TRY(ended);
+    TRY(run_near_gpus(&program, order, task->arena, diag, &end));
     if (end.code != 0) {
         TRY(save_checkpoint(&program, diag));
         return failed(task, path, &end, diag);
     }
-    take_result(task, end.output);
+    buf_str(&task->result, find_result(end.output, task->arena, &result));
     return OK;
+}
+
+status worker_run_rewriter(struct worker_task *task, struct str request, struct arena *arena,
+                           struct diag *diag, const struct json **out)
+{
+    struct program program = {.task = task, .is_rewriter = true};
+    const char *variables[VARIABLES_MAX] = {NULL};
+    struct process_end end;
+    struct json_writer w;
+    struct buf gpus;
+    size_t count = 0;
+    buf_init(&gpus, arena, SIZE_MAX);
+    json_writer_init(&w, &gpus);
+    jw_object(&w);
+    write_gpus(&w, task);
+    add_gpus(task, arena, variables, &count);
+    TRY(buf_finish(&gpus, "a program's input", diag));
+    const struct process_order order = {.program = task->worker->options.rewriter,
+                                        .environment = variables,
+                                        .input = arena_printf(arena, "%.*s,%.*s\n",
+                                                              STR_ARG(buf_view(&gpus)),
+                                                              STR_ARG(str_from_pos(request, 1)))};
+    if (order.input.data == NULL || (count > 0 && variables[0] == NULL))
+        return FAIL(diag, NOMEM, "could not start a program: no memory");
+    TRY(run_near_gpus(&program, order, arena, diag, &end));
+    (void)find_result(end.output, arena, out);
+    return end.code == 0 ? OK : failed(task, order.program, &end, diag);
 }

@@ -98,7 +98,11 @@ status worker_make_task_per_table(struct worker_task *task, struct diag *diag);
 /* program.c: runs a program of the worker's operator. `plan`: JSON for its input, or empty. */
 status worker_run_program(struct worker_task *task, const char *path, struct str plan,
                           struct diag *diag);
-/* compact_program.c: the same for a compaction, which is planned first if it has bounds. */
+/* Runs the worker's rewriter for `request`, a JSON object without its "gpus". `out`: the program's
+ * result; NULL: it has given none. One thread at a time, which alone uses the task's arena. */
+status worker_run_rewriter(struct worker_task *task, struct str request, struct arena *arena,
+                           struct diag *diag, const struct json **out);
+/* compact_program.c: as worker_run_program for a compaction, which is planned first if it has bounds. */
 status worker_compact_by_program(struct worker_task *task, const char *path, struct diag *diag);
 /* NULL: there is no kind of that name. */
 const struct task_kind *task_kind_find(struct str name);

@@ -39,7 +39,19 @@ static void write_name(struct json_writer *w, const struct worker *worker)
     jw_u64(w, options->memory_bytes / MIB);
     jw_key(w, "scratch-mib");
     jw_u64(w, u64_min(options->scratch_bytes / MIB, UINT32_MAX));
+    if (options->gpus != NULL) {
+        jw_key(w, "gpu");
+        jw_u64(w, options->gpus->count);
+    }
     jw_end(w);
+    if (options->gpus != NULL) {
+        jw_key(w, "topology");
+        gpu_machine_write(w, options->gpus);
+    }
+    if (options->labels.size > 0) {
+        jw_key(w, "labels");
+        jw_raw(w, options->labels);
+    }
 }
 
 static status call(struct worker *worker, struct arena *arena, const char *rest, struct buf *body,

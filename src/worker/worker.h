@@ -17,6 +17,7 @@ struct worker_program {
     struct str kind;
     const char *path;
 };
+struct gpu_machine;
 struct worker_options {
     struct remote_options remote;
     const char *name; /* unique among workers */
@@ -24,13 +25,16 @@ struct worker_options {
     size_t queue_count;
     struct worker_program programs[WORKER_PROGRAMS_MAX];
     size_t program_count;
-    uint32_t parallel;      /* tasks at the same time */
-    uint32_t threads;       /* that each task may use */
-    uint64_t memory_bytes;  /* of all of them */
-    const char *scratch;    /* a folder; workers may share it */
-    uint64_t scratch_bytes; /* of all tasks */
-    uint32_t idle_ms;       /* ends by itself after so long without work; 0: never */
-    struct tracer *tracer;  /* NULL: no traces */
+    const char *rewriter;           /* the program that rewrites data files; NULL: DuckDB does */
+    const struct gpu_machine *gpus; /* NULL: it offers none */
+    struct str labels;              /* a JSON object; may be empty */
+    uint32_t parallel;              /* tasks at the same time */
+    uint32_t threads;               /* that each task may use */
+    uint64_t memory_bytes;          /* of all of them */
+    const char *scratch;            /* a folder; workers may share it */
+    uint64_t scratch_bytes;         /* of all tasks */
+    uint32_t idle_ms;               /* ends by itself after so long without work; 0: never */
+    struct tracer *tracer;          /* NULL: no traces */
 };
 
 struct worker;

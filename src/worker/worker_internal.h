@@ -4,6 +4,7 @@
  * worker_internal.h - what the threads of a worker share. worker.c talks to the server for all of
  * them, worker_task.c is the work of each.
  */
+#include "io/gpu/hold.h"
 #include "worker/log_buffer.h"
 #include "worker/scratch.h"
 #include "worker/spending.h"
@@ -38,6 +39,7 @@ struct worker_slot {
     struct task_progress progress;
     struct log_buffer unsent_log;
     struct spender spender;
+    struct gpu_locks gpus; /* of its task */
 };
 _Static_assert((int)WORKER_PARALLEL_MAX <= (int)SPENDERS_MAX, "each slot can run a task");
 

@@ -12,7 +12,7 @@
 #include <inttypes.h>
 
 enum { CLAIM_WAIT_MS = 10000, CLAIM_ARENA_BYTES = 16 << 20, ERROR_BYTES_MAX = 2000 };
-enum { AFTER_FAILURE_MS = 1000 };
+enum { AFTER_FAILURE_MS = 1000, GPU_PAUSE_MS = 50 };
 
 /* --- the end of a task --- */
 
@@ -180,10 +180,42 @@ static status work(struct worker_task *task, struct diag *diag)
                 STR_ARG(task->kind));
 }
 
-static status run_in(struct worker_task *task, struct diag *diag)
+/* Waits for the programs of the tasks that had these GPUs before. */
+static status take_gpus(struct worker_slot *slot, struct worker_task *task,
+                        const struct json *given, struct diag *diag)
+{
+    const struct worker_options *options = &slot->worker->options;
+    const struct json *item;
+    uint64_t set = 0, gpu = 0;
+    for (struct json_iter iter = json_iter(json_get(given, "gpus"));
+         json_next(&iter, NULL, &item);) {
+        if (options->gpus == NULL || !json_as_u64(item, &gpu) || gpu >= options->gpus->count)
+            return FAIL(diag, INVALID, "the task has a GPU that this worker does not offer");
+        set |= UINT64_C(1) << gpu;
+    }
+    for (bool has_told = false; set != 0; has_told = true) {
+        status taken = gpu_locks_take(&slot->gpus, options->gpus, set, options->scratch, diag);
+        if (taken.code != STATUS_UNAVAILABLE)
+            return taken;
+        if (!has_told) {
+            worker_task_log(task, LOG_INFO, "it waits: %s", diag_message(diag, taken.code));
+            worker_task_progress(task, "waits until another process frees its GPUs", 0, 0, "");
+        }
+        diag_reset(diag);
+        TRY(worker_task_check(task, diag));
+        http_client_pause(GPU_PAUSE_MS);
+    }
+    return OK;
+}
+
+static status run_in(struct worker_slot *slot, struct worker_task *task, const struct json *given,
+                     struct diag *diag)
 {
     TRY(task->env->ops->mkdir(task->env, task->scratch, diag));
-    status result = work(task, diag);
+    status result = take_gpus(slot, task, given, diag);
+    if (is_ok(result))
+        result = work(task, diag);
+    gpu_locks_release(&slot->gpus);
     (void)is_ok(scratch_remove(task->env, task->scratch, NULL));
     return is_ok(result) ? buf_finish(&task->result, "the result of a task", diag) : result;
 }
@@ -231,8 +263,8 @@ static void run_task(struct worker_slot *slot, const struct json *given, struct 
                                                &slot->spender.requests};
     remote.spender = &slot->spender;
     worker_task_progress(&task, "begins", 0, 0, "");
-    status result =
-        task.scratch != NULL ? run_in(&task, &diag) : FAIL(&diag, NOMEM, "no memory for a task");
+    status result = task.scratch != NULL ? run_in(slot, &task, given, &diag)
+                                         : FAIL(&diag, NOMEM, "no memory for a task");
     slot->remote.measures = remote.measures;
     if (task.wait_ms > 0)
         pause_task(slot, &task);

@@ -87,6 +87,20 @@ def test_a_worker_runs_in_the_image_of_an_engine(group: Group) -> None:
            == [{"from": [{"podSelector": {"matchLabels": {"app": "spark"}}}]}], objects)
 
 
+def test_a_pool_asks_for_gpus(group: Group) -> None:
+    """Only its worker gets them."""
+    done = programs.run(pathlib.Path(group.folder), "helm", "template", str(CHART), "-f", SMALLEST,
+                        "--set", "workers.enabled=true,workers.tokenSecret=a,workers.pools.g.gpus=4,"
+                        "workers.pools.g.engine=polars,workers.pools.g.image=own")
+    big, plain = (each["spec"]["template"]["spec"] for each in yaml.safe_load_all(done.stdout)
+                  if each and each["kind"] == "Deployment")
+    (worker,) = big["containers"]
+    check_command(group, worker)
+    expect({"--gpus=4", "--rewriter=polars"} <= set(worker["args"]), worker)
+    expect(worker["resources"]["limits"] == {"memory": "3Gi", "nvidia.com/gpu": 4}, worker)
+    expect("gpu" not in str([big["initContainers"], plain]), (big, plain))
+
+
 def test_the_package_has_alerts_and_dashboards(group: Group) -> None:
     """The chart only links to them."""
     folder, source = pathlib.Path(group.folder), pathlib.Path(ROOT, "deploy/monitoring")

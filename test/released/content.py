@@ -440,6 +440,14 @@ def jobs(m: Maker) -> None:
     say(f"tasks: {states}")
     assert states == {name: name for name in made}, states
 
+    session = m.ask("POST", f"{api}/workers", {
+        "name": "w2", "queues": ["gpus"], "capacity": {"gpu": 2}, "lease-ms": 60000,
+        "topology": {"gpus": [{"id": "GPU-a"}, {"id": "GPU-b"}], "links": [[0, 2], [2, 0]],
+                     "paths": [["X", "PIX"], ["PIX", "X"]]}})["session"]
+    submit(queue="gpus", need={"gpu": 2})
+    held, = m.ask("POST", f"{api}/workers/w2/claim", {"session": session, "max": 1})["tasks"]
+    m.ask("POST", f"{api}/tasks/{held['id']}/complete", {"fence": held["fence"]})
+
 
 def compacted(m: Maker, catalog: RestCatalog) -> None:
     """An automatic compaction that has ended, so that the table's marks have what it has spent."""

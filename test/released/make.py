@@ -51,6 +51,7 @@ def marked(path: str, answer: Any) -> tuple[Any, int | None]:
             if task.get("state") == "running":  # its worker is gone after a while
                 task.update(dict.fromkeys(("state", "fence", "worker", "started-ms", "attempt"),
                                           ANY))
+            task.pop("waiting", None)  # it follows the workers
             if task.get("state") == "blocked":
                 task["state"] = ANY
                 task.pop("blocked-by", None)

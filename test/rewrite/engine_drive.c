@@ -25,6 +25,7 @@ struct drive {
     struct diag *diag;
     const struct json *request;
     struct engine_rewrite rewrite;
+    struct engine_program program;
 };
 
 static struct str text_of(const struct json *object, const char *key)
@@ -133,6 +134,22 @@ static void read_parting(struct drive *drive)
     drive->rewrite.parting = parting->key_count > 0 ? parting : NULL;
 }
 
+/* With "program": true, the program's request is printed as a line, and its answer is read. */
+static status ask_program(void *context, struct str request, struct arena *arena, struct diag *diag,
+                          const struct json **out)
+{
+    const struct json_limits limits = json_limits_document();
+    char *line = NULL;
+    size_t capacity = 0;
+    (void)context;
+    printf("%.*s\n", STR_ARG(request));
+    (void)fflush(stdout);
+    struct str text =
+        arena_copy(arena, getline(&line, &capacity, stdin) > 0 ? str_from(line) : STR(""));
+    free(line);
+    return json_parse(arena, text, &limits, diag, out);
+}
+
 static status read_request(struct drive *drive)
 {
     const struct json *request = drive->request;
@@ -154,6 +171,9 @@ static status read_request(struct drive *drive)
     rewrite->row_group_bytes = (uint64_t)number_of(request, "row-group-bytes", 0);
     rewrite->codec = text_of(request, "codec");
     rewrite->codec_level = (int32_t)number_of(request, "codec-level", 0);
+    (void)json_as_bool(json_get(request, "for-gpu"), &rewrite->is_for_gpu);
+    drive->program.run = ask_program;
+    rewrite->program = json_get(request, "program") != NULL ? &drive->program : NULL;
     read_equalities(drive);
     read_parting(drive);
     return read_inputs(drive);
@@ -163,6 +183,8 @@ static void write_result(struct json_writer *w, const struct engine_result *resu
 {
     jw_key(w, "rows");
     jw_u64(w, result->rows);
+    jw_key(w, "encoded-again");
+    jw_bool(w, result->is_encoded_again);
     jw_key(w, "outputs");
     jw_array(w);
     for (size_t i = 0; i < result->output_count; i++) {

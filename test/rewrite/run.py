@@ -22,7 +22,7 @@ from pyiceberg import conversions, transforms, types
 from pyiceberg.utils.datetime import date_to_days, datetime_to_micros, time_to_micros
 
 import random_tables as tables
-from support import ROOT, Engine, schema, with_id, write
+from support import ROOT, Engine, by_polars, schema, with_id, write
 
 sys.path.append(str(ROOT / "test" / "support"))
 import runner  # noqa: E402
@@ -600,7 +600,7 @@ def random_equality(chance, path, root, rows):
                                   "field-ids": [key["id"] for key in keys]}]}
 
 
-def check_random_table(engine, folder, seed):
+def check_random_table(engine, folder, seed, program):
     chance = random.Random(seed)
     table = tables.Schema(chance)
     rows, inputs = [], []
@@ -617,8 +617,9 @@ def check_random_table(engine, folder, seed):
     lineage = chance.random() < .5
     rows = [(number, tables.seen_as(row, now)) for number, row in rows]
     rows, equality = random_equality(chance, folder / f"{seed}-equality", now, rows)
-    answer = engine.rewrite({"schema-id": 0, **now}, inputs, lineage=lineage, **equality,
-                            **random_order(chance, now, folder / f"{seed}-moves"))
+    order = random_order(chance, now, folder / f"{seed}-moves")
+    answer = engine.rewrite({"schema-id": 0, **now}, inputs, lineage=lineage, program=program,
+                            **equality, **order)
     found, ids = [], []
     for output in answer["outputs"]:
         read = pq.read_table(output["path"])
@@ -636,6 +637,10 @@ def check_random_table(engine, folder, seed):
     if lineage:
         assert sorted(row // 1000 for row in ids) == sorted(number for number, _ in rows)
         assert len(set(ids)) == len(ids)
+    if lineage and "moves" in order and ids:
+        late = [chance.sample(range(40), 8) for _ in inputs]
+        gone = engine.ask(carry=order["moves"], deleted=late)["deleted"]
+        assert gone == [at for at, row in enumerate(ids) if row % 1000 in late[row // 1000]]
 
 
 def test_distinct(engine, folder):
@@ -685,14 +690,98 @@ def test_distinct(engine, folder):
         assert found == hashes(kind, values[:1]), kind
 
 
-def test_random_tables(engine, folder):
+def test_random_tables(engine, folder, program=None):
     """Schemas of any types at any depth, changed between files; every row is compared."""
     first = int(os.environ.get("SEED", "1"))
     for seed in range(first, first + int(os.environ.get("TABLES", "60"))):
         try:
-            check_random_table(engine, folder, seed)
+            check_random_table(engine, folder, seed, program)
         except Exception as failure:
             raise AssertionError(f"SEED={seed} TABLES=1") from failure
+
+
+def test_random_tables_by_polars(engine, folder):
+    test_random_tables(engine, folder, by_polars)
+
+
+def changed(change, **options):
+    """A program that changes what Polars has made, and writes that with PyArrow."""
+    def program(request):
+        path = os.path.join(request["folder"], by_polars(request)["files"][0])
+        pq.write_table(change(pq.read_table(path)), path, **options)
+        return {"files": [os.path.basename(path)]}
+    return program
+
+
+def test_results_of_programs_are_checked(engine, folder):
+    numbers = pa.list_(with_id(4, "element", pa.float64()))
+    path = write(folder / "rows", [with_id(1, "n", LONG), with_id(2, "f", pa.float64()),
+                                   with_id(3, "l", numbers)],
+                 [[3, 1, 2, 9], [-0.0, 1.0, None, 2.0], [[], None, [-0.0], []]])
+    table = schema((1, "n", "long"), (2, "f", "double"), (3, "l", {
+        "type": "list", "element-id": 4, "element": "double", "element-required": False}))
+    inputs = [{"path": str(path), "deleted": [3]}]
+
+    def column(at, values):
+        return changed(lambda rows: rows.set_column(at, rows.field(at),
+                                                    pa.array(values, rows.field(at).type)))
+
+    for program, said in (
+            (changed(lambda rows: rows.slice(1)), "2 rows instead of 3"),
+            (changed(lambda rows: rows.take([0, 0, 2])), "other rows"),
+            (changed(lambda rows: rows.take([2, 1, 0])), "another order"),
+            (changed(lambda rows: rows.drop(["f"])), "3 columns instead of 4"),
+            (column(0, [3, 1, 4]), "other rows"), (column(1, [0.0, 1.0, None]), "other rows"),
+            (column(2, [None, [], [-0.0]]), "other rows"), (column(2, [[], None, [0.0]]), "other rows"),
+            (column(3, [0, 1, 3]), "other rows"),
+            (lambda _: {"files": ["../input-0.parquet"]}, "no file of its own"),
+            (lambda request: {"files": by_polars(request)["files"] * 2}, "twice"),
+            (lambda _: {}, "printed no")):
+        name, message = engine.refused(table, inputs, program=program)
+        assert name == "ILLEGAL_ARGUMENT" and said in message, (said, name, message)
+    name, message = engine.refused(table, inputs, sort_order={"fields": [sort_field(1)]},
+                                   program=lambda request: by_polars(request | {"order": []}))
+    assert "another order" in message, message
+
+
+def test_files_of_programs_are_mended(engine, folder):
+    """False bounds and other types are encoded again. Good files keep their pages."""
+    top = 0x1122334455
+    path = write(folder / "rows", [with_id(1, "n", LONG)], [[1, top, 7, 8]])
+
+    def with_false_bound(request):
+        file = pathlib.Path(request["folder"], changed(lambda rows: rows)(request)["files"][0])
+        whole = file.read_bytes()
+        footer = len(whole) - 8 - int.from_bytes(whole[-8:-4], "little")
+        file.write_bytes(whole[:footer] + whole[footer:].replace(*map(
+            struct.Struct("<q").pack, (top, 9))))
+        return {"files": [file.name]}
+
+    def in_two(request):
+        rows = pq.read_table(os.path.join(request["folder"], by_polars(request)["files"][0]))
+        for name, part in ("a", rows.slice(0, 3)), ("b", rows.slice(3)):
+            pq.write_table(part, os.path.join(request["folder"], name), row_group_size=2)
+        return {"files": ["a", "b"]}
+
+    as_floats = changed(lambda rows: rows.set_column(0, "x", rows["n"].cast(pa.float64())))
+    for program, again in ((by_polars, False), (in_two, False), (with_false_bound, True),
+                           (as_floats, True)):
+        answer = engine.rewrite(schema((1, "n", "long")), [path], program=program)
+        (file,) = [pq.ParquetFile(output["path"]) for output in answer["outputs"]]
+        assert answer["encoded-again"] == again, program
+        assert file.read().to_pydict() == {"n": [1, top, 7, 8]}
+        assert file.metadata.row_group(0).column(0).statistics.max == top
+        assert file.schema_arrow.field(0).metadata == {b"PARQUET:field_id": b"1"}
+
+
+def test_polars_files_are_taken_as_they_are(engine, folder):
+    """Of all types but the two that Polars stores in another way."""
+    chance = random.Random(1)
+    for kind, (arrow, make) in tables.PRIMITIVES.items():
+        values = [value for value in (make(chance) for _ in range(9)) if value == value]
+        path = write(folder / "rows", [with_id(1, "a", arrow)], [[*values, None]])
+        answer = engine.rewrite(schema((1, "a", kind)), [path], program=by_polars)
+        assert answer["encoded-again"] == (kind in ("time", "uuid")), kind
 
 
 def in_a_folder(test, engine):

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """The engine as a Python object, and Parquet files with field-ids."""
 
+import functools
 import json
 import os
 import pathlib
+import runpy
 import subprocess
 
 import pyarrow as pa
@@ -33,11 +35,20 @@ class Engine:
             [DRIVE, self.folder / "spill", str(threads), str(memory), str(spill)],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=environment)
 
-    def ask(self, **request):
-        """The answer to a request as it is."""
-        self.process.stdin.write(json.dumps(request) + "\n")
+    def exchange(self, line):
+        self.process.stdin.write(json.dumps(line) + "\n")
         self.process.stdin.flush()
-        answer = json.loads(self.process.stdout.readline())
+        return json.loads(self.process.stdout.readline())
+
+    def ask(self, program=None, **request):
+        """The answer to a request as it is. `program` gets a rewriter's input, and answers."""
+        answer = self.exchange(request | ({"program": True} if program else {}))
+        if "inputs" in answer:
+            result = None
+            try:
+                result = program(answer)
+            finally:
+                answer = self.exchange(result)
         if "error" in answer:
             raise Refused(answer)
         return answer
@@ -99,3 +110,14 @@ def write(path, fields, columns, **options):
     arrays = [pa.array(column, field.type) for field, column in zip(fields, columns)]
     pq.write_table(pa.table(arrays, pa.schema(fields)), path, **options)
     return path
+
+
+@functools.cache
+def polars_program():
+    return runpy.run_path(str(ROOT / "contrib/rewrite-with-polars.py"))
+
+
+def by_polars(request):
+    """The program of contrib, without the start of a process."""
+    polars_program()["plan_of"](request).collect(engine="streaming")
+    return {"files": [polars_program()["OUTPUT"]]}

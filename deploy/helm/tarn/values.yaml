@@ -80,9 +80,11 @@ workers:
       limits: {memory: 3Gi}
     terminationGracePeriodSeconds: 300
     image: ""  # a whole reference: an image with tarn and your programs
-    # spark or trino: it does the compactions of this queue. `image` is then one of yours with
-    # Python, and for spark with Spark; tarn is copied into it. See docs/engines.md.
+    # spark, trino or polars: it does the compactions of this queue. `image` is then one of yours
+    # with Python, and Spark or Polars; tarn is copied into it. See docs/engines.md.
     engine: ""
+    gpus: 0  # of each pod; see docs/gpus.md
+    gpuResource: nvidia.com/gpu
     runAsUser: 0  # a user that the image knows, which Spark needs; 0: that of podSecurityContext
     driverFrom: []  # list of NetworkPolicyPeer: Spark's executors, which connect to the worker
     env: []  # beside extraEnv, for this pool alone

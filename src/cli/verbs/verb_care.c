@@ -8,6 +8,7 @@
 #include "cli/settings.h"
 #include "cli/task.h"
 #include "cli/verb.h"
+#include "cli/verbs/verb_gpu.h"
 #include "cli/verbs/verb_partitions.h"
 
 #include <inttypes.h>
@@ -185,6 +186,8 @@ int cli_table_advise(struct cli *cli)
     struct client client;
     struct reply reply;
     struct name name;
+    if (args_has(cli->args, "for"))
+        return gpu_advise(cli);
     int exit_code = verb_begin(cli, true, &name, &client);
     if (exit_code != CLI_OK)
         return exit_code;

@@ -63,6 +63,14 @@ int cli_table_compact(struct cli *cli)
     if (reply_number(made, "engine-bytes") > 0)
         (void)fprintf(cli->out, "%" PRIu64 " bytes %s to the queue of the engine\n",
                       reply_number(made, "engine-bytes"), cli->dry_run ? "would go" : "went");
+    if (reply_number(made, "rewriter-groups") > 0)
+        (void)fprintf(
+            cli->out,
+            "the worker's rewriter did %" PRIu64 " groups, %" PRIu64 " of them on a GPU\n",
+            reply_number(made, "rewriter-groups"), reply_number(made, "rewriter-gpu-groups"));
+    if (reply_number(made, "unfit-data-files") > 0)
+        (void)fprintf(cli->out, "%" PRIu64 " new files do not suit GPUs; the task's log says why\n",
+                      reply_number(made, "unfit-data-files"));
     print_refusal(cli, made);
     return CLI_OK;
 }

@@ -6,6 +6,7 @@
 #include "cli/args.h"
 #include "cli/task.h"
 #include "cli/verb.h"
+#include "cli/verbs/verb_gpu.h"
 #include "server/background/maintenance.h"
 
 #include <inttypes.h>
@@ -107,15 +108,16 @@ static int task_row(void *context, const struct json *task)
                                 number_text(list->cli, task, "attempt"),
                                 time_text(list->cli, task, "created-ms"),
                                 reply_text(task, "worker"),
-                                reply_text(task, "error")};
+                                reply_text(task, "error"),
+                                reply_text(task, "waiting")};
     table_row(&list->table, cells);
     return CLI_OK;
 }
 
 int cli_job_tasks(struct cli *cli)
 {
-    static const char *const titles[] = {"#task",    "job",     "kind",   "state",
-                                         "#attempt", "created", "worker", "error"};
+    static const char *const titles[] = {"#task",   "job",    "kind",  "state",  "#attempt",
+                                         "created", "worker", "error", "waiting"};
     struct buf path;
     buf_init(&path, cli->arena, SIZE_MAX);
     buf_str(&path, STR("/tasks"));
@@ -137,15 +139,20 @@ static int worker_row(void *context, const struct json *worker)
                                 number_text(list->cli, capacity, "cpu-milli"),
                                 number_text(list->cli, used, "memory-mib"),
                                 number_text(list->cli, capacity, "memory-mib"),
-                                time_text(list->cli, worker, "lease-until-ms")};
+                                time_text(list->cli, worker, "lease-until-ms"),
+                                number_text(list->cli, used, "gpu"),
+                                number_text(list->cli, capacity, "gpu")};
     table_row(&list->table, cells);
     return CLI_OK;
 }
 
 int cli_job_workers(struct cli *cli)
 {
-    static const char *const titles[] = {"worker",       "#tasks",      "#cpu-used",  "#cpu-milli",
-                                         "#memory-used", "#memory-mib", "lease-until"};
+    static const char *const titles[] = {"worker",      "#tasks",       "#cpu-used",
+                                         "#cpu-milli",  "#memory-used", "#memory-mib",
+                                         "lease-until", "#gpus-used",   "#gpus"};
+    if (args_has(cli->args, "topology"))
+        return gpu_print_topologies(cli);
     return print_list(cli, STR("/workers"), "workers", titles, COUNTOF(titles), worker_row);
 }
 
@@ -220,6 +227,10 @@ int cli_job_create(struct cli *cli)
     write_flag(cli, &w, "time-zone");
     write_flag(cli, &w, "on");
     write_queue(cli, &w);
+    struct diag diag = {.count = 0};
+    status needs = task_write_needs(cli, &w, &diag);
+    if (!is_ok(needs))
+        return print_status(cli, needs, &diag, NULL);
     if (value != NULL) {
         jw_key(&w, "input");
         jw_value(&w, value);

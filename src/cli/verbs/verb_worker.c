@@ -9,6 +9,7 @@
 #include "cli/settings.h"
 #include "cli/signals.h"
 #include "cli/verb.h"
+#include "io/gpu/machine.h"
 #include "io/net/http/http_server.h"
 #include "io/net/log_sink.h"
 #include "io/net/process_metrics.h"
@@ -74,6 +75,43 @@ static status read_programs(struct cli *cli, struct worker_options *options, str
     return OK;
 }
 
+static status read_rewriter(struct cli *cli, struct worker_options *options, struct diag *diag)
+{
+    options->rewriter = args_get(cli->args, "rewriter");
+    if (options->rewriter == NULL)
+        return OK;
+    for (size_t i = 0; i < options->program_count; i++)
+        if (str_is(options->programs[i].kind, "compact"))
+            return FAIL(diag, USAGE, "--rewriter is of no use where a program does all of compact");
+    if (strcmp(options->rewriter, "polars") == 0)
+        TRY(programs_find(PROGRAMS_POLARS, cli->arena, diag, &options->rewriter));
+    if (access(options->rewriter, X_OK) != 0)
+        return FAIL(diag, USAGE, "--rewriter: '%s' is no program that this user may start",
+                    options->rewriter);
+    return OK;
+}
+
+/* --gpus, --topology, --label */
+static status read_offers(struct cli *cli, struct worker_options *options, struct diag *diag)
+{
+    const char *file = args_get(cli->args, "topology");
+    struct str which = str_from(args_get(cli->args, "gpus"));
+    struct json_writer w;
+    struct buf labels;
+    if (file != NULL && file[0] == '\0')
+        return FAIL(diag, USAGE, "--topology needs a file of `lstopo --of xml`");
+    if (file != NULL || args_has(cli->args, "gpus"))
+        TRY(gpu_machine_read(which.size > 0 ? which : STR("all"), file, cli->arena, diag,
+                             &options->gpus));
+    if (!args_has(cli->args, "label"))
+        return OK;
+    buf_init(&labels, cli->arena, SIZE_MAX);
+    json_writer_init(&w, &labels);
+    TRY(args_write_pairs(cli->args, "label", false, &w, diag));
+    options->labels = buf_view(&labels);
+    return buf_finish(&labels, "the labels", diag);
+}
+
 static const char *default_name(struct cli *cli)
 {
     char host[HOST_MAX] = "worker";
@@ -90,6 +128,11 @@ static status read_limits(struct cli *cli, struct worker_options *options, struc
     for (size_t i = 0; i < options->queue_count; i++)
         if (strcmp(options->queues[i], JOBS_STREAMS_QUEUE) == 0)
             parallel = STREAMS_PARALLEL_DEFAULT;
+    if (options->gpus != NULL && !args_has(cli->args, "parallel")) {
+        parallel = u64_max(parallel, options->gpus->count);
+        options->memory_bytes = memory_default / PARALLEL_DEFAULT * parallel;
+        options->scratch_bytes = scratch_default / PARALLEL_DEFAULT * parallel;
+    }
     TRY(args_u64(cli->args, "parallel", diag, &parallel));
     if (parallel == 0 || parallel > WORKER_PARALLEL_MAX)
         return FAIL(diag, USAGE, "--parallel must be between 1 and %d", WORKER_PARALLEL_MAX);
@@ -122,6 +165,8 @@ static status read_options(struct cli *cli, struct worker_options *options, stru
     if (args_has(cli->args, "engine"))
         TRY(programs_add(args_get(cli->args, "engine"), cli->arena, diag, options));
     TRY(read_programs(cli, options, diag));
+    TRY(read_rewriter(cli, options, diag));
+    TRY(read_offers(cli, options, diag));
     return read_limits(cli, options, diag);
 }
 
@@ -193,6 +238,10 @@ static status run(struct cli *cli, const struct worker_options *options, struct 
                   struct metrics *metrics, struct diag *diag)
 {
     struct worker *worker = NULL;
+    if (options->gpus != NULL && options->gpus->is_unseen)
+        LOG(log, INFO, "worker.gpus.unseen",
+            "hwloc finds no GPU here, so they are offered without links; --topology gives those",
+            U64("gpus", options->gpus->count));
     TRY(worker_open(options, cli->env, log, metrics, diag, &worker));
     while (!worker_is_done(worker)) {
         if (!signals_wait(DONE_CHECK_MS))

@@ -210,17 +210,29 @@ static const char **environment_of(const struct process_order *order, struct are
     return out;
 }
 
-void process_close_others(posix_spawn_file_actions_t *actions)
+static void close_others(posix_spawn_file_actions_t *actions, const int *kept, size_t kept_count)
 {
     DIR *open_files = opendir("/proc/self/fd");
     struct dirent *entry = NULL;
     while (open_files != NULL && (entry = readdir(open_files)) != NULL) {
         uint64_t fd = 0;
-        if (str_to_u64(str_from(entry->d_name), &fd) && fd > STDERR_FILENO)
+        size_t at = 0;
+        if (!str_to_u64(str_from(entry->d_name), &fd) || fd <= STDERR_FILENO)
+            continue;
+        while (at < kept_count && kept[at] != (int)fd)
+            at++;
+        if (at < kept_count) /* this clears O_CLOEXEC */
+            (void)posix_spawn_file_actions_adddup2(actions, (int)fd, (int)fd);
+        else
             (void)posix_spawn_file_actions_addclose(actions, (int)fd);
     }
     if (open_files != NULL)
         (void)closedir(open_files);
+}
+
+void process_close_others(posix_spawn_file_actions_t *actions)
+{
+    close_others(actions, NULL, 0);
 }
 
 static status start(struct run *run, struct arena *arena, struct diag *diag)
@@ -235,7 +247,7 @@ static status start(struct run *run, struct arena *arena, struct diag *diag)
     (void)posix_spawn_file_actions_init(&actions);
     for (int i = 0; i < STREAMS; i++)
         (void)posix_spawn_file_actions_adddup2(&actions, run->given[i], i);
-    process_close_others(&actions);
+    close_others(&actions, run->order->inherited, run->order->inherited_count);
     posix_spawnattr_t attributes;
     sigset_t defaults;
     (void)sigemptyset(&defaults);

@@ -21,6 +21,8 @@ struct process_order {
     /* Gets each piece of the program's output as it arrives; may be NULL. */
     void (*on_output)(void *context, bool is_error, struct str output);
     void *context;
+    const int *inherited; /* descriptors that the keeper and the program get, too */
+    size_t inherited_count;
 };
 struct process_end {
     int code;          /* as in a shell: 128 + N for signal N, 127 when the program did not start */

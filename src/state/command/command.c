@@ -259,6 +259,7 @@ status command_evaluate(struct command *command, const struct command_entry *ent
 {
     struct command_context context = context_of(command, entry, diag);
     ASSERT(kv_batch_is_empty(entry->batch));
+    context.jobs.meter = (struct jobs_meter){charge_gpu_time, &context.catalog};
     command->index = entry->index;
     command->commits = NULL;
     command->commit_count = 0;

@@ -136,6 +136,33 @@ static status read_labels(const struct fields_reader *reader, const struct json 
 
 static const struct field_form labels_form = {has_no_labels, write_labels, read_labels};
 
+static bool has_no_gpus(const void *at)
+{
+    return *(const uint64_t *)at == 0;
+}
+
+static void write_gpus(struct json_writer *w, const void *at)
+{
+    jw_array(w);
+    for (uint64_t set = *(const uint64_t *)at; set != 0; set &= set - 1)
+        jw_u64(w, (uint64_t)__builtin_ctzll(set));
+    jw_end(w);
+}
+
+static status read_gpus(const struct fields_reader *reader, const struct json *value, void *at)
+{
+    const struct json *item;
+    for (struct json_iter iter = json_iter(value); json_next(&iter, NULL, &item);) {
+        uint64_t gpu = 0;
+        if (!json_as_u64(item, &gpu) || gpu >= GPUS_MAX)
+            return fields_refuse(reader, "numbers of GPUs");
+        *(uint64_t *)at |= UINT64_C(1) << gpu;
+    }
+    return OK;
+}
+
+static const struct field_form gpus_form = {has_no_gpus, write_gpus, read_gpus};
+
 /* Writes the queues of a worker. `at` is the worker, since the array and its size are two members
  * of it. */
 static void write_queues(struct json_writer *w, const void *at)
@@ -214,6 +241,9 @@ static const struct field task_fields[] = {
     FIELD(struct jobs_task, "cpu-ms", FIELD_U64, usage.cpu_ms, KEPT),
     FIELD(struct jobs_task, "store-reads", FIELD_U64, usage.reads, KEPT),
     FIELD(struct jobs_task, "store-writes", FIELD_U64, usage.writes, KEPT),
+    FIELD_FORM(struct jobs_task, "gpus", gpus, KEPT, &gpus_form),
+    FIELD(struct jobs_task, "gpu-ms", FIELD_U64, gpu_ms, KEPT),
+    FIELD(struct jobs_task, "waiting", FIELD_TEXT, waiting, KEPT),
     FIELD(struct jobs_task, "traceparent", FIELD_TEXT, traceparent, KEPT)};
 const struct fields fields__task = {task_fields, COUNTOF(task_fields), "the task",
                                     .json_size_max = JOBS_INPUT_MAX};
@@ -250,6 +280,8 @@ static const struct field worker_fields[] = {
     FIELD(struct jobs_worker, "looked", FIELD_U64, searched_to, KEPT),
     FIELD(struct jobs_worker, "draining", FIELD_BOOL, draining, KEPT),
     FIELD(struct jobs_worker, "owner", FIELD_TEXT, owner, KEPT),
+    FIELD(struct jobs_worker, "topology", FIELD_JSON, topology, ASKED),
+    FIELD_FORM(struct jobs_worker, "gpus-busy", gpus_busy, KEPT, &gpus_form),
     FIELD(struct jobs_worker, "partial", FIELD_BOOL, is_partial, KEPT)};
 const struct fields fields__worker = {worker_fields, COUNTOF(worker_fields), "the worker",
                                       .json_size_max = JOBS_INPUT_MAX};

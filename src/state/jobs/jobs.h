@@ -152,6 +152,9 @@ struct jobs_task {
     struct str failures;     /* JSON: the last failed attempts, with their workers */
     struct str traceparent;  /* of the request that made it, if that was sampled */
     struct jobs_usage usage; /* of all attempts, as far as they have reported it */
+    uint64_t gpus;           /* the set that it has or last had on `worker` (gpus.h) */
+    uint64_t gpu_ms;         /* of the attempts that have ended, for each of their GPUs */
+    struct str waiting;      /* only in answers: what no worker has for it */
 };
 
 enum jobs_overlap { JOBS_FORBID, JOBS_QUEUE, JOBS_REPLACE };
@@ -187,8 +190,10 @@ struct jobs_worker {
     uint64_t searched_to; /* ready tasks up to this one do not fit; the next claim goes on there */
     struct jobs_labels labels;
     bool draining;
-    struct str owner; /* the user that has registered it; empty: access control was off */
-    bool is_partial;  /* it lacks the rights for some tasks of tarn's own queues */
+    struct str owner;    /* the user that has registered it; empty: access control was off */
+    bool is_partial;     /* it lacks the rights for some tasks of tarn's own queues */
+    struct str topology; /* JSON: its GPUs and their links; only in requests and answers */
+    uint64_t gpus_busy;  /* the set that its tasks have */
 };
 
 /* The zone database of the node that makes a log entry. Other nodes may have another version of it,
@@ -219,6 +224,12 @@ struct jobs_guard {
     void *self;
 };
 
+/* Gets the time for which an attempt has held GPUs, however it has ended. May be NULL. */
+struct jobs_meter {
+    void (*add_gpu_time)(void *self, const struct jobs_task *task, uint64_t gpu_ms);
+    void *self;
+};
+
 /* The arguments that all functions share. `index` is the index of the log entry that is being made;
  * fences and sessions come from it. */
 struct jobs_context {
@@ -232,6 +243,7 @@ struct jobs_context {
     struct str traceparent;  /* for the tasks that the request makes; empty: none */
     struct diag *diag;
     struct jobs_guard guard;
+    struct jobs_meter meter;
     size_t passed_over; /* set by jobs_claim: tasks that the guard has kept from the worker */
     struct str unread;  /* set by jobs_tick: why it skipped a row; empty: it did not */
 };
@@ -398,6 +410,17 @@ status jobs_list_definitions(struct jobs_context *context, struct str after, siz
                              struct jobs_definition **out, size_t *out_count);
 status jobs_list_workers(struct jobs_context *context, struct str after, size_t max,
                          struct jobs_worker **out, size_t *out_count);
+/* Sets `topology`, if the worker has one. */
+status jobs_add_topology(struct jobs_context *context, struct jobs_worker *worker);
+/* Sets `waiting` of a ready task with needs or labels. That reads all workers. So the tasks of one
+ * answer share `last`, which begins as zeros, and only so many different ones get a reason. */
+enum { JOBS_SURVEYS_MAX = 32 };
+struct jobs_waiting {
+    struct str queue, shape, why;
+    size_t surveys;
+};
+status jobs_add_waiting(struct jobs_context *context, struct jobs_waiting *last,
+                        struct jobs_task *task);
 /* Queues that have tasks or workers, ordered by name. */
 struct jobs_queue {
     struct str name;

@@ -20,6 +20,7 @@
  * Q8  Only task__create makes tasks, and it gives them the defaults. So no maker can miss them.
  */
 #include "base/fields.h"
+#include "state/jobs/gpus.h"
 #include "state/jobs/jobs.h"
 #include "state/kv/keys.h"
 
@@ -149,6 +150,13 @@ status lease__end_worker(struct jobs_context *context, struct jobs_worker *worke
 status shape__of(struct jobs_context *context, const struct jobs_work *work, struct str *out);
 /* Whether the worker has enough room and all the labels. */
 bool shape__fits(struct str shape, const struct jobs_worker *worker);
+/* The same if it had no tasks. */
+bool shape__fits_idle(struct str shape, const struct jobs_worker *worker);
+bool shape__has_label(const struct jobs_worker *worker, struct str label);
+/* The first ready tasks of the tenants whose turns come first. */
+enum { SHAPE_HEADS_MAX = 64 };
+status shape__heads(struct jobs_context *context, struct str queue, unsigned char band,
+                    uint64_t out[SHAPE_HEADS_MAX], size_t *out_count);
 /* The position of a claim among the ready tasks of a tenant. */
 struct shape_look {
     const struct jobs_worker *worker;
@@ -158,6 +166,46 @@ struct shape_look {
 /* Finds the next task with the key prefix `ready` that fits; 0: none, or `left` is 0 now. */
 status shape__next(struct jobs_context *context, const struct key *ready, struct shape_look *at,
                    uint64_t *out_task);
+
+/* --- list.c --- */
+
+/* Whether the worker has the queue, and still takes tasks. */
+bool worker__takes(const struct jobs_worker *worker, struct str queue);
+
+/* --- placement.c --- */
+
+enum { PLACEMENT_WAITING_MAX = 16 };
+struct gpu_offer {
+    size_t size; /* 0: not made yet */
+    uint64_t set;
+    uint32_t score;
+};
+/* What one claim has found out. Beside `worker` it begins as zeros. */
+struct placement {
+    struct jobs_worker *worker;
+    struct gpu_offer offer;
+    struct gpu_rival {
+        struct jobs_worker worker;
+        struct gpu_offer offer;
+    } *rivals;
+    size_t rival_count, large_choices;
+    struct gpu_waiter {
+        uint64_t task, band;
+        uint32_t need;
+    } waiting[PLACEMENT_WAITING_MAX]; /* the tasks for which the worker keeps its GPUs */
+    size_t waiting_count;
+    unsigned char bands_read;
+    bool has_left_some; /* tasks that fit, to others or for later */
+};
+/* Moves the worker's topology to a row of its own. INVALID, UNSUPPORTED. */
+status placement__register(struct jobs_context *context, struct jobs_worker *worker);
+status placement__forget(struct jobs_context *context, const struct jobs_worker *worker);
+/* Whether the worker may take a task that fits it. If so, placement__give may follow. */
+status placement__lets(struct placement *placement, struct jobs_context *context,
+                       const struct jobs_task *task, bool *out);
+void placement__give(struct placement *placement, struct jobs_task *task);
+void placement__take_back(struct jobs_context *context, struct jobs_worker *worker,
+                          struct jobs_task *task);
 
 /* --- preempt.c --- */
 

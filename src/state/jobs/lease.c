@@ -107,6 +107,7 @@ status jobs_register(struct jobs_context *context, const struct jobs_worker *wor
     out->lease_until_ms = 0;
     out->used = (struct jobs_amounts){{0}};
     out->running = out->searched_to = 0;
+    TRY(placement__register(context, out));
     TRY(count_capacity(context, out, true));
     return prolong(context, out);
 }
@@ -238,6 +239,7 @@ struct claim {
     uint64_t stopped_at; /* the smallest task at which the search in a tenant's tasks stopped */
     struct jobs_task *task;
     bool found;
+    struct placement placement;
 };
 
 /* Whether the claim's task can begin. One without room in a pool is blocked. */
@@ -249,6 +251,8 @@ static status consider(struct claim *claim, size_t *out_looks)
     *out_looks = LOOKS_OF_FOREIGN;
     TRY(guard__admits(context, claim->task, &may));
     context->passed_over += may ? 0 : 1;
+    if (may)
+        TRY(placement__lets(&claim->placement, context, claim->task, &may));
     if (!may)
         return OK;
     *out_looks = LOOKS_OF_BLOCKED;
@@ -356,6 +360,7 @@ static status give_some(struct claim *claim, size_t max, struct jobs_task *tasks
         claim->task = &tasks[*count];
         TRY(pick(claim, claim->context->index + *count));
         if (claim->found) {
+            placement__give(&claim->placement, claim->task);
             TRY(give(claim->context, claim->worker, claim->task));
             ++*count;
         }
@@ -380,7 +385,8 @@ status jobs_claim(struct jobs_context *context, struct str name, uint64_t sessio
 {
     bool is_woken = false;
     struct jobs_worker worker;
-    struct claim claim = {context, &worker, LOOKS_IN_ALL, UINT64_MAX, NULL, true};
+    struct claim claim = {context, &worker, LOOKS_IN_ALL,       UINT64_MAX,
+                          NULL,    true,    {.worker = &worker}};
     size_t count = 0;
     TRY(find_session(context, name, session, &worker));
     max = (size_t)u64_min(u64_min(max, JOBS_CLAIM_MAX), JOBS_RUNNING_MAX - worker.running);
@@ -395,7 +401,9 @@ status jobs_claim(struct jobs_context *context, struct str name, uint64_t sessio
     if (is_woken)
         TRY(give_some(&claim, max, *out_tasks, &count));
     *out_count = count;
-    uint64_t searched_to = count > 0 || claim.stopped_at == UINT64_MAX ? 0 : claim.stopped_at;
+    /* The task for which GPUs are kept stands at the front. */
+    bool begins_anew = count > 0 || claim.stopped_at == UINT64_MAX || claim.placement.has_left_some;
+    uint64_t searched_to = begins_anew ? 0 : claim.stopped_at;
     if (count == 0 && searched_to == worker.searched_to)
         return OK;
     worker.searched_to = searched_to;
@@ -411,6 +419,7 @@ status lease__take_back(struct jobs_context *context, struct jobs_task *task)
     TRY(use_pools(context, task, false));
     TRY(rows__worker(context, task->worker, &worker));
     use_worker(&worker, &task->work, false);
+    placement__take_back(context, &worker, task);
     return rows__worker_put(context, &worker);
 }
 
@@ -428,6 +437,7 @@ status lease__end_worker(struct jobs_context *context, struct jobs_worker *worke
         }
     } while (count > 0);
     TRY(count_capacity(context, worker, false));
+    TRY(placement__forget(context, worker));
     TRY(kv_delete(context->batch, key_str(&lease), context->diag));
     key_name(&row, worker->name);
     return kv_delete(context->batch, key_str(&row), context->diag);

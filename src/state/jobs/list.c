@@ -123,7 +123,7 @@ status jobs_list_workers(struct jobs_context *context, struct str after, size_t 
     return OK;
 }
 
-static bool takes(const struct jobs_worker *worker, struct str queue)
+bool worker__takes(const struct jobs_worker *worker, struct str queue)
 {
     for (size_t i = 0; i < worker->queue_count; i++)
         if (str_eq(worker->queues[i], queue))
@@ -141,7 +141,7 @@ static status find_worker(struct jobs_context *context, struct str queue, struct
     do {
         TRY(jobs_list_workers(context, after, WORKERS_AT_ONCE, &workers, &count));
         for (size_t i = 0; i < count && !*out; i++)
-            *out = takes(&workers[i], queue) && !str_eq(workers[i].name, except) &&
+            *out = worker__takes(&workers[i], queue) && !str_eq(workers[i].name, except) &&
                    (may_be_partial || !workers[i].is_partial);
         if (count > 0)
             after = workers[count - 1].name;

@@ -13,7 +13,6 @@
 static const uint64_t waits_ms_min = 10000;
 static const uint64_t grace_ms = 30000;
 static const uint64_t unsaved_ms_max = 600000; /* a task that would lose more is not taken back */
-enum { TENANTS_MAX = 8, TASKS_MAX = 8 };
 
 static struct key stop_key(const struct jobs_task *task)
 {
@@ -38,15 +37,13 @@ status preempt__forget(struct jobs_context *context, struct jobs_task *task)
 static status is_starved(struct jobs_context *context, const struct jobs_worker *worker,
                          const struct jobs_task *task, bool *out)
 {
-    struct jobs_worker idle = *worker;
     uint64_t now = jobs__now(context);
     uint64_t since = u64_max(task->created_ms, task->not_before_ms);
     struct str shape;
     struct str full;
     *out = false;
-    idle.used = (struct jobs_amounts){{0}};
     TRY(shape__of(context, &task->work, &shape));
-    if (now < since + waits_ms_min || task->room_by_ms > now || !shape__fits(shape, &idle) ||
+    if (now < since + waits_ms_min || task->room_by_ms > now || !shape__fits_idle(shape, worker) ||
         shape__fits(shape, worker))
         return OK;
     TRY(pool__full(context, task, &full));
@@ -57,24 +54,12 @@ static status find_in_band(struct jobs_context *context, const struct jobs_worke
                            struct str queue, unsigned char band, struct jobs_task *out,
                            bool *out_found)
 {
-    struct key turns = key_jobs(KEY_JOBS_TURN);
-    struct str *tenants;
-    struct str *tasks;
-    size_t tenant_count;
-    size_t task_count;
-    key_text(&turns, queue);
-    key_byte(&turns, band);
-    TRY(rows__keys(context, &turns, &turns, TENANTS_MAX, &tenants, &tenant_count));
-    for (size_t i = 0; i < tenant_count; i++) {
-        struct key ready = key_jobs(KEY_JOBS_READY);
-        key_text(&ready, queue);
-        key_byte(&ready, band);
-        key_text(&ready, str_from_pos(tenants[i], turns.size + 8));
-        TRY(rows__keys(context, &ready, &ready, TASKS_MAX, &tasks, &task_count));
-        for (size_t k = 0; k < task_count && !*out_found; k++) {
-            TRY(rows__task(context, key_read_u64(tasks[k], ready.size), out));
-            TRY(is_starved(context, worker, out, out_found));
-        }
+    uint64_t ids[SHAPE_HEADS_MAX];
+    size_t count;
+    TRY(shape__heads(context, queue, band, ids, &count));
+    for (size_t i = 0; i < count && !*out_found; i++) {
+        TRY(rows__task(context, ids[i], out));
+        TRY(is_starved(context, worker, out, out_found));
     }
     return OK;
 }

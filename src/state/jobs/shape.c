@@ -9,7 +9,7 @@
  */
 #include "state/jobs/jobs_internal.h"
 
-enum { SHAPE_MAX = 4096 };
+enum { SHAPE_MAX = 4096, HEAD_TENANTS = 8, HEAD_TASKS = SHAPE_HEADS_MAX / HEAD_TENANTS };
 
 status shape__of(struct jobs_context *context, const struct jobs_work *work, struct str *out)
 {
@@ -32,7 +32,7 @@ status shape__of(struct jobs_context *context, const struct jobs_work *work, str
     return OK;
 }
 
-static bool has_label(const struct jobs_worker *worker, struct str label)
+bool shape__has_label(const struct jobs_worker *worker, struct str label)
 {
     for (size_t i = 0; i < worker->labels.count; i++)
         if (str_eq(worker->labels.items[i], label))
@@ -47,9 +47,38 @@ bool shape__fits(struct str shape, const struct jobs_worker *worker)
         if (worker->used.of[i] + cursor_varint(&in) > worker->capacity.of[i])
             return false;
     while (cursor_left(&in) > 0)
-        if (!has_label(worker, cursor_bytes(&in, cursor_varint(&in))) || in.failed)
+        if (!shape__has_label(worker, cursor_bytes(&in, cursor_varint(&in))) || in.failed)
             return false;
     return true;
+}
+
+bool shape__fits_idle(struct str shape, const struct jobs_worker *worker)
+{
+    struct jobs_worker idle = *worker;
+    idle.used = (struct jobs_amounts){{0}};
+    return shape__fits(shape, &idle);
+}
+
+status shape__heads(struct jobs_context *context, struct str queue, unsigned char band,
+                    uint64_t out[SHAPE_HEADS_MAX], size_t *out_count)
+{
+    struct key turns = key_jobs(KEY_JOBS_TURN);
+    struct str *tenants, *tasks;
+    size_t tenant_count, task_count;
+    key_text(&turns, queue);
+    key_byte(&turns, band);
+    *out_count = 0;
+    TRY(rows__keys(context, &turns, &turns, HEAD_TENANTS, &tenants, &tenant_count));
+    for (size_t i = 0; i < tenant_count; i++) {
+        struct key ready = key_jobs(KEY_JOBS_READY);
+        key_text(&ready, queue);
+        key_byte(&ready, band);
+        key_text(&ready, str_from_pos(tenants[i], turns.size + 8));
+        TRY(rows__keys(context, &ready, &ready, HEAD_TASKS, &tasks, &task_count));
+        for (size_t k = 0; k < task_count; k++)
+            out[(*out_count)++] = key_read_u64(tasks[k], ready.size);
+    }
+    return OK;
 }
 
 static status look(struct kv_cursor *cursor, size_t prefix_size, struct shape_look *at,

@@ -98,6 +98,7 @@
  *   J p <pool>                            a pool's capacity, and how much of it is taken
  *   J b <pool text> <task:u64>            tasks that wait for room in it
  *   J w <worker>                          worker
+ *   J g <worker>                          its GPUs and their links (state/jobs/placement.c)
  *   J x <lease_ms:u64> <worker>           workers by the end of their lease
  *   J l <worker text> <task:u64>          tasks that a worker has
  *   J q <stop_by_ms:u64> <task:u64>       ... and has to give back by then
@@ -250,6 +251,7 @@ enum key_jobs_kind {
     KEY_JOBS_POOL = 'p',
     KEY_JOBS_BLOCKED = 'b',
     KEY_JOBS_WORKER = 'w',
+    KEY_JOBS_TOPOLOGY = 'g',
     KEY_JOBS_LEASE = 'x',
     KEY_JOBS_LEASED = 'l',
     KEY_JOBS_STOP = 'q',

@@ -84,3 +84,14 @@ void charge_task(struct catalog_context *catalog, struct jobs_context *jobs, uin
         !is_ok(charge(&own_catalog, &own_jobs, task, pipeline, usage)))
         kv_batch_rewind(catalog->batch, mark);
 }
+
+void charge_gpu_time(void *self, const struct jobs_task *task, uint64_t gpu_ms)
+{
+    struct diag ignored = {.count = 0};
+    struct catalog_context catalog = *(const struct catalog_context *)self;
+    size_t mark = kv_batch_mark(catalog.batch);
+    catalog.diag = &ignored;
+    if (!is_ok(usage_add(&catalog, resource_of(&catalog, task), STR(""),
+                         &(struct usage_day){.gpu_ms = gpu_ms})))
+        kv_batch_rewind(catalog.batch, mark);
+}

@@ -12,3 +12,5 @@ struct jobs_usage charge_parse(struct str text);
  * only loses the usage. The caller checks the fence. */
 void charge_task(struct catalog_context *catalog, struct jobs_context *jobs, uint64_t task,
                  const struct streams_writer *pipeline, struct jobs_usage usage);
+/* For struct jobs_meter; `self` is a struct catalog_context. A failure only loses the time. */
+void charge_gpu_time(void *self, const struct jobs_task *task, uint64_t gpu_ms);

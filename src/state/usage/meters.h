@@ -83,6 +83,7 @@ struct usage_day {
     uint64_t loads, scans, scanned_files, scanned_bytes;
     uint64_t deleted_bytes;
     uint64_t moved_bytes[USAGE_CLASSES]; /* into each class */
+    uint64_t gpu_ms;
 };
 void usage_add_sums(struct usage_day *to, const struct usage_day *from);
 

@@ -18,7 +18,7 @@
 /* clang-format off */
 static const char own_sheet[] =
     "{\"date\":\"2026-09-20\",\"currency\":\"USD\","
-    "\"cpu-hour\":0.048,\"node-hour\":0.096,\"disk-gib-month\":0.08,\"stores\":{"
+    "\"cpu-hour\":0.048,\"gpu-hour\":0.95,\"node-hour\":0.096,\"disk-gib-month\":0.08,\"stores\":{"
     STORE("file", 0, 0, CLASS("hot", 0.08, 0, 0, 0, 0)) ","
     STORE("s3", 0.0004, 0.005,
           CLASS("hot", 0.023, 0, 0.005, 0, 0) ","
@@ -119,6 +119,7 @@ static bool is_currency(struct str text)
 status prices_parse(const struct json *sheet, struct diag *diag, struct prices *out)
 {
     const struct member members[] = {{"cpu-hour", &out->cpu_hour},
+                                     {"gpu-hour", &out->gpu_hour},
                                      {"node-hour", &out->node_hour},
                                      {"disk-gib-month", &out->disk_gib_month},
                                      {"date", NULL},

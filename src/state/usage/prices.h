@@ -23,7 +23,7 @@ enum { PRICES_STORES = 4 }; /* folders, S3, Google's and Azure's storage */
 struct prices {
     struct str date;
     struct str currency;
-    double cpu_hour, node_hour, disk_gib_month;
+    double cpu_hour, gpu_hour, node_hour, disk_gib_month;
     struct store_prices stores[PRICES_STORES];
 };
 

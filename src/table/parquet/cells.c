@@ -10,7 +10,6 @@
 
 #include <zstd.h>
 
-enum { CODEC_NONE, CODEC_SNAPPY, CODEC_GZIP, CODEC_ZSTD = 6 };
 enum { TAIL_BYTES = 16 << 10, PAGE_KEPT_BYTES = 4 << 20 };
 
 static status damaged(struct diag *diag, const char *why)

@@ -56,6 +56,10 @@ enum {
     META_ENCODING_STATS,
     META_BLOOM_FILTER,
 
+    /* PageEncodingStats */
+    COUNT_PAGE_TYPE = 1,
+    COUNT_PAGES = 3,
+
     /* OffsetIndex and PageLocation */
     PLACES_PAGES = 1,
     PLACE_OFFSET = 1,
@@ -102,3 +106,4 @@ enum {
     ENCODING_INDEXES     /* RLE_DICTIONARY */
 };
 enum { PAGE_DATA = 0, PAGE_DICTIONARY = 2, PAGE_DATA_2 };
+enum { CODEC_NONE, CODEC_SNAPPY, CODEC_GZIP, CODEC_LZO, CODEC_BROTLI, CODEC_ZSTD = 6 };

@@ -26,5 +26,15 @@ struct parquet_layout parquet_layout_of(const struct json *properties)
         .page_rows = number_or(properties, "write.parquet.page-row-limit", UINT64_MAX),
         .dictionary_bytes = number_or(properties, "write.parquet.dict-size-bytes", 0)};
     (void)json_as_str(json_get(properties, "write.parquet.compression-codec"), &layout.codec);
+    struct str name = STR("");
+    (void)json_as_str(json_get(properties, "write.layout"), &name);
+    layout.is_for_gpu = str_eq_nocase(name, STR("gpu"));
+    if (layout.is_for_gpu)
+        layout.row_group_bytes = UINT64_MAX;
+    if (layout.is_for_gpu &&
+        (str_eq_nocase(layout.codec, STR("gzip")) || str_eq_nocase(layout.codec, STR("brotli")))) {
+        layout.codec = (struct str){NULL, 0};
+        layout.level = 0;
+    }
     return layout;
 }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * layout.h - how a table wants its Parquet files: the properties write.parquet.*, for every writer.
+ * layout.h - how a table wants its Parquet files: the properties write.parquet.* and
+ * write.layout, for every writer.
  */
 #include "base/json.h"
 
@@ -12,6 +13,7 @@ struct parquet_layout {
     uint64_t page_bytes; /* before compression */
     uint64_t page_rows;  /* UINT64_MAX: the table names no limit */
     uint64_t dictionary_bytes;
+    bool is_for_gpu; /* then the rules of gpu_layout.h go before the sizes above */
 };
 /* `properties` may be NULL. A value that is no number above 0 counts as missing. */
 struct parquet_layout parquet_layout_of(const struct json *properties);

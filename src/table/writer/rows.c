@@ -37,6 +37,7 @@ static void read_properties(struct rows_batch *batch)
     batch->writer.page_bytes = layout.page_bytes;
     batch->writer.page_rows = layout.page_rows;
     batch->group_bytes = layout.row_group_bytes;
+    batch->is_for_gpu = layout.is_for_gpu;
     batch->has_strict_keys =
         property_flag(batch->options.metadata->properties, ROWS_STRICT_KEYS, false);
     if (batch->options.file_bytes == 0)

@@ -186,6 +186,7 @@ struct rows_partition {
     struct rows_group *first, *last;
     bool is_open; /* `last` takes more rows */
     uint32_t rows, waiting_rows;
+    uint64_t waiting_cells;
     uint64_t waiting_bytes; /* of cells that are in no page yet */
     uint64_t size_bytes, file_bytes;
     uint64_t hash;
@@ -225,6 +226,7 @@ struct rows_batch {
     struct rows_partition **slots;
     size_t partition_count, slot_count;
     uint64_t page_bytes, group_bytes; /* limits */
+    bool is_for_gpu;
     uint64_t rows, largest_bytes;
 };
 

@@ -14,6 +14,8 @@ enum {
     PAGE_ROWS = 8192,
     GROUP_ROWS = 1 << 20,
     GROUP_PLAIN_BYTES = 256 << 20,
+    GPU_GROUP_PLAIN_BYTES = 1 << 30,
+    GPU_PAGE_CELLS = 16384,   /* on average; lists have many in a row */
     WAITING_BYTES = 32 << 20, /* of all partitions; with more partitions their pages get smaller */
     COMPRESSION = 4,          /* a guess for cells that are in no page yet */
     SEGMENT_BYTES = 64,       /* of a name or a value in a path */
@@ -266,7 +268,7 @@ static void end_pages(struct rows_batch *batch, struct rows_partition *partition
     partition->file_bytes += size - group->size_bytes;
     group->size_bytes = size;
     group->plain_bytes += partition->waiting_bytes;
-    partition->waiting_bytes = partition->waiting_rows = 0;
+    partition->waiting_bytes = partition->waiting_cells = partition->waiting_rows = 0;
 }
 
 void rows__close_group(struct rows_batch *batch, struct rows_partition *partition)
@@ -282,7 +284,7 @@ static void end_full_pages(struct rows_batch *batch, struct rows_partition *part
     end_pages(batch, partition, false);
     group->ends_file = partition->file_bytes >= batch->options.file_bytes;
     if (group->ends_file || group->rows >= GROUP_ROWS || group->size_bytes >= batch->group_bytes ||
-        group->plain_bytes >= GROUP_PLAIN_BYTES)
+        group->plain_bytes >= (batch->is_for_gpu ? GPU_GROUP_PLAIN_BYTES : GROUP_PLAIN_BYTES))
         rows__close_group(batch, partition);
     if (group->ends_file)
         partition->file_bytes = 0;
@@ -350,10 +352,14 @@ void rows__store(struct rows_batch *batch)
     partition->rows++;
     partition->last->rows++;
     partition->waiting_bytes += bytes;
+    partition->waiting_cells += (uint64_t)(end - first);
     if (batch->page_bytes == 0)
         batch->page_bytes = page_bytes_of(batch);
     if (++partition->waiting_rows >= u64_min(PAGE_ROWS, writer->page_rows) ||
-        partition->waiting_bytes >= batch->page_bytes || fills_a_page(batch, partition, first, end))
+        partition->waiting_bytes >= batch->page_bytes ||
+        fills_a_page(batch, partition, first, end) ||
+        (batch->is_for_gpu &&
+         partition->waiting_cells >= (uint64_t)GPU_PAGE_CELLS * batch->schema.leaf_count))
         end_full_pages(batch, partition);
     batch->largest_bytes = u64_max(batch->largest_bytes,
                                    partition->size_bytes + partition->waiting_bytes / COMPRESSION);

@@ -105,6 +105,7 @@ static status read_rules(struct compact_job *job, const struct scope *scope, str
 {
     struct compact_rules *rules = &job->rules;
     TRY(compact_rules_read(job->task->input, job->table.metadata->properties, diag, rules));
+    rules->is_for_gpu &= job->listing == NULL && job->sweeps == NULL; /* an engine does the work */
     rules->bytes_max = u64_min(rules->bytes_max, scope->spent_max);
     rules->bytes_max -= u64_min(rules->bytes_max, job->report.spent_bytes);
     if (rules->files_max != UINT64_MAX)

@@ -31,7 +31,9 @@ static status note(void *context, const struct scan_file *file, struct diag *dia
     const struct manifest_entry *entry = &file->entry;
     const struct compact_file data = {.spec_id = file->spec->id,
                                       .size_bytes = (uint64_t)i64_max(entry->size_bytes, 0),
-                                      .rows = (uint64_t)entry->record_count};
+                                      .rows = (uint64_t)entry->record_count,
+                                      .is_unfit = changes->rules->is_for_gpu &&
+                                                  !compact_was_laid_out(entry->path)};
     struct scan_partition *added;
     if (!is_new(changes, entry->snapshot_id, entry->sequence_number) ||
         (entry->content == MANIFEST_FILE_DATA && !compact_is_candidate(changes->rules, &data)))

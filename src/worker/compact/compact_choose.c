@@ -97,5 +97,7 @@ status compact_choose(struct compact_job *job, const struct scan_partitions *par
                                                .must_decode = snapshot->tracked != NULL};
         compact_each_delete(snapshot, source, count_delete, &counting);
     }
+    if (job->rules.is_for_gpu)
+        TRY(compact_find_unfit(job, files, count, diag));
     return compact_plan_make(&job->rules, files, count, arena, diag, out);
 }

@@ -340,8 +340,8 @@ static bool may_have_work(const struct compact_rules *rules, const struct table_
                           const struct partition_health *own)
 {
     bool is_leaving = rules->changes_spec && own->partition->spec->id != rules->output_spec;
-    return rules->rewrite_all || is_leaving || table->has_global_deletes || own->delete_files > 0 ||
-           own->large_files > 0 ||
+    return rules->rewrite_all || rules->is_for_gpu || is_leaving || table->has_global_deletes ||
+           own->delete_files > 0 || own->large_files > 0 ||
            (own->small_files > 1 &&
             (own->small_files >= rules->min_input_files || own->small_bytes > rules->target_bytes));
 }

@@ -27,8 +27,8 @@ status compact_name_file(struct compact_job *job, const char *ending, struct are
     return out->data == NULL ? FAIL(diag, NOMEM, "no memory to name a data file") : OK;
 }
 
-static status read_local_tail(struct env *env, const char *path, int64_t size_bytes, int64_t wanted,
-                              struct arena *arena, struct diag *diag, struct str *out)
+static status read_local_range(struct env *env, const char *path, int64_t offset, int64_t wanted,
+                               struct arena *arena, struct diag *diag, struct str *out)
 {
     struct env_file *file;
     char *tail = arena_alloc(arena, (size_t)wanted);
@@ -36,26 +36,33 @@ static status read_local_tail(struct env *env, const char *path, int64_t size_by
     if (tail == NULL)
         return FAIL(diag, NOMEM, "no memory to read a footer");
     TRY(env->ops->file_open(env, path, 0, diag, &file));
-    status result = env->ops->file_read(env, file, (uint64_t)(size_bytes - wanted), tail,
-                                        (size_t)wanted, diag, &got);
+    status result =
+        env->ops->file_read(env, file, (uint64_t)offset, tail, (size_t)wanted, diag, &got);
     env->ops->file_close(env, file);
     *out = (struct str){tail, got};
     return is_ok(result) && got < (size_t)wanted ? FAIL(diag, IO, "%s has become shorter", path)
                                                  : result;
 }
 
+status compact_read_range(const struct compact_job *job, struct str path, const char *local,
+                          int64_t offset, int64_t size, struct arena *arena, struct diag *diag,
+                          struct str *out)
+{
+    struct object_store *store = job->table.store;
+    struct str location;
+    if (local != NULL)
+        return read_local_range(job->task->env, local, offset, size, arena, diag, out);
+    TRY(remote_table_file(&job->table, arena, path, diag, &location));
+    return store->ops->read_range(store, location, (uint64_t)offset, (size_t)size, arena, diag,
+                                  out);
+}
+
 static status read_tail(const struct compact_job *job, struct str path, const char *local,
                         int64_t size_bytes, int64_t wanted, struct arena *arena, struct diag *diag,
                         struct str *out)
 {
-    struct object_store *store = job->table.store;
-    struct str location;
     ASSERT(wanted >= PARQUET_END_BYTES && wanted <= size_bytes);
-    if (local != NULL)
-        return read_local_tail(job->task->env, local, size_bytes, wanted, arena, diag, out);
-    TRY(remote_table_file(&job->table, arena, path, diag, &location));
-    return store->ops->read_range(store, location, (uint64_t)(size_bytes - wanted), (size_t)wanted,
-                                  arena, diag, out);
+    return compact_read_range(job, path, local, size_bytes - wanted, wanted, arena, diag, out);
 }
 
 status compact_read_footer(const struct compact_job *job, struct str path, const char *local,

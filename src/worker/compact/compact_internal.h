@@ -5,7 +5,7 @@
  */
 #include "table/iceberg/positions.h"
 #include "table/iceberg/snapshot_write.h"
-#include "table/parquet/parquet.h"
+#include "table/parquet/gpu_layout.h"
 #include "worker/compact/compact_plan.h"
 #include "worker/compact/compact_snapshot.h"
 #include "worker/duckdb/engine.h"
@@ -27,6 +27,8 @@ struct compact_report {
     uint64_t groups_lost;         /* their inputs left the table meanwhile: planned again */
     uint64_t removed_files, removed_bytes, added_files, added_bytes;
     uint64_t removed_delete_files;
+    uint64_t unfit_files; /* added ones that do not have the table's layout */
+    uint64_t program_groups, gpu_groups, encoded_groups; /* by the rewriter; on a GPU; once more */
     uint64_t commits, retries;
     uint64_t spent_bytes; /* of all groups that were run, also by earlier attempts */
 };
@@ -170,6 +172,18 @@ status compact_find_changes(struct compact_job *job, struct diag *diag,
 status compact_choose(struct compact_job *job, const struct scan_partitions *partitions,
                       struct arena *arena, struct diag *diag, struct compact_plan *out);
 
+/* compact_layout.c: the layout for GPUs. The ending of a file's name says that a compaction has
+ * written it for that. Such a file is not judged, since the next would be no better. */
+#define COMPACT_GPU_ENDING "gpu.parquet"
+bool compact_was_laid_out(struct str path);
+/* Reads a file's footer; `local` as for compact_read_footer. Any thread. */
+status compact_judge_layout(const struct compact_job *job, struct str path, const char *local,
+                            int64_t size_bytes, struct arena *arena, struct diag *diag,
+                            struct parquet_file *out_file, struct gpu_layout *out);
+/* Sets `is_unfit` of as many files as the limits could take. */
+status compact_find_unfit(struct compact_job *job, struct compact_file *files, size_t count,
+                          struct diag *diag);
+
 /* compact_tracked.c: if Delta tracks the table's rows, reads their ids from its log into
  * job->snapshot. Files that the log does not have stay. */
 status compact_read_tracked(struct compact_job *job, struct arena *arena, struct diag *diag);
@@ -221,6 +235,10 @@ status compact_name_file(struct compact_job *job, const char *ending, struct are
  * thread. */
 status compact_fetch(const struct compact_job *job, struct str path, uint64_t size_bytes,
                      struct str to, struct diag *diag);
+/* Reads a part of a file of the table, or of its copy `local`. Any thread. */
+status compact_read_range(const struct compact_job *job, struct str path, const char *local,
+                          int64_t offset, int64_t size, struct arena *arena, struct diag *diag,
+                          struct str *out);
 /* Reads the footer of a Parquet file of the table; `local`: the path of a local copy to read
  * instead, or NULL. Any thread. */
 status compact_read_footer(const struct compact_job *job, struct str path, const char *local,

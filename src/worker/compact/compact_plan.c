@@ -6,7 +6,7 @@
  *     stay in it. But files that move to another spec share groups, unless they have equality
  *     deletes.
  * P2  Every group makes progress: it has fewer outputs than inputs, or its outputs are no
- *     candidates, or they have no deletes. So repeated planning ends with an empty plan.
+ *     candidates, or they have no deletes, or the table's layout. So repeated planning ends with an empty plan.
  * P3  Files keep the order of their commits, so that data that was written together stays together.
  * P4  If not all groups fit into `max-bytes`, those that save most files per byte come first.
  */
@@ -43,7 +43,7 @@ static bool is_leaving(const struct compact_rules *rules, const struct compact_f
 bool compact_is_candidate(const struct compact_rules *rules, const struct compact_file *file)
 {
     return rules->rewrite_all || is_leaving(rules, file) || file->size_bytes < rules->min_bytes ||
-           is_too_large(rules, file) || is_heavy(rules, file);
+           is_too_large(rules, file) || is_heavy(rules, file) || file->is_unfit;
 }
 
 uint64_t compact_outputs(const struct compact_rules *rules, uint64_t size_bytes)
@@ -67,7 +67,7 @@ struct run {
     struct compact_file *files;
     size_t count;
     uint64_t bytes, rows, row_groups, delete_files;
-    bool heavy, must_decode, all_known;
+    bool heavy, unfit, must_decode, all_known;
 };
 
 static struct run run_of(const struct compact_rules *rules, struct compact_file *files,
@@ -81,6 +81,7 @@ static struct run run_of(const struct compact_rules *rules, struct compact_file 
         run.row_groups += files[i].row_groups;
         run.delete_files += files[i].delete_files;
         run.heavy |= is_heavy(rules, &files[i]);
+        run.unfit |= files[i].is_unfit;
         run.must_decode |= files[i].must_decode;
         run.all_known &= files[i].row_groups > 0;
     }
@@ -98,7 +99,7 @@ static bool makes_progress(const struct compact_rules *rules, const struct run *
 static bool is_worth_it(const struct compact_rules *rules, const struct run *run,
                         enum compact_left *out_why)
 {
-    if (rules->rewrite_all || run->heavy || is_leaving(rules, run->files))
+    if (rules->rewrite_all || run->heavy || run->unfit || is_leaving(rules, run->files))
         return true;
     *out_why = COMPACT_LEFT_FEW;
     if (!(run->count > 1 &&
@@ -115,7 +116,7 @@ static enum compact_way way_of(const struct compact_rules *rules, const struct r
         return COMPACT_PART;
     if (rules->sort)
         return COMPACT_SORT;
-    if (run->must_decode || run->heavy || !run->all_known || run->count < 2)
+    if (rules->is_for_gpu || run->must_decode || run->heavy || !run->all_known || run->count < 2)
         return COMPACT_REWRITE;
     for (size_t i = 0; i < run->count; i++)
         if (is_too_large(rules, &run->files[i]))

@@ -49,6 +49,7 @@ struct compact_rules {
     double delete_ratio;          /* delete-ratio-threshold */
     enum compact_job_order order; /* rewrite-job-order */
     bool rewrite_all;
+    bool is_for_gpu;   /* the table has write.layout=gpu */
     bool sort;         /* strategy = sort */
     bool changes_spec; /* output-spec-id is given: all files move to that spec */
     int32_t output_spec;
@@ -79,6 +80,7 @@ struct compact_file {
     uint64_t delete_files;
     bool must_decode; /* has deletes that cannot be carried over to a copy */
     bool is_keyed;    /* has deletes by equality, which are for its partition */
+    bool is_unfit;    /* for the table's layout */
 };
 struct compact_group {
     enum compact_way way;

@@ -25,6 +25,10 @@ static const struct {
                NUMBER("added-data-files", added_files, true),
                NUMBER("added-bytes", added_bytes, true),
                NUMBER("refused-data-files", refused_files, true),
+               NUMBER("unfit-data-files", unfit_files, true),
+               NUMBER("rewriter-groups", program_groups, true),
+               NUMBER("rewriter-gpu-groups", gpu_groups, true),
+               NUMBER("encoded-again-groups", encoded_groups, true),
                NUMBER("lost-groups", groups_lost, true),
                NUMBER("commits", commits, true),
                NUMBER("commit-retries", retries, true)};

@@ -8,6 +8,7 @@
 #include "worker/compact/compact_internal.h"
 #include "worker/parallel.h"
 #include "worker/scratch.h"
+#include "worker/worker_internal.h"
 
 #include <stdio.h>
 
@@ -20,6 +21,7 @@ struct rewrite {
     const char *folder; /* local */
     struct engine_rewrite work;
     struct engine_parting parting; /* when partitions change */
+    struct engine_program program;
     struct engine_result result;
     struct str *paths; /* of the outputs, in the table's store */
 };
@@ -116,6 +118,19 @@ static status set_parting(struct rewrite *rewrite)
     return OK;
 }
 
+/* The thread has the engine, and so the job's lock. */
+static status run_program(void *context, struct str request, struct arena *arena, struct diag *diag,
+                          const struct json **out)
+{
+    struct compact_job *job = context;
+    struct str engine = STR("");
+    TRY(worker_run_rewriter(job->task, request, arena, diag, out));
+    (void)json_as_str(json_get(*out, "engine"), &engine);
+    job->report.program_groups++;
+    job->report.gpu_groups += str_is(engine, "gpu");
+    return OK;
+}
+
 static status set_options(struct rewrite *rewrite)
 {
     struct compact_job *job = rewrite->job;
@@ -138,6 +153,11 @@ static status set_options(struct rewrite *rewrite)
     work->page_bytes =
         u64_min(layout.page_bytes / sizeof(int64_t), layout.page_rows) * sizeof(int64_t) + 1;
     work->codec_level = layout.level;
+    work->is_for_gpu = layout.is_for_gpu;
+    rewrite->program = (struct engine_program){run_program, job};
+    if (job->task->worker != NULL && job->task->worker->options.rewriter != NULL &&
+        !rewrite->group->is_trial)
+        work->program = &rewrite->program;
     return set_parting(rewrite);
 }
 
@@ -158,6 +178,30 @@ static status put_output(void *context, size_t index, struct diag *diag)
     return result;
 }
 
+static status read_output(struct rewrite *rewrite, size_t index, struct parquet_file *out)
+{
+    const struct engine_output *output = &rewrite->result.outputs[index];
+    struct compact_job *job = rewrite->job;
+    struct gpu_layout layout;
+    if (!rewrite->work.is_for_gpu)
+        return compact_read_footer(job, rewrite->paths[index], output->path.data,
+                                   (int64_t)output->size_bytes, rewrite->arena, rewrite->diag, out);
+    TRY(compact_judge_layout(job, rewrite->paths[index], output->path.data,
+                             (int64_t)output->size_bytes, rewrite->arena, rewrite->diag, out,
+                             &layout));
+    if (gpu_layout_fits(&layout))
+        return OK;
+    worker_task_log(job->task, LOG_WARN, "%.*s does not suit GPUs: %s",
+                    STR_ARG(rewrite->paths[index]),
+                    layout.breaks[GPU_RULE_GROUPS]
+                        ? "its row groups are small; a worker with more --memory writes large ones"
+                        : "its writer has made large pages, or taken a slow codec");
+    pthread_mutex_lock(&job->lock);
+    job->report.unfit_files++;
+    pthread_mutex_unlock(&job->lock);
+    return OK;
+}
+
 static status keep_outputs(struct rewrite *rewrite)
 {
     struct compact_job *job = rewrite->job;
@@ -169,15 +213,15 @@ static status keep_outputs(struct rewrite *rewrite)
     if (rewrite->paths == NULL || made->outputs == NULL)
         return exhausted(rewrite->diag);
     for (size_t i = 0; i < count; i++)
-        TRY(compact_name_file(job, "parquet", rewrite->arena, rewrite->diag, &rewrite->paths[i]));
+        TRY(compact_name_file(job, rewrite->work.is_for_gpu ? COMPACT_GPU_ENDING : "parquet",
+                              rewrite->arena, rewrite->diag, &rewrite->paths[i]));
     for (size_t i = 0; i < count; i++) {
         const struct engine_output *output = &rewrite->result.outputs[i];
         const struct scan_partition *partition =
             made->changes_spec ? compact_places_get(&rewrite->parting, output->place)
                                : made->inputs[0]->partition;
         struct parquet_file file;
-        TRY(compact_read_footer(job, rewrite->paths[i], output->path.data,
-                                (int64_t)output->size_bytes, rewrite->arena, rewrite->diag, &file));
+        TRY(read_output(rewrite, i, &file));
         TRY(compact_index_pages(job, output->path.data, rewrite->arena, rewrite->diag, &file));
         TRY(compact_describe(job, &file, rewrite->paths[i], partition, rewrite->arena,
                              rewrite->diag, &made->outputs[i]));
@@ -221,6 +265,7 @@ static status run(struct rewrite *rewrite)
     TRY(compact_take_engine(rewrite->job, rewrite->diag));
     status result = engine_rewrite(rewrite->job->engine, &rewrite->work, rewrite->arena,
                                    rewrite->diag, &rewrite->result);
+    rewrite->job->report.encoded_groups += rewrite->result.is_encoded_again;
     compact_give_engine(rewrite->job);
     TRY(result);
     if (rewrite->group->is_trial)

@@ -5,6 +5,7 @@
  * Spark's callers and table properties write numbers as text, so both forms are accepted.
  */
 #include "state/jobs/names.h"
+#include "table/parquet/layout.h"
 #include "worker/compact/compact_plan.h"
 
 #include <stdlib.h>
@@ -174,6 +175,8 @@ status compact_rules_read(const struct json *input, const struct json *propertie
     TRY(read_choices(input, diag, &rules));
     TRY(read_spec(input, diag, &rules));
     TRY(read_engine(input, diag, &rules));
+    rules.is_for_gpu = parquet_layout_of(properties).is_for_gpu;
+    rules.has_engine &= !rules.is_for_gpu; /* Spark and Trino do not know the layout */
     rules.parted_bytes_max = rules.group_bytes_max;
     if (!json_is_null(json_get(input, "min-row-group-size-bytes")))
         rules.row_group_rows_min = none; /* then only their size in bytes counts */

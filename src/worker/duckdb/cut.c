@@ -3,8 +3,8 @@
  * cut.c - moves row groups to other files, without decoding them.
  *
  * The library writes the row groups one after the other, then the footer. It writes no page
- * indexes, and Bloom filters are turned off. So consecutive row groups are consecutive bytes. Their
- * new footer is the old one with fewer row groups and other offsets.
+ * indexes, and Bloom filters are turned off. Those of a program's files are left behind. The new
+ * footer is the old one with fewer row groups and other offsets.
  *
  * Outputs are made from the last to the first, and copied row groups are cut off the end of their
  * file. So files of any size need free space for one output only. An output that begins with a
@@ -72,6 +72,18 @@ static status read_footer(struct cutter *c, struct source *source)
     }
 }
 
+status cut_read_footer(const char *path, struct arena *arena, struct diag *diag,
+                       struct parquet_file *out)
+{
+    struct cutter c = {.env = env_linux(), .arena = arena, .diag = diag};
+    struct source source = {.path = path};
+    TRY(c.env->ops->file_open(c.env, path, 0, diag, &source.file));
+    status result = read_footer(&c, &source);
+    c.env->ops->file_close(c.env, source.file);
+    *out = source.parquet;
+    return result;
+}
+
 static status find_groups(struct cutter *c)
 {
     size_t count = 0;
@@ -121,13 +133,16 @@ static status copy_bytes(struct cutter *c, const struct source *source, uint64_t
     return OK;
 }
 
-/* Returns where the bytes of a row group that are copied end. */
+/* Returns where the bytes of a row group that are copied end. Some writers leave gaps between
+ * chunks. */
 static uint64_t group_end(const struct cutter *c, const struct parquet_file *file, size_t group)
 {
-    const struct parquet_row_group *bytes = &file->row_groups[group];
-    struct parquet_chunk last = parquet_chunk(file, group, file->column_count - 1);
-    return (uint64_t)(bytes->offset + bytes->size_bytes -
-                      (c->cut->drops_last ? last.size_bytes : 0));
+    int64_t end = file->row_groups[group].offset;
+    for (size_t i = 0; i + c->cut->drops_last < file->column_count; i++) {
+        struct parquet_chunk chunk = parquet_chunk(file, group, i);
+        end = i64_max(end, chunk.offset + chunk.size_bytes);
+    }
+    return (uint64_t)end;
 }
 
 /* Adds row groups first..last, all from one source. */

@@ -10,6 +10,7 @@
  *
  * An engine runs one call at a time. Any thread may call engine_stop meanwhile.
  */
+#include "base/json.h"
 #include "table/iceberg/positions.h"
 #include "table/iceberg/theta.h"
 
@@ -76,6 +77,14 @@ struct engine_parting {
     void *context;
 };
 
+/* A program that rewrites the rows in the library's place (docs/rewriters.md). */
+struct engine_program {
+    /* `request` is a JSON object. `out` is the program's answer, in the arena; NULL: none. */
+    status (*run)(void *context, struct str request, struct arena *arena, struct diag *diag,
+                  const struct json **out);
+    void *context;
+};
+
 enum engine_order {
     ENGINE_ORDER_KEPT,  /* rows stay in the order of the inputs */
     ENGINE_ORDER_SORT,  /* by `sort_order` */
@@ -97,6 +106,10 @@ struct engine_rewrite {
 
     const struct engine_parting *parting; /* no file has rows of two partitions; NULL: only one */
 
+    /* NULL: none. Rows that are split by partition do not go to it, nor those of a table with a
+     * column "_tarn_…". */
+    const struct engine_program *program;
+
     /* A file to create for engine_carry, which records where sorted or partitioned rows went. It
      * takes 8 bytes for each row. NULL: no such file. */
     const char *moves;
@@ -110,6 +123,7 @@ struct engine_rewrite {
     /* A column whose distinct values in a row group take more gets no dictionary; 0: 2 MiB. */
     uint64_t dictionary_bytes;
     uint64_t page_bytes; /* before compression; 0: one page for each column chunk */
+    bool is_for_gpu;     /* the rules of gpu_layout.h go before these sizes */
 };
 struct engine_output {
     struct str path;
@@ -129,6 +143,7 @@ struct engine_result {
     size_t output_count;
     uint64_t rows;                       /* in all outputs */
     const struct engine_origin *origins; /* of each input; NULL for sorted or partitioned rows */
+    bool is_encoded_again;               /* the program's files could not be taken as they were */
 };
 /*
  * Writes the inputs' live rows into new files. After a failure the folder may have incomplete
@@ -136,7 +151,8 @@ struct engine_result {
  *
  * UNSUPPORTED: the library cannot write something in the table correctly, and the message names it.
  * The files can then stay as they are, or be joined without decoding. INVALID: an input is damaged.
- * NOMEM, NOSPACE: a budget is too small. CANCELLED.
+ * NOMEM, NOSPACE: a budget is too small. CANCELLED. ILLEGAL_ARGUMENT: the program has failed, or its
+ * files do not have the inputs' live rows in the order that was asked for.
  */
 status engine_rewrite(struct engine *engine, const struct engine_rewrite *rewrite,
                       struct arena *arena, struct diag *diag, struct engine_result *out);

@@ -120,9 +120,11 @@ static bool write_transform(struct buf *sql, struct str text, struct str type, s
     return false;
 }
 
-static status write_sort_field(struct arena *arena, const struct json *field,
-                               const struct column *table, struct diag *diag, struct buf *sql)
+static status add_sort_key(struct arena *arena, const struct json *field,
+                           const struct column *table, struct diag *diag, struct order_key *keys,
+                           size_t *count)
 {
+    struct buf sql;
     struct str transform, direction, nulls;
     int32_t id;
     const struct column *column = NULL;
@@ -135,24 +137,30 @@ static status write_sort_field(struct arena *arena, const struct json *field,
     struct str value = find_field(arena, table, (struct str){0}, id, &column);
     if (value.data == NULL)
         return FAIL(diag, UNSUPPORTED, "the sort order names the field %d, which is no column", id);
-    if (column->kind != COLUMN_LEAF || !write_transform(sql, transform, column->type, value))
+    buf_init(&sql, arena, SQL_BYTES_MAX);
+    if (column->kind != COLUMN_LEAF || !write_transform(&sql, transform, column->type, value))
         return FAIL(diag, UNSUPPORTED, "rows cannot be sorted by %.*s of %.*s", STR_ARG(transform),
                     STR_ARG(column->name));
-    buf_str(sql, str_is(direction, "desc") ? STR(" DESC") : STR(" ASC"));
-    buf_str(sql, str_is(nulls, "nulls-last") ? STR(" NULLS LAST,") : STR(" NULLS FIRST,"));
-    return OK;
+    keys[(*count)++] = (struct order_key){
+        buf_view(&sql), str_is(transform, "identity") ? project_place(table, id) : -1,
+        str_is(direction, "desc"), str_is(nulls, "nulls-last")};
+    return buf_finish(&sql, "a sort order", diag);
 }
 
-static status write_sort(struct arena *arena, struct str order, const struct column *table,
-                         struct diag *diag, struct buf *sql)
+static status find_sort_keys(struct arena *arena, struct str order, const struct column *table,
+                             struct diag *diag, const struct order_key **out, size_t *out_count)
 {
     struct json_limits limits = json_limits_document();
     const struct json *json, *fields, *field;
     TRY(json_parse(arena, order, &limits, diag, &json));
     TRY(json_need_array(json, "fields", "a sort order", diag, &fields));
+    struct order_key *keys = ARENA_ARRAY(arena, struct order_key, json_size(fields) + 1);
+    if (keys == NULL)
+        return FAIL(diag, NOMEM, "out of memory");
     struct json_iter iter = json_iter(fields);
     while (json_next(&iter, NULL, &field))
-        TRY(write_sort_field(arena, field, table, diag, sql));
+        TRY(add_sort_key(arena, field, table, diag, keys, out_count));
+    *out = keys;
     return OK;
 }
 
@@ -303,19 +311,61 @@ uint64_t order_hilbert(uint32_t *cells, size_t columns, unsigned bits)
     return index;
 }
 
+status order_keys(struct engine *engine, const struct engine_rewrite *rewrite,
+                  const struct scan *scan, struct arena *arena, struct diag *diag,
+                  const struct order_key **out, size_t *out_count)
+{
+    struct buf sql;
+    *out = NULL;
+    *out_count = 0;
+    if (rewrite->order == ENGINE_ORDER_KEPT)
+        return OK;
+    if (rewrite->order == ENGINE_ORDER_SORT)
+        return find_sort_keys(arena, rewrite->sort_order, scan->table, diag, out, out_count);
+    struct order_key *key = ARENA_NEW(arena, struct order_key);
+    if (key == NULL)
+        return FAIL(diag, NOMEM, "out of memory");
+    TRY(prepare_curve(engine, rewrite, scan, arena, diag));
+    buf_init(&sql, arena, SQL_BYTES_MAX);
+    buf_str(&sql, STR("tarn_curve("));
+    TRY(write_keys(arena, rewrite, scan->table, diag, &sql));
+    buf_byte(&sql, ')');
+    *key = (struct order_key){.value = buf_view(&sql), .column = -1};
+    *out = key;
+    *out_count = 1;
+    return buf_finish(&sql, "a curve", diag);
+}
+
+static void write_direction(const struct order_key *key, struct buf *sql)
+{
+    buf_printf(sql, "%s NULLS %s", key->is_descending ? "DESC" : "ASC",
+               key->has_nulls_last ? "LAST" : "FIRST");
+}
+
+void order_write_bytes(const struct order_key *keys, size_t count, struct buf *sql)
+{
+    buf_str(sql, STR("create_sort_key("));
+    for (size_t i = 0; i < count; i++) {
+        buf_printf(sql, "%.*s, '", STR_ARG(keys[i].value));
+        write_direction(&keys[i], sql);
+        buf_str(sql, STR("', "));
+    }
+    buf_str(sql, STR("0::BIGINT, 'ASC NULLS FIRST')")); /* as in write_keys */
+}
+
 status order_write(struct engine *engine, const struct engine_rewrite *rewrite,
                    const struct scan *scan, struct arena *arena, struct diag *diag, struct buf *sql)
 {
+    const struct order_key *keys;
+    size_t count;
     if (rewrite->order == ENGINE_ORDER_KEPT)
         return OK;
+    TRY(order_keys(engine, rewrite, scan, arena, diag, &keys, &count));
     buf_str(sql, STR(" ORDER BY "));
-    if (rewrite->order == ENGINE_ORDER_SORT) {
-        TRY(write_sort(arena, rewrite->sort_order, scan->table, diag, sql));
-    } else {
-        TRY(prepare_curve(engine, rewrite, scan, arena, diag));
-        buf_str(sql, STR("tarn_curve("));
-        TRY(write_keys(arena, rewrite, scan->table, diag, sql));
-        buf_str(sql, STR("),"));
+    for (size_t i = 0; i < count; i++) {
+        buf_printf(sql, "%.*s ", STR_ARG(keys[i].value));
+        write_direction(&keys[i], sql);
+        buf_byte(sql, ',');
     }
     buf_printf(sql, "scan.o%zu", scan_identity(scan));
     return OK;

@@ -15,6 +15,18 @@ struct order_curve {
     struct str *bounds; /* [column * (cells - 1) + i], ascending; keys in the library's form */
 };
 
+struct order_key {
+    struct str value; /* an expression over the scan */
+    ptrdiff_t column; /* the top-level column whose values it has; -1: none */
+    bool is_descending, has_nulls_last;
+};
+/* The keys of order_write, without the last one, which keeps equal rows in their order. */
+status order_keys(struct engine *engine, const struct engine_rewrite *rewrite,
+                  const struct scan *scan, struct arena *arena, struct diag *diag,
+                  const struct order_key **out, size_t *out_count);
+/* Writes an expression of bytes that sort as these keys do. */
+void order_write_bytes(const struct order_key *keys, size_t count, struct buf *sql);
+
 /*
  * Writes nothing for ENGINE_ORDER_KEPT. The statement must name its scan `scan`. Equal rows stay in
  * the order of the inputs, so the same call always gives the same order. For a curve, reads all

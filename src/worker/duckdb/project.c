@@ -45,12 +45,12 @@ static status write_literal(struct projector *p, const struct column *to, const 
     return OK;
 }
 
-static void write_type(struct buf *sql, const struct column *column)
+void project_type(struct buf *sql, const struct column *column)
 {
     switch (column->kind) {
     case COLUMN_LEAF: buf_str(sql, column->type); return;
     case COLUMN_LIST:
-        write_type(sql, &column->children[0]);
+        project_type(sql, &column->children[0]);
         buf_str(sql, STR("[]"));
         return;
     case COLUMN_MAP: buf_str(sql, STR("MAP(")); break;
@@ -63,7 +63,7 @@ static void write_type(struct buf *sql, const struct column *column)
             sql_name(sql, column->children[i].name);
             buf_byte(sql, ' ');
         }
-        write_type(sql, &column->children[i]);
+        project_type(sql, &column->children[i]);
     }
     buf_byte(sql, ')');
 }
@@ -73,7 +73,7 @@ static status write_missing(struct projector *p, const struct column *to, const 
     buf_str(p->sql, STR("CAST("));
     TRY(write_literal(p, to, value));
     buf_str(p->sql, STR(" AS "));
-    write_type(p->sql, to);
+    project_type(p->sql, to);
     buf_byte(p->sql, ')');
     return OK;
 }

@@ -13,6 +13,8 @@
  * `constants`: see struct engine_input. */
 status project_field(struct arena *arena, const struct column *field, const struct column *file,
                      struct str constants, struct diag *diag, struct buf *sql);
+/* Writes the library's type of a column. */
+void project_type(struct buf *sql, const struct column *column);
 /* Writes c0,c1,… for the file's columns. */
 void project_names(const struct column *file, struct buf *sql);
 /* Writes 'id':1,'place':{…}: the table's field-ids for the columns of a new file. */

@@ -10,20 +10,21 @@
  *     fails.
  *  3. The result only names files of a complete rewrite, never those that a failure left.
  */
+#include "worker/duckdb/rewrite.h"
+
 #include "io/env/early_sync.h"
+#include "table/parquet/gpu_layout.h"
 #include "worker/duckdb/cut.h"
-#include "worker/duckdb/inputs.h"
 #include "worker/duckdb/moves.h"
-#include "worker/duckdb/order.h"
 #include "worker/duckdb/parting.h"
 #include "worker/duckdb/slices.h"
 #include "worker/duckdb/sql.h"
 
 enum {
-    SQL_BYTES_MAX = 64 << 20,
     ROW_GROUP_BYTES = 128 << 20, /* Iceberg's write.parquet.row-group-size-bytes */
     VECTOR_ROWS = 2048,          /* a row group has a multiple of so many rows */
     ROW_GROUP_ROWS_MIN = 8 * VECTOR_ROWS,
+    GPU_GROUP_ROWS = 1 << 20,
     DICTIONARY_BYTES = 2 << 20, /* write.parquet.dict-size-bytes */
     DICTIONARY_BYTES_MAX = 1 << 30,
     VALUE_BYTES = 16,   /* approximate size of a value in a dictionary */
@@ -34,23 +35,21 @@ enum {
     ZSTD_LEVEL_MAX = 22
 };
 
-struct job {
-    struct engine *engine;
-    const struct engine_rewrite *rewrite;
-    struct arena *arena;
-    struct diag *diag;
-    struct inputs inputs;
-    struct scan scan;
-    struct engine_origin *origins;
-    struct str codec;
-    uint64_t row_group_rows;
-    struct engine_output *outputs; /* shared with the result */
-    size_t output_capacity;
-};
+status rewrite__numbers(const struct rewrite_job *job, struct buf *sql, int64_t *out, size_t count)
+{
+    struct engine_rows rows;
+    bool found;
+    TRY(engine__query(job->engine, sql, job->diag, &rows));
+    status result = engine__next(&rows, job->diag, &found);
+    for (size_t i = 0; i < count; i++)
+        out[i] = is_ok(result) && found ? engine__i64(&rows, i) : 0;
+    engine__close(&rows);
+    return result;
+}
 
 /* --- options of the new files --- */
 
-static status choose_codec(struct job *job)
+static status choose_codec(struct rewrite_job *job)
 {
     static const char *const known[] = {"zstd", "snappy", "gzip", "lz4", "brotli", "uncompressed"};
     struct str codec = job->rewrite->codec;
@@ -68,11 +67,11 @@ static status choose_codec(struct job *job)
 
 /* Estimates a row's size in the library's memory from the uncompressed size of the largest
  * inputs. */
-static status row_memory(struct job *job, uint64_t *out)
+static status row_memory(struct rewrite_job *job, uint64_t *out)
 {
     struct buf sql;
     ASSERT(job->inputs.files.count > 0);
-    buf_init(&sql, job->arena, SQL_BYTES_MAX);
+    buf_init(&sql, job->arena, REWRITE_SQL_BYTES_MAX);
     buf_str(&sql, STR("SELECT (sum(row_group_bytes) / greatest(sum(row_group_num_rows), 1))::BIGINT"
                       " FROM parquet_metadata("));
     const struct file *largest = &job->inputs.files.files[0];
@@ -82,12 +81,8 @@ static status row_memory(struct job *job, uint64_t *out)
                       : largest;
     sql_text(&sql, largest->input->path);
     buf_str(&sql, STR(") WHERE column_id = 0"));
-    struct engine_rows rows;
-    bool found;
-    TRY(engine__query(job->engine, &sql, job->diag, &rows));
-    status result = engine__next(&rows, job->diag, &found);
-    int64_t unpacked = is_ok(result) && found ? engine__i64(&rows, 0) : 0;
-    engine__close(&rows);
+    int64_t unpacked = 0;
+    status result = rewrite__numbers(job, &sql, &unpacked, 1);
     /* Text with a dictionary in Parquet still takes 16 bytes in each row. */
     *out = (uint64_t)i64_max(unpacked, 1) + 16 * job->inputs.table.child_count;
     return result;
@@ -98,9 +93,21 @@ static uint64_t target_bytes(const struct engine_rewrite *rewrite)
     return u64_max(rewrite->target_size_bytes, ENGINE_TARGET_BYTES_MIN);
 }
 
+/* A file with fewer rows than a whole group is one group. The library's threads may end a group one
+ * vector early. */
+static void choose_gpu_group(struct rewrite_job *job, uint64_t live_rows, uint64_t bytes)
+{
+    uint64_t target = target_bytes(job->rewrite);
+    uint64_t file_rows = live_rows / u64_max((bytes + target / 2) / target, 1);
+    job->row_group_rows = u64_min((file_rows / VECTOR_ROWS + 2) * VECTOR_ROWS, GPU_GROUP_ROWS);
+    job->cut_bytes = job->row_group_rows < GPU_GROUP_ROWS ? 1 : target;
+    /* The library counts at least a byte for each value. */
+    job->page_bytes = u64_min(job->page_bytes - 1, GPU_PAGE_VALUES_MAX - 1) + 1;
+}
+
 /* Chooses the number of rows in a row group. The group should have the requested size in the
  * file, but each thread must be able to hold two groups in memory. */
-static status choose_row_group(struct job *job)
+static status choose_row_group(struct rewrite_job *job, uint64_t live_rows)
 {
     uint64_t wanted = job->rewrite->row_group_bytes, rows = 0, bytes = 0, row_bytes;
     wanted = u64_min(wanted == 0 ? ROW_GROUP_BYTES : wanted, target_bytes(job->rewrite));
@@ -114,7 +121,12 @@ static status choose_row_group(struct job *job)
         job->engine->memory_bytes / (4 * (uint64_t)job->engine->threads) / row_bytes;
     uint64_t vectors = u64_min(by_size, by_memory) / VECTOR_ROWS;
     job->row_group_rows = u64_max(vectors, 1) * VECTOR_ROWS;
-    return OK;
+    job->page_bytes = job->rewrite->page_bytes;
+    job->cut_bytes = target_bytes(job->rewrite);
+    if (!job->rewrite->is_for_gpu)
+        return OK;
+    choose_gpu_group(job, live_rows, bytes);
+    return job->row_group_rows > by_memory ? engine__set_threads(job->engine, 1, job->diag) : OK;
 }
 
 /* Whether each row needs its identity, in a column that the outputs do not get. */
@@ -124,7 +136,7 @@ static bool traces_moves(const struct engine_rewrite *rewrite)
            (rewrite->order != ENGINE_ORDER_KEPT || rewrite->parting != NULL);
 }
 
-static void write_names(struct job *job, struct buf *sql)
+void rewrite__names(const struct rewrite_job *job, bool with_identity, struct buf *sql)
 {
     size_t count = job->inputs.table.child_count;
     for (size_t i = 0; i < count; i++) {
@@ -137,13 +149,13 @@ static void write_names(struct job *job, struct buf *sql)
         buf_printf(sql, ",o%zu AS ", scan_tracked(&job->scan) + i);
         sql_name(sql, job->rewrite->tracked[i].name);
     }
-    if (traces_moves(job->rewrite))
-        buf_printf(sql, ",o%zu AS _tarn_row", scan_identity(&job->scan));
+    if (with_identity)
+        buf_printf(sql, ",o%zu AS " REWRITE_IDENTITY, scan_identity(&job->scan));
 }
 
 /* The library searches for equal values until there are too many distinct ones. With its own
  * limits this takes a third of a rewrite's time. */
-static void write_dictionary(const struct job *job, struct buf *sql)
+static void write_dictionary(const struct rewrite_job *job, struct buf *sql)
 {
     uint64_t bytes = job->rewrite->dictionary_bytes;
     bytes = bytes == 0 ? DICTIONARY_BYTES : u64_min(bytes, DICTIONARY_BYTES_MAX);
@@ -152,10 +164,12 @@ static void write_dictionary(const struct job *job, struct buf *sql)
                (unsigned long long)u64_max(values, 1), (unsigned long long)bytes);
 }
 
-static void write_options(struct job *job, struct buf *sql)
+void rewrite__target(const struct rewrite_job *job, struct str path, struct buf *sql)
 {
     ASSERT(job->row_group_rows > 0 && job->row_group_rows % VECTOR_ROWS == 0);
     int32_t level = job->rewrite->codec_level;
+    buf_str(sql, STR(" TO "));
+    sql_text(sql, path);
     buf_printf(
         sql, " (FORMAT parquet, COMPRESSION '%.*s', ROW_GROUP_SIZE %llu, WRITE_BLOOM_FILTER false",
         STR_ARG(job->codec), (unsigned long long)job->row_group_rows);
@@ -163,10 +177,10 @@ static void write_options(struct job *job, struct buf *sql)
         buf_printf(sql, ", COMPRESSION_LEVEL %d",
                    level < 1 || level > ZSTD_LEVEL_MAX ? ZSTD_LEVEL : level);
     write_dictionary(job, sql);
-    if (job->rewrite->page_bytes > 0 && !job->engine->library.is_older)
-        buf_printf(sql, ", DATA_PAGE_SIZE_LIMIT %llu",
-                   (unsigned long long)u64_min(u64_max(job->rewrite->page_bytes, PAGE_BYTES_MIN),
-                                               PAGE_BYTES_MAX));
+    if (job->page_bytes > 0 && !job->engine->library.is_older)
+        buf_printf(
+            sql, ", DATA_PAGE_SIZE_LIMIT %llu",
+            (unsigned long long)u64_min(u64_max(job->page_bytes, PAGE_BYTES_MIN), PAGE_BYTES_MAX));
     buf_str(sql, STR(", FIELD_IDS {"));
     project_ids(&job->inputs.table, sql);
     if (job->rewrite->lineage)
@@ -196,7 +210,7 @@ static uint64_t count_dropped(const struct engine_source *source, uint64_t rows)
 }
 
 /* Returns the expected number of rows in the outputs. */
-static status find_origins(struct job *job, uint64_t *out_rows)
+static status find_origins(struct rewrite_job *job, uint64_t *out_rows)
 {
     job->origins = ARENA_ARRAY(job->arena, struct engine_origin, job->inputs.files.count);
     if (job->origins == NULL)
@@ -214,7 +228,7 @@ static status find_origins(struct job *job, uint64_t *out_rows)
 
 /* --- all rows --- */
 
-static status write_source(struct job *job, size_t place, struct buf *sql)
+static status write_source(struct rewrite_job *job, size_t place, struct buf *sql)
 {
     if (job->rewrite->parting != NULL) {
         parting_write(place, sql);
@@ -227,37 +241,34 @@ static status write_source(struct job *job, size_t place, struct buf *sql)
 }
 
 /* Writes all rows of a partition to one file, with one statement. Returns their number. */
-static status write_rows(struct job *job, size_t place, struct str path, uint64_t *out)
+static status write_rows(struct rewrite_job *job, size_t place, struct str path, uint64_t *out)
 {
     struct buf sql;
-    buf_init(&sql, job->arena, SQL_BYTES_MAX);
+    buf_init(&sql, job->arena, REWRITE_SQL_BYTES_MAX);
     buf_str(&sql, STR("COPY (SELECT "));
-    write_names(job, &sql);
+    rewrite__names(job, job->has_identity, &sql);
     buf_str(&sql, STR(" FROM "));
     TRY(write_source(job, place, &sql));
     buf_str(&sql, STR(" AS scan"));
     TRY(order_write(job->engine, job->rewrite, &job->scan, job->arena, job->diag, &sql));
-    buf_str(&sql, STR(") TO "));
-    sql_text(&sql, path);
-    write_options(job, &sql);
-
-    struct engine_rows rows;
-    bool found;
-    TRY(engine__query(job->engine, &sql, job->diag, &rows));
-    status result = engine__next(&rows, job->diag, &found);
-    *out = is_ok(result) && found ? (uint64_t)engine__i64(&rows, 0) : 0;
-    engine__close(&rows);
+    buf_byte(&sql, ')');
+    rewrite__target(job, path, &sql);
+    int64_t rows = 0;
+    status result = rewrite__numbers(job, &sql, &rows, 1);
+    *out = (uint64_t)rows;
     return result;
 }
 
 /* The size of rows in memory is an estimate. If it was too low, smaller row groups are tried. */
-static status write_within_memory(struct job *job, size_t place, struct str path, uint64_t *out)
+static status write_within_memory(struct rewrite_job *job, size_t place, struct str path,
+                                  uint64_t *out)
 {
     for (;;) {
         status result = write_rows(job, place, path, out);
         if (result.code != STATUS_NOMEM || job->row_group_rows <= ROW_GROUP_ROWS_MIN)
             return result;
         job->row_group_rows = u64_max(job->row_group_rows / 4 / VECTOR_ROWS, 1) * VECTOR_ROWS;
+        job->cut_bytes = target_bytes(job->rewrite);
         diag_reset(job->diag);
     }
 }
@@ -266,7 +277,7 @@ static status write_within_memory(struct job *job, size_t place, struct str path
 
 /* The files that statements wrote, before they are cut. */
 struct written {
-    struct job *job;
+    struct rewrite_job *job;
     size_t count; /* of files */
     const char *paths[SLICES_MAX];
     uint64_t rows[SLICES_MAX];
@@ -274,7 +285,7 @@ struct written {
 };
 
 /* Makes a slice for each thread, if each slice is large enough for several row groups. */
-static size_t choose_slices(const struct job *job, struct slice *out)
+static size_t choose_slices(const struct rewrite_job *job, struct slice *out)
 {
     const struct files *files = &job->inputs.files;
     size_t count = u64_min(job->engine->threads, SLICES_MAX);
@@ -282,7 +293,8 @@ static size_t choose_slices(const struct job *job, struct slice *out)
     for (size_t i = 0; i < files->count; i++)
         rows += files->files[i].rows;
     bool fits = count > 1 && job->rewrite->order == ENGINE_ORDER_KEPT &&
-                job->rewrite->parting == NULL && rows / count / 2 >= job->row_group_rows;
+                job->rewrite->parting == NULL && !job->rewrite->is_for_gpu &&
+                rows / count / 2 >= job->row_group_rows;
     return fits && slices_choose(files, count, out) ? count : 1;
 }
 
@@ -290,7 +302,7 @@ static status write_slice(void *context, size_t index, struct engine *engine, st
 {
     struct written *written = context;
     const struct slice *slice = &written->slices[index];
-    struct job job = *written->job;
+    struct rewrite_job job = *written->job;
     struct files files = {job.inputs.files.files + slice->first, slice->count};
     struct arena arena;
     ASSERT(slice->count > 0 && slice->first + slice->count <= job.inputs.files.count);
@@ -312,7 +324,8 @@ static status write_slice(void *context, size_t index, struct engine *engine, st
 }
 
 /* Writes all rows of a partition to consecutive files, none of which is empty. */
-static status write_files(struct job *job, size_t place, const char *folder, struct written *out)
+static status write_files(struct rewrite_job *job, size_t place, const char *folder,
+                          struct written *out)
 {
     struct env *env = env_linux();
     size_t count = choose_slices(job, out->slices);
@@ -342,7 +355,8 @@ static status write_files(struct job *job, size_t place, const char *folder, str
 
 /* Writes the outputs of one partition. Their first row is row `first`, counted through all
  * outputs. */
-static status write_place(struct job *job, size_t place, uint64_t first, struct engine_result *out)
+static status write_place(struct rewrite_job *job, size_t place, uint64_t first,
+                          struct engine_result *out)
 {
     const struct engine_rewrite *rewrite = job->rewrite;
     struct env *env = env_linux();
@@ -354,20 +368,20 @@ static status write_place(struct job *job, size_t place, uint64_t first, struct 
     TRY(write_files(job, place, folder.data, &written));
     if (written.count == 0)
         return OK;
-    ASSERT(written.count == 1 || !traces_moves(rewrite)); /* only the first file is traced */
-    if (traces_moves(rewrite))
+    ASSERT(written.count == 1 || !job->has_identity); /* only the first file is traced */
+    if (job->has_identity)
         TRY(moves_write(job->engine, rewrite, &job->scan, str_from(written.paths[0]), first,
                         job->arena, job->diag));
     struct cut cut = {.paths = written.paths,
                       .path_count = written.count,
                       .folder = folder.data,
-                      .target_size_bytes = target_bytes(rewrite),
-                      .drops_last = traces_moves(rewrite)};
+                      .target_size_bytes = job->cut_bytes,
+                      .drops_last = job->has_identity};
     return cut_files(&cut, job->arena, job->diag, out);
 }
 
 /* Copies the outputs of a partition, whose own memory is freed afterwards. */
-static status add_outputs(struct job *job, size_t place, const struct engine_result *made,
+static status add_outputs(struct rewrite_job *job, size_t place, const struct engine_result *made,
                           struct engine_result *out)
 {
     size_t count = out->output_count + made->output_count;
@@ -393,7 +407,7 @@ static status add_outputs(struct job *job, size_t place, const struct engine_res
     return OK;
 }
 
-static status add_place(struct job *job, size_t place, struct engine_result *out)
+static status add_place(struct rewrite_job *job, size_t place, struct engine_result *out)
 {
     struct arena *arena = job->arena;
     struct engine_result made = {0};
@@ -408,13 +422,27 @@ static status add_place(struct job *job, size_t place, struct engine_result *out
     return result;
 }
 
-static status write_outputs(struct job *job, struct engine_result *out)
+static bool goes_to_program(const struct rewrite_job *job)
+{
+    for (size_t i = 0; i < job->inputs.table.child_count; i++)
+        if (str_eq_nocase(str_cut(job->inputs.table.children[i].name, strlen("_tarn_")),
+                          STR("_tarn_")))
+            return false;
+    return job->rewrite->program != NULL && job->rewrite->parting == NULL;
+}
+
+static status write_outputs(struct rewrite_job *job, struct engine_result *out)
 {
     const struct engine_parting *parting = job->rewrite->parting;
     uint64_t expected;
     size_t places = 1;
     TRY(find_origins(job, &expected));
-    TRY(choose_row_group(job));
+    TRY(choose_row_group(job, expected));
+    if (goes_to_program(job)) {
+        places = 0;
+        TRY(expected == 0 ? OK : program_rewrite(job, out));
+    }
+    job->has_identity = traces_moves(job->rewrite);
     if (parting != NULL)
         TRY(parting_begin(job->engine, parting, &job->scan, job->inputs.sources, job->arena,
                           job->diag, &places));
@@ -429,7 +457,7 @@ static status write_outputs(struct job *job, struct engine_result *out)
 status engine_rewrite(struct engine *engine, const struct engine_rewrite *rewrite,
                       struct arena *arena, struct diag *diag, struct engine_result *out)
 {
-    struct job job = {.engine = engine, .rewrite = rewrite, .arena = arena, .diag = diag};
+    struct rewrite_job job = {.engine = engine, .rewrite = rewrite, .arena = arena, .diag = diag};
     *out = (struct engine_result){0};
     if (rewrite->input_count == 0)
         return OK;
@@ -446,6 +474,10 @@ status engine_rewrite(struct engine *engine, const struct engine_rewrite *rewrit
     status result = write_outputs(&job, &written);
     if (rewrite->parting != NULL)
         parting_end(engine);
+    if (rewrite->is_for_gpu) {
+        status restored = engine__set_threads(engine, engine->threads, is_ok(result) ? diag : NULL);
+        result = is_ok(result) ? restored : result;
+    }
     inputs_close(engine);
     engine->curve = NULL;
     TRY(result);

@@ -8,6 +8,10 @@ automountServiceAccountToken: false
 {{- range $queue, $given := .Values.workers.pools }}
 {{- $pool := mergeOverwrite (deepCopy $.Values.workers.defaults) $given }}
 {{- $scaling := $pool.autoscaling }}
+{{- $resources := deepCopy $pool.resources }}
+{{- if $pool.gpus }}
+{{- $_ := set $resources "limits" (set (default dict $resources.limits) $pool.gpuResource $pool.gpus) }}
+{{- end }}
 {{- $name := print $account "-" $queue }}
 {{- $target := dict "apiVersion" "apps/v1" "kind" "Deployment" "name" $name }}
 ---
@@ -65,7 +69,10 @@ spec:
             - --scratch-limit={{ $pool.scratch }}B
             - "--metrics={{ $.Values.listenHost }}:8182"
             {{- with $pool.engine }}
-            - --engine={{ . }}
+            - {{ if eq . "polars" }}--rewriter{{ else }}--engine{{ end }}={{ . }}
+            {{- end }}
+            {{- with $pool.gpus }}
+            - --gpus={{ . }}
             {{- end }}
             {{- range $pool.extraArgs }}
             - {{ quote . }}
@@ -91,7 +98,7 @@ spec:
             periodSeconds: 20
             timeoutSeconds: 10
             failureThreshold: 6
-          resources: {{ toJson $pool.resources }}
+          resources: {{ toJson $resources }}
           volumeMounts:
             - {name: scratch, mountPath: /var/lib/tarn}
             - {name: client, mountPath: /etc/tarn/client, readOnly: true}

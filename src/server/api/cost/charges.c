@@ -75,6 +75,8 @@ size_t cost_charges(const struct cost_query *query, const struct cost_item *item
                     store->classes[at].gib_month};
     const struct cost_charge others[] = {{PART_WORK, "cpu", NULL, NULL, "Core-Hours",
                                           (double)day->cpu_ms / 3600000, query->prices.cpu_hour},
+                                         {PART_WORK, "gpu", NULL, NULL, "GPU-Hours",
+                                          (double)day->gpu_ms / 3600000, query->prices.gpu_hour},
                                          {PART_WORK, "read-requests", NULL, NULL, "1000 Requests",
                                           (double)day->reads / 1000, store->reads_1000},
                                          {PART_WORK, "write-requests", NULL, NULL, "1000 Requests",

@@ -77,7 +77,7 @@ struct cost_charge {
     const char *unit;   /* as FOCUS writes it */
     double quantity, price;
 };
-enum { COST_CHARGES_MAX = HOLDERS * USAGE_CLASSES + USAGE_CLASSES + 5 };
+enum { COST_CHARGES_MAX = HOLDERS * USAGE_CLASSES + USAGE_CLASSES + 6 };
 /* Those with a quantity. Returns how many. */
 size_t cost_charges(const struct cost_query *query, const struct cost_item *item,
                     const struct usage_day *day, struct cost_charge out[COST_CHARGES_MAX]);

@@ -295,6 +295,7 @@ static void write_sums(struct json_writer *w, const struct sums *sums)
     cost_write_count(w, "tables", sums->tables);
     cost_write_count(w, "tables-not-measured", sums->unmeasured);
     cost_write_count(w, "cpu-ms", use->cpu_ms);
+    cost_write_count(w, "gpu-ms", use->gpu_ms);
     cost_write_count(w, "store-reads", use->reads);
     cost_write_count(w, "store-writes", use->writes);
     cost_write_count(w, "loads", use->loads);

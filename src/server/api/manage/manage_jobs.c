@@ -274,12 +274,15 @@ status manage__tasks(struct manage_call *call)
     TRY(jobs_list_tasks(&context, job, after, max, &list, &count));
     if (count == max)
         next = arena_printf(context.arena, "%" PRIu64, list[count - 1].id);
+    struct jobs_waiting last = {.surveys = 0};
     size_t shown = 0;
     for (size_t i = 0; i < count; i++) {
         bool shows = false;
         TRY(access_shows_task(call->access, &list[i], &shows));
-        if (shows)
-            list[shown++] = list[i];
+        if (!shows)
+            continue;
+        TRY(jobs_add_waiting(&context, &last, &list[i]));
+        list[shown++] = list[i];
     }
     return answer_tasks(call, list, shown, next);
 }
@@ -304,6 +307,7 @@ status manage__task(struct manage_call *call)
     struct jobs_context context = reading(call);
     struct jobs_task task;
     TRY(find_task(call, &context, &task));
+    TRY(jobs_add_waiting(&context, &(struct jobs_waiting){.surveys = 0}, &task));
     return answer_task(call, &task);
 }
 
@@ -559,6 +563,7 @@ static status write_workers(struct manage_call *call, struct json_writer *w, str
         TRY(access_reaches_tenant(call->access, jobs_name_tenant(list[i].name), &shows));
         if (!shows)
             continue;
+        TRY(jobs_add_topology(&context, &list[i]));
         jobs_worker_show(page->tenant, &list[i]);
         jobs_write_worker(w, &list[i]);
         page->last = list[i].name;

@@ -9,6 +9,8 @@
  * M3  What it reads is charged to the table's budget, which fills again evenly over a day. So a
  *     backlog that takes the whole budget keeps fresh files waiting for minutes, not for a day.
  * M4  The marks stand still from the decision until the task has ended.
+ * M5  Only footers tell a file's layout. So a table with write.layout=gpu gets one look at all its
+ *     files, and then at most one an hour at those that are new.
  */
 #include "state/catalog/maintenance/maintenance_rules_internal.h"
 #include "state/catalog/rows.h"
@@ -25,6 +27,7 @@ enum {
 static const uint64_t target_default = UINT64_C(512) << 20;
 static const uint64_t target_max = UINT64_C(1) << 50;
 static const uint64_t budget_default = UINT64_C(1) << 40;
+static const uint64_t hour_ms = UINT64_C(3600) * 1000;
 static const uint64_t day_ms = UINT64_C(24) * 3600 * 1000;
 
 /* What the summary, the properties and the policy say. */
@@ -33,6 +36,7 @@ struct figures {
     bool has_size; /* DuckDB does not write it */
     uint64_t target;
     uint64_t budget, left;
+    bool is_for_gpu;
     struct maintenance_moment moment; /* of the current snapshot */
 };
 
@@ -55,6 +59,9 @@ static struct figures figures_of(const struct check *check)
     made.has_size = maintenance__number(check->summary, "total-files-size", &made.bytes);
     (void)json_as_u64(json_get(check->snapshot, "sequence-number"), &made.moment.sequence_number);
     (void)json_as_u64(json_get(check->snapshot, "timestamp-ms"), &made.moment.ms);
+    struct str layout = STR("");
+    (void)json_as_str(json_get(check->properties, "write.layout"), &layout);
+    made.is_for_gpu = str_eq_nocase(layout, STR("gpu"));
     return made;
 }
 
@@ -147,6 +154,23 @@ static bool has_more_small_files(struct check *check, const struct figures *now)
            (!now->has_size || bytes / files < small || adds_small_files(check->summary, small));
 }
 
+/* M5 */
+static bool is_layout_due(struct check *check, const struct figures *now)
+{
+    struct maintenance_marks *marks = &check->out->marks;
+    uint64_t now_ms = (uint64_t)catalog_now_ms(check->context);
+    bool is_first = marks->layout_ms == 0;
+    bool has_news = marks->since.ms != now->moment.ms ||
+                    marks->since.sequence_number != now->moment.sequence_number;
+    if (!now->is_for_gpu ||
+        (!is_first && (!has_news || marks->is_behind || now_ms < marks->layout_ms + hour_ms)))
+        return false;
+    if (is_first)
+        marks->since = (struct maintenance_moment){0, 0};
+    marks->layout_ms = now_ms;
+    return true;
+}
+
 static bool is_due(struct check *check, const struct figures *now)
 {
     struct maintenance_marks *marks = &check->out->marks;
@@ -155,10 +179,11 @@ static bool is_due(struct check *check, const struct figures *now)
         return false;
     uint64_t more = maintenance__threshold(check, MAINTENANCE_COMPACT, DELETES_MORE);
     bool due = has_more_small_files(check, now);
-    bool has_deletes = maintenance__has_grown(now->deletes, more, &marks->deletes);
-    if (!due || has_deletes || marks->is_behind)
+    bool has_more = maintenance__has_grown(now->deletes, more, &marks->deletes);
+    has_more |= is_layout_due(check, now);
+    if (!due || has_more || marks->is_behind)
         check->out->advice[MAINTENANCE_COMPACT].new_files = 0;
-    due |= has_deletes;
+    due |= has_more;
     return due || (marks->is_behind &&
                    marks->spent_ms + day_ms / 2 < (uint64_t)catalog_now_ms(check->context));
 }
@@ -263,9 +288,10 @@ static struct str describe(const struct check *check, const struct figures *now,
     struct str work = describe_work(check, now);
     return arena_printf(arena,
                         "%" PRIu64 " data files of %.*s and %" PRIu64
-                        " delete files, where %" PRIu64 " could do%.*s%s",
-                        now->files, STR_ARG(size), now->deletes, wanted, STR_ARG(work),
-                        check->header.format_version < 2 ? version_1_note : "");
+                        " delete files, where %" PRIu64 " could do%s%.*s%s",
+                        now->files, STR_ARG(size), now->deletes, wanted,
+                        now->is_for_gpu ? "; new files are checked for write.layout=gpu" : "",
+                        STR_ARG(work), check->header.format_version < 2 ? version_1_note : "");
 }
 
 status maintenance__check_compaction(struct check *check)
@@ -276,6 +302,10 @@ status maintenance__check_compaction(struct check *check)
     struct figures now = figures_of(check);
     TRY(cluster_version_reached(context->view, CLUSTER_VERSION_0_3_1, context->diag,
                                 &needs->has_budget));
+    if (now.is_for_gpu)
+        TRY(cluster_version_reached(context->view, CLUSTER_VERSION_0_3_6, context->diag,
+                                    &now.is_for_gpu));
+    needs->marks.layout_ms = now.is_for_gpu ? needs->marks.layout_ms : 0;
     TRY(follow_task(check, now.budget));
     now.left =
         less(now.budget, spent_at(&needs->marks, now.budget, (uint64_t)catalog_now_ms(context)));

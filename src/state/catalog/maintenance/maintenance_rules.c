@@ -77,7 +77,8 @@ static const struct {
                  MARK("spent-bytes", spent_bytes),
                  MARK("spent-ms", spent_ms),
                  MARK("behind", is_behind),
-                 MARK("parked", parked)};
+                 MARK("parked", parked),
+                 MARK("layout-ms", layout_ms)};
 enum { MARKS_BEFORE_VERSION_4 = 8 };
 
 static uint64_t *mark_at(struct maintenance_marks *marks, size_t i)

@@ -61,6 +61,8 @@ struct maintenance_marks {
     uint64_t spent_ms;
     uint64_t is_behind; /* the last task has left work, for its limits or by a failure */
     uint64_t parked;    /* the last task, while it is parked; else 0 */
+    /* From cluster version 9 on: of the last task for write.layout=gpu; 0: it has not had that. */
+    uint64_t layout_ms;
 };
 struct maintenance_needs {
     uint32_t warehouse;

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * rewrite.h - a running engine_rewrite, for the files that share it.
+ */
+#include "table/parquet/parquet.h"
+#include "worker/duckdb/inputs.h"
+#include "worker/duckdb/order.h"
+
+enum { REWRITE_SQL_BYTES_MAX = 64 << 20 };
+#define REWRITE_IDENTITY "_tarn_row"
+
+struct rewrite_job {
+    struct engine *engine;
+    const struct engine_rewrite *rewrite;
+    struct arena *arena;
+    struct diag *diag;
+    struct inputs inputs;
+    struct scan scan;
+    struct engine_origin *origins;
+    struct str codec;
+    uint64_t row_group_rows;
+    uint64_t page_bytes;
+    uint64_t cut_bytes;            /* the target size for cut.h */
+    bool has_identity;             /* written files end with this column, until they are cut */
+    struct engine_output *outputs; /* shared with the result */
+    size_t output_capacity;
+};
+
+/* rewrite.c: writes o0 AS "id",o1 AS …: the columns of a new file. */
+void rewrite__names(const struct rewrite_job *job, bool with_identity, struct buf *sql);
+/* Writes TO 'path' and the options of a new file. */
+void rewrite__target(const struct rewrite_job *job, struct str path, struct buf *sql);
+/* Runs a statement for the first `count` numbers of its first row. */
+status rewrite__numbers(const struct rewrite_job *job, struct buf *sql, int64_t *out, size_t count);
+
+/* What a program's files are held to. */
+struct program_work {
+    struct rewrite_job *job;
+    struct str folder;         /* for its files */
+    struct parquet_file model; /* a file of the library without rows, with the identity column */
+    const struct order_key *keys;
+    size_t key_count;
+    bool has_key_column; /* the inputs got one more column, by which it sorts */
+};
+/* program_request.c: makes the program's inputs, and the JSON that names them. */
+status program_request_make(struct program_work *work, struct str *out);
+/* program_result.c: all of a rewrite by a program, after the row groups are chosen. */
+status program_rewrite(struct rewrite_job *job, struct engine_result *out);

@@ -1,0 +1,230 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * gpu_advice.c - see gpu_advice.h.
+ *
+ * The sample is the files with the lowest hashes of their paths. So it is even, and the same in
+ * each run.
+ */
+#include "worker/gpu_advice.h"
+
+#include "state/usage/worth.h"
+#include "table/parquet/layout.h"
+#include "worker/compact/compact_internal.h"
+#include "worker/parallel.h"
+
+#include <inttypes.h>
+
+enum { SAMPLE_FILES = 200, REQUESTS = 16, MEMORY_BYTES = 512 << 20, HISTORY_DAYS = 5 };
+
+struct sampled {
+    uint64_t hash, bytes, rows, groups;
+    struct buf path;
+    struct gpu_layout layout;
+};
+struct advice {
+    struct compact_job job;
+    uint64_t files, bytes, other_files;
+    size_t count, highest;
+    struct sampled sample[SAMPLE_FILES];
+};
+
+static status take_file(void *context, const struct scan_file *file, struct diag *diag)
+{
+    struct advice *advice = context;
+    const struct manifest_entry *entry = &file->entry;
+    if (entry->content != MANIFEST_FILE_DATA)
+        return OK;
+    if (!str_eq_nocase(entry->format, STR("parquet"))) {
+        advice->other_files++;
+        return OK;
+    }
+    uint64_t hash = str_hash(entry->path), bytes = (uint64_t)i64_max(entry->size_bytes, 0);
+    advice->files++;
+    advice->bytes += bytes;
+    if (advice->count == SAMPLE_FILES && hash >= advice->sample[advice->highest].hash)
+        return OK;
+    struct sampled *place = &advice->sample[advice->highest];
+    if (advice->count < SAMPLE_FILES) {
+        place = &advice->sample[advice->count++];
+        buf_init(&place->path, advice->job.task->arena, SIZE_MAX);
+    }
+    place->hash = hash;
+    place->bytes = bytes;
+    buf_clear(&place->path);
+    buf_str(&place->path, entry->path);
+    for (size_t i = 0; i < advice->count; i++)
+        if (advice->sample[i].hash > advice->sample[advice->highest].hash)
+            advice->highest = i;
+    return buf_finish(&place->path, "the name of a file", diag);
+}
+
+static status judge_file(void *context, size_t index, struct diag *diag)
+{
+    struct advice *advice = context;
+    struct sampled *file = &advice->sample[index];
+    struct parquet_file footer = {.rows = 0};
+    struct diag why = {.count = 0};
+    struct arena arena;
+    arena_init(&arena, allocator_heap(), MEMORY_BYTES);
+    status result =
+        compact_judge_layout(&advice->job, buf_view(&file->path), NULL, (int64_t)file->bytes,
+                             &arena, &why, &footer, &file->layout);
+    file->rows = (uint64_t)footer.rows;
+    file->groups = footer.row_group_count;
+    arena_deinit(&arena);
+    return is_ok(result)
+               ? OK
+               : diag_fail(diag, result.code, __FILE__, __LINE__, "%s (%.*s)",
+                           diag_message(&why, result.code), STR_ARG(buf_view(&file->path)));
+}
+
+static status read_sample(struct advice *advice, struct diag *diag)
+{
+    struct compact_job *job = &advice->job;
+    struct table_scan scan;
+    TRY(compact_view_open(job, NULL, diag));
+    struct table_scan_options options = compact_scan_options(job, NULL);
+    options.streams_deletes = true;
+    table_scan_init(&scan, &options, &job->view.arena, diag);
+    status result = table_scan_add_all(&scan, job->view.lines, job->view.line_count);
+    if (is_ok(result))
+        result = compact_each_file(job, &scan, take_file, advice);
+    table_scan_deinit(&scan);
+    TRY(result);
+    return parallel_run(REQUESTS, advice->count, judge_file, advice, diag);
+}
+
+/* --- the answer --- */
+
+struct sums {
+    uint64_t breaks[GPU_RULES], unfit, unfit_bytes, bytes, values, pages, rows, groups;
+};
+
+static struct sums sum_up(const struct advice *advice)
+{
+    struct sums sums = {.unfit = 0};
+    for (const struct sampled *file = advice->sample; file < advice->sample + advice->count;
+         file++) {
+        for (size_t i = 0; i < GPU_RULES; i++)
+            sums.breaks[i] += file->layout.breaks[i];
+        sums.unfit += !gpu_layout_fits(&file->layout);
+        sums.unfit_bytes += gpu_layout_fits(&file->layout) ? 0 : file->bytes;
+        sums.bytes += file->bytes;
+        sums.values += file->layout.values;
+        sums.pages += file->layout.pages;
+        sums.rows += file->rows;
+        sums.groups += file->groups;
+    }
+    return sums;
+}
+
+static void write_number(struct json_writer *w, const char *key, uint64_t number)
+{
+    jw_key(w, key);
+    jw_u64(w, number);
+}
+
+static void write_rules(struct json_writer *w, const struct sums *sums, struct arena *arena)
+{
+    const struct {
+        const char *name, *wanted;
+        struct str found;
+    } rules[GPU_RULES] = {
+        {"pages", "at most 20,000 values a page",
+         arena_printf(arena, "%" PRIu64 " on average", sums->values / u64_max(sums->pages, 1))},
+        {"row-groups", "1,000,000 rows a row group, or one group",
+         arena_printf(arena, "%" PRIu64 " on average", sums->rows / u64_max(sums->groups, 1))},
+        {"codec", "no gzip, Brotli or LZO", STR("")}};
+    jw_key(w, "rules");
+    jw_array(w);
+    for (size_t i = 0; i < GPU_RULES; i++) {
+        jw_object(w);
+        jw_key(w, "rule");
+        jw_cstr(w, rules[i].name);
+        jw_key(w, "wanted");
+        jw_cstr(w, rules[i].wanted);
+        jw_key(w, "found");
+        jw_str(w, rules[i].found);
+        write_number(w, "files", sums->breaks[i]);
+        jw_end(w);
+    }
+    jw_end(w);
+}
+
+static uint64_t share_of(uint64_t all, uint64_t part, uint64_t whole)
+{
+    return all == whole || part == whole ? (part == whole ? all : part)
+                                         : (uint64_t)((double)all * ((double)part / (double)whole));
+}
+
+static void write_rewrite(struct json_writer *w, const struct advice *advice,
+                          const struct sums *sums, const struct json *sheet)
+{
+    const struct remote_table *table = &advice->job.table;
+    uint64_t age_ms = HISTORY_DAYS * USAGE_DAY_MS;
+    struct prices prices = {.cpu_hour = 0};
+    struct str text;
+    if (json_as_str(json_get(table->metadata->properties, "history.expire.max-snapshot-age-ms"),
+                    &text))
+        (void)str_to_u64(text, &age_ms);
+    const struct compaction_facts facts = {
+        .files = share_of(advice->files, sums->unfit, advice->count),
+        .bytes = share_of(advice->bytes, sums->unfit_bytes, sums->bytes),
+        .kept_days = (double)age_ms / (double)USAGE_DAY_MS + 1}; /* and a day of grace */
+    bool has_prices = sheet != NULL && is_ok(prices_parse(sheet, NULL, &prices));
+    const struct compaction_worth worth =
+        worth_of_compaction(&prices, prices_of_store(&prices, table->location), &facts);
+    jw_key(w, "rewrite");
+    jw_object(w);
+    write_number(w, "files", facts.files);
+    write_number(w, "bytes", facts.bytes);
+    write_number(w, "cpu-seconds", worth.cpu_seconds);
+    if (has_prices) {
+        prices_write_money(w, "cost", worth.work + worth.old_files);
+        jw_key(w, "currency");
+        jw_str(w, prices.currency);
+    }
+    jw_end(w);
+}
+
+static void write_advice(const struct advice *advice, const struct json *sheet, struct buf *out)
+{
+    const struct sums sums = sum_up(advice);
+    struct json_writer w;
+    json_writer_init(&w, out);
+    jw_object(&w);
+    jw_key(&w, "layout");
+    jw_cstr(&w,
+            parquet_layout_of(advice->job.table.metadata->properties).is_for_gpu ? "gpu" : "usual");
+    write_number(&w, "data-files", advice->files);
+    write_number(&w, "bytes", advice->bytes);
+    write_number(&w, "other-formats", advice->other_files);
+    write_number(&w, "sampled-files", advice->count);
+    write_number(&w, "unfit-files", sums.unfit);
+    write_rules(&w, &sums, advice->job.task->arena);
+    write_rewrite(&w, advice, &sums, sheet);
+    jw_end(&w);
+}
+
+status remote_advise_for_gpu(struct env *env, struct remote *remote,
+                             const struct gpu_question *question, struct arena *arena,
+                             struct diag *diag, struct buf *out)
+{
+    struct worker_task task = {.env = env,
+                               .arena = arena,
+                               .remote = remote,
+                               .memory_bytes = MEMORY_BYTES,
+                               .threads = 1,
+                               .requests = REQUESTS};
+    struct advice *advice = ARENA_NEW(arena, struct advice);
+    if (advice == NULL)
+        return FAIL(diag, NOMEM, "no memory for an advice");
+    advice->job = (struct compact_job){
+        .task = &task, .table = {.warehouse = question->warehouse, .name = question->name}};
+    status result = read_sample(advice, diag);
+    if (is_ok(result))
+        write_advice(advice, question->prices, out);
+    compact_view_close(&advice->job);
+    TRY(result);
+    return buf_finish(out, "an advice", diag);
+}
