@@ -74,7 +74,7 @@ def main() -> None:
     request = json.load(sys.stdin)
     if not request.get("gpus"):
         why = "the task has no GPU"
-    elif not os.environ.get("CUDA_VISIBLE_DEVICES"):
+    elif os.environ.get("CUDA_VISIBLE_DEVICES") != ",".join(request["gpus"]):
         why = "Polars runs only on NVIDIA's GPUs"
     else:
         why = why_not_gpu(plan_of(request, for_gpu=True), gpu_engine())

@@ -10,6 +10,7 @@
 #include "state/usage/worth.h"
 #include "table/parquet/layout.h"
 #include "worker/compact/compact_internal.h"
+#include "worker/duckdb/columns.h"
 #include "worker/parallel.h"
 
 #include <inttypes.h>
@@ -97,7 +98,7 @@ static status read_sample(struct advice *advice, struct diag *diag)
 /* --- the answer --- */
 
 struct sums {
-    uint64_t breaks[GPU_RULES], unfit, unfit_bytes, bytes, values, pages, rows, groups;
+    uint64_t breaks[GPU_RULES], unfit, laid_out, unfit_bytes, bytes, values, pages, rows, groups;
 };
 
 static struct sums sum_up(const struct advice *advice)
@@ -109,6 +110,8 @@ static struct sums sum_up(const struct advice *advice)
             sums.breaks[i] += file->layout.breaks[i];
         sums.unfit += !gpu_layout_fits(&file->layout);
         sums.unfit_bytes += gpu_layout_fits(&file->layout) ? 0 : file->bytes;
+        sums.laid_out +=
+            !gpu_layout_fits(&file->layout) && compact_was_laid_out(buf_view(&file->path));
         sums.bytes += file->bytes;
         sums.values += file->layout.values;
         sums.pages += file->layout.pages;
@@ -157,6 +160,22 @@ static uint64_t share_of(uint64_t all, uint64_t part, uint64_t whole)
                                          : (uint64_t)((double)all * ((double)part / (double)whole));
 }
 
+static void write_obstacle(struct json_writer *w, const struct advice *advice)
+{
+    struct arena *arena = advice->job.task->arena;
+    struct diag why = {.count = 0};
+    struct column ignored;
+    struct buf schema;
+    buf_init(&schema, arena, SIZE_MAX);
+    status result = table_write_stored_schema(advice->job.table.metadata, &why, &schema);
+    if (is_ok(result))
+        result = columns_of_schema(arena, buf_view(&schema), &why, &ignored);
+    if (is_ok(result))
+        return;
+    jw_key(w, "refused");
+    jw_cstr(w, diag_message(&why, result.code));
+}
+
 static void write_rewrite(struct json_writer *w, const struct advice *advice,
                           const struct sums *sums, const struct json *sheet)
 {
@@ -179,6 +198,9 @@ static void write_rewrite(struct json_writer *w, const struct advice *advice,
     write_number(w, "files", facts.files);
     write_number(w, "bytes", facts.bytes);
     write_number(w, "cpu-seconds", worth.cpu_seconds);
+    jw_key(w, "needs-rewrite-all");
+    jw_bool(w, sums->laid_out > 0);
+    write_obstacle(w, advice);
     if (has_prices) {
         prices_write_money(w, "cost", worth.work + worth.old_files);
         jw_key(w, "currency");

@@ -172,8 +172,8 @@ static void add_gpus(const struct worker_task *task, struct arena *arena, const 
     const struct gpu_machine *machine = task->worker->options.gpus;
     if (machine == NULL)
         return;
-    variables[(*count)++] = gpu_machine_variable(machine, gpus_of(task)->set, arena).data;
-    variables[(*count)++] = "CUDA_DEVICE_ORDER=PCI_BUS_ID"; /* as nvidia-smi and hwloc count */
+    gpu_machine_variables(machine, gpus_of(task)->set, arena, variables + *count);
+    *count += GPU_VARIABLES;
 }
 
 static status run_near_gpus(struct program *program, struct process_order order,
@@ -404,7 +404,7 @@ status worker_run_rewriter(struct worker_task *task, struct str request, struct 
                                         .input = arena_printf(arena, "%.*s,%.*s\n",
                                                               STR_ARG(buf_view(&gpus)),
                                                               STR_ARG(str_from_pos(request, 1)))};
-    if (order.input.data == NULL || (count > 0 && variables[0] == NULL))
+    if (order.input.data == NULL || (count > 0 && (variables[0] == NULL || variables[1] == NULL)))
         return FAIL(diag, NOMEM, "could not start a program: no memory");
     TRY(run_near_gpus(&program, order, arena, diag, &end));
     (void)find_result(end.output, arena, out);

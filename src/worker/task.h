@@ -102,7 +102,8 @@ status worker_run_program(struct worker_task *task, const char *path, struct str
  * result; NULL: it has given none. One thread at a time, which alone uses the task's arena. */
 status worker_run_rewriter(struct worker_task *task, struct str request, struct arena *arena,
                            struct diag *diag, const struct json **out);
-/* compact_program.c: as worker_run_program for a compaction, which is planned first if it has bounds. */
+/* compact_program.c: as worker_run_program for a compaction, which is planned first if it has
+ * bounds. */
 status worker_compact_by_program(struct worker_task *task, const char *path, struct diag *diag);
 /* NULL: there is no kind of that name. */
 const struct task_kind *task_kind_find(struct str name);

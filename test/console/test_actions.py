@@ -5,6 +5,7 @@ import contextlib
 import html
 import re
 import urllib.request
+from typing import Any
 
 import lake
 import pyarrow
@@ -97,7 +98,8 @@ def test_forged_requests_on_a_follower(group: Group) -> None:
 def test_no_link_is_refused(group: Group) -> None:
     admin = lake.administrator(lake.single(group))
     lake.fill(admin)
-    server, warehouse = {"type": "server"}, {"type": "warehouse", "warehouse": "lake"}
+    server: dict[str, Any] = {"type": "server"}
+    warehouse: dict[str, Any] = {"type": "warehouse", "warehouse": "lake"}
     for number, grant in enumerate([("describe", ON_ORDERS), ("read", ON_SHOP),
                                     ("grant", ON_ORDERS),
                                     ("maintain", ON_ORDERS), ("own", warehouse), ("audit", server),

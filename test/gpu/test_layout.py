@@ -11,6 +11,7 @@ import pyarrow.parquet as pq
 import runner
 from node import TARN
 from pages import broken_rules
+from pyiceberg.types import FixedType
 from site_ import site, until
 
 
@@ -56,6 +57,9 @@ def test_advice_agrees_with_the_pages():
             assert advice["rewrite"]["bytes"] == os.path.getsize(path) * bool(wanted)
             assert (advice["rewrite"]["cost"] > 0) == bool(wanted)
         assert "write.layout=gpu" in lake.tarn("table", "advise", "ns.t1", "--for", "gpu")
+        with lake.catalog.load_table("ns.t1").update_schema() as update:
+            update.add_column("code", FixedType(4))
+        assert "cannot rewrite them" in lake.tarn("table", "advise", "ns.t1", "--for", "gpu")
 
 
 def test_compactions_write_the_layout():
@@ -72,7 +76,9 @@ def test_compactions_write_the_layout():
                                               "target-file-size-bytes": 700_000}, 3)):
                 done = lake.compact(queue, queue=queue, **options)
                 assert done["added-data-files"] >= files and not done["unfit-data-files"], done
-                assert [broken_rules(path) for path in lake.files(queue) if broken_rules(path)] == []
+                assert not done["encoded-again-groups"], done
+                assert [broken_rules(path) for path in lake.files(queue)
+                        if broken_rules(path)] == []
                 assert lake.compact(queue, queue=queue, **{"min-file-size-bytes": 0})["groups"] == 0
             assert total(lake, queue) == before
 

@@ -86,7 +86,8 @@ def test_cudf_translates_the_plan():
     folder = pathlib.Path(runner.scratch("tarn-gpu-"))
     (folder / "drop").write_bytes(bytes(8))
     plain = {"n": [2, 1], "t": ["a", None], "f": [0.5, 1.0], "l": [[1], []],
-             "at": pa.array([1, 2], pa.timestamp("us", "UTC")), "day": pa.array([1, 2], pa.date32())}
+             "at": pa.array([1, 2], pa.timestamp("us", "UTC")),
+             "day": pa.array([1, 2], pa.date32())}
     key = {"descending": True, "nulls-last": True}
     for columns, order in ((plain, []), (plain, [{"column": 1, **key}, {"column": 0, **key}]),
                            ({"b": [b"1", b"2"]}, [])):

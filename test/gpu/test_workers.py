@@ -95,6 +95,30 @@ def test_no_device_is_given_twice():
         assert not pathlib.Path(lake.folder, "twice").exists()
 
 
+def test_processes_of_another_session_end_with_their_task():
+    """As those of torchrun. They have not kept the lock."""
+    with site() as lake:
+        lake.worker("--queue", "default", "--gpus", "1", "--run",
+                    "hold=" + str(lake.program("p", """
+import json, subprocess
+shell = subprocess.Popen("sleep 60 & echo $!; wait", shell=True, start_new_session=True,
+                         stdout=subprocess.PIPE)
+print(json.dumps({"pid": int(shell.stdout.readline())}))
+""")))
+        assert not os.path.exists(f"/proc/{lake.wait(submit(lake, 1, ''))['pid']}")
+
+
+def test_a_number_and_a_uuid_are_one_device():
+    with site() as lake:
+        offer(lake, "--gpus", "1")
+        begun(lake, submit(lake, 1, "end"))
+        lake.worker("--queue", "default", "--gpus", "device=0", "--run", f"hold={lake.folder}/hold")
+        second = submit(lake, 1, "end")
+        until(lambda: "waits until" in lake.task(second).get("progress", {}).get("phase", ""))
+        pathlib.Path(lake.folder, "end").touch()
+        assert lake.wait(second)["devices"] == "0"
+
+
 def test_which_gpus_are_offered():
     with site() as lake:
         file = machine_file(lake.folder, CPUS)
@@ -113,6 +137,7 @@ def test_which_gpus_are_offered():
         for flags, said in ((["--topology", file, "--gpus", "5"], "only 4 GPUs"),
                             (["--topology", file, "--gpus", "device=1,1"], "twice"),
                             (["--topology", file, "--gpus", "device=9"], "no GPU '9'"),
+                            (["--gpus", "device=NoDevFiles"], "no GPU 'NoDevFiles'"),
                             (["--topology", __file__], "cannot read"),
                             (["--label", "zone"], "NAME=VALUE")):
             assert said in lake.tarn("worker", *flags, code=2), flags

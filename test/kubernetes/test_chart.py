@@ -90,7 +90,8 @@ def test_a_worker_runs_in_the_image_of_an_engine(group: Group) -> None:
 def test_a_pool_asks_for_gpus(group: Group) -> None:
     """Only its worker gets them."""
     done = programs.run(pathlib.Path(group.folder), "helm", "template", str(CHART), "-f", SMALLEST,
-                        "--set", "workers.enabled=true,workers.tokenSecret=a,workers.pools.g.gpus=4,"
+                        "--set",
+                        "workers.enabled=true,workers.tokenSecret=a,workers.pools.g.gpus=4,"
                         "workers.pools.g.engine=polars,workers.pools.g.image=own")
     big, plain = (each["spec"]["template"]["spec"] for each in yaml.safe_load_all(done.stdout)
                   if each and each["kind"] == "Deployment")

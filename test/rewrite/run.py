@@ -732,7 +732,8 @@ def test_results_of_programs_are_checked(engine, folder):
             (changed(lambda rows: rows.take([2, 1, 0])), "another order"),
             (changed(lambda rows: rows.drop(["f"])), "3 columns instead of 4"),
             (column(0, [3, 1, 4]), "other rows"), (column(1, [0.0, 1.0, None]), "other rows"),
-            (column(2, [None, [], [-0.0]]), "other rows"), (column(2, [[], None, [0.0]]), "other rows"),
+            (column(2, [None, [], [-0.0]]), "other rows"),
+            (column(2, [[], None, [0.0]]), "other rows"),
             (column(3, [0, 1, 3]), "other rows"),
             (lambda _: {"files": ["../input-0.parquet"]}, "no file of its own"),
             (lambda request: {"files": by_polars(request)["files"] * 2}, "twice"),
@@ -772,6 +773,15 @@ def test_files_of_programs_are_mended(engine, folder):
         assert file.read().to_pydict() == {"n": [1, top, 7, 8]}
         assert file.metadata.row_group(0).column(0).statistics.max == top
         assert file.schema_arrow.field(0).metadata == {b"PARQUET:field_id": b"1"}
+
+
+def test_programs_keep_the_layout_for_gpus(engine, folder):
+    path = write(folder / "rows", [with_id(1, "n", LONG)], [range(50000)])
+    for options in {}, {"compression": "gzip"}, {"row_group_size": 999}, {
+        "max_rows_per_page": 10**6}:
+        answer = engine.rewrite(schema((1, "n", "long")), [path], for_gpu=True,
+                                program=changed(lambda rows: rows, **options))
+        assert answer["encoded-again"] == bool(options), options
 
 
 def test_polars_files_are_taken_as_they_are(engine, folder):

@@ -152,6 +152,14 @@ static void print_rewrite(struct cli *cli, const struct json *advice)
 {
     const struct json *rewrite = json_get(advice, "rewrite");
     bool is_whole = reply_number(advice, "sampled-files") == reply_number(advice, "data-files");
+    bool needs_all = false;
+    (void)json_as_bool(json_get(rewrite, "needs-rewrite-all"), &needs_all);
+    if (json_get(rewrite, "refused") != NULL) {
+        (void)fputs("tarn cannot rewrite them: ", cli->out);
+        print_safe(cli->out, reply_text(rewrite, "refused"));
+        (void)fputc('\n', cli->out);
+        return;
+    }
     (void)fprintf(cli->out,
                   "a rewrite reads and writes %s%" PRIu64 " files with %s, in about %" PRIu64
                   " CPU seconds\n",
@@ -160,10 +168,13 @@ static void print_rewrite(struct cli *cli, const struct json *advice)
     if (json_get(rewrite, "cost") != NULL)
         (void)fprintf(cli->out, "that costs %s %.3s, with the old files until they expire\n",
                       cost_money(cli, rewrite, "cost").data, reply_text(rewrite, "currency").data);
-    (void)fputs(str_is(reply_text(advice, "layout"), "gpu")
-                    ? "the table has write.layout=gpu: maintenance rewrites them, or `tarn table "
-                      "compact` now\n"
-                    : "with the table's property write.layout=gpu, maintenance rewrites them\n",
+    (void)fputs(!str_is(reply_text(advice, "layout"), "gpu")
+                    ? "with the table's property write.layout=gpu, maintenance rewrites them "
+                      "within its budget\n"
+                : needs_all
+                    ? "a compaction has written some of them; only `tarn table compact -p "
+                      "rewrite-all=true` tries again\n"
+                    : "maintenance rewrites them within its budget, or `tarn table compact` now\n",
                 cli->out);
 }
 

@@ -12,6 +12,8 @@
  *     and the keeper reaps them.
  * K3  A keeper is a new process image, not a fork of the caller: a fork would keep the old state of
  *     all the caller's memory for as long as the program runs.
+ * K4  A keeper with inherited descriptors also kills the processes that have left the group, and
+ *     ends after them. So its descriptors outlive them, even if they have closed their own.
  */
 #include "io/env/process.h"
 
@@ -81,13 +83,49 @@ static int reap_group(pid_t program)
     return code;
 }
 
+/* "12 (a name) S 7 …": the parent is the second word after the name. */
+static bool is_child(const char *pid)
+{
+    char text[128];
+    uint64_t parent = 0;
+    struct str word;
+    (void)snprintf(text, sizeof text, "/proc/%.20s/stat", pid);
+    int file = open(text, O_RDONLY | O_CLOEXEC);
+    ssize_t size = file < 0 ? 0 : read(file, text, sizeof text);
+    if (file >= 0)
+        (void)close(file);
+    struct str rest = {text, (size_t)i64_max(size, 0)};
+    rest = str_from_pos(rest, u64_min((size_t)(str_rfind(rest, ')') + 4), rest.size));
+    return str_split(&rest, ' ', &word) && str_to_u64(word, &parent) &&
+           parent == (uint64_t)getpid();
+}
+
+/* K4. The children of a killed process become the keeper's, so this goes on until there is none. */
+static void reap_strays(void)
+{
+    for (bool has_killed = true; has_killed;) {
+        DIR *all = opendir("/proc");
+        has_killed = false;
+        for (struct dirent *entry; all != NULL && (entry = readdir(all)) != NULL;) {
+            uint64_t pid = 0;
+            if (str_to_u64(str_from(entry->d_name), &pid) && is_child(entry->d_name) &&
+                kill((pid_t)pid, SIGKILL) == 0)
+                has_killed |= waitpid((pid_t)pid, NULL, 0) > 0;
+        }
+        if (all != NULL)
+            (void)closedir(all);
+    }
+}
+
 int process_keep(const char *parent, const char *program)
 {
     uint64_t parent_pid = 0;
     sigset_t signals;
+    bool ends_strays = parent[0] == '+';
     take_signals(&signals);
-    if (!str_to_u64(str_from(parent), &parent_pid) || prctl(PR_SET_PDEATHSIG, SIGTERM) != 0 ||
-        prctl(PR_SET_CHILD_SUBREAPER, 1) != 0 || (uint64_t)getppid() != parent_pid)
+    if (!str_to_u64(str_from(parent + ends_strays), &parent_pid) ||
+        prctl(PR_SET_PDEATHSIG, SIGTERM) != 0 || prctl(PR_SET_CHILD_SUBREAPER, 1) != 0 ||
+        (uint64_t)getppid() != parent_pid)
         return CODE_NOT_STARTED;
     pid_t child = fork();
     if (child == 0)
@@ -104,7 +142,10 @@ int process_keep(const char *parent, const char *program)
         if (number == SIGALRM)
             (void)kill(-child, SIGKILL);
     }
-    return reap_group(child);
+    int code = reap_group(child);
+    if (ends_strays)
+        reap_strays();
+    return code;
 }
 
 /* --- the program's output --- */
@@ -240,7 +281,8 @@ static status start(struct run *run, struct arena *arena, struct diag *diag)
     char parent[NUMBER_MAX];
     posix_spawn_file_actions_t actions;
     const char **environment = environment_of(run->order, arena);
-    (void)snprintf(parent, sizeof parent, "%d", (int)getpid());
+    (void)snprintf(parent, sizeof parent, "%s%d", run->order->inherited_count > 0 ? "+" : "",
+                   (int)getpid());
     const char *const arguments[] = {"tarn", PROCESS_KEEP, parent, run->order->program, NULL};
     if (environment == NULL)
         return FAIL(diag, NOMEM, "could not start a program: no memory");

@@ -18,7 +18,7 @@
 enum { PREFERS_ONE = 1, PREFERS_MANY = 5 };
 enum { WORD_BITS = sizeof(unsigned long) * CHAR_BIT, NODES_MAX = GPU_NODE_WORDS * WORD_BITS };
 
-static status take_lock(struct gpu_locks *locks, const char *id, const char *folder,
+static status take_lock(struct gpu_locks *locks, const char *id, int how, const char *folder,
                         struct diag *diag)
 {
     char path[PATH_MAX];
@@ -29,7 +29,7 @@ static status take_lock(struct gpu_locks *locks, const char *id, const char *fol
     if (file < 0)
         return FAIL(diag, IO, "could not open %s: %s", path, strerrordesc_np(errno));
     locks->files[locks->count++] = file;
-    if (flock(file, LOCK_EX | LOCK_NB) == 0)
+    if (flock(file, how | LOCK_NB) == 0)
         return OK;
     return errno == EWOULDBLOCK
                ? FAIL(diag, UNAVAILABLE, "another process has the GPU %s: it locks %s", id, path)
@@ -41,9 +41,17 @@ status gpu_locks_take(struct gpu_locks *locks, const struct gpu_machine *machine
 {
     status result = OK;
     ASSERT(locks->count == 0);
-    for (size_t i = 0; i < machine->count && is_ok(result); i++)
-        if ((set >> i & 1) != 0)
-            result = take_lock(locks, machine->devices[i].id, folder, diag);
+    for (size_t i = 0; i < machine->count && is_ok(result); i++) {
+        const struct gpu_device *device = &machine->devices[i];
+        char number[GPU_TEXT_BYTES];
+        if ((set >> i & 1) == 0)
+            continue;
+        result = take_lock(locks, device->id, LOCK_EX, folder, diag);
+        /* A worker without hwloc knows this GPU only by its number. */
+        (void)snprintf(number, sizeof(number), "%u", device->number);
+        if (is_ok(result) && !machine->is_unseen && strcmp(number, device->id) != 0)
+            result = take_lock(locks, number, LOCK_SH, folder, diag);
+    }
     locks->set = set;
     if (!is_ok(result))
         gpu_locks_release(locks);

@@ -9,14 +9,15 @@
 
 /*
  * The scheduler gives a GPU away as soon as its task has ended or its worker is lost. The program
- * may still run then. So each GPU has a lock, which the task's programs inherit. It begins as zeros.
+ * may still run then. So each GPU has a lock, which the task's programs inherit. It begins as
+ * zeros.
  */
 struct gpu_locks {
     uint64_t set;
     size_t count;
-    int files[GPUS_MAX];
+    int files[2 * GPUS_MAX];
 };
-/* Takes the locks that are missing, in a folder that the machine's workers share. UNAVAILABLE:
+/* Takes the locks of a set, in a folder that the machine's workers share. UNAVAILABLE:
  * another process has one; none is kept then. IO. */
 status gpu_locks_take(struct gpu_locks *locks, const struct gpu_machine *machine, uint64_t set,
                       const char *folder, struct diag *diag);

@@ -27,6 +27,16 @@ static bool is_named(const struct gpu_device *device, struct str name)
                                                                   : str_is(name, device->id);
 }
 
+/* Schedulers write words such as NoDevFiles for "none". */
+static bool could_be_a_gpu(struct str name)
+{
+    uint64_t number = 0;
+    return str_to_u64(name, &number)
+               ? name.size == 1 || name.data[0] != '0'
+               : name.size < GPU_TEXT_BYTES &&
+                     (str_starts(name, STR("GPU-")) || str_starts(name, STR("MIG-")));
+}
+
 /* GPUs that hwloc does not see are taken as they are named. */
 static status choose_named(struct choice *choice, struct str names, struct diag *diag)
 {
@@ -35,9 +45,9 @@ static status choose_named(struct choice *choice, struct str names, struct diag 
         size_t at = 0;
         while (at < all->count && !is_named(&all->devices[at], name))
             at++;
-        if (at == all->count &&
-            (!all->is_unseen || at == GPUS_MAX || name.size == 0 || name.size >= GPU_TEXT_BYTES))
-            return FAIL(diag, USAGE, "the topology has no GPU '%.*s'", STR_ARG(name));
+        if (at == all->count && (!all->is_unseen || at == GPUS_MAX || !could_be_a_gpu(name)))
+            return FAIL(diag, USAGE, "there is no GPU '%.*s', which --gpus or %s names",
+                        STR_ARG(name), variable_of(all->is_amd));
         if (at == all->count) {
             all->devices[all->count++].number = UINT32_MAX;
             memcpy(all->devices[at].id, name.data, name.size);
@@ -96,7 +106,9 @@ status gpu_machine_read(struct str which, const char *file, struct arena *arena,
         return FAIL(diag, USAGE, "%s has no GPU: lstopo must be built with NVML or ROCm SMI", file);
     size_t seen = all->count;
     all->is_unseen = seen == 0;
-    all->is_amd |= seen == 0 && access("/dev/kfd", F_OK) == 0;
+    all->is_amd |=
+        seen == 0 && (access("/dev/kfd", F_OK) == 0 ||
+                      (getenv(variable_of(true)) != NULL && getenv(variable_of(false)) == NULL));
     TRY(choose(&choice, which, diag));
     own->count = choice.count;
     own->is_amd = all->is_amd;
@@ -139,17 +151,25 @@ void gpu_machine_write(struct json_writer *w, const struct gpu_machine *machine)
     jw_end(w);
 }
 
-struct str gpu_machine_variable(const struct gpu_machine *machine, uint64_t set,
-                                struct arena *arena)
+/* HIP counts among the GPUs that ROCR's variable leaves. So the worker's own value would be
+ * wrong. */
+void gpu_machine_variables(const struct gpu_machine *machine, uint64_t set, struct arena *arena,
+                           const char *out[GPU_VARIABLES])
 {
-    const char *between = "";
-    struct buf text;
-    buf_init(&text, arena, SIZE_MAX);
-    buf_printf(&text, "%s=", variable_of(machine->is_amd));
-    for (size_t i = 0; i < machine->count; i++)
-        if ((set >> i & 1) != 0) {
-            buf_printf(&text, "%s%s", between, machine->devices[i].id);
-            between = ",";
-        }
-    return text.failed == STATUS_OK ? arena_copy(arena, buf_view(&text)) : (struct str){NULL, 0};
+    struct buf texts[GPU_VARIABLES];
+    buf_init(&texts[0], arena, SIZE_MAX);
+    buf_init(&texts[1], arena, SIZE_MAX);
+    buf_printf(&texts[0], "%s=", variable_of(machine->is_amd));
+    buf_str(&texts[1],
+            machine->is_amd ? STR("HIP_VISIBLE_DEVICES=") : STR("CUDA_DEVICE_ORDER=PCI_BUS_ID"));
+    for (size_t i = 0, count = 0; i < machine->count; i++) {
+        if ((set >> i & 1) == 0)
+            continue;
+        buf_printf(&texts[0], "%s%s", count > 0 ? "," : "", machine->devices[i].id);
+        if (machine->is_amd)
+            buf_printf(&texts[1], "%s%zu", count > 0 ? "," : "", count);
+        count++;
+    }
+    for (size_t i = 0; i < GPU_VARIABLES; i++)
+        out[i] = texts[i].failed == STATUS_OK ? arena_copy(arena, buf_view(&texts[i])).data : NULL;
 }

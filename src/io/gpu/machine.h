@@ -30,9 +30,11 @@ status gpu_machine_read(struct str which, const char *file, struct arena *arena,
                         const struct gpu_machine **out);
 /* Writes the topology of a worker's registration. */
 void gpu_machine_write(struct json_writer *w, const struct gpu_machine *machine);
-/* "CUDA_VISIBLE_DEVICES=GPU-1f…,GPU-a0…", in the arena. */
-struct str gpu_machine_variable(const struct gpu_machine *machine, uint64_t set,
-                                struct arena *arena);
+/* For a program with this set, such as "CUDA_VISIBLE_DEVICES=GPU-1f…", in the arena. NULL: no
+ * memory. */
+enum { GPU_VARIABLES = 2 };
+void gpu_machine_variables(const struct gpu_machine *machine, uint64_t set, struct arena *arena,
+                           const char *out[GPU_VARIABLES]);
 
 /* hwloc.c: all GPUs, by their numbers. NOT_FOUND: the library is missing. USAGE. */
 status gpu_machine__discover(const char *file, struct diag *diag, struct gpu_machine *out);

@@ -132,7 +132,8 @@ static uint64_t choose_greedily(const struct gpu_links *links, uint64_t free_set
     return best;
 }
 
-/* --- the exact choice. Here bit 0 is the last free GPU, so the highest mask has the first ones. --- */
+/* --- the exact choice. Here bit 0 is the last free GPU, so the highest mask has the first ones.
+ * --- */
 
 /* A division is one number, of which the highest is the best: from the top the sum of its sets'
  * scores, the score of its best set, and that set. 0: it has no set, or is not known yet. */

@@ -153,6 +153,8 @@ bool shape__fits(struct str shape, const struct jobs_worker *worker);
 /* The same if it had no tasks. */
 bool shape__fits_idle(struct str shape, const struct jobs_worker *worker);
 bool shape__has_label(const struct jobs_worker *worker, struct str label);
+/* Whether the worker has the queue, and still takes tasks. */
+bool worker__takes(const struct jobs_worker *worker, struct str queue);
 /* The first ready tasks of the tenants whose turns come first. */
 enum { SHAPE_HEADS_MAX = 64 };
 status shape__heads(struct jobs_context *context, struct str queue, unsigned char band,
@@ -166,11 +168,6 @@ struct shape_look {
 /* Finds the next task with the key prefix `ready` that fits; 0: none, or `left` is 0 now. */
 status shape__next(struct jobs_context *context, const struct key *ready, struct shape_look *at,
                    uint64_t *out_task);
-
-/* --- list.c --- */
-
-/* Whether the worker has the queue, and still takes tasks. */
-bool worker__takes(const struct jobs_worker *worker, struct str queue);
 
 /* --- placement.c --- */
 

@@ -123,14 +123,6 @@ status jobs_list_workers(struct jobs_context *context, struct str after, size_t 
     return OK;
 }
 
-bool worker__takes(const struct jobs_worker *worker, struct str queue)
-{
-    for (size_t i = 0; i < worker->queue_count; i++)
-        if (str_eq(worker->queues[i], queue))
-            return !worker->draining;
-    return false;
-}
-
 static status find_worker(struct jobs_context *context, struct str queue, struct str except,
                           bool may_be_partial, bool *out)
 {

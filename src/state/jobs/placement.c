@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * placement.c - which GPUs a task gets, and on which worker. Only workers with a topology take part.
+ * placement.c - which GPUs a task gets, and on which worker. Only workers with a topology take
+ * part.
  *
  * G1  A GPU is in the set of at most one running task. The sets of a worker's tasks are together
  *     its `gpus_busy`.

@@ -32,6 +32,14 @@ status shape__of(struct jobs_context *context, const struct jobs_work *work, str
     return OK;
 }
 
+bool worker__takes(const struct jobs_worker *worker, struct str queue)
+{
+    for (size_t i = 0; i < worker->queue_count; i++)
+        if (str_eq(worker->queues[i], queue))
+            return !worker->draining;
+    return false;
+}
+
 bool shape__has_label(const struct jobs_worker *worker, struct str label)
 {
     for (size_t i = 0; i < worker->labels.count; i++)

@@ -6,7 +6,8 @@
  *     stay in it. But files that move to another spec share groups, unless they have equality
  *     deletes.
  * P2  Every group makes progress: it has fewer outputs than inputs, or its outputs are no
- *     candidates, or they have no deletes, or the table's layout. So repeated planning ends with an empty plan.
+ *     candidates, or they have no deletes, or the table's layout. So repeated planning ends with an
+ * empty plan.
  * P3  Files keep the order of their commits, so that data that was written together stays together.
  * P4  If not all groups fit into `max-bytes`, those that save most files per byte come first.
  */

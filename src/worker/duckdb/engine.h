@@ -151,8 +151,8 @@ struct engine_result {
  *
  * UNSUPPORTED: the library cannot write something in the table correctly, and the message names it.
  * The files can then stay as they are, or be joined without decoding. INVALID: an input is damaged.
- * NOMEM, NOSPACE: a budget is too small. CANCELLED. ILLEGAL_ARGUMENT: the program has failed, or its
- * files do not have the inputs' live rows in the order that was asked for.
+ * NOMEM, NOSPACE: a budget is too small. CANCELLED. ILLEGAL_ARGUMENT: the program has failed, or
+ * its files do not have the inputs' live rows in the order that was asked for.
  */
 status engine_rewrite(struct engine *engine, const struct engine_rewrite *rewrite,
                       struct arena *arena, struct diag *diag, struct engine_result *out);

@@ -6,11 +6,12 @@
  *     So each row is there once and unchanged, and later deletes find it. The first sum is made
  *     before the program runs.
  * P2  The rows are in the order that was asked for; without one, in that of the inputs.
- * P3  A statistic that a footer keeps is true, since readers skip rows by it. If one is not, or if a
- *     column is stored in another way than Iceberg wants, the library encodes the rows once more.
+ * P3  A statistic that a footer keeps is true, since readers skip rows by it. If one is not, or if
+ *     a column is stored in another way than Iceberg wants, the library encodes the rows once more.
  * P4  The checks read the files as they are with the table's field ids and types.
  */
 #include "io/env/env.h"
+#include "table/parquet/gpu_layout.h"
 #include "table/parquet/relabel.h"
 #include "worker/duckdb/cut.h"
 #include "worker/duckdb/moves.h"
@@ -192,6 +193,37 @@ static status write_tail(const char *path, int64_t offset, struct str tail, stru
     return result;
 }
 
+struct opened {
+    struct env *env;
+    struct env_file *file;
+};
+
+static status read_header(void *context, int64_t offset, char *out, size_t size, struct diag *diag)
+{
+    const struct opened *opened = context;
+    size_t got = 0;
+    TRY(opened->env->ops->file_read(opened->env, opened->file, (uint64_t)offset, out, size, diag,
+                                    &got));
+    return got == size ? OK : FAIL(diag, INVALID, "a file is shorter than its footer says");
+}
+
+/* A file for GPUs is not judged again later. Its row groups are measured by what was asked for,
+ * since each may become a file. */
+static status has_layout(const struct result *result, size_t at, bool *out)
+{
+    const struct rewrite_job *job = result->job;
+    const struct parquet_file *file = &result->files[at];
+    struct opened opened = {.env = env_linux()};
+    struct gpu_layout layout = {.values = 0};
+    TRY(opened.env->ops->file_open(opened.env, result->paths[at], 0, job->diag, &opened.file));
+    status judged = gpu_layout_judge(file, read_header, &opened, job->arena, job->diag, &layout);
+    opened.env->ops->file_close(opened.env, opened.file);
+    *out = !layout.breaks[GPU_RULE_PAGES] && !layout.breaks[GPU_RULE_CODEC] &&
+           file->row_group_count <=
+               (uint64_t)file->rows / u64_min(job->row_group_rows, GPU_GROUP_ROWS_MIN) + 1;
+    return judged;
+}
+
 static status relabel_files(const struct result *result, bool *out_are_good)
 {
     const struct rewrite_job *job = result->job;
@@ -199,7 +231,10 @@ static status relabel_files(const struct result *result, bool *out_are_good)
     for (size_t i = 0; i < result->count && *out_are_good; i++) {
         struct str tail = STR("");
         int64_t false_ones = 0;
-        if (result->files[i].row_group_count <= CHECKED_GROUPS_MAX)
+        bool may_stay = result->files[i].row_group_count <= CHECKED_GROUPS_MAX;
+        if (may_stay && job->rewrite->is_for_gpu)
+            TRY(has_layout(result, i, &may_stay));
+        if (may_stay)
             TRY(relabel_footer(job->arena, &result->files[i], &result->work.model, job->diag,
                                &tail));
         if (tail.size > 0) {
