@@ -182,6 +182,16 @@ def test_storage_classes_on_s3():
         assert total["store-writes"] > 0, "the listing's own requests count"
 
 
+def test_a_store_that_is_away_hides_no_other():
+    with books() as node:
+        with world.moto(world.moto_program(), runner.scratch("tarn-s3-")) as store:
+            world.World(node.uri, store).warehouse("away")
+        node.create("t", {}).append(rows(1))
+        with refused("1 warehouses could not be measured"):
+            Books(node.uri, "").measure()
+        assert node.holders("--warehouse", "lake")["live"] > 0
+
+
 def test_files_that_tables_share():
     with books() as lake:
         owner = lake.create("owner", {})

@@ -496,7 +496,7 @@ def costs(m: Maker) -> None:
     """Meters of all tables, and a price sheet of the user's."""
     sheet = m.ask("GET", "/management/v1/cost/prices")
     m.ask("PUT", "/management/v1/cost/prices", sheet | {"currency": "NOK", "cpu-hour": 0.5})
-    m.cli("cost", "measure")
+    m.cli("cost", "measure", "--warehouse", "lake")
 
 
 def pipelines(m: Maker) -> None:

@@ -226,6 +226,13 @@ int cli_cost_measure(struct cli *cli)
         say(cli, "%s; tables: %" PRIu64 ", of these %" PRIu64 " listed and %" PRIu64 " followed",
             cost_bytes(cli, made, "bytes").data, reply_number(made, "tables"),
             reply_number(made, "listed"), reply_number(made, "followed"));
+    if (reply_number(made, "failed-warehouses") > 0)
+        return print_problem(cli, CLI_PARTIAL,
+                             arena_printf(cli->arena,
+                                          "%" PRIu64 " warehouses could not be measured",
+                                          reply_number(made, "failed-warehouses"))
+                                 .data,
+                             NULL, "`tarn conditions` names the stores that fail");
     if (reply_number(made, "failed") == 0)
         return CLI_OK;
     return print_problem(cli, CLI_PARTIAL,

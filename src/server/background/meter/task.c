@@ -76,18 +76,23 @@ static status measure_act(struct catalog_work *work, struct diag *diag)
     if (work->ident.level_count == 0 && property_flag(work->input, "all-warehouses", false))
         TRY(meter_read(&host.base, work->arena, diag, read_warehouses, &found));
     status result = found.count == 0 ? pass_run(&host.base, &wish, diag, &sums) : OK;
+    uint64_t unreached = 0; /* one store that is away must not hide the others */
     for (size_t i = 0; i < found.count && is_ok(result); i++) {
+        struct diag why = {.count = 0};
         wish.warehouse = found.all[i].name;
-        result = pass_run(&host.base, &wish, diag, &sums);
+        status passed = pass_run(&host.base, &wish, &why, &sums);
+        result =
+            passed.code == STATUS_CANCELLED ? FAIL(diag, CANCELLED, "the measure was stopped") : OK;
+        unreached += !is_ok(passed);
     }
     if (result.code == STATUS_CANCELLED)
         TRY(host.lane->handover->check(host.lane, diag));
     TRY(result);
-    work->result =
-        arena_printf(work->arena,
-                     "{\"tables\":%" PRIu64 ",\"listed\":%" PRIu64 ",\"followed\":%" PRIu64
-                     ",\"failed\":%" PRIu64 ",\"bytes\":%" PRIu64 "}",
-                     sums.tables, sums.listed, sums.followed, sums.failed, sums.bytes);
+    work->result = arena_printf(
+        work->arena,
+        "{\"tables\":%" PRIu64 ",\"listed\":%" PRIu64 ",\"followed\":%" PRIu64
+        ",\"failed\":%" PRIu64 ",\"failed-warehouses\":%" PRIu64 ",\"bytes\":%" PRIu64 "}",
+        sums.tables, sums.listed, sums.followed, sums.failed, unreached, sums.bytes);
     return OK;
 }
 
