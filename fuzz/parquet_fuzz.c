@@ -2,11 +2,13 @@
 /*
  * parquet_fuzz.c - any bytes as the end of a Parquet file of a size that they choose: opened, or
  * refused; what was opened is written again and read with the same result, described, spliced
- * with itself, cut, and given an offset index.
+ * with itself, cut, judged for GPUs, relabelled, and given an offset index.
  */
+#include "table/parquet/gpu_layout.h"
 #include "table/parquet/metrics.h"
 #include "table/parquet/move.h"
 #include "table/parquet/offset_index.h"
+#include "table/parquet/relabel.h"
 #include "table/parquet/splice.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -91,6 +93,11 @@ static void add_index(struct arena *arena, struct parquet_file *file)
 {
     struct parquet_file again;
     struct str tail;
+    struct gpu_layout layout;
+    (void)is_ok(gpu_layout_judge(file, read_bytes, file, arena, NULL, &layout));
+    if (is_ok(relabel_footer(arena, file, file, NULL, &tail)) && tail.size > 0 &&
+        is_ok(parquet_open(arena, tail, file->footer_offset + (int64_t)tail.size, NULL, &again)))
+        ASSERT(again.rows == file->rows);
     if (!is_ok(offset_index_add(arena, file, read_bytes, file, NULL, &tail)) || tail.size == 0)
         return;
     status result =
