@@ -28,7 +28,10 @@ def run(group: Group, client: Client, command: str) -> str:
         env={"PATH": os.path.dirname(group.binary) + ":/usr/bin:/bin", "HOME": group.folder,
              "TARN_URI": f"http://127.0.0.1:{node.api}", "TARN_TOKEN": client.token,
              "TARN_ADMIN_URI": f"http://127.0.0.1:{node.admin}", **SANITIZERS})
-    expect(done.returncode == 0, f"{command}: exit code {done.returncode}: {done.stderr}")
+    # The lake's pipeline is stalled, which becomes a condition after some seconds.
+    has_conditions = command.startswith("tarn conditions") and done.stdout and not done.stderr
+    expect(done.returncode in ((0, 1) if has_conditions else (0,)),
+           f"{command}: exit code {done.returncode}: {done.stderr}")
     return done.stdout
 
 
@@ -37,7 +40,7 @@ def test_figures_and_commands(group: Group) -> None:
     addresses = lake.fill(admin)
     visitor = admin.visitor()
     pages = {name: visitor.get(path) for name, path in addresses.items()}
-    pages["cluster"].shows("Healthy", "6 since this node's start")  # five appends and the refs
+    pages["cluster"].shows("takes writes", "6 since this node's start")  # five appends, the refs
     pages["table"].shows("Growth over 5 snapshots", "Rows: 100 at", "5,500 at", "From 1 to 5.")
     pages["schema"].shows("buyer.tags.element")
     pages["odd-schema"].shows("bucket[4]")

@@ -160,6 +160,21 @@ static bool has_samples(struct records run)
     return records_last(run, RECORD_SAMPLE) != NULL;
 }
 
+/* Of several nodes that miss a member, the last one tells since when. A bundle's findings must stay
+ * the same in all releases. */
+static bool replaces_witness(struct work *work, const struct finding *finding)
+{
+    for (size_t i = 0; i < BUF_COUNT(work->findings, struct finding); i++) {
+        struct finding *other = &BUF_ITEMS(work->findings, struct finding)[i];
+        if (finding->kind == CONDITION_MEMBER_DOWN && other->kind == finding->kind &&
+            finding->until_ms == 0 && other->until_ms == 0 && str_eq(other->node, finding->node)) {
+            *other = *finding;
+            return true;
+        }
+    }
+    return false;
+}
+
 static status take_conditions(struct work *work, const struct bundle_node *node, struct records run)
 {
     bool runs = node->state == BUNDLE_RUNNING && has_samples(run);
@@ -170,7 +185,8 @@ static status take_conditions(struct work *work, const struct bundle_node *node,
     for (size_t i = 0; i < BUF_COUNT(own, struct finding); i++) {
         const struct finding *finding = &BUF_ITEMS(own, struct finding)[i];
         has_majority &= finding->kind != CONDITION_QUORUM || finding->until_ms != 0;
-        if (!finding->is_early && (runs || finding->kind != CONDITION_MEMBER_DOWN))
+        if (!finding->is_early && (runs || finding->kind != CONDITION_MEMBER_DOWN) &&
+            !replaces_witness(work, finding))
             add(work, finding);
     }
     work->any_runs |= runs;
