@@ -15,7 +15,7 @@
 
 #include <inttypes.h>
 
-enum { SAMPLE_FILES = 200, REQUESTS = 16, MEMORY_BYTES = 512 << 20, HISTORY_DAYS = 5 };
+enum { SAMPLE_FILES = 200, REQUESTS = 16, MEMORY_BYTES = 512 << 20 };
 
 struct sampled {
     uint64_t hash, bytes, rows, groups;
@@ -180,16 +180,11 @@ static void write_rewrite(struct json_writer *w, const struct advice *advice,
                           const struct sums *sums, const struct json *sheet)
 {
     const struct remote_table *table = &advice->job.table;
-    uint64_t age_ms = HISTORY_DAYS * USAGE_DAY_MS;
     struct prices prices = {.cpu_hour = 0};
-    struct str text;
-    if (json_as_str(json_get(table->metadata->properties, "history.expire.max-snapshot-age-ms"),
-                    &text))
-        (void)str_to_u64(text, &age_ms);
     const struct compaction_facts facts = {
         .files = share_of(advice->files, sums->unfit, advice->count),
         .bytes = share_of(advice->bytes, sums->unfit_bytes, sums->bytes),
-        .kept_days = (double)age_ms / (double)USAGE_DAY_MS + 1}; /* and a day of grace */
+        .kept_days = worth_kept_days(table->metadata->properties)};
     bool has_prices = sheet != NULL && is_ok(prices_parse(sheet, NULL, &prices));
     const struct compaction_worth worth =
         worth_of_compaction(&prices, prices_of_store(&prices, table->location), &facts);

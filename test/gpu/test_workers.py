@@ -5,6 +5,9 @@ import os
 import pathlib
 import time
 
+import harness
+import runner
+from fleet import topology
 from site_ import machine_file, site, until
 
 CPUS = (sorted(os.sched_getaffinity(0)) + [1023])[:2]
@@ -22,6 +25,8 @@ for gpu in task.get("gpus", []):
 (folder / f"begun-{task['id']}-{task['attempt']}").touch()
 while not (folder / task["input"]["until"]).exists():
     time.sleep(0.02)
+(folder / f"memory-{task['id']}").write_text(open("/proc/self/numa_maps").readline()
+                                             if os.path.exists("/proc/self/numa_maps") else "")
 print(json.dumps({"devices": os.environ["CUDA_VISIBLE_DEVICES"],
                   "cpus": sorted(os.sched_getaffinity(0))}))
 """
@@ -66,6 +71,11 @@ def test_a_program_gets_its_devices_and_their_hours_are_counted():
             {"devices": "GPU-0a", "cpus": CPUS[:1]},
             {"devices": "GPU-2a,GPU-3a", "cpus": sorted({CPUS[1]} & allowed or allowed)},
             {"devices": "", "cpus": sorted(allowed)}]
+        policies = [pathlib.Path(lake.folder, f"memory-{task}").read_text() for task in tasks]
+        if policies[0] and "memory near" not in lake.tarn("job", "logs", tasks[0]):
+            assert ["prefer" in each for each in policies] == [True, True, False], policies
+        else:
+            runner.leave_out("the binding of memory", "the kernel allows no NUMA policy here")
         held = sum(gpus * (task["ended-ms"] - task["started-ms"])
                    for gpus, task in zip((1, 2), map(lake.task, tasks)))
         assert lake.json("cost", "report")["total"]["gpu-ms"] == held > 0
@@ -93,6 +103,26 @@ def test_no_device_is_given_twice():
         pathlib.Path(lake.folder, "end").touch()
         lake.wait(first)
         assert not pathlib.Path(lake.folder, "twice").exists()
+
+
+def test_a_new_leader_gives_no_device_twice():
+    with harness.fresh_group() as group:
+        def post(path, body):
+            code, answer = harness.request(group.leader().api, "POST", f"/management/v1/{path}",
+                                           body)
+            assert code == 200, answer
+            return answer
+
+        def claim():
+            post("tasks", {"kind": "x", "need": {"gpu": 2}})
+            return [task["gpus"] for task in post("workers/w/claim", {"session": session})["tasks"]]
+
+        group.three()
+        session = post("workers", {"name": "w", "capacity": {"gpu": 4}, "lease-ms": 600_000,
+                                   "topology": topology(4, 2)})["session"]
+        assert claim() == [[0, 1]]
+        group.leader().kill()
+        assert (claim(), claim()) == ([[2, 3]], [])
 
 
 def test_processes_of_another_session_end_with_their_task():

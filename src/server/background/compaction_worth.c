@@ -9,25 +9,21 @@
 
 #include <inttypes.h>
 
-enum { HISTORY_DAYS = 5, GRACE_DAYS = 1, YEAR_MONTHS = 12 };
+enum { YEAR_MONTHS = 12 };
 
 status compaction_sum_of(struct catalog_context *context, const struct catalog_warehouse *warehouse,
                          uint64_t table, struct compaction_facts facts, struct compaction_sum *out)
 {
     const struct usage_resource resource = {warehouse->id, table};
     const struct json *properties = NULL;
-    uint64_t age_ms = HISTORY_DAYS * USAGE_DAY_MS;
     struct usage_day month = {.loads = 0};
     struct usage_meter meter;
-    struct str text;
     TRY(prices_get(context, &out->prices));
     TRY(usage_meter_get(context, resource, &meter));
     TRY(usage_last_month(context, resource, &month));
     TRY(catalog_properties(context, warehouse->id, CATALOG_OBJECT_TABLE, table, &properties));
-    if (json_as_str(json_get(properties, "history.expire.max-snapshot-age-ms"), &text))
-        (void)str_to_u64(text, &age_ms);
     const struct store_prices *store = prices_of_store(&out->prices, warehouse->location);
-    facts.kept_days = out->kept_days = (double)age_ms / (double)USAGE_DAY_MS + GRACE_DAYS;
+    facts.kept_days = out->kept_days = worth_kept_days(properties);
     facts.read_gib = worth_read_fee(store, &meter.numbers.bytes);
     out->worth = worth_of_compaction(&out->prices, store, &facts);
     out->monthly = worth_of_part(store, &meter.numbers.bytes, HOLDER_LIVE, facts.bytes);

@@ -9,7 +9,7 @@
 
 #include <inttypes.h>
 
-enum { COMMAND_BYTES_MAX = 1 << 20, HISTORY_DAYS = 5 };
+enum { COMMAND_BYTES_MAX = 1 << 20 };
 enum { WORTH_ONE_IN = 1000 }; /* a smaller part of a table is not worth the loss of its history */
 
 struct saving {
@@ -133,17 +133,17 @@ static status open_rows(const struct adviser *adviser, struct catalog_scan_table
 static status advise_refs(const struct adviser *adviser)
 {
     const struct cost_item *item = adviser->item;
-    uint64_t age_ms = HISTORY_DAYS * USAGE_DAY_MS;
+    const struct json *properties = NULL;
     struct catalog_scan_table rows;
     struct buf refs;
-    struct str text;
     buf_init(&refs, adviser->arena, SIZE_MAX);
     TRY(catalog_held_refs(item->context, &item->table, &refs));
     if (catalog_heads_hash(&refs) != adviser->numbers->refs_hash)
         return OK;
     TRY(open_rows(adviser, &rows));
-    TRY(cost_property(item, STR("history.expire.max-snapshot-age-ms"), &text));
-    (void)str_to_u64(text, &age_ms);
+    TRY(catalog_properties(item->context, item->resource.warehouse, CATALOG_OBJECT_TABLE,
+                           item->resource.id, &properties));
+    uint64_t age_ms = worth_history_ms(properties);
     for (size_t i = 0; i < USAGE_REFS_MAX; i++) {
         const struct usage_share *share = &adviser->numbers->refs[i];
         const struct json *snapshot = NULL;
