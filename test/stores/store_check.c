@@ -273,23 +273,31 @@ struct writer {
     pthread_t thread;
     char text[32];
     struct str name;
-    int won;
+    status result;
+    struct diag diag;
 };
 
+/* While the winner's write is under way, a storage may call the name taken and not show the object
+ * yet. That is UNAVAILABLE, after which every caller tries again. */
 static void *write_one(void *argument)
 {
+    enum { TRIES = 300, PAUSE_US = 100000 };
     struct writer *writer = argument;
-    struct text_source source = {{text_fill}, str_from(writer->text)};
-    struct diag diag = {.count = 0};
     struct object_store *store = writer->c->store;
-    status result = store->ops->put_new(store, writer->name, &source.base, &diag);
-    writer->won = is_ok(result) ? 1 : result.code == STATUS_ALREADY_EXISTS ? 0 : 1000;
+    for (int i = 0; i < TRIES; i++) {
+        struct text_source source = {{text_fill}, str_from(writer->text)};
+        diag_reset(&writer->diag);
+        writer->result = store->ops->put_new(store, writer->name, &source.base, &writer->diag);
+        if (writer->result.code != STATUS_UNAVAILABLE)
+            break;
+        (void)usleep(PAUSE_US);
+    }
     return NULL;
 }
 
 static status one_of_many_wins(struct checker *c)
 {
-    struct writer writers[WRITERS];
+    static struct writer writers[WRITERS];
     struct str name = at(c, "race");
     int won = 0;
     for (int i = 0; i < WRITERS; i++) {
@@ -300,9 +308,13 @@ static status one_of_many_wins(struct checker *c)
     }
     for (int i = 0; i < WRITERS; i++) {
         pthread_join(writers[i].thread, NULL);
-        won += writers[i].won;
+        won += is_ok(writers[i].result);
     }
     TRY(c->store->ops->remove(c->store, name, &c->diag));
+    for (int i = 0; i < WRITERS; i++)
+        if (!is_ok(writers[i].result) && writers[i].result.code != STATUS_ALREADY_EXISTS)
+            return FAIL(&c->diag, INTERNAL, "a writer has failed: %s",
+                        diag_message(&writers[i].diag, writers[i].result.code));
     if (won != 1)
         return FAIL(&c->diag, INTERNAL, "%d of %d writers were told that they were first", won,
                     WRITERS);

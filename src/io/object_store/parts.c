@@ -128,7 +128,7 @@ static status size_there(struct object_store *self, struct str location, struct 
     status result = self->ops->size(self, location, diag, out);
     if (result.code == STATUS_NOT_FOUND)
         return FAIL(diag, UNAVAILABLE,
-                    "could not write %.*s: an object with that name was just removed",
+                    "could not write %.*s: an object with that name is being written or removed",
                     STR_ARG(location));
     return result;
 }
