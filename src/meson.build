@@ -8,7 +8,7 @@ foreach folder : [
   'table/hive',
   'state/kv', 'state/catalog', 'state/etcd', 'state/jobs', 'state/pipelines', 'state/access',
   'state/usage', 'state/command',
-  'io/env', 'io/net', 'io/object_store', 'io/kafka', 'io/removal', 'io/gpu',
+  'io/env', 'io/net', 'io/object_store', 'io/kafka', 'io/pulsar', 'io/removal', 'io/gpu',
   'replica/raft', 'replica/storage', 'replica/node',
   'worker/decode', 'worker/duckdb', 'worker',
   'server/bolt', 'server/plan', 'server/background', 'server/auth', 'server/conditions',

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Ingest from Kafka into a table, beside Iceberg's Kafka Connect sink.
+"""Ingest from Kafka into a table, beside Iceberg's Kafka Connect sink and beside Pulsar.
 
 The method is in bench/README.md. Standard output is one JSON object for each line.
 """
@@ -17,6 +17,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
+import from_pulsar
 from connect import Connect
 from stage import PARTITIONS, ROOT, Stage, cpu_seconds, peak_mib, report, rows_of, say, stage, until
 
@@ -30,12 +31,13 @@ def until_more(table: Any, rows: int) -> int:
 
 # --- throughput ---
 
-def tarn_throughput(here: Stage, name: str, count: int) -> tuple[float, float, float]:
+def tarn_throughput(here: Stage, name: str, count: int,
+                    source: tuple[str, ...] = ()) -> tuple[float, float, float]:
     """CPU seconds of the worker's whole life and of the node, seconds by the clock, peak MiB."""
     table = here.make_table(name)
     node = here.node.process.pid
     worker, began, node_cpu = here.worker(), time.monotonic(), cpu_seconds(node)
-    here.pipeline(name, "clicks", COMMIT_S)
+    here.pipeline(name, "clicks", COMMIT_S, source=source)
     until(lambda: rows_of(table) == count, "tarn has all rows", pause=0.25)
     figures = (cpu_seconds(worker.pid) + cpu_seconds(node) - node_cpu, time.monotonic() - began,
                peak_mib(worker.pid))
@@ -65,11 +67,19 @@ def connect_throughput(here: Stage, count: int) -> float:
 def throughput(here: Stage, options: argparse.Namespace) -> None:
     say(f"producing {options.messages} messages")
     count, size = here.produce(here.broker.create_topic("clicks", PARTITIONS), 0, options.messages)
-    runs = [tarn_throughput(here, f"tarn{n}", count) for n in range(options.repeat)]
+    runs, others = [], []
+    with from_pulsar.filled(here, "clicks", count) as source:
+        for n in range(options.repeat):
+            runs.append(tarn_throughput(here, f"tarn{n}", count))
+            others.append(tarn_throughput(here, f"pulsar{n}", count, source))
     cpu, _, memory = (statistics.median(each) for each in zip(*runs, strict=True))
     report("tarn", "messages_per_cpu_s", count / cpu, "1/s")
     report("tarn", "ingest_mb_s_core", size / 1e6 / cpu, "MB/s")
     report("tarn", "peak_memory", memory, "MiB")
+    other_cpu, _, other_memory = (statistics.median(each) for each in zip(*others, strict=True))
+    report("tarn from Pulsar", "messages_per_cpu_s", count / other_cpu, "1/s")
+    report("tarn from Pulsar", "peak_memory", other_memory, "MiB")
+    report("tarn from Pulsar", "ingest_cpu_ratio_kafka", cpu / other_cpu, "ratio")
     if not options.alone:
         theirs = connect_throughput(here, count)
         report("connect", "messages_per_cpu_s", theirs, "1/s")

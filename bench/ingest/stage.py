@@ -95,8 +95,11 @@ class Stage:
         return self.spawn(name, [self.binary, "worker", "--uri", self.node.uri, "--queue", queue,
                                  "--name", name, "--scratch", os.path.join(self.folder, "scratch")])
 
-    def pipeline(self, table: str, topic: str, freshness_s: int, *columns: str) -> None:
-        self.tarn("pipeline", "create", table, "--brokers", self.broker.address, "--topic", topic,
+    def pipeline(self, table: str, topic: str, freshness_s: int, *columns: str,
+                 source: tuple[str, ...] = ()) -> None:
+        """`source` has the flags of another broker than Kafka."""
+        self.tarn("pipeline", "create", table, *(source or ("--brokers", self.broker.address)),
+                  "--topic", topic,
                   "--table", f"db.{table}", "--freshness", f"{freshness_s}s",
                   "--columns", ",".join(("partition", "offset", *columns)))
 

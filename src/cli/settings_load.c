@@ -94,12 +94,27 @@ status settings_load(struct cli *cli, struct diag *diag, struct settings *out)
 
 static bool is_known_variable(const char *name)
 {
-    static const char *const others[] = {
-        "TARN_CONFIG",     "TARN_URI",           "TARN_WAREHOUSE",         "TARN_REFERENCE_RUN",
-        "TARN_ADMIN_URI",  "TARN_TOKEN",         "TARN_FROM_TOKEN",        "TARN_FROM_CREDENTIAL",
-        "TARN_TO_TOKEN",   "TARN_TO_CREDENTIAL", "TARN_REFERENCE_CACHE",   "TARN_PYTHON",
-        "TARN_JOBS",       "TARN_BINARY",        "TARN_CA_CERT",           "TARN_CLIENT_CERT",
-        "TARN_CLIENT_KEY", "TARN_PROFILE",       "TARN_KAFKA_IDENTITY_FOR"};
+    static const char *const others[] = {"TARN_CONFIG",
+                                         "TARN_URI",
+                                         "TARN_WAREHOUSE",
+                                         "TARN_REFERENCE_RUN",
+                                         "TARN_ADMIN_URI",
+                                         "TARN_TOKEN",
+                                         "TARN_FROM_TOKEN",
+                                         "TARN_FROM_CREDENTIAL",
+                                         "TARN_TO_TOKEN",
+                                         "TARN_TO_CREDENTIAL",
+                                         "TARN_REFERENCE_CACHE",
+                                         "TARN_PYTHON",
+                                         "TARN_JOBS",
+                                         "TARN_BINARY",
+                                         "TARN_CA_CERT",
+                                         "TARN_CLIENT_CERT",
+                                         "TARN_CLIENT_KEY",
+                                         "TARN_PROFILE",
+                                         "TARN_KAFKA_IDENTITY_FOR",
+                                         "TARN_PULSAR",
+                                         "TARN_PULSAR_TOKEN"};
     char known[SETTINGS_NAME_MAX];
     for (size_t i = 0; i < COUNTOF(others); i++) {
         if (strcmp(name, others[i]) == 0)

@@ -166,7 +166,8 @@ class Lake:
 
 @contextlib.contextmanager
 def lake(group: Any, broker: Broker | None = None, workers: int = 1,
-         flags: tuple[str, ...] = ("--maintenance", "off")) -> Iterator[Lake]:
+         flags: tuple[str, ...] = ("--maintenance", "off"),
+         kind: type[Lake] = Lake) -> Iterator[Lake]:
     """One node, and workers of the queue `streams`."""
     node = group.node("n1")
     node.drop("--node-name")
@@ -174,7 +175,7 @@ def lake(group: Any, broker: Broker | None = None, workers: int = 1,
     node.extra = ["--worker", "off", *flags]
     node.start()
     node.until_ready()
-    made = Lake(group, [node], broker or shared_broker(group.binary))
+    made = kind(group, [node], broker or shared_broker(group.binary))
     try:
         for _ in range(workers):
             made.worker()

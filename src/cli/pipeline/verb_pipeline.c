@@ -119,8 +119,8 @@ static void propose_answers(struct cli *cli, FILE *file, struct str name, struct
     static const struct {
         const char *kind, *words, *effect;
     } answers[] = {
-        {"truncated", "--from earliest", "go on with the oldest message that Kafka has"},
-        {"truncated", "--from latest", "also skip what Kafka still has"},
+        {"truncated", "--from earliest", "go on with the oldest message that the broker has"},
+        {"truncated", "--from latest", "also skip what the broker still has"},
         {"topic-changed", "--from earliest", "read the topic from its beginning"},
         {"topic-changed", "--from latest", "read only new messages"},
         {"topic-changed", "--from same", "the offsets still hold"},
@@ -305,7 +305,9 @@ int cli_pipeline_get(struct cli *cli)
     print_line(cli, "name", reply_text(pipeline, "name"));
     print_line(cli, "state", state_of(pipeline));
     print_line(cli, "brokers", reply_text(definition, "brokers"));
+    print_line(cli, "namespace", reply_text(definition, "pulsar-namespace"));
     print_line(cli, "topics", source_of(cli, definition));
+    print_line(cli, "subscription", reply_text(pipeline, "subscription"));
     print_line(cli, "format", format.size > 0 ? format : STR("json"));
     print_line(cli, "table", table_of(cli, definition));
     for (size_t i = 0; i < COUNTOF(counts); i++)
@@ -416,16 +418,47 @@ int cli_pipeline_replay(struct cli *cli)
     return change(cli, "POST", "/replay", STR(""), "asked for a replay of pipeline");
 }
 
+/* Only workers reach the brokers, and the pipeline's tasks end with it. */
+static void name_subscription(struct cli *cli, const struct json *pipeline)
+{
+    struct str subscription = reply_text(pipeline, "subscription"), topic = STR("");
+    struct str namespace = reply_text(json_get(pipeline, "definition"), "pulsar-namespace");
+    struct json_iter iter = json_iter(json_get(pipeline, "partitions"));
+    const struct json *item;
+    if (subscription.size == 0 || iter.left == 0)
+        return;
+    (void)fflush(cli->out);
+    fputs("warning: Pulsar keeps all new messages until you remove the pipeline's subscription:\n",
+          cli->err);
+    while (json_next(&iter, NULL, &item)) {
+        if (str_eq(topic, reply_text(item, "topic")))
+            continue;
+        topic = reply_text(item, "topic");
+        fputs("  pulsar-admin topics unsubscribe ", cli->err);
+        print_safe(cli->err,
+                   arena_printf(cli->arena, "-s %.*s %.*s/%.*s", STR_ARG(subscription),
+                                STR_ARG(namespace.size > 0 ? namespace : STR("public/default")),
+                                STR_ARG(topic)));
+        fputc('\n', cli->err);
+    }
+}
+
 int cli_pipeline_rm(struct cli *cli)
 {
-    int exit_code = CLI_OK;
+    struct reply before;
+    int exit_code = get(cli, &before);
+    if (exit_code != CLI_OK)
+        return exit_code;
     if (!print_confirm(cli, "remove, with its offsets, the pipeline", cli->args->words[0],
                        &exit_code))
         return exit_code;
-    return change(cli, "DELETE", "", STR(""), "removed pipeline");
+    exit_code = change(cli, "DELETE", "", STR(""), "removed pipeline");
+    if (exit_code == CLI_OK)
+        name_subscription(cli, before.json);
+    return exit_code;
 }
 
-/* TOPIC:PARTITION=OFFSET,... */
+/* TOPIC:PARTITION=OFFSET,...; with Pulsar an offset is LEDGER:ENTRY */
 static status write_offsets(struct json_writer *w, struct str rest, struct diag *diag)
 {
     struct str item, topic, partition;
@@ -433,7 +466,8 @@ static status write_offsets(struct json_writer *w, struct str rest, struct diag 
         struct str offset = str_trim(item);
         uint64_t number = 0, next = 0;
         if (!str_split(&offset, ':', &topic) || !str_split(&offset, '=', &partition) ||
-            !str_to_u64(partition, &number) || !str_to_u64(offset, &next))
+            !str_to_u64(partition, &number) ||
+            (str_find(offset, ':') < 0 && !str_to_u64(offset, &next)))
             return FAIL(diag, USAGE, "--offsets takes TOPIC:PARTITION=OFFSET, not '%.*s'",
                         STR_ARG(item));
         jw_object(w);
@@ -441,8 +475,11 @@ static status write_offsets(struct json_writer *w, struct str rest, struct diag 
         jw_str(w, topic);
         jw_key(w, "partition");
         jw_u64(w, number);
-        jw_key(w, "next");
-        jw_u64(w, next);
+        jw_key(w, str_find(offset, ':') < 0 ? "next" : "position");
+        if (str_find(offset, ':') < 0)
+            jw_u64(w, next);
+        else
+            jw_str(w, offset);
         jw_end(w);
     }
     return OK;

@@ -14,13 +14,13 @@
 
 #include <stdlib.h>
 
-enum form { TEXT, LIST, ASSIGNMENTS, PEM, NEGATED, COUNT, DURATION, SIZE };
+enum form { TEXT, LIST, TOPICS, PATTERN, ASSIGNMENTS, PEM, NEGATED, COUNT, DURATION, SIZE };
 static const struct member {
     const char *flag, *name;
     enum form form;
 } members[] = {{"brokers", "brokers", TEXT},
-               {"topic", "topics", LIST},
-               {"topic-pattern", "topic-pattern", TEXT},
+               {"topic", "topics", TOPICS},
+               {"topic-pattern", "topic-pattern", PATTERN},
                {"start", "start", TEXT},
                {"security", "security", TEXT},
                {"sasl-mechanism", "sasl-mechanism", TEXT},
@@ -31,6 +31,10 @@ static const struct member {
                {"kafka-setting", "kafka-settings", ASSIGNMENTS},
                {"kafka-ca-cert", "ca-certificate", PEM},
                {"kafka-cert", "client-certificate", PEM},
+               {"pulsar-admin", "pulsar-admin", TEXT},
+               {"pulsar-subscription", "pulsar-subscription", TEXT},
+               {"pulsar-ca-cert", "ca-certificate", PEM},
+               {"pulsar-cert", "client-certificate", PEM},
                {"format", "format", TEXT},
                {"registry", "registry", TEXT},
                {"registry-user", "registry-user", TEXT},
@@ -55,13 +59,14 @@ static const struct member {
                {"freshness", "freshness-ms", DURATION},
                {"file-size", "file-bytes", SIZE},
                {"tasks", "tasks", COUNT}};
-enum { OTHER_MEMBERS = 4 }; /* name, namespace, table, secrets */
+enum { OTHER_MEMBERS = 5 }; /* name, pulsar-namespace, namespace, table, secrets */
 
 struct draft {
     struct cli *cli;
     struct json_writer w;
     struct diag *diag;
     const struct json *file;
+    struct str pulsar_namespace; /* from its flag, or from the names of topics; may be empty */
     const char *written[COUNTOF(members) + OTHER_MEMBERS + 1];
     size_t count;
 };
@@ -89,11 +94,32 @@ static status read_file(struct draft *draft, const char *path, struct str *out)
                 PIPELINE_DEFINITION_MAX);
 }
 
+/* Pulsar's own tools write persistent://TENANT/NAMESPACE/NAME. */
+static status take_namespace(struct draft *draft, struct str *topic)
+{
+    const struct str kind = STR("persistent://");
+    if (str_starts(*topic, STR("non-persistent://")))
+        return FAIL(draft->diag, USAGE,
+                    "a non-persistent topic keeps no messages, so it cannot be read exactly once");
+    struct str name = str_from_pos(*topic, str_starts(*topic, kind) ? kind.size : 0);
+    ptrdiff_t slash = str_rfind(name, '/');
+    if (slash < 0 || slash == str_find(name, '/'))
+        return OK;
+    struct str namespace = str_slice(name, 0, (size_t)slash);
+    if (draft->pulsar_namespace.size > 0 && !str_eq(namespace, draft->pulsar_namespace))
+        return FAIL(draft->diag, USAGE,
+                    "a pipeline reads one namespace of Pulsar, not %.*s and %.*s: make two",
+                    STR_ARG(draft->pulsar_namespace), STR_ARG(namespace));
+    draft->pulsar_namespace = namespace;
+    *topic = str_from_pos(name, (size_t)slash + 1);
+    return OK;
+}
+
 /* Commas inside brackets belong to an item: "bucket(16, id)". */
-static void write_list(struct draft *draft, const char *flag)
+static status write_list(struct draft *draft, const struct member *member)
 {
     const char *values[ARGS_MAX];
-    size_t count = args_all(draft->cli->args, flag, values);
+    size_t count = args_all(draft->cli->args, member->flag, values);
     jw_array(&draft->w);
     for (size_t i = 0; i < count; i++) {
         struct str text = str_from(values[i]);
@@ -104,11 +130,15 @@ static void write_list(struct draft *draft, const char *flag)
                 is_inside = text.data[at] == '(';
             if (at < text.size && (text.data[at] != ',' || is_inside))
                 continue;
-            jw_str(&draft->w, str_trim(str_slice(text, from, at)));
+            struct str item = str_trim(str_slice(text, from, at));
+            if (member->form == TOPICS)
+                TRY(take_namespace(draft, &item));
+            jw_str(&draft->w, item);
             from = at + 1;
         }
     }
     jw_end(&draft->w);
+    return OK;
 }
 
 static status write_member(struct draft *draft, const struct member *member, const char *value)
@@ -131,11 +161,13 @@ static status write_member(struct draft *draft, const struct member *member, con
         size_t count = args_all(draft->cli->args, member->flag, all);
         return verb_write_assignments(&draft->w, all, count, draft->diag);
     }
-    if (member->form == LIST)
-        write_list(draft, member->flag);
-    else if (member->form == NEGATED)
+    if (member->form == LIST || member->form == TOPICS)
+        return write_list(draft, member);
+    if (member->form == PATTERN)
+        TRY(take_namespace(draft, &text));
+    if (member->form == NEGATED)
         jw_bool(&draft->w, false);
-    else if (member->form == TEXT || member->form == PEM)
+    else if (member->form == TEXT || member->form == PATTERN || member->form == PEM)
         jw_str(&draft->w, text);
     else
         jw_u64(&draft->w, number);
@@ -166,14 +198,23 @@ static const struct secret {
                 "registry-user"},
                {"registry-token", "registry-token", "TARN_REGISTRY_TOKEN", "registry", "registry"},
                {"kafka-key-password", "client-key-password", "TARN_KAFKA_KEY_PASSWORD",
-                "kafka-cert", "client-certificate"}};
+                "kafka-cert", "client-certificate"},
+               {"pulsar-token", "pulsar-token", "TARN_PULSAR_TOKEN"}};
+
+static bool has_pulsar(const struct draft *draft)
+{
+    const char *given = args_get(draft->cli->args, "brokers");
+    return pipeline_is_pulsar(given != NULL ? str_from(given) : reply_text(draft->file, "brokers"));
+}
 
 static status read_secret(struct draft *draft, const struct secret *secret, const char **out)
 {
     const char *flag = secret->flag, *variable = secret->variable;
     const char *given = args_get(draft->cli->args, flag);
-    bool is_needed = args_has(draft->cli->args, secret->for_flag) ||
-                     json_get(draft->file, secret->for_member) != NULL;
+    bool is_needed = secret->for_flag == NULL
+                         ? has_pulsar(draft)
+                         : args_has(draft->cli->args, secret->for_flag) ||
+                               json_get(draft->file, secret->for_member) != NULL;
     *out = is_needed ? getenv(variable) : NULL;
     if (given == NULL)
         return OK;
@@ -186,7 +227,8 @@ static status read_secret(struct draft *draft, const struct secret *secret, cons
 
 static status write_secrets(struct draft *draft)
 {
-    const char *key_file = args_get(draft->cli->args, "kafka-key");
+    const char *key_file = args_get(
+        draft->cli->args, args_has(draft->cli->args, "pulsar-key") ? "pulsar-key" : "kafka-key");
     const char *given[COUNTOF(secrets) + 2] = {NULL};
     struct str values[COUNTOF(secrets) + 1];
     size_t count = 0;
@@ -235,9 +277,15 @@ static status write_definition(struct cli *cli, struct buf *body, struct diag *d
     jw_object(&draft.w);
     begin(&draft, "name");
     jw_cstr(&draft.w, cli->args->words[0]);
+    if (args_has(cli->args, "pulsar-namespace"))
+        draft.pulsar_namespace = str_from(args_get(cli->args, "pulsar-namespace"));
     for (size_t i = 0; i < COUNTOF(members); i++)
         if (args_has(cli->args, members[i].flag))
             TRY(write_member(&draft, &members[i], args_get(cli->args, members[i].flag)));
+    if (draft.pulsar_namespace.size > 0) {
+        begin(&draft, "pulsar-namespace");
+        jw_str(&draft.w, draft.pulsar_namespace);
+    }
     TRY(write_table(&draft));
     TRY(write_secrets(&draft));
     if (draft.file != NULL)
@@ -246,7 +294,7 @@ static status write_definition(struct cli *cli, struct buf *body, struct diag *d
     TRY(buf_finish(body, "the definition", diag));
     if (!is_ok(json_parse(cli->arena, buf_view(body), &limits, NULL, &json)))
         return FAIL(diag, USAGE, "a flag is not UTF-8, or a property is given twice");
-    status read = pipeline_definition_read(json, cli->arena, diag, out);
+    status read = pipeline_definition_check(json, cli->arena, diag, out);
     return read.code == STATUS_INVALID ? (status){STATUS_USAGE} : read;
 }
 

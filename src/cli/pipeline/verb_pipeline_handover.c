@@ -408,6 +408,10 @@ int cli_pipeline_handover(struct cli *cli)
     const char *name = cli->args->words[0];
     struct reply reply;
     int exit_code = pipeline__call(cli, "GET", name, "", STR(""), NULL, &reply);
+    if (exit_code == CLI_OK && json_get(reply.json, "subscription") != NULL)
+        return print_problem(
+            cli, CLI_USAGE, "only a pipeline from Kafka can be handed to Flink", NULL,
+            "pause it; `tarn pipeline lag -o json` then has each partition's position");
     if (exit_code == CLI_OK)
         exit_code = client_warehouse(cli, &handover.warehouse);
     if (exit_code == CLI_OK)

@@ -15,6 +15,7 @@
 #include "io/net/seal.h"
 #include "io/net/tls.h"
 #include "io/object_store/object.h"
+#include "io/pulsar/pulsar.h"
 #include "replica/storage/wal_measure.h"
 #include "worker/duckdb/engine.h"
 
@@ -392,6 +393,22 @@ static void check_engine(struct doctor *doctor)
                   .data);
 }
 
+/* Most machines need none, so its absence is no warning. */
+static void check_pulsar(struct doctor *doctor)
+{
+    struct diag diag = {.count = 0};
+    struct str path;
+    status result = pulsar_check_library(doctor->cli->arena, &diag, &path);
+    if (is_ok(result))
+        found(doctor, PASS, "pulsar", path, "");
+    else if (getenv("TARN_PULSAR") != NULL)
+        found(doctor, WARN, "pulsar", SEEN("%s", diag_message(&diag, result.code)),
+              PULSAR_LIBRARY_ADVICE);
+    else
+        found(doctor, PASS, "pulsar",
+              STR("no library; only for pipelines from Pulsar, " PULSAR_LIBRARY_ADVICE), "");
+}
+
 static void check_clock(struct doctor *doctor)
 {
     struct env *env = doctor->cli->env;
@@ -456,6 +473,7 @@ static int examine(struct doctor *doctor)
     for (size_t i = 0; i < settings->server.warehouse_count; i++)
         check_warehouse(doctor, &settings->server.warehouses[i]);
     check_engine(doctor);
+    check_pulsar(doctor);
     check_clock(doctor);
     (void)table_print(&doctor->table);
     return doctor->failed > 0 ? CLI_FAILURE : CLI_OK;

@@ -212,9 +212,9 @@ static status ask_offsets(struct kafka *kafka, int64_t time_ms, struct source_pl
         ASSERT(found->partition == places[i].partition);
         /* A partition without an answer still has the time. */
         if (found->err != RD_KAFKA_RESP_ERR_NO_ERROR || (time_ms > 0 && found->offset == time_ms))
-            places[i].position.size = 0;
+            places[i].position.kind = SOURCE_NOWHERE;
         else if (found->offset >= 0 || time_ms < 0)
-            places[i].position = kafka__position(found->offset);
+            places[i].position = source_at_offset(found->offset);
     }
     rd_kafka_topic_partition_list_destroy(list);
     if (error != RD_KAFKA_RESP_ERR_NO_ERROR)
@@ -241,7 +241,7 @@ void kafka__tell(struct source *self, const struct source_place *places, size_t 
     rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new((int)count);
     for (size_t i = 0; i < count; i++)
         rd_kafka_topic_partition_list_add(list, places[i].topic.data, places[i].partition)->offset =
-            kafka__offset(&places[i].position);
+            places[i].position.offset;
     (void)rd_kafka_commit(kafka__of(self)->asking.native, list, 1);
     rd_kafka_topic_partition_list_destroy(list);
 }

@@ -289,28 +289,6 @@ status kafka__handle(struct kafka_client *client, struct str topic, struct diag 
     return OK;
 }
 
-/* --- positions --- */
-
-static int compare(const struct source_position *a, const struct source_position *b)
-{
-    int64_t left = kafka__offset(a), right = kafka__offset(b);
-    return (left > right) - (left < right);
-}
-
-static struct str format(const struct source_position *position,
-                         char room[SOURCE_POSITION_TEXT_MAX])
-{
-    (void)snprintf(room, SOURCE_POSITION_TEXT_MAX, "%" PRIu64,
-                   (uint64_t)kafka__offset(position) & INT64_MAX);
-    return str_from(room);
-}
-
-static struct source_position parse(struct str text)
-{
-    int64_t offset;
-    return kafka__position(str_to_i64(text, &offset) ? offset : -1);
-}
-
 /* --- opening and closing --- */
 
 static void close_client(struct kafka_client *client)
@@ -403,9 +381,6 @@ static status check_brokers(struct str brokers, struct diag *diag)
 status kafka_open(const struct kafka_options *options, struct diag *diag, struct source **out)
 {
     static const struct source_ops ops = {.close = close_source,
-                                          .compare = compare,
-                                          .format = format,
-                                          .parse = parse,
                                           .describe = kafka__describe,
                                           .find = kafka__find,
                                           .keeps_deletes_ms = kafka__keeps_deletes_ms,

@@ -47,22 +47,6 @@ static inline struct kafka *kafka__of(struct source *source)
     return CONTAINER_OF(source, struct kafka, base);
 }
 
-/* A position is an offset in the bytes of this machine. A negative offset is no position. */
-static inline struct source_position kafka__position(int64_t offset)
-{
-    struct source_position position = {.size = offset < 0 ? 0 : sizeof(offset)};
-    memcpy(position.bytes, &offset, sizeof(offset));
-    return position;
-}
-
-static inline int64_t kafka__offset(const struct source_position *position)
-{
-    int64_t offset;
-    ASSERT(position->size == sizeof(offset));
-    memcpy(&offset, position->bytes, sizeof(offset));
-    return offset;
-}
-
 /* --- client.c --- */
 
 /* Finds or adds a topic. The result holds until the next call. */

@@ -44,7 +44,7 @@ static status start_at(struct kafka_client *client, const struct source_place *f
         handle->tags = tags;
     }
     ASSERT(handle->tags[partition] == NULL);
-    if (rd_kafka_consume_start_queue(handle->topic, from->partition, kafka__offset(&from->position),
+    if (rd_kafka_consume_start_queue(handle->topic, from->partition, from->position.offset,
                                      client->messages) != 0)
         return FAIL(diag, UNAVAILABLE, "could not read a partition: %s",
                     rd_kafka_err2str(rd_kafka_last_error()));
@@ -154,9 +154,8 @@ static bool take(struct visiting *v, rd_kafka_message_t *native)
     struct source_message message = {
         .event = SOURCE_MESSAGE,
         .tag = tag_of(v, native),
-        .at = kafka__position(native->offset),
-        .next = kafka__position(native->offset < INT64_MAX ? native->offset + 1 : -1),
-        .number = native->offset,
+        .at = source_at_offset(native->offset),
+        .next = source_at_offset(native->offset < INT64_MAX ? native->offset + 1 : -1),
         .key = {native->key, native->key_len},
         .value = {native->payload, native->len},
         .source = &v->kafka->base,
@@ -169,7 +168,8 @@ static bool take(struct visiting *v, rd_kafka_message_t *native)
     } else if (!translate_error(v->client, native, &message)) {
         return true;
     }
-    if (message.event == SOURCE_MESSAGE && (message.at.size == 0 || message.next.size == 0)) {
+    if (message.event == SOURCE_MESSAGE &&
+        (!source_is_position(&message.at) || !source_is_position(&message.next))) {
         message.event = SOURCE_BROKEN;
         message.value = STR("a message has an offset that Kafka does not allow");
     }

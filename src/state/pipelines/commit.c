@@ -214,6 +214,8 @@ static status move_offset(struct commit *commit, const struct json *item, struct
                     STREAMS_MARK_MAX);
     TRY(check_from(commit, &partition, is_known, from));
     fields_write(past, &history__offset_fields, &partition);
+    TRY(streams__position(commit->context, commit->pipeline, item, "position",
+                          &partition.position));
     if (next > from || found)
         partition.mark = mark;
     partition.next = next;

@@ -23,7 +23,8 @@ static const char *const parts[] = {"topic", "partition", "offset", "timestamp",
                                     "key",   "headers",   NULL};
 /* The first list of each pair is what release 0.2 knew. */
 static const char *const secrets[] = {"sasl-password", "client-key", "registry-password", NULL};
-static const char *const later_secrets[] = {"client-key-password", "registry-token", NULL};
+static const char *const later_secrets[] = {"client-key-password", "registry-token", "pulsar-token",
+                                            NULL};
 /* clang-format off */
 static const char *const members[] = {
     "name", "brokers", "topics", "topic-pattern", "start", "security", "sasl-mechanism",
@@ -33,7 +34,8 @@ static const char *const members[] = {
     "freshness-ms", "file-bytes", "tasks", NULL};
 static const char *const later_members[] = {
     "token-url", "token-scope", "aws-region", "kafka-settings", "registry-api", "registry-context",
-    "registry-token-url", "registry-token-scope", "key-format", "time-unit", "on-reject", NULL};
+    "registry-token-url", "registry-token-scope", "key-format", "time-unit", "on-reject",
+    "pulsar-admin", "pulsar-namespace", "pulsar-subscription", NULL};
 /* clang-format on */
 
 struct reading {
@@ -156,6 +158,11 @@ static bool is_word_byte(char c)
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
 }
 
+bool pipeline_is_pulsar(struct str brokers)
+{
+    return str_starts(brokers, STR("pulsar://")) || str_starts(brokers, STR("pulsar+ssl://"));
+}
+
 bool pipeline_is_topic(struct str name)
 {
     for (size_t i = 0; i < name.size; i++)
@@ -221,6 +228,21 @@ struct str pipeline_table_name(const struct pipeline_definition *definition, str
 
 /* --- the source --- */
 
+static status read_brokers(const struct reading *r, struct pipeline_definition *d)
+{
+    TRY(read_text(r, "brokers", TEXT_MAX, &d->brokers));
+    if (d->brokers.size == 0)
+        return FAIL(r->diag, INVALID,
+                    "a pipeline needs \"brokers\", as \"kafka1:9092,kafka2:9092\" or "
+                    "\"pulsar://pulsar:6650\"");
+    d->is_pulsar = pipeline_is_pulsar(d->brokers);
+    TRY(read_text(r, "pulsar-admin", TEXT_MAX, &d->pulsar_admin));
+    TRY(read_text(r, "pulsar-namespace", TABLE_MAX, &d->pulsar_namespace));
+    if (d->pulsar_namespace.size == 0)
+        d->pulsar_namespace = STR("public/default");
+    return read_text(r, "pulsar-subscription", TABLE_MAX, &d->pulsar_subscription);
+}
+
 static status read_topics(const struct reading *r, struct pipeline_definition *d)
 {
     const struct json *item;
@@ -231,9 +253,11 @@ static status read_topics(const struct reading *r, struct pipeline_definition *d
         return FAIL(r->diag, INVALID, "a pipeline needs either \"topics\" or \"topic-pattern\"");
     for (struct json_iter iter = json_iter(d->topics); json_next(&iter, NULL, &item);)
         if (json_as_str(item, &name) && !pipeline_is_topic(name))
-            return FAIL(r->diag, INVALID,
-                        "\"%.*s\" cannot be a topic: names have letters, digits, `.`, `_` and `-`",
-                        STR_ARG(name));
+            return FAIL(
+                r->diag, INVALID,
+                "\"%.*s\" cannot be a topic: names have letters, digits, `.`, `_` and `-`%s",
+                STR_ARG(name),
+                d->is_pulsar ? ", and their namespace is in \"pulsar-namespace\"" : "");
     /* The C library's matcher needs exponential time or memory for these. */
     for (size_t i = 0; i < d->topic_pattern.size; i++) {
         struct str rest = str_from_pos(d->topic_pattern, i);
@@ -362,10 +386,13 @@ static status read_security(const struct reading *r, struct pipeline_definition 
     d->security = (enum pipeline_security)security;
     TRY(read_login(r, d));
     TRY(read_kafka_settings(r, d));
+    if (d->security == PIPELINE_PLAINTEXT && str_starts(d->brokers, STR("pulsar+ssl://")))
+        d->security = PIPELINE_TLS;
     bool has_tls = d->security == PIPELINE_TLS || d->security == PIPELINE_SASL_TLS;
     if (!has_tls && d->client_certificate.size > 0)
-        return FAIL(r->diag, INVALID,
-                    "\"client-certificate\" needs the \"security\" tls or sasl-tls");
+        return FAIL(r->diag, INVALID, "\"client-certificate\" needs %s",
+                    d->is_pulsar ? "brokers with pulsar+ssl://"
+                                 : "the \"security\" tls or sasl-tls");
     return OK;
 }
 
@@ -379,6 +406,7 @@ static status read_secrets(const struct reading *r, struct pipeline_definition *
     TRY(read_text(&inner, "client-key", PEM_MAX, &d->client_key));
     TRY(read_text(&inner, "client-key-password", TEXT_MAX, &d->client_key_password));
     TRY(read_text(&inner, "registry-token", PEM_MAX, &d->registry_token));
+    TRY(read_text(&inner, "pulsar-token", PEM_MAX, &d->pulsar_token));
     return read_text(&inner, "registry-password", TEXT_MAX, &d->registry_password);
 }
 
@@ -422,7 +450,10 @@ static status read_format(const struct reading *r, struct pipeline_definition *d
     d->csv_delimiter = delimiter.size > 0 ? delimiter.data[0] : ',';
     d->key_format = (enum pipeline_key_format)key_format;
     d->time_unit = (enum pipeline_time_unit)time_unit;
-    if ((d->format == PIPELINE_AVRO || d->format == PIPELINE_PROTOBUF) && d->registry.size == 0)
+    if (d->is_pulsar && d->registry.size == 0)
+        d->registry_api = PIPELINE_IN_BROKER;
+    else if ((d->format == PIPELINE_AVRO || d->format == PIPELINE_PROTOBUF) &&
+             d->registry.size == 0)
         return FAIL(r->diag, INVALID, "the format %s needs \"registry\", a schema registry's URL",
                     formats[format]);
     if ((d->format == PIPELINE_CSV) != (d->csv_columns != NULL))
@@ -519,9 +550,7 @@ status pipeline_definition_read(const struct json *object, struct arena *arena, 
     if (!pipeline_is_topic(d.name))
         return FAIL(diag, INVALID,
                     "a pipeline needs a \"name\" of letters, digits, `.`, `_` and `-`");
-    TRY(read_text(&r, "brokers", TEXT_MAX, &d.brokers));
-    if (d.brokers.size == 0)
-        return FAIL(diag, INVALID, "a pipeline needs \"brokers\", as \"kafka1:9092,kafka2:9092\"");
+    TRY(read_brokers(&r, &d));
     TRY(read_topics(&r, &d));
     TRY(read_start(&r, &d));
     TRY(read_security(&r, &d));

@@ -16,7 +16,8 @@ enum {
     PIPELINE_TABLES_MAX = 64,       /* that one commit changes */
     PIPELINE_TASKS_MAX = 64,
     PIPELINE_KEY_MAX = 16, /* columns of a key */
-    PIPELINE_DEFINITION_MAX = 65536
+    PIPELINE_DEFINITION_MAX = 65536,
+    PIPELINE_SUBSCRIPTION_SIZE = 512
 };
 /* In the name of a table, this stands for the topic of the message. */
 #define PIPELINE_TOPIC_MARK "{topic}"
@@ -40,7 +41,12 @@ enum pipeline_mechanism {
     PIPELINE_GSSAPI,
     PIPELINE_AWS_MSK_IAM
 };
-enum pipeline_registry_api { PIPELINE_CONFLUENT, PIPELINE_APICURIO, PIPELINE_GLUE };
+enum pipeline_registry_api {
+    PIPELINE_CONFLUENT,
+    PIPELINE_APICURIO,
+    PIPELINE_GLUE,
+    PIPELINE_IN_BROKER /* Pulsar's own schemas, where the definition names no registry */
+};
 /* How a message's key is written. The binary forms are those of Kafka's serializers. */
 enum pipeline_key_format {
     PIPELINE_KEY_AUTO,
@@ -79,9 +85,13 @@ enum { PIPELINE_PARTS = 6 };
 struct pipeline_definition {
     struct str name;
 
-    struct str brokers;        /* host:port,host:port */
-    const struct json *topics; /* names; or else: */
-    struct str topic_pattern;  /* a POSIX extended regular expression for whole names */
+    struct str brokers; /* host:port,host:port; perhaps behind pulsar:// or pulsar+ssl:// */
+    bool is_pulsar;
+    struct str pulsar_admin;        /* URLs, with commas between them */
+    struct str pulsar_namespace;    /* TENANT/NAMESPACE */
+    struct str pulsar_subscription; /* see pipeline_subscription */
+    const struct json *topics;      /* names; or else: */
+    struct str topic_pattern;       /* a POSIX extended regular expression for whole names */
     enum pipeline_start start;
     uint64_t start_ms;
     enum pipeline_security security;
@@ -104,6 +114,7 @@ struct pipeline_definition {
 
     /* The member "secrets". The server stores it sealed, and gives it only to workers. */
     struct str sasl_password, client_key, client_key_password, registry_password, registry_token;
+    struct str pulsar_token;
 
     const struct json *namespace; /* its levels */
     struct str table;             /* may have the marks above */
@@ -126,8 +137,13 @@ struct pipeline_definition {
 /* INVALID: the message names the member. An unknown member is refused. */
 status pipeline_definition_read(const struct json *object, struct arena *arena, struct diag *diag,
                                 struct pipeline_definition *out);
+/* The same, and it refuses the fields of one kind of broker beside the other kind. Stored
+ * definitions are not held to that. */
+status pipeline_definition_check(const struct json *object, struct arena *arena, struct diag *diag,
+                                 struct pipeline_definition *out);
 /* Whether programs before release 0.3.3 can read the definition, which must be valid. */
 bool pipeline_definition_is_of_0_2(const struct json *object);
+bool pipeline_is_pulsar(struct str brokers);
 /* Whether the text is a name that Kafka allows for a topic. */
 bool pipeline_is_topic(struct str name);
 /* Whether the pipeline may write to the table of this name in its namespace. */
@@ -141,3 +157,15 @@ struct str pipeline_table_name(const struct pipeline_definition *definition, str
 const char *pipeline_mechanism_name(enum pipeline_mechanism mechanism);
 /* "offset": its name in the member "columns". Its column is named "_kafka_offset". */
 const char *pipeline_part_name(enum pipeline_part part);
+
+/* --- pulsar.c --- */
+
+/* The name of the subscription that makes Pulsar keep what is not committed. */
+struct str pipeline_subscription(const struct pipeline_definition *definition, struct str warehouse,
+                                 char room[PIPELINE_SUBSCRIPTION_SIZE]);
+struct pipeline_position {
+    int64_t ledger, entry;
+    int32_t index; /* in the entry's batch */
+};
+/* "LEDGER:ENTRY:INDEX", or "LEDGER:ENTRY". False: the text is neither. */
+bool pipeline_position_read(struct str text, struct pipeline_position *out);

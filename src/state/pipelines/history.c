@@ -6,10 +6,12 @@
 
 #define OFFSET(name, kind, member, flags)                                                          \
     FIELD(struct streams_partition, name, FIELD_##kind, member, flags)
-static const struct field offset_items[] = {
-    OFFSET("topic", TEXT, topic, 0), OFFSET("partition", U32, partition, FIELD_ALWAYS),
-    OFFSET("next", I64, next, FIELD_ALWAYS), OFFSET("mark", TEXT, mark, 0),
-    OFFSET("timestamp-ms", I64, timestamp_ms, 0)};
+static const struct field offset_items[] = {OFFSET("topic", TEXT, topic, 0),
+                                            OFFSET("partition", U32, partition, FIELD_ALWAYS),
+                                            OFFSET("next", I64, next, FIELD_ALWAYS),
+                                            OFFSET("mark", TEXT, mark, 0),
+                                            OFFSET("timestamp-ms", I64, timestamp_ms, 0),
+                                            OFFSET("position", TEXT, position, 0)};
 const struct fields history__offset_fields = {offset_items, COUNTOF(offset_items),
                                               "an earlier offset", .row_status = STATUS_CORRUPT};
 

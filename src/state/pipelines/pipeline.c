@@ -53,7 +53,10 @@ static status take_definition(struct streams_context *context, const struct json
     struct json_limits limits = json_limits_request();
     struct json_writer w;
     struct buf text;
-    TRY(pipeline_definition_read(given, catalog->arena, catalog->diag, &pipeline->definition));
+    TRY(pipeline_definition_check(given, catalog->arena, catalog->diag, &pipeline->definition));
+    if (pipeline->definition.is_pulsar)
+        TRY(cluster_version_need(catalog->view, CLUSTER_VERSION_0_4, "a pipeline from Pulsar",
+                                 catalog->diag));
     if (!pipeline_definition_is_of_0_2(given))
         TRY(cluster_version_need(catalog->view, CLUSTER_VERSION_0_3_3,
                                  "a pipeline with these fields", catalog->diag));
@@ -139,9 +142,9 @@ static bool is_same(const struct json *a, const struct json *b)
 /* The first field that differs, among those that choose the server for a secret. NULL: none. */
 static const char *changed_receiver(const struct json *before, const struct json *now)
 {
-    static const char *const fields[] = {"brokers",        "security",          "sasl-mechanism",
-                                         "ca-certificate", "token-url",         "registry",
-                                         "registry-api",   "registry-token-url"};
+    static const char *const fields[] = {"brokers",        "security",           "sasl-mechanism",
+                                         "ca-certificate", "token-url",          "registry",
+                                         "registry-api",   "registry-token-url", "pulsar-admin"};
     static const char *const check = "ssl.endpoint.identification.algorithm";
     for (size_t i = 0; i < COUNTOF(fields); i++)
         if (!is_same(json_get(before, fields[i]), json_get(now, fields[i])))
@@ -177,6 +180,11 @@ status streams_replace(struct streams_context *context, struct str name,
     if (!str_eq(pipeline.name, name))
         return FAIL(context->catalog->diag, INVALID,
                     "a pipeline cannot get another name: \"name\" must be %.*s", STR_ARG(name));
+    if (pipeline.partition_count > 0 && (before.is_pulsar != now->is_pulsar ||
+                                         !str_eq(before.pulsar_namespace, now->pulsar_namespace)))
+        return FAIL(context->catalog->diag, INVALID,
+                    "the pipeline's offsets would mean nothing with another kind of broker or "
+                    "another \"pulsar-namespace\": make a new pipeline");
     if (secrets != NULL)
         pipeline.secrets = *secrets;
     if (!json_equal(before.namespace, now->namespace) || !str_eq(before.table, now->table)) {
@@ -252,6 +260,7 @@ static void answer_for(const struct streams_pipeline *pipeline, struct str from,
     if (!moves_offsets(from))
         return;
     partition->next = str_is(from, "earliest") ? STREAMS_EARLIEST : STREAMS_LATEST;
+    partition->position = STR("");
     partition->timestamp_ms = partition->rejects_before = 0;
     catch_up__set(partition, 0);
 }
@@ -297,7 +306,10 @@ static status set_offsets(struct streams_context *context, struct streams_pipeli
         struct streams_partition partition;
         bool found = false;
         TRY(streams__partition(context, pipeline, item, &partition, &found));
-        if (!json_as_i64(json_get(item, "next"), &partition.next) || partition.next < 0)
+        TRY(streams__position(context, pipeline, item, "position", &partition.position));
+        if (pipeline->definition.is_pulsar)
+            partition.next = partition.end; /* its offsets only count, and none is given twice */
+        else if (!json_as_i64(json_get(item, "next"), &partition.next) || partition.next < 0)
             return FAIL(diag, INVALID, "each of \"offsets\" needs an offset \"next\" from 0 on");
         bool is_named = names_topic(&pipeline->definition, partition.topic);
         if (!found && pipeline->definition.topics != NULL && !is_named)

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * report.c - a worker tells what it has seen in Kafka, and learns which partitions are its own.
+ * report.c - a worker tells what it has seen at the brokers, and learns which partitions are its own.
  *
  * What a report says about the partition of another slot is ignored: that slot may have committed
- * since the worker has asked Kafka.
+ * since the worker has asked them.
  */
 #include "state/kv/cluster_version.h"
 #include "state/pipelines/streams_internal.h"
@@ -75,6 +75,36 @@ static status add_partition(struct report *report, const struct json *item, int6
     partition->end = i64_max(end, partition->next);
     partition->slot = spread__place(&report->loads);
     partition->measured_ms = streams__now(report->context);
+    return streams__position(report->context, pipeline, item,
+                             start == PIPELINE_EARLIEST ? "first-position"
+                             : at_time < 0              ? "end-position"
+                                                        : "at-time-position",
+                             &partition->position);
+}
+
+/* A worker counts from the pipeline's position. While there is none it counts from 0, and the
+ * offsets go on from the old end, so that none is given twice. */
+static status compare_counts(struct report *report, const struct json *item, int64_t first,
+                             int64_t end, struct streams_partition *partition)
+{
+    const char *key = partition->next == STREAMS_EARLIEST ? "first-position" : "end-position";
+    if (partition->next < 0) {
+        int64_t base = partition->end;
+        if (__builtin_add_overflow(end, base, &end))
+            return FAIL(report->context->catalog->diag, INVALID, "\"end\" is too large");
+        first += base;
+        partition->next = partition->next == STREAMS_EARLIEST ? first : end;
+        TRY(streams__position(report->context, report->pipeline, item, key, &partition->position));
+    }
+    partition->end = i64_max(end, partition->next);
+    partition->is_in_question = first > partition->next;
+    if (partition->is_in_question)
+        ask(report, STREAMS_TRUNCATED, partition->topic,
+            arena_printf(report->context->catalog->arena,
+                         "Pulsar may have deleted messages that no table has: partition %" PRIu32
+                         " of %.*s no longer has the pipeline's position %.*s",
+                         partition->partition, STR_ARG(partition->topic),
+                         STR_ARG(partition->position)));
     return OK;
 }
 
@@ -114,6 +144,8 @@ static status take_partition(struct report *report, const struct json *item)
                     "a reported partition needs offsets with 0 <= \"first\" <= \"end\"");
     if (!found)
         TRY(add_partition(report, item, first, end, &partition));
+    else if (partition.slot == report->slot && report->pipeline->definition.is_pulsar)
+        TRY(compare_counts(report, item, first, end, &partition));
     else if (partition.slot == report->slot)
         compare(report, first, end, &partition);
     if (report->has_0_3_3 && (!found || partition.slot == report->slot))
@@ -272,6 +304,7 @@ static void write_known(struct json_writer *w, const struct streams_partition *p
 static const struct field own_items[] = {OWN("topic", TEXT, topic, 0),
                                          OWN("partition", U32, partition, FIELD_ALWAYS),
                                          OWN("next", I64, next, FIELD_ALWAYS),
+                                         OWN("position", TEXT, position, 0),
                                          OWN("mark", TEXT, mark, 0),
                                          OWN("timestamp-ms", I64, timestamp_ms, 0),
                                          OWN("caught-up-ms", U64, caught_up_ms, 0),
@@ -296,6 +329,16 @@ static status write_tables(const struct report *report, struct json_writer *w)
     return OK;
 }
 
+/* With Kafka that time tells whether deletes were missed. With Pulsar it tells whether a ledger that
+ * is gone was empty. */
+static bool needs_caught_up(const struct pipeline_definition *definition,
+                            const struct streams_partition *partition)
+{
+    if (definition->is_pulsar)
+        return partition->next >= partition->end;
+    return definition->key != NULL || definition->format == PIPELINE_DEBEZIUM;
+}
+
 /* After a report that has blocked the pipeline the slot has no partitions. */
 static status answer(const struct report *report, struct json_writer *w)
 {
@@ -305,8 +348,8 @@ static status answer(const struct report *report, struct json_writer *w)
     size_t all, count = 0;
     TRY(streams_partitions(report->context, pipeline, &partitions, &all));
     for (size_t i = 0; i < all; i++) {
-        if (pipeline->definition.key == NULL && pipeline->definition.format != PIPELINE_DEBEZIUM)
-            partitions[i].caught_up_ms = 0; /* it has no deletes to miss */
+        if (!needs_caught_up(&pipeline->definition, &partitions[i]))
+            partitions[i].caught_up_ms = 0;
         if (!partitions[i].is_dormant)
             partitions[count++] = partitions[i];
     }

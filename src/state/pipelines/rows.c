@@ -124,7 +124,8 @@ static const struct field partition_items[] = {PARTITION("topic", TEXT, topic),
                                                PARTITION("caught-up-ms", U64, caught_up_ms),
                                                PARTITION("goal", I64, goal),
                                                PARTITION("goal-ms", U64, goal_ms),
-                                               PARTITION("rejects-before", I64, rejects_before)};
+                                               PARTITION("rejects-before", I64, rejects_before),
+                                               PARTITION("position", TEXT, position)};
 static const struct fields partition_fields = {partition_items, COUNTOF(partition_items),
                                                "a pipeline's partition",
                                                .row_status = STATUS_CORRUPT};
@@ -347,6 +348,18 @@ status streams_partitions(struct streams_context *context, const struct streams_
                           &items, out_count));
     *out = items;
     return OK;
+}
+
+status streams__position(struct streams_context *context, const struct streams_pipeline *pipeline,
+                         const struct json *object, const char *key, struct str *out)
+{
+    struct pipeline_position position;
+    *out = STR("");
+    if (!pipeline->definition.is_pulsar ||
+        (json_as_str(json_get(object, key), out) && pipeline_position_read(*out, &position)))
+        return OK;
+    return FAIL(context->catalog->diag, INVALID,
+                "a partition of Pulsar needs \"%s\", as LEDGER:ENTRY or LEDGER:ENTRY:INDEX", key);
 }
 
 status streams__list_of(struct streams_context *context, const struct json *object, const char *key,

@@ -141,6 +141,7 @@ static void write_partition(struct json_writer *w, const struct streams_pipeline
     write_number(w, "task", partition->slot);
     jw_key(w, "next");
     jw_i64(w, partition->next);
+    write_text(w, "position", partition->position);
     jw_key(w, "end");
     jw_i64(w, partition->end);
     write_number(w, "timestamp-ms", time_ms);
@@ -265,6 +266,7 @@ status streams_show(struct streams_context *context, struct str name, uint64_t n
     struct streams_pipeline pipeline;
     struct streams_partition *partitions;
     struct streams_health health;
+    char room[PIPELINE_SUBSCRIPTION_SIZE];
     size_t count;
     TRY(streams_get(context, name, &pipeline));
     TRY(streams_partitions(context, &pipeline, &partitions, &count));
@@ -284,6 +286,9 @@ status streams_show(struct streams_context *context, struct str name, uint64_t n
     TRY(write_warning(context, &pipeline, w));
     TRY(write_unfilled(context, &pipeline, w));
     write_text(w, "cluster-id", pipeline.cluster_id);
+    if (pipeline.definition.is_pulsar)
+        write_text(w, "subscription",
+                   pipeline_subscription(&pipeline.definition, context->warehouse.name, room));
     write_figures(w, &pipeline, &health);
     jw_key(w, "partitions");
     jw_array(w);

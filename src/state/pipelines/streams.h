@@ -3,7 +3,7 @@
 /*
  * streams.h - pipelines as pure functions over the replicated state.
  *
- * A pipeline moves the messages of Kafka's topics into tables. Its offsets are rows beside those of
+ * A pipeline moves the messages of topics into tables. Its offsets are rows beside those of
  * the tables, and all functions write to the caller's batch. So the log entry that makes a snapshot
  * visible also moves the offsets. docs/streams-api.md has the JSON of requests and answers.
  */
@@ -16,6 +16,7 @@
 enum {
     STREAMS_PIPELINES_MAX = 1000, /* of a warehouse */
     STREAMS_MARK_MAX = 64,
+    STREAMS_POSITION_MAX = 64,
     STREAMS_TEXT_MAX = 500, /* of a problem or a question; longer ones are cut */
     STREAMS_REASONS_MAX = 4,
     /* The history of a pipeline has at most so many commits, and so many bytes. */
@@ -114,6 +115,9 @@ struct streams_partition {
     uint32_t slot;
     int64_t next; /* the first offset that no table has; or STREAMS_EARLIEST, STREAMS_LATEST */
     int64_t end;  /* of the partition, as last reported */
+    /* Pulsar has no offsets. There `next` counts messages, `end` is an estimate, and this is the
+     * place of the next message, as pipeline_position_read takes it. */
+    struct str position;
     struct str mark;
     int64_t timestamp_ms; /* of the message before `next` */
     uint64_t bytes_per_s, messages_per_s;

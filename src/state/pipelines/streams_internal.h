@@ -49,6 +49,9 @@ status streams__partition(struct streams_context *context, const struct streams_
 status streams__put_partition(struct streams_context *context,
                               const struct streams_pipeline *pipeline,
                               const struct streams_partition *partition);
+/* The member `key`, which only a pipeline from Pulsar has, and needs. INVALID. */
+status streams__position(struct streams_context *context, const struct streams_pipeline *pipeline,
+                         const struct json *object, const char *key, struct str *out);
 /* An array of at most PIPELINE_PARTITIONS_MAX items; NULL if it is absent. INVALID. */
 status streams__list_of(struct streams_context *context, const struct json *object, const char *key,
                         const struct json **out);

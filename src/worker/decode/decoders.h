@@ -19,6 +19,9 @@ status proto_shape(struct shape_maker *maker, const struct str *files, size_t fi
                    struct shape **out);
 /* proto_descriptor.c. A schema is .proto text already, or a descriptor in base64. */
 status proto_text(struct str schema, struct arena *arena, struct diag *diag, struct str *out);
+/* The same for the bytes of a descriptor. */
+status proto_descriptor_text(struct str bytes, struct arena *arena, struct diag *diag,
+                             struct str *out);
 /* proto_known.c. Empty: there are no more files. */
 struct str proto_known_file(size_t index);
 /* proto_choose.c. Returns the message that the frame names, and leaves its bytes as the payload.

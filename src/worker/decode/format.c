@@ -6,7 +6,7 @@
 
 #include "worker/decode/debezium.h"
 #include "worker/decode/decoders.h"
-#include "worker/decode/schemas.h"
+#include "worker/decode/pulsar_schema.h"
 
 enum {
     SCRATCH_BYTES_MAX = 1 << 30, /* the limits of a row keep it below this */
@@ -27,6 +27,8 @@ struct call {
     struct arena *arena;
     struct diag *diag;
     struct framing framing;
+    struct known_schema *given; /* the schema of a message of Pulsar; may be NULL */
+    enum pipeline_key_format key_format;
 };
 /* A key or a value. Without a schema it is JSON as it was sent. */
 struct decoded {
@@ -179,28 +181,35 @@ static status pass_schema(const struct call *c, status failure, struct str bytes
     return decode_json(c, bytes, out);
 }
 
+static status decode_known(const struct call *c, struct known_schema *schema, struct shape *shape,
+                           struct str bytes, struct decoded *out)
+{
+    struct known_schema *owner = c->given != NULL ? c->given : schema; /* has the arena */
+    const struct json *type;
+    out->schema = schema;
+    out->shape = shape;
+    /* The type says best what is wrong with a schema, so it is made first. */
+    status result =
+        shape != NULL ? schemas_type(&c->decoder->schemas, owner, shape, c->diag, &type) : OK;
+    if (schema->language == LANGUAGE_JSON)
+        return is_ok(result) ? decode_json(c, bytes, out) : pass_schema(c, result, bytes, out);
+    TRY(result);
+    return decode_shaped(c, bytes, NULL, out);
+}
+
 /* The registry, not the definition, says in which language a schema is. */
 static status decode_registered(const struct call *c, struct frame *frame, struct decoded *out)
 {
     struct known_schema *schema = NULL;
-    const struct json *type;
     status result = schemas_by_id(&c->decoder->schemas, &frame->id, c->diag, &schema);
     if (!is_ok(result))
         return c->decoder->definition->format == PIPELINE_JSON && begins_json(frame->payload, "{")
                    ? pass_schema(c, result, frame->payload, out)
                    : result;
-    out->schema = schema;
-    out->shape = schema->shape;
+    struct shape *shape = schema->shape;
     if (schema->language == LANGUAGE_PROTOBUF)
-        TRY(proto_choose(schema->shape, frame, c->diag, &out->shape));
-    /* The type says best what is wrong with a schema, so it is made first. */
-    if (out->shape != NULL)
-        result = schemas_type(&c->decoder->schemas, schema, out->shape, c->diag, &type);
-    if (schema->language == LANGUAGE_JSON)
-        return is_ok(result) ? decode_json(c, frame->payload, out)
-                             : pass_schema(c, result, frame->payload, out);
-    TRY(result);
-    return decode_shaped(c, frame->payload, NULL, out);
+        TRY(proto_choose(schema->shape, frame, c->diag, &shape));
+    return decode_known(c, schema, shape, frame->payload, out);
 }
 
 static bool is_registered(const struct call *c, const struct frame *frame)
@@ -235,6 +244,8 @@ static status decode_value(const struct call *c, struct str bytes, struct decode
         return decode_csv(c, definition->csv_columns, bytes, out);
     if (format == PIPELINE_BYTES)
         return decode_bytes(c, bytes, out);
+    if (c->given != NULL)
+        return decode_known(c, c->given, c->given->shape, bytes, out);
     TRY(framing_read(&c->framing, false, bytes, &frame));
     if (is_registered(c, &frame))
         return decode_registered(c, &frame, out);
@@ -268,7 +279,7 @@ static status single_key(const struct call *c, const struct json *value, struct 
     struct shape row = {.kind = SHAPE_STRUCT,
                         .parts = &column,
                         .part_count = 1,
-                        .is_loose = sent == NULL && definition->key_format == PIPELINE_KEY_AUTO};
+                        .is_loose = sent == NULL && c->key_format == PIPELINE_KEY_AUTO};
     if (json_size(definition->key) != 1 || !json_as_str(json_at(definition->key, 0), &column.name))
         return FAIL(c->diag, INVALID, "the key of the message is one value, not the key's columns");
     buf_byte(&text.out, '{');
@@ -276,7 +287,7 @@ static status single_key(const struct call *c, const struct json *value, struct 
     if (value != NULL)
         json_write(&text.out, value);
     else
-        TRY(plain_key_row(&text, definition->key_format, plain, &shape));
+        TRY(plain_key_row(&text, c->key_format, plain, &shape));
     buf_byte(&text.out, '}');
     *out = (struct decoded){0};
     TRY(shape_write_type(&row, c->diag, &type.out));
@@ -299,23 +310,27 @@ static status decode_key(const struct call *c, struct str key, struct decoded *o
 {
     const struct pipeline_definition *definition = c->decoder->definition;
     bool is_json = definition->format == PIPELINE_JSON || definition->format == PIPELINE_DEBEZIUM;
+    struct known_schema *given = c->given != NULL ? c->given->of_key : NULL;
+    bool has_shape = given != NULL && given->shape != NULL;
     struct frame frame;
     if (key.data == NULL)
         return FAIL(c->diag, INVALID, "the message deletes a row, but has no key");
-    if (definition->key_format != PIPELINE_KEY_AUTO)
+    if (c->key_format != PIPELINE_KEY_AUTO)
         return single_key(c, NULL, NULL, key, out);
     if (definition->format == PIPELINE_BYTES)
         return decode_bytes(c, key, out);
     if (definition->format == PIPELINE_CSV && json_size(definition->key) > 1)
         return decode_csv(c, definition->key, key, out);
-    if (key.size > 0 && key.size == c->decoder->number_key_size)
+    if (!has_shape && key.size > 0 && key.size == c->decoder->number_key_size)
         return FAIL(c->diag, INVALID,
                     "the keys of earlier messages were binary numbers; set \"key-format\" to %s",
                     key.size == 2   ? "short"
                     : key.size == 4 ? "int"
                                     : "long");
     TRY(framing_read(&c->framing, true, key, &frame));
-    if (is_registered(c, &frame) && (frame.id.kind != ID_NUMBER || frame.id.number != 0))
+    if (has_shape)
+        TRY(decode_known(c, given, given->shape, key, out));
+    else if (is_registered(c, &frame) && (frame.id.kind != ID_NUMBER || frame.id.number != 0))
         TRY(decode_registered(c, &frame, out));
     else if (is_json && (begins_json(frame.payload, "{") || begins_json(frame.payload, "\"")))
         TRY(decode_json(c, frame.payload, out));
@@ -439,20 +454,52 @@ static status decode(const struct call *c, struct str key, struct str value,
     return OK;
 }
 
+static struct call new_call(struct format_decoder *decoder, struct arena *arena, struct diag *diag)
+{
+    return (struct call){decoder,
+                         arena,
+                         diag,
+                         {decoder->definition, NULL, &decoder->scratch, diag},
+                         .key_format = decoder->definition->key_format};
+}
+
+static status end_call(const struct call *c, status result, struct str key, struct str value,
+                       struct format_record *out)
+{
+    struct format_record record = {.action = FORMAT_ROW};
+    if (is_ok(result))
+        result = decode(c, key, value, &record);
+    if (c->decoder->scratch.chunks != NULL)
+        arena_rewind(&c->decoder->scratch, SCRATCH_KEPT_BYTES);
+    if (is_ok(result))
+        *out = record;
+    return result;
+}
+
 status format_decode(struct format_decoder *decoder, struct str key, struct str value,
                      struct str headers, struct arena *arena, struct diag *diag,
                      struct format_record *out)
 {
-    struct call call = {decoder, arena, diag, {decoder->definition, NULL, &decoder->scratch, diag}};
-    struct format_record record = {.action = FORMAT_ROW};
+    struct call call = new_call(decoder, arena, diag);
     status result = OK;
     if (headers.size > 0 && decoder->schemas.registry != NULL)
         result = row_parse(headers, &decoder->scratch, diag, &call.framing.headers);
-    if (is_ok(result))
-        result = decode(&call, key, value, &record);
-    if (decoder->scratch.chunks != NULL)
-        arena_rewind(&decoder->scratch, SCRATCH_KEPT_BYTES);
-    if (is_ok(result))
-        *out = record;
-    return result;
+    return end_call(&call, result, key, value, out);
+}
+
+status format_decode_version(struct format_decoder *decoder, struct str key, struct str value,
+                             struct str topic, uint64_t version, struct arena *arena,
+                             struct diag *diag, struct format_record *out)
+{
+    const struct schema_id id = {.kind = ID_OF_TOPIC, .number = version, .topic = topic};
+    struct call call = new_call(decoder, arena, diag);
+    status result = OK;
+    if (decoder->fixed_type == NULL)
+        result = schemas_by_id(&decoder->schemas, &id, diag, &call.given);
+    if (call.given != NULL && call.given->of_key != NULL) {
+        result = pulsar_schema_split(call.given, arena, diag, &key, &value);
+        if (call.key_format == PIPELINE_KEY_AUTO)
+            call.key_format = call.given->of_key->key_format;
+    }
+    return end_call(&call, result, key, value, out);
 }

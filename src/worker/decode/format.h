@@ -12,7 +12,7 @@
 
 /* A schema registry, with the API that the definition names. */
 struct format_registry {
-    /* GET of a path, as "/schemas/ids/7"; for Glue, GetSchemaVersion of an id. NOT_FOUND: the
+    /* GET of a path, as "/schemas/ids/7"; for Glue, GetSchemaVersion of an id; for Pulsar, "TOPIC/schema/7". NOT_FOUND: the
      * registry has answered so. UNAVAILABLE, DENIED: there is no answer about the schema. */
     status (*get)(struct format_registry *self, struct str path, struct arena *arena,
                   struct diag *diag, struct str *out_body);
@@ -52,3 +52,7 @@ void format_destroy(struct format_decoder *decoder); /* may be NULL */
 status format_decode(struct format_decoder *decoder, struct str key, struct str value,
                      struct str headers, struct arena *arena, struct diag *diag,
                      struct format_record *out);
+/* The same for a message of Pulsar, which names a version of its topic's schema. */
+status format_decode_version(struct format_decoder *decoder, struct str key, struct str value,
+                             struct str topic, uint64_t version, struct arena *arena,
+                             struct diag *diag, struct format_record *out);

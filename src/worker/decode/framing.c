@@ -136,6 +136,7 @@ status framing_read(const struct framing *framing, bool is_key, struct str bytes
     switch (framing->definition->registry_api) {
     case PIPELINE_APICURIO: return read_apicurio(framing, is_key, out);
     case PIPELINE_GLUE: return read_glue(framing, out);
+    case PIPELINE_IN_BROKER: return OK;
     case PIPELINE_CONFLUENT: break;
     }
     return read_confluent(framing, is_key, out);
@@ -144,6 +145,8 @@ status framing_read(const struct framing *framing, bool is_key, struct str bytes
 status framing_refuse(const struct framing *framing, struct str bytes)
 {
     struct str global, content;
+    if (framing->definition->registry_api == PIPELINE_IN_BROKER)
+        return FAIL(framing->diag, INVALID, "the message was sent without a schema of Pulsar");
     if (framing->definition->registry_api == PIPELINE_GLUE)
         return FAIL(framing->diag, INVALID,
                     "the message does not begin with the byte 3 and the id of a schema in Glue");

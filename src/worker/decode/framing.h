@@ -12,12 +12,14 @@ enum schema_id_kind {
     ID_GUID,    /* Confluent's */
     ID_GLOBAL,  /* Apicurio's id of a version */
     ID_CONTENT, /* Apicurio's id of a text */
-    ID_VERSION  /* Glue's */
+    ID_VERSION, /* Glue's */
+    ID_OF_TOPIC /* Pulsar's version of a topic's schema */
 };
 struct schema_id {
     enum schema_id_kind kind;
     uint64_t number;
     struct uuid uuid;
+    struct str topic; /* borrowed until the schema is found */
 };
 struct frame {
     struct schema_id id;

@@ -2,7 +2,7 @@ decode_lib = static_library('decode',
   'avro_row.c', 'avro_schema.c', 'connect.c', 'csv.c', 'debezium.c', 'format.c',
   'framing.c', 'json_schema.c', 'json_text.c', 'plain_key.c', 'proto_choose.c',
   'proto_descriptor.c', 'proto_known.c', 'proto_row.c', 'proto_schema.c', 'proto_tokens.c',
-  'row_text.c', 'schema_fetch.c', 'schemas.c', 'shape.c',
+  'pulsar_schema.c', 'row_text.c', 'schema_fetch.c', 'schemas.c', 'shape.c',
   include_directories: src_inc,
   dependencies: [base_dep, iceberg_dep, net_dep, object_store_dep, pipelines_dep])
 decode_dep = declare_dependency(link_with: decode_lib, include_directories: src_inc,

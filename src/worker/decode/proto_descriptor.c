@@ -84,22 +84,15 @@ static void write_types(const struct json *outer, struct buf *out)
     }
 }
 
-status proto_text(struct str schema, struct arena *arena, struct diag *diag, struct str *out)
+status proto_descriptor_text(struct str bytes, struct arena *arena, struct diag *diag,
+                             struct str *out)
 {
     const struct str descriptor = {descriptor_file, sizeof(descriptor_file) - 1};
     struct shape_maker maker = {.arena = arena, .diag = diag};
     const struct json *json = NULL;
     struct shape *file = NULL;
     struct row_text row;
-    struct str bytes;
     struct buf text;
-    status result = base64_decode(arena, schema, NULL, &bytes);
-    if (result.code == STATUS_NOMEM)
-        return FAIL(diag, NOMEM, "could not allocate a schema");
-    if (!is_ok(result)) { /* no declaration is valid base64 */
-        *out = schema;
-        return OK;
-    }
     row_init(&row, arena, diag);
     row.is_in_text = true; /* so that nested messages stay objects */
     TRY(proto_shape(&maker, &descriptor, 1, &file));
@@ -115,4 +108,14 @@ status proto_text(struct str schema, struct arena *arena, struct diag *diag, str
     TRY(buf_finish(&text, "the text of a descriptor", diag));
     *out = buf_view(&text);
     return OK;
+}
+
+status proto_text(struct str schema, struct arena *arena, struct diag *diag, struct str *out)
+{
+    struct str bytes;
+    status result = base64_decode(arena, schema, NULL, &bytes);
+    if (result.code == STATUS_NOMEM)
+        return FAIL(diag, NOMEM, "could not allocate a schema");
+    *out = schema; /* no declaration is valid base64 */
+    return is_ok(result) ? proto_descriptor_text(bytes, arena, diag, out) : OK;
 }

@@ -8,6 +8,7 @@
 #include "worker/decode/schemas.h"
 
 #include "worker/decode/decoders.h"
+#include "worker/decode/pulsar_schema.h"
 #include "worker/decode/schema_fetch.h"
 
 /* The limits of texts and shapes keep a schema below this. */
@@ -71,6 +72,8 @@ static status make_shape(struct known_schema *schema, const struct str *texts, s
 static status load_by_id(struct schemas *schemas, struct known_schema *schema, struct diag *diag)
 {
     struct fetched fetched;
+    if (schema->id.kind == ID_OF_TOPIC)
+        return pulsar_schema_load(schemas, schema, diag);
     TRY(schema_fetch(schemas, schema, diag, &fetched));
     if (schema->language != LANGUAGE_JSON)
         return make_shape(schema, fetched.texts, fetched.count, diag);
@@ -153,6 +156,8 @@ status schemas_by_id(struct schemas *schemas, const struct schema_id *id, struct
                      struct known_schema **out)
 {
     ASSERT(schemas->registry != NULL);
+    if (id->kind == ID_OF_TOPIC)
+        return find(schemas, hash128(id->topic, id->number), id, NULL, diag, out);
     if (id->kind == ID_GUID || id->kind == ID_VERSION) {
         struct str bytes = {(const char *)id->uuid.bytes, sizeof(id->uuid.bytes)};
         return find(schemas, hash128(bytes, id->kind), id, NULL, diag, out);

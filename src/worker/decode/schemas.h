@@ -30,6 +30,10 @@ struct known_schema {
     enum schema_language language;
     struct shape *shape; /* NULL: a JSON Schema that tells no types */
     const char *problem; /* why it cannot be used; NULL: it can */
+    /* Only Pulsar has schemas of pairs. That of the key lies in `arena`, and may be NULL. */
+    struct known_schema *of_key;
+    bool has_key_inline;
+    enum pipeline_key_format key_format; /* of a key that is one plain value */
 };
 
 struct kept_json;

@@ -39,10 +39,11 @@ struct ingest_message ingest__message_of(const struct ingest_partition *partitio
 {
     return (struct ingest_message){.topic = partition->topic->name,
                                    .partition = partition->number,
-                                   .offset = from->number,
+                                   .offset = from->at.offset,
                                    .time_ms = from->time_ms,
                                    .key = from->key,
                                    .value = from->value,
+                                   .label = from->label,
                                    .source = partition->topic,
                                    .live = from};
 }
@@ -52,9 +53,9 @@ static status take_message(struct loop *loop, struct ingest_partition *partition
 {
     struct ingest *ingest = loop->ingest;
     const struct ingest_mark mark = ingest__mark_of(from, partition->topic);
-    if (ingest__compare(ingest, &from->at, &partition->position) < 0) {
+    if (source_compare(&from->at, &partition->position) < 0) {
         /* The anchor, or a message that was not there before. */
-        if (ingest__compare(ingest, &mark.at, &partition->anchor.at) != 0 ||
+        if (source_compare(&mark.at, &partition->anchor.at) != 0 ||
             mark.hash != partition->anchor.hash)
             ingest->changed = partition;
         return OK;
@@ -90,10 +91,9 @@ static bool visit(void *context, const struct source_message *message)
         return false;
     switch (message->event) {
     case SOURCE_MESSAGE: loop->result = take_message(loop, partition, message); break;
-    case SOURCE_AT_END: /* offsets without messages: those of transactions */
+    case SOURCE_AT_END: /* positions without messages, as those of transactions */
         loop->result = ingest__check_gap(ingest, partition, &message->next, loop->diag);
-        if (is_ok(loop->result) &&
-            ingest__compare(ingest, &message->next, &partition->position) > 0)
+        if (is_ok(loop->result) && source_compare(&message->next, &partition->position) > 0)
             partition->position = message->next;
         break;
     case SOURCE_OUT_OF_RANGE: ingest->is_out_of_range = true; break;
@@ -115,7 +115,7 @@ static bool has_moved(const struct ingest *ingest)
     if (ingest->counts.messages > 0)
         return true;
     while ((partition = ingest__next(ingest, &iter)) != NULL)
-        if (ingest__has_moved(ingest, partition))
+        if (ingest__has_moved(partition))
             return true;
     return false;
 }
@@ -259,9 +259,19 @@ static status turn(struct loop *loop)
 
 /* --- the task --- */
 
+static status get_schema(struct format_registry *self, struct str path, struct arena *arena,
+                         struct diag *diag, struct str *out_body)
+{
+    struct source *source = CONTAINER_OF(self, struct ingest, broker_schemas)->source;
+    return source->ops->get_schema(source, path, arena, diag, out_body);
+}
+
 status ingest__open_decoder(struct ingest *ingest, struct diag *diag)
 {
     const struct pipeline_definition *d = &ingest->definition;
+    ingest->broker_schemas.get = get_schema;
+    if (d->registry_api == PIPELINE_IN_BROKER)
+        return format_create(d, &ingest->broker_schemas, diag, &ingest->decoder);
     if (d->registry.size > 0)
         TRY(registry_open(d, diag, &ingest->registry));
     return format_create(d, ingest->registry, diag, &ingest->decoder);

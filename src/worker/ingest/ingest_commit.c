@@ -325,14 +325,10 @@ static void describe(struct attempt *a)
     struct buf text;
     buf_init(&text, a->arena, SIZE_MAX);
     while ((p = ingest__next(a->ingest, &iter)) != NULL) {
-        const struct source_ops *ops = a->ingest->source->ops;
-        char room[2][SOURCE_POSITION_TEXT_MAX];
-        if (!ingest__has_moved(a->ingest, p) || count++ >= SUMMARY_PARTITIONS_MAX)
+        if (!ingest__has_moved(p) || count++ >= SUMMARY_PARTITIONS_MAX)
             continue;
-        struct str from = ops->format(&p->committed, room[0]),
-                   to = ops->format(&p->position, room[1]);
-        buf_printf(&text, "%s%s:%d=%.*s-%.*s", count > 1 ? "," : "", p->topic->name.data, p->number,
-                   STR_ARG(from), STR_ARG(to));
+        buf_printf(&text, "%s%s:%d=%" PRId64 "-%" PRId64, count > 1 ? "," : "", p->topic->name.data,
+                   p->number, p->committed.offset, p->position.offset);
     }
     a->properties[a->property_count++] =
         (struct snapshot_property){STR("tarn.pipeline"), a->ingest->definition.name};

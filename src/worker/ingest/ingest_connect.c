@@ -9,6 +9,7 @@
 #include "worker/ingest/ingest_connect.h"
 
 #include "io/kafka/kafka.h"
+#include "io/pulsar/pulsar.h"
 
 #include <stdlib.h>
 
@@ -53,8 +54,8 @@ static status lend_identity(const struct pipeline_definition *d, struct diag *di
     return OK;
 }
 
-status ingest_connect(const struct pipeline_definition *d, struct str warehouse,
-                      uint64_t memory_bytes, struct diag *diag, struct source **out)
+static status connect_kafka(const struct pipeline_definition *d, struct str warehouse,
+                            uint64_t ahead_bytes, struct diag *diag, struct source **out)
 {
     bool has_sasl = d->security == PIPELINE_SASL || d->security == PIPELINE_SASL_TLS;
     struct kafka_options options = {
@@ -73,9 +74,30 @@ status ingest_connect(const struct pipeline_definition *d, struct str warehouse,
         .token_scope = d->token_scope,
         .aws_region = d->aws_region,
         .settings = d->kafka_settings,
-        .ahead_bytes =
-            u64_min(u64_max(memory_bytes / AHEAD_SHARE, AHEAD_BYTES_LEAST), AHEAD_BYTES_MOST)};
+        .ahead_bytes = ahead_bytes};
     if (has_sasl && d->sasl_user.size == 0)
         TRY(lend_identity(d, diag, &options));
     return kafka_open(&options, diag, out);
+}
+
+status ingest_connect(const struct pipeline_definition *d, struct str warehouse,
+                      uint64_t memory_bytes, bool is_dry, struct diag *diag, struct source **out)
+{
+    uint64_t ahead_bytes =
+        u64_min(u64_max(memory_bytes / AHEAD_SHARE, AHEAD_BYTES_LEAST), AHEAD_BYTES_MOST);
+    char subscription[PIPELINE_SUBSCRIPTION_SIZE];
+    if (!d->is_pulsar)
+        return connect_kafka(d, warehouse, ahead_bytes, diag, out);
+    const struct pulsar_options options = {
+        .brokers = d->brokers,
+        .admin_urls = d->pulsar_admin,
+        .namespace = d->pulsar_namespace,
+        .subscription = is_dry ? STR("") : pipeline_subscription(d, warehouse, subscription),
+        .token = d->pulsar_token,
+        .ca_certificate = d->ca_certificate,
+        .client_certificate = d->client_certificate,
+        .client_key = d->client_key,
+        .empty_is_null = d->key != NULL || d->format == PIPELINE_DEBEZIUM,
+        .ahead_bytes = ahead_bytes};
+    return pulsar_open(&options, diag, out);
 }

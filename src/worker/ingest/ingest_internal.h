@@ -65,12 +65,13 @@ struct ingest_topic {
     struct ingest_sink *sink; /* of its messages, if the table does not depend on them; or NULL */
 };
 
-/* A message from Kafka or from the rejected table. */
+/* A message from the source or from the rejected table. */
 struct ingest_message {
     struct str topic;
     int32_t partition;
     int64_t offset, time_ms;           /* time_ms -1: none */
     struct str key, value, headers;    /* data == NULL: null; the headers are JSON */
+    struct source_label label;         /* only of a live one; others have it in their headers */
     struct ingest_topic *source;       /* may be NULL */
     const struct source_message *live; /* has the headers instead; may be NULL */
 };
@@ -213,7 +214,8 @@ struct ingest {
     struct str warehouse, path;
     struct pipeline_definition definition;
     struct source *source;
-    struct format_registry *registry;
+    struct format_registry *registry; /* the definition's; may be NULL */
+    struct format_registry broker_schemas;
     struct format_decoder *decoder;
 
     struct buf topics; /* struct ingest_topic *[] */
@@ -264,17 +266,10 @@ static inline status ingest__start_over(struct ingest *ingest, const char *why, 
     return FAIL(diag, COMMIT_FAILED, "%s", why);
 }
 
-static inline int ingest__compare(const struct ingest *ingest, const struct source_position *a,
-                                  const struct source_position *b)
-{
-    return source_compare(ingest->source, a, b);
-}
 /* Whether the partition was read beyond what is committed. */
-static inline bool ingest__has_moved(const struct ingest *ingest,
-                                     const struct ingest_partition *partition)
+static inline bool ingest__has_moved(const struct ingest_partition *partition)
 {
-    return partition->is_started &&
-           ingest__compare(ingest, &partition->position, &partition->committed) > 0;
+    return partition->is_started && source_compare(&partition->position, &partition->committed) > 0;
 }
 static inline uint64_t ingest__now_ms(const struct ingest *ingest)
 {
@@ -386,6 +381,9 @@ struct str ingest__reason(struct diag *why, struct arena *arena);
 
 status ingest__decode(struct ingest *ingest, const struct ingest_message *message,
                       struct arena *arena, struct diag *diag, struct ingest_decoded *out);
+/* For any message. Its text may be in the arena. */
+status ingest__label(const struct ingest *ingest, const struct ingest_message *message,
+                     struct arena *arena, struct diag *diag, struct source_label *out);
 /* The topic or the route that is part of the table's name; empty: none is. INVALID. */
 status ingest__source_of(const struct ingest *ingest, const struct ingest_message *message,
                          const struct json *row, struct arena *arena, struct diag *diag,

@@ -62,7 +62,7 @@ static status ask(struct ingest *ingest, const struct ingest_message *message, s
                 "the message at offset %" PRId64 " of partition %" PRId32
                 " of %.*s would be rejected: %.*s",
                 message->offset, message->partition, STR_ARG(message->topic),
-                STR_ARG(str_cut(reason, STREAMS_TEXT_MAX / 2)));
+                STR_ARG(str_cut(reason, STREAMS_TEXT_MAX * 3 / 4)));
 }
 
 /* A reason may quote bytes of the message. */
@@ -91,7 +91,9 @@ static status settle(struct ingest *ingest, const struct ingest_message *message
         TRY(ingest__identify(ingest, message, &ingest->scrap, why, &id));
     if (ingest__carry_holds(ingest, &id))
         return ingest__carry_hold(ingest, message, why);
-    if (ingest->definition.stops_on_reject && !ingest->replay.is_running &&
+    /* The rejected table would not have the content of an unreadable message. */
+    if ((ingest->definition.stops_on_reject || message->label.unreadable.size > 0) &&
+        !ingest->replay.is_running &&
         message->offset >= ingest__partition_of(message)->rejects_before)
         return ask(ingest, message, text, why);
     TRY(count_reason(ingest, text, why));
@@ -315,8 +317,9 @@ static bool add_text(struct ingest *ingest, const struct ingest_message *message
 {
     struct ingest_sink *sink = message->source == NULL ? NULL : message->source->sink;
     struct ingest_extras *extras = &ingest->extras;
-    if (sink == NULL || sink->batch == NULL || sink->key != NULL ||
-        ingest->definition.format != PIPELINE_JSON || ingest__needs_headers(ingest, message))
+    if (sink == NULL || sink->batch == NULL || sink->key != NULL || message->label.has_schema ||
+        message->value.data == NULL || ingest->definition.format != PIPELINE_JSON ||
+        ingest__needs_headers(ingest, message))
         return false;
     if (sink->text_pause > 0) {
         sink->text_pause--;

@@ -34,54 +34,66 @@ static void begin_partition(struct json_writer *w, const struct ingest_partition
     write_i64(w, "partition", partition->number);
 }
 
-/* --- positions: the catalog has the source's text of them as a number --- */
+/* --- positions: an offset, and with Pulsar the text "LEDGER:ENTRY:INDEX" --- */
 
-static void write_position(const struct ingest *ingest, struct json_writer *w, const char *key,
+static void write_position(struct json_writer *w, const char *key, const char *text_key,
                            const struct source_position *position)
 {
-    char room[SOURCE_POSITION_TEXT_MAX];
-    jw_key(w, key);
-    jw_raw(w, ingest->source->ops->format(position, room));
+    char text[STREAMS_POSITION_MAX + 1];
+    write_i64(w, key, position->offset);
+    if (position->kind != SOURCE_BY_ENTRY || text_key == NULL)
+        return;
+    (void)snprintf(text, sizeof(text), "%" PRId64 ":%" PRId64 ":%" PRId32, position->ledger,
+                   position->entry, position->index);
+    write_text(w, text_key, str_from(text));
 }
 
-static struct source_position position_of(const struct ingest *ingest, int64_t number)
+static status read_position(const struct ingest *ingest, const struct json *item, struct diag *diag,
+                            struct source_position *out)
 {
-    char text[24];
-    (void)snprintf(text, sizeof(text), "%" PRId64, number);
-    return ingest->source->ops->parse(str_from(text));
+    struct pipeline_position at;
+    int64_t offset;
+    struct str text;
+    TRY(json_need_i64(item, "next", "a partition", diag, &offset));
+    *out = source_at_offset(offset);
+    if (offset < 0 || !ingest->definition.is_pulsar)
+        return OK;
+    TRY(json_need_str(item, "position", "a partition", diag, &text));
+    if (!pipeline_position_read(text, &at))
+        return FAIL(diag, INVALID, "the catalog has told a position that is none");
+    *out = (struct source_position){SOURCE_BY_ENTRY, at.index, offset, at.ledger, at.entry};
+    return OK;
 }
 
-static const struct source_position *earlier(const struct ingest *ingest,
-                                             const struct source_position *a,
+static const struct source_position *earlier(const struct source_position *a,
                                              const struct source_position *b)
 {
-    return ingest__compare(ingest, a, b) <= 0 ? a : b;
+    return source_compare(a, b) <= 0 ? a : b;
 }
 
-/* --- marks: "position:hash", and ":id" where the topic has one --- */
+/* --- marks: "offset:hash", and ":id" where the topic has one --- */
 
-static void write_mark(const struct ingest *ingest, struct json_writer *w,
-                       const struct ingest_mark *mark)
+static void write_mark(struct json_writer *w, const struct ingest_mark *mark)
 {
-    char room[SOURCE_POSITION_TEXT_MAX], text[SOURCE_POSITION_TEXT_MAX + 44];
+    char text[STREAMS_MARK_MAX];
     if (!source_is_position(&mark->at))
         return;
-    struct str at = ingest->source->ops->format(&mark->at, room);
-    int size = snprintf(text, sizeof(text), "%.*s:%" PRIu64, STR_ARG(at), mark->hash);
+    int size = snprintf(text, sizeof(text), "%" PRId64 ":%" PRIu64, mark->at.offset, mark->hash);
     if (mark->topic_id != 0)
         (void)snprintf(text + size, sizeof(text) - (size_t)size, ":%" PRIu64, mark->topic_id);
     write_text(w, "mark", str_from(text));
 }
 
-static struct ingest_mark read_mark(const struct ingest *ingest, const struct json *given)
+static struct ingest_mark read_mark(const struct json *given)
 {
     struct ingest_mark mark = {.hash = 0};
     struct str rest, at, hash;
+    int64_t offset;
     if (!json_as_str(given, &rest) || !str_split(&rest, ':', &at) ||
         !str_split(&rest, ':', &hash) || !str_to_u64(hash, &mark.hash))
         return mark;
     (void)str_to_u64(rest, &mark.topic_id);
-    mark.at = ingest->source->ops->parse(at);
+    mark.at = source_at_offset(str_to_i64(at, &offset) ? offset : -1);
     return mark;
 }
 
@@ -123,12 +135,12 @@ void ingest__write_offsets(const struct ingest *ingest, struct json_writer *w)
     jw_key(w, "offsets");
     jw_array(w);
     while ((partition = ingest__next(ingest, &iter)) != NULL) {
-        if (!ingest__has_moved(ingest, partition))
+        if (!ingest__has_moved(partition))
             continue;
         begin_partition(w, partition);
-        write_position(ingest, w, "from", &partition->committed);
-        write_position(ingest, w, "next", &partition->position);
-        write_mark(ingest, w, &partition->last);
+        write_position(w, "from", NULL, &partition->committed);
+        write_position(w, "next", "position", &partition->position);
+        write_mark(w, &partition->last);
         if (partition->last_ms > 0)
             write_i64(w, "timestamp-ms", partition->last_ms);
         write_u64(w, "bytes", partition->bytes);
@@ -166,12 +178,12 @@ static void write_survey(const struct ingest *ingest, struct json_writer *w)
             continue;
         begin_partition(w, p);
         /* Nothing is lost yet if retention has removed only what the task has in memory. */
-        bool is_held = p->is_started && ingest__compare(ingest, &p->position, &p->first) >= 0;
-        write_position(ingest, w, "first",
-                       is_held ? earlier(ingest, &p->first, &p->committed) : &p->first);
-        write_position(ingest, w, "end", &p->end);
+        bool is_held = p->is_started && source_compare(&p->position, &p->first) >= 0;
+        write_position(w, "first", "first-position",
+                       is_held ? earlier(&p->first, &p->committed) : &p->first);
+        write_position(w, "end", "end-position", &p->end);
         if (has_time)
-            write_position(ingest, w, "at-time", earlier(ingest, &p->at_time, &p->end));
+            write_position(w, "at-time", "at-time-position", earlier(&p->at_time, &p->end));
         jw_end(w);
     }
     jw_end(w);
@@ -217,22 +229,22 @@ static status take_known(struct ingest *ingest, const struct json *known, struct
 static status take_own(struct ingest *ingest, const struct json *item, struct diag *diag)
 {
     struct ingest_partition *partition;
-    int64_t number, offset;
+    struct source_position next;
     struct str topic;
+    int64_t number;
     TRY(json_need_str(item, "topic", "a partition", diag, &topic));
     TRY(json_need_i64(item, "partition", "a partition", diag, &number));
-    TRY(json_need_i64(item, "next", "a partition", diag, &offset));
-    const struct source_position next = position_of(ingest, offset);
+    TRY(read_position(ingest, item, diag, &next));
     TRY(ingest__partition(ingest, topic, number, diag, &partition));
     partition->is_own = partition->is_known = true;
     (void)json_as_u64(json_get(item, "caught-up-ms"), &partition->caught_up_ms);
-    if (partition->is_started && ingest__compare(ingest, &next, &partition->committed) != 0)
+    if (partition->is_started && source_compare(&next, &partition->committed) != 0)
         return ingest__start_over(ingest, "the catalog has other offsets", diag);
     if (!partition->is_started) {
         ingest->missing.is_checked = false; /* another task may have rejected its messages */
         (void)json_as_i64(json_get(item, "rejects-before"), &partition->rejects_before);
         partition->committed = partition->position = next;
-        partition->anchor = read_mark(ingest, json_get(item, "mark"));
+        partition->anchor = read_mark(json_get(item, "mark"));
     }
     return OK;
 }
@@ -251,7 +263,7 @@ static status take_answer(struct ingest *ingest, const struct json *answer, stru
     while (json_next(&own, NULL, &item))
         TRY(take_own(ingest, item, diag));
     for (iter = (struct ingest_iter){0}; (partition = ingest__next(ingest, &iter)) != NULL;)
-        if (!partition->is_own && ingest__has_moved(ingest, partition))
+        if (!partition->is_own && ingest__has_moved(partition))
             return ingest__start_over(ingest, "a partition was given to another task", diag);
     return OK;
 }
@@ -263,8 +275,8 @@ static bool is_well(struct ingest *ingest)
     const struct ingest_partition *partition;
     bool is_at_end = ingest->cluster_id.size > 0;
     while ((partition = ingest__next(ingest, &iter)) != NULL)
-        is_at_end &= !partition->is_own ||
-                     ingest__compare(ingest, &partition->committed, &partition->end) >= 0;
+        is_at_end &=
+            !partition->is_own || source_compare(&partition->committed, &partition->end) >= 0;
     ingest->is_healthy |= is_at_end && ingest->replay_wanted == 0;
     return ingest->is_healthy;
 }
@@ -327,7 +339,7 @@ status ingest__introduce(struct ingest *ingest, struct diag *diag)
     TRY(pipeline_definition_read(json_get(reply.json, "definition"), ingest->arena, diag,
                                  &ingest->definition));
     TRY(ingest__claims_read(ingest, json_get(reply.json, "tables"), diag));
-    TRY(ingest_connect(&ingest->definition, ingest->warehouse, task->memory_bytes, diag,
+    TRY(ingest_connect(&ingest->definition, ingest->warehouse, task->memory_bytes, false, diag,
                        &ingest->source));
     return take_answer(ingest, reply.json, diag);
 }

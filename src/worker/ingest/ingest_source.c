@@ -70,12 +70,16 @@ status ingest__partition(struct ingest *ingest, struct str name, int64_t number,
 static struct source_place place_of(const struct ingest_partition *partition,
                                     struct source_position position)
 {
-    return (struct source_place){partition->topic->name, partition->number, position};
+    return (struct source_place){
+        partition->topic->name,
+        partition->number,
+        position,
+        {partition->committed, partition->position, partition->caught_up_ms}};
 }
 
 static void forget_ends(struct ingest_partition *partition)
 {
-    partition->first = partition->end = (struct source_position){.size = 0};
+    partition->first = partition->end = (struct source_position){0};
 }
 
 /* --- surveys --- */
@@ -87,18 +91,12 @@ static void note_problem(struct ingest *ingest, struct str topic, const char *wh
                        STR_ARG(topic), why);
 }
 
-static bool has_committed(const struct ingest *ingest, const struct ingest_partition *partition)
-{
-    const struct source_position zero = ingest->source->ops->parse(STR("0"));
-    return ingest__compare(ingest, &partition->committed, &zero) > 0;
-}
-
 /* I3. A topic that the task has not read from yet may be another one by now. */
 static void note_id(struct ingest *ingest, struct ingest_topic *topic, uint64_t id)
 {
     struct ingest_partition **all = BUF_ITEMS(topic->partitions, struct ingest_partition *);
     for (size_t i = 0; i < BUF_COUNT(topic->partitions, void *) && id != 0; i++) {
-        uint64_t known = all[i]->is_started ? topic->id : all[i]->anchor.topic_id;
+        uint64_t known = all[i]->is_started && topic->id != 0 ? topic->id : all[i]->anchor.topic_id;
         if (all[i]->is_own && known != 0 && known != id)
             ingest->changed = all[i];
     }
@@ -122,11 +120,11 @@ static status note_topic(struct ingest *ingest, const struct source_topic *seen,
     }
     if (seen->partition_count > 0)
         note_id(ingest, find_topic(ingest, seen->name), seen->id);
-    /* Kafka never takes partitions from a topic. */
+    /* A broker never takes partitions from a topic. */
     if (known != NULL && seen->partition_count > 0) {
         struct ingest_partition **all = BUF_ITEMS(known->partitions, struct ingest_partition *);
         for (size_t i = seen->partition_count; i < BUF_COUNT(known->partitions, void *); i++)
-            if (all[i]->is_own && has_committed(ingest, all[i]))
+            if (all[i]->is_own && all[i]->committed.offset > 0)
                 ingest->changed = all[i];
     }
     return OK;
@@ -146,9 +144,15 @@ static status note_matching(struct ingest *ingest, const struct source_cluster *
         INGEST_TOPICS(ingest)[i]->is_missing = true;
     for (size_t i = 0; i < cluster->topic_count && is_ok(result); i++) {
         const struct source_topic *topic = &cluster->topics[i];
-        if (!str_starts(topic->name, STR("__")) && pipeline_is_topic(topic->name) &&
-            regexec(&pattern, topic->name.data, 0, NULL, 0) == 0)
+        if (str_starts(topic->name, STR("__")) ||
+            regexec(&pattern, topic->name.data, 0, NULL, 0) != 0)
+            continue;
+        if (pipeline_is_topic(topic->name))
             result = note_topic(ingest, topic, diag);
+        else
+            note_problem(ingest, topic->name,
+                         "its name has more than letters, digits, `.`, `_` and `-`; choose a "
+                         "pattern that leaves it out");
     }
     regfree(&pattern);
     if (INGEST_TOPIC_COUNT(ingest) == 0)
@@ -196,7 +200,7 @@ static status find_positions(struct ingest *ingest, int64_t time_ms, size_t memb
         return ingest__no_memory(diag);
     while ((partition = ingest__next(ingest, &iter)) != NULL)
         if (is_asked(partition))
-            places[count++] = place_of(partition, (struct source_position){.size = 0});
+            places[count++] = place_of(partition, (struct source_position){0});
     TRY(ingest->source->ops->find(ingest->source, time_ms, places, count, diag));
     iter = (struct ingest_iter){0};
     for (count = 0; (partition = ingest__next(ingest, &iter)) != NULL;)
@@ -215,9 +219,9 @@ static void note_silence(struct ingest *ingest)
     while ((p = ingest__next(ingest, &iter)) != NULL) {
         if (!p->is_started || !source_is_position(&p->end))
             continue;
-        if (!ingest->is_drained || ingest__compare(ingest, &p->position, &p->end) >= 0) {
-            p->waits_at.size = 0;
-        } else if (ingest__compare(ingest, &p->position, &p->waits_at) != 0) {
+        if (!ingest->is_drained || source_compare(&p->position, &p->end) >= 0) {
+            p->waits_at.kind = SOURCE_NOWHERE;
+        } else if (source_compare(&p->position, &p->waits_at) != 0) {
             p->waits_at = p->position;
             p->waits_since_ms = now_ms;
         } else if (now_ms - p->waits_since_ms >= SILENCE_MS) {
@@ -239,7 +243,7 @@ status ingest__survey(struct ingest *ingest, struct diag *diag)
     ingest->problem[0] = '\0';
     while ((partition = ingest__next(ingest, &iter)) != NULL) {
         if (partition->is_started && source_is_position(&partition->end) &&
-            ingest__compare(ingest, &partition->position, &partition->end) >= 0)
+            source_compare(&partition->position, &partition->end) >= 0)
             partition->at_end_ms = partition->surveyed_ms + AT_END_MS;
         partition->surveyed_ms = ingest__wall_ms(ingest);
         partition->has_leader = false;
@@ -276,8 +280,9 @@ status ingest__follow(struct ingest *ingest, struct diag *diag)
             continue;
         note_id(ingest, p->topic, p->topic->id);
         /* The last committed message is read again, to see that it is the same. */
-        bool has_anchor = ingest__compare(ingest, &p->anchor.at, &p->first) >= 0 &&
-                          ingest__compare(ingest, &p->anchor.at, &p->committed) < 0;
+        bool has_anchor = source->ops->peek != NULL &&
+                          source_compare(&p->anchor.at, &p->first) >= 0 &&
+                          source_compare(&p->anchor.at, &p->committed) < 0;
         const struct source_place from = place_of(p, has_anchor ? p->anchor.at : p->committed);
         TRY(source->ops->start(source, &from, p, diag));
         p->is_started = true;
@@ -303,7 +308,8 @@ void ingest__advance(struct ingest *ingest)
         if (places != NULL)
             places[count++] = place_of(partition, partition->committed);
     }
-    ingest->source->ops->tell(ingest->source, places, count);
+    if (ingest->source->ops->tell != NULL)
+        ingest->source->ops->tell(ingest->source, places, count);
 }
 
 /* --- gaps --- */
@@ -331,7 +337,7 @@ status ingest__check_gap(struct ingest *ingest, struct ingest_partition *partiti
 {
     struct ingest_topic *topic = partition->topic;
     if (!ingest__has_keys(ingest) || partition->caught_up_ms == 0 ||
-        ingest__compare(ingest, next, &partition->position) <= 0)
+        source_compare(next, &partition->position) <= 0)
         return OK;
     uint64_t since_ms = u64_max(partition->caught_up_ms, partition->at_end_ms);
     uint64_t now_ms = ingest__wall_ms(ingest);
@@ -366,7 +372,6 @@ struct ingest_mark ingest__mark_of(const struct source_message *message,
 }
 
 struct looking {
-    const struct ingest *ingest;
     const struct ingest_partition *partition;
     bool is_other, is_outside;
 };
@@ -377,12 +382,11 @@ static bool look(void *context, const struct source_message *message)
     struct looking *looking = context;
     const struct ingest_mark *anchor = &looking->partition->anchor;
     looking->is_outside = message->event == SOURCE_OUT_OF_RANGE;
-    if (message->event == SOURCE_MESSAGE &&
-        ingest__compare(looking->ingest, &message->at, &anchor->at) == 0)
+    if (message->event == SOURCE_MESSAGE && source_compare(&message->at, &anchor->at) == 0)
         looking->is_other =
             ingest__mark_of(message, looking->partition->topic).hash != anchor->hash;
     if (message->event == SOURCE_AT_END)
-        looking->is_other = ingest__compare(looking->ingest, &message->next, &anchor->at) <= 0;
+        looking->is_other = source_compare(&message->next, &anchor->at) <= 0;
     return false;
 }
 
@@ -391,12 +395,12 @@ static status check_partition(struct ingest *ingest, struct ingest_partition *pa
 {
     struct source *source = ingest->source;
     struct source_place at = place_of(partition, partition->anchor.at);
-    struct looking looking = {ingest, partition};
+    struct looking looking = {partition};
     TRY(source->ops->peek(source, &at, look, &looking, diag));
     if (looking.is_outside) { /* removed by retention, or behind the end */
         TRY(source->ops->find(source, SOURCE_END, &at, 1, diag));
         looking.is_other = source_is_position(&at.position) &&
-                           ingest__compare(ingest, &at.position, &partition->position) < 0;
+                           source_compare(&at.position, &partition->position) < 0;
     }
     if (looking.is_other)
         ingest->changed = partition;
@@ -411,7 +415,7 @@ static status check_messages(struct ingest *ingest, const struct ingest_topic *t
     size_t count = BUF_COUNT(topic->partitions, void *);
     for (size_t i = 0; i < count; i++) {
         struct ingest_partition *p = all[(i + ingest->commit_count) % count];
-        if (p->has_leader && ingest__has_moved(ingest, p) && source_is_position(&p->anchor.at))
+        if (p->has_leader && ingest__has_moved(p) && source_is_position(&p->anchor.at))
             return check_partition(ingest, p, diag);
     }
     return OK;
@@ -432,7 +436,7 @@ status ingest__check_topics(struct ingest *ingest, struct diag *diag)
         struct ingest_topic *topic = find_topic(ingest, seen->name);
         if (topic == NULL || seen->is_missing)
             continue;
-        if (topic->id == 0 || seen->id == 0)
+        if ((topic->id == 0 || seen->id == 0) && ingest->source->ops->peek != NULL)
             TRY(check_messages(ingest, topic, diag));
         note_id(ingest, topic, seen->id);
     }

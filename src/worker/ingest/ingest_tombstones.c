@@ -62,6 +62,6 @@ status ingest__check_tombstone(struct ingest *ingest, struct ingest_sink *sink,
     if (!sink->key_sample.differs)
         return OK;
     return FAIL(diag, INVALID,
-                "the tombstone names no row, since an earlier message had another key in Kafka "
-                "than in its row; send the row's key as Kafka's, or set \"key-format\"");
+                "the tombstone names no row, since an earlier message had another key "
+                "than its row; send the row's key as the message's, or set \"key-format\"");
 }

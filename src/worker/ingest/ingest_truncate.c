@@ -8,15 +8,13 @@
  */
 #include "worker/ingest/ingest_internal.h"
 
-static bool is_only_partition(const struct ingest *ingest, const struct ingest_partition *one)
+static bool is_only_partition(const struct ingest_partition *one)
 {
-    const struct source_position start = ingest->source->ops->parse(STR("0"));
     for (size_t i = 0; i < BUF_COUNT(one->topic->partitions, void *); i++) {
         const struct ingest_partition *p =
             BUF_ITEMS(one->topic->partitions, struct ingest_partition *)[i];
-        if (p != one &&
-            (!p->is_own || !source_is_position(&p->end) ||
-             ingest__compare(ingest, &p->end, &start) > 0 || ingest__has_moved(ingest, p)))
+        if (p != one && (!p->is_own || !source_is_position(&p->end) || p->end.offset > 0 ||
+                         ingest__has_moved(p)))
             return false;
     }
     return true;
@@ -31,8 +29,8 @@ status ingest__truncate_check(struct ingest *ingest, const struct ingest_sink *s
     else if (sink->source.size == 0 &&
              u64_max(json_size(ingest->definition.topics), INGEST_TOPIC_COUNT(ingest)) > 1)
         why = "other topics write to the same table";
-    else if (!is_only_partition(ingest, ingest__partition_of(message)))
-        why = "Kafka gives it no order with the messages of the topic's other partitions";
+    else if (!is_only_partition(ingest__partition_of(message)))
+        why = "it has no order with the messages of the topic's other partitions";
     if (why == NULL)
         return OK;
     return FAIL(diag, INVALID, "the source table was truncated, but its earlier rows stay: %s",
@@ -93,7 +91,7 @@ status ingest__truncate_confirm(struct ingest *ingest, struct diag *diag)
 {
     for (size_t i = 0; i < ingest->sink_count; i++)
         if (ingest->sinks[i]->truncated_in != NULL &&
-            !is_only_partition(ingest, ingest->sinks[i]->truncated_in))
+            !is_only_partition(ingest->sinks[i]->truncated_in))
             return ingest__start_over(ingest, "a truncated topic has further partitions", diag);
     return OK;
 }

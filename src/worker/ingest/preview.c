@@ -206,8 +206,8 @@ static status run(struct preview *p)
     buf_init(&rejections, ingest->arena, SIZE_MAX);
     json_writer_init(&p->rejections, &rejections);
     jw_array(&p->rejections);
+    TRY(ingest_connect(d, ingest->warehouse, MEMORY_BYTES, true, p->diag, &ingest->source));
     TRY(ingest__open_decoder(ingest, p->diag));
-    TRY(ingest_connect(d, ingest->warehouse, MEMORY_BYTES, p->diag, &ingest->source));
     TRY(preview__read(ingest, p->diag, &messages));
     /* A task would commit before a message of a further table. */
     for (; count < BUF_COUNT(messages, struct ingest_message) && !ingest->is_full; count++) {

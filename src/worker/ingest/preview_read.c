@@ -38,12 +38,13 @@ static bool visit(void *context, const struct source_message *message)
     struct ingest_partition *partition = message->tag;
     if (!wants_more(r) || !partition->is_started)
         return wants_more(r);
-    if (message->event == SOURCE_MESSAGE) {
+    if (message->event == SOURCE_MESSAGE)
         r->result = keep(r, partition, message);
-    } else if (message->event == SOURCE_BROKEN) {
+    if (message->event == SOURCE_BROKEN) {
         r->result = FAIL(r->diag, UNAVAILABLE, "could not read the topic %s: %.*s",
                          partition->topic->name.data, STR_ARG(str_cut(message->value, 300)));
-    } else {
+    } else if (message->event == SOURCE_OUT_OF_RANGE ||
+               source_compare(&message->next, &partition->end) >= 0) {
         partition->is_started = false;
         r->open_count--;
     }
@@ -60,8 +61,7 @@ static status start_all(struct reading *r)
         const struct source_place from = {p->topic->name, p->number,
                                           ingest->definition.start == PIPELINE_AT_TIME ? p->at_time
                                                                                        : p->first};
-        if (!source_is_position(&from.position) ||
-            ingest__compare(ingest, &from.position, &p->end) >= 0)
+        if (!source_is_position(&from.position) || source_compare(&from.position, &p->end) >= 0)
             continue;
         TRY(ingest->source->ops->start(ingest->source, &from, p, r->diag));
         p->is_started = true;

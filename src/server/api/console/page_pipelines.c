@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * page_pipelines.c - pipelines from Kafka into tables, and their lag.
+ * page_pipelines.c - pipelines from brokers into tables, and their lag.
  */
 #include "server/api/console/actions.h"
 #include "server/api/console/chart.h"

@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * entry.c - asks the broker what an entry is that no reader has given.
+ */
+#include "io/pulsar/pulsar_internal.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+static bool says(const struct http_client_answer *answer, const char *header)
+{
+    return str_is(http_client_header(answer, header), "true");
+}
+
+static enum pulsar_entry kind_of(const struct http_client_answer *answer)
+{
+    uint64_t chunk, chunks;
+    if (http_client_header(answer, "x-pulsar-message-id").size == 0)
+        return PULSAR_UNDESCRIBED;
+    if (says(answer, "x-pulsar-txn-uncommitted"))
+        return PULSAR_UNCOMMITTED;
+    if (http_client_header(answer, "x-pulsar-marker-type").size > 0 ||
+        says(answer, "x-pulsar-txn-aborted"))
+        return PULSAR_NO_MESSAGE;
+    if (says(answer, "x-pulsar-is-encrypted"))
+        return PULSAR_ENCRYPTED;
+    if (str_to_u64(http_client_header(answer, "x-pulsar-chunk-id"), &chunk) &&
+        str_to_u64(http_client_header(answer, "x-pulsar-num-chunks-from-msg"), &chunks) &&
+        chunks > 1)
+        return chunk + 1 < chunks ? PULSAR_EARLY_CHUNK : PULSAR_LAST_CHUNK;
+    return PULSAR_MESSAGE;
+}
+
+enum pulsar_entry pulsar__describe_entry(struct pulsar *pulsar, struct pulsar_partition *partition)
+{
+    struct diag why = {.count = 0};
+    struct http_client_answer answer = {.status_code = 0};
+    struct str path = pulsar__path(pulsar, partition, "/ledger/%" PRId64 "/entry/%" PRId64,
+                                   partition->next.ledger, partition->next.entry);
+    status asked = pulsar__ask(pulsar, "GET", "persistent", path, STR(""), &why, &answer);
+    if (is_ok(asked) && answer.status_code == 200)
+        return kind_of(&answer);
+    if (is_ok(asked))
+        asked = pulsar__refuse(pulsar, path, &answer, &why);
+    (void)snprintf(pulsar->trouble, sizeof(pulsar->trouble), "%s", diag_message(&why, asked.code));
+    /* A broker that cannot decompress the entry may never answer, although it answers all else. */
+    bool is_about_entry =
+        answer.status_code == 0 || answer.status_code == 404 || answer.status_code == 500;
+    return is_about_entry && is_ok(pulsar__look(pulsar, partition, NULL)) ? PULSAR_UNDESCRIBED
+                                                                          : PULSAR_NOT_ASKED;
+}
+
+const char *pulsar__why_unreadable(enum pulsar_entry entry)
+{
+    switch ((int)entry) {
+    case PULSAR_ENCRYPTED: return "it is encrypted";
+    case PULSAR_LAST_CHUNK:
+        return "it ends a message whose first chunks lie before the pipeline's position; a rewind "
+               "to before them reads it";
+    case PULSAR_UNDESCRIBED:
+        return "the broker cannot describe it; it is damaged, or a chunk of a compressed message";
+    default: return "Pulsar's library drops it, as it does a damaged one";
+    }
+}

@@ -1,0 +1,226 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * reader.c - the library's reader of one partition, and the parts of its messages.
+ *
+ * The library limits a reader's queue in messages, not in bytes. So a reader is opened anew when the
+ * size of the messages has changed much.
+ */
+#include "base/buf.h"
+#include "io/pulsar/pulsar_internal.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+    QUEUE_LEAST = 4,
+    QUEUE_MOST = 50000,
+    QUEUE_SLACK = 3,            /* times which it may be too long or too short */
+    QUEUED_MESSAGE_BYTES = 700, /* what the library needs beside the content */
+    UNKNOWN_MESSAGE_BYTES = 256 << 10,
+    RECENT_LEAST = 64,
+    OPEN_AGAIN_MS = 1000,
+    VERSION_BYTES = 8
+};
+/* The fields of Pulsar's MessageIdData, which is the only way to the numbers of an id. */
+enum { LEDGER_TAG = 1 << 3, ENTRY_TAG = 2 << 3, INDEX_TAG = 4 << 3, BATCH_SIZE_TAG = 6 << 3 };
+
+/* --- the reader --- */
+
+static uint64_t share_of(const struct pulsar *pulsar)
+{
+    return pulsar->options.ahead_bytes / PULSAR_STARTED_COUNT(pulsar);
+}
+
+static int queue_size(const struct pulsar *pulsar, uint64_t message_bytes)
+{
+    uint64_t fitting = share_of(pulsar) / (message_bytes + QUEUED_MESSAGE_BYTES);
+    return (int)u64_min(u64_max(fitting, QUEUE_LEAST), QUEUE_MOST);
+}
+
+static size_t put_field(uint8_t *out, uint8_t tag, int64_t value)
+{
+    size_t size = 0;
+    out[size++] = tag;
+    for (uint64_t rest = (uint64_t)value; size == 1 || rest > 0; rest >>= 7)
+        out[size++] = (uint8_t)((rest & 0x7f) | (rest > 0x7f ? 0x80 : 0));
+    return size;
+}
+
+void pulsar__open_reader(struct pulsar *pulsar, struct pulsar_partition *p)
+{
+    const struct pulsar_library *call = &pulsar->call;
+    struct str path = pulsar__path(pulsar, p, "%s", "");
+    struct str topic = path.data == NULL
+                           ? path
+                           : arena_printf(&pulsar->scrap, "persistent://%.*s%s",
+                                          STR_ARG(pulsar->options.namespace), path.data);
+    uint8_t bytes[24];
+    if (topic.data == NULL)
+        return;
+    /* A reader begins behind the id that it is given. */
+    size_t size = put_field(bytes, LEDGER_TAG, p->told.ledger);
+    size += put_field(bytes + size, ENTRY_TAG, p->told.entry - 1);
+    if (p->message_bytes == 0)
+        p->message_bytes = p->view.entry_bytes > 0 ? p->view.entry_bytes : UNKNOWN_MESSAGE_BYTES;
+    p->queue_size = queue_size(pulsar, p->message_bytes);
+    p->next = p->told;
+    void *id = call->message_id_deserialize(bytes, (uint32_t)size);
+    void *settings = call->reader_configuration_create();
+    call->reader_configuration_set_receiver_queue_size(settings, p->queue_size);
+    int result = call->client_create_reader(pulsar->client, topic.data, id, settings, &p->reader);
+    call->reader_configuration_free(settings);
+    call->message_id_free(id);
+    p->heard_ms = pulsar__now_ms();
+    pulsar->refusal[0] = '\0';
+    if (result == 0)
+        return;
+    p->reader = NULL;
+    pulsar->opens_ms = p->heard_ms + OPEN_AGAIN_MS;
+    (void)snprintf(
+        pulsar->refusal, sizeof(pulsar->refusal), "the brokers %.*s give no reader for %s: %s",
+        STR_ARG(str_cut(pulsar->options.brokers, 150)), path.data + 1, call->result_str(result));
+}
+
+void pulsar__close_reader(struct pulsar *pulsar, struct pulsar_partition *p)
+{
+    if (p->fetched.message != NULL)
+        pulsar->call.message_free(p->fetched.message);
+    if (p->reader != NULL) {
+        pulsar->call.reader_close_async(p->reader, NULL, NULL);
+        pulsar->call.reader_free(p->reader);
+    }
+    p->reader = p->fetched.message = NULL;
+}
+
+/* --- fetching --- */
+
+static bool read_id(struct str bytes, struct pulsar_fetched *out)
+{
+    struct cursor at = cursor_of(bytes);
+    int64_t index = -1, batch_size = 0;
+    out->at = pulsar__at(-1, -1, 0);
+    while (cursor_left(&at) > 0 && !at.failed) {
+        uint8_t tag = cursor_u8(&at);
+        int64_t value = (int64_t)cursor_varint(&at);
+        if (tag % 8 != 0) /* the id of a message's first chunk */
+            (void)cursor_bytes(&at, (size_t)value);
+        out->at.ledger = tag == LEDGER_TAG ? value : out->at.ledger;
+        out->at.entry = tag == ENTRY_TAG ? value : out->at.entry;
+        index = tag == INDEX_TAG ? value : index;
+        batch_size = tag == BATCH_SIZE_TAG ? value : batch_size;
+    }
+    out->at.index = (int32_t)i64_max(index, 0);
+    out->batch_size = index < 0 ? 1 : (int32_t)batch_size;
+    return !at.failed && out->at.ledger >= 0 && out->at.entry >= 0 && out->at.entry < INT64_MAX &&
+           out->at.index < out->batch_size;
+}
+
+bool pulsar__fetch(struct pulsar *pulsar, struct pulsar_partition *p)
+{
+    const struct pulsar_library *call = &pulsar->call;
+    void *message = NULL;
+    int size = 0;
+    if (p->reader == NULL || call->reader_read_next_with_timeout(p->reader, &message, 0) != 0)
+        return true;
+    void *id = call->message_get_message_id(message);
+    char *bytes = call->message_id_serialize(id, &size);
+    bool is_usable = read_id((struct str){bytes, (size_t)size}, &p->fetched);
+    free(bytes); /* it is from the library's malloc */
+    call->message_id_free(id);
+    if (is_usable)
+        p->fetched.message = message;
+    else
+        call->message_free(message);
+    return is_usable;
+}
+
+void pulsar__release(struct pulsar *pulsar, struct pulsar_partition *p)
+{
+    p->recent.bytes += pulsar->call.message_get_length(p->fetched.message);
+    pulsar->call.message_free(p->fetched.message);
+    p->fetched.message = NULL;
+    if (++p->recent.messages < u64_max(RECENT_LEAST, (uint64_t)p->queue_size) &&
+        p->recent.bytes < share_of(pulsar))
+        return;
+    p->message_bytes = p->recent.bytes / p->recent.messages + 1;
+    p->recent.bytes = p->recent.messages = 0;
+    int fitting = queue_size(pulsar, p->message_bytes);
+    if (fitting > QUEUE_SLACK * p->queue_size || p->queue_size > QUEUE_SLACK * fitting)
+        pulsar__close_reader(pulsar, p);
+}
+
+/* --- the parts of a message --- */
+
+/*
+ * The C interface gives the eight bytes of a version as a C string, without their size. Java's
+ * producers of raw bytes send an empty version, which is then not told from version 0. But a short
+ * std::string of libstdc++ has its own address and its size right before its bytes.
+ */
+static bool read_version(const char *bytes, struct source_label *out)
+{
+    struct {
+        const char *data;
+        size_t size;
+    } head;
+    memcpy(&head, bytes - sizeof(head), sizeof(head));
+    if (head.data != bytes)
+        return false;
+    out->has_schema = head.size == VERSION_BYTES;
+    for (size_t i = 0; i < VERSION_BYTES && out->has_schema; i++)
+        out->schema_version = out->schema_version << 8 | (unsigned char)bytes[i];
+    return true;
+}
+
+bool pulsar__open_message(const struct pulsar *pulsar, void *message, struct source_message *out)
+{
+    const struct pulsar_library *call = &pulsar->call;
+    out->time_ms = (int64_t)u64_min(call->message_get_publish_timestamp(message), INT64_MAX);
+    out->value = (struct str){call->message_get_data(message), call->message_get_length(message)};
+    if (out->value.size == 0)
+        out->value.data = pulsar->options.empty_is_null ? NULL : "";
+    if (call->message_has_partition_key(message))
+        out->key = str_from(call->message_get_partitionKey(message));
+    return !call->message_has_schema_version(message) ||
+           read_version(call->message_get_schemaVersion(message), &out->label);
+}
+
+static struct str number_text(struct pulsar_lent *lent, uint64_t number)
+{
+    (void)snprintf(lent->text, sizeof(lent->text), "%" PRIu64, number);
+    return str_from(lent->text);
+}
+
+/* The producer's properties, and then what the broker says. */
+bool pulsar__header(const struct source_message *message, size_t index, struct str *out_name,
+                    struct str *out_value)
+{
+    const struct pulsar_library *call = &((const struct pulsar *)message->source)->call;
+    struct pulsar_lent *lent = (struct pulsar_lent *)(uintptr_t)message->native;
+    const struct source_position *at = &message->at;
+    if (lent->message != NULL && lent->properties == NULL)
+        lent->properties = call->message_get_properties(lent->message);
+    size_t count = lent->properties == NULL ? 0 : (size_t)call->string_map_size(lent->properties);
+    uint64_t event_ms =
+        lent->message == NULL ? 0 : call->message_get_event_timestamp(lent->message);
+    if (index < count) {
+        *out_name = str_from(call->string_map_get_key(lent->properties, (int)index));
+        *out_value = str_from(call->string_map_get_value(lent->properties, (int)index));
+    } else if (index == count++) {
+        (void)snprintf(lent->text, sizeof(lent->text), "%" PRId64 ":%" PRId64 ":%" PRId32,
+                       at->ledger, at->entry, at->index);
+        *out_name = STR(SOURCE_ID_HEADER);
+        *out_value = str_from(lent->text);
+    } else if (message->label.has_schema && index == count++) {
+        *out_name = STR(SOURCE_SCHEMA_HEADER);
+        *out_value = number_text(lent, message->label.schema_version);
+    } else if (event_ms > 0 && index == count++) {
+        *out_name = STR("pulsar.event-time-ms");
+        *out_value = number_text(lent, event_ms);
+    } else {
+        *out_name = STR(SOURCE_UNREADABLE_HEADER);
+        *out_value = message->label.unreadable;
+        return out_value->size > 0 && index == count;
+    }
+    return true;
+}

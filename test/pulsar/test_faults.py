@@ -1,0 +1,182 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Messages flow from Pulsar into a table while workers, nodes and the broker fail, ledgers are
+trimmed, and the topic is made anew. After each fault the table must have each message once. Only a
+fault that destroys messages may lose any, and then the pipeline must ask.
+
+TARN_STREAM_FAULTS is the number of faults (default: each kind once, ten times that with --long),
+and TARN_STREAM_SEED their order and moments.
+"""
+
+import collections
+import contextlib
+import json
+import os
+import random
+import threading
+import time
+
+import pulsar
+from harness import expect, wait_for
+from pulsar_broker import TOPICS, BrokerError, Pulsar
+from pulsar_world import Lake
+from faults import Faults  # isort: skip (pulsar_world makes it importable)
+from world import PATIENCE_S  # isort: skip
+
+PARTITIONS = 3
+TOPIC = "flow"
+NAMES = [f"{TOPIC}-partition-{n}" for n in range(PARTITIONS)]
+# Ledgers are short and are trimmed at once. A producer's second try is dropped by the broker.
+SETTINGS = """
+managedLedgerMaxEntriesPerLedger=40
+managedLedgerMinLedgerRolloverTimeMinutes=0
+retentionCheckIntervalInSeconds=1
+brokerDeduplicationEnabled=true
+brokerDeduplicationEntriesInterval=10
+allowAutoTopicCreation=false
+"""
+
+
+class Flow(threading.Thread):
+    """Produces messages with ids from `first` on, until it is ended."""
+
+    def __init__(self, broker, first):
+        super().__init__(daemon=True)
+        self.producer = broker.client().create_producer(
+            TOPIC, batching_enabled=True, batching_max_messages=4, send_timeout_millis=0,
+            block_if_queue_full=True, max_pending_messages=100000,
+            max_pending_messages_across_partitions=300000)
+        self.first, self.count, self.results, self.ends = first, first, [], threading.Event()
+        self.start()
+
+    def run(self):
+        while not self.ends.wait(0.02):
+            for _ in range(10):
+                self.producer.send_async(json.dumps({"id": self.count}).encode(),
+                                         lambda result, _: self.results.append(result),
+                                         partition_key=str(self.count))
+                self.count += 1
+
+    def end(self):
+        """Returns the next id."""
+        self.ends.set()
+        self.join()
+        wait_for(lambda: len(self.results) == self.count - self.first, "all is sent", PATIENCE_S)
+        expect(set(self.results) <= {pulsar.Result.Ok}, set(self.results))
+        self.producer.close()
+        return self.count
+
+
+class PulsarFaults(Faults):
+    def __init__(self, here):
+        super().__init__(here, has_own_disk=False)
+        self.kinds += [self.trim, self.unsubscribe, self.expire, self.remake_topic]
+        self.flow, self.forgiven, self.questions = Flow(here.broker, 0), set(), 0
+
+    def trim(self):
+        self.here.manage("POST", "/t/pause", {})
+        for name in NAMES:
+            self.here.broker.trim(name)
+        self.here.resume("t")
+
+    def unsubscribe(self):
+        """Whether that loses messages depends on the moment."""
+        name, broker = NAMES[0], self.here.broker
+        with self.without_flow():
+            broker.admin("DELETE", f"{TOPICS}/{name}/subscription/tarn.lake.t?force=true")
+            self.here.until("t", lambda seen: seen["state"] == "blocked"
+                            or "tarn.lake.t" in broker.stats(name)["cursors"], "it subscribes")
+
+    def expire(self):
+        self.here.manage("POST", "/t/pause", {})
+        broker, name = self.here.broker, NAMES[1]
+        time.sleep(0.3)
+        ledger = broker.stats(name)["ledgers"][-1]["ledgerId"]
+
+        def is_gone():
+            with contextlib.suppress(BrokerError):  # a task's last request may be under way
+                broker.admin("POST", f"{TOPICS}/{name}/subscription/tarn.lake.t/skip_all")
+            return broker.stats(name)["ledgers"][0]["ledgerId"] > ledger
+        wait_for(is_gone, "the ledger is deleted", PATIENCE_S)
+        with self.without_flow():
+            self.here.resume("t")
+            self.here.question("t", "truncated")
+
+    def remake_topic(self):
+        with self.without_flow():
+            self.here.broker.admin("DELETE", f"{TOPICS}/{TOPIC}/partitions?force=true")
+            self.here.broker.create_topic(TOPIC, PARTITIONS)
+            self.here.until("t", lambda seen: seen["state"] == "blocked", "it asks")
+
+    @contextlib.contextmanager
+    def without_flow(self):
+        """Afterwards all questions are answered. If there was one, what is missing is forgiven."""
+        sent, asked = self.flow.end(), self.questions
+        yield
+        for number, name in enumerate(NAMES):
+            self.here.broker.produce(name, [json.dumps({"id": sent + number}).encode()])
+        last = set(range(sent, sent + PARTITIONS))
+
+        def has_last():
+            if self.state()["state"] == "blocked":
+                self.questions += 1
+                self.here.resume("t", "earliest")
+            return last <= self.taken().keys()
+        wait_for(has_last, "it reads on", PATIENCE_S)
+        if self.questions > asked:
+            self.forgiven |= set(range(self.flow.first, sent)) - self.taken().keys()
+        self.flow = Flow(self.here.broker, sent + PARTITIONS)
+
+    def taken(self):
+        return collections.Counter(self.here.table("t").scan(selected_fields=("id",))
+                                   .to_arrow()["id"].to_pylist())
+
+    def check(self):
+        """Waits for all that was sent until now."""
+        wanted = set(range(self.flow.count)) - self.forgiven
+
+        def has_all():
+            state = self.state()
+            expect(state["state"] == "running", f"it asks without a cause: {state}")
+            taken = self.taken()
+            expect(max(taken.values()) == 1, f"twice: {taken.most_common(3)}")
+            time.sleep(0.2)
+            return wanted <= taken.keys()
+        wait_for(has_all, "the table has each message", PATIENCE_S)
+        return len(wanted)
+
+
+def run(here):
+    chance = random.Random(int(os.environ.get("TARN_STREAM_SEED", "1")))
+    here.pipeline("t", TOPIC, tasks=2, properties={
+        "write.metadata.delete-after-commit.enabled": "true",
+        "write.metadata.previous-versions-max": "5"})
+    here.until("t", lambda seen: len(seen["partitions"]) == PARTITIONS, "it knows the partitions")
+    faults, turns, checked = PulsarFaults(here), [], 0
+    rounds = 10 if os.environ.get("TARN_LONG") else 1
+    count = int(os.environ.get("TARN_STREAM_FAULTS", rounds * len(faults.kinds)))
+    for _ in range(count):
+        turns = turns or chance.sample(faults.kinds, len(faults.kinds))
+        faults.until_commits(1)
+        time.sleep(chance.uniform(0, 0.7))
+        turns.pop()()
+        checked = faults.check()
+    faults.flow.end()
+    print(f"      {count} faults of {len(faults.kinds)} kinds, {checked} messages, each once;"
+          f" {faults.questions} questions about {len(faults.forgiven)} destroyed ones")
+
+
+def test_each_message_once_or_a_question(group):
+    broker, here = Pulsar(os.path.join(group.folder, "pulsar")), None
+    broker.settings += SETTINGS
+    try:
+        broker.start()
+        broker.create_topic(TOPIC, PARTITIONS)
+        here = Lake(group, group.three(), broker)
+        here.worker(node=here.nodes[0])
+        here.worker(node=here.nodes[1])
+        here.worker(node=here.nodes[2], queue="tables")  # compacts in long runs
+        run(here)
+    finally:
+        broker.kill()
+        if here is not None:
+            here.close()

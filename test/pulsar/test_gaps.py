@@ -1,0 +1,162 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Where Pulsar's reader would skip, the pipeline either knows that nothing is lost, or asks."""
+
+import datetime
+import json
+import os
+
+import pulsar
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric import rsa
+from harness import expect, wait_for
+from pulsar_broker import TOPICS
+from pulsar_world import ids, lake, numbered
+from world import PATIENCE_S
+
+
+def until_trimmed(here, topic, ledger):
+    def is_gone():
+        here.broker.admin("POST", f"{TOPICS}/{topic}/trim")
+        return here.broker.stats(topic)["ledgers"][0]["ledgerId"] > ledger
+    wait_for(is_gone, "the ledger is deleted", PATIENCE_S)
+
+
+def open_ledger(here, topic):
+    return here.broker.stats(topic)["ledgers"][-1]["ledgerId"]
+
+
+def destroy_backlog(here, topic):
+    """As a time to live does."""
+    ledger = open_ledger(here, topic)
+    here.broker.admin("POST", f"{TOPICS}/{topic}/subscription/tarn.lake.t/skip_all")
+    here.broker.trim(topic)
+    until_trimmed(here, topic, ledger)
+
+
+def test_the_subscription_keeps_what_is_not_committed(group):
+    with lake(group) as here:
+        topic = here.topic()
+        here.broker.produce(topic, numbered(0, 8))
+        first = open_ledger(here, topic)
+        here.pipeline("t", topic)
+        here.took("t", 8)
+        here.pause("t")
+        for start in (8, 16, 24):
+            here.broker.produce(topic, numbered(start, start + 8))
+            here.broker.trim(topic)
+        here.resume("t")
+        here.took("t", 32)
+        expect(ids(here.rows("t")) == list(range(32)), "each once")
+        until_trimmed(here, topic, first)
+
+
+def test_deleted_messages_are_a_question(group):
+    with lake(group) as here:
+        topic = here.topic()
+        here.broker.produce(topic, numbered(0, 8))
+        here.pipeline("t", topic, columns=["offset"])
+        here.took("t", 8)
+        here.pause("t")
+        here.broker.produce(topic, numbered(8, 25))
+        destroy_backlog(here, topic)
+        here.broker.trim(topic)  # the broker forgets what it has deleted
+        here.broker.produce(topic, numbered(25, 30))
+        here.resume("t")
+        expect("may have deleted" in here.question("t", "truncated")["text"], "it says why")
+        here.resume("t", "earliest")
+        here.took("t", 13)
+        rows = here.rows("t")
+        expect(ids(rows) == [*range(8), *range(25, 30)], "it goes on with the oldest")
+        expect(len({row["_kafka_offset"] for row in rows}) == 13, "no offset is given twice")
+
+
+def test_an_empty_partition(group):
+    """Pulsar replaces its ledger at each load. That is no loss, but expired messages are one."""
+    with lake(group) as here:
+        topic = here.topic()
+        here.pipeline("t", topic)
+
+        def until_followed():
+            here.until("t", lambda seen: [each["position"] for each in seen["partitions"]]
+                       == [f"{open_ledger(here, topic)}:0:0"], "it is at the open ledger")
+        until_followed()
+        here.broker.trim(topic)
+        until_followed()
+        here.pause("t")
+        here.broker.trim(topic)
+        here.resume("t")
+        until_followed()
+        here.pause("t")
+        here.broker.produce(topic, numbered(0, 3))
+        destroy_backlog(here, topic)
+        here.resume("t")
+        here.question("t", "truncated")
+
+
+def test_a_topic_made_anew_is_a_question(group):
+    with lake(group) as here:
+        topic = here.topic(2)
+        here.broker.produce(topic, numbered(0, 10), batch=0)
+        here.pipeline("t", topic)
+        here.took("t", 10)
+        here.pause("t")
+        here.broker.admin("DELETE", f"{TOPICS}/{topic}/partitions?force=true")
+        here.broker.produce(here.broker.create_topic(topic, 2), numbered(100, 130), batch=0)
+        here.resume("t")
+        here.question("t", "topic-changed")
+        here.resume("t", "earliest")
+        here.took("t", 40)
+        expect(ids(here.rows("t")) == [*range(10), *range(100, 130)], "each once")
+
+
+def test_only_committed_transactions_are_read(group):
+    with lake(group) as here:
+        here.from_java()
+        here.pipeline("t", "transactions")
+        state = here.until("t", lambda seen: seen["messages"] >= 3 and seen["lag"] == 0 and
+                           seen["partitions"][0]["position"].endswith(":10:0"),
+                           "it waits before the open transaction")
+        expect(ids(here.rows("t")) == [0, 2, 4] and state["state"] == "running", state)
+
+
+def test_a_damaged_message_is_a_question(group):
+    with lake(group) as here:
+        here.from_java()
+        here.pipeline("t", "damaged")
+        expect("damaged" in here.question("t", "rejected")["text"], "it says why")
+        expect(ids(here.rows("t")) == [0], "what came before is committed")
+        here.resume("t", "reject")
+        here.took("t", 3)
+        here.manage("POST", "/t/replay", {})
+        here.until("t", lambda seen: not seen["replay-wanted"], "the replay is over")
+        lost, = here.rows("t_rejected")
+        expect(ids(here.rows("t")) == [0, 2] and "cannot be read" in lost["reason"], lost)
+
+
+def test_an_encrypted_message_is_a_question(group):
+    with lake(group) as here:
+        topic, path = here.topic(), os.path.join(group.folder, "public.pem")
+        with open(path, "wb") as file:
+            file.write(rsa.generate_private_key(65537, 2048).public_key().public_bytes(
+                serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo))
+        here.broker.produce(topic, numbered(0, 1), batch=0, encryption_key="k",
+                            crypto_key_reader=pulsar.CryptoKeyReader(path, path))
+        here.pipeline("t", topic)
+        expect("encrypted" in here.question("t", "rejected")["text"], "it says why")
+
+
+def test_chunked_and_delayed_messages_are_read(group):
+    with lake(group) as here:
+        topic, long = here.topic(), os.urandom(700000).hex()
+        here.broker.produce(topic, [
+            json.dumps({"id": 0, "text": long}).encode(),
+            (b'{"id": 1}', {"deliver_after": datetime.timedelta(days=1)})],
+            batch=0, chunking_enabled=True)
+        here.pipeline("t", topic)
+        here.took("t", 2)
+        expect(here.rows("t", "id") == [{"id": 0, "text": long}, {"id": 1, "text": None}], "whole")
+        here.pause("t")
+        position = f"{open_ledger(here, topic)}:2"
+        here.manage("POST", "/t/resume",
+                    {"offsets": [{"topic": topic, "partition": 0, "position": position}]})
+        expect("first chunks" in here.question("t", "rejected")["text"], "half a message is none")

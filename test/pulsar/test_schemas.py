@@ -1,0 +1,84 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The broker's schemas, keys, and rejected messages."""
+
+import datetime
+import decimal
+import json
+
+from harness import expect
+from pulsar import schema
+from pulsar_world import lake
+
+ORDER = {"id": 1, "weight": 2.0, "note": None, "code": b"\x01\x02\xff", "parts": [1, 7],
+         "at": datetime.datetime(2026, 1, 31, 12, 0, 0, 123000, datetime.UTC),
+         "price": decimal.Decimal("12.30")}
+
+
+def test_the_types_of_java(group):
+    with lake(group) as here:
+        here.from_java()
+        here.pipeline("t", None, table="{topic}", topics=[
+            "avro", "json", "text", "number", "protobuf", "protobuf-nested", "protobuf-native"])
+        here.took("t", 7)
+        expect(here.rows("avro") == [ORDER], here.rows("avro"))
+        row, = here.rows("json")
+        expect(row == {**ORDER, "code": "AQL/", "at": 1769860800.123}, row)
+        expect(str(here.table("json").schema().find_type("id")) == "int", "the schema gives types")
+        expect(here.rows("text") == [{"id": 1}], "JSON as a text")
+        expect(here.rows("protobuf") == [{"name": "flat", "root": ""}], here.rows("protobuf"))
+        row, = here.rows("protobuf_native")
+        expect((row["name"], row["methods"][0]["name"], row["mixins"][0]["name"], row["syntax"])
+               == ("shop", "buy", "flat", "SYNTAX_PROTO3"), row)
+        reasons = {row["_kafka_topic"]: row["reason"] for row in here.rows("t_rejected")}
+        expect(len(reasons) == 2 and "INT32" in reasons["number"]
+               and "PROTOBUF_NATIVE" in reasons["protobuf-nested"], reasons)
+
+
+def test_pairs_replace_and_delete_rows(group):
+    with lake(group) as here:
+        here.from_java()
+        for name in ("separated", "inline"):
+            here.pipeline(name, name, key=["id"])
+        for name in ("separated", "inline"):
+            expect(here.took(name, 4)["rejected"] == 0, name)
+            expect(here.rows(name) == [{**ORDER, "note": "new"}], here.rows(name))
+
+
+def test_an_empty_message_deletes_its_key(group):
+    with lake(group) as here:
+        topic = here.topic(2)
+
+        def keyed(key, **fields):
+            content = json.dumps({"id": key, **fields}).encode() if fields else b""
+            return content, {"partition_key": str(key)}
+        here.broker.produce(topic, [keyed(key, n=0) for key in range(4)])
+        here.pipeline("t", topic, key=["id"])
+        here.pipeline("raw", topic, format="bytes")
+        here.took("t", 4)
+        here.broker.produce(topic, [keyed(1, n=1), keyed(2)])
+        here.took("t", 6)
+        expect([(row["id"], row["n"]) for row in here.rows("t", "id")] == [(0, 0), (1, 1), (3, 0)],
+               here.rows("t"))
+        here.took("raw", 6)
+        expect({"value": b""} in here.rows("raw"), "without a key it is a row")
+
+
+def test_versions_and_a_replay(group):
+    """A rejected message keeps the version of its schema."""
+    def version(*fields):
+        return schema.AvroSchema(None, {"type": "record", "name": "Row", "fields": [
+            {"name": "id", "type": "long"}, *fields]})
+    with lake(group) as here:
+        topic = here.topic(2)
+        here.broker.produce(topic, [{"id": 0}], schema=version())
+        here.pipeline("t", topic, format="avro", evolve_schema=False)
+        definition = here.took("t", 1)["definition"]
+        here.broker.produce(
+            topic, [({"id": 1, "note": "a"}, {"properties": {"pulsar.schema-version": "0"}})],
+            schema=version({"name": "note", "type": ["null", "string"], "default": None}))
+        expect(here.took("t", 2)["rejected"] == 1, "the table lacks the column")
+        here.manage("PUT", "/t", {**definition, "evolve-schema": True})
+        here.manage("POST", "/t/replay", {})
+        here.until("t", lambda seen: not seen["replay-wanted"], "the replay is over")
+        expect(here.rows("t", "id") == [{"id": 0, "note": None}, {"id": 1, "note": "a"}],
+               here.rows("t"))
