@@ -5,7 +5,8 @@
  *
  * An input is a letter for the format, and then the schema, the key, the value and the headers,
  * with "\n--\n" between them. The registry has that schema under every id. A capital letter
- * gives the pipeline a key. With k, the size of the schema chooses the key's format.
+ * gives the pipeline a key. With k, the size of the schema chooses the key's format. With b, the
+ * schema is a broker's answer.
  */
 #include "worker/decode/format.h"
 
@@ -24,7 +25,8 @@ static const struct {
              {'e', PIPELINE_DEBEZIUM, "PROTOBUF"},
              {'g', PIPELINE_PROTOBUF, "PROTOBUF", PIPELINE_GLUE},
              {'r', PIPELINE_AVRO, "", PIPELINE_APICURIO},
-             {'k', PIPELINE_JSON, "JSON"}};
+             {'k', PIPELINE_JSON, "JSON"},
+             {'b', PIPELINE_JSON, "", PIPELINE_IN_BROKER}};
 
 struct one_schema {
     struct format_registry base;
@@ -39,7 +41,7 @@ static status get(struct format_registry *self, struct str path, struct arena *a
     struct buf body;
     if (!str_is_utf8(schema->text))
         return FAIL(diag, NOT_FOUND, "%.*s", STR_ARG(path));
-    if (str_starts(path, STR("/ids/"))) {
+    if (str_starts(path, STR("/ids/")) || str_starts(path, STR("topic/"))) {
         *out_body = str_ends(path, STR("/references")) ? STR("[]") : schema->text;
         return OK;
     }
@@ -75,16 +77,29 @@ static const struct json *parsed(struct arena *arena, struct str text)
     return json;
 }
 
-static void decode_twice(struct format_decoder *decoder, struct str key, struct str value,
-                         struct str headers, struct arena *arena)
+struct message {
+    struct str key, value, headers;
+    bool has_version;
+};
+
+static status decode(struct format_decoder *decoder, const struct message *m, struct arena *arena,
+                     struct diag *diag, struct format_record *out)
+{
+    return m->has_version
+               ? format_decode_version(decoder, m->key, m->value, STR("topic"), 0, arena, diag, out)
+               : format_decode(decoder, m->key, m->value, m->headers, arena, diag, out);
+}
+
+static void decode_twice(struct format_decoder *decoder, const struct message *message,
+                         struct arena *arena)
 {
     struct format_record once = {0}, again = {0};
     struct diag diag = {.count = 0};
-    status result = format_decode(decoder, key, value, headers, arena, &diag, &once);
+    status result = decode(decoder, message, arena, &diag, &once);
     ASSERT(is_ok(result) || ((result.code == STATUS_INVALID || result.code == STATUS_UNAVAILABLE) &&
                              diag.count > 0));
     ASSERT(str_is_utf8(str_from(diag_message(&diag, result.code))));
-    ASSERT(format_decode(decoder, key, value, headers, arena, NULL, &again).code == result.code);
+    ASSERT(decode(decoder, message, arena, NULL, &again).code == result.code);
     ASSERT(once.action == again.action && once.type == again.type);
     ASSERT(json_equal(once.row, again.row) && json_equal(once.key, again.key));
     ASSERT(!is_ok(result) || once.action == FORMAT_SKIP || once.action == FORMAT_TRUNCATE ||
@@ -115,7 +130,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     ASSERT(is_ok(format_create(&definition, &registry.base, NULL, &decoder)));
     struct str key = next_part(&rest);
     struct str value = next_part(&rest);
-    decode_twice(decoder, key, value, rest, &arena);
+    decode_twice(decoder, &(struct message){key, value, rest, kinds[kind].letter == 'b'}, &arena);
     format_destroy(decoder);
     arena_deinit(&arena);
     return 0;

@@ -25,6 +25,8 @@ Version: {release.version}
 Summary: {SUMMARY[0].upper() + SUMMARY[1:]}
 License: Apache-2.0
 Requires-Python: >=3.7
+Provides-Extra: pulsar
+Requires-Dist: pulsar-client>=3.13; extra == "pulsar"
 Description-Content-Type: text/markdown
 
 {(ROOT / "README.md").read_text()}""".encode()

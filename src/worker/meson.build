@@ -37,5 +37,6 @@ worker_lib = static_library('worker',
 worker_dep = declare_dependency(link_with: worker_lib, include_directories: src_inc,
   dependencies: [catalog_dep, env_dep, net_dep, object_store_dep, iceberg_dep, parquet_dep,
                  duckdb_dep,
-                 scan_dep, decode_dep, kafka_dep, pulsar_dep, removal_dep, writer_dep, delta_dep, usage_dep,
+                 scan_dep, decode_dep, kafka_dep, pulsar_dep, removal_dep, writer_dep, delta_dep,
+  usage_dep,
                  gpu_dep])

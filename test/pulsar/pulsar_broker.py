@@ -140,7 +140,8 @@ superUserRoles=admin
     def admin(self, method: str, path: str, body: Any = None) -> Any:
         """A request below /admin/v2 that must succeed."""
         request = urllib.request.Request(
-            f"{self.admin_url}/admin/v2/{path}", None if body is None else json.dumps(body).encode(),
+            f"{self.admin_url}/admin/v2/{path}", None if body is None
+            else json.dumps(body).encode(),
             {"Content-Type": "application/json"}, method=method)
         try:
             with urllib.request.urlopen(request, timeout=PATIENCE_S) as answer:
@@ -178,7 +179,7 @@ superUserRoles=admin
         producer = self.client().create_producer(
             topic, batching_enabled=batch > 0, batching_max_messages=max(batch, 2),
             batching_max_publish_delay_ms=1000, block_if_queue_full=True, send_timeout_millis=0,
-            **settings)
+            max_pending_messages=100000, **settings)
         results: list[Any] = []
         count = 0
         for message in messages:

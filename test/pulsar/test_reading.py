@@ -118,7 +118,8 @@ def test_a_dry_run_leaves_no_subscription(group):
         here.broker.produce(topic, [*numbered(0, 4), b"{"])
         seen = json.loads(here.tarn(
             "pipeline", "create", "t", "--dry-run", "-o", "json", "--brokers", here.broker.address,
-            "--pulsar-admin", here.broker.admin_url, "--topic", topic, "--table", "db.t"))["preview"]
+            "--pulsar-admin", here.broker.admin_url, "--topic", topic, "--table",
+            "db.t"))["preview"]
         expect((seen["messages"], seen["tables"][0]["rows"], seen["rejected"]) == (5, 4, 1), seen)
         expect(backlog(here, topic) is None, "no subscription")
 
@@ -138,7 +139,8 @@ def test_tls_with_a_token_or_a_certificate(group):
             file.write(broker.token("bob") + "\n")
         trust = ("--pulsar-ca-cert", f"{pki}/ca.crt")
         create("by_token", *trust, "--pulsar-token", f"@{token}")
-        create("by_cert", *trust, "--pulsar-cert", f"{pki}/ada.crt", "--pulsar-key", f"{pki}/ada.key")
+        create("by_cert", *trust, "--pulsar-cert", f"{pki}/ada.crt", "--pulsar-key",
+               f"{pki}/ada.key")
         create("distrusts")
         create("misnamed", *trust, brokers=broker.tls_address.replace("127.0.0.1", "localhost"))
         for name in ("by_token", "by_cert"):

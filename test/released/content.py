@@ -29,6 +29,7 @@ from wire import bytes_text, etcd, exchange, quoted
 import door
 from broker import Broker
 from engines import duckdb_connection
+from pulsar_broker import LIBRARY, Pulsar
 from timeline import Table
 
 SECRET = "never+shown/again=="
@@ -546,6 +547,32 @@ def pipelines(m: Maker) -> None:
     assert has_ended(), "the pipelines have not read the topic"
 
 
+def from_pulsar(m: Maker) -> None:
+    """A paused pipeline with a sealed token, positions and a history."""
+    def messages() -> int:
+        return int(m.ask("GET", "/management/v1/warehouse/lake/pipelines/pulsed")["messages"])
+
+    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
+        broker = Pulsar(folder)
+        stack.callback(broker.kill)
+        broker.start()
+        broker.produce(broker.create_topic("orders", 2), [b'{"id": %d}' % n for n in range(20)])
+        m.ask("POST", "/management/v1/warehouse/lake/pipelines", {
+            "name": "pulsed", "brokers": broker.address, "pulsar-admin": broker.admin_url,
+            "pulsar-namespace": "public/default", "pulsar-subscription": "lake",
+            "secrets": {"pulsar-token": SECRET}, "topics": ["orders"], "namespace": ["fed"],
+            "table": "pulsed", "freshness-ms": 1000})
+        with subprocess.Popen([m.binary, "worker", "--uri", m.uri, "--queue", "streams"],
+                              env={**os.environ, "TARN_PULSAR": LIBRARY},
+                              stderr=subprocess.DEVNULL) as worker:
+            deadline = time.monotonic() + 120
+            while messages() < 20 and time.monotonic() < deadline:
+                time.sleep(0.5)
+            m.cli("pipeline", "pause", "pulsed")
+            worker.terminate()
+    assert messages() == 20, "the pipeline has not read the topic"
+
+
 def webhooks(m: Maker) -> None:
     """One that is paused, one whose receiver is not there."""
     m.cli("webhook", "create", "index", f"http://{AWAY}:22198/hook", "--allow-private",
@@ -689,6 +716,7 @@ def fill(m: Maker, snapshots: int) -> list[dict[str, Any]]:
     costs(m)
     say("pipelines")
     pipelines(m)
+    from_pulsar(m)
     # The suite commits to this one.
     m.ask("POST", "/v1/lake/namespaces", {"namespace": ["next"]})
     catalog.create_table(("next", "t"), schema=pa.schema([pa.field("id", pa.int64())])).append(

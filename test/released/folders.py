@@ -32,7 +32,8 @@ from wire import TOKEN, etcd, exchange, token
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 sys.path.insert(0, str(ROOT / "test" / "support"))
-sys.path += [str(ROOT / each) for each in ("demo", "test/hive", "test/delta", "test/cluster")]
+sys.path += [str(ROOT / each)
+             for each in ("demo", "test/hive", "test/delta", "test/cluster", "test/pulsar")]
 import node as nodes  # noqa: E402
 
 PATIENCE_S = 60  # for what a node does in the background after its start

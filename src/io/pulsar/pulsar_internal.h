@@ -4,12 +4,13 @@
 /*
  * pulsar_internal.h - what the files of this folder share.
  *
- * I1  A message is given to the caller only if it lies exactly at `next`. The library skips what was
- *     deleted and drops what it cannot read, both without a word.
+ * I1  A message is given to the caller only if it lies exactly at `next`. The library skips what
+ *     was deleted and drops what it cannot read, both without a word.
  * I2  `next` moves without a message only where the broker has shown that there is none: behind the
  *     last entry of a closed ledger, or over an entry that it has described.
  * I3  The subscription stays before the last committed entry. So that entry's ledger is kept, and
- *     since Pulsar deletes ledgers from the oldest on, its presence proves that no later one is lost.
+ *     since Pulsar deletes ledgers from the oldest on, its presence proves that no later one is
+ * lost.
  */
 #include "base/buf.h"
 #include "base/json.h"

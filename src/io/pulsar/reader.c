@@ -2,8 +2,8 @@
 /*
  * reader.c - the library's reader of one partition, and the parts of its messages.
  *
- * The library limits a reader's queue in messages, not in bytes. So a reader is opened anew when the
- * size of the messages has changed much.
+ * The library limits a reader's queue in messages, not in bytes. So a reader is opened anew when
+ * the size of the messages has changed much.
  */
 #include "base/buf.h"
 #include "io/pulsar/pulsar_internal.h"

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * subscription.c - the durable subscription that makes Pulsar keep what is not committed. Nothing is
- * read through it, so it is moved by the admin API, also back after a rewind.
+ * subscription.c - the durable subscription that makes Pulsar keep what is not committed. Nothing
+ * is read through it, so it is moved by the admin API, also back after a rewind.
  */
 #include "io/pulsar/pulsar_internal.h"
 
 #include <inttypes.h>
 
-/* The entry before a position, or its own if a part of that was read. None: the view has neither. */
+/* The entry before a position, or its own if a part of that was read. None: the view has
+ * neither. */
 static struct source_position entry_before(const struct pulsar_view *view,
                                            const struct source_position *position)
 {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * report.c - a worker tells what it has seen at the brokers, and learns which partitions are its own.
+ * report.c - a worker tells what it has seen at the brokers, and learns which partitions are its
+ * own.
  *
  * What a report says about the partition of another slot is ignored: that slot may have committed
  * since the worker has asked them.
@@ -329,8 +330,8 @@ static status write_tables(const struct report *report, struct json_writer *w)
     return OK;
 }
 
-/* With Kafka that time tells whether deletes were missed. With Pulsar it tells whether a ledger that
- * is gone was empty. */
+/* With Kafka that time tells whether deletes were missed. With Pulsar it tells whether a ledger
+ * that is gone was empty. */
 static bool needs_caught_up(const struct pipeline_definition *definition,
                             const struct streams_partition *partition)
 {

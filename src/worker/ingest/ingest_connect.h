@@ -7,6 +7,7 @@
 #include "state/pipelines/definition.h"
 
 /* Both texts must outlive the source. It takes a part of `memory_bytes` for what it fetches ahead.
- * With `is_dry` it leaves nothing at the brokers. DENIED: the pipeline asks for this process's identity, and may not have it. */
+ * With `is_dry` it leaves nothing at the brokers. DENIED: the pipeline asks for this process's
+ * identity, and may not have it. */
 status ingest_connect(const struct pipeline_definition *definition, struct str warehouse,
                       uint64_t memory_bytes, bool is_dry, struct diag *diag, struct source **out);

@@ -577,6 +577,42 @@ static void claims_and_reasons_wait_for_the_cluster_version(void **state)
     assert_string_equal(shown(scene, "unfilled", "columns"), "");
 }
 
+#define PULSAR "'name':'p','brokers':'pulsar://b','namespace':['a'],'table':'t','topics':['c']"
+#define ENDS(first, end)                                                                           \
+    "{'topic':'c','partition':0,'first':" #first ",'end':" #end                                    \
+    ",'first-position':'7:0:0','end-position':'8:2:0'}"
+#define POSITION(wanted)                                                                           \
+    assert_string_equal(shown(scene, "partitions", "position"), "\"" wanted "\"")
+
+static void pulsar_has_positions_beside_its_offsets(void **state)
+{
+    struct scene *scene = *state;
+    REFUSED(ask(scene, CREATE, -1, "{%s}", PULSAR), "a pipeline from Pulsar");
+    struct jobs_context context = fixture_begin(&scene->jobs);
+    DONE(fixture_end(&scene->jobs, &context,
+                     cluster_version_put(context.batch, CLUSTER_VERSION_0_4, NULL)));
+    start(scene, PULSAR, ENDS(0, 9));
+    POSITION("7:0:0");
+    REFUSED(move(scene, 0, snapshot(scene, "t", "append"), 0, 0, 5), "\"position\"");
+    DONE(ask(scene, COMMIT, 0,
+             "{'table-changes':[%s],'pipeline':{'name':'p','offsets':[{'topic':'c','partition':0,"
+             "'from':0,'next':5,'position':'7:1:3'}]}}",
+             snapshot(scene, "t", "append")));
+    POSITION("7:1:3");
+    DONE(ask(scene, REWIND, -1, "{'to-start':true}"));
+    POSITION("7:0:0");
+    work(scene);
+    DONE(report(scene, 0, ENDS(1, 20)));
+    MEMBER("state", "\"blocked\"");
+    DONE(ask(scene, RESUME, -1, "{'from':'latest'}"));
+    work(scene);
+    for (int i = 0; i < 2; i++) /* the answer to the first report may be lost */
+        DONE(report(scene, 0, ENDS(0, 4)));
+    MEMBER("state", "\"running\"");
+    OFFSETS("24");
+    POSITION("8:2:0");
+}
+
 #define STORY(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -596,6 +632,7 @@ int main(void)
                                        STORY(a_new_leader_waits_for_one_short_lease),
                                        STORY(pipelines_leave_room_for_other_queues),
                                        STORY(a_deleted_pipeline_leaves_no_rows),
-                                       STORY(claims_and_reasons_wait_for_the_cluster_version)};
+                                       STORY(claims_and_reasons_wait_for_the_cluster_version),
+                                       STORY(pulsar_has_positions_beside_its_offsets)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -113,14 +113,18 @@ static bool is_private(struct str address)
 bool manage__pipeline_is_private(const struct manage_call *call)
 {
     enum { ADDRESSES_BYTES_MAX = 4096 }; /* a definition with more is refused */
+    static const char *const lists[] = {"brokers", "pulsar-admin"};
     static const char *const urls[] = {"registry", "registry-token-url", "token-url"};
-    struct str brokers = STR(""), url, broker;
-    (void)json_as_str(json_get(call->body, "brokers"), &brokers);
-    brokers = str_cut(brokers, ADDRESSES_BYTES_MAX);
-    while (brokers.size > 0 && str_split(&brokers, ',', &broker))
-        for (struct str part; broker.size > 0 && str_split(&broker, ' ', &part);)
-            if (part.size > 0 && is_private(part))
-                return true;
+    struct str url;
+    for (size_t i = 0; i < COUNTOF(lists); i++) {
+        struct str rest = STR(""), some;
+        (void)json_as_str(json_get(call->body, lists[i]), &rest);
+        for (rest = str_cut(rest, ADDRESSES_BYTES_MAX);
+             rest.size > 0 && str_split(&rest, ',', &some);)
+            for (struct str one; some.size > 0 && str_split(&some, ' ', &one);)
+                if (one.size > 0 && is_private(one))
+                    return true;
+    }
     for (size_t i = 0; i < COUNTOF(urls); i++)
         if (json_as_str(json_get(call->body, urls[i]), &url) && url.size > 0 && is_private(url))
             return true;
