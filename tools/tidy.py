@@ -39,7 +39,7 @@ def calls(*names):
 # (what, pattern, instead, folders and files where it is allowed)
 BANNED = [
     ("heap", calls("malloc", "calloc", "realloc", "free", "strdup", "strndup", "asprintf"),
-     "an arena or base/alloc.h", ["base/alloc.c"]),
+     "an arena or base/alloc.h", ["base/alloc.c", "io/pulsar/reader.c"]),  # frees for libpulsar
     ("unsafe text", calls("strcpy", "strcat", "strncpy", "strncat", "sprintf", "vsprintf", "strtok",
                           "gets", "atoi", "atol", "atoll", "atof", "strtol", "strtoul", "strtoll",
                           "strtoull", "sscanf"),

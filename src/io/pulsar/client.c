@@ -2,7 +2,6 @@
 /*
  * client.c - opens and closes the source: the library's client, its login and its certificates.
  */
-#include "io/env/env.h"
 #include "io/net/http/authorities.h"
 #include "io/pulsar/pulsar_internal.h"
 
@@ -12,12 +11,6 @@
 
 enum { LASTING_BYTES = 64 << 20, SCRAP_BYTES = 512 << 20, OPERATION_S = 15, PATH_SIZE = 32 };
 enum { CA_FILE, CERTIFICATE_FILE, KEY_FILE };
-
-uint64_t pulsar__now_ms(void)
-{
-    struct env *env = env_linux();
-    return env->ops->monotonic_ns(env) / 1000000;
-}
 
 /* --- settings --- */
 

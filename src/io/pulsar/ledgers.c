@@ -3,7 +3,6 @@
  * ledgers.c - which entries a partition has, and what follows from that for a position: whether
  * messages are lost, and how many wait.
  */
-#include "io/env/env.h"
 #include "io/pulsar/pulsar_internal.h"
 
 #include <inttypes.h>

@@ -14,6 +14,7 @@
  */
 #include "base/buf.h"
 #include "base/json.h"
+#include "io/env/env.h"
 #include "io/net/http/http_client.h"
 #include "io/pulsar/pulsar.h"
 
@@ -118,15 +119,17 @@ static inline struct source_position pulsar__at(int64_t ledger, int64_t entry, i
     return (struct source_position){SOURCE_BY_ENTRY, 0, offset, ledger, entry};
 }
 
+static inline uint64_t pulsar__now_ms(void)
+{
+    struct env *env = env_linux();
+    return env->ops->monotonic_ns(env) / 1000000;
+}
+
 /* --- library.c --- */
 
 /* It stays loaded. `out_path` is in the arena. */
 status pulsar__load(struct pulsar_library *library, struct arena *arena, struct diag *diag,
                     struct str *out_path);
-
-/* --- client.c --- */
-
-uint64_t pulsar__now_ms(void);
 
 /* --- admin.c --- */
 

@@ -60,6 +60,7 @@ void pulsar__stop(struct source *self, struct str topic, int32_t partition)
             continue;
         pulsar__close_reader(pulsar, all[i]);
         all[i]->tag = NULL;
+        pulsar->refusal[0] = '\0'; /* it may be about this partition */
         all[i] = all[PULSAR_STARTED_COUNT(pulsar) - 1];
         pulsar->started.size -= sizeof(*all);
         return;
@@ -238,6 +239,8 @@ static enum step reopen(struct visiting *v, struct pulsar_partition *p)
         v->pulsar->opens_ms = pulsar__now_ms() + ASK_AGAIN_MS;
     else if (p->view.count > 0)
         pulsar__open_reader(v->pulsar, p);
+    if (v->pulsar->refusal[0] != '\0') /* the next reader that opens clears that */
+        memcpy(v->pulsar->trouble, v->pulsar->refusal, sizeof(v->pulsar->trouble));
     return p->reader != NULL ? STEP_OTHER : ask_later(p);
 }
 
