@@ -25,6 +25,10 @@ public class Produce {
         public int id;
     }
 
+    public static class Letter {
+        public char letter = 'A';
+    }
+
     public static class Order {
         public int id;
         public double weight;
@@ -123,6 +127,7 @@ public class Produce {
         damaged();
         send("avro", Schema.AVRO(orders()), order(1, null));
         send("json", Schema.JSON(orders()), order(1, null));
+        send("letter", Schema.JSON(Letter.class), new Letter());
         send("text", Schema.STRING, new String(row(1)));
         send("number", Schema.INT32, 7);
         Mixin mixin = Mixin.newBuilder().setName("flat").build();

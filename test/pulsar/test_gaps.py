@@ -48,6 +48,11 @@ def test_the_subscription_keeps_what_is_not_committed(group):
         here.took("t", 32)
         expect(ids(here.rows("t")) == list(range(32)), "each once")
         until_trimmed(here, topic, first)
+        here.broker.produce(topic, numbered(32, 33))
+        here.until("t", lambda seen: seen["messages"] == 33 and seen["partitions"][0]["oldest"]
+                   .split(":")[0] != str(first), "it has seen the trim")
+        said = here.tarn("pipeline", "rewind", "t", "--to-start", "--yes", code=4)
+        expect("Pulsar has deleted" in said and len(here.rows("t")) == 33, said)
 
 
 def test_deleted_messages_are_a_question(group):

@@ -112,6 +112,20 @@ def test_the_lag_counts_messages_of_batches(group):
         expect(backlog(here, topic) == 6, "the subscription keeps what is not committed")
 
 
+def test_large_compressed_messages_are_fetched_few_at_a_time(group):
+    with lake(group) as here:
+        topic = here.topic()
+        here.broker.produce(topic, [b"x" * 4000000] * 100, batch=0,
+                            compression_type=pulsar.CompressionType.ZSTD)
+        dry_run = [group.binary, "pipeline", "create", "t", "--dry-run", "--uri", here.uri,
+                   "--brokers", here.broker.address, "--pulsar-admin", here.broker.admin_url,
+                   "--topic", topic, "--table", "db.t", "--format", "bytes"]
+        with subprocess.Popen(dry_run, stdout=subprocess.PIPE, text=True) as reader:
+            expect("messages read: 3" in reader.stdout.read(), "it reads a few")
+        sent = here.broker.admin("GET", f"{TOPICS}/{topic}/stats")["msgOutCounter"]
+        expect(3 <= sent <= 20, f"the broker has sent {sent}")
+
+
 def test_a_dry_run_leaves_no_subscription(group):
     with lake(group) as here:
         topic = here.topic()
@@ -164,6 +178,8 @@ def test_mistakes_are_named(group):
                 ({"kafka-settings": {"client.id": "a"}}, "only for Kafka"),
                 ({"brokers": "localhost:9092", "pulsar-namespace": "a/b"}, "only for brokers with"),
                 ({"pulsar-namespace": "a/b/../c"}, "TENANT/NAMESPACE"),
+                ({"pulsar-admin": "http://ada:sesame@localhost"}, "no user"),
+                ({"pulsar-subscription": "billing"}, "begins with `tarn.`"),
                 ({"topics": ["persistent://a/b/c"]}, "pulsar-namespace"),
                 ({"brokers": here.broker.tls_address, "pulsar-admin": here.broker.admin_url},
                  "https://")):

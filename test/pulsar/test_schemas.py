@@ -18,8 +18,10 @@ def test_the_types_of_java(group):
     with lake(group) as here:
         here.from_java()
         here.pipeline("t", None, table="{topic}", topics=[
-            "avro", "json", "text", "number", "protobuf", "protobuf-nested", "protobuf-native"])
-        here.took("t", 7)
+            "avro", "json", "letter", "text", "number", "protobuf", "protobuf-nested",
+            "protobuf-native"])
+        here.took("t", 8)
+        expect(here.rows("letter") == [{"letter": "A"}], "its schema says int")
         expect(here.rows("avro") == [ORDER], here.rows("avro"))
         row, = here.rows("json")
         expect(row == {**ORDER, "code": "AQL/", "at": 1769860800.123}, row)
@@ -63,11 +65,48 @@ def test_an_empty_message_deletes_its_key(group):
         expect({"value": b""} in here.rows("raw"), "without a key it is a row")
 
 
+def test_zero_bytes_in_keys_and_properties(group):
+    with lake(group) as here:
+        topic, long = here.topic(), "d\0" + "x" * 40
+        properties = {f"n{n}\0": f"a\0{n}" for n in range(20)}
+        here.broker.produce(topic, [
+            *((json.dumps({"id": key}).encode(), {"partition_key": key, "properties": properties})
+              for key in ("d", "d\0x", long)), (b"", {"partition_key": long})])
+        here.pipeline("t", topic, key=["id"], key_format="string", columns=["headers"])
+        here.took("t", 4)
+        rows = here.rows("t", "id")
+        expect([row["id"] for row in rows] == ["d", "d\0x"], rows)
+        headers = {one["key"]: one["value"] for one in json.loads(rows[0]["_kafka_headers"])[:-1]}
+        expect(headers == properties, headers)
+
+
+def version(*fields):
+    return schema.AvroSchema(None, {"type": "record", "name": "Row", "fields": [
+        {"name": "id", "type": "long"}, *fields]})
+
+
+def test_schemas_made_anew_are_a_question(group):
+    """The new schema has the version of the old one, and its fields in another order."""
+    a, b = ({"name": name, "type": "long"} for name in "ab")
+    with lake(group) as here:
+        topic = here.topic()
+        here.broker.produce(topic, [{"id": 0, "a": 1, "b": 2}], schema=version(a, b))
+        for name in ("runs", "waits"):
+            here.pipeline(name, topic)
+            here.took(name, 1)
+        here.manage("POST", "/waits/pause", {})
+        here.broker.admin("DELETE", f"schemas/public/default/{topic}/schema?force=true")
+        here.broker.produce(topic, [{"id": 1, "a": 1, "b": 2}], schema=version(b, a))
+        here.resume("waits")
+        for name in ("runs", "waits"):
+            expect("schemas" in here.question(name, "topic-changed")["text"], "it says why")
+            here.resume(name, "same")
+            here.took(name, 2)
+            expect(here.rows(name, "id")[1] == {"id": 1, "a": 1, "b": 2}, here.rows(name))
+
+
 def test_versions_and_a_replay(group):
     """A rejected message keeps the version of its schema."""
-    def version(*fields):
-        return schema.AvroSchema(None, {"type": "record", "name": "Row", "fields": [
-            {"name": "id", "type": "long"}, *fields]})
     with lake(group) as here:
         topic = here.topic(2)
         here.broker.produce(topic, [{"id": 0}], schema=version())

@@ -559,7 +559,7 @@ def from_pulsar(m: Maker) -> None:
         broker.produce(broker.create_topic("orders", 2), [b'{"id": %d}' % n for n in range(20)])
         m.ask("POST", "/management/v1/warehouse/lake/pipelines", {
             "name": "pulsed", "brokers": broker.address, "pulsar-admin": broker.admin_url,
-            "pulsar-namespace": "public/default", "pulsar-subscription": "lake",
+            "pulsar-namespace": "public/default", "pulsar-subscription": "tarn.orders",
             "secrets": {"pulsar-token": SECRET}, "topics": ["orders"], "namespace": ["fed"],
             "table": "pulsed", "freshness-ms": 1000})
         with subprocess.Popen([m.binary, "worker", "--uri", m.uri, "--queue", "streams"],

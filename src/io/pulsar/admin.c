@@ -158,13 +158,13 @@ static bool is_absent(const struct http_client_answer *answer)
     return answer->status_code == 404 && str_starts(answer->body, STR("{\"reason\""));
 }
 
-status pulsar__get(struct pulsar *pulsar, struct str rest, struct diag *diag,
+status pulsar__get(struct pulsar *pulsar, const char *kind, struct str rest, struct diag *diag,
                    const struct json **out)
 {
     const struct json_limits limits = json_limits_document();
     struct http_client_answer answer;
     *out = NULL;
-    TRY(pulsar__ask(pulsar, "GET", "persistent", rest, STR(""), diag, &answer));
+    TRY(pulsar__ask(pulsar, "GET", kind, rest, STR(""), diag, &answer));
     if (is_absent(&answer) && rest.size > 0)
         return OK;
     if (answer.status_code != 200 ||

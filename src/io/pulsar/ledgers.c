@@ -59,7 +59,8 @@ static bool read_ledgers(const struct json *list, struct pulsar_view *view)
 status pulsar__look(struct pulsar *pulsar, struct pulsar_partition *partition, struct diag *diag)
 {
     const struct json *stats;
-    TRY(pulsar__get(pulsar, pulsar__path(pulsar, partition, "/internalStats"), diag, &stats));
+    TRY(pulsar__get(pulsar, "persistent", pulsar__path(pulsar, partition, "/internalStats"), diag,
+                    &stats));
     const struct json *list = json_get(stats, "ledgers");
     const struct json *cursor =
         json_get_str(json_get(stats, "cursors"), pulsar->options.subscription);
@@ -68,7 +69,6 @@ status pulsar__look(struct pulsar *pulsar, struct pulsar_partition *partition, s
                                .last = read_entry(json_get(stats, "lastConfirmedEntry")),
                                .acked = read_entry(json_get(cursor, "markDeletePosition")),
                                .has_dropped = number_of(stats, "entriesAddedCounter") > entries,
-                               .entry_bytes = number_of(stats, "totalSize") / u64_max(entries, 1),
                                .seen_ms = pulsar__now_ms()};
     if (view.ledgers == NULL)
         return pulsar__no_memory(diag);
@@ -96,6 +96,12 @@ static size_t index_of(const struct pulsar_view *view, int64_t ledger)
             high = middle;
     }
     return low;
+}
+
+bool pulsar__lists(const struct pulsar_view *view, int64_t ledger)
+{
+    size_t at = index_of(view, ledger);
+    return at < view->count && view->ledgers[at].id == ledger;
 }
 
 /*
@@ -185,8 +191,8 @@ static status find_time(struct pulsar *pulsar, const struct pulsar_partition *pa
 {
     const struct json *id;
     int64_t ledger, entry;
-    TRY(pulsar__get(pulsar, pulsar__path(pulsar, partition, "/messageid/%" PRId64, time_ms), diag,
-                    &id));
+    TRY(pulsar__get(pulsar, "persistent",
+                    pulsar__path(pulsar, partition, "/messageid/%" PRId64, time_ms), diag, &id));
     if (!json_as_i64(json_get(id, "ledgerId"), &ledger) ||
         !json_as_i64(json_get(id, "entryId"), &entry))
         return FAIL(diag, UNAVAILABLE, "Pulsar tells no message for a time in partition %d of %s",
@@ -215,8 +221,9 @@ static status find_one(struct pulsar *pulsar, int64_t time_ms, struct source_pla
             p->caught_up_ms = wall_ms();
         if (!is_lost)
             TRY(pulsar__hold(pulsar, p, &progress->committed, diag));
+        found = pulsar__at(p->view.ledgers[0].id, 0, 0);
         start.offset = is_lost ? start.offset : 0;
-        place->position = start;
+        place->position = is_lost || source_compare(&start, &found) < 0 ? start : found;
         return OK;
     }
     if (time_ms != SOURCE_END)

@@ -19,7 +19,11 @@ static const struct {
 #define CALL(result, name, parameters) {"pulsar_" #name, offsetof(struct pulsar_library, name)},
 #include "io/pulsar/library.def"
 #undef CALL
-};
+    {"_ZNK6pulsar7Message15getPartitionKeyB5cxx11Ev", offsetof(struct pulsar_library, key_of)},
+    {"_ZNK6pulsar7Message16getSchemaVersionB5cxx11Ev",
+     offsetof(struct pulsar_library, schema_version_of)},
+    {"_ZNK6pulsar7Message13getPropertiesB5cxx11Ev",
+     offsetof(struct pulsar_library, properties_of)}};
 
 /* The last place is that of Pulsar's package for Python, in the environment of tarn's wheel. */
 static struct str find_file(struct arena *arena)
@@ -59,7 +63,8 @@ status pulsar__load(struct pulsar_library *library, struct arena *arena, struct 
         void *function = dlsym(handle, functions[i].name);
         if (function == NULL)
             return FAIL(diag, UNSUPPORTED,
-                        "%s is not Pulsar's library of version 3.5 or later: it has no function %s",
+                        "%s is not Pulsar's library of version 3.5 or later, built with libstdc++: "
+                        "it has no function %s",
                         out_path->data, functions[i].name);
         /* POSIX returns functions as data pointers, but ISO C has no cast for that. */
         memcpy((char *)library + functions[i].offset, &function, sizeof(function));

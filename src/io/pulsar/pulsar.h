@@ -19,6 +19,7 @@ struct pulsar_options {
     struct str subscription; /* without one nothing is changed at the brokers */
     struct str token;
     struct str ca_certificate, client_certificate, client_key; /* PEM */
+    bool uses_schemas;
     bool empty_is_null;   /* a message without bytes deletes its key, as in Pulsar's compaction */
     uint64_t ahead_bytes; /* of messages that wait for a read */
 };

@@ -29,6 +29,10 @@ struct pulsar_library {
 #define CALL(result, name, parameters) result(*name) parameters;
 #include "io/pulsar/library.def"
 #undef CALL
+    /* Methods of the C++ class Message, which return references: see message.c. */
+    const struct pulsar_string *(*key_of)(const void *message);
+    const struct pulsar_string *(*schema_version_of)(const void *message);
+    const struct pulsar_map *(*properties_of)(const void *message);
 };
 
 struct pulsar_ledger {
@@ -41,7 +45,6 @@ struct pulsar_view {
     struct source_position last;   /* the last entry that was written; its number may be -1 */
     struct source_position acked;  /* the subscription's; none: there is no subscription */
     bool has_dropped;              /* entries were written and deleted since the topic was loaded */
-    uint64_t entry_bytes;          /* the mean; 0: there is no entry */
     uint64_t seen_ms;
 };
 /* A message that the library has given. */
@@ -63,10 +66,10 @@ struct pulsar_partition {
     uint64_t heard_ms; /* when the reader was opened, or has given a message */
     uint64_t due_ms;   /* when the broker may be asked about it again */
     struct source_position missed_at;
-    uint32_t misses;   /* of readers that have left out the entry at `missed_at` */
-    bool is_held_back; /* by an open transaction */
-    int queue_size;    /* of the reader, in messages */
-    uint64_t message_bytes;
+    uint32_t misses;        /* of readers that have left out the entry at `missed_at` */
+    bool is_held_back;      /* by an open transaction */
+    int queue_size;         /* of the reader, in messages */
+    uint64_t message_bytes; /* the mean of the last ones; 0: not known */
     struct {
         uint64_t messages, bytes;
     } recent;
@@ -141,8 +144,8 @@ status pulsar__ask(struct pulsar *pulsar, const char *method, const char *kind, 
 /* UNAVAILABLE, with the broker's reason. */
 status pulsar__refuse(struct pulsar *pulsar, struct str about,
                       const struct http_client_answer *answer, struct diag *diag);
-/* GET of the kind "persistent". *out is NULL after a 404. */
-status pulsar__get(struct pulsar *pulsar, struct str rest, struct diag *diag,
+/* *out is NULL after a 404. */
+status pulsar__get(struct pulsar *pulsar, const char *kind, struct str rest, struct diag *diag,
                    const struct json **out);
 status pulsar__get_schema(struct source *self, struct str path, struct arena *arena,
                           struct diag *diag, struct str *out_body);
@@ -166,6 +169,7 @@ status pulsar__look(struct pulsar *pulsar, struct pulsar_partition *partition, s
 /* Moves a position from the end of a ledger to the next one. False: by this view, messages at or
  * behind the position may be lost. */
 bool pulsar__settle(const struct pulsar_partition *partition, struct source_position *position);
+bool pulsar__lists(const struct pulsar_view *view, int64_t ledger);
 /* Of a view that has ledgers: the position behind its last entry. */
 struct source_position pulsar__end(const struct pulsar_view *view);
 status pulsar__find(struct source *self, int64_t time_ms, struct source_place *places, size_t count,
@@ -177,7 +181,7 @@ status pulsar__find(struct source *self, int64_t time_ms, struct source_place *p
 status pulsar__hold(struct pulsar *pulsar, struct pulsar_partition *partition,
                     const struct source_position *committed, struct diag *diag);
 
-/* --- reader.c: the library's readers and messages --- */
+/* --- reader.c --- */
 
 /* Begins at `told`. A failure is noted in `refusal`. */
 void pulsar__open_reader(struct pulsar *pulsar, struct pulsar_partition *partition);
@@ -186,11 +190,15 @@ void pulsar__close_reader(struct pulsar *pulsar, struct pulsar_partition *partit
 bool pulsar__fetch(struct pulsar *pulsar, struct pulsar_partition *partition);
 /* Frees `fetched`. That may close the reader, if the messages have outgrown its queue. */
 void pulsar__release(struct pulsar *pulsar, struct pulsar_partition *partition);
+
+/* --- message.c --- */
+
 /* `native` of a struct source_message. */
 struct pulsar_lent {
-    void *message;    /* NULL: it is unreadable */
-    void *properties; /* fetched by the first who asks */
-    char text[72];    /* of a header */
+    void *message;                      /* NULL: it is unreadable */
+    const struct pulsar_node *property; /* the one that was last asked for, or NULL; */
+    size_t property_index;              /* and its place */
+    char text[72];                      /* of a header */
 };
 /* Sets the time, the key, the value and the label. False: the library is of an unknown make. */
 bool pulsar__open_message(const struct pulsar *pulsar, void *message, struct source_message *out);

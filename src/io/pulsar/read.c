@@ -75,7 +75,7 @@ static enum step tell(struct visiting *v, struct pulsar_partition *p,
 {
     struct pulsar_lent lent;
     lent.message = native;
-    lent.properties = NULL;
+    lent.property = NULL;
     message->tag = p->tag;
     message->at = p->next;
     message->source = &v->pulsar->base;
@@ -84,8 +84,6 @@ static enum step tell(struct visiting *v, struct pulsar_partition *p,
     p->is_held_back = false;
     v->count++;
     bool wants_more = v->visit(v->context, message);
-    if (lent.properties != NULL)
-        v->pulsar->call.string_map_free(lent.properties);
     return !wants_more ? STEP_STOP : native != NULL ? STEP_MESSAGE : STEP_OTHER;
 }
 
@@ -131,8 +129,8 @@ static enum step tell_message(struct visiting *v, struct pulsar_partition *p)
     struct source_message message = {.event = SOURCE_MESSAGE, .next = p->next};
     if (!pulsar__open_message(v->pulsar, p->fetched.message, &message))
         return tell_end(v, p, SOURCE_BROKEN,
-                        STR("this build of Pulsar's library does not tell the version of a schema; "
-                            "take one that is built with libstdc++, as that of pulsar-client"));
+                        STR("tarn does not know this version of Pulsar's library; take that of "
+                            "pulsar-client 3.13"));
     if (++message.next.index == p->fetched.batch_size) {
         message.next = behind_entry(&p->next);
         p->messages += (uint64_t)p->fetched.batch_size;
@@ -187,6 +185,10 @@ static enum step cross_gap(struct visiting *v, struct pulsar_partition *p)
             return ask_later(p);
         if (!pulsar__settle(p, &settled))
             return tell_end(v, p, SOURCE_OUT_OF_RANGE, STR(""));
+        if (!pulsar__lists(&p->view, p->fetched.at.ledger))
+            return tell_end(v, p, SOURCE_BROKEN,
+                            STR("the admin API does not know a ledger that the brokers have sent; "
+                                "\"brokers\" and \"pulsar-admin\" must be of one cluster"));
     }
     if (source_compare(&settled, &p->next) > 0 && source_compare(&p->told, &p->next) == 0)
         return tell_move(v, p, settled);

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * reader.c - the library's reader of one partition, and the parts of its messages.
+ * reader.c - the library's reader of one partition.
  *
- * The library limits a reader's queue in messages, not in bytes. So a reader is opened anew when
- * the size of the messages has changed much.
+ * The library limits a reader's queue in messages, not in bytes. The broker tells only their
+ * compressed size. So the first reader has a short queue, and another one is opened whenever the
+ * size of the messages is far from what the queue was made for.
  */
 #include "base/buf.h"
 #include "io/pulsar/pulsar_internal.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -17,10 +17,8 @@ enum {
     QUEUE_MOST = 50000,
     QUEUE_SLACK = 3,            /* times which it may be too long or too short */
     QUEUED_MESSAGE_BYTES = 700, /* what the library needs beside the content */
-    UNKNOWN_MESSAGE_BYTES = 256 << 10,
-    RECENT_LEAST = 64,
-    OPEN_AGAIN_MS = 1000,
-    VERSION_BYTES = 8
+    RECENT_LEAST = 16,
+    OPEN_AGAIN_MS = 1000
 };
 /* The fields of Pulsar's MessageIdData, which is the only way to the numbers of an id. */
 enum { LEDGER_TAG = 1 << 3, ENTRY_TAG = 2 << 3, INDEX_TAG = 4 << 3, BATCH_SIZE_TAG = 6 << 3 };
@@ -61,9 +59,7 @@ void pulsar__open_reader(struct pulsar *pulsar, struct pulsar_partition *p)
     /* A reader begins behind the id that it is given. */
     size_t size = put_field(bytes, LEDGER_TAG, p->told.ledger);
     size += put_field(bytes + size, ENTRY_TAG, p->told.entry - 1);
-    if (p->message_bytes == 0)
-        p->message_bytes = p->view.entry_bytes > 0 ? p->view.entry_bytes : UNKNOWN_MESSAGE_BYTES;
-    p->queue_size = queue_size(pulsar, p->message_bytes);
+    p->queue_size = p->message_bytes == 0 ? QUEUE_LEAST : queue_size(pulsar, p->message_bytes);
     p->next = p->told;
     void *id = call->message_id_deserialize(bytes, (uint32_t)size);
     void *settings = call->reader_configuration_create();
@@ -148,79 +144,4 @@ void pulsar__release(struct pulsar *pulsar, struct pulsar_partition *p)
     int fitting = queue_size(pulsar, p->message_bytes);
     if (fitting > QUEUE_SLACK * p->queue_size || p->queue_size > QUEUE_SLACK * fitting)
         pulsar__close_reader(pulsar, p);
-}
-
-/* --- the parts of a message --- */
-
-/*
- * The C interface gives the eight bytes of a version as a C string, without their size. Java's
- * producers of raw bytes send an empty version, which is then not told from version 0. But a short
- * std::string of libstdc++ has its own address and its size right before its bytes.
- */
-static bool read_version(const char *bytes, struct source_label *out)
-{
-    struct {
-        const char *data;
-        size_t size;
-    } head;
-    memcpy(&head, bytes - sizeof(head), sizeof(head));
-    if (head.data != bytes)
-        return false;
-    out->has_schema = head.size == VERSION_BYTES;
-    for (size_t i = 0; i < VERSION_BYTES && out->has_schema; i++)
-        out->schema_version = out->schema_version << 8 | (unsigned char)bytes[i];
-    return true;
-}
-
-bool pulsar__open_message(const struct pulsar *pulsar, void *message, struct source_message *out)
-{
-    const struct pulsar_library *call = &pulsar->call;
-    out->time_ms = (int64_t)u64_min(call->message_get_publish_timestamp(message), INT64_MAX);
-    out->value = (struct str){call->message_get_data(message), call->message_get_length(message)};
-    if (out->value.size == 0)
-        out->value.data = pulsar->options.empty_is_null ? NULL : "";
-    if (call->message_has_partition_key(message))
-        out->key = str_from(call->message_get_partitionKey(message));
-    return !call->message_has_schema_version(message) ||
-           read_version(call->message_get_schemaVersion(message), &out->label);
-}
-
-static struct str number_text(struct pulsar_lent *lent, uint64_t number)
-{
-    (void)snprintf(lent->text, sizeof(lent->text), "%" PRIu64, number);
-    return str_from(lent->text);
-}
-
-/* The producer's properties, and then what the broker says. */
-bool pulsar__header(const struct source_message *message, size_t index, struct str *out_name,
-                    struct str *out_value)
-{
-    const struct pulsar_library *call = &((const struct pulsar *)message->source)->call;
-    struct pulsar_lent *lent = (struct pulsar_lent *)(uintptr_t)message->native;
-    const struct source_position *at = &message->at;
-    if (lent->message != NULL && lent->properties == NULL)
-        lent->properties = call->message_get_properties(lent->message);
-    size_t count = lent->properties == NULL ? 0 : (size_t)call->string_map_size(lent->properties);
-    uint64_t event_ms =
-        lent->message == NULL ? 0 : call->message_get_event_timestamp(lent->message);
-    if (index < count) {
-        *out_name = str_from(call->string_map_get_key(lent->properties, (int)index));
-        *out_value = str_from(call->string_map_get_value(lent->properties, (int)index));
-    } else if (index == count++) {
-        (void)snprintf(lent->text, sizeof(lent->text), "%" PRId64 ":%" PRId64 ":%" PRId32,
-                       at->ledger, at->entry, at->index);
-        *out_name = STR(SOURCE_ID_HEADER);
-        *out_value = str_from(lent->text);
-    } else if (message->label.has_schema && index == count++) {
-        *out_name = STR(SOURCE_SCHEMA_HEADER);
-        *out_value = number_text(lent, message->label.schema_version);
-    } else if (event_ms > 0 && index == count++) {
-        *out_name = STR("pulsar.event-time-ms");
-        *out_value = number_text(lent, event_ms);
-    } else {
-        *out_name = STR(SOURCE_UNREADABLE_HEADER);
-        *out_value = message->label.unreadable;
-        return out_value->size > 0 && index == count;
-    }
-    return true;
 }

@@ -12,7 +12,7 @@
 
 #define SUFFIX "-partition-"
 
-enum { PARTITIONS_MAX = 1 << 16 };
+enum { PARTITIONS_MAX = 1 << 16, SCHEMAS_IDS = 999983 };
 
 /* --- the list --- */
 
@@ -45,7 +45,8 @@ static status count_partitions(struct pulsar *pulsar, struct pulsar_topic *topic
     const struct json *answer;
     *out = 0;
     arena_reset(&pulsar->scrap);
-    TRY(pulsar__get(pulsar, arena_printf(&pulsar->scrap, "/%s/partitions", topic->name.data), diag,
+    TRY(pulsar__get(pulsar, "persistent",
+                    arena_printf(&pulsar->scrap, "/%s/partitions", topic->name.data), diag,
                     &answer));
     if (answer == NULL)
         return OK;
@@ -134,6 +135,20 @@ static status ask_id(struct pulsar *pulsar, struct pulsar_topic *topic, struct d
     return OK;
 }
 
+/* After a forced deletion the versions begin at 0 again. The time of version 0 shows that. */
+static status ask_schemas_id(struct pulsar *pulsar, const struct pulsar_topic *topic,
+                             struct diag *diag, uint32_t *out)
+{
+    const struct json *schema;
+    uint64_t made_ms;
+    arena_reset(&pulsar->scrap);
+    TRY(pulsar__get(pulsar, "schemas",
+                    arena_printf(&pulsar->scrap, "/%s/schema/0", topic->name.data), diag, &schema));
+    if (json_as_u64(json_get(schema, "timestamp"), &made_ms))
+        *out = (uint32_t)(made_ms % SCHEMAS_IDS) + 1;
+    return OK;
+}
+
 static status complete(struct pulsar *pulsar, struct pulsar_topic *topic, struct arena *arena,
                        struct diag *diag, struct source_topic *out)
 {
@@ -146,7 +161,11 @@ static status complete(struct pulsar *pulsar, struct pulsar_topic *topic, struct
     out->is_missing = out->partition_count == 0;
     if (out->is_missing || pulsar->refusal[0] != '\0')
         out->error = out->is_missing ? "it does not exist" : pulsar->refusal;
-    return topic == NULL || out->is_missing ? OK : ask_id(pulsar, topic, diag, &out->id);
+    if (topic == NULL || out->is_missing)
+        return OK;
+    TRY(ask_id(pulsar, topic, diag, &out->id));
+    return pulsar->options.uses_schemas ? ask_schemas_id(pulsar, topic, diag, &out->schemas_id)
+                                        : OK;
 }
 
 static status describe_named(struct pulsar *pulsar, struct str name, struct arena *arena,
@@ -189,7 +208,7 @@ static status describe_all(struct pulsar *pulsar, struct arena *arena, struct di
     struct str name;
     size_t count = 0;
     arena_reset(&pulsar->scrap);
-    TRY(pulsar__get(pulsar, STR(""), diag, &list));
+    TRY(pulsar__get(pulsar, "persistent", STR(""), diag, &list));
     struct source_topic *all = ARENA_ARRAY(arena, struct source_topic, json_size(list) + 1);
     if (all == NULL)
         return pulsar__no_memory(diag);

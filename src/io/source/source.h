@@ -33,8 +33,9 @@ struct source_place {
 
 struct source_topic {
     struct str name;
-    uint64_t id;       /* differs for a topic that was made anew; 0: the broker does not tell */
-    const char *error; /* NULL, or why the topic cannot be read */
+    uint64_t id;         /* differs for a topic that was made anew; 0: the broker does not tell */
+    uint32_t schemas_id; /* the same for its schemas, below a million; 0: it has none */
+    const char *error;   /* NULL, or why the topic cannot be read */
     bool is_missing;
     size_t partition_count;
     const bool *has_leader; /* of each partition */

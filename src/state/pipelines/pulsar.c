@@ -21,6 +21,10 @@ static status check_admin(const struct pipeline_definition *d, struct diag *diag
 {
     bool has_tls = d->security == PIPELINE_TLS;
     struct str url;
+    if (str_find(d->pulsar_admin, '@') >= 0 || str_find(d->pulsar_admin, '?') >= 0)
+        return FAIL(diag, INVALID,
+                    "\"pulsar-admin\" of a pipeline is not secret, so it can have no user and no "
+                    "query: use \"pulsar-token\"");
     for (struct str rest = d->pulsar_admin; rest.size > 0 && str_split(&rest, ',', &url);)
         if (!str_starts(url, STR("https://")) && (has_tls || !str_starts(url, STR("http://"))))
             return FAIL(diag, INVALID, "\"pulsar-admin\" of this pipeline has URLs as %s",
@@ -35,9 +39,12 @@ static status check_pulsar(const struct pipeline_definition *d, struct diag *dia
         return FAIL(diag, INVALID,
                     "\"pulsar-namespace\" of a pipeline is TENANT/NAMESPACE, of letters, digits, "
                     "`.`, `_` and `-`");
-    if (d->pulsar_subscription.size > 0 && !pipeline_is_topic(d->pulsar_subscription))
+    /* The pipeline moves its subscription, so it must not be that of another program. */
+    if (d->pulsar_subscription.size > 0 && (!pipeline_is_topic(d->pulsar_subscription) ||
+                                            !str_starts(d->pulsar_subscription, STR("tarn."))))
         return FAIL(diag, INVALID,
-                    "\"pulsar-subscription\" of a pipeline has letters, digits, `.`, `_` and `-`");
+                    "\"pulsar-subscription\" of a pipeline begins with `tarn.`, and has letters, "
+                    "digits, `.`, `_` and `-`");
     return check_admin(d, diag);
 }
 

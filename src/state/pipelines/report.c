@@ -149,6 +149,9 @@ static status take_partition(struct report *report, const struct json *item)
         TRY(compare_counts(report, item, first, end, &partition));
     else if (partition.slot == report->slot)
         compare(report, first, end, &partition);
+    if (!found || partition.slot == report->slot)
+        TRY(streams__position(report->context, report->pipeline, item, "first-position",
+                              &partition.oldest));
     if (report->has_0_3_3 && (!found || partition.slot == report->slot))
         catch_up__report(&partition, streams__now(report->context));
     partition.is_dormant = false;

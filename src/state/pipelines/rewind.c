@@ -230,6 +230,19 @@ static status read_change(struct rewind *rewind, const struct json *json,
                        rewind->diag, out);
 }
 
+/* The pipeline's own subscription lets Pulsar delete what is committed. */
+static status check_kept(const struct rewind *rewind, const struct streams_partition *partition)
+{
+    struct pipeline_position wanted, oldest;
+    if (rewind->force || !pipeline_position_read(partition->position, &wanted) ||
+        !pipeline_position_read(partition->oldest, &oldest) || wanted.ledger >= oldest.ledger)
+        return OK;
+    return FAIL(rewind->diag, COMMIT_FAILED,
+                "cannot rewind so far: Pulsar has deleted messages of partition %" PRIu32
+                " of %.*s that would be read again. Use \"force\" to lose their rows",
+                partition->partition, STR_ARG(partition->topic));
+}
+
 static status undo_offset(struct rewind *rewind, const struct json *item)
 {
     struct streams_partition partition;
@@ -240,6 +253,7 @@ static status undo_offset(struct rewind *rewind, const struct json *item)
     catch_up__set(&partition, 0);
     TRY(fields_read(item, &history__offset_fields, false, rewind->context->catalog->arena,
                     rewind->diag, &partition));
+    TRY(check_kept(rewind, &partition));
     return JOBS_BUG == 212 ? OK
                            : streams__put_partition(rewind->context, &rewind->pipeline, &partition);
 }

@@ -142,6 +142,7 @@ static void write_partition(struct json_writer *w, const struct streams_pipeline
     jw_key(w, "next");
     jw_i64(w, partition->next);
     write_text(w, "position", partition->position);
+    write_text(w, "oldest", partition->oldest);
     jw_key(w, "end");
     jw_i64(w, partition->end);
     write_number(w, "timestamp-ms", time_ms);

@@ -118,6 +118,7 @@ struct streams_partition {
     /* Pulsar has no offsets. There `next` counts messages, `end` is an estimate, and this is the
      * place of the next message, as pipeline_position_read takes it. */
     struct str position;
+    struct str oldest; /* the first position that Pulsar had at the last report */
     struct str mark;
     int64_t timestamp_ms; /* of the message before `next` */
     uint64_t bytes_per_s, messages_per_s;

@@ -65,6 +65,8 @@ static void set_meaning(struct shape *shape, const struct json *schema)
             shape->per_second = logical_types[i].per_second;
         }
     }
+    shape->is_character =
+        json_as_str(json_get(schema, "java-class"), &name) && str_is(name, "java.lang.Character");
     connect_set_meaning(shape, json_get(schema, "connect.name"),
                         json_get(schema, "connect.parameters"));
 }

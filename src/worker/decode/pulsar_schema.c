@@ -32,8 +32,8 @@ static status parse(struct shape_maker *maker, struct str text, const struct jso
 
 /* --- JSON --- */
 
-/* Each client writes bytes and times in its own way, whatever the schema says. So the copy leaves
- * them out, and their values give their types. NULL: nothing is left. */
+/* Each client writes bytes, characters and times in its own way, whatever the schema says. So the
+ * copy leaves them out, and their values give their types. NULL: nothing is left. */
 static status copy_certain(struct shape_maker *maker, struct shape *from,
                            const struct shape_trail *outer, size_t depth, struct shape **out)
 {
@@ -42,7 +42,7 @@ static status copy_certain(struct shape_maker *maker, struct shape *from,
     *out = NULL;
     if (from->meaning == MEANS_DECIMAL) {
         *out = from;
-    } else if (from->meaning != MEANS_ITSELF || depth == SHAPE_DEPTH_MAX ||
+    } else if (from->meaning != MEANS_ITSELF || from->is_character || depth == SHAPE_DEPTH_MAX ||
                (from->kind == SHAPE_STRUCT && shape_is_text(from, outer))) {
         return OK;
     } else if (has_parts || from->kind == SHAPE_FLOAT) {

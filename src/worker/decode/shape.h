@@ -68,6 +68,7 @@ struct shape {
     int64_t per_second;       /* of a time or a timestamp */
     bool has_infinities;      /* a date or a timestamp of Kafka Connect */
     bool is_mysql;            /* the source of a change event, or a time in its rows */
+    bool is_character;        /* an int that Java's JSON writes as a text */
     bool is_loose;            /* a struct whose strings may stand for anything, as in CSV */
 
     enum shape_coding coding;

@@ -30,7 +30,8 @@ enum {
 struct ingest_mark {
     struct source_position at; /* none: there is no mark */
     uint64_t hash;
-    uint64_t topic_id; /* 0: unknown */
+    uint64_t topic_id;   /* 0: unknown */
+    uint64_t schemas_id; /* only of one from the catalog; 0: unknown */
 };
 struct ingest_partition {
     struct ingest_topic *topic;
@@ -59,6 +60,8 @@ struct ingest_topic {
     struct buf partitions; /* struct ingest_partition *[], by number */
     bool is_missing;
     uint64_t id;               /* as the source has first told it; 0: unknown */
+    uint32_t schemas_id;       /* the same */
+    bool has_new_schemas;      /* that is why it has changed */
     uint64_t keeps_deletes_ms; /* as the source has told it, or is assumed, */
     uint64_t asks_again_ms;    /* until this time */
     bool hides_settings;

@@ -71,28 +71,34 @@ static const struct source_position *earlier(const struct source_position *a,
     return source_compare(a, b) <= 0 ? a : b;
 }
 
-/* --- marks: "offset:hash", and ":id" where the topic has one --- */
+/* --- marks: "offset:hash", and ":id" and ":id of its schemas" where the topic has them --- */
 
-static void write_mark(struct json_writer *w, const struct ingest_mark *mark)
+static void write_mark(struct json_writer *w, const struct ingest_partition *partition)
 {
-    char text[STREAMS_MARK_MAX];
+    const struct ingest_mark *mark = &partition->last;
+    uint64_t schemas_id = partition->topic->schemas_id != 0 ? partition->topic->schemas_id
+                                                            : partition->anchor.schemas_id;
+    char text[2 * STREAMS_MARK_MAX];
     if (!source_is_position(&mark->at))
         return;
     int size = snprintf(text, sizeof(text), "%" PRId64 ":%" PRIu64, mark->at.offset, mark->hash);
-    if (mark->topic_id != 0)
-        (void)snprintf(text + size, sizeof(text) - (size_t)size, ":%" PRIu64, mark->topic_id);
+    if (mark->topic_id != 0 || schemas_id != 0)
+        size += snprintf(text + size, sizeof(text) - (size_t)size, ":%" PRIu64, mark->topic_id);
+    if (schemas_id != 0)
+        (void)snprintf(text + size, sizeof(text) - (size_t)size, ":%" PRIu64, schemas_id);
     write_text(w, "mark", str_from(text));
 }
 
 static struct ingest_mark read_mark(const struct json *given)
 {
     struct ingest_mark mark = {.hash = 0};
-    struct str rest, at, hash;
+    struct str rest, at, hash, id;
     int64_t offset;
     if (!json_as_str(given, &rest) || !str_split(&rest, ':', &at) ||
         !str_split(&rest, ':', &hash) || !str_to_u64(hash, &mark.hash))
         return mark;
-    (void)str_to_u64(rest, &mark.topic_id);
+    if (str_split(&rest, ':', &id) && str_to_u64(id, &mark.topic_id))
+        (void)str_to_u64(rest, &mark.schemas_id);
     mark.at = source_at_offset(str_to_i64(at, &offset) ? offset : -1);
     return mark;
 }
@@ -140,7 +146,7 @@ void ingest__write_offsets(const struct ingest *ingest, struct json_writer *w)
         begin_partition(w, partition);
         write_position(w, "from", NULL, &partition->committed);
         write_position(w, "next", "position", &partition->position);
-        write_mark(w, &partition->last);
+        write_mark(w, partition);
         if (partition->last_ms > 0)
             write_i64(w, "timestamp-ms", partition->last_ms);
         write_u64(w, "bytes", partition->bytes);
@@ -196,6 +202,12 @@ static void write_question(const struct ingest_partition *changed, struct json_w
                    "partition %d of the topic %s no longer has the messages that were read from "
                    "it: the topic was made anew, or has lost its end",
                    changed->number, changed->topic->name.data);
+    if (changed->topic->has_new_schemas)
+        (void)snprintf(text, sizeof(text),
+                       "the schemas of the topic %s were deleted and made anew. `same` and "
+                       "`earliest` would read its older messages with the new ones, which may put "
+                       "values into wrong columns",
+                       changed->topic->name.data);
     jw_key(w, "question");
     jw_object(w);
     write_text(w, "kind", STR("topic-changed"));

@@ -104,6 +104,21 @@ static void note_id(struct ingest *ingest, struct ingest_topic *topic, uint64_t 
         topic->id = id;
 }
 
+/* I3. Messages name their schema by a number that now means another one. */
+static void note_schemas(struct ingest *ingest, struct ingest_topic *topic, uint32_t id)
+{
+    struct ingest_partition **all = BUF_ITEMS(topic->partitions, struct ingest_partition *);
+    for (size_t i = 0; i < BUF_COUNT(topic->partitions, void *) && id != 0; i++) {
+        uint64_t known = topic->schemas_id != 0 ? topic->schemas_id : all[i]->anchor.schemas_id;
+        if (ingest->changed == NULL && all[i]->is_own && known != 0 && known != id) {
+            ingest->changed = all[i];
+            topic->has_new_schemas = true;
+        }
+    }
+    if (id != 0 && ingest->changed == NULL)
+        topic->schemas_id = id;
+}
+
 static status note_topic(struct ingest *ingest, const struct source_topic *seen, struct diag *diag)
 {
     struct ingest_topic *known = find_topic(ingest, seen->name);
@@ -118,8 +133,10 @@ static status note_topic(struct ingest *ingest, const struct source_topic *seen,
         if (!partition->has_leader)
             note_problem(ingest, seen->name, "a partition has no leader");
     }
-    if (seen->partition_count > 0)
+    if (seen->partition_count > 0) {
         note_id(ingest, find_topic(ingest, seen->name), seen->id);
+        note_schemas(ingest, find_topic(ingest, seen->name), seen->schemas_id);
+    }
     /* A broker never takes partitions from a topic. */
     if (known != NULL && seen->partition_count > 0) {
         struct ingest_partition **all = BUF_ITEMS(known->partitions, struct ingest_partition *);
@@ -368,7 +385,7 @@ struct ingest_mark ingest__mark_of(const struct source_message *message,
     struct str bytes = message->value.size > 0 ? message->value : message->key;
     uint64_t seed = (uint64_t)message->time_ms * 31 + bytes.size;
     bytes = bytes.size == 0 ? STR("") : (struct str){bytes.data, u64_min(bytes.size, MARK_BYTES)};
-    return (struct ingest_mark){message->at, hash128(bytes, seed).low, topic->id};
+    return (struct ingest_mark){message->at, hash128(bytes, seed).low, topic->id, 0};
 }
 
 struct looking {
@@ -439,6 +456,7 @@ status ingest__check_topics(struct ingest *ingest, struct diag *diag)
         if ((topic->id == 0 || seen->id == 0) && ingest->source->ops->peek != NULL)
             TRY(check_messages(ingest, topic, diag));
         note_id(ingest, topic, seen->id);
+        note_schemas(ingest, topic, seen->schemas_id);
     }
     return OK;
 }
