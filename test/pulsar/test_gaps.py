@@ -1,9 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """Where Pulsar's reader would skip, the pipeline either knows that nothing is lost, or asks."""
 
+import contextlib
 import datetime
 import json
 import os
+import select
+import socket
+import socketserver
+import threading
+import time
 
 import pulsar
 from cryptography.hazmat.primitives import serialization
@@ -31,6 +37,44 @@ def destroy_backlog(here, topic):
     here.broker.admin("POST", f"{TOPICS}/{topic}/subscription/tarn.lake.t/skip_all")
     here.broker.trim(topic)
     until_trimmed(here, topic, ledger)
+
+
+@contextlib.contextmanager
+def relay(port):
+    """A way to the port. Once `is_shut` is set, it ends all connections and counts new ones."""
+    class Passage(socketserver.BaseRequestHandler):
+        def handle(self):
+            server.turned_away += server.is_shut
+            with socket.create_connection(("127.0.0.1", port)) as far:
+                other = {far: self.request, self.request: far}
+                while not server.is_shut:
+                    for side in select.select(list(other), [], [], 0.05)[0]:
+                        if not (data := side.recv(65536)):
+                            return
+                        other[side].sendall(data)
+
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Passage) as server:
+        server.is_shut, server.turned_away, server.daemon_threads = False, 0, True
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        yield server
+        server.shutdown()
+
+
+def test_without_the_admin_api_a_commit_waits_and_asks_seldom(group):
+    with lake(group) as here, relay(int(here.broker.admin_url.rsplit(":", 1)[1])) as way:
+        topic = here.topic()
+        here.broker.produce(topic, numbered(0, 5))
+        here.pipeline("t", topic, pulsar_admin=f"http://127.0.0.1:{way.server_address[1]}")
+        here.took("t", 5)
+        way.is_shut = True
+        here.broker.produce(topic, numbered(5, 10))
+        here.until_problem("t", "admin api")
+        began, before = time.monotonic(), way.turned_away
+        time.sleep(3)
+        expect((way.turned_away - before) / (time.monotonic() - began) < 10, way.turned_away)
+        expect(ids(here.rows("t")) == list(range(5)), "nothing is committed unchecked")
+        way.is_shut = False
+        here.took("t", 10)
 
 
 def test_the_subscription_keeps_what_is_not_committed(group):

@@ -3,6 +3,7 @@
  * ingest.c - the kind `ingest`: reads some partitions of a pipeline, and commits their rows when
  * they are due. It ends only when the task is taken away, or by a failure.
  */
+#include "io/net/http/http_client.h"
 #include "worker/ingest/ingest_internal.h"
 #include "worker/ingest/registry.h"
 
@@ -194,6 +195,7 @@ static status commit(struct loop *loop)
         diag_reset(loop->diag);
         TRY(worker_task_check(ingest->task, loop->diag));
         TRY(survey(loop));
+        http_client_pause(SURVEY_MS_LEAST); /* a broker can refuse at once, again and again */
         checked = ingest__check_topics(ingest, loop->diag);
     }
     TRY(checked);

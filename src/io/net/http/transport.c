@@ -353,7 +353,12 @@ static struct str shown(const char *url)
 static status explain(const struct exchange *exchange, CURLcode code, const char *url,
                       struct diag *diag, enum transport_failure *out_failure)
 {
-    const char *why = exchange->error[0] != '\0' ? exchange->error : curl_easy_strerror(code);
+    struct str why =
+        str_from(exchange->error[0] != '\0' ? exchange->error : curl_easy_strerror(code));
+    /* "Failed to connect to HOST port N after 3 ms": a lasting fault would look new each time. */
+    const char *duration = strstr(why.data, " after ");
+    if (code == CURLE_COULDNT_CONNECT && duration != NULL)
+        why.size = (size_t)(duration - why.data);
     struct str where = shown(url);
     long sent = 0;
     *out_failure = TRANSPORT_FAILED_AFTER;
@@ -370,11 +375,13 @@ static status explain(const struct exchange *exchange, CURLcode code, const char
     (void)curl_easy_getinfo(exchange->curl, CURLINFO_REQUEST_SIZE, &sent);
     /* Once a request was sent, "unsupported" means that the answer is not HTTP. */
     if (code == CURLE_URL_MALFORMAT || (code == CURLE_UNSUPPORTED_PROTOCOL && sent == 0))
-        return FAIL(diag, INVALID, "cannot use the address %.*s: %s", STR_ARG(where), why);
+        return FAIL(diag, INVALID, "cannot use the address %.*s: %.*s", STR_ARG(where),
+                    STR_ARG(why));
     if (sent == 0)
         *out_failure = TRANSPORT_FAILED_BEFORE;
-    return FAIL(diag, UNAVAILABLE, "%s %.*s: %s",
-                sent == 0 ? "could not reach" : "no complete answer came for", STR_ARG(where), why);
+    return FAIL(diag, UNAVAILABLE, "%s %.*s: %.*s",
+                sent == 0 ? "could not reach" : "no complete answer came for", STR_ARG(where),
+                STR_ARG(why));
 }
 
 static status perform(struct exchange *exchange, const struct transport_request *request,
