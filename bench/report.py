@@ -58,6 +58,15 @@ HEADLINES = {
         ("start", "start with an empty folder", "start_to_first_answer"),
     "start of a node with 100,000 tables until its first answer (ms)":
         ("start", "start with 100000 tables", "start_to_first_answer"),
+    "messages of 195 bytes for each CPU second": ("ingest", "tarn", "messages_per_cpu_s"),
+    "the same over Connect's": ("ingest", "tarn", "ingest_cpu_ratio_connect"),
+    "peak memory of the worker (MiB)": ("ingest", "tarn", "peak_memory"),
+    "peak memory of Connect (MiB)": ("ingest", "connect", "peak_memory"),
+    "messages from Pulsar for each CPU second":
+        ("ingest", "tarn from Pulsar", "messages_per_cpu_s"),
+    "the same over those from Kafka": ("ingest", "tarn from Pulsar", "ingest_cpu_ratio_kafka"),
+    "peak memory of a worker that reads Pulsar (MiB)":
+        ("ingest", "tarn from Pulsar", "peak_memory"),
     "node's CPU time for a checked Delta commit (ms)": ("delta", "1000 files", "commit_cpu_ms"),
     "the same at a million files over a thousand":
         ("delta", "1000000 over 1000 files", "commit_growth"),
