@@ -441,8 +441,9 @@ def test_slices_that_fail(engine, folder):
     """When one thread fails or all are stopped, the others end, and the engine goes on."""
     inputs = sliced_inputs(folder, [200000] * 8)
     table = schema((1, "n", "long"), (2, "t", "string"))
-    name, _ = engine.refused(table, inputs, row_group_bytes=1, stop_after_ms=50)
-    assert name == "CANCELLED", name
+    for stop_after_ms in range(20, 60):  # some stops meet a write that is under way
+        name, _ = engine.refused(table, inputs, row_group_bytes=1, stop_after_ms=stop_after_ms)
+        assert name == "CANCELLED", name
     wrong = write(folder / "wrong", [with_id(1, "n", LONG), with_id(2, "t", pa.binary())],
                   [range(200000), [b"\xff"] * 200000])
     name, message = engine.refused(table, [*inputs, wrong], row_group_bytes=1)

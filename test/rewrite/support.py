@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import runpy
+import select
 import subprocess
 
 import pyarrow as pa
@@ -14,6 +15,7 @@ import pyarrow.parquet as pq
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("TARN", ROOT / "build/tarn")).parent
 DRIVE = BUILD / "test/rewrite/engine-drive"
+PATIENCE_S = 300
 
 
 class Refused(Exception):
@@ -38,6 +40,9 @@ class Engine:
     def exchange(self, line):
         self.process.stdin.write(json.dumps(line) + "\n")
         self.process.stdin.flush()
+        if not select.select([self.process.stdout], [], [], PATIENCE_S)[0]:
+            self.process.kill()
+            raise AssertionError(f"the engine has not answered in {PATIENCE_S} s")
         return json.loads(self.process.stdout.readline())
 
     def ask(self, program=None, **request):

@@ -37,6 +37,8 @@ static status set_options(const struct library *library, void *config, struct ar
         const char *name, *value;
     } settings[] = {
         {"threads", count.data},
+        /* With such threads, a COPY that fails or is stopped can hang for ever: DuckDB's #27398. */
+        {"async_threads", "0"},
         {"memory_limit", memory.data},
         {"temp_directory", options->scratch},
         {"preserve_insertion_order", "true"},
