@@ -347,8 +347,10 @@ def served(program: Program, folder: Folder, wanted: Inventory) -> Inventory:
             found["health"] = {path: exchange(node.admin, "GET", path).status
                                for path in ("/livez", "/readyz", "/startupz", "/metrics")}
             found["metrics"] = metrics(node.admin)
-            # It appears once something has fallen due, which depends on the speed of the run.
-            found["metrics"].pop("tarn_scheduler_pass_duration_seconds", None)
+            # These appear once something has fallen due, or a read has had to wait. Both depend
+            # on the speed of the run.
+            for name in "tarn_scheduler_pass_duration_seconds", "tarn_raft_read_duration_seconds":
+                found["metrics"].pop(name, None)
             folder.stop()
             found["commands-run"].update(outputs(
                 program, STOPPED, None, scratch, os.path.join(folder.place, folder.facts["data"])))
