@@ -207,7 +207,7 @@ def test_a_damaged_log_is_reported_and_made_anew():
     log = f"{lake.folder('damaged')}/_delta_log"
     shutil.copy(f"{log}/{0:020}.json", f"{log}/{1:020}.json")
     table.append(rows(1))
-    assert "delta.damaged" in lake.node.said()
+    wait_for(lambda: "delta.damaged" in lake.node.said(), "the log's thread has written it")
     lake.set("damaged", {"delta-log.enabled": "false"})
     shutil.rmtree(log)
     # The outbox keeps the ending commit for a moment, and a new log would begin with it.
