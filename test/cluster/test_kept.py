@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Clients that keep their connections while nodes end: every request that was taken is answered."""
 
+import errno
 import http.client
 import json
 import socket
@@ -98,7 +99,7 @@ class Caller(threading.Thread):
     def __init__(self, node, stop, keeps):
         super().__init__(daemon=True)
         self.node, self.stop, self.keeps = node, stop, keeps
-        self.answered, self.failed = 0, []
+        self.answered, self.failed, self.reset = 0, [], 0
 
     def call(self, connection):
         """Whether the connection can be used again."""
@@ -116,11 +117,15 @@ class Caller(threading.Thread):
             except OSError:
                 time.sleep(0.002)
                 continue
+            before = self.answered
             try:
                 while self.call(connection):
                     pass
             except (OSError, http.client.HTTPException) as problem:
-                self.failed.append(repr(problem))
+                if self.answered == before and getattr(problem, "errno", None) == errno.ECONNRESET:
+                    self.reset += 1
+                else:
+                    self.failed.append(repr(problem))
             connection.close()
 
 
@@ -139,6 +144,9 @@ def test_who_is_let_in_is_answered(group):
     failed = [problem for each in callers for problem in each.failed]
     expect(all(each.answered for each in callers), "all were served")
     expect(not failed, f"{len(failed)} got no answer: {failed[:4]}")
+    # A client is connected one packet before the node can accept it, and the port may close between
+    # the two. That is rare. A port that closed with its queue unread resets more.
+    expect(sum(each.reset for each in callers) <= 1, "new connections are reset")
 
 
 def test_a_stop_is_quick_when_nobody_asks(group):
