@@ -128,13 +128,20 @@ def test_an_empty_partition(group):
         def until_followed():
             here.until("t", lambda seen: [each["position"] for each in seen["partitions"]]
                        == [f"{open_ledger(here, topic)}:0:0"], "it is at the open ledger")
+
+        def until_warned_of(ledger):
+            until_followed()
+            wait_for(lambda: f"deleted the ledger {ledger}," in here.workers[0].said(), "it warns")
         until_followed()
+        expect("pipeline.gap.unproven" not in here.workers[0].said(), "no warning without a gap")
+        ledger = open_ledger(here, topic)
         here.broker.trim(topic)
-        until_followed()
+        until_warned_of(ledger)
         here.pause("t")
+        ledger = open_ledger(here, topic)
         here.broker.trim(topic)
         here.resume("t")
-        until_followed()
+        until_warned_of(ledger)
         here.pause("t")
         here.broker.produce(topic, numbered(0, 3))
         destroy_backlog(here, topic)

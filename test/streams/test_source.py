@@ -33,6 +33,7 @@ def test_only_committed_transactions_are_read(group: Any) -> None:
         here.committed("t", 24)  # each end of a transaction has an offset
         expect(ids(here.rows("t")) == [*range(5), *range(10, 15)], "aborted rows")
         here.until("t", lambda seen: seen["lag"] == 0, "no lag is left")
+        expect("pipeline.gap.unproven" not in here.workers[0].said(), "such gaps are no doubt")
 
 
 def test_compressed_and_large_messages(group: Any) -> None:

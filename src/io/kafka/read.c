@@ -135,6 +135,7 @@ static bool translate_error(struct kafka_client *client, const rd_kafka_message_
     if (native->err == RD_KAFKA_RESP_ERR__PARTITION_EOF) {
         out->event = SOURCE_AT_END;
         out->next = out->at;
+        out->value = STR(""); /* the library's text for the end is no doubt */
         return true;
     }
     out->event = is_out_of_range(native->err) ? SOURCE_OUT_OF_RANGE : SOURCE_BROKEN;

@@ -90,7 +90,17 @@ static enum step tell(struct visiting *v, struct pulsar_partition *p,
 static enum step tell_move(struct visiting *v, struct pulsar_partition *p,
                            struct source_position to)
 {
-    return tell(v, p, &(struct source_message){.event = SOURCE_AT_END, .next = to}, NULL);
+    struct source_message message = {.event = SOURCE_AT_END, .next = to};
+    char text[PULSAR_TEXT_MAX];
+    if (p->view.count > 0 && p->next.ledger < p->view.ledgers[0].id) { /* see was_empty */
+        (void)snprintf(text, sizeof(text),
+                       "Pulsar has deleted the ledger %" PRId64
+                       ", which was empty when it was last "
+                       "seen. Messages that were written and expired since then would be lost",
+                       p->next.ledger);
+        message.value = str_from(text);
+    }
+    return tell(v, p, &message, NULL);
 }
 
 static enum step tell_end(struct visiting *v, struct pulsar_partition *p, enum source_event event,

@@ -49,7 +49,7 @@ struct source_cluster {
 /* After the last two events a partition's messages must not be taken. */
 enum source_event {
     SOURCE_MESSAGE,
-    SOURCE_AT_END,       /* all messages before `next` were read */
+    SOURCE_AT_END,       /* all messages before `next` were read; a `value` names a doubt */
     SOURCE_OUT_OF_RANGE, /* the partition does not have the next position */
     SOURCE_BROKEN        /* `value` says why */
 };

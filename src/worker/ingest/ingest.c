@@ -83,6 +83,16 @@ static status take_message(struct loop *loop, struct ingest_partition *partition
     return OK;
 }
 
+static void warn_of_doubt(struct ingest *ingest, const struct ingest_partition *partition,
+                          struct str why)
+{
+    worker_task_log(ingest->task, LOG_WARN, "partition %d of %s: %.*s", partition->number,
+                    partition->topic->name.data, STR_ARG(why));
+    LOG(ingest->task->log, WARN, "pipeline.gap.unproven", "a pipeline goes on behind a gap",
+        TEXT("pipeline", ingest->definition.name), TEXT("topic", partition->topic->name),
+        U64("partition", (uint64_t)partition->number), TEXT("why", why));
+}
+
 static bool visit(void *context, const struct source_message *message)
 {
     struct loop *loop = context;
@@ -93,6 +103,8 @@ static bool visit(void *context, const struct source_message *message)
     switch (message->event) {
     case SOURCE_MESSAGE: loop->result = take_message(loop, partition, message); break;
     case SOURCE_AT_END: /* positions without messages, as those of transactions */
+        if (message->value.size > 0)
+            warn_of_doubt(ingest, partition, message->value);
         loop->result = ingest__check_gap(ingest, partition, &message->next, loop->diag);
         if (is_ok(loop->result) && source_compare(&message->next, &partition->position) > 0)
             partition->position = message->next;
