@@ -12,6 +12,7 @@ import shutil
 import deltalake
 import polars
 import pyarrow as pa
+import requests
 from checksum import lines
 from harness import wait_for
 from lake import ON, actions, delta_duckdb, ids, query, refused, rows, shared
@@ -208,6 +209,9 @@ def test_a_damaged_log_is_reported_and_made_anew():
     shutil.copy(f"{log}/{0:020}.json", f"{log}/{1:020}.json")
     table.append(rows(1))
     wait_for(lambda: "delta.damaged" in lake.node.said(), "the log's thread has written it")
+    # Alone in a round of the publisher, the ending commit is flushed by its name, which is gone.
+    wait_for(lambda: "\ntarn_publish_pending 0" in requests.get(
+        f"{lake.node.admin_uri}/metrics", timeout=60).text, "an empty outbox")
     lake.set("damaged", {"delta-log.enabled": "false"})
     shutil.rmtree(log)
     # The outbox keeps the ending commit for a moment, and a new log would begin with it.

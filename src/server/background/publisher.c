@@ -126,6 +126,7 @@ static status sync_warehouse(struct publisher *publisher, struct publish_round *
 {
     struct object_store *store;
     size_t count = 0;
+    bool has_delta = false;
     uint32_t warehouse = round->jobs[first].version.warehouse;
     for (size_t i = first; i < round->count; i++) {
         if (round->jobs[i].version.warehouse != warehouse || !round->written[i])
@@ -133,6 +134,7 @@ static status sync_warehouse(struct publisher *publisher, struct publish_round *
         handled[i] = true;
         locations[count++] = round->jobs[i].metadata_location;
         const struct catalog_delta_commit *delta = &round->jobs[i].delta;
+        has_delta |= delta->file.size > 0;
         if (delta->file.size > 0)
             locations[count++] =
                 delta_log_file(delta->table, delta->version, ".json", &round->arena);
@@ -141,7 +143,12 @@ static status sync_warehouse(struct publisher *publisher, struct publish_round *
     }
     TRY(stores_get_by_id(publisher->stores, &round->snapshot->reader, &round->arena, warehouse,
                          &round->diag, &store));
-    return store->ops->sync(store, locations, count, &round->diag);
+    status synced = store->ops->sync(store, locations, count, &round->diag);
+    if (synced.code != STATUS_NOT_FOUND || !has_delta)
+        return synced;
+    /* The commit of a deleted Delta log cannot be written again, and must not keep its row. */
+    diag_reset(&round->diag);
+    return store->ops->sync(store, NULL, 0, &round->diag);
 }
 
 /* Keeps the rows of a warehouse for the next round. The other warehouses are not affected (I3). */
