@@ -105,6 +105,33 @@ def test_schemas_made_anew_are_a_question(group):
             expect(here.rows(name, "id")[1] == {"id": 1, "a": 1, "b": 2}, here.rows(name))
 
 
+def test_a_replay_takes_no_other_schema_of_that_version(group):
+    """Both topics get their schemas anew: one the same, one with its fields in another order."""
+    a, b = ({"name": name, "type": "long"} for name in "ab")
+    with lake(group) as here:
+        for name, again in (("same", version(a, b)), ("other", version(b, a))):
+            topic = here.topic()
+            here.broker.produce(topic, [{"id": 0}], schema=version())
+            here.pipeline(name, topic, evolve_schema=False)
+            definition = here.took(name, 1)["definition"]
+            for number, schema in enumerate((version(a, b), again), 1):
+                here.manage("POST", f"/{name}/pause", {})
+                here.broker.admin("DELETE", f"schemas/public/default/{topic}/schema?force=true")
+                here.broker.produce(topic, [{"id": number, "a": 1, "b": 2}], schema=schema)
+                here.resume(name)
+                here.question(name, "topic-changed")
+                here.resume(name, "same")
+                expect(here.took(name, number + 1)["rejected"] == number, "the table lacks a and b")
+            here.manage("PUT", f"/{name}", {**definition, "evolve-schema": True})
+            here.manage("POST", f"/{name}/replay", {})
+            here.until(name, lambda seen: not seen["replay-wanted"], "the replay is over")
+        first, second = ({"id": number, "a": 1, "b": 2} for number in (1, 2))
+        expect(here.rows("same", "id")[1:] == [first, second], here.rows("same"))
+        expect(here.rows("other", "id")[1:] == [second], here.rows("other"))
+        (left,) = here.rows("other_rejected")
+        expect("made anew" in left["reason"], left)
+
+
 def test_versions_and_a_replay(group):
     """A rejected message keeps the version of its schema."""
     with lake(group) as here:

@@ -55,8 +55,8 @@ enum source_event {
 };
 /* What the broker says about a message. It also stands in these headers, behind the producer's. */
 struct source_label {
-    bool has_schema;
-    uint64_t schema_version;
+    bool has_schema, has_schema_hash; /* only a rejected message has the hash */
+    uint64_t schema_version, schema_hash;
     struct str unreadable; /* why the message has no content; empty: it has */
 };
 #define SOURCE_ID_HEADER "pulsar.message-id" /* the first of them */

@@ -13,8 +13,8 @@
 /* A schema registry, with the API that the definition names. */
 struct format_registry {
     /* GET of a path, as "/schemas/ids/7"; for Glue, GetSchemaVersion of an id; for Pulsar,
- * "TOPIC/schema/7". NOT_FOUND: the
-     * registry has answered so. UNAVAILABLE, DENIED: there is no answer about the schema. */
+     * "TOPIC/schema/7". NOT_FOUND: the registry has answered so. UNAVAILABLE, DENIED: there is no
+     * answer about the schema. */
     status (*get)(struct format_registry *self, struct str path, struct arena *arena,
                   struct diag *diag, struct str *out_body);
 };

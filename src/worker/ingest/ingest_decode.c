@@ -12,29 +12,6 @@
 
 enum { ROUTE_BYTES_MAX = 128 };
 
-status ingest__label(const struct ingest *ingest, const struct ingest_message *message,
-                     struct arena *arena, struct diag *diag, struct source_label *out)
-{
-    const struct json_limits limits = json_limits_document();
-    const struct json *headers = NULL, *header;
-    *out = message->live != NULL ? message->label : (struct source_label){.has_schema = false};
-    if (message->live != NULL || !ingest->definition.is_pulsar || message->headers.size == 0)
-        return OK;
-    TRY(json_parse(arena, message->headers, &limits, diag, &headers));
-    for (struct json_iter iter = json_iter(headers); json_next(&iter, NULL, &header);) {
-        struct str name = STR(""), value = STR("");
-        (void)json_as_str(json_get(header, "key"), &name);
-        (void)json_as_str(json_get(header, "value"), &value);
-        if (str_is(name, SOURCE_ID_HEADER)) /* those before it are the producer's */
-            *out = (struct source_label){.has_schema = false};
-        else if (str_is(name, SOURCE_SCHEMA_HEADER))
-            out->has_schema = str_to_u64(value, &out->schema_version);
-        else if (str_is(name, SOURCE_UNREADABLE_HEADER))
-            out->unreadable = value;
-    }
-    return OK;
-}
-
 status ingest__decode(struct ingest *ingest, const struct ingest_message *message,
                       struct arena *arena, struct diag *diag, struct ingest_decoded *out)
 {
@@ -47,12 +24,15 @@ status ingest__decode(struct ingest *ingest, const struct ingest_message *messag
         TRY(ingest__keep(message, false, arena, diag, &whole));
         message = &whole;
     }
-    if (label.has_schema && ingest->definition.registry_api == PIPELINE_IN_BROKER)
+    if (label.has_schema && ingest->definition.registry_api == PIPELINE_IN_BROKER) {
+        if (label.has_schema_hash)
+            TRY(ingest__check_schema(ingest, message->topic, &label, arena, diag));
         TRY(format_decode_version(ingest->decoder, message->key, message->value, message->topic,
                                   label.schema_version, arena, diag, &out->record));
-    else
+    } else {
         TRY(format_decode(ingest->decoder, message->key, message->value, message->headers, arena,
                           diag, &out->record));
+    }
     ingest__extras(message, ingest->definition.parts, &out->extras);
     out->input = (struct rows_input){out->record.row, out->record.type, out->extras.items,
                                      out->extras.count};

@@ -220,6 +220,9 @@ struct ingest {
     struct format_registry *registry; /* the definition's; may be NULL */
     struct format_registry broker_schemas;
     struct format_decoder *decoder;
+    struct ingest_schema_hash {
+        uint64_t of, hash;
+    } schema_hashes[256]; /* a cache, by the hash of a schema's path */
 
     struct buf topics; /* struct ingest_topic *[] */
     size_t partition_count;
@@ -380,13 +383,22 @@ status ingest__guess_table(struct ingest *ingest, struct ingest_sink *sink, stru
 /* Why a message is rejected, as UTF-8 of a limited size. data == NULL: no memory. */
 struct str ingest__reason(struct diag *why, struct arena *arena);
 
+/* --- ingest_label.c --- */
+
+/* For any message. Its text may be in the arena. */
+status ingest__label(const struct ingest *ingest, const struct ingest_message *message,
+                     struct arena *arena, struct diag *diag, struct source_label *out);
+/* Adds the hash of its schema to the headers of a message that is being rejected. */
+status ingest__note_schema(struct ingest *ingest, struct ingest_message *kept, struct diag *diag);
+/* INVALID: the label's version now has another hash. */
+status ingest__check_schema(struct ingest *ingest, struct str topic,
+                            const struct source_label *label, struct arena *arena,
+                            struct diag *diag);
+
 /* --- ingest_decode.c --- */
 
 status ingest__decode(struct ingest *ingest, const struct ingest_message *message,
                       struct arena *arena, struct diag *diag, struct ingest_decoded *out);
-/* For any message. Its text may be in the arena. */
-status ingest__label(const struct ingest *ingest, const struct ingest_message *message,
-                     struct arena *arena, struct diag *diag, struct source_label *out);
 /* The topic or the route that is part of the table's name; empty: none is. INVALID. */
 status ingest__source_of(const struct ingest *ingest, const struct ingest_message *message,
                          const struct json *row, struct arena *arena, struct diag *diag,

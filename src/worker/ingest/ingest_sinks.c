@@ -224,6 +224,8 @@ status ingest__reject(struct ingest *ingest, const struct ingest_message *messag
     struct ingest_sink *sink;
     struct rows_input input = {.extras = extras.items};
     TRY(ingest__keep(message, false, &ingest->scrap, diag, &whole));
+    if (str_eq(pipeline, ingest->definition.name))
+        TRY(ingest__note_schema(ingest, &whole, diag));
     ingest__rejected_extras(&whole, pipeline, reason, (int64_t)ingest__wall_ms(ingest), &extras);
     input.extra_count = extras.count;
     TRY(json_parse(&ingest->scrap, STR("{}"), &limits, diag, &input.row));
