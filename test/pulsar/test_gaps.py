@@ -119,6 +119,21 @@ def test_deleted_messages_are_a_question(group):
         expect(len({row["_kafka_offset"] for row in rows}) == 13, "no offset is given twice")
 
 
+def test_a_compacted_form_is_named(group):
+    with lake(group) as here:
+        topic = here.topic()
+        path = f"persistent/public/default/{topic}/compaction"
+        here.broker.produce(topic, [(each, {"partition_key": "k"}) for each in numbered(0, 3)])
+        here.pipeline("before", topic)
+        here.took("before", 3)
+        expect("compacted form" not in here.workers[0].said(), "there is none yet")
+        here.broker.admin("PUT", path)
+        wait_for(lambda: here.broker.admin("GET", path)["status"] == "SUCCESS", "it is compacted")
+        here.pipeline("after", topic)
+        here.took("after", 3)
+        wait_for(lambda: "compacted form" in here.workers[0].said(), "it warns")
+
+
 def test_an_empty_partition(group):
     """Pulsar replaces its ledger at each load. That is no loss, but expired messages are one."""
     with lake(group) as here:

@@ -69,6 +69,8 @@ status pulsar__look(struct pulsar *pulsar, struct pulsar_partition *partition, s
                                .last = read_entry(json_get(stats, "lastConfirmedEntry")),
                                .acked = read_entry(json_get(cursor, "markDeletePosition")),
                                .has_dropped = number_of(stats, "entriesAddedCounter") > entries,
+                               .is_compacted =
+                                   number_of(json_get(stats, "compactedLedger"), "entries") > 0,
                                .seen_ms = pulsar__now_ms()};
     if (view.ledgers == NULL)
         return pulsar__no_memory(diag);

@@ -45,6 +45,7 @@ struct pulsar_view {
     struct source_position last;   /* the last entry that was written; its number may be -1 */
     struct source_position acked;  /* the subscription's; none: there is no subscription */
     bool has_dropped;              /* entries were written and deleted since the topic was loaded */
+    bool is_compacted;             /* it has a compacted form */
     uint64_t seen_ms;
 };
 /* A message that the library has given. */
@@ -68,6 +69,7 @@ struct pulsar_partition {
     struct source_position missed_at;
     uint32_t misses;        /* of readers that have left out the entry at `missed_at` */
     bool is_held_back;      /* by an open transaction */
+    bool has_begun;         /* a reader was opened */
     int queue_size;         /* of the reader, in messages */
     uint64_t message_bytes; /* the mean of the last ones; 0: not known */
     struct {
