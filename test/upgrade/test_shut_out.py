@@ -3,6 +3,7 @@
 
 import glob
 import hashlib
+import json
 import os
 import pathlib
 import random
@@ -134,6 +135,9 @@ def test_kills_during_the_rise(group):
     kept, seen = f"{group.folder}/kept", set()
     shutil.copytree(node.data, kept)
     identity = pathlib.Path(node.data, "node.json")
+
+    def is_unmarked():
+        return json.loads(identity.read_text())["format"] == 1
     for turn in range(12):
         shutil.rmtree(node.data)
         shutil.copytree(kept, node.data)
@@ -142,7 +146,7 @@ def test_kills_during_the_rise(group):
         # The first turn ends before the rise, the others in the milliseconds around the mark.
         signs = [pathlib.Path(f"{identity}.new")] if turn % 2 else []
         end = time.monotonic() + PATIENCE_S
-        while turn and '"format":1' in identity.read_text() and not any(map(os.path.exists, signs)):
+        while turn and is_unmarked() and not any(map(os.path.exists, signs)):
             expect(time.monotonic() < end, "the rise does not begin")
         time.sleep(random.choice([0, 0, 0.001, 0.005]) if turn else 0)
         node.kill()
@@ -152,7 +156,7 @@ def test_kills_during_the_rise(group):
         expect(namespaces(node) == ["demo"] if node.is_up() else node.until_ended() == 1, turn)
         run(node, TARN, HOLD)
         node.until_ready()
-        wanted = 2 if '"format":1' in identity.read_text() else NEWEST
+        wanted = 2 if is_unmarked() else NEWEST
         wait_for(lambda wanted=wanted: node.status()["cluster-version"] == wanted, "the version")
         expect(namespaces(node) == ["demo"], turn)
         node.stop()
