@@ -346,6 +346,10 @@ def served(program: Program, folder: Folder, wanted: Inventory) -> Inventory:
                 for path in wanted["etcd"]}
             found["health"] = {path: exchange(node.admin, "GET", path).status
                                for path in ("/livez", "/readyz", "/startupz", "/metrics")}
+            # Otherwise only a worker's commit, at its own time, shows the metric of such keys.
+            exchange(node.address, "POST", "/v1/lake/namespaces/shop/tables/v2",
+                     {"requirements": [], "updates": []},
+                     {"Idempotency-Key": "01900000-0000-7000-8000-0000000000ff"})
             found["metrics"] = metrics(node.admin)
             # These appear once something has fallen due, or a read has had to wait. Both depend
             # on the speed of the run.
