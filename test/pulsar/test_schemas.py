@@ -114,10 +114,10 @@ def test_a_replay_takes_no_other_schema_of_that_version(group):
             here.broker.produce(topic, [{"id": 0}], schema=version())
             here.pipeline(name, topic, evolve_schema=False)
             definition = here.took(name, 1)["definition"]
-            for number, schema in enumerate((version(a, b), again), 1):
+            for number, made in enumerate((version(a, b), again), 1):
                 here.manage("POST", f"/{name}/pause", {})
                 here.broker.admin("DELETE", f"schemas/public/default/{topic}/schema?force=true")
-                here.broker.produce(topic, [{"id": number, "a": 1, "b": 2}], schema=schema)
+                here.broker.produce(topic, [{"id": number, "a": 1, "b": 2}], schema=made)
                 here.resume(name)
                 here.question(name, "topic-changed")
                 here.resume(name, "same")

@@ -2,8 +2,8 @@
 /*
  * ingest_label.c - what Pulsar has said about a message, kept in the headers of a rejected one.
  *
- * A message names its schema by a number. After a topic's schemas were deleted, that number can mean
- * another schema. So a rejected message also gets a hash of its schema, which a replay compares.
+ * A message names its schema by a number. After a topic's schemas were deleted, that number can
+ * mean another schema. So a rejected message gets a hash of its schema, which a replay compares.
  */
 #include "worker/ingest/ingest_internal.h"
 
