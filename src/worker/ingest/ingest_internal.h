@@ -390,7 +390,7 @@ status ingest__label(const struct ingest *ingest, const struct ingest_message *m
                      struct arena *arena, struct diag *diag, struct source_label *out);
 /* Adds the hash of its schema to the headers of a message that is being rejected. */
 status ingest__note_schema(struct ingest *ingest, struct ingest_message *kept, struct diag *diag);
-/* INVALID: the label's version now has another hash. */
+/* INVALID: the label's version now has another hash, or no schema. */
 status ingest__check_schema(struct ingest *ingest, struct str topic,
                             const struct source_label *label, struct arena *arena,
                             struct diag *diag);

@@ -99,7 +99,10 @@ status ingest__check_schema(struct ingest *ingest, struct str topic,
 {
     uint64_t hash;
     TRY(find_hash(ingest, topic, label->schema_version, arena, diag, &hash));
-    if (hash == label->schema_hash || hash == 0) /* the decoder reports a missing schema */
+    if (hash == 0) /* the decoder may still have another one of that version */
+        return FAIL(diag, INVALID, "the topic has no schema of version %" PRIu64,
+                    label->schema_version);
+    if (hash == label->schema_hash)
         return OK;
     return FAIL(diag, INVALID,
                 "the topic's schemas were made anew, and version %" PRIu64 " is not the one that "
