@@ -105,31 +105,63 @@ def test_schemas_made_anew_are_a_question(group):
             expect(here.rows(name, "id")[1] == {"id": 1, "a": 1, "b": 2}, here.rows(name))
 
 
+def make_schemas_anew(here, name, topic, row, made):
+    """The row comes with the topic's only schema, and the pipeline is told to go on."""
+    here.manage("POST", f"/{name}/pause", {})
+    here.broker.admin("DELETE", f"schemas/public/default/{topic}/schema?force=true")
+    here.broker.produce(topic, [row], schema=made)
+    here.resume(name)
+    here.question(name, "topic-changed")
+    here.resume(name, "same")
+
+
+def replay_with_new_columns(here, name, definition):
+    here.manage("PUT", f"/{name}", {**definition, "evolve-schema": True})
+    here.manage("POST", f"/{name}/replay", {})
+    here.until(name, lambda seen: not seen["replay-wanted"], "the replay is over")
+
+
 def test_a_replay_takes_no_other_schema_of_that_version(group):
-    """Both topics get their schemas anew: one the same, one with its fields in another order."""
+    """Each topic gets its schemas anew: the same, or with the fields in another order."""
     a, b = ({"name": name, "type": "long"} for name in "ab")
+    first, second = ({"id": number, "a": 1, "b": 2} for number in (1, 2))
     with lake(group) as here:
-        for name, again in (("same", version(a, b)), ("other", version(b, a))):
+        for name, again, members in (("same", version(a, b), {}), ("other", version(b, a), {}),
+                                     ("keyed", version(b, a), {"key": ["id"]})):
             topic = here.topic()
             here.broker.produce(topic, [{"id": 0}], schema=version())
-            here.pipeline(name, topic, evolve_schema=False)
+            here.pipeline(name, topic, evolve_schema=False, **members)
             definition = here.took(name, 1)["definition"]
-            for number, made in enumerate((version(a, b), again), 1):
-                here.manage("POST", f"/{name}/pause", {})
-                here.broker.admin("DELETE", f"schemas/public/default/{topic}/schema?force=true")
-                here.broker.produce(topic, [{"id": number, "a": 1, "b": 2}], schema=made)
-                here.resume(name)
-                here.question(name, "topic-changed")
-                here.resume(name, "same")
-                expect(here.took(name, number + 1)["rejected"] == number, "the table lacks a and b")
-            here.manage("PUT", f"/{name}", {**definition, "evolve-schema": True})
-            here.manage("POST", f"/{name}/replay", {})
-            here.until(name, lambda seen: not seen["replay-wanted"], "the replay is over")
-        first, second = ({"id": number, "a": 1, "b": 2} for number in (1, 2))
+            for row, made in (first, version(a, b)), (second, again):
+                make_schemas_anew(here, name, topic, row, made)
+                expect(here.took(name, row["id"] + 1)["rejected"] == row["id"],
+                       "the table lacks a and b")
+            replay_with_new_columns(here, name, definition)
         expect(here.rows("same", "id")[1:] == [first, second], here.rows("same"))
-        expect(here.rows("other", "id")[1:] == [second], here.rows("other"))
-        (left,) = here.rows("other_rejected")
-        expect("made anew" in left["reason"], left)
+        for name in "other", "keyed":
+            expect(here.rows(name, "id")[1:] == [second], here.rows(name))
+            (left,) = here.rows(f"{name}_rejected")
+            expect("made anew" in left["reason"], left)
+            # Rejected tables of 0.4.0 hold this number for this schema, so it must not change.
+            expect(json.loads(left["_kafka_headers"])[-1]
+                   == {"key": "pulsar.schema-hash", "value": "9391238425258369162"}, left)
+
+
+def test_a_replay_leaves_a_message_whose_schema_is_gone(group):
+    note = {"name": "note", "type": ["null", "string"], "default": None}
+    with lake(group) as here:
+        topic = here.topic()
+        here.broker.produce(topic, [{"id": 0}], schema=version())
+        here.pipeline("t", topic, evolve_schema=False)
+        definition = here.took("t", 1)["definition"]
+        here.broker.produce(topic, [{"id": 1, "note": "a"}], schema=version(note))
+        expect(here.took("t", 2)["rejected"] == 1, "the table lacks the column")
+        make_schemas_anew(here, "t", topic, {"id": 2}, version())
+        here.took("t", 3)
+        replay_with_new_columns(here, "t", definition)
+        expect(here.rows("t", "id") == [{"id": 0}, {"id": 2}], here.rows("t"))
+        (left,) = here.rows("t_rejected")
+        expect("no schema of version 1" in left["reason"], left)
 
 
 def test_versions_and_a_replay(group):
@@ -143,8 +175,6 @@ def test_versions_and_a_replay(group):
             topic, [({"id": 1, "note": "a"}, {"properties": {"pulsar.schema-version": "0"}})],
             schema=version({"name": "note", "type": ["null", "string"], "default": None}))
         expect(here.took("t", 2)["rejected"] == 1, "the table lacks the column")
-        here.manage("PUT", "/t", {**definition, "evolve-schema": True})
-        here.manage("POST", "/t/replay", {})
-        here.until("t", lambda seen: not seen["replay-wanted"], "the replay is over")
+        replay_with_new_columns(here, "t", definition)
         expect(here.rows("t", "id") == [{"id": 0, "note": None}, {"id": 1, "note": "a"}],
                here.rows("t"))
