@@ -96,7 +96,8 @@ def main():
     parser.add_argument("--files", type=int, default=1000000)
     parser.add_argument("--json", action="store_true", help="the only form there is")
     options = parser.parse_args()
-    server = harness.OwnNode(arguments=["--purge-rate", "0"])
+    # A worker would read the manifests of so large a table, and only the node is measured.
+    server = harness.OwnNode(arguments=["--purge-rate", "0", "--worker", "off"])
     target = harness.Target(server.uri, node=server.node)
     try:
         catalog, namespace = target.catalog(), target.namespace("gc")

@@ -96,8 +96,9 @@ def memory_kib(pid):
         return next(int(line.split()[1]) for line in status if line.startswith("VmHWM"))
 
 
-def emit(**fields):
-    print(json.dumps({"bench": "plan", **fields}), flush=True)
+def emit(case: str, metric: str, value: float, unit: str) -> None:
+    print(json.dumps({"bench": "plan", "case": case, "metric": metric, "value": round(value, 2),
+                      "unit": unit}), flush=True)
 
 
 class Results:
@@ -106,13 +107,15 @@ class Results:
     def __init__(self, files):
         self.files, self.spent, self.paths = files, {}, {}
 
-    def add(self, planner, case, spent, paths=None, **more):
+    def add(self, planner, case, spent, paths=None):
         """`spent`: wall seconds and, if known, CPU seconds."""
         if paths is not None and sorted(paths) != self.paths.setdefault(case, sorted(paths)):
             raise SystemExit(f"{case}: {planner} finds other files than those before it")
         self.spent[planner, case] = spent
-        emit(case=case, planner=planner, files=self.files, matching=len(self.paths[case]),
-             files_per_s=round(self.files / spent[0]), **more)
+        emit(f"{planner}, {case}", "matching", len(self.paths[case]), "count")
+        emit(f"{planner}, {case}", "files_per_s", self.files / spent[0], "1/s")
+        if len(spent) > 1:
+            emit(f"{planner}, {case}", "cpu_seconds", spent[1], "s")
 
     def compare(self, case):
         """How often tarn plans while the others plan once."""
@@ -121,7 +124,8 @@ class Results:
         for other in ("pyiceberg", "java"):
             if (other, case) in self.spent:
                 ratios[f"plan_ratio_{other}"] = self.spent[other, case][0] / cold[0]
-        emit(case=case, **{name: round(ratio, 1) for name, ratio in ratios.items()})
+        for name, ratio in ratios.items():
+            emit(case, name, ratio, "ratio")
 
 
 def measure(target, table, options):
@@ -136,8 +140,10 @@ def measure(target, table, options):
         for case, (_, row_filter) in cases.items():
             plan = functools.partial(Planner(target, table).plan, row_filter)
             spent, (paths, requests) = timed(target.node.process.pid, rounds, plan)
-            results.add(planner, case, spent, paths, requests=requests,
-                        node_peak_kib=memory_kib(target.node.process.pid))
+            results.add(planner, case, spent, paths)
+            emit(f"{planner}, {case}", "requests", requests, "count")
+            emit(f"{planner}, {case}", "node_peak", memory_kib(target.node.process.pid) / 1024,
+                 "MiB")
     for case, (row_filter, _) in cases.items():
         scan = table.scan(row_filter=row_filter)
         spent, tasks = timed(target.node.process.pid, max(1, rounds // 2),
