@@ -20,6 +20,20 @@ class Report(unittest.TestCase):
         for label in report.HEADLINES:
             self.assertEqual(page.count(f"\n| {label} | "), 1, label)
 
+    def test_no_figure_of_a_benchmark_is_typed_by_hand(self):
+        rows = [line[2:] for line in report.SUMMARY.read_text().split("\n") if line.endswith("` |")]
+        self.assertEqual([row.split(" | ")[0] for row in rows[1:]], list(report.HEADLINES))
+
+    def test_cases_with_other_metrics_get_tables_of_their_own(self):
+        rows = [{"case": case, "metric": metric}
+                for case, metrics in {"a": "xy", "b": "xvw", "c": "xyz"}.items()
+                for metric in metrics]
+        self.assertEqual(["".join(row["case"] for row in each) for each in report.groups(rows)],
+                         ["aaccc", "bbb"])
+
+    def test_a_small_figure_has_no_exponent(self):
+        self.assertEqual(report.text_of(7.24e-05), "0.000072")
+
     def test_every_headline_has_its_table(self):
         page = report.TABLES.read_text()
         for bench, case, metric in report.HEADLINES.values():
