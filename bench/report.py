@@ -66,7 +66,7 @@ def groups(rows: list[Row]) -> list[list[Row]]:
 
 
 def table_of(rows: list[Row]) -> str:
-    """Cases down and metrics across; the other way if the metrics are many, and more."""
+    """Cases down and metrics across; the other way if that would be too wide."""
     cases = list(dict.fromkeys(row["case"] for row in rows))
     values = {(row["case"], f"{row['metric']} ({row['unit']})"): row["value"] for row in rows}
     names = list(dict.fromkeys(name for _, name in values))

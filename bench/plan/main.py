@@ -96,9 +96,10 @@ def memory_kib(pid):
         return next(int(line.split()[1]) for line in status if line.startswith("VmHWM"))
 
 
-def emit(case: str, metric: str, value: float, unit: str) -> None:
-    print(json.dumps({"bench": "plan", "case": case, "metric": metric, "value": round(value, 2),
-                      "unit": unit}), flush=True)
+def emit(metric: str, value: float, unit: str, **fields: object) -> None:
+    """One line. Its main figure also stands as `value`, which bench/report.py reads."""
+    print(json.dumps({"bench": "plan", **fields, "metric": metric, "value": value, "unit": unit}),
+          flush=True)
 
 
 class Results:
@@ -107,15 +108,14 @@ class Results:
     def __init__(self, files):
         self.files, self.spent, self.paths = files, {}, {}
 
-    def add(self, planner, case, spent, paths=None):
+    def add(self, planner, case, spent, paths=None, **more):
         """`spent`: wall seconds and, if known, CPU seconds."""
         if paths is not None and sorted(paths) != self.paths.setdefault(case, sorted(paths)):
             raise SystemExit(f"{case}: {planner} finds other files than those before it")
         self.spent[planner, case] = spent
-        emit(f"{planner}, {case}", "matching", len(self.paths[case]), "count")
-        emit(f"{planner}, {case}", "files_per_s", self.files / spent[0], "1/s")
-        if len(spent) > 1:
-            emit(f"{planner}, {case}", "cpu_seconds", spent[1], "s")
+        rate = round(self.files / spent[0])
+        emit(f"files planned by {planner}", rate, "1/s", case=case, planner=planner,
+             files=self.files, matching=len(self.paths[case]), files_per_s=rate, **more)
 
     def compare(self, case):
         """How often tarn plans while the others plan once."""
@@ -124,8 +124,8 @@ class Results:
         for other in ("pyiceberg", "java"):
             if (other, case) in self.spent:
                 ratios[f"plan_ratio_{other}"] = self.spent[other, case][0] / cold[0]
-        for name, ratio in ratios.items():
-            emit(case, name, ratio, "ratio")
+        ratios = {name: round(ratio, 1) for name, ratio in ratios.items()}
+        emit("cpu_ratio_pyiceberg", ratios["cpu_ratio_pyiceberg"], "ratio", case=case, **ratios)
 
 
 def measure(target, table, options):
@@ -140,10 +140,8 @@ def measure(target, table, options):
         for case, (_, row_filter) in cases.items():
             plan = functools.partial(Planner(target, table).plan, row_filter)
             spent, (paths, requests) = timed(target.node.process.pid, rounds, plan)
-            results.add(planner, case, spent, paths)
-            emit(f"{planner}, {case}", "requests", requests, "count")
-            emit(f"{planner}, {case}", "node_peak", memory_kib(target.node.process.pid) / 1024,
-                 "MiB")
+            results.add(planner, case, spent, paths, requests=requests,
+                        node_peak_kib=memory_kib(target.node.process.pid))
     for case, (row_filter, _) in cases.items():
         scan = table.scan(row_filter=row_filter)
         spent, tasks = timed(target.node.process.pid, max(1, rounds // 2),
