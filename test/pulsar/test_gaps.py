@@ -119,19 +119,44 @@ def test_deleted_messages_are_a_question(group):
         expect(len({row["_kafka_offset"] for row in rows}) == 13, "no offset is given twice")
 
 
-def test_a_compacted_form_is_named(group):
+def test_messages_that_only_the_compacted_form_has_are_a_question(group):
     with lake(group) as here:
         topic = here.topic()
-        path = f"persistent/public/default/{topic}/compaction"
-        here.broker.produce(topic, [(each, {"partition_key": "k"}) for each in numbered(0, 3)])
-        here.pipeline("before", topic)
-        here.took("before", 3)
-        expect("compacted form" not in here.workers[0].said(), "there is none yet")
-        here.broker.admin("PUT", path)
-        wait_for(lambda: here.broker.admin("GET", path)["status"] == "SUCCESS", "it is compacted")
-        here.pipeline("after", topic)
-        here.took("after", 3)
-        wait_for(lambda: "compacted form" in here.workers[0].said(), "it warns")
+        path = f"{TOPICS}/{topic}/compaction"
+
+        def produce(start, end):
+            here.broker.produce(topic, [(each, {"partition_key": each.decode()})
+                                        for each in numbered(start, end)], batch=0)
+
+        def compact_and_trim():
+            ledger = open_ledger(here, topic)
+            here.broker.admin("PUT", path)
+            wait_for(lambda: here.broker.admin("GET", path)["status"] == "SUCCESS", "it is done")
+            here.broker.trim(topic)
+            return ledger
+        here.broker.admin("PUT", f"{TOPICS}/{topic}/subscription/keeper")
+        produce(0, 3)
+        ledger = compact_and_trim()
+        here.pipeline("whole", topic)
+        here.took("whole", 3)
+        here.tarn("pipeline", "rm", "whole", "--yes")
+        for name in ("keeper", "tarn.lake.whole"):
+            here.broker.admin("DELETE", f"{TOPICS}/{topic}/subscription/{name}?force=true")
+        produce(3, 4)
+        compact_and_trim()
+        until_trimmed(here, topic, ledger)
+        here.pipeline("t", topic)
+        here.pipeline("dated", topic, start="2020-01-01T00:00:00Z")
+        here.pipeline("late", topic, start="latest")
+        for name in ("t", "dated"):
+            expect("compacted form" in here.question(name, "truncated")["text"], "it says why")
+        here.until("late", lambda seen: seen["partitions"], "it has begun")
+        left = sum(each["entries"] for each in here.broker.stats(topic)["ledgers"])
+        here.resume("t", "earliest")
+        produce(4, 6)
+        here.took("late", 2)
+        here.took("t", left + 2)
+        expect(ids(here.rows("t")) == list(range(4 - left, 6)), "it goes on with the oldest ledger")
 
 
 def test_an_empty_partition(group):

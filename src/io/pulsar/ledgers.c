@@ -176,6 +176,30 @@ static struct source_position count_on(const struct pulsar_partition *partition,
 
 /* --- finding --- */
 
+/* No ledger that held messages may pass for an empty one: see pulsar__settle. */
+static struct source_position not_as_empty(const struct pulsar_view *view,
+                                           struct source_position at)
+{
+    return pulsar__at(at.ledger, i64_max(at.entry, at.ledger < view->ledgers[0].id), 0);
+}
+
+/*
+ * The compacted form has gaps that nothing explains, so it is not read. If it has messages of
+ * deleted ledgers, a new partition begins there. That position is lost, and the pipeline asks.
+ */
+static status look_before_ledgers(struct pulsar *pulsar, struct pulsar_partition *partition,
+                                  struct diag *diag)
+{
+    struct pulsar_view *view = &partition->view;
+    struct source_position first;
+    TRY(pulsar__first_compacted(pulsar, partition, diag, &first));
+    if (!source_is_position(&first)) /* encrypted or damaged, so it may be of any ledger */
+        first = pulsar__at(0, 0, 0);
+    if (first.ledger < view->ledgers[0].id)
+        view->compacted = not_as_empty(view, first);
+    return OK;
+}
+
 /* From where the pipeline goes on, or would after a loss. */
 static struct source_position start_of(const struct pulsar_partition *partition,
                                        const struct source_position *reached, bool *out_is_lost)
@@ -184,6 +208,8 @@ static struct source_position start_of(const struct pulsar_partition *partition,
     *out_is_lost = source_is_position(reached) && !pulsar__settle(partition, &settled);
     if (source_is_position(reached) && !*out_is_lost)
         return *reached;
+    if (source_is_position(&partition->view.compacted))
+        return partition->view.compacted;
     return pulsar__at(partition->view.ledgers[0].id, 0,
                       *out_is_lost && reached->offset < INT64_MAX ? reached->offset + 1 : 0);
 }
@@ -199,7 +225,7 @@ static status find_time(struct pulsar *pulsar, const struct pulsar_partition *pa
         !json_as_i64(json_get(id, "entryId"), &entry))
         return FAIL(diag, UNAVAILABLE, "Pulsar tells no message for a time in partition %d of %s",
                     partition->number, partition->topic->name.data);
-    *out = pulsar__at(ledger, i64_max(entry, 0), 0);
+    *out = not_as_empty(&partition->view, pulsar__at(ledger, entry, 0));
     return OK;
 }
 
@@ -216,6 +242,8 @@ static status find_one(struct pulsar *pulsar, int64_t time_ms, struct source_pla
         TRY(pulsar__look(pulsar, p, diag));
     if (p->view.count == 0)
         return OK;
+    if (time_ms == SOURCE_FIRST && progress->is_new && p->view.is_compacted)
+        TRY(look_before_ledgers(pulsar, p, diag));
     struct source_position start = start_of(p, &progress->reached, &is_lost);
     struct source_position found = pulsar__end(&p->view);
     if (time_ms == SOURCE_FIRST) {

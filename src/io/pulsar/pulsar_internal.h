@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
-#pragma once
 /*
  * pulsar_internal.h - what the files of this folder share.
  *
@@ -10,7 +9,7 @@
  *     last entry of a closed ledger, or over an entry that it has described.
  * I3  The subscription stays before the last committed entry. So that entry's ledger is kept, and
  *     since Pulsar deletes ledgers from the oldest on, its presence proves that no later one is
- * lost.
+ *     lost.
  */
 #include "base/buf.h"
 #include "base/json.h"
@@ -47,6 +46,8 @@ struct pulsar_view {
     bool has_dropped;              /* entries were written and deleted since the topic was loaded */
     bool is_compacted;             /* it has a compacted form */
     uint64_t seen_ms;
+    /* For a new partition: in a deleted ledger whose messages the compacted form has; or none. */
+    struct source_position compacted;
 };
 /* A message that the library has given. */
 struct pulsar_fetched {
@@ -69,7 +70,6 @@ struct pulsar_partition {
     struct source_position missed_at;
     uint32_t misses;        /* of readers that have left out the entry at `missed_at` */
     bool is_held_back;      /* by an open transaction */
-    bool has_begun;         /* a reader was opened */
     int queue_size;         /* of the reader, in messages */
     uint64_t message_bytes; /* the mean of the last ones; 0: not known */
     struct {
@@ -189,9 +189,12 @@ status pulsar__hold(struct pulsar *pulsar, struct pulsar_partition *partition,
 void pulsar__open_reader(struct pulsar *pulsar, struct pulsar_partition *partition);
 void pulsar__close_reader(struct pulsar *pulsar, struct pulsar_partition *partition);
 /* Sets `fetched`, which must be empty, unless no message has come. False: one has no usable id. */
-bool pulsar__fetch(struct pulsar *pulsar, struct pulsar_partition *partition);
+bool pulsar__fetch(struct pulsar *pulsar, struct pulsar_partition *partition, int wait_ms);
 /* Frees `fetched`. That may close the reader, if the messages have outgrown its queue. */
 void pulsar__release(struct pulsar *pulsar, struct pulsar_partition *partition);
+/* Where the first message of the compacted form was written. None: no message has come. */
+status pulsar__first_compacted(struct pulsar *pulsar, const struct pulsar_partition *partition,
+                               struct diag *diag, struct source_position *out);
 
 /* --- message.c --- */
 

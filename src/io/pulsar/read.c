@@ -243,20 +243,6 @@ static enum step wait_at_end(struct visiting *v, struct pulsar_partition *p)
     return ask_later(p);
 }
 
-/* Pulsar does not tell whether it has deleted ledgers before the oldest. */
-static enum step begin(struct visiting *v, struct pulsar_partition *p)
-{
-    const struct source_position oldest = pulsar__at(p->view.ledgers[0].id, 0, 0);
-    bool is_first = !p->has_begun && p->next.offset == 0 && source_compare(&p->next, &oldest) == 0;
-    struct source_message doubt = {
-        .event = SOURCE_AT_END,
-        .next = p->next,
-        .value = STR("the topic has a compacted form, which is not read. Messages that are left "
-                     "only there do not reach the table")};
-    p->has_begun = true;
-    return is_first && p->view.is_compacted ? tell(v, p, &doubt, NULL) : STEP_OTHER;
-}
-
 static enum step reopen(struct visiting *v, struct pulsar_partition *p)
 {
     if (v->now_ms < v->pulsar->opens_ms)
@@ -267,14 +253,14 @@ static enum step reopen(struct visiting *v, struct pulsar_partition *p)
         pulsar__open_reader(v->pulsar, p);
     if (v->pulsar->refusal[0] != '\0') /* the next reader that opens clears that */
         memcpy(v->pulsar->trouble, v->pulsar->refusal, sizeof(v->pulsar->trouble));
-    return p->reader != NULL ? begin(v, p) : ask_later(p);
+    return p->reader != NULL ? STEP_OTHER : ask_later(p);
 }
 
 /* --- reading --- */
 
 static enum step step(struct visiting *v, struct pulsar_partition *p)
 {
-    if (p->fetched.message == NULL && !pulsar__fetch(v->pulsar, p))
+    if (p->fetched.message == NULL && !pulsar__fetch(v->pulsar, p, 0))
         return tell_end(v, p, SOURCE_BROKEN, STR("Pulsar's library gives a message without an id"));
     int order = p->fetched.message == NULL ? 1 : source_compare(&p->fetched.at, &p->next);
     if (order <= 0)

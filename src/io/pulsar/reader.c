@@ -18,7 +18,8 @@ enum {
     QUEUE_SLACK = 3,            /* times which it may be too long or too short */
     QUEUED_MESSAGE_BYTES = 700, /* what the library needs beside the content */
     RECENT_LEAST = 16,
-    OPEN_AGAIN_MS = 1000
+    OPEN_AGAIN_MS = 1000,
+    COMPACTED_WAIT_MS = 5000
 };
 /* The fields of Pulsar's MessageIdData, which is the only way to the numbers of an id. */
 enum { LEDGER_TAG = 1 << 3, ENTRY_TAG = 2 << 3, INDEX_TAG = 4 << 3, BATCH_SIZE_TAG = 6 << 3 };
@@ -45,7 +46,9 @@ static size_t put_field(uint8_t *out, uint8_t tag, int64_t value)
     return size;
 }
 
-void pulsar__open_reader(struct pulsar *pulsar, struct pulsar_partition *p)
+/* It begins behind the id. NULL: `refusal` says why there is none. */
+static void *create_reader(struct pulsar *pulsar, const struct pulsar_partition *p, const void *id,
+                           int queue_messages, bool reads_compacted)
 {
     const struct pulsar_library *call = &pulsar->call;
     struct str path = pulsar__path(pulsar, p, "%s", "");
@@ -53,29 +56,37 @@ void pulsar__open_reader(struct pulsar *pulsar, struct pulsar_partition *p)
                            ? path
                            : arena_printf(&pulsar->scrap, "persistent://%.*s%s",
                                           STR_ARG(pulsar->options.namespace), path.data);
+    void *reader = NULL;
+    if (topic.data == NULL) {
+        (void)snprintf(pulsar->refusal, sizeof(pulsar->refusal), "no memory for a reader");
+        return NULL;
+    }
+    void *settings = call->reader_configuration_create();
+    call->reader_configuration_set_receiver_queue_size(settings, queue_messages);
+    call->reader_configuration_set_read_compacted(settings, reads_compacted);
+    int result = call->client_create_reader(pulsar->client, topic.data, id, settings, &reader);
+    call->reader_configuration_free(settings);
+    pulsar->refusal[0] = '\0';
+    if (result == 0)
+        return reader;
+    pulsar->opens_ms = pulsar__now_ms() + OPEN_AGAIN_MS;
+    (void)snprintf(
+        pulsar->refusal, sizeof(pulsar->refusal), "the brokers %.*s give no reader for %s: %s",
+        STR_ARG(str_cut(pulsar->options.brokers, 150)), path.data + 1, call->result_str(result));
+    return NULL;
+}
+
+void pulsar__open_reader(struct pulsar *pulsar, struct pulsar_partition *p)
+{
     uint8_t bytes[24];
-    if (topic.data == NULL)
-        return;
-    /* A reader begins behind the id that it is given. */
     size_t size = put_field(bytes, LEDGER_TAG, p->told.ledger);
     size += put_field(bytes + size, ENTRY_TAG, p->told.entry - 1);
     p->queue_size = p->message_bytes == 0 ? QUEUE_LEAST : queue_size(pulsar, p->message_bytes);
     p->next = p->told;
-    void *id = call->message_id_deserialize(bytes, (uint32_t)size);
-    void *settings = call->reader_configuration_create();
-    call->reader_configuration_set_receiver_queue_size(settings, p->queue_size);
-    int result = call->client_create_reader(pulsar->client, topic.data, id, settings, &p->reader);
-    call->reader_configuration_free(settings);
-    call->message_id_free(id);
+    void *id = pulsar->call.message_id_deserialize(bytes, (uint32_t)size);
+    p->reader = create_reader(pulsar, p, id, p->queue_size, false);
+    pulsar->call.message_id_free(id);
     p->heard_ms = pulsar__now_ms();
-    pulsar->refusal[0] = '\0';
-    if (result == 0)
-        return;
-    p->reader = NULL;
-    pulsar->opens_ms = p->heard_ms + OPEN_AGAIN_MS;
-    (void)snprintf(
-        pulsar->refusal, sizeof(pulsar->refusal), "the brokers %.*s give no reader for %s: %s",
-        STR_ARG(str_cut(pulsar->options.brokers, 150)), path.data + 1, call->result_str(result));
 }
 
 void pulsar__close_reader(struct pulsar *pulsar, struct pulsar_partition *p)
@@ -112,12 +123,12 @@ static bool read_id(struct str bytes, struct pulsar_fetched *out)
            out->at.index < out->batch_size;
 }
 
-bool pulsar__fetch(struct pulsar *pulsar, struct pulsar_partition *p)
+bool pulsar__fetch(struct pulsar *pulsar, struct pulsar_partition *p, int wait_ms)
 {
     const struct pulsar_library *call = &pulsar->call;
     void *message = NULL;
     int size = 0;
-    if (p->reader == NULL || call->reader_read_next_with_timeout(p->reader, &message, 0) != 0)
+    if (p->reader == NULL || call->reader_read_next_with_timeout(p->reader, &message, wait_ms) != 0)
         return true;
     void *id = call->message_get_message_id(message);
     char *bytes = call->message_id_serialize(id, &size);
@@ -144,4 +155,18 @@ void pulsar__release(struct pulsar *pulsar, struct pulsar_partition *p)
     int fitting = queue_size(pulsar, p->message_bytes);
     if (fitting > QUEUE_SLACK * p->queue_size || p->queue_size > QUEUE_SLACK * fitting)
         pulsar__close_reader(pulsar, p);
+}
+
+status pulsar__first_compacted(struct pulsar *pulsar, const struct pulsar_partition *partition,
+                               struct diag *diag, struct source_position *out)
+{
+    struct pulsar_partition trial = {
+        .reader = create_reader(pulsar, partition, pulsar->call.message_id_earliest(), 1, true)};
+    if (trial.reader == NULL)
+        return FAIL(diag, UNAVAILABLE, "%s", pulsar->refusal);
+    bool has_one =
+        pulsar__fetch(pulsar, &trial, COMPACTED_WAIT_MS) && trial.fetched.message != NULL;
+    *out = has_one ? trial.fetched.at : (struct source_position){0};
+    pulsar__close_reader(pulsar, &trial);
+    return OK;
 }

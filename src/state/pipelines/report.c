@@ -103,9 +103,12 @@ static status compare_counts(struct report *report, const struct json *item, int
         ask(report, STREAMS_TRUNCATED, partition->topic,
             arena_printf(report->context->catalog->arena,
                          "Pulsar may have deleted messages that no table has: partition %" PRIu32
-                         " of %.*s no longer has the pipeline's position %.*s",
+                         " of %.*s no longer has the pipeline's position %.*s%s",
                          partition->partition, STR_ARG(partition->topic),
-                         STR_ARG(partition->position)));
+                         STR_ARG(partition->position),
+                         partition->next > 0 ? ""
+                                             : ". If the topic is compacted, they are left only in "
+                                               "its compacted form, which tarn does not read"));
     return OK;
 }
 

@@ -74,7 +74,7 @@ static struct source_place place_of(const struct ingest_partition *partition,
         partition->topic->name,
         partition->number,
         position,
-        {partition->committed, partition->position, partition->caught_up_ms}};
+        {partition->committed, partition->position, partition->caught_up_ms, !partition->is_known}};
 }
 
 static void forget_ends(struct ingest_partition *partition)
