@@ -238,8 +238,9 @@ static bool is_in_question(const struct streams_pipeline *pipeline, struct str f
     if (pipeline->question == STREAMS_DELETES_MISSED && str_is(from, "earliest"))
         return str_eq(partition->topic, pipeline->question_topic) ||
                memmem(table.data, table.size, mark.data, mark.size) == NULL;
+    /* A question names one topic. The next report asks about the next one. */
     if (streams__names_partitions(pipeline->question))
-        return partition->is_in_question;
+        return partition->is_in_question && str_eq(partition->topic, pipeline->question_topic);
     return pipeline->question != STREAMS_TOPIC_CHANGED ||
            str_eq(partition->topic, pipeline->question_topic);
 }

@@ -24,6 +24,7 @@ struct report {
     /* The first reason to block the pipeline. */
     enum streams_question question;
     struct str topic, text;
+    size_t truncated; /* partitions of that topic */
 };
 
 static void ask(struct report *report, enum streams_question question, struct str topic,
@@ -103,12 +104,13 @@ static status compare_counts(struct report *report, const struct json *item, int
         ask(report, STREAMS_TRUNCATED, partition->topic,
             arena_printf(report->context->catalog->arena,
                          "Pulsar may have deleted messages that no table has: partition %" PRIu32
-                         " of %.*s no longer has the pipeline's position %.*s%s",
+                         " of %.*s no longer has the position %.*s, at which the pipeline %s",
                          partition->partition, STR_ARG(partition->topic),
                          STR_ARG(partition->position),
-                         partition->next > 0 ? ""
-                                             : ". If the topic is compacted, they are left only in "
-                                               "its compacted form, which tarn does not read"));
+                         partition->next > 0
+                             ? "is"
+                             : "begins. If the topic is compacted, they are left only in its "
+                               "compacted form, which tarn does not read"));
     return OK;
 }
 
@@ -152,6 +154,7 @@ static status take_partition(struct report *report, const struct json *item)
         TRY(compare_counts(report, item, first, end, &partition));
     else if (partition.slot == report->slot)
         compare(report, first, end, &partition);
+    report->truncated += partition.is_in_question && str_eq(partition.topic, report->topic);
     if (!found || partition.slot == report->slot)
         TRY(streams__position(report->context, report->pipeline, item, "first-position",
                               &partition.oldest));
@@ -171,6 +174,10 @@ static status take_partitions(struct report *report)
     TRY(spread__loads(report->context, report->pipeline, &report->loads));
     for (struct json_iter iter = json_iter(list); json_next(&iter, NULL, &item);)
         TRY(take_partition(report, item));
+    if (report->question == STREAMS_TRUNCATED && report->truncated > 1)
+        report->text = arena_printf(report->context->catalog->arena,
+                                    "%.*s. That holds for %zu partitions of this topic",
+                                    STR_ARG(report->text), report->truncated);
     return OK;
 }
 
