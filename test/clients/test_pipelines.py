@@ -218,6 +218,34 @@ def test_a_question_stops_it(target: Target) -> None:
 
 
 @alone
+def test_an_answer_accepts_only_the_loss_that_the_question_names(target: Target) -> None:
+    def report(first):
+        assert Worker(target).report(partitions=[
+            {"topic": topic, "partition": number, "first": first, "end": 100}
+            for topic in "cd" for number in (0, 1)]).status == 200
+    ask(target, "POST", P, CLICKS | {"topics": ["c", "d"]}, status=201)
+    report(5)
+    ask(target, "POST", P + "/clicks/pause")
+    ask(target, "POST", P + "/clicks/resume")
+    for topic, after in (("c", [-1, -1, 5, 5]), ("d", [100, 100, -1, -1])):
+        report(20)
+        asked = shown(target)["question"]
+        assert (asked["topic"], asked["partitions"]) == (topic, [0, 1]), asked
+        assert "2 partitions of this topic" in asked["text"]
+        ask(target, "POST", P + "/clicks/resume", {"from": "latest"})
+        assert offsets(target) == after
+
+
+@alone
+def test_a_private_key_is_only_a_secret(target: Target) -> None:
+    key = "-----BEGIN EC PRIVATE KEY-----\nAAAA\n-----END EC PRIVATE KEY-----\n"
+    for field in ("ca-certificate", "client-certificate"):
+        assert_error(manage(target, "POST", P, CLICKS | {"security": "tls", field: key,
+                                                         "secrets": {"client-key": key}}),
+                     400, text="holds a private key")
+
+
+@alone
 def test_rewind(target: Target) -> None:
     worker = running(target)
     first, second = worker.commit(5, 10), worker.commit(10, 20)

@@ -6,6 +6,7 @@ import json
 import os
 import subprocess
 import time
+from pathlib import Path
 
 import pulsar
 from harness import expect, request, wait_for
@@ -153,8 +154,10 @@ def test_tls_with_a_token_or_a_certificate(group):
             file.write(broker.token("bob") + "\n")
         trust = ("--pulsar-ca-cert", f"{pki}/ca.crt")
         create("by_token", *trust, "--pulsar-token", f"@{token}")
-        create("by_cert", *trust, "--pulsar-cert", f"{pki}/ada.crt", "--pulsar-key",
-               f"{pki}/ada.key")
+        both, key = os.path.join(group.folder, "both.pem"), Path(pki, "ada.key").read_text()
+        Path(both).touch(0o600)
+        Path(both).write_text(key + Path(pki, "ada.crt").read_text())
+        create("by_cert", *trust, "--pulsar-cert", both, "--pulsar-key", both)
         create("distrusts")
         create("misnamed", *trust, brokers=broker.tls_address.replace("127.0.0.1", "localhost"))
         for name in ("by_token", "by_cert"):
@@ -166,7 +169,8 @@ def test_tls_with_a_token_or_a_certificate(group):
             expect(backlog(here, topic, f"tarn.lake.{name}") is not None, "it may subscribe")
         here.until_problem("distrusts", "certificate")
         here.until_problem("misnamed", "give no reader")
-        expect(broker.token("bob") not in json.dumps(here.manage("GET", "")), "the token is secret")
+        shown = json.dumps(here.manage("GET", ""))
+        expect(broker.token("bob") not in shown and key.split("\n")[1] not in shown, "no secret")
 
 
 def test_mistakes_are_named(group):

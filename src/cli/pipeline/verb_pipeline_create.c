@@ -141,12 +141,36 @@ static status write_list(struct draft *draft, const struct member *member)
     return OK;
 }
 
+/* One file often has a certificate and its key. The key must go only into the secrets. */
+static status read_certificates(struct draft *draft, const char *path, struct str *out)
+{
+    struct str rest, line;
+    struct buf kept;
+    bool is_key = false;
+    TRY(read_file(draft, path, &rest));
+    *out = rest;
+    if (memmem(rest.data, rest.size, PIPELINE_PEM_KEY, strlen(PIPELINE_PEM_KEY)) == NULL)
+        return OK;
+    buf_init(&kept, draft->cli->arena, SIZE_MAX);
+    while (str_split(&rest, '\n', &line)) {
+        if (str_ends(str_trim(line), STR(PIPELINE_PEM_KEY)))
+            is_key = str_starts(str_trim(line), STR("-----BEGIN"));
+        else if (!is_key && line.size > 0)
+            buf_printf(&kept, "%.*s\n", STR_ARG(line));
+    }
+    TRY(buf_finish(&kept, "the certificates", draft->diag));
+    *out = buf_view(&kept);
+    return out->size > 0
+               ? OK
+               : FAIL(draft->diag, USAGE, "'%s' must have a certificate, and has only a key", path);
+}
+
 static status write_member(struct draft *draft, const struct member *member, const char *value)
 {
     struct str text = str_from(value);
     uint64_t number = 0;
     if (member->form == PEM)
-        TRY(read_file(draft, value, &text));
+        TRY(read_certificates(draft, value, &text));
     if (member->form == COUNT)
         TRY(args_u64(draft->cli->args, member->flag, draft->diag, &number));
     if (member->form == DURATION && !settings_duration_ms(value, &number))

@@ -68,6 +68,7 @@ enum pipeline_time_unit {
     PIPELINE_NANOSECONDS
 };
 /* Where a partition is read from when the pipeline has no offset for it. */
+#define PIPELINE_PEM_KEY "PRIVATE KEY-----" /* ends the first and the last line of one */
 enum pipeline_start { PIPELINE_EARLIEST, PIPELINE_LATEST, PIPELINE_AT_TIME };
 /* The parts of a message that can become columns, in their order. */
 enum pipeline_part {
@@ -137,8 +138,8 @@ struct pipeline_definition {
 /* INVALID: the message names the member. An unknown member is refused. */
 status pipeline_definition_read(const struct json *object, struct arena *arena, struct diag *diag,
                                 struct pipeline_definition *out);
-/* The same, and it refuses the fields of one kind of broker beside the other kind. Stored
- * definitions are not held to that. */
+/* The same, and it refuses a private key outside the secrets, and the fields of one kind of broker
+ * beside the other kind. Stored definitions are not held to that. */
 status pipeline_definition_check(const struct json *object, struct arena *arena, struct diag *diag,
                                  struct pipeline_definition *out);
 /* Whether programs before release 0.3.3 can read the definition, which must be valid. */
