@@ -100,6 +100,7 @@ superUserRoles=admin
                  for name in [*OPENED, "java.management/sun.management"]]
         return ["java", "-Xmx512m", "-XX:MaxDirectMemorySize=512m", *self.java, *opens,
                 "-Djava.net.preferIPv4Stack=true",
+                "-Duser.timezone=GMT-03:30",  # the admin API writes times in the broker's zone
                 "-Dslf4j.provider=org.slf4j.simple.SimpleServiceProvider",
                 "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
                 "-cp", os.path.join(JARS, "*"), *words]

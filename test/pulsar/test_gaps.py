@@ -4,6 +4,7 @@
 import contextlib
 import datetime
 import json
+import math
 import os
 import select
 import socket
@@ -119,10 +120,36 @@ def test_deleted_messages_are_a_question(group):
         expect(len({row["_kafka_offset"] for row in rows}) == 13, "no offset is given twice")
 
 
+def compact(here, topic):
+    path = f"{TOPICS}/{topic}/compaction"
+    here.broker.admin("PUT", path)
+    wait_for(lambda: here.broker.admin("GET", path)["status"] == "SUCCESS", "it is compacted")
+
+
+def test_a_start_time_finds_messages_that_the_compacted_form_lacks(group):
+    with lake(group) as here:
+        topic, times = here.topic(), []
+        here.broker.admin("PUT", f"{TOPICS}/{topic}/subscription/keeper")
+        for start in (0, 10, 20):
+            times.append(math.ceil(time.time()))
+            time.sleep(times[-1] - time.time() + 0.01)
+            here.broker.produce(topic, [(each, {"partition_key": "k"})
+                                        for each in numbered(start, start + 10)], batch=3)
+            if start == 10:
+                here.broker.trim(topic)
+        compact(here, topic)
+        for number, seconds in enumerate(times):
+            here.pipeline(f"t{number}", topic,
+                          start=time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds)))
+            here.until(f"t{number}", lambda seen: seen["messages"] > 0 and seen["lag"] == 0,
+                       "it is at the end")
+            found = ids(here.rows(f"t{number}"))
+            expect(found == list(range(10 * number, 30)), found)
+
+
 def test_messages_that_only_the_compacted_form_has_are_a_question(group):
     with lake(group) as here:
         topic = here.topic()
-        path = f"{TOPICS}/{topic}/compaction"
 
         def produce(start, end):
             here.broker.produce(topic, [(each, {"partition_key": each.decode()})
@@ -130,10 +157,15 @@ def test_messages_that_only_the_compacted_form_has_are_a_question(group):
 
         def compact_and_trim():
             ledger = open_ledger(here, topic)
-            here.broker.admin("PUT", path)
-            wait_for(lambda: here.broker.admin("GET", path)["status"] == "SUCCESS", "it is done")
+            compact(here, topic)
             here.broker.trim(topic)
             return ledger
+
+        def dry_run(start):
+            return json.loads(here.tarn(
+                "pipeline", "create", "t", "--dry-run", "-o", "json", "--topic", topic, "--table",
+                "db.t", "--brokers", here.broker.address, "--pulsar-admin", here.broker.admin_url,
+                "--start", start))["preview"]
         here.broker.admin("PUT", f"{TOPICS}/{topic}/subscription/keeper")
         produce(0, 3)
         ledger = compact_and_trim()
@@ -145,6 +177,8 @@ def test_messages_that_only_the_compacted_form_has_are_a_question(group):
         produce(3, 4)
         compact_and_trim()
         until_trimmed(here, topic, ledger)
+        expect("would ask `truncated`" in dry_run("earliest")["problem"], "a dry run says so")
+        expect("problem" not in dry_run("latest"), "but not if it would begin behind them")
         here.pipeline("t", topic)
         here.pipeline("dated", topic, start="2020-01-01T00:00:00Z")
         here.pipeline("late", topic, start="latest")

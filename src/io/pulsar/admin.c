@@ -143,8 +143,11 @@ status pulsar__ask(struct pulsar *pulsar, const char *method, const char *kind, 
     if (!is_ok(result)) {
         out->status_code = 0;
         return FAIL(diag, UNAVAILABLE,
-                    "no answer from Pulsar's admin API at %.*s (\"pulsar-admin\"): %s",
-                    STR_ARG(str_cut(base, 200)), diag_message(&why, result.code));
+                    "no answer from Pulsar's admin API at %.*s (\"pulsar-admin\"): %s%s",
+                    STR_ARG(str_cut(base, 200)), diag_message(&why, result.code),
+                    str_starts(base, STR("https://"))
+                        ? "; also check --pulsar-ca-cert, --pulsar-cert and --pulsar-key"
+                        : "");
     }
     int code = out->status_code;
     return code / 100 == 2 || code == 404 || code == 409 || code / 100 == 5

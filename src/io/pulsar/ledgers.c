@@ -214,6 +214,35 @@ static struct source_position start_of(const struct pulsar_partition *partition,
                       *out_is_lost && reached->offset < INT64_MAX ? reached->offset + 1 : 0);
 }
 
+/* Of the view's entries, counted from 0 through all ledgers. Behind them is the end. */
+static struct source_position nth_entry(const struct pulsar_view *view, int64_t n)
+{
+    size_t at = 0;
+    for (; at + 1 < view->count && n >= view->ledgers[at].entries; at++)
+        n -= view->ledgers[at].entries;
+    return pulsar__at(view->ledgers[at].id, n, 0);
+}
+
+static status search_time(struct pulsar *pulsar, const struct pulsar_partition *partition,
+                          int64_t time_ms, struct diag *diag, struct source_position *out)
+{
+    const struct pulsar_view *view = &partition->view;
+    int64_t low = 0, high = 0;
+    for (size_t i = 0; i < view->count; i++)
+        high += i64_min(view->ledgers[i].entries, INT64_MAX - high);
+    while (low < high) {
+        int64_t middle = low + (high - low) / 2;
+        bool is_older = false;
+        TRY(pulsar__is_older(pulsar, partition, nth_entry(view, middle), time_ms, diag, &is_older));
+        if (is_older)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    *out = nth_entry(view, low);
+    return OK;
+}
+
 static status find_time(struct pulsar *pulsar, const struct pulsar_partition *partition,
                         int64_t time_ms, struct diag *diag, struct source_position *out)
 {
@@ -226,6 +255,9 @@ static status find_time(struct pulsar *pulsar, const struct pulsar_partition *pa
         return FAIL(diag, UNAVAILABLE, "Pulsar tells no message for a time in partition %d of %s",
                     partition->number, partition->topic->name.data);
     *out = not_as_empty(&partition->view, pulsar__at(ledger, entry, 0));
+    /* The broker has looked in the compacted form, and passed over what only the ledgers have. */
+    if (partition->view.is_compacted && ledger >= partition->view.ledgers[0].id)
+        return search_time(pulsar, partition, time_ms, diag, out);
     return OK;
 }
 

@@ -226,6 +226,9 @@ enum pulsar_entry {
 /* What the entry at `next` is. */
 enum pulsar_entry pulsar__describe_entry(struct pulsar *pulsar, struct pulsar_partition *partition);
 const char *pulsar__why_unreadable(enum pulsar_entry entry);
+/* Whether the entry was published before a whole second. A damaged one counts as newer. */
+status pulsar__is_older(struct pulsar *pulsar, const struct pulsar_partition *partition,
+                        struct source_position at, int64_t time_ms, struct diag *diag, bool *out);
 
 /* --- read.c --- */
 

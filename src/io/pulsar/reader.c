@@ -70,9 +70,10 @@ static void *create_reader(struct pulsar *pulsar, const struct pulsar_partition 
     if (result == 0)
         return reader;
     pulsar->opens_ms = pulsar__now_ms() + OPEN_AGAIN_MS;
-    (void)snprintf(
-        pulsar->refusal, sizeof(pulsar->refusal), "the brokers %.*s give no reader for %s: %s",
-        STR_ARG(str_cut(pulsar->options.brokers, 150)), path.data + 1, call->result_str(result));
+    (void)snprintf(pulsar->refusal, sizeof(pulsar->refusal),
+                   "the brokers %.*s give no reader for %s: %s; check their address, and the login",
+                   STR_ARG(str_cut(pulsar->options.brokers, 150)), path.data + 1,
+                   call->result_str(result));
     return NULL;
 }
 

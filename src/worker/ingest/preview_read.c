@@ -51,6 +51,23 @@ static bool visit(void *context, const struct source_message *message)
     return wants_more(r);
 }
 
+/* A pipeline from Pulsar may be meant to begin before the oldest message that can be read. */
+static status check_start(struct reading *r, struct source_place *from)
+{
+    struct source *source = r->ingest->source;
+    struct source_place first = {from->topic, from->partition, .progress.reached = from->position};
+    TRY(source->ops->find(source, SOURCE_FIRST, &first, 1, r->diag));
+    if (first.position.offset <= from->position.offset)
+        return OK;
+    from->position = first.position;
+    if (r->ingest->definition.start != PIPELINE_LATEST)
+        return FAIL(r->diag, UNAVAILABLE,
+                    "the pipeline would ask `truncated`: partition %d of %s has messages that are "
+                    "left only in its compacted form, which tarn does not read",
+                    from->partition, from->topic.data);
+    return OK;
+}
+
 /* With `latest` there would be nothing to show, so it counts as `earliest`. */
 static status start_all(struct reading *r)
 {
@@ -58,9 +75,11 @@ static status start_all(struct reading *r)
     struct ingest_iter iter = {0};
     struct ingest_partition *p;
     while ((p = ingest__next(ingest, &iter)) != NULL) {
-        const struct source_place from = {p->topic->name, p->number,
-                                          ingest->definition.start == PIPELINE_AT_TIME ? p->at_time
-                                                                                       : p->first};
+        struct source_place from = {p->topic->name, p->number,
+                                    ingest->definition.start == PIPELINE_AT_TIME ? p->at_time
+                                                                                 : p->first};
+        if (ingest->definition.is_pulsar && source_is_position(&from.position))
+            TRY(check_start(r, &from));
         if (!source_is_position(&from.position) || source_compare(&from.position, &p->end) >= 0)
             continue;
         TRY(ingest->source->ops->start(ingest->source, &from, p, r->diag));
