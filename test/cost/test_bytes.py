@@ -108,11 +108,15 @@ def all_formats(lake, chance):
     lake.tarn("table", "drop", "ns.purged", "--purge", "--yes")
     pathlib.Path(lake.root, "nobodys.bin").write_bytes(bytes(4321))
 
-    def adds_up():  # tarn may still be writing a checkpoint
+    seen = {}
+
+    def is_still():  # tarn may still be writing a checkpoint, or deleting what has expired
+        before = listing(lake.root)
         lake.measure()
-        return lake.cost()["total"]["bytes"] == listed_bytes(lake.root)
-    wait_for(adds_up, "the holders add up to the listing", 20)
-    report = lake.cost()
+        seen.update(report=lake.cost(), files=listing(lake.root))
+        return seen["files"] == before and seen["report"]["total"]["bytes"] == sum(before.values())
+    wait_for(is_still, "the holders add up to the listing", 20)
+    report = seen["report"]
     groups = {(each["type"], each["name"]): each for each in report["groups"]}
     assert sum(report["total"]["holders"].values()) == report["total"]["bytes"]
     assert report["total"]["holders"]["dropped"] >= dropped, report["total"]
@@ -124,7 +128,9 @@ def all_formats(lake, chance):
     for name in ("hudi", "shared", "plain"):
         live = sum(task.file.file_size_in_bytes for task in lake.table(name).scan().plan_files())
         assert groups["table", f"ns.{name}"]["holders"]["live"] == live, name
-        assert groups["table", f"ns.{name}"]["bytes"] == listed_bytes(lake.folder(name)), name
+        folder = os.path.join(lake.folder(name), "")
+        assert groups["table", f"ns.{name}"]["bytes"] == \
+            sum(size for path, size in seen["files"].items() if path.startswith(folder)), name
 
 
 def test_a_commit_is_metered_without_older_manifests():
