@@ -29,6 +29,7 @@ struct api {
     struct board *board; /* the conditions */
     struct publisher *publisher;
     struct stores *stores;
+    struct gate *gate; /* for every deletion of a file */
     struct pool *pool; /* for work that blocks or takes long */
     struct body_cache *bodies;
     struct event_waits *waits;       /* readers of the change feed */

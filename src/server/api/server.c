@@ -24,6 +24,7 @@
 #include "server/background/maintenance.h"
 #include "server/background/meter/meter.h"
 #include "server/background/removal/drop_queue.h"
+#include "server/background/removal/gate.h"
 #include "server/background/scheduler.h"
 #include "server/background/webhook_sender.h"
 #include "state/jobs/jobs.h"
@@ -409,6 +410,8 @@ static status find_warehouse_root(struct server *server, struct diag *diag)
 
 static status open_background(struct server *server, struct diag *diag)
 {
+    TRY(gate_open(server->env, server->node, server->stores, &server->catalog, server->log, diag,
+                  &server->gate));
     TRY(publisher_open(server->env, server->node, server->stores, &server->catalog, server->log,
                        server->metrics, diag, &server->publisher));
     publisher_share(server->publisher, server->bodies);
@@ -439,6 +442,7 @@ static status fill_api(struct server *server, struct diag *diag)
     server->api.node = server->node;
     server->api.publisher = server->publisher;
     server->api.stores = server->stores;
+    server->api.gate = server->gate;
     server->api.pool = server->pool;
     server->api.bodies = server->bodies;
     TRY(event_waits_open(server->env, server->node, &news_limits, diag, &server->api.waits));
@@ -706,6 +710,7 @@ void server_close(struct server *server)
     drop_queue_close(server->drop_queue);
     publisher_close(server->publisher);
     pool_close(server->pool);
+    gate_close(server->gate);
     body_cache_destroy(server->bodies);
     vend_close(server->api.vend);
     oidc_close(server->api.checking.oidc);

@@ -23,6 +23,7 @@ struct server {
     struct tracer *tracer; /* NULL: no traces */
     struct node *node;
     struct stores *stores;
+    struct gate *gate;
     struct publisher *publisher;
     struct webhook_sender *webhook_sender;
     struct inboxes inboxes;
