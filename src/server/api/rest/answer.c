@@ -6,7 +6,7 @@
  * clients repeat the request instead of treating the outcome of a commit as unknown.
  */
 #include "server/api/rest/call.h"
-#include "server/api/rest/gate.h"
+#include "server/api/rest/early_answer.h"
 #include "server/api/rest/tag.h"
 
 #include <inttypes.h>
@@ -28,14 +28,14 @@ static status body_next(struct http_body *self, struct str *out, bool *out_end)
     struct api_call *call = CONTAINER_OF(self, struct api_call, body);
     do
         TRY(document_next(call->document, &call->diag, out, out_end));
-    while (out->size == 0 && !*out_end && !gate_wait(call->gate, http_body_resume));
+    while (out->size == 0 && !*out_end && !early_answer_wait(call->early, http_body_resume));
     return OK;
 }
 
 static void body_close(struct http_body *self)
 {
     struct api_call *call = CONTAINER_OF(self, struct api_call, body);
-    gate_leave(call->gate);
+    early_answer_leave(call->early);
     document_close(call->document);
     body_cache_release(call->api->bodies, call->cached);
     catalog_stream_close(call->stream);
@@ -215,7 +215,7 @@ static void answer_failure(struct api_call *call)
 {
     struct http_header headers[3] = {{STR("retry-after"), STR("1")},
                                      {STR("tarn-not-leader"), STR("1")}};
-    gate_leave(call->gate);
+    early_answer_leave(call->early);
     kv_snapshot_close(call->snapshot);
     blame_large_request(call);
     blame_large_table(call);
@@ -290,7 +290,7 @@ static status open_body(struct api_call *call, struct http_response *response,
     call->body =
         (struct http_body){.fill = body_fill, .close = body_close, .time_ms_max = SNAPSHOT_MS_MAX};
     /* Compressed pieces are small, so they are sent together, unless the last one has to wait. */
-    if (coding == CODING_IDENTITY || call->gate != NULL)
+    if (coding == CODING_IDENTITY || call->early != NULL)
         call->body.next = body_next;
     response->stream = &call->body;
     return OK;
@@ -338,13 +338,13 @@ static void respond_later(struct http_exchange *exchange)
     http_exchange_post(exchange, respond_now);
 }
 
-/* With a gate the end of the answer waits for the metadata file. A short answer waits as a
+/* The end of an early answer waits for the metadata file. A short answer waits as a
  * whole. */
 static void respond(struct api_call *call)
 {
-    bool is_held = call->gate != NULL && call->document != NULL &&
-                   document_hold(call->document, gate_is_closed, call->gate);
-    if (call->gate == NULL || is_held || !gate_wait(call->gate, respond_later))
+    bool is_held = call->early != NULL && call->document != NULL &&
+                   document_hold(call->document, early_answer_is_held, call->early);
+    if (call->early == NULL || is_held || !early_answer_wait(call->early, respond_later))
         http_respond(call->exchange, &call->answer);
 }
 

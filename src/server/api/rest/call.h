@@ -69,7 +69,7 @@ struct api_call {
     const struct cached_body *cached; /* instead of response.json */
     struct catalog_stream *stream;
     struct document *document; /* the stream in the coding for the client */
-    struct gate *gate;         /* NULL: the answer waits for nothing */
+    struct early_answer *early;         /* NULL: the answer waits for nothing */
     struct http_response answer;
     struct http_header headers[8];
     struct prng prng;

@@ -49,6 +49,8 @@ struct rebase_slot {
     struct api_call *call;
     unsigned tries;
     struct object_store *store;
+    uint32_t warehouse;
+    uint64_t table_id;
     struct arena arena; /* for the members below */
     struct str own_list;
     struct str own_location;
@@ -243,6 +245,8 @@ static status prepare(struct try_context *try, struct kv_reader *view)
     TRY(stores_get(call->api->stores, &try->warehouse, &try->diag, &try->slot->store));
     TRY(catalog_append_open(view, &try->scratch, options, &call->request, &try->diag,
                             &try->append));
+    try->slot->warehouse = try->warehouse.id;
+    try->slot->table_id = try->append.object_id;
     return read_own(try);
 }
 
@@ -250,7 +254,8 @@ static status prepare(struct try_context *try, struct kv_reader *view)
 static void forget_try(struct rebase_slot *slot)
 {
     if (slot->new_location.data != NULL)
-        delayed_delete_add(slot->owner->delayed_delete, slot->store, slot->new_location, 0);
+        delayed_delete_add(slot->owner->delayed_delete, slot->warehouse, slot->table_id,
+                           slot->new_location, 0);
     slot->new_location = (struct str){NULL, 0};
     slot->call->request.body = slot->call->sent;
 }
@@ -415,10 +420,11 @@ static void end(struct rebase_slot *slot, status result)
 {
     struct rebases *rebases = slot->owner;
     if (slot->new_location.data != NULL && is_ok(result))
-        delayed_delete_add(rebases->delayed_delete, slot->store, slot->own_location,
-                           own_list_kept_ns);
+        delayed_delete_add(rebases->delayed_delete, slot->warehouse, slot->table_id,
+                           slot->own_location, own_list_kept_ns);
     if (slot->new_location.data != NULL && result.code == STATUS_COMMIT_FAILED)
-        delayed_delete_add(rebases->delayed_delete, slot->store, slot->new_location, 0);
+        delayed_delete_add(rebases->delayed_delete, slot->warehouse, slot->table_id,
+                           slot->new_location, 0);
     slot->call->rebase = NULL;
     arena_deinit(&slot->arena);
     pthread_mutex_lock(&rebases->lock);
@@ -464,7 +470,7 @@ status rebases_open(struct api *api, struct diag *diag, struct rebases **out)
     pthread_mutex_init(&rebases->lock, NULL);
     status result = pool_open(SLOTS, SLOTS, diag, &rebases->pool);
     if (is_ok(result))
-        result = delayed_delete_open(api->env, api->log, diag, &rebases->delayed_delete);
+        result = delayed_delete_open(api->env, api->gate, api->log, diag, &rebases->delayed_delete);
     if (!is_ok(result)) {
         rebases_close(rebases);
         return result;

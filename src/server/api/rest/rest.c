@@ -9,7 +9,7 @@
 
 #include "server/api/forward.h"
 #include "server/api/rest/call.h"
-#include "server/api/rest/gate.h"
+#include "server/api/rest/early_answer.h"
 #include "server/api/rest/rebase.h"
 #include "server/background/maintenance.h"
 #include "server/background/meter/loads.h"
@@ -326,8 +326,8 @@ static bool answers_early(struct api_call *call)
         call->response.await_count != 1 || call->response.snapshot_count < LONG_HISTORY ||
         call->response.metadata_folder.size > 0 || !http_exchange_may_pause(call->exchange))
         return false;
-    call->gate = gate_open(call->api, call->exchange, call->response.await);
-    if (call->gate == NULL)
+    call->early = early_answer_open(call->api, call->exchange, call->response.await);
+    if (call->early == NULL)
         return false;
     finish_later(call); /* from here on another thread has the call */
     return true;
