@@ -25,6 +25,8 @@ static const char *part_text(enum key_part part)
     case PART_ENCRYPTION_KEY: return "encryption keys";
     case PART_VIEW_VERSION: return "versions";
     case PART_MAINTENANCE: return "decisions about its maintenance";
+    case PART_BORROWING: return "how far it was searched for borrowed files";
+    case PART_REVOKED: return "borrowers that were revoked";
     case PART_DELTA: return "state of its Delta log";
     case PART_DELTA_COMMIT: return "last commits of Delta clients";
     case PART_HIVE_TABLE: return "Hive tables";
@@ -76,6 +78,8 @@ static const char *catalog_text(enum key_kind kind)
     case KEY_METER: return "meters";
     case KEY_METER_DAY: return "daily sums of meters";
     case KEY_SHARERS: return "tables that share files";
+    case KEY_BORROWS: return "borrowed folders, by table";
+    case KEY_IMPORTED: return "imported tables that another catalog may use";
     case KEY_EVENT: return "change feed";
     case KEY_IDEMPOTENCY: return "idempotency records";
     case KEY_IDEMPOTENCY_EXPIRY: return "idempotency records by expiry";
@@ -158,6 +162,8 @@ const char *row_kind(struct str key, char out[ROW_KIND_SIZE])
     out[0] = key.data[0];
     if (out[0] == 'M' || out[0] == 'W')
         return out[0] == 'M' ? "cluster facts" : "warehouses";
+    if (out[0] == KEY_OWNER || out[0] == KEY_BORROWED)
+        return out[0] == KEY_OWNER ? "owners of warehouses" : "borrowed folders";
     size_t at = out[0] == 'C' ? KEY_IN_SIZE - 1 : 1;
     if (key.size <= at)
         return "";

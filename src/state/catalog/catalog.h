@@ -279,6 +279,10 @@ status catalog_warehouse_put(struct catalog_context *context, struct str name, s
 status catalog_warehouse_list(struct kv_reader *view, struct arena *arena, struct diag *diag,
                               struct catalog_warehouse **out, size_t *out_count);
 
+/* NO_SUCH_WAREHOUSE. It reads the rows of all warehouses. */
+status catalog_warehouse_by_id(struct catalog_context *context, uint32_t id,
+                               struct catalog_warehouse *out);
+
 /*
  * The canonical form of a location. ILLEGAL_ARGUMENT: it is not inside the warehouse; `what` begins
  * the message. Call this before reading a file that a client has named.
@@ -292,6 +296,10 @@ status catalog_location_check(struct arena *arena, const struct catalog_warehous
 status catalog_file_check(struct arena *arena, const struct catalog_warehouse *warehouse,
                           struct str location, const char *what, struct diag *diag,
                           struct str *out);
+/* The canonical form of a file or folder in any place. False: it has none, or memory is lacking. */
+bool catalog_file_canonical(struct arena *arena, struct str location, struct str *out);
+/* Whether a canonical location is `root` or lies below it. */
+bool catalog_location_within(struct str location, struct str root);
 /* Whether a file that catalog_file_check has refused is certainly outside of the warehouse. False:
  * it may be inside, in a spelling that is not understood. */
 bool catalog_file_is_elsewhere(struct arena *arena, const struct catalog_warehouse *warehouse,
@@ -421,12 +429,15 @@ status catalog_files_next(struct catalog_files *files, struct diag *diag, struct
 void catalog_files_close(struct catalog_files *files);
 /*
  * Other tables that may share files with the dropped table: tables of the same warehouse whose
- * location is the same, or lies above or below. They include dropped tables that can be restored.
- * The result has the form of jobs, in the arena.
+ * location is the same, or lies above or below, and those that borrow its files. They include
+ * dropped tables that can be restored. The result has the form of jobs, in the arena.
  */
 status catalog_overlapping_tables(struct kv_reader *view, struct arena *arena,
                                   const struct catalog_drop_job *job, struct diag *diag,
                                   struct catalog_drop_job **out, size_t *out_count);
+/* Whether one of these tables, or expired snapshots of one, lies at, in or around its location. */
+status catalog_place_is_shared(struct catalog_context *context, const struct catalog_drop_job *job,
+                               bool *out);
 /*
  * Keeps the object, and the tables that may share files with it, from committing new files. This
  * ends with catalog_release_hold, or after some minutes (hold.c). HELD: files of another table are

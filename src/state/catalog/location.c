@@ -285,6 +285,16 @@ status catalog_file_check(struct arena *arena, const struct catalog_warehouse *w
     return OK;
 }
 
+bool catalog_file_canonical(struct arena *arena, struct str location, struct str *out)
+{
+    return is_ok(location_canonical(arena, location, true, "File", NULL, out));
+}
+
+bool catalog_location_within(struct str location, struct str root)
+{
+    return catalog__location_within(location, root);
+}
+
 bool catalog_file_is_elsewhere(struct arena *arena, const struct catalog_warehouse *warehouse,
                                struct str location)
 {

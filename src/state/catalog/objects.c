@@ -11,6 +11,7 @@
 #include "state/catalog/delta/delta_internal.h"
 #include "state/catalog/hive/hive_internal.h"
 #include "state/catalog/operations.h"
+#include "state/catalog/removal/owner.h"
 
 static status ident_of_body(struct catalog_context *context, const struct catalog_request *request,
                             const struct json *body, const char *what, struct catalog_ident *out)
@@ -78,6 +79,20 @@ static status overwritten(struct catalog_context *context, const struct catalog_
     return OK;
 }
 
+/* A table stays imported when it takes the place of an imported one. */
+static status note_import(struct catalog_context *context, const struct catalog_request *request,
+                          uint32_t warehouse, uint64_t old_id, uint64_t id)
+{
+    bool is_imported = false, found = false;
+    if (request->hive != NULL && request->hive->kind == CATALOG_HIVE_ADOPTION)
+        old_id = request->hive->id;
+    TRY(json_opt_bool(request->body, "x-imported", "a register request", context->diag,
+                      &is_imported, &found));
+    if (!is_imported && old_id != 0)
+        TRY(owner_is_imported(context, warehouse, old_id, &is_imported));
+    return owner_set_imported(context, warehouse, id, is_imported);
+}
+
 OPERATION(operation__table_register)
 {
     const struct json *body = NULL;
@@ -104,6 +119,7 @@ OPERATION(operation__table_register)
     }
     TRY(catalog__location_check(context, warehouse, location, "The metadata location", &location));
     TRY(table__register(context, &place, location, request->metadata_file, old_id, out, &id));
+    TRY(note_import(context, request, warehouse->id, old_id, id));
     return catalog__name_put(context, &place, CATALOG_OBJECT_TABLE, id);
 }
 

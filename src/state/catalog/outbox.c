@@ -17,6 +17,7 @@
  * X3  Rows that a commit appends under a new ordinal have no undo row. A document is bounded by the
  *     ordinals in its header (table.h T2).
  */
+#include "state/catalog/removal/owner.h"
 #include "state/catalog/rows.h"
 #include "state/catalog/stream.h"
 #include "state/catalog/table/table.h"
@@ -83,6 +84,7 @@ status outbox__add_delta(struct catalog_context *context, const struct catalog_w
     const struct json *before = NULL;
     struct json_writer writer;
 
+    TRY(owner_check(context, warehouse, version->object_id, "A Delta log"));
     TRY(rows__get(context, &key, &before));
     ASSERT(before != NULL);
     json_writer_init(&writer, &row);

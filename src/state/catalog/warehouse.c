@@ -132,6 +132,22 @@ status catalog_warehouse_list(struct kv_reader *view, struct arena *arena, struc
     return result;
 }
 
+status catalog_warehouse_by_id(struct catalog_context *context, uint32_t id,
+                               struct catalog_warehouse *out)
+{
+    struct catalog_warehouse *all = NULL;
+    size_t count = 0;
+    TRY(catalog_warehouse_list(context->view, context->arena, context->diag, &all, &count));
+    for (size_t i = 0; i < count; i++) {
+        if (all[i].id == id) {
+            *out = all[i];
+            return OK;
+        }
+    }
+    return FAIL(context->diag, NO_SUCH_WAREHOUSE, "warehouse number %u does not exist",
+                (unsigned)id);
+}
+
 static bool name_is_valid(struct str name)
 {
     static const char *const reserved[] = {"namespaces", "tables", "views", "transactions",

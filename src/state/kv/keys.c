@@ -105,6 +105,14 @@ int64_t key_read_i64(struct str key, size_t at)
     return (int64_t)(key_read_u64(key, at) ^ UINT64_C(0x8000000000000000));
 }
 
+struct key key_top(enum key_top_kind kind)
+{
+    struct key key UNSET;
+    key.size = 0;
+    key_byte(&key, (unsigned char)kind);
+    return key;
+}
+
 struct key key_cluster(struct str fact)
 {
     struct key key UNSET;

@@ -13,6 +13,10 @@
  *                                         "gone-warehouse/<id>" until its rows are deleted,
  *                                         "version" (cluster_version.h), "prices" (state/usage/)
  *   W <name>                              warehouse: JSON {id, name, location, publish, properties}
+ *   O <location>                          whether the cluster owns a warehouse (removal/owner.c)
+ *   B <folder text> <wh:u32> <id:u64>     the table has files in this folder (removal/borrowing.c)
+ *   C <wh:u32> w <id:u64> <folder>        the same, by the table
+ *   C <wh:u32> Z <id:u64>                 an imported table, which its old catalog may still use
  *   C <wh:u32> z <text>                   counters of a warehouse: "next-id", "objects"
  *   C <wh:u32> n <parent:u64> <name>      namespace below parent (0 = root): JSON {id, name,
  *                                         properties}
@@ -121,6 +125,7 @@
  *   v <version:i32>    view version (views only)
  *   c                  the maintenance that was decided for it: JSON (maintenance_rules.c)
  *   D                  the state of its Delta log  e <version:u64>  a commit of a Delta client
+ *   B                  how much of it is in the rows B   O <wh:u32> <id:u64>  a revoked borrower
  *   u <version:u64> <part...>   undo: the row's value before `version` was committed (see outbox.c)
  * A Hive table has p, and H, V, P, S and N (catalog/hive/hive_internal.h).
  * Old rows n and l of a table are packed (catalog/table/packs.h).
@@ -133,6 +138,9 @@ struct key {
     size_t size;
     unsigned char data[KEY_SIZE_MAX + 12];
 };
+
+/* Kinds of rows that belong to no warehouse. */
+enum key_top_kind { KEY_OWNER = 'O', KEY_BORROWED = 'B' };
 
 enum key_kind {
     KEY_COUNTER = 'z',
@@ -171,6 +179,8 @@ enum key_kind {
     KEY_METER = 'M',
     KEY_METER_DAY = 'G',
     KEY_SHARERS = 'B',
+    KEY_BORROWS = 'w',
+    KEY_IMPORTED = 'Z',
     KEY_EVENT = 'f',
     KEY_IDEMPOTENCY = 'i',
     KEY_IDEMPOTENCY_EXPIRY = 'e'
@@ -192,6 +202,8 @@ enum key_part {
     PART_ENCRYPTION_KEY = 'k',
     PART_VIEW_VERSION = 'v',
     PART_MAINTENANCE = 'c',
+    PART_BORROWING = 'B',
+    PART_REVOKED = 'O',
     PART_DELTA = 'D',
     PART_DELTA_COMMIT = 'e',
     PART_HIVE_TABLE = 'H',
@@ -223,6 +235,7 @@ int32_t key_read_i32(struct str key, size_t at);
 int64_t key_read_i64(struct str key, size_t at);
 
 struct key key_cluster(struct str fact);                     /* M */
+struct key key_top(enum key_top_kind kind);                  /* O, B: prefix of a kind */
 struct key key_warehouse(struct str name);                   /* W */
 struct key key_in(uint32_t warehouse, enum key_kind kind);   /* C wh kind: prefix of a kind */
 struct key key_counter(uint32_t warehouse, struct str name); /* C wh z */

@@ -12,6 +12,8 @@
  * D2  The job's row is deleted last, in the step that finds no other row.
  */
 #include "state/catalog/claims.h"
+#include "state/catalog/removal/borrowing.h"
+#include "state/catalog/removal/owner.h"
 #include "state/catalog/rows.h"
 
 static struct key drop_key(uint32_t warehouse, uint64_t id)
@@ -115,15 +117,21 @@ status catalog_drop_advance(struct catalog_context *context, const struct catalo
     return put_job(context, job);
 }
 
-/* Adds the job to the list, unless the object still has versions to publish. `all`: adds it
- * always. */
-static status take_job(struct catalog_context *context, struct str key, struct str value, bool all,
-                       struct catalog_drop_job *jobs, size_t *count)
+enum which {
+    ALL,
+    READY,    /* without objects that still have versions to publish */
+    NO_PURGES /* as READY, in a warehouse that the cluster does not own */
+};
+
+static status take_job(struct catalog_context *context, struct str key, struct str value,
+                       enum which which, struct catalog_drop_job *jobs, size_t *count)
 {
     struct catalog_drop_job job;
     bool pending = false;
     TRY(read_job(context, key, value, &job));
-    if (!all)
+    if (which == NO_PURGES && job.purge)
+        return OK;
+    if (which != ALL)
         TRY(outbox__pending(context, job.warehouse, job.object_id, &pending));
     if (!pending)
         jobs[(*count)++] = job;
@@ -131,7 +139,7 @@ static status take_job(struct catalog_context *context, struct str key, struct s
 }
 
 /* A job that has left a hold comes first. Others would wait for it, and so would commits. */
-static status list_warehouse(struct catalog_context *context, uint32_t warehouse, bool all,
+static status list_warehouse(struct catalog_context *context, uint32_t warehouse, enum which which,
                              struct catalog_drop_job *jobs, size_t max, size_t *count)
 {
     uint64_t holder = 0;
@@ -141,18 +149,18 @@ static status list_warehouse(struct catalog_context *context, uint32_t warehouse
     struct str value;
     bool found = true;
     status result = OK;
-    if (!all && *count < max)
+    if (which != ALL && *count < max)
         TRY(hold__owner(context, warehouse, &holder));
     struct key first = drop_key(warehouse, holder);
     if (holder != 0)
         TRY(kv_get(context->view, key_str(&first), context->diag, &value, &found));
     if (holder != 0 && found)
-        TRY(take_job(context, key_str(&first), value, all, jobs, count));
+        TRY(take_job(context, key_str(&first), value, which, jobs, count));
     TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
     for (found = true; is_ok(result) && found && *count < max;) {
         result = kv_next(cursor, context->diag, &key, &value, &found);
         if (is_ok(result) && found && !str_eq(key, key_str(&first)))
-            result = take_job(context, key, value, all, jobs, count);
+            result = take_job(context, key, value, which, jobs, count);
     }
     kv_close(cursor);
     return result;
@@ -172,7 +180,10 @@ status catalog_drop_list(struct kv_reader *view, struct arena *arena, size_t max
     for (size_t i = 0; i < warehouse_count; i++) {
         size_t left = warehouse_count - i;
         size_t share = (max - count + left - 1) / left;
-        TRY(list_warehouse(&context, warehouses[i].id, false, jobs, count + share, &count));
+        enum owner_doubt doubt = OWNER_SURE;
+        TRY(owner_doubt_of(&context, &warehouses[i], &doubt));
+        TRY(list_warehouse(&context, warehouses[i].id, doubt == OWNER_SURE ? READY : NO_PURGES,
+                           jobs, count + share, &count));
         ASSERT(count <= max);
     }
     *out = jobs;
@@ -189,7 +200,7 @@ status catalog_drop_progress(struct kv_reader *view, struct arena *arena, uint32
     size_t count = 0;
     if (jobs == NULL)
         return FAIL(diag, NOMEM, "could not list dropped objects: memory budget exhausted");
-    TRY(list_warehouse(&context, warehouse, true, jobs, max, &count));
+    TRY(list_warehouse(&context, warehouse, ALL, jobs, max, &count));
     *out = jobs;
     *out_count = count;
     return OK;
@@ -245,6 +256,8 @@ status catalog_drop_step(struct catalog_context *context, const struct catalog_d
         bool found = false;
         TRY(find_job(&own, job->warehouse, job->object_id, &now, &found));
         TRY(claims__forget(&own, job->warehouse, job->object_id, now.purge && !now.progress.kept));
+        TRY(borrowing_forget(&own, job->warehouse, job->object_id));
+        TRY(owner_set_imported(&own, job->warehouse, job->object_id, false));
         TRY(kv_delete(own.batch, key_str(&key), own.diag));
         TRY(catalog_release_hold(&own, job)); /* left if the purge died after its last deletion */
     }

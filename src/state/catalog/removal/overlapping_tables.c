@@ -5,13 +5,16 @@
  *
  * If a table was registered twice, or created in the folder of another one, both tables name the
  * same files. If locations do not overlap, files are shared only when a client adds files of
- * another table to its own. These count once the meter has seen them (sharers.h).
+ * another table to its own (borrowing.h). A cluster before version 11 cannot record that, and knows
+ * only the tables that the meter has seen (sharers.h).
  */
 #include "state/catalog/administration.h"
 #include "state/catalog/claims.h"
 #include "state/catalog/names.h"
+#include "state/catalog/removal/borrowing.h"
 #include "state/catalog/removal/sharers.h"
 #include "state/catalog/table/table.h"
+#include "state/kv/cluster_version.h"
 
 /* Whether the list already has the table. Each of its locations finds it once. */
 static bool is_listed(const struct catalog_drop_job *jobs, size_t count, uint64_t id)
@@ -20,6 +23,28 @@ static bool is_listed(const struct catalog_drop_job *jobs, size_t count, uint64_
         if (jobs[i].object_id == id)
             return true;
     return false;
+}
+
+/* Appends the ids of the warehouse's Iceberg tables that borrow files of the job. `ids` has the
+ * tables in the job's place. */
+static status add_borrowers(struct catalog_context *context, const struct catalog_drop_job *job,
+                            struct buf *ids)
+{
+    struct buf borrowers;
+    bool is_recorded = false;
+    TRY(cluster_version_reached(context->view, CLUSTER_VERSION_0_4_1, context->diag, &is_recorded));
+    /* Expired snapshots have the links of their table, which is among the ids. */
+    for (size_t i = 0, count = BUF_COUNT(*ids, uint64_t); i <= count && !is_recorded; i++)
+        TRY(sharers_of(context, job->warehouse,
+                       i < count ? BUF_ITEMS(*ids, uint64_t)[i] : job->object_id, ids));
+    buf_init(&borrowers, context->arena, SIZE_MAX);
+    TRY(borrowing_of_table(context, job, false, &borrowers));
+    for (size_t i = 0; i < BUF_COUNT(borrowers, struct borrower); i++) {
+        const struct borrower *each = &BUF_ITEMS(borrowers, struct borrower)[i];
+        if (each->warehouse == job->warehouse && !each->is_hive)
+            buf_append(ids, &each->table, sizeof(uint64_t));
+    }
+    return buf_finish(ids, "the tables that share files", context->diag);
 }
 
 status catalog_overlapping_tables(struct kv_reader *view, struct arena *arena,
@@ -39,10 +64,8 @@ status catalog_overlapping_tables(struct kv_reader *view, struct arena *arena,
         ASSERT(owners[i].id != job->object_id); /* its own files would never be deleted */
         buf_append(&ids, &owners[i].id, sizeof(uint64_t));
     }
-    /* Expired snapshots have the links of their table, which is among the owners. */
-    for (size_t i = 0; i <= owner_count && job->kind == CATALOG_OBJECT_TABLE; i++)
-        TRY(sharers_of(&context, job->warehouse, i < owner_count ? owners[i].id : job->object_id,
-                       &ids));
+    if (job->kind == CATALOG_OBJECT_TABLE)
+        TRY(add_borrowers(&context, job, &ids));
     struct catalog_drop_job *jobs =
         ARENA_ARRAY(arena, struct catalog_drop_job, BUF_COUNT(ids, uint64_t) + 1);
     if (jobs == NULL)
@@ -54,6 +77,17 @@ status catalog_overlapping_tables(struct kv_reader *view, struct arena *arena,
     }
     *out = jobs;
     *out_count = count;
+    return OK;
+}
+
+status catalog_place_is_shared(struct catalog_context *context, const struct catalog_drop_job *job,
+                               bool *out)
+{
+    struct claims_owner *owners = NULL;
+    size_t count = 0;
+    TRY(claims__overlapping(context, job->warehouse,
+                            (struct claims_owner){job->object_id, job->kind}, &owners, &count));
+    *out = count > 0;
     return OK;
 }
 

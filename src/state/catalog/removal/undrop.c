@@ -4,11 +4,13 @@
  * is over. Their rows: dropped_rows.c.
  *
  * The time is that of log entries. Whether an object can be restored is decided when an entry is
- * evaluated, never by the clock of a node.
+ * evaluated, never by the clock of a node. In a warehouse that the cluster does not own, the time
+ * never ends: a restored backup may have a drop that was undone later.
  */
 #include "state/catalog/administration.h"
 #include "state/catalog/events.h"
 #include "state/catalog/removal/dropped_rows.h"
+#include "state/catalog/removal/owner.h"
 
 static status read_list(struct catalog_context *context, struct kv_cursor *cursor,
                         uint32_t warehouse, size_t max, struct catalog_dropped *list,
@@ -60,11 +62,13 @@ status catalog_undrop(struct catalog_context *context, struct str warehouse, uin
     struct catalog_warehouse found;
     struct catalog_dropped dropped;
     struct catalog__place place;
+    enum owner_doubt doubt = OWNER_SURE;
     context->view = kv_batch_reader(context->batch);
     TRY(catalog_warehouse_get(context->view, context->arena, warehouse, context->options,
                               context->diag, &found));
     TRY(dropped__find(context, found.id, id, &dropped));
-    if (dropped.expires_ms <= (uint64_t)catalog_now_ms(context))
+    TRY(owner_doubt_of(context, &found, &doubt));
+    if (doubt == OWNER_SURE && dropped.expires_ms <= (uint64_t)catalog_now_ms(context))
         return FAIL(context->diag, NOT_FOUND, "The time in which this could be restored is over");
     if (dropped.is_snapshots)
         return FAIL(context->diag, ILLEGAL_ARGUMENT,
@@ -106,18 +110,20 @@ status catalog_dropped_expire(struct catalog_context *context, struct str wareho
 /* --- objects whose time is over --- */
 
 /* Ids of objects of a warehouse whose time is over at `now_ms`. */
-static status due_in(struct catalog_context *context, uint32_t warehouse, uint64_t now_ms,
-                     size_t max, uint64_t *ids, size_t *out_count)
+static status due_in(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                     uint64_t now_ms, size_t max, uint64_t *ids, size_t *out_count)
 {
-    struct key prefix = key_in(warehouse, KEY_DROPPED_EXPIRY);
+    struct key prefix = key_in(warehouse->id, KEY_DROPPED_EXPIRY);
+    enum owner_doubt doubt = OWNER_SURE;
     struct kv_cursor *cursor = NULL;
     struct str key;
     struct str value;
     bool found = true;
     size_t count = 0;
     status result = OK;
+    TRY(owner_doubt_of(context, warehouse, &doubt));
     TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
-    while (count < max) {
+    while (count < max && doubt == OWNER_SURE) {
         TRY_OUT(result, kv_next(cursor, context->diag, &key, &value, &found));
         if (!found || key_read_u64(key, KEY_IN_SIZE) > now_ms)
             break;
@@ -139,7 +145,7 @@ status catalog_dropped_due(struct kv_reader *view, struct arena *arena, uint64_t
     uint64_t id = 0;
     TRY(catalog_warehouse_list(view, arena, diag, &all, &all_count));
     for (size_t i = 0; i < all_count && count == 0; i++)
-        TRY(due_in(&context, all[i].id, now_ms, 1, &id, &count));
+        TRY(due_in(&context, &all[i], now_ms, 1, &id, &count));
     *out_due = count > 0;
     return OK;
 }
@@ -167,7 +173,7 @@ status catalog_dropped_make_jobs(struct catalog_context *context, size_t max, si
     TRY(catalog_warehouse_list(context->view, context->arena, context->diag, &all, &all_count));
     for (size_t i = 0; i < all_count && done < max; i++) {
         size_t count = 0;
-        TRY(due_in(context, all[i].id, (uint64_t)catalog_now_ms(context), max - done, ids, &count));
+        TRY(due_in(context, &all[i], (uint64_t)catalog_now_ms(context), max - done, ids, &count));
         TRY(end_those(context, all[i].id, ids, count));
         done += count;
         ASSERT(done <= max);

@@ -8,6 +8,7 @@
  */
 #include "state/catalog/delta/delta_internal.h"
 #include "state/catalog/hive/hive_internal.h"
+#include "state/catalog/removal/owner.h"
 #include "state/catalog/table/table.h"
 
 bool table__asserts_create(const struct json *requirements)
@@ -87,11 +88,26 @@ static status open_created(struct table_edit *edit, struct catalog_context *cont
     return OK;
 }
 
+/* Maintenance makes files unneeded that another catalog may need, and two catalogs cannot write one
+ * Delta log. A follower only adds files with new names, as a plain commit does. */
+static status check_owner(const struct table_edit *edit)
+{
+    struct catalog_context *context = edit->context;
+    bool follows = context->delta != NULL && context->delta->is_follower;
+    if (edit->base.delta_mode == DELTA_CLOSED || edit->base.delta_mode == DELTA_BY_CATALOG)
+        return owner_check(context, &edit->place->warehouse, edit->id,
+                           "A commit to a table with a Delta log");
+    if (!follows && (context->is_maintenance || context->keep_expired_ms != 0))
+        return owner_check(context, &edit->place->warehouse, edit->id, "Maintenance");
+    return OK;
+}
+
 static status apply_changes(struct table_edit *edit, const struct table__commit_request *changes,
                             size_t count, bool *out_had_happened)
 {
     enum table__replay replay = TABLE_REPLAY_NEW;
     bool skips = false;
+    TRY(check_owner(edit));
     TRY(delta__begin(edit, &skips, out_had_happened));
     if (skips)
         return OK;

@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * owner.c - see owner.h.
+ *
+ * Row O <location>: {"warehouse":id,"counter":n,"token":"..","previous":"..","takes-over":bool,
+ * "doubt":"none"|"copy"|"other"|"missing","changed-ms":n}. Row C <wh> Z <id>: empty.
+ */
+#include "state/catalog/removal/owner.h"
+
+#include "state/catalog/removal/holdings.h"
+#include "state/catalog/rows.h"
+#include "state/kv/cluster_version.h"
+
+static const char *const doubt_names[OWNER_DOUBTS] = {"none", "copy", "other", "missing"};
+
+const char *owner_doubt_name(enum owner_doubt doubt)
+{
+    return doubt_names[doubt];
+}
+
+const char *owner_doubt_text(enum owner_doubt doubt)
+{
+    static const char *const texts[OWNER_DOUBTS] = {
+        "this cluster owns the warehouse",
+        "this cluster was started from a restored backup or a copied data folder",
+        "another cluster, or a later state of this one, has written the warehouse's marker",
+        "the warehouse's marker is missing, as when its volume is not mounted"};
+    return texts[doubt];
+}
+
+#define ROW(name, kind, member, flags) FIELD(struct owner_row, name, kind, member, flags)
+static const struct field row_items[] = {
+    ROW("warehouse", FIELD_U32, warehouse, FIELD_ALWAYS | FIELD_NEEDED),
+    ROW("counter", FIELD_U64, counter, FIELD_ALWAYS | FIELD_NEEDED),
+    ROW("token", FIELD_TEXT, token, 0),
+    ROW("previous", FIELD_TEXT, previous, 0),
+    ROW("takes-over", FIELD_BOOL, takes_over, 0),
+    FIELD_CHOICE_OF(struct owner_row, "doubt", doubt, FIELD_NEEDED, doubt_names),
+    ROW("changed-ms", FIELD_U64, changed_ms, FIELD_ALWAYS)};
+static const struct fields row_fields = {
+    row_items, COUNTOF(row_items), "the row of a warehouse's owner", .row_status = STATUS_CORRUPT};
+
+status owner_get(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                 struct owner_row *out)
+{
+    struct key key = key_top(KEY_OWNER);
+    const struct json *row = NULL;
+    key_name(&key, warehouse->location);
+    *out = (struct owner_row){.token = STR(""), .previous = STR("")};
+    TRY(rows__get(context, &key, &row));
+    return row == NULL ? OK : rows__read_struct(context, row, &row_fields, out);
+}
+
+static status write_row(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                        struct owner_row row)
+{
+    struct key key = key_top(KEY_OWNER);
+    TRY(cluster_version_need(context->view, CLUSTER_VERSION_0_4_1, "the owner of a warehouse",
+                             context->diag));
+    key_name(&key, warehouse->location);
+    row.warehouse = warehouse->id;
+    row.changed_ms = (uint64_t)catalog_now_ms(context);
+    return rows__put_struct(context, &key, &row_fields, &row);
+}
+
+status owner_put(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                 const struct owner_row *seen, const struct owner_row *row)
+{
+    struct owner_row now;
+    context->view = kv_batch_reader(context->batch);
+    TRY(owner_get(context, warehouse, &now));
+    if (now.counter != seen->counter || now.doubt != seen->doubt ||
+        now.takes_over != seen->takes_over || !str_eq(now.token, seen->token))
+        return FAIL(context->diag, COMMIT_FAILED, "the owner of the warehouse has just changed");
+    return write_row(context, warehouse, *row);
+}
+
+status owner_is_needed(struct catalog_context *context, uint32_t warehouse, bool *out)
+{
+    const struct key tables = key_in(warehouse, KEY_TABLE), views = key_in(warehouse, KEY_VIEW);
+    TRY(rows__any(context, &tables, out));
+    return *out ? OK : rows__any(context, &views, out);
+}
+
+status owner_doubt_all(struct catalog_context *context)
+{
+    struct catalog_warehouse *all = NULL;
+    size_t count = 0;
+    context->view = kv_batch_reader(context->batch);
+    TRY(catalog_warehouse_list(context->view, context->arena, context->diag, &all, &count));
+    for (size_t i = 0; i < count; i++) {
+        struct owner_row row;
+        bool is_needed = false;
+        TRY(owner_get(context, &all[i], &row));
+        TRY(owner_is_needed(context, all[i].id, &is_needed));
+        row.doubt = OWNER_COPY;
+        row.takes_over = false;
+        if (is_needed || row.warehouse != 0)
+            TRY(write_row(context, &all[i], row));
+    }
+    return OK;
+}
+
+status owner_take_over(struct catalog_context *context, const struct catalog_warehouse *warehouse)
+{
+    struct owner_row row;
+    context->view = kv_batch_reader(context->batch);
+    TRY(owner_get(context, warehouse, &row));
+    row.doubt = OWNER_SURE;
+    row.takes_over = true;
+    return write_row(context, warehouse, row);
+}
+
+status owner_doubt_of(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                      enum owner_doubt *out)
+{
+    struct owner_row row;
+    TRY(owner_get(context, warehouse, &row));
+    *out = row.warehouse == warehouse->id ? (enum owner_doubt)row.doubt : OWNER_SURE;
+    return OK;
+}
+
+status owner_refuse(const struct catalog_warehouse *warehouse, enum owner_doubt doubt,
+                    const char *what, struct diag *diag)
+{
+    return FAIL(diag, NOT_OWNER,
+                "%s is refused, since this cluster does not own the warehouse %.*s: %s. If no "
+                "other cluster uses it, run `tarn warehouse take-over %.*s`",
+                what, STR_ARG(warehouse->name), owner_doubt_text(doubt), STR_ARG(warehouse->name));
+}
+
+/* --- imported tables --- */
+
+status owner_is_imported(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                         bool *out)
+{
+    struct key key = key_object(warehouse, KEY_IMPORTED, table);
+    struct str value;
+    return kv_get(context->view, key_str(&key), context->diag, &value, out);
+}
+
+status owner_set_imported(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                          bool is_imported)
+{
+    struct key key = key_object(warehouse, KEY_IMPORTED, table);
+    bool was_imported = false;
+    TRY(owner_is_imported(context, warehouse, table, &was_imported));
+    if (!is_imported)
+        return was_imported ? kv_delete(context->batch, key_str(&key), context->diag) : OK;
+    TRY(cluster_version_need(context->view, CLUSTER_VERSION_0_4_1,
+                             "an import that protects the files of another catalog",
+                             context->diag));
+    return kv_put(context->batch, key_str(&key), STR(""), context->diag);
+}
+
+static status count_named(struct catalog_context *context, struct kv_cursor *cursor, size_t max,
+                          size_t *out)
+{
+    for (*out = 0; *out < max;) {
+        struct catalog_holding table;
+        struct str key, value;
+        bool found = false;
+        TRY(kv_next(cursor, context->diag, &key, &value, &found));
+        if (!found)
+            break;
+        TRY(catalog_holding_get(context, key_read_u32(key, 1), key_read_u64(key, KEY_IN_SIZE),
+                                &table));
+        *out += table.standing == CATALOG_NAMED;
+    }
+    return OK;
+}
+
+status owner_count_imported(struct catalog_context *context, uint32_t warehouse, size_t max,
+                            size_t *out)
+{
+    struct key prefix = key_in(warehouse, KEY_IMPORTED);
+    struct kv_cursor *cursor = NULL;
+    TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
+    status result = count_named(context, cursor, max, out);
+    kv_close(cursor);
+    return result;
+}
+
+status owner_check(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                   uint64_t table, const char *what)
+{
+    enum owner_doubt doubt = OWNER_SURE;
+    bool is_imported = false;
+    TRY(owner_doubt_of(context, warehouse, &doubt));
+    if (doubt != OWNER_SURE)
+        return owner_refuse(warehouse, doubt, what, context->diag);
+    TRY(owner_is_imported(context, warehouse->id, table, &is_imported));
+    if (!is_imported)
+        return OK;
+    return FAIL(context->diag, NOT_OWNER,
+                "%s is refused, since the table was imported, and its old catalog may still use "
+                "its files. When that has ended, run `tarn warehouse take-over %.*s`",
+                what, STR_ARG(warehouse->name));
+}
