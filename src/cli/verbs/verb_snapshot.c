@@ -14,6 +14,7 @@
 #include "cli/args.h"
 #include "cli/client.h"
 #include "cli/inspect.h"
+#include "io/env/origin.h"
 #include "replica/storage/lmdb_store.h"
 #include "replica/storage/snapshot_restore.h"
 #include "replica/storage/snapshot_transfer.h"
@@ -531,6 +532,7 @@ static status restore(struct cli *cli, const char *data, struct diag *diag,
     uint64_t node_id = prng_u64(&prng) >> 1 | 1;
     uuid_format(id, cluster);
     TRY(snapshot_restore(cli->env, place.dir, place.name, data, id.bytes, node_id, diag, out));
+    TRY(origin_write(cli->env, data, ORIGIN_COPY, diag));
     return write_identity(cli, data, cluster, node_id, out->version, diag);
 }
 
@@ -576,5 +578,8 @@ int cli_snapshot_restore(struct cli *cli)
             "a new cluster of one, epoch %" PRIu64 ": %" PRIu64 " rows at index %" PRIu64
             ", %" PRIu64 " short-lived records were dropped\n",
             restored.epoch, restored.rows, restored.index, restored.forgotten);
+    fputs("note: it deletes no file and runs no maintenance until you run `tarn warehouse "
+          "take-over`\n",
+          cli->err);
     return print_done(cli, "restored", data);
 }
