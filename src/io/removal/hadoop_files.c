@@ -4,6 +4,8 @@
  */
 #include "io/removal/hadoop_files.h"
 
+#include "base/uuid.h"
+
 enum { HINT_BYTES_MAX = 4096 };
 #define HINT_PATH "metadata/version-hint.text"
 
@@ -81,4 +83,26 @@ struct str hadoop_files_subject(struct str location, struct arena *arena)
         return location;
     return arena_printf(arena, "%.*s%.*s", (int)(location.size - name.size), location.data,
                         (int)(name.size - 1 - end.size), name.data + 1);
+}
+
+bool metadata_file_version(struct str name, bool *out_hadoop, uint64_t *out)
+{
+    static const char *const ends[] = {".gz.metadata.json", ".metadata.json.gz", ".metadata.json"};
+    struct uuid uuid;
+    bool known = false;
+    for (size_t i = 0; i < COUNTOF(ends) && !known; i++) {
+        known = str_ends(name, str_from(ends[i]));
+        if (known)
+            name.size -= strlen(ends[i]);
+    }
+    bool hadoop = name.size > 1 && name.data[0] == 'v';
+    ptrdiff_t dash = str_find(name, '-');
+    /* A name that is only a uuid is a temporary file of a Hadoop table: no version yet. */
+    if (!known || (!hadoop && dash <= 0) || uuid_parse(name, &uuid))
+        return false;
+    struct str digits = hadoop ? str_from_pos(name, 1) : str_slice(name, 0, (size_t)dash);
+    if (!str_to_u64(digits, out))
+        return false;
+    *out_hadoop = hadoop;
+    return true;
 }

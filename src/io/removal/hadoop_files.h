@@ -17,6 +17,10 @@ static inline bool is_metadata_file(struct str location)
            str_ends(location, STR(".metadata.json.gz"));
 }
 
+/* N of "<N>-<uuid>.metadata.json" or of Hadoop's "v<N>.metadata.json", also compressed; false for
+ * any other name. */
+bool metadata_file_version(struct str name, bool *out_hadoop, uint64_t *out);
+
 struct hadoop_files {
     struct str hint; /* the text of version-hint.text, in the arena; empty: there is none */
 };

@@ -52,10 +52,9 @@ static bool is_missing(int error)
 }
 
 /* The part of a real path below the root, with its first slash. */
-static bool below_root(const struct links *links, const char *real, struct str *out)
+static bool below_root(const char *real_root, const char *real, struct str *out)
 {
-    struct str root =
-        strcmp(links->paths->real_root, "/") == 0 ? STR("") : str_from(links->paths->real_root);
+    struct str root = strcmp(real_root, "/") == 0 ? STR("") : str_from(real_root);
     struct str path = str_from(real);
     if (!str_starts(path, root))
         return false;
@@ -84,8 +83,8 @@ static bool is_plain(const struct links *links, struct str root, struct str fold
     struct str below;
     if (!real_path(folder, real))
         return is_missing(errno);
-    return below_root(links, real, &below) && str_eq(below, str_from_pos(folder, root.size)) &&
-           !may_have_link(real);
+    return below_root(links->paths->real_root, real, &below) &&
+           str_eq(below, str_from_pos(folder, root.size)) && !may_have_link(real);
 }
 
 static status look_at(struct links *links, struct str root, struct str folder, struct diag *diag)
@@ -129,11 +128,30 @@ status links_follow(struct links *links, struct str root, struct str location, s
         return OK;
     if (!real_path(location, real))
         return not_followed(location, diag);
-    if (below_root(links, real, &below)) {
+    if (below_root(links->paths->real_root, real, &below)) {
         int size = snprintf(links->paths->name, sizeof links->paths->name, "%.*s%.*s",
                             STR_ARG(root), STR_ARG(below));
         ASSERT(size > 0 && (size_t)size < sizeof links->paths->name);
         *out = (struct str){links->paths->name, (size_t)size};
     }
     return OK;
+}
+
+bool links_is_plain(struct links *links, struct str root, struct str location)
+{
+    struct str folder = str_slice(location, 0, (size_t)str_rfind(location, '/')), real;
+    return is_ok(links_follow(links, root, location, NULL, &real)) &&
+           name_set_has(&links->plain, folder);
+}
+
+bool links_resolve(struct str root, struct str location, struct arena *arena, struct str *out)
+{
+    char real_root[PATH_MAX], real[PATH_MAX];
+    struct str below;
+    if (!str_starts(root, STR(SCHEME "/")) || !str_starts(location, STR(SCHEME "/")) ||
+        !real_path(root, real_root) || !real_path(location, real) ||
+        !below_root(real_root, real, &below))
+        return false;
+    *out = arena_printf(arena, "%.*s%.*s", STR_ARG(root), STR_ARG(below));
+    return out->data != NULL;
 }

@@ -6,6 +6,7 @@
  *
  * A folder is read once. If no link leads to it or lies in it, its files cost no system call.
  */
+#include "base/arena.h"
 #include "io/removal/name_set.h"
 
 struct links {
@@ -23,3 +24,8 @@ void links_deinit(struct links *links);
  */
 status links_follow(struct links *links, struct str root, struct str location, struct diag *diag,
                     struct str *out);
+/* Whether it is certain that no link gives the file a second name. The arguments are as above. */
+bool links_is_plain(struct links *links, struct str root, struct str location);
+/* Whether a canonical file or folder in any place really lies at `root` or below it. *out is its
+ * name there, in the arena. It costs some system calls. */
+bool links_resolve(struct str root, struct str location, struct arena *arena, struct str *out);

@@ -62,13 +62,18 @@ void referenced_files_init(struct referenced_files *referenced, unsigned shrink,
                            struct object_store *store, const struct catalog_warehouse *warehouse,
                            struct diag *diag)
 {
-    *referenced = (struct referenced_files){
-        .store = store, .warehouse = warehouse, .diag = diag, .slice_count = 1};
+    *referenced = (struct referenced_files){.store = store,
+                                            .warehouse = warehouse,
+                                            .source_store = store,
+                                            .source = warehouse,
+                                            .diag = diag,
+                                            .slice_count = 1};
     arena_init(&referenced->arena, allocator_heap(), FILE_ARENA_BYTES_MAX);
     arena_init(&referenced->list_arena, allocator_heap(), FILE_ARENA_BYTES_MAX);
     arena_init(&referenced->name_arena, allocator_heap(), NAME_ARENA_BYTES_MAX);
     name_set_init(&referenced->manifests, MANIFESTS_MAX);
     name_filter_init(&referenced->files, shrink);
+    name_filter_init(&referenced->folders, shrink);
     links_init(&referenced->links);
     name_set_init(&referenced->known, KNOWN_MAX);
     name_set_init(&referenced->tables, MANIFESTS_MAX);
@@ -79,6 +84,7 @@ void referenced_files_deinit(struct referenced_files *referenced)
     name_set_deinit(&referenced->tables);
     name_set_deinit(&referenced->known);
     links_deinit(&referenced->links);
+    name_filter_deinit(&referenced->folders);
     name_filter_deinit(&referenced->files);
     name_set_deinit(&referenced->manifests);
     arena_deinit(&referenced->name_arena);
@@ -126,14 +132,42 @@ static status follow(struct referenced_files *referenced, struct str location, s
     return links_follow(&referenced->links, referenced->warehouse->location, location, diag, out);
 }
 
+static bool is_in_folder(const struct referenced_files *referenced, struct str location)
+{
+    for (size_t end = 0; end <= location.size && !name_filter_is_empty(&referenced->folders); end++)
+        if ((end == location.size || location.data[end] == '/') &&
+            name_filter_has(&referenced->folders, str_slice(location, 0, end)))
+            return true;
+    return false;
+}
+
+status referenced_files_add_folder(struct referenced_files *referenced, struct str folder)
+{
+    struct arena *arena = &referenced->name_arena;
+    struct str real;
+    arena_rewind(arena, 1 << 16);
+    /* Hive takes any text. The part that is clear lies around the files. */
+    while (!catalog_file_canonical(arena, folder, &folder)) {
+        ptrdiff_t slash = str_rfind(folder, '/');
+        if (slash <= 0 || folder.size > (1 << 14))
+            return OK;
+        folder.size = (size_t)slash;
+    }
+    if (links_resolve(referenced->warehouse->location, folder, arena, &real))
+        TRY(name_filter_add(&referenced->folders, real, referenced->diag));
+    return name_filter_add(&referenced->folders, folder, referenced->diag);
+}
+
 bool referenced_files_has(struct referenced_files *referenced, struct str location)
 {
     struct str real;
-    if (referenced->slice_count == 1 && name_filter_is_empty(&referenced->files))
+    if (referenced->slice_count == 1 && name_filter_is_empty(&referenced->files) &&
+        name_filter_is_empty(&referenced->folders))
         return false;
     /* What cannot be reached cannot be deleted either, and the deletion says why. */
     (void)is_ok(follow(referenced, location, NULL, &real));
     return !is_in_slice(referenced, real) || name_filter_has(&referenced->files, real) ||
+           is_in_folder(referenced, real) || is_in_folder(referenced, location) ||
            (referenced->has_outside && name_filter_has(&referenced->files, last_segment(real)));
 }
 
@@ -202,11 +236,10 @@ static status read_file(struct referenced_files *referenced, struct arena *arena
     if (referenced->before_read != NULL)
         TRY(referenced->before_read(referenced->context, location));
     TRY(add_name(referenced, location, NULL));
-    status result =
-        catalog_file_check(arena, referenced->warehouse, location, "File", &diag, &inside);
+    status result = catalog_file_check(arena, referenced->source, location, "File", &diag, &inside);
     if (is_ok(result))
-        result = referenced->store->ops->read(referenced->store, inside, FILE_BYTES_MAX, arena,
-                                              &diag, out);
+        result = referenced->source_store->ops->read(referenced->source_store, inside,
+                                                     FILE_BYTES_MAX, arena, &diag, out);
     enum status_class class_ = status_class_of(result.code);
     *out_found = is_ok(result);
     if (class_ == CLASS_DENIED || class_ == CLASS_INVALID || class_ == CLASS_NOT_FOUND) {

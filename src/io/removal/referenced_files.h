@@ -18,6 +18,10 @@ typedef status referenced_files_visit(void *context, struct str path);
 struct referenced_files {
     struct object_store *store;
     const struct catalog_warehouse *warehouse;
+    /* Where lists and manifests are read. They begin as the two above, and are others while a
+     * table of another warehouse is added. */
+    struct object_store *source_store;
+    const struct catalog_warehouse *source;
     struct diag *diag;
     referenced_files_visit *before_read; /* of each file; a failure ends the work. May be NULL */
     void *context;                       /* for it */
@@ -26,6 +30,7 @@ struct referenced_files {
     struct arena name_arena;             /* for the present location */
     struct name_set manifests;           /* that were read; forgetting one only costs time */
     struct name_filter files;
+    struct name_filter folders; /* all files below them are needed */
     struct links links;
     /* Data files and delete files are added only if they are among these. If it is empty, no
      * manifest is read. NULL: all. */
@@ -52,6 +57,8 @@ void referenced_files_init(struct referenced_files *referenced, unsigned shrink,
 void referenced_files_deinit(struct referenced_files *referenced);
 /* Adds a file and all that it leads to. Blocks. */
 status referenced_files_add(struct referenced_files *referenced, const struct catalog_file *file);
+/* Adds all files that lie below a folder, now or later. The folder may be spelled in any way. */
+status referenced_files_add_folder(struct referenced_files *referenced, struct str folder);
 /* Adds a list or a manifest without the files that it leads to, now or later. The caller must know
  * in another way that it deletes none of them. */
 status referenced_files_pass_over(struct referenced_files *referenced, struct str location);

@@ -362,7 +362,7 @@ static status open_keys(struct server *server, struct diag *diag)
 /* After open_checking, which sets the options of the audit log. */
 static status open_scheduler(struct server *server, struct diag *diag)
 {
-    return scheduler_open(server->env, server->node, server->stores, &server->inboxes,
+    return scheduler_open(server->env, server->node, server->stores, server->gate, &server->inboxes,
                           server->loads, &server->catalog, &server->api.checking.audit, server->log,
                           server->metrics, diag, &server->scheduler);
 }
@@ -410,12 +410,14 @@ static status find_warehouse_root(struct server *server, struct diag *diag)
 
 static status open_background(struct server *server, struct diag *diag)
 {
-    TRY(gate_open(server->env, server->node, server->stores, &server->catalog, server->log, diag,
-                  &server->gate));
-    TRY(publisher_open(server->env, server->node, server->stores, &server->catalog, server->log,
-                       server->metrics, diag, &server->publisher));
+    TRY(gate_open(&(struct ownership_config){server->env, server->node, server->stores,
+                                             &server->catalog, server->log,
+                                             server->config->data_dir},
+                  diag, &server->gate));
+    TRY(publisher_open(server->env, server->node, server->stores, server->gate, &server->catalog,
+                       server->log, server->metrics, diag, &server->publisher));
     publisher_share(server->publisher, server->bodies);
-    TRY(drop_queue_open(server->env, server->node, server->stores, &server->inboxes,
+    TRY(drop_queue_open(server->env, server->node, server->stores, server->gate, &server->inboxes,
                         &server->catalog, server->log, diag, &server->drop_queue));
     drop_queue_limit(server->drop_queue, server->config->purge_rate);
     TRY(webhook_sender_open(server->env, server->node, &server->catalog, &server->keys, server->log,
@@ -692,6 +694,7 @@ void server_close(struct server *server)
         !is_ok(http_server_drain(server->http, server->config->drain_timeout_ms, &diag)))
         LOG(server->log, WARN, "drain.cut", "connections were cut at the end of the drain time",
             CSTR("why", diag_message(&diag, STATUS_CANCELLED)));
+    gate_stop(server->gate);
     /* Cuts connections and waits for answers, so the parts that make them must still be open. */
     http_server_close(server->http);
     http_server_close(server->admin_http);

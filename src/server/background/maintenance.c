@@ -21,6 +21,7 @@
 #include "server/background/compaction_worth.h"
 #include "state/catalog/administration.h"
 #include "state/catalog/ident.h"
+#include "state/catalog/removal/owner.h"
 #include "state/jobs/names.h"
 
 #include <inttypes.h>
@@ -222,6 +223,14 @@ static bool is_any_due(const struct maintenance_needs *needs)
     return due && !needs->is_off;
 }
 
+/* The marks stay as they are, so the work is due after a take-over. */
+static bool is_owned(struct catalog_context *context, const struct maintenance_needs *needs)
+{
+    struct catalog_warehouse warehouse;
+    return is_ok(catalog_warehouse_by_id(context, needs->warehouse, &warehouse)) &&
+           is_ok(owner_check(context, &warehouse, needs->table, "Maintenance"));
+}
+
 /* Checks the state first: most tables need nothing, and then nothing is written. */
 static status visit_table(struct maintenance *maintenance, struct str warehouse,
                           const struct catalog_ident *ident, struct arena *arena, struct diag *diag)
@@ -234,8 +243,9 @@ static status visit_table(struct maintenance *maintenance, struct str warehouse,
     struct catalog_context context =
         context_of(&visit, &snapshot->reader, arena, snapshot->meta.stamp, diag);
     status looked = maintenance_find(&context, warehouse, ident, &visit.needs);
+    bool is_due = is_ok(looked) && is_any_due(&visit.needs) && is_owned(&context, &visit.needs);
     kv_snapshot_close(snapshot);
-    if (!is_ok(looked) || !is_any_due(&visit.needs))
+    if (!is_due)
         return looked;
     TRY(proposal_run(maintenance->node, &command, arena, diag));
     log_tasks(&visit);

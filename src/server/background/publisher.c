@@ -21,6 +21,7 @@
 #include "base/hash.h"
 #include "io/env/background.h"
 #include "replica/node/proposal.h"
+#include "server/background/removal/gate.h"
 #include "server/background/writers.h"
 #include "table/delta/paths.h"
 
@@ -34,6 +35,7 @@ struct publisher {
     struct env *env;
     struct node *node;
     struct stores *stores;
+    struct gate *gate;
     const struct catalog_options *options;
     struct log *log;
     struct writers *writers;
@@ -198,20 +200,27 @@ static status apply_done(struct command *command, struct command_context *contex
 
 static const struct command_operation publish_done = {"PUBLISH_DONE", apply_done};
 
+/* The files of one object pass the gate together. */
 static void remove_given_up(struct publisher *publisher, struct publish_round *round)
 {
+    struct buf files;
+    buf_init(&files, &round->arena, SIZE_MAX);
     for (size_t i = 0; i < round->count; i++) {
         const struct catalog_publish_job *job = &round->jobs[i];
-        struct object_store *store;
-        if (!round->written[i] || job->delete_count == 0)
+        const struct gate_order order = {job->version.warehouse, job->version.object_id,
+                                         GATE_OLD_METADATA, .kind = job->version.kind};
+        struct gate_outcome outcome = {0, 0};
+        if (round->written[i] && job->delete_count > 0)
+            buf_append(&files, job->delete_after, job->delete_count * sizeof(struct str));
+        if (i + 1 < round->count && same_object(&job->version, &job[1].version))
             continue;
-        status result = stores_get_by_id(publisher->stores, &round->snapshot->reader, &round->arena,
-                                         job->version.warehouse, &round->diag, &store);
-        for (size_t k = 0; k < job->delete_count && is_ok(result); k++)
-            result = store->ops->remove(store, job->delete_after[k], &round->diag);
-        if (!is_ok(result))
+        status result = gate_delete(publisher->gate, &order, BUF_ITEMS(files, struct str),
+                                    BUF_COUNT(files, struct str), &round->diag, &outcome);
+        if (!is_ok(result) && result.code != STATUS_NOT_OWNER)
             report(publisher, job, "publish.cleanup.failed",
                    "an old metadata file could not be deleted; it stays", &round->diag, result);
+        diag_reset(&round->diag);
+        buf_clear(&files);
     }
 }
 
@@ -341,7 +350,7 @@ static void *publisher_main(void *argument)
     return NULL;
 }
 
-status publisher_open(struct env *env, struct node *node, struct stores *stores,
+status publisher_open(struct env *env, struct node *node, struct stores *stores, struct gate *gate,
                       const struct catalog_options *options, struct log *log,
                       struct metrics *metrics, struct diag *diag, struct publisher **out)
 {
@@ -351,6 +360,7 @@ status publisher_open(struct env *env, struct node *node, struct stores *stores,
     publisher->env = env;
     publisher->node = node;
     publisher->stores = stores;
+    publisher->gate = gate;
     publisher->options = options;
     publisher->log = log;
     publisher->listener.applied = on_applied;

@@ -13,6 +13,7 @@
 #include "server/background/body_cache.h"
 #include "server/background/stores.h"
 
+struct gate;
 struct publisher;
 /* Versions handled in one round. A warehouse with so many versions in the outbox refuses new
  * commits. */
@@ -20,7 +21,7 @@ enum { PUBLISHER_BACKLOG_MAX = 8192 };
 /* How long an answer may wait for files. */
 enum { PUBLISHER_WAIT_SECONDS = 10 };
 /* Starts the threads. The arguments must stay valid until publisher_close. */
-status publisher_open(struct env *env, struct node *node, struct stores *stores,
+status publisher_open(struct env *env, struct node *node, struct stores *stores, struct gate *gate,
                       const struct catalog_options *options, struct log *log,
                       struct metrics *metrics, struct diag *diag, struct publisher **out);
 /* Finishes the files that are being written; the others stay in the outbox for the next start.

@@ -166,7 +166,7 @@ static void *time_main(void *argument)
     return NULL;
 }
 
-status scheduler_open(struct env *env, struct node *node, struct stores *stores,
+status scheduler_open(struct env *env, struct node *node, struct stores *stores, struct gate *gate,
                       struct inboxes *inboxes, struct loads *loads,
                       const struct catalog_options *options, const struct audit_options *audit,
                       struct log *log, struct metrics *metrics, struct diag *diag,
@@ -178,6 +178,7 @@ status scheduler_open(struct env *env, struct node *node, struct stores *stores,
     scheduler->env = env;
     scheduler->node = node;
     scheduler->stores = stores;
+    scheduler->gate = gate;
     scheduler->inboxes = inboxes;
     scheduler->loads = loads;
     scheduler->options = options;

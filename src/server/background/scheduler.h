@@ -9,11 +9,12 @@
 #include "state/access/audit.h"
 #include "state/catalog/catalog.h"
 
+struct gate;
 struct inboxes;
 struct loads;
 struct scheduler;
 /* Starts the threads. The arguments must stay valid until scheduler_close. */
-status scheduler_open(struct env *env, struct node *node, struct stores *stores,
+status scheduler_open(struct env *env, struct node *node, struct stores *stores, struct gate *gate,
                       struct inboxes *inboxes, struct loads *loads,
                       const struct catalog_options *options, const struct audit_options *audit,
                       struct log *log, struct metrics *metrics, struct diag *diag,

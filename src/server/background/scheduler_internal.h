@@ -44,6 +44,7 @@ struct scheduler {
     struct env *env;
     struct node *node;
     struct stores *stores;
+    struct gate *gate;
     struct inboxes *inboxes;
     struct loads *loads;
     const struct catalog_options *options;

@@ -119,6 +119,7 @@ static status work_off(struct scheduler_lane *lane, const struct jobs_task *task
                                 .env = scheduler->env,
                                 .host = &lane->host,
                                 .stores = scheduler->stores,
+                                .gate = scheduler->gate,
                                 .loads = scheduler->loads};
     uint64_t begun_cpu_ns = thread_time_ns();
     struct entry entry = {.fence = {.task = task->id, .fence = task->fence, .ends = true},
@@ -131,6 +132,7 @@ static status work_off(struct scheduler_lane *lane, const struct jobs_task *task
                  STR_ARG(task->work.kind));
     else
         entry.failure = prepare(scheduler, &work, entry.kind, diag);
+    gate_equip(scheduler->gate, &lane->host);
     lane->handover.task = task;
     lane->handover.queue = work.queue;
     if (is_ok(entry.failure) && entry.kind->act != NULL)

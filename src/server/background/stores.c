@@ -8,7 +8,6 @@
  */
 #include "server/background/stores.h"
 
-#include <inttypes.h>
 #include <pthread.h>
 #include <stdlib.h>
 
@@ -188,11 +187,8 @@ status stores_get(struct stores *stores, const struct catalog_warehouse *warehou
 status stores_get_by_id(struct stores *stores, struct kv_reader *view, struct arena *arena,
                         uint32_t warehouse, struct diag *diag, struct object_store **out)
 {
-    struct catalog_warehouse *all;
-    size_t count;
-    TRY(catalog_warehouse_list(view, arena, diag, &all, &count));
-    for (size_t i = 0; i < count; i++)
-        if (all[i].id == warehouse)
-            return stores_get(stores, &all[i], diag, out);
-    return FAIL(diag, NO_SUCH_WAREHOUSE, "warehouse number %" PRIu32 " does not exist", warehouse);
+    struct catalog_context context = {.view = view, .arena = arena, .diag = diag};
+    struct catalog_warehouse found;
+    TRY(catalog_warehouse_by_id(&context, warehouse, &found));
+    return stores_get(stores, &found, diag, out);
 }

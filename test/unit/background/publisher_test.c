@@ -80,8 +80,8 @@ static int join(struct waiter *waiter)
 static struct publisher *open_publisher(struct fixture *f)
 {
     struct publisher *publisher = NULL;
-    assert_true(is_ok(publisher_open(env_linux(), f->node, f->stores, &f->options, &f->log, NULL,
-                                     &f->diag, &publisher)));
+    assert_true(is_ok(publisher_open(env_linux(), f->node, f->stores, f->gate, &f->options, &f->log,
+                                     NULL, &f->diag, &publisher)));
     return publisher;
 }
 

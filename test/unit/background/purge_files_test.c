@@ -101,8 +101,8 @@ static bool outbox_is_empty(struct fixture *f)
 static void publish(struct fixture *f)
 {
     struct publisher *publisher = NULL;
-    assert_true(is_ok(publisher_open(env_linux(), f->node, f->stores, &f->options, &f->log, NULL,
-                                     &f->diag, &publisher)));
+    assert_true(is_ok(publisher_open(env_linux(), f->node, f->stores, f->gate, &f->options, &f->log,
+                                     NULL, &f->diag, &publisher)));
     bool published = worker_until(f, outbox_is_empty);
     publisher_close(publisher); /* before a failure ends the test: its thread uses the node */
     assert_true(published);
@@ -159,8 +159,8 @@ static bool no_jobs(struct fixture *f)
 static void clean_up_until(struct fixture *f, bool (*is_done)(struct fixture *f))
 {
     struct drop_queue *queue = NULL;
-    assert_true(is_ok(drop_queue_open(env_linux(), f->node, f->stores, NULL, &f->options, &f->log,
-                                      &f->diag, &queue)));
+    assert_true(is_ok(drop_queue_open(env_linux(), f->node, f->stores, f->gate, NULL, &f->options,
+                                      &f->log, &f->diag, &queue)));
     bool done = worker_until(f, is_done);
     drop_queue_close(queue);
     assert_true(done);
@@ -272,8 +272,8 @@ static void test_the_drop_queue_waits_for_the_outbox(void **state)
     (void)worker_table(f, "");
     (void)worker_drop(f, "t", true);
     assert_int_equal(worker_outbox(f), 1);
-    assert_true(is_ok(drop_queue_open(env_linux(), f->node, f->stores, NULL, &f->options, &f->log,
-                                      &f->diag, &queue)));
+    assert_true(is_ok(drop_queue_open(env_linux(), f->node, f->stores, f->gate, NULL, &f->options,
+                                      &f->log, &f->diag, &queue)));
     publish(f);
     bool done = worker_until(f, no_jobs);
     drop_queue_close(queue);

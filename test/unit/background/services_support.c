@@ -257,10 +257,14 @@ static void start(struct fixture *f)
         fail_msg("%s", diag_message(&f->diag, result.code));
     assert_true(is_ok(stores_create(&f->diag, &f->stores)));
     worker_warehouse(f, "lake", location.data);
+    const struct ownership_config config = {env_linux(), f->node, f->stores,
+                                            &f->options, &f->log, f->node_options.data_dir.data};
+    assert_true(is_ok(gate_open(&config, &f->diag, &f->gate)));
 }
 
 static void close_node(struct fixture *f)
 {
+    gate_close(f->gate);
     node_close(f->node);
     stores_destroy(f->stores);
     f->node = NULL;

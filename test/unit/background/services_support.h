@@ -3,8 +3,7 @@
 /*
  * services_support.h - a real node, a warehouse "lake" and its files, all in one temporary folder.
  */
-#include "replica/node/node.h"
-#include "server/background/stores.h"
+#include "server/background/removal/gate.h"
 
 struct fixture {
     char folder[64];
@@ -16,6 +15,7 @@ struct fixture {
     struct catalog_options options;
     struct node *node;
     struct stores *stores;
+    struct gate *gate;
 };
 
 int worker_setup(void **state); /* *state is the fixture; the node runs */

@@ -25,6 +25,7 @@ struct delta_task {
     struct str instant;
     bool has_more;
     struct delta_tidied tidied;
+    struct gate_outcome outcome;
 };
 
 static status prepare(struct catalog_work *work, struct catalog_context *context)
@@ -205,8 +206,33 @@ const struct catalog_work_kind hudi_adopt_kind = {CATALOG_HUDI_ADOPT, hudi_prepa
 
 /* --- tidying --- */
 
+static status remove_by_gate(struct delta_store *self, const struct str *locations, size_t count,
+                             struct diag *diag)
+{
+    struct delta_task *task = CONTAINER_OF(self, struct delta_task, files.all.base);
+    const struct catalog_drop_job *table = &task->work->place.table;
+    const struct gate_order order = {table->warehouse, table->object_id, GATE_DELTA_LOG};
+    struct arena arena;
+
+    arena_init(&arena, allocator_heap(), DELTA_ARENA_BYTES_MAX);
+    struct str *files = ARENA_ARRAY(&arena, struct str, count + 1);
+    status result = files != NULL ? OK : delta_exhausted(diag);
+    for (size_t i = 0; i < count && is_ok(result); i++)
+        result = task->files.all.find(&task->files.all, locations[i], &arena, diag, &files[i]);
+    if (is_ok(result))
+        result = gate_delete(task->work->gate, &order, files, count, diag, &task->outcome);
+    arena_deinit(&arena);
+    return result;
+}
+
 static status tidy(struct delta_task *task, struct diag *diag)
 {
+    const struct catalog_drop_job *table = &task->work->place.table;
+
+    /* Its checkpoints are a part of the log, which only the owner writes. */
+    TRY(gate_check(task->work->gate,
+                   &(struct gate_order){table->warehouse, table->object_id, GATE_DELTA_LOG}, diag));
+    task->files.all.base.remove = remove_by_gate;
     TRY(delta_tidy(&task->files.all.base, task->work->arena, diag, &task->tidied));
     task->version = task->tidied.version;
     return OK;
@@ -230,7 +256,7 @@ static status tidy_change(struct catalog_work *work, struct catalog_context *con
     (void)jobs;
     buf_printf(out,
                "{\"version\":%" PRId64 ",\"actions\":%" PRIu64 ",\"removed-files\":%" PRIu64 "}",
-               task->version, task->tidied.actions, task->tidied.removed_files);
+               task->version, task->tidied.actions, task->outcome.removed);
     return OK;
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * delayed_delete.c - a list of limited length, checked once in a second. Files of one store are
+ * delayed_delete.c - a list of limited length, checked once in a second. Files of one table are
  * deleted together.
  */
 #include "server/background/removal/delayed_delete.h"
@@ -11,7 +11,8 @@ enum { ITEMS_MAX = 65536, TOGETHER_MAX = 500 };
 
 struct item {
     struct item *next;
-    struct object_store *store;
+    uint32_t warehouse;
+    uint64_t table;
     uint64_t due_ns;
     size_t size;
     char location[];
@@ -19,19 +20,21 @@ struct item {
 
 struct delayed_delete {
     struct env *env;
+    struct gate *gate;
     struct log *log;
     struct background background;
     struct item *items;
     size_t count;
 };
 
-void delayed_delete_add(struct delayed_delete *delayed, struct object_store *store,
+void delayed_delete_add(struct delayed_delete *delayed, uint32_t warehouse, uint64_t table,
                         struct str location, uint64_t delay_ns)
 {
     struct item *item = mem_zalloc(sizeof(*item) + location.size + 1);
     if (item == NULL)
         return;
-    item->store = store;
+    item->warehouse = warehouse;
+    item->table = table;
     item->due_ns = delayed->env->ops->monotonic_ns(delayed->env) + delay_ns;
     item->size = location.size;
     memcpy(item->location, location.data, location.size);
@@ -47,7 +50,7 @@ void delayed_delete_add(struct delayed_delete *delayed, struct object_store *sto
         mem_free(item);
 }
 
-/* Takes files that are due and in the same store. */
+/* Takes files that are due and of the same table. */
 static struct item *take_due(struct delayed_delete *delayed, uint64_t now_ns)
 {
     struct item *taken = NULL;
@@ -55,7 +58,8 @@ static struct item *take_due(struct delayed_delete *delayed, uint64_t now_ns)
     pthread_mutex_lock(&delayed->background.lock);
     for (struct item **at = &delayed->items; *at != NULL && count < TOGETHER_MAX;) {
         struct item *item = *at;
-        if (item->due_ns > now_ns || (taken != NULL && taken->store != item->store)) {
+        if (item->due_ns > now_ns || (taken != NULL && (taken->warehouse != item->warehouse ||
+                                                        taken->table != item->table))) {
             at = &item->next;
             continue;
         }
@@ -87,8 +91,11 @@ static void delete_together(struct delayed_delete *delayed, const struct item *i
     for (const struct item *item = items; item != NULL; item = item->next)
         locations[count++] = (struct str){item->location, item->size};
     ASSERT(count > 0 && count <= TOGETHER_MAX);
-    status result = items->store->ops->remove_many(items->store, locations, count, &diag);
-    if (!is_ok(result))
+    const struct gate_order order = {items->warehouse, items->table, GATE_UNUSED_LIST};
+    status result =
+        gate_delete(delayed->gate, &order, locations, count, &diag, &(struct gate_outcome){0, 0});
+    if (!is_ok(result) && result.code != STATUS_NOT_OWNER &&
+        result.code != STATUS_NO_SUCH_WAREHOUSE)
         LOG(delayed->log, WARN, "sweep.failed",
             "files that are not needed could not be deleted, and stay as orphans",
             U64("files", count), TEXT("first", locations[0]),
@@ -106,13 +113,14 @@ static void *delayed_delete_main(void *argument)
     return NULL;
 }
 
-status delayed_delete_open(struct env *env, struct log *log, struct diag *diag,
+status delayed_delete_open(struct env *env, struct gate *gate, struct log *log, struct diag *diag,
                            struct delayed_delete **out)
 {
     struct delayed_delete *delayed = mem_zalloc(sizeof(*delayed));
     if (delayed == NULL)
         return FAIL(diag, NOMEM, "could not start the removal of files");
     delayed->env = env;
+    delayed->gate = gate;
     delayed->log = log;
     status result = background_start(&delayed->background, env, delayed_delete_main, delayed,
                                      "the removal of files", diag);

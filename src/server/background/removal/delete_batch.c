@@ -8,11 +8,17 @@
  * X3  So a process that was suspended while it held tables deletes nothing when it continues: the
  *     tables may have been released, and may name the files again. A request to the storage ends
  *     long before the hold does.
+ * X4  Manifests may name any file, as after add_files. So a file is deleted only if it lies in a
+ *     folder that belongs to the table alone.
  */
 #include "server/background/removal/delete_batch.h"
 
 #include "io/env/env.h"
 #include "replica/node/proposal.h"
+#include "server/background/removal/borrowers.h"
+#include "server/background/removal/marker.h"
+#include "server/background/removal/ownership.h"
+#include "state/catalog/lookup.h"
 
 #include <time.h>
 
@@ -27,6 +33,7 @@ static const uint64_t hold_ns = UINT64_C(60) * 1000000000; /* less than the 150 
 void delete_batch_init(struct delete_batch *batch)
 {
     batch->removed = 0;
+    batch->kept = 0;
     batch->left = 0;
     batch->count = 0;
     arena_init(&batch->arena, allocator_heap(), NAMES_BYTES_MAX);
@@ -115,30 +122,90 @@ static status delete_all(struct delete_batch *batch, uint64_t until_ns)
     return OK;
 }
 
-/* A search may take hours. The next try of the job sees the property, and ends it. */
+static struct str folder_of(struct str file)
+{
+    return str_slice(file, 0, (size_t)str_rfind(file, '/'));
+}
+
+/* X4 */
+static status is_foreign(const struct delete_batch *batch, struct catalog_context *context,
+                         uint64_t table, struct str file, bool *out)
+{
+    const struct catalog_warehouse *warehouse = batch->referenced->warehouse;
+    struct str path = str_from_pos(file, warehouse->location.size);
+    *out = !catalog_location_within(file, warehouse->location) ||
+           catalog_location_within(path, STR(MARKER_FOLDER)) ||
+           (batch->folder.size > 0 && !catalog_location_within(file, batch->folder));
+    if (*out || batch->folder.size > 0)
+        return OK;
+    return catalog_file_is_foreign(context, warehouse, batch->job->object_id, table, file, out);
+}
+
+static status leave_foreign(struct delete_batch *batch, struct catalog_context *context,
+                            uint64_t table)
+{
+    struct str folder = STR(""), example = STR("");
+    size_t count = 0;
+    bool stays = true;
+    for (size_t i = 0; i < batch->count; i++) {
+        if (!str_eq(folder, folder_of(batch->names[i])))
+            TRY(is_foreign(batch, context, table, batch->names[i], &stays));
+        folder = folder_of(batch->names[i]);
+        if (stays)
+            example = batch->names[i];
+        else
+            batch->names[count++] = batch->names[i];
+    }
+    if (count < batch->count)
+        LOG(batch->log, INFO, "files.foreign",
+            "files stay, since they lie outside the folders that belong to the table alone",
+            U64("object", batch->job->object_id), U64("files", batch->count - count),
+            TEXT("example", example));
+    batch->kept += batch->count - count;
+    batch->count = count;
+    return OK;
+}
+
+/* A search may take hours. The next try of the job sees why it must not delete, and ends. */
+static status check_rows(struct delete_batch *batch, struct catalog_context *context)
+{
+    const char *why_not = NULL;
+    uint64_t table = 0;
+    if (batch->folder.size == 0)
+        TRY(referenced_tables_may_delete(context->view, context->arena, batch->job, batch->diag,
+                                         &table, &why_not));
+    if (why_not != NULL)
+        return FAIL(batch->diag, UNAVAILABLE, "could not delete files of the table: %s", why_not);
+    return leave_foreign(batch, context, table);
+}
+
 static status check_allowed(struct delete_batch *batch)
 {
     struct kv_snapshot *snapshot = NULL;
     struct arena arena;
-    uint64_t table = 0;
-    bool allowed = false;
     TRY(batch->host->snapshot(batch->host, batch->diag, &snapshot));
     arena_init(&arena, allocator_heap(), ROWS_BYTES_MAX);
-    status result = referenced_tables_may_delete(&snapshot->reader, &arena, batch->job, batch->diag,
-                                                 &table, &allowed);
+    struct catalog_context context = {
+        .view = &snapshot->reader, .arena = &arena, .diag = batch->diag};
+    status result = check_rows(batch, &context);
     arena_deinit(&arena);
     kv_snapshot_close(snapshot);
-    if (is_ok(result) && !allowed)
-        return FAIL(batch->diag, UNAVAILABLE,
-                    "could not delete files: the table has got gc.enabled=false meanwhile");
     return result;
+}
+
+static status prove_owner(struct delete_batch *batch)
+{
+    struct ownership *ownership = batch->host->ownership;
+    return ownership == NULL ? OK : ownership_prove(ownership, batch->job->warehouse, batch->diag);
 }
 
 static status delete_unneeded(struct delete_batch *batch, uint64_t until_ns)
 {
     size_t count = 0;
     TRY(check_allowed(batch));
-    TRY(referenced_tables_update(batch->referenced, batch->host, batch->job, batch->job_stays));
+    TRY(batch->find_needed != NULL ? batch->find_needed(batch)
+                                   : referenced_tables_update(batch->referenced, batch->host,
+                                                              batch->job, batch->job_stays));
     if (batch->referenced->unsure)
         return FAIL(batch->diag, UNAVAILABLE,
                     "could not delete files: not all files that tables need are known. %.*s",
@@ -146,8 +213,19 @@ static status delete_unneeded(struct delete_batch *batch, uint64_t until_ns)
     for (size_t i = 0; i < batch->count; i++)
         if (!referenced_files_has(batch->referenced, batch->names[i]))
             batch->names[count++] = batch->names[i];
+    batch->kept += batch->count - count;
     batch->count = count;
+    TRY(prove_owner(batch)); /* again, since the reading may have taken long */
     return delete_all(batch, until_ns);
+}
+
+status delete_batch_prepare(struct delete_batch *batch)
+{
+    struct purge_host *host = batch->host;
+    TRY(prove_owner(batch));
+    return host->borrowers == NULL
+               ? OK
+               : borrowers_update(host->borrowers, batch->job, host->decided_ns, batch->diag);
 }
 
 status delete_batch_flush(struct delete_batch *batch)
@@ -158,6 +236,7 @@ status delete_batch_flush(struct delete_batch *batch)
     for (size_t i = 0; i < batch->count && host->go_on != NULL; i++)
         if (!host->go_on(host))
             return FAIL(batch->diag, CANCELLED, "the deletion was stopped; it will continue later");
+    TRY(delete_batch_prepare(batch)); /* before the hold, since it may take long */
     uint64_t until_ns = now_ns() + (host->hold_ns == 0 ? hold_ns : host->hold_ns);
     if (host->hold != NULL)
         TRY(host->hold(host, batch->job, true, batch->diag));

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * delete_batch.h - deletes files that no table needs, many at a time.
+ * delete_batch.h - the checks of the gate (gate.h), and the only calls that delete a table's files.
  *
  * Before each request to the storage, the tables that may share the files are held: they cannot
  * commit (state/catalog/removal/hold.c). Then the files that their latest commits need are read,
- * and left out. So no commit can name a file while it is being deleted.
+ * and left out. So no commit of these tables can name a file while it is being deleted.
  */
 #include "server/background/removal/referenced_tables.h"
 
@@ -16,9 +16,14 @@ struct delete_batch {
     const struct catalog_drop_job *job;  /* the table or view that the files belong to */
     bool job_stays;                      /* the table still exists, and needs files, too */
     struct referenced_files *referenced; /* the files that are needed */
-    struct log *log;                     /* may be NULL */
+    /* Adds to `referenced` what is needed now. NULL: all files of the tables that may share
+     * some. */
+    status (*find_needed)(struct delete_batch *self);
+    struct str folder; /* of a Hive table, whose files lie there; empty: the job's own folders */
+    struct log *log;   /* may be NULL */
     struct diag *diag;
     uint64_t removed;
+    uint64_t kept; /* files that are needed, or not the table's own */
     uint64_t left; /* files that the storage refused to delete */
     struct arena arena;
     struct str names[DELETE_BATCH_FILES];
@@ -28,6 +33,9 @@ struct delete_batch {
 /* The caller sets the members above `removed`. They must stay valid until delete_batch_deinit. */
 void delete_batch_init(struct delete_batch *batch);
 void delete_batch_deinit(struct delete_batch *batch);
+/* Fails unless the cluster owns the warehouse, and brings the rows about borrowed files up to date.
+ * Each deletion does that too; call it before a search for unneeded files. */
+status delete_batch_prepare(struct delete_batch *batch);
 /* `location` is canonical, and copied. */
 status delete_batch_add(struct delete_batch *batch, struct str location);
 /* Deletes the files that were added. CANCELLED: the host stops the work. */

@@ -54,6 +54,7 @@ struct drop_queue {
     struct purgers purgers;
     size_t passed_count;   /* jobs of the last round that found no thread */
     size_t finished_count; /* jobs of this round */
+    uint64_t listed_ns;    /* when they were listed */
     struct background background;
     size_t waiting_count;
     struct waiting waiting[WAITING_MAX]; /* J3; used only by the thread */
@@ -202,8 +203,8 @@ static void finish_job(struct drop_queue *queue, const struct catalog_drop_job *
     struct waiting *waiting = find_waiting(queue, job);
     if (is_ok(outcome))
         outcome = delete_rows(queue, job, diag);
-    if (outcome.code == STATUS_CANCELLED)
-        return;
+    if (outcome.code == STATUS_CANCELLED || outcome.code == STATUS_NOT_OWNER)
+        return; /* the latter has a condition of its own, and goes on after a take-over */
     queue->finished_count += is_ok(outcome) ? 1 : 0;
     if (!is_ok(outcome))
         LOG(queue->log, WARN, "drop.failed",
@@ -235,7 +236,8 @@ static void try_job(struct drop_queue *queue, const struct catalog_drop_job *job
         LOG(queue->log, INFO, "purge.ended",
             "another table in the same place was dropped but keeps its files, so the rest stays",
             U64("object", job->object_id), U64("files", job->progress.removed));
-    status started = job->purge ? purgers_start(&queue->purgers, job, &diag, &purger) : OK;
+    status started =
+        job->purge ? purgers_start(&queue->purgers, job, queue->listed_ns, &diag, &purger) : OK;
     if (!job->purge || !is_ok(started))
         finish_job(queue, job, began_ns, started, &diag);
     else if (purger != NULL)
@@ -301,6 +303,7 @@ static status run_round(struct drop_queue *queue)
     struct diag diag = {0};
     arena_init(&arena, allocator_heap(), ARENA_MAX_BYTES);
     status result = read_state(queue, &arena, &diag, &round);
+    queue->listed_ns = queue->env->ops->monotonic_ns(queue->env);
     if (is_ok(result) && round.no_claims)
         result = prepare(queue, true, 0, &diag);
     if (is_ok(result) && round.due)
@@ -339,7 +342,7 @@ static void *drop_queue_main(void *argument)
     return NULL;
 }
 
-status drop_queue_open(struct env *env, struct node *node, struct stores *stores,
+status drop_queue_open(struct env *env, struct node *node, struct stores *stores, struct gate *gate,
                        struct inboxes *inboxes, const struct catalog_options *options,
                        struct log *log, struct diag *diag, struct drop_queue **out)
 {
@@ -350,7 +353,8 @@ status drop_queue_open(struct env *env, struct node *node, struct stores *stores
     queue->node = node;
     queue->options = options;
     queue->log = log;
-    queue->purgers = (struct purgers){env, node, stores, inboxes, options, log, &queue->background};
+    queue->purgers =
+        (struct purgers){env, node, stores, gate, inboxes, options, log, &queue->background};
     purgers_init(&queue->purgers);
     status result = background_start(&queue->background, env, drop_queue_main, queue,
                                      "the removal of dropped objects", diag);

@@ -10,24 +10,24 @@
 
 enum { BEGINNING_BYTES = 1024, FILE_BYTES_MAX = 256 << 20 };
 
-/* Whether the beginning of a file has the uuid of a table in `own`. */
-static bool begins_as_own(struct str bytes, const struct name_set *own)
+/* Empty: the beginning of the file has none. */
+static struct str uuid_in(struct str bytes)
 {
     static const char mark[] = "\"table-uuid\"";
     const char *at = memmem(bytes.data, bytes.size, mark, sizeof(mark) - 1);
     if (at == NULL)
-        return false;
+        return STR("");
     struct str rest = str_from_pos(bytes, (size_t)(at - bytes.data) + sizeof(mark) - 1);
     ptrdiff_t quote = str_find(rest, '"');
     if (quote < 0)
-        return false;
+        return STR("");
     rest = str_from_pos(rest, (size_t)quote + 1);
     ptrdiff_t end = str_find(rest, '"');
-    return end > 0 && name_set_has(own, str_slice(rest, 0, (size_t)end));
+    return str_slice(rest, 0, end > 0 ? (size_t)end : 0);
 }
 
-static status read_whole(struct object_store *store, struct str location, struct arena *arena,
-                         struct diag *diag, const struct json **out)
+status metadata_file_read(struct object_store *store, struct str location, struct arena *arena,
+                          struct diag *diag, const struct json **out)
 {
     struct json_limits limits = json_limits_document();
     struct str bytes;
@@ -35,6 +35,23 @@ static status read_whole(struct object_store *store, struct str location, struct
     if (gzip_is(bytes))
         TRY(gzip_inflate(bytes, FILE_BYTES_MAX, arena, diag, &bytes));
     return json_parse(arena, bytes, &limits, diag, out);
+}
+
+status metadata_file_uuid(struct object_store *store, const struct object_entry *entry,
+                          struct arena *arena, struct diag *diag, struct str *out)
+{
+    const struct json *metadata = NULL;
+    struct str bytes = STR("");
+    status result = store->ops->read_range(
+        store, entry->location, 0, u64_min(entry->bytes, BEGINNING_BYTES), arena, diag, &bytes);
+    *out = is_ok(result) ? uuid_in(bytes) : STR("");
+    if (is_ok(result) && out->size == 0)
+        result = metadata_file_read(store, entry->location, arena, diag, &metadata);
+    (void)json_as_str(json_get(metadata, "table-uuid"), out);
+    if (result.code != STATUS_INVALID && result.code != STATUS_NOT_FOUND)
+        return result;
+    diag_reset(diag);
+    return OK;
 }
 
 static struct str current_list(const struct json *metadata)
@@ -53,29 +70,21 @@ static struct str current_list(const struct json *metadata)
 }
 
 status foreign_table_is_readable(struct object_store *store,
-                                 const struct catalog_warehouse *warehouse,
-                                 const struct object_entry *entry, const struct name_set *own,
+                                 const struct catalog_warehouse *warehouse, struct str location,
                                  struct arena *arena, struct diag *diag, bool *out)
 {
     const struct json *metadata = NULL;
-    struct str bytes;
-    struct str uuid = {"", 0};
     struct diag ignored = {.count = 0};
     uint64_t size = 0;
-    size_t beginning = u64_min(entry->bytes, BEGINNING_BYTES);
     *out = false;
-    TRY(store->ops->read_range(store, entry->location, 0, beginning, arena, diag, &bytes));
-    if (begins_as_own(bytes, own))
-        return OK;
-    status result = read_whole(store, entry->location, arena, &ignored, &metadata);
+    status result = metadata_file_read(store, location, arena, &ignored, &metadata);
     if (result.code == STATUS_INVALID) /* not a metadata file */
         return OK;
     if (!is_ok(result) && diag != NULL)
         *diag = ignored;
     TRY(result);
     struct str list = current_list(metadata);
-    (void)json_as_str(json_get(metadata, "table-uuid"), &uuid);
-    if (name_set_has(own, uuid) || list.size == 0)
+    if (list.size == 0)
         return OK;
     result = catalog_file_check(arena, warehouse, list, "File", &ignored, &list);
     if (is_ok(result))

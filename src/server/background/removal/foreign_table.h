@@ -9,9 +9,14 @@
 #include "io/removal/name_set.h"
 #include "state/catalog/catalog.h"
 
-/* Whether the metadata file at `entry` is of a table whose uuid is not in `own`, and that can still
- * be read: the manifest list of its current snapshot exists. */
+/* Reads a whole metadata file, also a compressed one. INVALID: it is none. */
+status metadata_file_read(struct object_store *store, struct str location, struct arena *arena,
+                          struct diag *diag, const struct json **out);
+/* The uuid of its table, in the arena. Empty: it has none, is no metadata file, or is gone. */
+status metadata_file_uuid(struct object_store *store, const struct object_entry *entry,
+                          struct arena *arena, struct diag *diag, struct str *out);
+/* Whether the table of a metadata file can still be read: the manifest list of its current snapshot
+ * exists. */
 status foreign_table_is_readable(struct object_store *store,
-                                 const struct catalog_warehouse *warehouse,
-                                 const struct object_entry *entry, const struct name_set *own,
+                                 const struct catalog_warehouse *warehouse, struct str location,
                                  struct arena *arena, struct diag *diag, bool *out);

@@ -4,17 +4,14 @@
  * gate.h - the only way in which a node deletes a file of a warehouse (docs/deletion.md).
  *
  * A deleter names files. The gate deletes one only if this cluster owns the warehouse, if the file
- * lies in the table's own folders, and if no other table or partition needs it.
+ * lies in the table's own folders, and if no other table or partition needs it. Purges, expiries
+ * and searches for orphans name millions of files, so they use a struct delete_batch directly.
  *
  * Any thread may call these functions. They block, so no snapshot of the state should be open.
  */
-#include "replica/node/node.h"
-#include "server/background/stores.h"
+#include "server/background/removal/ownership.h"
 
 enum gate_reason {
-    GATE_PURGE,
-    GATE_EXPIRY,
-    GATE_ORPHANS,
     GATE_OLD_METADATA,
     GATE_DELTA_LOG,
     GATE_UNUSED_LIST,
@@ -29,6 +26,7 @@ struct gate_order {
     /* For Hive's reasons: the canonical folder that is emptied. The table's rows may be gone. What
      * the table itself still needs in this folder is the caller's concern. */
     struct str folder;
+    enum catalog_object kind; /* only old metadata files may be those of a view */
 };
 
 struct gate_outcome {
@@ -37,11 +35,21 @@ struct gate_outcome {
 };
 
 struct gate;
-/* The arguments must stay valid until gate_close. */
-status gate_open(struct env *env, struct node *node, struct stores *stores,
-                 const struct catalog_options *options, struct log *log, struct diag *diag,
-                 struct gate **out);
+/* What `config` points to must stay valid until gate_close. */
+status gate_open(const struct ownership_config *config, struct diag *diag, struct gate **out);
+/* Ends long work of the gate's callers, so that their threads can be closed. May be NULL. */
+void gate_stop(struct gate *gate);
 void gate_close(struct gate *gate); /* may be NULL */
+
+struct purge_host;
+/* Gives a host the gate's parts. What tables have borrowed until now will be respected. */
+void gate_equip(struct gate *gate, struct purge_host *host);
+
+/* NOT_OWNER: the cluster does not own the warehouse. */
+status gate_prove(struct gate *gate, uint32_t warehouse, struct diag *diag);
+/* On the leader: records which tables borrow files of this one now. */
+status gate_find_borrowers(struct gate *gate, const struct catalog_drop_job *table,
+                           struct diag *diag);
 
 /* Fails, and says what to do, if no file of this table may be deleted now. Call it before a change
  * that makes sense only if files can be deleted afterwards. */

@@ -19,6 +19,8 @@
  * O8  For a large table a worker reads the manifests and the folder (handover.h). Its names are
  *     judged as a listing is. If the orphans do not fit into memory it searches twice (O3), and no
  *     more files are removed than were counted.
+ * O9  If the folder has a later version of the table than the catalog has, nothing is removed: the
+ *     files of the commits that another catalog has made look like orphans.
  */
 #include "server/background/removal/orphan_files.h"
 
@@ -79,18 +81,44 @@ static bool is_orphan(struct search *search, const struct object_entry *entry)
            entry->modified_ms < search->rules->older_than_ms;
 }
 
-/* O5 */
-static status check_foreign_table(struct search *search, const struct object_entry *entry)
+/* O9. The table is read after the file was listed, so its own commits are not later. */
+static status check_not_later(struct search *search, struct str location, struct str uuid,
+                              struct arena *arena)
 {
-    struct arena arena;
-    bool lives = false;
-    if (!is_metadata_file(entry->location))
+    struct purge_host *host = search->job->host;
+    struct kv_snapshot *snapshot = NULL;
+    struct str own = STR("");
+    uint64_t number = 0, version = 0;
+    bool is_hadoop = false;
+    if (!metadata_file_version(str_from_pos(location, (size_t)(str_rfind(location, '/') + 1)),
+                               &is_hadoop, &number))
         return OK;
-    arena_init(&arena, allocator_heap(), METADATA_ARENA_BYTES_MAX);
-    status result =
-        foreign_table_is_readable(search->job->store, search->job->warehouse, entry,
-                                  &search->referenced.tables, &arena, search->diag, &lives);
-    arena_deinit(&arena);
+    TRY(host->snapshot(host, search->diag, &snapshot));
+    status result = catalog_files_version(&snapshot->reader, arena, &search->job->table,
+                                          search->diag, &version, &own);
+    bool is_later = is_ok(result) && str_eq(own, uuid) && number > version;
+    kv_snapshot_close(snapshot);
+    if (!is_later)
+        return result;
+    return FAIL(search->diag, ILLEGAL_ARGUMENT,
+                "Nothing was removed: %.*s is a later version of the table than this catalog has, "
+                "so another catalog may use it. Register that file with --overwrite, or delete it "
+                "if its commit is not needed",
+                STR_ARG(location));
+}
+
+/* O5 */
+static status check_metadata(struct search *search, const struct object_entry *entry,
+                             struct arena *arena)
+{
+    const struct orphan_job *job = search->job;
+    struct str uuid = STR("");
+    bool lives = false;
+    TRY(metadata_file_uuid(job->store, entry, arena, search->diag, &uuid));
+    if (uuid.size > 0 && name_set_has(&search->referenced.tables, uuid))
+        return check_not_later(search, entry->location, uuid, arena);
+    status result = foreign_table_is_readable(job->store, job->warehouse, entry->location, arena,
+                                              search->diag, &lives);
     if (result.code == STATUS_NOT_FOUND) /* deleted meanwhile */
         return OK;
     TRY(result);
@@ -101,6 +129,17 @@ static status check_foreign_table(struct search *search, const struct object_ent
         "Nothing was removed: files of another table, which this catalog does not have, lie "
         "there too. Register %.*s, or delete it if nobody needs that table any more",
         STR_ARG(entry->location));
+}
+
+static status check_foreign_table(struct search *search, const struct object_entry *entry)
+{
+    struct arena arena;
+    if (!is_metadata_file(entry->location))
+        return OK;
+    arena_init(&arena, allocator_heap(), METADATA_ARENA_BYTES_MAX);
+    status result = check_metadata(search, entry, &arena);
+    arena_deinit(&arena);
+    return result;
 }
 
 static status count_page(struct search *search, const struct object_page *page)
@@ -315,6 +354,7 @@ static status run(struct search *search)
 {
     uint64_t slices = 1;
     bool is_done = false;
+    TRY(delete_batch_prepare(&search->batch));
     TRY(hand_over(search, &is_done));
     if (is_done)
         return OK;

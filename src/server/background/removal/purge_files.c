@@ -41,7 +41,6 @@
 #include "io/removal/referenced_files.h"
 #include "server/background/removal/delete_batch.h"
 #include "server/background/removal/handover.h"
-#include "state/access/access.h"
 #include "state/catalog/delta/delta.h"
 
 enum {
@@ -72,8 +71,8 @@ struct purge {
     bool has_missed;                /* some candidates could not be read */
     struct delete_batch batch;
     uint64_t table;          /* whose expired snapshots are purged; 0: none */
-    bool has_access_control; /* it was set up; a node may enforce it while its switch is off */
     struct str delta_folder; /* the table's, if tarn has written a Delta log there */
+    bool has_neighbour;      /* another table lies in that place (I9) */
     uint64_t unread;         /* lists and manifests that another try may read */
     uint64_t unclear;        /* those outside of the warehouse, and files with invalid names */
 };
@@ -122,33 +121,11 @@ static void keep(struct purge *purge, struct str location, const char *why, uint
     ++*count;
 }
 
-/* Manifests may name any file. Without this check a client that may drop one table could delete
- * the files of all others. */
-static status is_foreign(struct purge *purge, struct str file, bool *out)
+static status remove_own(struct purge *purge, struct str inside)
 {
-    struct kv_snapshot *snapshot = NULL;
-    *out = false;
-    if (!purge->has_access_control)
-        return OK;
-    TRY(purge->host->snapshot(purge->host, purge->diag, &snapshot));
-    struct catalog_context context = {
-        .view = &snapshot->reader, .arena = &purge->name_arena, .diag = purge->diag};
-    status result = catalog_file_is_foreign(&context, &purge->warehouse, purge->job->object_id,
-                                            purge->table, file, out);
-    kv_snapshot_close(snapshot);
-    return result;
-}
-
-static status remove_own(struct purge *purge, struct str location, struct str inside)
-{
-    bool stays = false;
     ASSERT(purge->now.progress.step < CATALOG_PURGE_ROWS);
-    if (referenced_files_has(&purge->shared, inside))
-        return OK;
-    TRY(is_foreign(purge, inside, &stays));
-    if (stays)
-        log_left(purge, location, "it lies outside the folders that belong to this table alone");
-    return stays ? OK : delete_batch_add(&purge->batch, inside);
+    return referenced_files_has(&purge->shared, inside) ? OK
+                                                        : delete_batch_add(&purge->batch, inside);
 }
 
 static status remove_file(struct purge *purge, struct str location)
@@ -157,7 +134,7 @@ static status remove_file(struct purge *purge, struct str location)
     struct str inside;
     status result = find_in_store(purge, location, &diag, &inside);
     if (is_ok(result))
-        return remove_own(purge, location, inside);
+        return remove_own(purge, inside);
     if (!is_final(result)) {
         keep_diag(purge, &diag);
         return result;
@@ -567,6 +544,7 @@ static status find_delta_log(struct purge *purge)
     TRY(catalog_delta_get(&context, purge->job->warehouse, purge->job->object_id, &log));
     if (log.mode == DELTA_BY_PATH || log.state.version < 0)
         return OK;
+    TRY(catalog_place_is_shared(&context, purge->job, &purge->has_neighbour));
     return catalog_location_check(&purge->arena, &purge->warehouse, log.location, "The table",
                                   purge->diag, &purge->delta_folder);
 }
@@ -593,31 +571,21 @@ static status remove_delta_log(struct purge *purge)
 
 static status find_warehouse(struct purge *purge)
 {
-    struct catalog_warehouse *all = NULL;
-    size_t count = 0;
-    TRY(catalog_warehouse_list(purge->view, &purge->arena, purge->diag, &all, &count));
-    for (size_t i = 0; i < count; i++) {
-        if (all[i].id == purge->job->warehouse) {
-            purge->warehouse = all[i];
-            return OK;
-        }
-    }
-    return FAIL(purge->diag, NO_SUCH_WAREHOUSE, "the warehouse of a dropped table is gone");
+    struct catalog_context context = {
+        .view = purge->view, .arena = &purge->arena, .diag = purge->diag};
+    return catalog_warehouse_by_id(&context, purge->job->warehouse, &purge->warehouse);
 }
 
 /* Finds out, before the first file is deleted, whether that is allowed. */
-static status look_around(struct purge *purge, bool *out_may_delete)
+static status look_around(struct purge *purge, const char **out_why_not)
 {
     struct kv_snapshot *snapshot = NULL;
     status result = OK;
-    bool is_on = false;
     TRY(purge->host->snapshot(purge->host, purge->diag, &snapshot));
     purge->view = &snapshot->reader;
     TRY_OUT(result, find_warehouse(purge));
-    TRY_OUT(result,
-            access_switch_read(purge->view, purge->diag, &is_on, &purge->has_access_control));
     TRY_OUT(result, referenced_tables_may_delete(purge->view, &purge->arena, purge->job,
-                                                 purge->diag, &purge->table, out_may_delete));
+                                                 purge->diag, &purge->table, out_why_not));
     TRY_OUT(result, find_delta_log(purge));
 out:
     purge->view = NULL;
@@ -637,22 +605,24 @@ static status wait_until_sure(struct purge *purge)
 
 static status run(struct purge *purge)
 {
-    bool may_delete = false;
+    const char *why_not = NULL;
     if (purge->now.progress.step == CATALOG_PURGE_ROWS)
         return OK;
     if (purge->now.progress.kept) /* I4; the count starts over, too */
         purge->now.progress = (struct catalog_purge_progress){.step = CATALOG_PURGE_DATA};
-    status looked = look_around(purge, &may_delete);
-    if (is_ok(looked) && may_delete)
+    status looked = look_around(purge, &why_not);
+    if (is_ok(looked) && why_not == NULL)
+        TRY(delete_batch_prepare(&purge->batch));
+    if (is_ok(looked) && why_not == NULL)
         looked = find_shared_or_hand_over(purge);
     if (looked.code == STATUS_ILLEGAL_ARGUMENT)
         return refuse(purge, diag_message(purge->diag, looked.code));
     TRY(looked);
-    if (!may_delete)
-        return refuse(purge, "its property gc.enabled is false");
+    if (why_not != NULL)
+        return refuse(purge, why_not);
     if (purge->shared.unsure)
         return wait_until_sure(purge);
-    if (purge->delta_folder.size > 0 && purge->shared.tables.count == 0)
+    if (purge->delta_folder.size > 0 && !purge->has_neighbour)
         TRY(remove_delta_log(purge));
     TRY(run_steps(purge));
     if (!purge->now.progress.kept)

@@ -9,7 +9,10 @@
 #include "state/catalog/catalog.h"
 #include "state/kv/store.h"
 
+struct borrowers;
 struct handover_host;
+struct ownership;
+struct stores;
 
 /* The functions that the caller of a purge provides. */
 struct purge_host {
@@ -27,6 +30,11 @@ struct purge_host {
     uint64_t hold_ns; /* no deletion begins later than this after the call of `hold`; 0: a minute */
     unsigned shrink;  /* for tests: see name_filter.h */
     const struct handover_host *handover; /* NULL: no worker is asked */
+    /* The parts of the gate (gate_equip). They are NULL only in tests that have no node. */
+    struct ownership *ownership;
+    struct borrowers *borrowers;
+    struct stores *stores;
+    uint64_t decided_ns; /* monotonic; what tables have borrowed until then must be known */
 };
 
 /*

@@ -9,6 +9,7 @@
 
 #include "replica/node/proposal.h"
 #include "server/background/removal/delete_batch.h"
+#include "server/background/removal/gate.h"
 #include "server/background/removal/handover.h"
 
 #include <time.h>
@@ -133,6 +134,8 @@ static status delete_files(struct purger *purger)
     const struct handover_host handover = {all->inboxes, all->node, all->options, all->log,
                                            .check = host_check};
     purging.host.handover = all->inboxes != NULL ? &handover : NULL;
+    gate_equip(all->gate, &purging.host);
+    purging.host.decided_ns = purger->listed_ns; /* so that the jobs of a round share one walk */
     struct object_store *store = NULL;
     struct kv_snapshot *snapshot = NULL;
     struct arena arena;
@@ -207,8 +210,8 @@ bool purgers_have(const struct purgers *purgers, const struct catalog_drop_job *
     return false;
 }
 
-status purgers_start(struct purgers *purgers, const struct catalog_drop_job *job, struct diag *diag,
-                     struct purger **out)
+status purgers_start(struct purgers *purgers, const struct catalog_drop_job *job,
+                     uint64_t listed_ns, struct diag *diag, struct purger **out)
 {
     struct purger *free = NULL;
     uint64_t table;
@@ -224,6 +227,7 @@ status purgers_start(struct purgers *purgers, const struct catalog_drop_job *job
         return OK;
     free->job = *job;
     free->table = table;
+    free->listed_ns = listed_ns;
     free->began_ns = purgers->env->ops->monotonic_ns(purgers->env);
     diag_reset(&free->diag);
     free->runs = pthread_create(&free->thread, NULL, purger_main, free) == 0;

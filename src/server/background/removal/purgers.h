@@ -18,6 +18,7 @@ struct purger {
     uint64_t table;  /* a hash of its uuid: the jobs of one table run one after another */
     uint64_t ticket; /* while it holds tables, or waits for that; else 0 */
     uint64_t began_ns;
+    uint64_t listed_ns; /* when the drop queue found the job */
     status outcome;
     struct diag diag;
 };
@@ -25,6 +26,7 @@ struct purgers {
     struct env *env;
     struct node *node;
     struct stores *stores;
+    struct gate *gate;
     struct inboxes *inboxes; /* may be NULL */
     const struct catalog_options *options;
     struct log *log;
@@ -47,8 +49,8 @@ void purgers_deinit(struct purgers *purgers);
 void purgers_limit(struct purgers *purgers, uint32_t files_per_second);
 
 /* Begins a purge. *out is NULL if no thread is free, or one works for the same table. */
-status purgers_start(struct purgers *purgers, const struct catalog_drop_job *job, struct diag *diag,
-                     struct purger **out);
+status purgers_start(struct purgers *purgers, const struct catalog_drop_job *job,
+                     uint64_t listed_ns, struct diag *diag, struct purger **out);
 /* Whether a thread has this job. */
 bool purgers_have(const struct purgers *purgers, const struct catalog_drop_job *job);
 /* Whether the purge has ended within this time. If so, its outcome is valid until the next

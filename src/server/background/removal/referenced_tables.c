@@ -6,6 +6,9 @@
  */
 #include "server/background/removal/referenced_tables.h"
 
+#include "server/background/stores.h"
+#include "state/catalog/removal/owner.h"
+
 enum { NAME_ARENA_BYTES_MAX = 64 << 20, NAMES_AT_ONCE = 4096 };
 
 /* --- names of rows --- */
@@ -54,9 +57,11 @@ status referenced_tables_names(struct purge_host *host, const struct catalog_dro
 
 /* --- the files of one object --- */
 
+typedef status add_file(struct referenced_files *referenced, const struct catalog_file *file);
+
 static status add_some(struct referenced_files *referenced, struct purge_host *host,
                        const struct catalog_drop_job *object, enum catalog_files_which which,
-                       uint64_t *position, struct arena *arena)
+                       add_file *add, uint64_t *position, struct arena *arena)
 {
     ASSERT(*position != UINT64_MAX && !referenced->unsure);
     struct catalog_file *names = ARENA_ARRAY(arena, struct catalog_file, NAMES_AT_ONCE);
@@ -66,88 +71,167 @@ static status add_some(struct referenced_files *referenced, struct purge_host *h
     TRY(referenced_tables_names(host, object, which, *position, NAMES_AT_ONCE, arena,
                                 referenced->diag, names, &count));
     for (size_t i = 0; i < count && !referenced->unsure; i++)
-        TRY(referenced_files_add(referenced, &names[i]));
+        TRY(add(referenced, &names[i]));
     *position = count < NAMES_AT_ONCE ? UINT64_MAX : *position + count;
     return OK;
 }
 
-static status add_object(struct referenced_files *referenced, struct purge_host *host,
-                         const struct catalog_drop_job *object)
+static status add_all(struct referenced_files *referenced, struct purge_host *host,
+                      const struct catalog_drop_job *object, enum catalog_files_which which,
+                      add_file *add)
 {
-    static const enum catalog_files_which all[] = {CATALOG_FILES_CONTENT, CATALOG_FILES_OTHER};
     struct arena arena;
     status result = OK;
     arena_init(&arena, allocator_heap(), NAME_ARENA_BYTES_MAX);
-    for (size_t i = 0; i < COUNTOF(all); i++) {
-        for (uint64_t position = 0;
-             is_ok(result) && position != UINT64_MAX && !referenced->unsure;) {
-            arena_reset(&arena);
-            result = add_some(referenced, host, object, all[i], &position, &arena);
-        }
+    for (uint64_t position = 0; is_ok(result) && position != UINT64_MAX && !referenced->unsure;) {
+        arena_reset(&arena);
+        result = add_some(referenced, host, object, which, add, &position, &arena);
     }
     arena_deinit(&arena);
     return result;
 }
 
-/* --- looking again --- */
+/* --- one table --- */
 
+/* A table as it was in one snapshot of the state. */
 struct looked {
-    struct catalog_drop_job job;
-    uint64_t version;
-    struct str uuid;
+    struct catalog_holding holding;
+    bool is_new; /* this version was not added before */
+    struct catalog_warehouse warehouse;
+    struct object_store *store; /* NULL: it is in the warehouse whose files are deleted */
 };
 
-/* Lists the tables that are in this place now, with their versions. A table that no longer exists
- * needs no files. */
-static status list_tables(struct referenced_files *referenced, struct purge_host *host,
-                          const struct catalog_drop_job *object, bool with_it, struct arena *arena,
-                          struct looked **out, size_t *out_count)
+static status add_folder(void *user, struct str folder)
+{
+    return referenced_files_add_folder(user, folder);
+}
+
+static status look_at(struct referenced_files *referenced, struct purge_host *host,
+                      struct catalog_context *context, struct borrower table, struct looked *out)
+{
+    *out = (struct looked){.is_new = false};
+    TRY(catalog_holding_get(context, table.warehouse, table.table, &out->holding));
+    if (out->holding.uuid.size == 0 && !out->holding.is_hive) /* it is gone, and needs no files */
+        return OK;
+    const uint64_t seen[] = {table.warehouse, table.table, out->holding.version};
+    TRY(name_set_add(&referenced->tables, (struct str){(const char *)seen, sizeof(seen)},
+                     referenced->diag, &out->is_new));
+    if (!out->is_new)
+        return OK;
+    if (out->holding.is_hive)
+        return borrowing_hive_folders(context, table, add_folder, referenced);
+    if (table.warehouse == referenced->warehouse->id)
+        return OK;
+    TRY(catalog_warehouse_by_id(context, table.warehouse, &out->warehouse));
+    return stores_get(host->stores, &out->warehouse, referenced->diag, &out->store);
+}
+
+static status add_looked(struct referenced_files *referenced, struct purge_host *host,
+                         const struct looked *table)
+{
+    const struct catalog_drop_job object = {table->holding.warehouse, table->holding.id};
+    bool is_new = false;
+    if (!table->is_new || table->holding.is_hive)
+        return OK;
+    if (table->store != NULL) {
+        referenced->source = &table->warehouse;
+        referenced->source_store = table->store;
+    }
+    status result = add_all(referenced, host, &object, CATALOG_FILES_CONTENT, referenced_files_add);
+    referenced->source = referenced->warehouse;
+    referenced->source_store = referenced->store;
+    TRY(result);
+    TRY(add_all(referenced, host, &object, CATALOG_FILES_OTHER, referenced_files_add));
+    return name_set_add(&referenced->tables, table->holding.uuid, referenced->diag, &is_new);
+}
+
+status referenced_tables_add(struct referenced_files *referenced, struct purge_host *host,
+                             struct borrower table)
 {
     struct kv_snapshot *snapshot = NULL;
+    struct looked looked;
+    struct arena arena;
+    TRY(host->snapshot(host, referenced->diag, &snapshot));
+    arena_init(&arena, allocator_heap(), NAME_ARENA_BYTES_MAX);
+    struct catalog_context context = {
+        .view = &snapshot->reader, .arena = &arena, .diag = referenced->diag};
+    status result = look_at(referenced, host, &context, table, &looked);
+    kv_snapshot_close(snapshot);
+    if (is_ok(result))
+        result = add_looked(referenced, host, &looked);
+    arena_deinit(&arena);
+    return result;
+}
+
+/* --- all tables --- */
+
+/* Appends the tables that may need files of the object now, some of them twice. */
+static status list_in(struct catalog_context *context, const struct catalog_drop_job *object,
+                      struct buf *out)
+{
     struct catalog_drop_job *jobs = NULL;
     size_t count = 0;
-    size_t kept = 0;
-    TRY(host->snapshot(host, referenced->diag, &snapshot));
-    status result = catalog_overlapping_tables(&snapshot->reader, arena, object, referenced->diag,
-                                               &jobs, &count);
-    struct looked *all = ARENA_ARRAY(arena, struct looked, count + 1);
-    if (is_ok(result) && all == NULL)
-        result = FAIL(referenced->diag, NOMEM, "could not look for shared files: no memory");
-    for (size_t i = 0; is_ok(result) && i < count + (with_it ? 1 : 0); i++) {
-        all[kept].job = i < count ? jobs[i] : *object;
-        result = catalog_files_version(&snapshot->reader, arena, &all[kept].job, NULL,
-                                       &all[kept].version, &all[kept].uuid);
-        bool is_gone = result.code == STATUS_NO_SUCH_TABLE;
-        kept += is_gone ? 0 : 1;
-        result = is_gone ? OK : result;
-    }
+    TRY(catalog_overlapping_tables(context->view, context->arena, object, context->diag, &jobs,
+                                   &count));
+    for (size_t i = 0; i < count; i++)
+        buf_append(out, &(struct borrower){jobs[i].warehouse, jobs[i].object_id},
+                   sizeof(struct borrower));
+    return borrowing_of_table(context, object, false, out);
+}
+
+static status list_tables(struct purge_host *host, const struct catalog_drop_job *object,
+                          bool with_it, struct arena *arena, struct diag *diag, struct buf *out)
+{
+    struct kv_snapshot *snapshot = NULL;
+    TRY(host->snapshot(host, diag, &snapshot));
+    struct catalog_context context = {.view = &snapshot->reader, .arena = arena, .diag = diag};
+    buf_init(out, arena, SIZE_MAX);
+    status result = list_in(&context, object, out);
     kv_snapshot_close(snapshot);
-    *out = all;
-    *out_count = kept;
-    return result;
+    TRY(result);
+    if (with_it)
+        buf_append(out, &(struct borrower){object->warehouse, object->object_id},
+                   sizeof(struct borrower));
+    return buf_finish(out, "the tables that share files", diag);
 }
 
 status referenced_tables_update(struct referenced_files *referenced, struct purge_host *host,
                                 const struct catalog_drop_job *object, bool with_it)
 {
-    struct looked *tables = NULL;
-    size_t count = 0;
+    struct buf tables = {.size = 0};
     struct arena arena;
     arena_init(&arena, allocator_heap(), NAME_ARENA_BYTES_MAX);
-    status result = list_tables(referenced, host, object, with_it, &arena, &tables, &count);
-    for (size_t i = 0; i < count && is_ok(result) && !referenced->unsure; i++) {
-        uint64_t seen[2] = {tables[i].job.object_id, tables[i].version};
-        bool fresh = false;
-        result = name_set_add(&referenced->tables, (struct str){(const char *)seen, sizeof(seen)},
-                              referenced->diag, &fresh);
-        if (is_ok(result) && fresh)
-            result = add_object(referenced, host, &tables[i].job);
-        if (is_ok(result))
-            result = name_set_add(&referenced->tables, tables[i].uuid, referenced->diag, &fresh);
+    status result = list_tables(host, object, with_it, &arena, referenced->diag, &tables);
+    for (size_t i = 0;
+         i < BUF_COUNT(tables, struct borrower) && is_ok(result) && !referenced->unsure; i++)
+        result = referenced_tables_add(referenced, host, BUF_ITEMS(tables, struct borrower)[i]);
+    arena_deinit(&arena);
+    return result;
+}
+
+static status add_name(struct referenced_files *referenced, const struct catalog_file *file)
+{
+    return referenced_files_pass_over(referenced, file->location);
+}
+
+status referenced_tables_add_names(struct referenced_files *referenced, struct purge_host *host,
+                                   const struct catalog_drop_job *object,
+                                   enum catalog_files_which which)
+{
+    struct buf tables = {.size = 0};
+    struct arena arena;
+    arena_init(&arena, allocator_heap(), NAME_ARENA_BYTES_MAX);
+    status result = list_tables(host, object, true, &arena, referenced->diag, &tables);
+    for (size_t i = 0; i < BUF_COUNT(tables, struct borrower) && is_ok(result); i++) {
+        const struct borrower *each = &BUF_ITEMS(tables, struct borrower)[i];
+        result = add_all(referenced, host, &(struct catalog_drop_job){each->warehouse, each->table},
+                         which, add_name);
     }
     arena_deinit(&arena);
     return result;
 }
+
+/* --- whether files may be deleted --- */
 
 /* Empty: the table's rows do not exist any more. */
 static status find_uuid(struct kv_reader *view, struct arena *arena,
@@ -159,24 +243,37 @@ static status find_uuid(struct kv_reader *view, struct arena *arena,
     return result.code == STATUS_NO_SUCH_TABLE ? OK : result;
 }
 
+static status why_not(struct catalog_context *context, const struct catalog_drop_job *job,
+                      const char **out)
+{
+    bool has_gc = false, is_imported = false;
+    TRY(catalog_files_may_delete(context->view, context->arena, job, context->diag, &has_gc));
+    TRY(owner_is_imported(context, job->warehouse, job->object_id, &is_imported));
+    *out = !has_gc       ? "its property gc.enabled is false"
+           : is_imported ? "it was imported, and its old catalog may still use its files"
+                         : NULL;
+    return OK;
+}
+
 status referenced_tables_may_delete(struct kv_reader *view, struct arena *arena,
                                     const struct catalog_drop_job *job, struct diag *diag,
-                                    uint64_t *ret_table, bool *out)
+                                    uint64_t *ret_table, const char **out_why_not)
 {
+    struct catalog_context context = {.view = view, .arena = arena, .diag = diag};
     struct catalog_drop_job *jobs = NULL;
     struct str own = {"", 0};
     struct str uuid = {"", 0};
     size_t count = 0;
-    TRY(catalog_files_may_delete(view, arena, job, diag, out));
-    if (!*out || job->kind == CATALOG_OBJECT_VIEW)
+    TRY(why_not(&context, job, out_why_not));
+    if (*out_why_not != NULL || job->kind == CATALOG_OBJECT_VIEW)
         return OK;
     TRY(find_uuid(view, arena, job, &own));
     TRY(catalog_overlapping_tables(view, arena, job, diag, &jobs, &count));
-    for (size_t i = 0; i < count && *out; i++) {
+    for (size_t i = 0; i < count && *out_why_not == NULL; i++) {
         TRY(find_uuid(view, arena, &jobs[i], &uuid));
         if (own.size == 0 || !str_eq(uuid, own))
             continue;
-        TRY(catalog_files_may_delete(view, arena, &jobs[i], diag, out));
+        TRY(why_not(&context, &jobs[i], out_why_not));
         /* A table is older than the objects with its expired snapshots. */
         if (*ret_table == 0 || jobs[i].object_id < *ret_table)
             *ret_table = jobs[i].object_id;

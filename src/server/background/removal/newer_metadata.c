@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * newer_metadata.c - see newer_metadata.h.
+ *
+ * A file is unknown if neither the table nor its metadata log names it, and if its number is not
+ * below the numbers in that log. Files of other tables in the same folder have another uuid.
+ */
+#include "server/background/removal/newer_metadata.h"
+
+#include "io/removal/hadoop_files.h"
+#include "server/background/removal/foreign_table.h"
+#include "state/catalog/removal/holdings.h"
+
+enum { KNOWN_MAX = 1 << 20, ARENA_BYTES = 1 << 30 };
+
+struct search {
+    struct catalog_context *context;
+    struct object_store *store;
+    struct catalog_holding table;
+    struct name_set known; /* last segments */
+    uint64_t oldest, current, newest;
+    bool is_tied;
+    struct newer_metadata *out;
+};
+
+static struct str name_of(struct str location)
+{
+    return str_from_pos(location, (size_t)(str_rfind(location, '/') + 1));
+}
+
+static status add_known(struct search *search, struct catalog_files *files)
+{
+    struct catalog_context *context = search->context;
+    for (;;) {
+        struct catalog_file file;
+        bool found = false, is_new = false, is_hadoop = false;
+        TRY(catalog_files_next(files, context->diag, &file, &found));
+        if (!found)
+            return OK;
+        if (file.kind != CATALOG_FILE_METADATA)
+            continue;
+        TRY(name_set_add(&search->known, name_of(file.location), context->diag, &is_new));
+        if (metadata_file_version(name_of(file.location), &is_hadoop, &search->current))
+            search->oldest = u64_min(search->oldest, search->current);
+        search->out->current = arena_copy(context->arena, file.location); /* the newest is last */
+        if (search->out->current.data == NULL)
+            return FAIL(context->diag, NOMEM, "could not list metadata files: no memory");
+    }
+}
+
+static status look_at(struct search *search, const struct object_entry *entry, struct arena *arena)
+{
+    struct diag *diag = search->context->diag;
+    struct str uuid = STR("");
+    uint64_t number = 0;
+    bool is_hadoop = false;
+    if (!metadata_file_version(name_of(entry->location), &is_hadoop, &number) ||
+        number < u64_max(search->oldest, search->newest) ||
+        name_set_has(&search->known, name_of(entry->location)))
+        return OK;
+    TRY(metadata_file_uuid(search->store, entry, arena, diag, &uuid));
+    if (!str_eq_nocase(uuid, search->table.uuid))
+        return OK;
+    search->is_tied = search->out->location.size > 0 && number == search->newest;
+    search->newest = number;
+    search->out->location = arena_copy(search->context->arena, entry->location);
+    return search->out->location.data != NULL
+               ? OK
+               : FAIL(diag, NOMEM, "could not list metadata files: no memory");
+}
+
+static status list_folder(struct search *search, struct str folder, struct arena arenas[3])
+{
+    struct object_page page = {.next = STR("")};
+    for (size_t n = 0; n == 0 || page.next.size > 0; n++) {
+        arena_reset(&arenas[n % 2]);
+        TRY(search->store->ops->list(search->store, folder, page.next, &arenas[n % 2],
+                                     search->context->diag, &page));
+        for (size_t i = page.count; i-- > 0; arena_reset(&arenas[2])) /* high numbers first */
+            TRY(look_at(search, &page.entries[i], &arenas[2]));
+    }
+    return OK;
+}
+
+/* Follows the metadata logs back, since each has only its last entries. */
+static status descends(struct search *search, struct arena arenas[3], bool *out)
+{
+    struct str file = search->out->location;
+    for (size_t n = 0; n < KNOWN_MAX && !*out; n++) {
+        const struct json *metadata = NULL, *entry = NULL;
+        struct str first = STR(""), logged = STR("");
+        uint64_t number = 0;
+        bool is_hadoop = false;
+        arena_reset(&arenas[n % 2]);
+        if (!catalog_file_canonical(&arenas[n % 2], file, &file) ||
+            !is_ok(metadata_file_read(search->store, file, &arenas[n % 2], NULL, &metadata)))
+            return OK;
+        struct json_iter iter = json_iter(json_get(metadata, "metadata-log"));
+        while (json_next(&iter, NULL, &entry) &&
+               json_as_str(json_get(entry, "metadata-file"), &logged)) {
+            first = first.size == 0 ? logged : first;
+            *out |= str_eq(name_of(logged), name_of(search->out->current));
+        }
+        if (!metadata_file_version(name_of(first), &is_hadoop, &number) ||
+            number <= search->current || number >= search->newest)
+            return OK;
+        search->newest = number;
+        file = first;
+    }
+    return OK;
+}
+
+static status find(struct search *search, const struct catalog_warehouse *warehouse,
+                   struct arena arenas[3])
+{
+    struct catalog_context *context = search->context;
+    const struct catalog_drop_job table = {warehouse->id, search->table.id};
+    struct catalog_files *files = NULL;
+    struct str folder;
+    TRY(catalog_files_open(context->view, context->arena, &table, CATALOG_FILES_OTHER,
+                           context->diag, &files));
+    status result = add_known(search, files);
+    catalog_files_close(files);
+    TRY(result);
+    TRY(catalog_file_check(context->arena, warehouse, search->out->current, "The metadata file",
+                           context->diag, &folder));
+    TRY(list_folder(search, str_slice(folder, 0, (size_t)str_rfind(folder, '/')), arenas));
+    if (search->out->location.size == 0 || search->is_tied || search->newest <= search->current)
+        return OK;
+    return descends(search, arenas, &search->out->continues);
+}
+
+status newer_metadata_find(struct catalog_context *context, struct object_store *store,
+                           const struct catalog_warehouse *warehouse, uint64_t table,
+                           struct newer_metadata *out)
+{
+    struct search search = {context, store, .oldest = UINT64_MAX, .out = out};
+    struct arena arenas[3];
+    *out = (struct newer_metadata){STR(""), STR(""), false};
+    TRY(catalog_holding_get(context, warehouse->id, table, &search.table));
+    if (search.table.is_hive || search.table.is_followed) /* their writers' files are the truth */
+        return OK;
+    name_set_init(&search.known, KNOWN_MAX);
+    for (size_t i = 0; i < COUNTOF(arenas); i++)
+        arena_init(&arenas[i], allocator_heap(), ARENA_BYTES);
+    status result = find(&search, warehouse, arenas);
+    for (size_t i = 0; i < COUNTOF(arenas); i++)
+        arena_deinit(&arenas[i]);
+    name_set_deinit(&search.known);
+    return result;
+}
