@@ -189,10 +189,10 @@ int client_need(struct client *client, const char *method, struct str path, stru
     return exit_code;
 }
 
-static int read_config(struct client *client)
+static int read_config(struct client *client, const char *warehouse)
 {
     struct reply reply;
-    struct str path = remote_config_path(client->cli->arena, client_warehouse_given(client->cli));
+    struct str path = remote_config_path(client->cli->arena, warehouse);
     int exit_code = client_need(client, "GET", path, STR(""), &reply);
     if (exit_code != CLI_OK)
         return exit_code;
@@ -231,10 +231,15 @@ int client_open_admin(struct cli *cli, struct client *out)
 
 int client_open(struct cli *cli, struct client *out)
 {
+    return client_open_warehouse(cli, client_warehouse_given(cli), out);
+}
+
+int client_open_warehouse(struct cli *cli, const char *warehouse, struct client *out)
+{
     int exit_code = open_http(cli, client_uri(cli), out);
     if (exit_code != CLI_OK)
         return exit_code;
-    exit_code = read_config(out);
+    exit_code = read_config(out, warehouse);
     if (exit_code != CLI_OK)
         client_close(out);
     return exit_code;

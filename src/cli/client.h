@@ -48,6 +48,8 @@ const char *client_absolute(struct cli *cli, const char *path);
 status client_options(struct cli *cli, struct diag *diag, struct remote_options *out);
 /* Asks the catalog for its configuration (GET /v1/config). */
 int client_open(struct cli *cli, struct client *out);
+/* The same for a warehouse that an argument names. */
+int client_open_warehouse(struct cli *cli, const char *warehouse, struct client *out);
 /* Opens the admin port of the node that --admin-uri or TARN_ADMIN_URI names. Paths follow /v1; no
  * request is sent yet. */
 int client_open_admin(struct cli *cli, struct client *out);

@@ -101,9 +101,6 @@ struct import_newest {
 };
 status import_find_newest(struct arena *arena, struct str folder, struct diag *diag,
                           struct import_newest *out);
-/* N of "<N>-<uuid>.metadata.json" or of Hadoop's "v<N>.metadata.json", also compressed; false for
- * any other name. */
-bool import_metadata_version(struct str name, bool *out_hadoop, uint64_t *out);
 /* import_rest.c: everything that another catalog lists. It is asked for the metadata files
  * later. */
 status import_from_rest(struct import_plan *plan, struct remote *remote, struct diag *diag);

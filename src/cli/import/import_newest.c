@@ -14,8 +14,8 @@
  *     that is not certain, the import of this table fails and names both files.
  */
 #include "base/gzip.h"
-#include "base/uuid.h"
 #include "cli/import/import.h"
+#include "io/removal/hadoop_files.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -52,28 +52,6 @@ struct search {
     size_t capacity;
 };
 
-bool import_metadata_version(struct str name, bool *out_hadoop, uint64_t *out)
-{
-    static const char *const ends[] = {".gz.metadata.json", ".metadata.json.gz", ".metadata.json"};
-    struct uuid uuid;
-    bool known = false;
-    for (size_t i = 0; i < COUNTOF(ends) && !known; i++) {
-        known = str_ends(name, str_from(ends[i]));
-        if (known)
-            name.size -= strlen(ends[i]);
-    }
-    bool hadoop = name.size > 1 && name.data[0] == 'v';
-    ptrdiff_t dash = str_find(name, '-');
-    /* A name that is only a uuid is a temporary file of a Hadoop table: no version yet. */
-    if (!known || (!hadoop && dash <= 0) || uuid_parse(name, &uuid))
-        return false;
-    struct str digits = hadoop ? str_from_pos(name, 1) : str_slice(name, 0, (size_t)dash);
-    if (!str_to_u64(digits, out))
-        return false;
-    *out_hadoop = hadoop;
-    return true;
-}
-
 /* --- the files there are --- */
 
 /* Highest numbers first, so that the newest logs are read first. */
@@ -89,7 +67,7 @@ static int by_number(const void *a, const void *b)
 static status add_version(struct search *search, struct str name, struct diag *diag)
 {
     struct version version = {.number = 0};
-    if (!import_metadata_version(name, &version.is_hadoop, &version.number))
+    if (!metadata_file_version(name, &version.is_hadoop, &version.number))
         return OK;
     if (!ARENA_GROW(&search->arena, search->versions, search->count, search->capacity))
         return FAIL(diag, NOMEM, "could not list metadata files: memory is exhausted");
@@ -205,7 +183,7 @@ static void mark_named(struct search *search, const struct version *by)
 {
     for (size_t i = 0; i < by->log_count; i++) {
         struct version wanted = {.name = by->log[i]};
-        if (!import_metadata_version(wanted.name, &wanted.is_hadoop, &wanted.number))
+        if (!metadata_file_version(wanted.name, &wanted.is_hadoop, &wanted.number))
             continue;
         struct version *found =
             bsearch(&wanted, search->versions, search->count, sizeof(*search->versions), by_number);

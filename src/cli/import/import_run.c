@@ -151,6 +151,11 @@ static status send_register(struct worker *worker, const struct import_item *ite
         jw_key(&w, "overwrite");
         jw_bool(&w, true);
     }
+    /* A followed table deletes none of its writers' files anyway. */
+    if (item->kind == CATALOG_OBJECT_TABLE && !import_is_of_log(item->location)) {
+        jw_key(&w, "x-imported");
+        jw_bool(&w, true);
+    }
     jw_end(&w);
     TRY(buf_finish(&body, "a register request", diag));
     struct str path =

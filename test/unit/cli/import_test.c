@@ -4,6 +4,7 @@
 
 #include "cli/access/bearer.h"
 #include "cli/client.h"
+#include "io/removal/hadoop_files.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -42,7 +43,7 @@ static void versions_of_file_names(void **state)
     for (size_t i = 0; i < COUNTOF(cases); i++) {
         bool hadoop = false;
         uint64_t version = 0;
-        bool known = import_metadata_version(str_from(cases[i].name), &hadoop, &version);
+        bool known = metadata_file_version(str_from(cases[i].name), &hadoop, &version);
         assert_int_equal(known, cases[i].known);
         assert_int_equal(hadoop, cases[i].hadoop);
         assert_int_equal(version, cases[i].version);

@@ -234,10 +234,11 @@ bool manage_handle(struct api *api, struct http_exchange *exchange)
         parsed = writing_fence(exchange, &call->diag, &call->lock_fence);
     if (!is_ok(parsed))
         fail(call, parsed);
+    else if ((call->route->operation.apply != NULL || call->route->is_of_leader) &&
+             !node_is_leader(api->node) && forward_may(exchange))
+        send_to_leader(exchange);
     else if (call->route->operation.apply == NULL)
         start_read(call);
-    else if (!node_is_leader(api->node) && forward_may(exchange))
-        send_to_leader(exchange);
     else if (call->route->prepare != NULL)
         reading_start(api->node, exchange, &call->read, &call->diag, prepare);
     else

@@ -22,7 +22,8 @@ struct manage_route {
     enum http_method method;
     const char *path; /* behind its root; {w}, {ns}, {t}, {v} stand for segments */
     enum access_rule_id rule;
-    bool is_local; /* it reads what this node has, so it needs no quorum */
+    bool is_local;     /* it reads what this node has, so it needs no quorum */
+    bool is_of_leader; /* a check that only the leader can make */
     /* Over a snapshot, on the loop thread. */
     status (*read)(struct manage_call *call);
     /* Over a snapshot, on a pool thread. */
@@ -149,6 +150,13 @@ status manage__warehouse_prepare_create(struct manage_call *call);
 status manage__warehouse_prepare_update(struct manage_call *call);
 status manage__warehouse_change(struct manage_call *call, struct catalog_context *context);
 status manage__warehouse_drop(struct manage_call *call, struct streams_context *context);
+/* manage_owner.c */
+status manage__ownership(struct manage_call *call);
+status manage__ownership_tables(struct manage_call *call);
+status manage__take_over(struct manage_call *call, struct catalog_context *context);
+/* manage_borrowers.c */
+status manage__borrowers(struct manage_call *call);
+status manage__borrower_revoke(struct manage_call *call, struct catalog_context *context);
 /* manage_polaris.c */
 status manage__polaris_list(struct manage_call *call);
 status manage__polaris_show(struct manage_call *call);

@@ -1,0 +1,278 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * verb_take_over.c - tarn warehouse take-over: lets this cluster delete files in a warehouse, or in
+ * its imported tables.
+ *
+ * Afterwards the files of commits that the catalog does not know look like orphans. So the command
+ * first finds such commits, and goes on only when they are registered or given up.
+ */
+#include "cli/args.h"
+#include "cli/verb.h"
+
+#include <fnmatch.h>
+
+enum { RELEASED_AT_ONCE = 500 };
+
+struct found {
+    const struct json *table;
+    struct str name, newer;
+    bool is_imported, continues;
+};
+
+struct take_over {
+    struct cli *cli;
+    struct client client; /* of the management API */
+    const char *warehouse;
+    struct str path;
+    bool is_owned;
+    struct buf found;  /* struct found: tables that are imported or have unknown commits */
+    struct buf purged; /* struct str: dropped tables whose files will be deleted */
+    size_t checked, imported, newer, diverged;
+};
+
+static struct str path_of(const struct take_over *self, const char *rest)
+{
+    return arena_printf(self->cli->arena, "%.*s%s", STR_ARG(self->path), rest);
+}
+
+/* --- looking --- */
+
+static bool is_chosen(const struct take_over *self, struct str name)
+{
+    const char *patterns[ARGS_MAX];
+    size_t count = args_all(self->cli->args, "only", patterns);
+    const char *text = count > 0 ? arena_copy(self->cli->arena, name).data : NULL;
+    for (size_t i = 0; i < count; i++)
+        if (text != NULL && fnmatch(patterns[i], text, 0) == 0)
+            return true;
+    return count == 0;
+}
+
+static int take_table(void *context, const struct json *table)
+{
+    struct take_over *self = context;
+    const struct found found = {
+        table,
+        client_name_text(&self->client, json_get(table, "namespace"), reply_text(table, "name")),
+        reply_text(table, "newer-metadata-location"), reply_flag(table, "imported"),
+        reply_flag(table, "continues")};
+    if (++self->checked % 100 == 0 && self->cli->is_interactive)
+        fprintf(self->cli->err, "%zu tables are checked\r", self->checked);
+    /* In a warehouse that is owned, only imported tables change their standing. */
+    if (!(found.is_imported || (found.newer.size > 0 && !self->is_owned)) ||
+        !is_chosen(self, found.name))
+        return CLI_OK;
+    self->imported += found.is_imported;
+    self->newer += found.continues;
+    self->diverged += found.newer.size > 0 && !found.continues;
+    buf_append(&self->found, &found, sizeof(found));
+    return CLI_OK;
+}
+
+static int take_dropped(void *context, const struct json *dropped)
+{
+    struct take_over *self = context;
+    struct str name = client_name_text(&self->client, json_get(dropped, "namespace"),
+                                       reply_text(dropped, "name"));
+    if (reply_flag(dropped, "purge") && !reply_flag(dropped, "expired-snapshots"))
+        buf_append(&self->purged, &name, sizeof(name));
+    return CLI_OK;
+}
+
+static int look(struct take_over *self)
+{
+    struct reply reply;
+    int exit_code = client_need(&self->client, "GET", path_of(self, "/ownership"), STR(""), &reply);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    self->is_owned = reply_flag(reply.json, "owned");
+    if (!self->is_owned && args_has(self->cli->args, "only"))
+        return print_problem(self->cli, CLI_USAGE, "--only chooses among imported tables",
+                             "this cluster does not own the warehouse yet",
+                             "take over the whole warehouse");
+    if (!self->is_owned || reply_number(reply.json, "imported-tables") > 0)
+        exit_code = client_list(&self->client, path_of(self, "/ownership/tables"), "tables",
+                                take_table, self);
+    if (exit_code == CLI_OK && !self->is_owned)
+        exit_code = client_list(&self->client, path_of(self, "/deleted-tabulars"), "tabulars",
+                                take_dropped, self);
+    if (exit_code == CLI_OK &&
+        (self->found.failed != STATUS_OK || self->purged.failed != STATUS_OK))
+        return print_problem(self->cli, CLI_FAILURE, "memory is exhausted", NULL, NULL);
+    return exit_code;
+}
+
+/* --- showing --- */
+
+static int print_findings(const struct take_over *self)
+{
+    static const char *const titles[] = {"table", "finding", "metadata-file"};
+    struct print_table table;
+    table_init(&table, self->cli, titles, COUNTOF(titles));
+    for (size_t i = 0; i < BUF_COUNT(self->found, struct found); i++) {
+        const struct found *found = &BUF_ITEMS(self->found, struct found)[i];
+        const struct str cells[] = {found->name,
+                                    found->newer.size == 0 ? STR("imported")
+                                    : found->continues     ? STR("newer commits")
+                                                           : STR("diverged"),
+                                    found->newer};
+        table_row(&table, cells);
+    }
+    for (size_t i = 0; i < BUF_COUNT(self->purged, struct str); i++) {
+        const struct str cells[] = {BUF_ITEMS(self->purged, struct str)[i], STR("will be purged"),
+                                    STR("")};
+        table_row(&table, cells);
+    }
+    return table.rows > 0 || self->cli->format != CLI_TABLE ? table_print(&table) : CLI_OK;
+}
+
+/* --- deciding --- */
+
+static bool asks_to_register(const struct take_over *self)
+{
+    char line[16] = "";
+    if (!self->cli->is_interactive || args_has(self->cli->args, "yes"))
+        return false;
+    fprintf(self->cli->err, "Tables with newer commits: %zu. Register their newest files? [y/N] ",
+            self->newer);
+    fflush(self->cli->err);
+    return fgets(line, sizeof(line), self->cli->in) != NULL && (line[0] == 'y' || line[0] == 'Y');
+}
+
+static int decide(const struct take_over *self, bool *out_registers)
+{
+    struct cli *cli = self->cli;
+    bool gives_up = args_has(cli->args, "discard-newer");
+    *out_registers = args_has(cli->args, "register-newer") ||
+                     (self->newer > 0 && !gives_up && asks_to_register(self));
+    if (self->newer > 0 && !*out_registers && !gives_up)
+        return print_problem(
+            cli, CLI_FAILURE, "nothing was taken over",
+            "the store has commits that this catalog does not know",
+            "say --register-newer to keep them, or --discard-newer to give them up");
+    if (self->diverged > 0 && !gives_up)
+        return print_problem(
+            cli, CLI_FAILURE, "nothing was taken over",
+            "a diverged table has commits in the store that do not follow this catalog's",
+            "keep the store's with `tarn table register --overwrite`, and say --discard-newer to "
+            "give up the others");
+    return CLI_OK;
+}
+
+/* --- changing --- */
+
+static int register_newer(struct take_over *self, const struct found *found)
+{
+    struct client *client = &self->client;
+    struct name name = client_levels(json_get(found->table, "namespace"));
+    struct json_writer w;
+    struct reply reply;
+    struct buf body;
+    buf_init(&body, self->cli->arena, SIZE_MAX);
+    json_writer_init(&w, &body);
+    jw_object(&w);
+    jw_key(&w, "name");
+    jw_str(&w, reply_text(found->table, "name"));
+    jw_key(&w, "metadata-location");
+    jw_str(&w, found->newer);
+    jw_key(&w, "overwrite");
+    jw_bool(&w, true);
+    jw_end(&w);
+    struct str path = arena_printf(self->cli->arena, "%.*s/register",
+                                   STR_ARG(client_namespace_path(client, &name, name.count)));
+    return client_need(client, "POST", path, buf_view(&body), &reply);
+}
+
+static int register_all(struct take_over *self)
+{
+    struct take_over catalog = *self;
+    int exit_code = client_open_warehouse(self->cli, self->warehouse, &catalog.client);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    for (size_t i = 0; i < BUF_COUNT(self->found, struct found) && exit_code == CLI_OK; i++)
+        if (BUF_ITEMS(self->found, struct found)[i].continues)
+            exit_code = register_newer(&catalog, &BUF_ITEMS(self->found, struct found)[i]);
+    client_close(&catalog.client);
+    return exit_code;
+}
+
+static int release_some(struct take_over *self, size_t from, size_t to)
+{
+    struct json_writer w;
+    struct reply reply;
+    struct buf body;
+    buf_init(&body, self->cli->arena, SIZE_MAX);
+    json_writer_init(&w, &body);
+    jw_object(&w);
+    jw_key(&w, "tables");
+    jw_array(&w);
+    for (size_t i = from; i < to; i++)
+        if (BUF_ITEMS(self->found, struct found)[i].is_imported)
+            jw_value(&w, BUF_ITEMS(self->found, struct found)[i].table);
+    jw_end(&w);
+    jw_end(&w);
+    return client_need(&self->client, "POST", path_of(self, "/take-over"), buf_view(&body), &reply);
+}
+
+/* Asking for the owner makes the leader write the marker at once. */
+static int take_warehouse(struct take_over *self)
+{
+    struct reply reply;
+    int exit_code = client_need(&self->client, "POST", path_of(self, "/take-over"),
+                                STR("{\"warehouse\":true}"), &reply);
+    if (exit_code == CLI_OK)
+        exit_code = client_need(&self->client, "GET", path_of(self, "/ownership"), STR(""), &reply);
+    if (exit_code != CLI_OK || reply_flag(reply.json, "owned"))
+        return exit_code;
+    return print_problem(self->cli, CLI_FAILURE, "another cluster has taken the warehouse back",
+                         NULL, "stop that cluster, and try again");
+}
+
+static int run(struct take_over *self)
+{
+    struct cli *cli = self->cli;
+    bool registers = false;
+    int exit_code = look(self);
+    if (exit_code == CLI_OK)
+        exit_code = print_findings(self);
+    size_t count = BUF_COUNT(self->found, struct found);
+    if (exit_code == CLI_OK && self->is_owned && count == 0)
+        fputs("this cluster owns the warehouse, and no table is left to take over\n", cli->err);
+    if (exit_code != CLI_OK || cli->dry_run || (self->is_owned && count == 0))
+        return exit_code;
+    exit_code = decide(self, &registers);
+    if (exit_code != CLI_OK ||
+        !print_confirm(cli, "let this cluster delete files that another catalog may need, in",
+                       self->warehouse, &exit_code))
+        return exit_code;
+    if (registers && self->newer > 0)
+        exit_code = register_all(self);
+    for (size_t at = 0; at < count && self->imported > 0 && exit_code == CLI_OK;
+         at += RELEASED_AT_ONCE)
+        exit_code = release_some(self, at, u64_min(at + RELEASED_AT_ONCE, count));
+    if (exit_code == CLI_OK && !self->is_owned)
+        exit_code = take_warehouse(self);
+    /* With -o json the findings are the one document of the output. */
+    if (exit_code != CLI_OK || cli->format != CLI_TABLE)
+        return exit_code;
+    return print_done(cli, self->is_owned ? "took over the imported tables of" : "took over",
+                      self->warehouse);
+}
+
+int cli_warehouse_take_over(struct cli *cli)
+{
+    struct take_over self = {.cli = cli, .warehouse = cli->args->words[0]};
+    struct buf path;
+    buf_init(&path, cli->arena, SIZE_MAX);
+    buf_str(&path, STR("/warehouse/"));
+    name_write_encoded(&path, str_from(self.warehouse));
+    self.path = buf_view(&path);
+    buf_init(&self.found, cli->arena, SIZE_MAX);
+    buf_init(&self.purged, cli->arena, SIZE_MAX);
+    int exit_code = client_open_management(cli, &self.client);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    exit_code = run(&self);
+    client_close(&self.client);
+    return exit_code;
+}
