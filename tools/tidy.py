@@ -64,6 +64,12 @@ BANNED = [
      "io/env/", ["io/env", "io/net", "io/object_store", "replica/storage", "replica/node", "worker",
                  "server/background", "server/auth", "server/api", "server/recorder",
                  "server/conditions", "cli"]),
+    # Beside the gate and the stores: probes, and writers that take back their uncommitted files.
+    ("deleting files", re.compile(r"\bops\s*->\s*(remove|remove_many)\b"),
+     "server/background/removal/gate.h",
+     ["io/object_store", "worker/renewing_store.c", "server/background/removal/delete_batch.c",
+      "server/background/removal/marker.c", "server/api/manage/manage_validate.c",
+      "cli/verbs/verb_doctor.c", "worker/snapshot_commit.c", "worker/delta_files.c"]),
 ]
 
 CODE_NOISE = re.compile(r'"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\'|/\*.*?\*/|//[^\n]*', re.DOTALL)

@@ -57,6 +57,11 @@ class Tidy(unittest.TestCase):
         self.assertEqual(self.check("int n = read(fd, b, 1);\n", path="src/io/env/a.c"), [])
         self.assertEqual(self.check("int n = pthread_join(t, 0);\n", path="test/unit/a.c"), [])
 
+    def test_only_the_gate_deletes(self):
+        call = "int n = store->ops->remove_many(store, files, 1, diag);\n"
+        self.assertIn("gate.h", self.check(call, path="src/server/background/publisher.c")[0])
+        self.assertEqual(self.check(call, path="src/server/background/removal/delete_batch.c"), [])
+
     def test_members_comments_and_strings_are_not_calls(self):
         self.assertEqual(self.check("int n = env->disk.read(b) + env->time(e);\n"), [])
         self.assertEqual(self.check('/* free(p) */ const char *s = "malloc(1)";\n'), [])
