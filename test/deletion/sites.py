@@ -1,0 +1,262 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Running catalogs with TLS and access control, their store, and real clients of both."""
+
+import contextlib
+import itertools
+import json
+import os
+import shlex
+import shutil
+import ssl
+import subprocess
+import time
+import urllib.error
+import urllib.request
+
+import pyarrow as pa
+import pyarrow.fs
+import pyarrow.parquet as pq
+import runner
+from hive_metastore import ThriftHiveMetastore
+from hive_metastore import ttypes as t
+from node import SANITIZERS, TARN, Process, free_ports, stop_all
+from pyiceberg.catalog import load_catalog
+from run import SECRET, Versitygw
+from thrift.protocol import TBinaryProtocol
+from thrift.transport import THttpClient
+
+PATIENCE_S = 90
+NUMBERS = itertools.count(1)
+PARQUET = "org.apache.hadoop.hive.ql.io.parquet."
+
+
+def until(condition, what):
+    end = time.monotonic() + PATIENCE_S
+    while not (found := condition()):
+        assert time.monotonic() < end, f"{what}: not within {PATIENCE_S} s"
+        time.sleep(0.1)
+    return found
+
+
+def rows(*ids):
+    return pa.table({"id": pa.array(ids, pa.int64())})
+
+
+class Store:
+    """An S3 server that checks signatures, or a folder. The tests look at its files on the disk."""
+
+    def __init__(self, stack, folder, is_s3):
+        self.environment, self.client = {}, {}
+        self.root, self.disk = f"file://{folder}/store", f"{folder}/store"
+        self.files = pyarrow.fs.LocalFileSystem()
+        if is_s3:
+            server = Versitygw(folder)
+            if server.missing():
+                raise runner.Skip(server.missing())
+            stack.enter_context(server.start())
+            self.environment, self.client = server.environment(), server.client()
+            self.root, self.disk = "s3://lake", f"{server.files}/lake"
+            self.files = pyarrow.fs.S3FileSystem(
+                access_key="tarn", secret_key=SECRET, region="us-east-1", scheme="http",
+                endpoint_override=f"127.0.0.1:{server.port}")
+
+    def path(self, location):
+        location = location.replace("s3a://", "s3://").replace("file:///", "file:/")
+        return self.disk + location.removeprefix(self.root.replace("file:///", "file:/"))
+
+    def has(self, location):
+        return os.path.isfile(self.path(location))
+
+    def below(self, folder):
+        return {self.root + os.path.join(top, name).removeprefix(self.disk)
+                for top, _, names in os.walk(self.path(folder)) for name in names}
+
+    def put(self, location, table):
+        if self.root.startswith("file:"):
+            os.makedirs(os.path.dirname(self.path(location)), exist_ok=True)
+            pq.write_table(table, self.path(location))
+        else:
+            pq.write_table(table, location.split("://")[1], filesystem=self.files)
+        return location
+
+
+class Site:
+    """One node or three, with the warehouses `lake` and `other`. Calls go to the nodes in turn."""
+
+    is_guarded = is_new = True
+
+    def __init__(self, stack, folder, store, count, name="n"):
+        self.stack, self.folder, self.store, self.token = stack, folder, store, ""
+        self.ca = f"{folder}/tls/ca.crt"
+        ports = [free_ports(3) for _ in range(count)]
+        self.turn, self.nodes = itertools.count(), []
+        self.environment = {"PATH": os.environ["PATH"], "TARN_CA_CERT": self.ca, **SANITIZERS,
+                            "XDG_CONFIG_HOME": os.environ["XDG_CONFIG_HOME"], **store.environment}
+        if not os.path.exists(self.ca):
+            self.tarn(f"cert ca --out {folder}/tls")
+            self.tarn(f"cert node --ca {folder}/tls --name all --host 127.0.0.1 --out {folder}/tls")
+        peers = ",".join(f"{name}{i}=127.0.0.1:{each[2]}" for i, each in enumerate(ports))
+        for i, (api, admin, peer) in enumerate(ports):
+            node = Process([
+                TARN, "serve", "--data", f"{folder}/{name}{i}", "--listen", f"127.0.0.1:{api}",
+                "--admin", f"127.0.0.1:{admin}", "--tls.cert", f"{folder}/tls/all.crt",
+                "--tls.key", f"{folder}/tls/all.key", "--hive.http", "--maintenance", "off",
+                "--warehouse", f"lake={store.root}/lake", "--warehouse",
+                f"other={store.root}/other", "--default-warehouse", "lake",
+                *(["--node-name", f"{name}{i}", "--peers", peers, "--peer-listen",
+                   f"127.0.0.1:{peer}"] if count > 1 else [])], f"{folder}/{name}{i}.log")
+            node.data, node.environment = f"{folder}/{name}{i}", self.environment
+            node.uri, node.admin_uri = f"https://127.0.0.1:{api}", f"https://127.0.0.1:{admin}"
+            self.nodes.append(node)
+        stack.callback(stop_all, self.nodes)
+
+    def start(self, *nodes):
+        for node in nodes or self.nodes:
+            node.launch()
+        for node in self.nodes:
+            until(lambda node=node: self.ask(node.admin_uri + "/readyz")[0] == 200,
+                  f"{node.name} is ready")
+        if not self.token and self.is_guarded:
+            with open(f"{self.nodes[0].data}/bootstrap.token", encoding="utf-8") as file:
+                self.token = file.read().strip()
+            self.token = self.ask(self.nodes[0].uri + "/management/v1/access/init",
+                                  {"name": "admin", "enabled": True})[1]["token"]
+        if self.is_new:
+            self.tarn("ns create shop")
+            self.tarn("ns create shop --warehouse other")
+            self.is_new = False
+        return self
+
+    def node(self):
+        running = [each for each in self.nodes if each.is_up()]
+        return running[next(self.turn) % len(running)]
+
+    def leader(self):
+        def leads(node):
+            status, said = self.ask(node.admin_uri + "/v1/cluster")
+            return status == 200 and said["leader-id"] == said["node-id"]
+        return until(lambda: next(filter(leads, self.nodes), None), "a node leads")
+
+    def kill_leader(self):
+        leader = self.leader()
+        leader.kill()
+        self.start(leader)
+
+    def ask(self, url, body=None):
+        request = urllib.request.Request(
+            url, None if body is None else json.dumps(body).encode(),
+            {"Content-Type": "application/json",
+             **({"Authorization": f"Bearer {self.token}"} if self.token else {})})
+        try:
+            answer = urllib.request.urlopen(request, timeout=PATIENCE_S,
+                                            context=ssl.create_default_context(cafile=self.ca))
+        except urllib.error.HTTPError as refusal:
+            answer = refusal
+        except OSError:
+            return 0, None
+        text = answer.read()
+        return answer.status, json.loads(text) if text.startswith(b"{") else None
+
+    def tarn(self, line, fails=False):
+        """What the command prints; with `fails` it must fail, and its error is returned too."""
+        told = {"TARN_TOKEN": self.token} if self.token else {}
+        if any(each.is_up() for each in self.nodes):
+            node = self.node()
+            told |= {"TARN_URI": node.uri, "TARN_ADMIN_URI": node.admin_uri}
+        done = subprocess.run([TARN, *shlex.split(line)], env={**self.environment, **told},
+                              stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                              timeout=2 * PATIENCE_S, check=False)
+        assert (done.returncode != 0) == fails, f"tarn {line}: {done.stdout}{done.stderr}"
+        return done.stdout + done.stderr if fails else done.stdout
+
+    def conditions(self):
+        return json.dumps(self.ask(self.node().uri + "/management/v1/conditions")[1])
+
+    def catalog(self, warehouse="lake"):
+        # The module requests would let a bundle in the environment win over this one.
+        os.environ["REQUESTS_CA_BUNDLE"] = self.ca
+        return load_catalog("tarn", type="rest", uri=self.node().uri, warehouse=warehouse,
+                            **({"token": self.token} if self.token else {}), **self.store.client)
+
+    def hive(self, warehouse="lake"):
+        transport = THttpClient.THttpClient(f"{self.node().uri}/metastore/{warehouse}",
+                                            ssl_context=ssl.create_default_context(cafile=self.ca))
+        transport.setCustomHeaders({"Authorization": f"Bearer {self.token}"} if self.token else {})
+        return ThriftHiveMetastore.Client(TBinaryProtocol.TBinaryProtocol(transport))
+
+    def filled(self, name, *ids, warehouse="lake", **options):
+        """A new table with a file for each id."""
+        table = self.catalog(warehouse).create_table(f"shop.{name}", rows().schema, **options)
+        for each in ids:
+            table.append(rows(each))
+        return table
+
+    def ids(self, name, warehouse="lake"):
+        table = self.catalog(warehouse).load_table(f"shop.{name}")
+        return sorted(table.scan().to_arrow()["id"].to_pylist())
+
+    def expire(self, name, warehouse="lake"):
+        self.tarn(f"table expire shop.{name} --warehouse {warehouse} --older-than 1ms --grace 0s")
+        self.settle(warehouse)
+
+    def settle(self, warehouse="lake"):
+        """Waits until no purge and no expiry has files left to delete."""
+        def left(route, member):
+            status, said = self.ask(f"{self.node().uri}/management/v1/warehouse/{warehouse}/{route}")
+            return status != 200 or said[member]
+        until(lambda: not left("deleted-tabulars", "tabulars") and not left("purges", "purges"),
+              "all purges end")
+
+    def backup(self):
+        folder = f"{self.folder}/backup{next(NUMBERS)}"
+        self.tarn(f"backup --out {folder}")
+        return f"{folder}/{os.listdir(folder)[0]}"
+
+    def sibling(self):
+        """A single node over the same store, whose data folder is still to be made."""
+        made = Site(self.stack, self.folder, self.store, 1, f"copy{next(NUMBERS)}-")
+        made.token, made.is_new = self.token, False
+        return made
+
+    def restored(self, backup):
+        copy = self.sibling()
+        self.tarn(f"snapshot restore {backup} --data {copy.nodes[0].data}")
+        return copy.start()
+
+    def copied(self):
+        """A sibling with a copy of the folder of this node, which is stopped."""
+        copy = self.sibling()
+        shutil.copytree(self.nodes[0].data, copy.nodes[0].data)
+        return copy
+
+
+@contextlib.contextmanager
+def started(count=3, is_s3=True, is_guarded=True):
+    with contextlib.ExitStack() as stack:
+        folder = os.path.realpath(runner.scratch("tarn-deletion-"))
+        site = Site(stack, folder, Store(stack, folder, is_s3), count)
+        site.is_guarded = is_guarded
+        yield site.start()
+
+
+def data_files(table):
+    return {task.file.file_path for task in table.scan().plan_files()}
+
+
+def hive_storage(location=None):
+    return t.StorageDescriptor(
+        [t.FieldSchema("id", "bigint")], location, PARQUET + "MapredParquetInputFormat",
+        PARQUET + "MapredParquetOutputFormat", False, -1,
+        t.SerDeInfo(None, PARQUET + "serde.ParquetHiveSerDe", {}))
+
+
+def hive_table(name, location=None, keys=()):
+    """It is external if it has a location."""
+    return t.Table(name, "shop", "etl", sd=hive_storage(location),
+                   partitionKeys=[t.FieldSchema(key, "string") for key in keys],
+                   parameters={"EXTERNAL": "TRUE"} if location else {},
+                   tableType="EXTERNAL_TABLE" if location else "MANAGED_TABLE")
+
+
+def hive_get(hive, name):
+    return hive.get_table_req(t.GetTableRequest("shop", name)).table

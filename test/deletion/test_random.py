@@ -1,0 +1,192 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Random histories. The model has the data files of every snapshot and of every Hive table.
+
+After each step no needed file is missing. At the end, a table's folder has no data file that nobody
+needs.
+"""
+
+import os
+import random
+
+import runner
+from hive_metastore import ttypes as t
+from node import stop_all
+from sites import hive_get, hive_storage, hive_table, rows, started, until
+from thrift.Thrift import TException
+
+SEED = int(os.environ.get("DELETION_SEED", "1"))
+STEPS = int(os.environ.get("DELETION_STEPS", "600" if runner.LONG else "60"))
+
+
+class Iceberg:
+    def __init__(self, name, warehouse):
+        self.name, self.warehouse = name, warehouse
+        self.snapshots, self.tagged, self.current = {}, set(), None
+
+    def files(self):
+        return self.snapshots.get(self.current, set())
+
+
+class History:
+    def __init__(self, site, chance):
+        self.site, self.chance, self.number = site, chance, 0
+        self.icebergs, self.backup = [], None
+        self.managed = {}  # name: the files of a managed Hive table
+        self.partitions = {}  # value: the files of a partition of the external table `days`
+        site.hive().create_table(hive_table("days", f"{site.store.root}/lake/days", ["day"]))
+
+    def fresh(self):
+        self.number += 1
+        return self.number
+
+    def needed(self):
+        return set().union(*(each for table in self.icebergs for each in table.snapshots.values()),
+                           *self.managed.values(), *self.partitions.values())
+
+    def pick(self):
+        if len(self.icebergs) < 3:
+            self.icebergs.append(Iceberg(f"t{self.fresh()}", self.chance.choice(["lake", "other"])))
+            self.site.filled(self.icebergs[-1].name, warehouse=self.icebergs[-1].warehouse)
+        model = self.chance.choice(self.icebergs)
+        return model, self.site.catalog(model.warehouse).load_table(f"shop.{model.name}")
+
+    def note(self, model, table):
+        for each in table.snapshots():
+            if each.snapshot_id not in model.snapshots:
+                plan = table.scan(snapshot_id=each.snapshot_id).plan_files()
+                model.snapshots[each.snapshot_id] = {task.file.file_path for task in plan}
+        model.current = table.metadata.current_snapshot_id
+
+    # --- steps ---
+
+    def append(self):
+        model, table = self.pick()
+        table.append(rows(self.fresh()))
+        self.note(model, table)
+
+    def overwrite(self):
+        model, table = self.pick()
+        table.overwrite(rows(self.fresh()))
+        self.note(model, table)
+
+    def take(self):
+        model, table = self.pick()
+        others = sorted(self.needed() - model.files())
+        if others:
+            table.add_files(self.chance.sample(others, min(len(others), 2)))
+            self.note(model, table)
+
+    def tag(self):
+        model, table = self.pick()
+        if model.current is not None and not model.tagged:
+            table.manage_snapshots().create_tag(model.current, "kept").commit()
+            model.tagged.add(model.current)
+
+    def expire_one(self, model):
+        self.site.expire(model.name, model.warehouse)
+        model.snapshots = {each: files for each, files in model.snapshots.items()
+                           if each == model.current or each in model.tagged}
+
+    def expire(self):
+        self.expire_one(self.pick()[0])
+
+    def orphans_of(self, model):
+        self.site.tarn(f"table orphans shop.{model.name} --warehouse {model.warehouse} "
+                       "--older-than 1ms --max-share 100 --yes")
+
+    def orphans(self):
+        self.orphans_of(self.pick()[0])
+
+    def rename(self):
+        model, _ = self.pick()
+        name = f"t{self.fresh()}"
+        self.site.catalog(model.warehouse).rename_table(f"shop.{model.name}", f"shop.{name}")
+        model.name = name
+
+    def purge(self):
+        model, _ = self.pick()
+        self.site.tarn(f"table drop shop.{model.name} --warehouse {model.warehouse} --purge --yes")
+        self.icebergs.remove(model)
+        if self.chance.random() < 0.4:
+            self.site.kill_leader()
+        self.site.settle(model.warehouse)
+
+    def partition(self):
+        """It lies in an Iceberg table, for which its file is an orphan."""
+        model, table = self.pick()
+        value = str(self.fresh())
+        folder = f"{table.location()}/data/day={value}"
+        self.partitions[value] = {self.site.store.put(f"{folder}/{value}.parquet", rows(0))}
+        self.site.hive().add_partition(
+            t.Partition([value], "shop", "days", sd=hive_storage(folder), parameters={}))
+        self.orphans_of(model)
+
+    def hive_create(self):
+        name, hive = f"h{self.fresh()}", self.site.hive()
+        hive.create_table(hive_table(name))
+        folder = hive_get(hive, name).sd.location
+        self.managed[name] = {self.site.store.put(f"{folder}/{name}.parquet", rows(0))}
+
+    def hive_drop(self):
+        if self.managed:
+            name = self.chance.choice(sorted(self.managed))
+            self.site.hive().drop_table("shop", name, True)
+            del self.managed[name]
+
+    def hive_rename(self):
+        if not self.managed:
+            return
+        name, hive = self.chance.choice(sorted(self.managed)), self.site.hive()
+        table, files = hive_get(hive, name), self.managed.pop(name)
+        table.tableName = f"h{self.fresh()}"
+        try:
+            hive.alter_table("shop", name, table)
+        except TException:
+            assert files & self.needed(), "the rename is refused, though nobody has taken a file"
+            self.managed[name] = files
+            return
+        folder = hive_get(hive, table.tableName).sd.location
+        self.managed[table.tableName] = {f"{folder}/{os.path.basename(each)}" for each in files}
+
+    def restore(self):
+        """An older backup runs beside production, and is told to delete all that it can."""
+        if self.backup is None:
+            self.backup = self.site.backup()
+            return
+        copy, self.backup = self.site.restored(self.backup), None
+        for warehouse in ("lake", "other"):
+            for name in copy.catalog(warehouse).list_tables("shop"):
+                until(lambda: "warehouse-not-owned" in copy.conditions(), "it knows what it is")
+                copy.tarn(f"table orphans shop.{name[1]} --warehouse {warehouse} --older-than 1ms "
+                          "--max-share 100 --yes", fails=True)
+                copy.tarn(f"table drop shop.{name[1]} --warehouse {warehouse} --purge --yes")
+        self.site.settle()
+        stop_all(copy.nodes)
+
+    # --- the whole ---
+
+    def check(self, steps):
+        missing = [each for each in self.needed() if not self.site.store.has(each)]
+        assert not missing, f"seed {SEED}, after {' '.join(steps)}: {missing} are missing"
+
+    def run(self):
+        weights = {"append": 5, "overwrite": 4, "take": 6, "tag": 1, "expire": 3, "orphans": 1,
+                   "rename": 1, "purge": 3, "partition": 1, "hive_create": 2, "hive_drop": 1,
+                   "hive_rename": 2, "restore": 1}
+        steps = self.chance.choices(list(weights), list(weights.values()), k=STEPS)
+        for done, step in enumerate(steps, 1):
+            getattr(self, step)()
+            self.check(steps[:done])
+        for model in self.icebergs:
+            self.expire_one(model)
+        for model in self.icebergs:
+            self.orphans_of(model)
+            table = self.site.catalog(model.warehouse).load_table(f"shop.{model.name}")
+            assert table.scan().to_arrow().num_rows == len(model.files())
+            assert self.site.store.below(f"{table.location()}/data") <= self.needed()
+        self.check(steps)
+
+
+def test_histories():
+    with started() as site:
+        History(site, random.Random(SEED)).run()
