@@ -50,6 +50,7 @@ static const char *catalog_text(enum key_kind kind)
     case KEY_HIVE_NAME: return "names of Hive tables";
     case KEY_HIVE_LOCKS: return "locks of Hive's API";
     case KEY_HIVE_LOCK: return "locks of Hive's API, by id";
+    case KEY_HIVE_LEFTOVER: return "folders that Hive tables have left";
     case KEY_TABLE: return "tables";
     case KEY_VIEW: return "views";
     case KEY_OUTBOX: return "outbox: metadata.json to be published";

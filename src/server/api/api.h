@@ -32,6 +32,7 @@ struct api {
     struct gate *gate; /* for every deletion of a file */
     struct pool *pool; /* for work that blocks or takes long */
     struct body_cache *bodies;
+    struct hive_leftovers *hive_leftovers;
     struct event_waits *waits;       /* readers of the change feed */
     struct vend *vend;               /* credentials for clients, cached */
     struct maintenance *maintenance; /* gets a note of each commit; may be NULL */

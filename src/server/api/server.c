@@ -25,6 +25,7 @@
 #include "server/background/meter/meter.h"
 #include "server/background/removal/drop_queue.h"
 #include "server/background/removal/gate.h"
+#include "server/background/removal/hive_leftovers.h"
 #include "server/background/scheduler.h"
 #include "server/background/webhook_sender.h"
 #include "state/jobs/jobs.h"
@@ -420,6 +421,8 @@ static status open_background(struct server *server, struct diag *diag)
     TRY(drop_queue_open(server->env, server->node, server->stores, server->gate, &server->inboxes,
                         &server->catalog, server->log, diag, &server->drop_queue));
     drop_queue_limit(server->drop_queue, server->config->purge_rate);
+    TRY(hive_leftovers_open(server->env, server->node, server->stores, server->gate,
+                            &server->catalog, server->log, diag, &server->api.hive_leftovers));
     TRY(webhook_sender_open(server->env, server->node, &server->catalog, &server->keys, server->log,
                             server->metrics, diag, &server->webhook_sender));
     TRY(delta_watch_open(server->env, server->node, server->stores, &server->catalog, diag,
@@ -709,6 +712,7 @@ void server_close(struct server *server)
     maintenance_close(server->maintenance);
     delta_watch_close(server->delta_watch);
     scheduler_close(server->scheduler);
+    hive_leftovers_close(server->api.hive_leftovers);
     webhook_sender_close(server->webhook_sender);
     drop_queue_close(server->drop_queue);
     publisher_close(server->publisher);

@@ -228,8 +228,15 @@ status claims__take(struct catalog_context *context, const struct catalog_wareho
     struct str path;
     const char *why_not = NULL;
     bool free = true;
+    bool is_emptied = false;
     TRY(claims__path(context, warehouse, location, &path));
     TRY(need_claims(context, warehouse));
+    TRY(claims__is_being_emptied(context, warehouse, path, &is_emptied));
+    if (is_emptied)
+        return FAIL(context->diag, ILLEGAL_ARGUMENT,
+                    "The location %.*s is taken: files of a Hive table are still being deleted "
+                    "there, in it or around it. Try again later",
+                    STR_ARG(str_cut(location, 200)));
     if (!warehouse->shares_locations)
         TRY(claims__path_is_free(context, warehouse, owner, path, &free));
     if (free)
@@ -395,6 +402,19 @@ status claims__reserve(struct catalog_context *context, const struct catalog_war
                : OK;
 }
 
+status claims__keep_closed(struct catalog_context *context,
+                           const struct catalog_warehouse *warehouse, struct str location)
+{
+    struct str path;
+    struct claims_mark mark;
+    TRY(new_mark(context, warehouse, false, &mark));
+    TRY(claims__path(context, warehouse, location, &path));
+    mark.until_ms = 0;
+    return mark.has_files
+               ? leave_one(context, warehouse->id, (struct claims_owner){.id = 0}, path, &mark)
+               : OK;
+}
+
 static status forget_one(struct catalog_context *context, uint32_t warehouse,
                          struct claims_owner owner, struct str path, void *extra)
 {
@@ -412,6 +432,15 @@ status claims__forget(struct catalog_context *context, uint32_t warehouse, uint6
 {
     return claims__each(context, warehouse, (struct claims_owner){.id = id}, forget_one,
                         &was_purged);
+}
+
+status claims__give_up(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                       uint64_t id, struct str location)
+{
+    bool was_purged = true;
+    struct str path;
+    TRY(claims__path(context, warehouse, location, &path));
+    return forget_one(context, warehouse->id, (struct claims_owner){.id = id}, path, &was_purged);
 }
 
 static status copy_one(struct catalog_context *context, uint32_t warehouse,

@@ -92,11 +92,17 @@ status claims__leave(struct catalog_context *context, const struct catalog_wareh
 /* The same for a staged table. Its client gets credentials before the table exists. */
 status claims__reserve(struct catalog_context *context, const struct catalog_warehouse *warehouse,
                        struct str location);
+/* The same for the folder of a dropped Hive table in which files have stayed. */
+status claims__keep_closed(struct catalog_context *context,
+                           const struct catalog_warehouse *warehouse, struct str location);
+/* Deletes the claim of one location, and keeps the object's others. */
+status claims__give_up(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                       uint64_t id, struct str location);
 
 /* --- claims_hive.c. A location outside the warehouse has no claims. --- */
 
-/* ILLEGAL_ARGUMENT: an Iceberg table could take the files there for its own, or tarn could not
- * delete them for a table that `owns_files`. */
+/* ILLEGAL_ARGUMENT: an Iceberg table could take the files there for its own, tarn could not delete
+ * them for a table that `owns_files`, or the caller may not write a table that lies there. */
 status claims__take_for_hive(struct catalog_context *context,
                              const struct catalog_warehouse *warehouse, uint64_t id,
                              struct str location, bool owns_files);

@@ -7,6 +7,8 @@
 #include "state/catalog/table/table.h"
 #include "table/delta/properties.h"
 
+enum { NEIGHBOURS_MAX = 256 };
+
 /* A pointer to a Delta or Hudi table is how some engines come to know it. */
 static status check_neighbours(struct catalog_context *context, uint32_t warehouse, struct str path,
                                bool owns_files, const char **out)
@@ -27,6 +29,52 @@ static status check_neighbours(struct catalog_context *context, uint32_t warehou
             (owns_files || !is_same || header.delta_mode == DELTA_OFF))
             *out = "an Iceberg table lies there, in it or around it";
     }
+    return OK;
+}
+
+static status find_tables(struct catalog_context *context, uint32_t warehouse, uint64_t id,
+                          struct str path, struct claims_search *out)
+{
+    *out = (struct claims_search){context, warehouse, CLAIMS_TABLES | CLAIMS_HIVE, id,
+                                  .max = NEIGHBOURS_MAX};
+    TRY(claims__look_up(out, path));
+    return claims__look_down(out, path);
+}
+
+status catalog_hive_neighbours(struct catalog_context *context,
+                               const struct catalog_warehouse *warehouse, struct str location,
+                               struct buf *out)
+{
+    struct str place = catalog_hive_place(context->arena, warehouse, location);
+    struct claims_search search = {.count = 0};
+
+    if (place.data != NULL)
+        TRY(find_tables(context, warehouse->id, 0, str_from_pos(place, warehouse->location.size),
+                        &search));
+    for (size_t i = 0; i < search.count; i++)
+        buf_append(out, &search.found[i].id, sizeof(uint64_t));
+    return buf_finish(out, "a list", context->diag);
+}
+
+/* Through a second table an engine reads and writes the files of the first one. */
+static status check_rights(struct catalog_context *context, uint32_t warehouse, uint64_t id,
+                           struct str path, const char **out)
+{
+    const struct catalog_hive *hive = context->hive;
+    struct key own = claims__own_key(warehouse, id, path);
+    struct claims_search search;
+    struct str row;
+    bool is_own = false;
+
+    TRY(kv_get(context->view, key_str(&own), context->diag, &row, &is_own));
+    if (is_own || context->guard.user.size == 0 || context->guard.may_locate)
+        return OK;
+    TRY(find_tables(context, warehouse, id, path, &search));
+    for (size_t i = 0; i < search.count; i++)
+        if (search.count == NEIGHBOURS_MAX ||
+            !catalog_hive_has_id(hive->writable, hive->writable_count, search.found[i].id))
+            *out = "another table lies there, in it or around it. A second table needs the "
+                   "privilege write on that one and the same database, or locate on the warehouse";
     return OK;
 }
 
@@ -52,6 +100,8 @@ status claims__take_for_hive(struct catalog_context *context,
         why_not = "it is the folder of the warehouse";
     else if (!warehouse->shares_locations)
         TRY(check_neighbours(context, warehouse->id, path, owns_files, &why_not));
+    if (why_not == NULL && !warehouse->shares_locations)
+        TRY(check_rights(context, warehouse->id, id, path, &why_not));
     if (why_not == NULL)
         TRY(claims__guard_location(context, warehouse, owner, path, context->guard.may_locate,
                                    &why_not));
@@ -91,8 +141,10 @@ status claims__take_for_partition(struct catalog_context *context,
     struct str path;
 
     /* Hive takes any text. With access control tarn must know where it leads. */
-    if (context->guard.user.size == 0 &&
-        !is_ok(catalog_file_check(context->arena, warehouse, location, "", NULL, &path)))
+    struct str place = catalog_hive_place(context->arena, warehouse, location);
+    if (place.data != NULL)
+        location = place;
+    else if (context->guard.user.size == 0)
         return OK;
     TRY(claims__is_shared(context, warehouse, id, location, false, &is_shared));
     if (!is_shared)

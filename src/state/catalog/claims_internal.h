@@ -65,6 +65,10 @@ status claims__look_at_guests(struct claims_search *search, struct str folder);
 /* Whether the path is inside a location that the object has or had. */
 status claims__is_own(struct catalog_context *context, uint32_t warehouse, uint64_t id,
                       struct str path, bool *out);
+/* Whether a drop or rename of a Hive table is unfinished at, in or around the path. */
+status claims__is_being_emptied(struct catalog_context *context,
+                                const struct catalog_warehouse *warehouse, struct str path,
+                                bool *out);
 /* Whether no other object lies at, in or around the path. */
 status claims__path_is_free(struct catalog_context *context,
                             const struct catalog_warehouse *warehouse, struct claims_owner owner,

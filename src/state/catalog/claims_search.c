@@ -3,6 +3,7 @@
  * claims_search.c - finds the owners of a location, and of those in and around it (claims.c, C3).
  */
 #include "state/catalog/claims_internal.h"
+#include "state/catalog/hive/leftovers.h"
 
 static status keep(struct claims_search *search, struct claims_owner owner)
 {
@@ -126,6 +127,20 @@ status claims__is_own(struct catalog_context *context, uint32_t warehouse, uint6
     return OK;
 }
 
+status claims__is_being_emptied(struct catalog_context *context,
+                                const struct catalog_warehouse *warehouse, struct str path,
+                                bool *out)
+{
+    struct str folder =
+        arena_printf(context->arena, "%.*s%.*s", STR_ARG(warehouse->location), STR_ARG(path));
+    struct catalog_leftover there;
+    if (folder.data == NULL)
+        return FAIL(context->diag, NOMEM, "could not look for tables at a location");
+    TRY(catalog_leftover_near(context, warehouse->id, folder, &there));
+    *out = there.folder.size > 0;
+    return OK;
+}
+
 status claims__path_is_free(struct catalog_context *context,
                             const struct catalog_warehouse *warehouse, struct claims_owner owner,
                             struct str path, bool *out)
@@ -150,8 +165,12 @@ status claims__is_free(struct catalog_context *context, const struct catalog_war
     const char *why_not = NULL;
     TRY(claims__path(context, warehouse, location, &path));
     TRY(claims__guard_location(context, warehouse, owner, path, false, &why_not));
+    bool is_emptied = false;
+    TRY(claims__is_being_emptied(context, warehouse, path, &is_emptied));
     *out = false;
-    return why_not != NULL ? OK : claims__path_is_free(context, warehouse, owner, path, out);
+    return why_not != NULL || is_emptied
+               ? OK
+               : claims__path_is_free(context, warehouse, owner, path, out);
 }
 
 status claims__avoid_tables(struct catalog_context *context,

@@ -26,6 +26,8 @@
  *   C <wh:u32> m <ns:u64> <name>          Hive table's name -> JSON {id, name}
  *   C <wh:u32> k <hash:16>                the Metastore's locks of one name (catalog/hive/locks.c)
  *   C <wh:u32> K <lock:u64>               the hash of a lock's name
+ *   C <wh:u32> E <kind:u8> <folder>       files that a Hive drop or rename has left, to be deleted
+ *                                         or kept (catalog/hive/leftovers.c)
  *   C <wh:u32> T <id:u64> <part> ...      rows of one table
  *   C <wh:u32> V <id:u64> <part> ...      rows of one view
  *   C <wh:u32> x <id:u64> <version:u64>   outbox: this version's metadata.json is not known durable
@@ -151,6 +153,7 @@ enum key_kind {
     KEY_HIVE_NAME = 'm',
     KEY_HIVE_LOCKS = 'k',
     KEY_HIVE_LOCK = 'K',
+    KEY_HIVE_LEFTOVER = 'E',
     KEY_TABLE = 'T',
     KEY_VIEW = 'V',
     KEY_OUTBOX = 'x',

@@ -40,6 +40,21 @@ bool hive_owns_files(struct hive_value table)
            (!is_external || property_is_true(hive_parameter(table, "external.table.purge")));
 }
 
+bool hive_deletes_files(struct hive_value table)
+{
+    struct str is_enabled = hive_parameter(table, HIVE_GC_ENABLED);
+
+    return hive_owns_files(table) && (is_enabled.data == NULL || property_is_true(is_enabled));
+}
+
+struct str hive_spark_path(struct hive_value table)
+{
+    struct hive_value storage = hive_field(table, TABLE_STORAGE, HIVE_STRUCT);
+    struct hive_value serde = hive_field(storage, STORAGE_SERDE, HIVE_STRUCT);
+
+    return hive_lookup(hive_field(serde, SERDE_PARAMETERS, HIVE_MAP), "path");
+}
+
 bool hive_is_statistic(struct str parameter)
 {
     static const char *const beginnings[] = {HIVE_CHANGE_TIME,

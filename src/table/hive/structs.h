@@ -84,8 +84,13 @@ enum hive_format hive_format_of(struct hive_value table);
 struct str hive_parameter(struct hive_value table, const char *name);
 struct str hive_location(struct hive_value table);
 bool hive_is_view(struct hive_value table);
-/* Whether its files go when it is dropped. */
+/* Whether it is managed, or is to be purged like a managed one. */
 bool hive_owns_files(struct hive_value table);
+#define HIVE_GC_ENABLED "gc.enabled"
+/* Whether its files go when it is dropped: it owns them, and does not have gc.enabled=false. */
+bool hive_deletes_files(struct hive_value table);
+/* Where Spark reads a table of its own formats, whatever its location says. May be absent. */
+struct str hive_spark_path(struct hive_value table);
 /* Whether engines set the parameter whenever they write rows. */
 bool hive_is_statistic(struct str parameter);
 

@@ -273,7 +273,8 @@ status hive__alter_database(struct hive_call *self)
     TRY(folder_of(self, before, &was));
     TRY(hive__spell(self, hive_text(database, DATABASE_LOCATION), &is));
     /* A location that stays needs no privilege. */
-    const char *const kept[] = {is.size == 0 || str_eq(was, is) ? "location" : NULL, SPELLED, NULL};
+    const char *const kept[] = {is.size == 0 || hive__is_same(self, was, is) ? "location" : NULL,
+                                SPELLED, NULL};
     json_writer_init(&w, &body);
     jw_object(&w);
     jw_key(&w, "updates");

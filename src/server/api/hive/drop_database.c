@@ -5,16 +5,46 @@
 #include "server/api/hive/hive_call.h"
 #include "state/catalog/administration.h"
 
-/* One table after the other, each with its own privilege and event. */
+static status check_table(struct hive_call *self)
+{
+    struct catalog_request request = hive__request(self, CATALOG_TABLE_DROP);
+    bool is_protected = false;
+
+    TRY(hive__check_drop(self, hive__flag(self, 'x')));
+    if (self->table.object != CATALOG_HIVE_OWN)
+        TRY(catalog_is_protected(&self->context, self->warehouse.name,
+                                 self->table.object == CATALOG_HIVE_VIEW ? CATALOG_OBJECT_VIEW
+                                                                         : CATALOG_OBJECT_TABLE,
+                                 &request.ident, &is_protected));
+    return !is_protected
+               ? OK
+               : FAIL(self->diag, PROTECTED,
+                      "Nothing was dropped, since %.*s.%.*s is protected: take the protection away "
+                      "first",
+                      STR_ARG(str_cut(self->table.database, 128)),
+                      STR_ARG(str_cut(self->table.name, 128)));
+}
+
+/* One table after the other, each with its own privilege and event. All are checked first. Hive
+ * tables go last, since only their drops delete files. */
 static status drop_tables(struct hive_call *self)
 {
+    enum { CHECK, DROP_OTHERS, DROP_OWN };
     struct buf names = hive__buf(self);
 
     TRY(hive__list_tables(self, &names));
-    for (size_t i = 0; i < BUF_COUNT(names, struct catalog_hive_name); i++) {
-        self->table.name = BUF_ITEMS(names, struct catalog_hive_name)[i].name;
-        TRY(hive__find(self, CATALOG_TABLE_LOAD));
-        TRY(hive__drop_found(self, hive__flag(self, 'x')));
+    size_t count = BUF_COUNT(names, struct catalog_hive_name);
+    TRY(catalog_hive_check_contents(&self->context, self->warehouse.id, self->table.database,
+                                    count));
+    for (int pass = CHECK; pass <= DROP_OWN; pass++) {
+        for (size_t i = 0; i < count; i++) {
+            const struct catalog_hive_name *name = &BUF_ITEMS(names, struct catalog_hive_name)[i];
+            if (pass != CHECK && (name->object == CATALOG_HIVE_OWN) != (pass == DROP_OWN))
+                continue;
+            self->table.name = name->name;
+            TRY(hive__find(self, CATALOG_TABLE_LOAD));
+            TRY(pass == CHECK ? check_table(self) : hive__drop_found(self, hive__flag(self, 'x')));
+        }
     }
     return OK;
 }
@@ -44,6 +74,6 @@ status hive__drop_database(struct hive_call *self)
     diag_reset(self->diag);
     TRY(hive__submit(self, &request));
     if (hive__flag(self, 'x'))
-        hive__remove_folder(self, folder, (struct str){NULL, 0});
+        hive__remove_folder(self, folder);
     return OK;
 }

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * folders.c - the folders and files of Hive tables, which engines leave to the Metastore.
+ * folders.c - the folders of Hive tables, which engines leave to the Metastore: how their locations
+ * compare, and what they hold.
  */
 #include "server/api/hive/hive_call.h"
+
+enum { PAGE_BYTES = 64 << 20, KEPT_BYTES = 64 << 10 };
 
 status hive__spell(struct hive_call *self, struct str location, struct str *out)
 {
@@ -20,6 +23,21 @@ status hive__spell(struct hive_call *self, struct str location, struct str *out)
     return location.data != NULL ? OK : hive__no_memory(self);
 }
 
+struct str hive__place(struct hive_call *self, struct str location)
+{
+    return catalog_hive_place(self->arena, &self->warehouse, location);
+}
+
+bool hive__is_same(struct hive_call *self, struct str a, struct str b)
+{
+    if (str_eq(a, b))
+        return true;
+    struct str one = hive__place(self, a), other = hive__place(self, b);
+    if (one.data != NULL || other.data != NULL)
+        return str_eq(one, other);
+    return catalog_is_within(&self->context, a, b) && catalog_is_within(&self->context, b, a);
+}
+
 bool hive__is_inside(struct str location, struct str folder)
 {
     return folder.size > 0 && location.size > folder.size + 1 && str_starts(location, folder) &&
@@ -31,17 +49,12 @@ status hive__store(struct hive_call *self, struct object_store **out)
     return stores_get(self->call.api->stores, &self->warehouse, self->diag, out);
 }
 
-static status canonical(struct hive_call *self, struct str folder, struct diag *diag,
-                        struct str *out)
-{
-    return catalog_file_check(self->arena, &self->warehouse, folder, "The folder", diag, out);
-}
-
 void hive__make_folder(struct hive_call *self, struct str folder)
 {
     struct object_store *store;
 
-    if (!is_ok(canonical(self, folder, NULL, &folder)) || str_eq(folder, self->warehouse.location))
+    folder = hive__place(self, folder);
+    if (folder.data == NULL || str_eq(folder, self->warehouse.location))
         return;
     status made = hive__store(self, &store);
     if (is_ok(made))
@@ -52,115 +65,71 @@ void hive__make_folder(struct hive_call *self, struct str folder)
     diag_reset(self->diag);
 }
 
-void hive__remove_folder(struct hive_call *self, struct str folder, struct str top)
+void hive__remove_folder(struct hive_call *self, struct str folder)
 {
     struct object_store *store;
-    struct str path;
 
-    if (!is_ok(stores_get(self->call.api->stores, &self->warehouse, NULL, &store)) ||
-        store->ops->remove_folder == NULL)
-        return;
-    for (bool is_first = true; is_first || hive__is_inside(folder, top); is_first = false) {
-        if (!is_ok(canonical(self, folder, NULL, &path)) ||
-            !is_ok(store->ops->remove_folder(store, path, is_first && top.data != NULL, NULL)))
-            return;
-        folder.size = (size_t)str_rfind(folder, '/');
-    }
+    folder = hive__place(self, folder);
+    if (folder.data != NULL &&
+        is_ok(stores_get(self->call.api->stores, &self->warehouse, NULL, &store)) &&
+        store->ops->remove_folder != NULL)
+        (void)is_ok(store->ops->remove_folder(store, folder, false, NULL));
 }
 
-static bool is_marker(const struct object_entry *entry)
-{
-    return str_ends(entry->location, STR("/"));
-}
+/* --- listings --- */
 
-status hive__list_files(struct hive_call *self, struct str folder, struct hive_files *out)
+static status walk_pages(struct hive_call *self, struct str folder, struct hive_walk *walk)
 {
     struct object_page page = {.next = {"", 0}};
-    struct object_store *store;
+    struct buf from = hive__buf(self);
 
-    *out = (struct hive_files){.entries = hive__buf(self)};
-    TRY(canonical(self, folder, self->diag, &out->folder));
-    TRY(hive__store(self, &store));
+    TRY(hive__store(self, &walk->store));
     do {
-        TRY(store->ops->list(store, out->folder, page.next, self->arena, self->diag, &page));
-        buf_append(&out->entries, page.entries, page.count * sizeof(*page.entries));
-        for (size_t i = 0; i < page.count; i++)
-            out->has_files |= !is_marker(&page.entries[i]);
-    } while (page.next.size > 0);
-    return buf_finish(&out->entries, "the list of a table's files", self->diag);
-}
-
-status hive__delete_files(struct hive_call *self, const struct hive_files *files)
-{
-    const struct object_entry *entries = BUF_ITEMS(files->entries, struct object_entry);
-    size_t count = BUF_COUNT(files->entries, struct object_entry);
-    struct str batch[OBJECT_PAGE_MAX];
-    struct object_store *store;
-    status result = hive__store(self, &store);
-
-    for (size_t done = 0, size = 0; is_ok(result) && done < count; done += size) {
-        for (size = 0; size < COUNTOF(batch) && done + size < count; size++)
-            batch[size] = entries[done + size].location;
-        result = store->ops->remove_many(store, batch, size, self->diag);
-    }
-    if (is_ok(result))
-        return OK;
-    struct str why = arena_copy(self->arena, str_from(diag_message(self->diag, result.code)));
-    diag_reset(self->diag);
-    return FAIL(self->diag, INVALID, "Old files stay in %.*s, and must be deleted by hand: %.*s",
-                STR_ARG(str_cut(files->folder, 200)), STR_ARG(why));
-}
-
-static status copy_files(struct hive_call *self, const struct hive_files *from,
-                         struct hive_files *to)
-{
-    const struct object_entry *entries = BUF_ITEMS(from->entries, struct object_entry);
-    struct buf locations = hive__buf(self);
-    struct object_store *store;
-
-    TRY(hive__store(self, &store));
-    for (size_t i = 0; i < BUF_COUNT(from->entries, struct object_entry); i++) {
-        if (is_marker(&entries[i]))
-            continue;
-        const struct object_part whole = {entries[i].location, 0, entries[i].bytes};
-        const struct object_entry copy = {
-            arena_printf(self->arena, "%.*s%.*s", STR_ARG(to->folder),
-                         STR_ARG(str_from_pos(whole.source, from->folder.size)))};
-        struct object_text nothing = object_text(STR(""));
-        if (copy.location.data == NULL)
+        buf_clear(&from);
+        buf_str(&from, page.next);
+        TRY(buf_finish(&from, "the place in a list", self->diag));
+        arena_rewind(&walk->arena, KEPT_BYTES);
+        TRY(walk->store->ops->list(walk->store, folder, buf_view(&from), &walk->arena, self->diag,
+                                   &page));
+        if ((walk->files = ARENA_ARRAY(&walk->arena, struct str, page.count + 1)) == NULL)
             return hive__no_memory(self);
-        TRY(whole.size == 0 ? store->ops->put_new(store, copy.location, &nothing.base, self->diag)
-                            : store->ops->compose(store, copy.location, &whole, 1, self->diag));
-        buf_append(&to->entries, &copy, sizeof(copy));
-        buf_append(&locations, &copy.location, sizeof(copy.location));
-    }
-    TRY(buf_finish(&locations, "the list of a table's files", self->diag));
-    return locations.size == 0 ? OK
-                               : store->ops->sync(store, BUF_ITEMS(locations, struct str),
-                                                  BUF_COUNT(locations, struct str), self->diag);
+        size_t count = 0;
+        for (size_t i = 0; i < page.count; i++) {
+            const struct object_entry file = page.entries[i];
+            walk->newest_ms = u64_max(walk->newest_ms, file.modified_ms);
+            if (str_ends(file.location, STR("/"))) /* Hadoop's marker of a folder on S3 */
+                continue;
+            walk->oldest_ms = u64_min(walk->oldest_ms, file.modified_ms);
+            walk->fingerprint += hash128(file.location, file.bytes * 31 + file.modified_ms).low;
+            walk->files[count] = file.location;
+            page.entries[count++] = file;
+        }
+        page.count = count;
+        walk->file_count += count;
+        if (count > 0 && walk->visit != NULL)
+            TRY(walk->visit(self, walk, &page));
+    } while (page.next.size > 0 && !walk->is_done);
+    return OK;
 }
 
-status hive__submit_move(struct hive_call *self, const struct catalog_request *request,
-                         struct str from, struct str to)
+status hive__walk(struct hive_call *self, struct str folder, struct hive_walk *walk)
 {
-    struct hive_files old, new;
+    walk->oldest_ms = UINT64_MAX;
+    arena_init(&walk->arena, allocator_heap(), PAGE_BYTES);
+    hive__pause(self);
+    status result = walk_pages(self, folder, walk);
+    arena_deinit(&walk->arena);
+    return hive__resume(self, result);
+}
 
-    TRY(hive__try(self, request));
-    TRY(hive__list_files(self, to, &new));
-    if (new.has_files)
-        return THROW(self, 'O', "The new location already exists, and has files: %.*s",
-                     STR_ARG(str_cut(to, 300)));
-    TRY(hive__list_files(self, from, &old));
-    status result = copy_files(self, &old, &new);
-    if (is_ok(result))
-        result = hive__submit(self, request);
-    if (is_ok(result)) {
-        hive__make_folder(self, to);
-        return self->hive.shares_files ? OK : hive__delete_files(self, &old);
-    }
-    struct diag why = *self->diag;
-    if (result.code != STATUS_COMMIT_UNKNOWN && is_ok(hive__delete_files(self, &new)))
-        hive__remove_folder(self, to, STR(""));
-    *self->diag = why;
-    return result;
+status hive__find_holder(struct hive_call *self, struct hive_walk *walk,
+                         const struct object_page *page)
+{
+    struct str holder;
+
+    TRY(gate_find_holder(self->call.api->gate, &walk->order, walk->files, page->count, &walk->arena,
+                         self->diag, &holder));
+    walk->is_done = holder.size > 0;
+    walk->holder = walk->is_done ? arena_copy(self->arena, holder) : STR("");
+    return walk->holder.data != NULL ? OK : hive__no_memory(self);
 }

@@ -65,8 +65,11 @@ static status run(struct hive_call *self)
     for (int i = 0; i == 0 || (self->hive.is_stale && self->snapshot != NULL && i < TRIES_MAX);
          i++) {
         diag_reset(self->diag);
+        struct str blocked = self->hive.blocked;
         self->hive = (struct catalog_hive){.is_stale = false};
         self->thrown = 0;
+        if (blocked.size > 0)
+            TRY(hive__clear(self, blocked));
         hive__begin_answer(self);
         result = self->method->run(self);
     }

@@ -123,13 +123,30 @@ status hive__find(struct hive_call *self, enum catalog_op op)
     return table->table.bytes.data != NULL ? OK : hive__no_memory(self);
 }
 
+void hive__pause(struct hive_call *self)
+{
+    ASSERT(self->may_block);
+    kv_snapshot_close(self->snapshot);
+    self->snapshot = NULL;
+}
+
+status hive__resume(struct hive_call *self, status result)
+{
+    status opened =
+        node_read(self->call.api->node, is_ok(result) ? self->diag : NULL, &self->snapshot);
+
+    if (!is_ok(opened))
+        return is_ok(result) ? opened : result;
+    self->context.view = &self->snapshot->reader;
+    self->table.storage.data = NULL;
+    return result;
+}
+
 status hive__submit(struct hive_call *self, const struct catalog_request *request)
 {
     struct api_call *call = &self->call;
 
-    ASSERT(self->may_block);
-    kv_snapshot_close(self->snapshot);
-    self->snapshot = NULL;
+    hive__pause(self);
     call->request = *request;
     call->sent = request->body;
     call->delta = (struct catalog_delta){.steps = NULL};

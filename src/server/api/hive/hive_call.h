@@ -7,6 +7,7 @@
  * this API, and waits there for each request that it makes to the catalog.
  */
 #include "server/api/rest/call.h"
+#include "server/background/removal/hive_leftovers.h"
 #include "state/catalog/hive/hive.h"
 
 struct hive_call;
@@ -46,6 +47,8 @@ struct hive_call {
     struct catalog_context context; /* reads it */
     struct access_context access;
     struct catalog_warehouse warehouse;
+    struct catalog_warehouse *warehouses; /* all of them, once they were needed */
+    size_t warehouse_count;
     struct catalog_hive_table table; /* the names that the call has */
     struct catalog_hive hive;        /* of its request to the catalog */
 
@@ -98,6 +101,10 @@ status hive__check(struct hive_call *self, struct catalog_request *request);
 status hive__find(struct hive_call *self, enum catalog_op op);
 /* Has the request carried out, and takes a new snapshot. */
 status hive__submit(struct hive_call *self, const struct catalog_request *request);
+/* Around work that blocks: closes the snapshot, and takes a new one. hive__resume returns `result`,
+ * or its own failure. */
+void hive__pause(struct hive_call *self);
+status hive__resume(struct hive_call *self, status result);
 /* Checks a write in the snapshot, before any file is touched for it. */
 status hive__try(struct hive_call *self, const struct catalog_request *request);
 
@@ -113,27 +120,67 @@ struct str hive__refusal(struct str request, const struct http_response *respons
 
 /* Without a slash at its end, and as Hadoop writes a local path. */
 status hive__spell(struct hive_call *self, struct str location, struct str *out);
+/* The canonical form; data == NULL: it does not lie in the warehouse. */
+struct str hive__place(struct hive_call *self, struct str location);
+/* Whether two locations in any spelling are one. */
+bool hive__is_same(struct hive_call *self, struct str a, struct str b);
+/* Compares only their bytes. */
 bool hive__is_inside(struct str location, struct str folder);
 /* Makes a folder, if it lies in the warehouse. A failure is only logged. */
 void hive__make_folder(struct hive_call *self, struct str folder);
-/* Removes one that has only empty folders, and those above it that are empty then and lie inside
- * `top`. With top.data == NULL the folder must have nothing at all. */
-void hive__remove_folder(struct hive_call *self, struct str folder, struct str top);
-
-/* The files of a folder at one moment. Only these are deleted, so a table that is made there
- * afterwards loses nothing. */
-struct hive_files {
-    struct str folder; /* canonical */
-    struct buf entries;
-    bool has_files; /* other entries than the markers that Hadoop makes for folders on S3 */
-};
-status hive__list_files(struct hive_call *self, struct str folder, struct hive_files *out);
-status hive__delete_files(struct hive_call *self, const struct hive_files *files);
-/* Copies the files to an empty folder, submits the request, and deletes the files at the place
- * that the table does not have then. So a crash leaves files over, and loses none. */
-status hive__submit_move(struct hive_call *self, const struct catalog_request *request,
-                         struct str from, struct str to);
+/* Removes one that has nothing at all. */
+void hive__remove_folder(struct hive_call *self, struct str folder);
 status hive__store(struct hive_call *self, struct object_store **out);
+
+/* A listing of a folder, a page at a time, without the markers that Hadoop makes on S3. */
+struct hive_walk;
+typedef status hive_visit(struct hive_call *self, struct hive_walk *walk,
+                          const struct object_page *page);
+struct hive_walk {
+    hive_visit *visit;       /* may be NULL; runs without a snapshot */
+    struct gate_order order; /* for hive__find_holder */
+    bool is_done;            /* a visit ends the listing */
+
+    struct object_store *store;
+    struct arena arena; /* of the page */
+    struct str *files;  /* of the page */
+
+    uint64_t file_count, fingerprint, oldest_ms;
+    uint64_t newest_ms; /* of the markers too */
+    struct str holder;
+};
+/* `folder` is canonical. Takes a new snapshot. */
+status hive__walk(struct hive_call *self, struct str folder, struct hive_walk *walk);
+/* Sets `holder` if another table needs one of the files. */
+hive_visit hive__find_holder;
+
+/* --- files.c. All these take a new snapshot. --- */
+
+/* Fails if files of self->table may not be deleted now. */
+status hive__check_gate(struct hive_call *self, struct str location);
+/* Describes what a drop of self->table, or of its partition at `location`, is to delete. */
+status hive__plan_drop(struct hive_call *self, struct str location, bool is_partition,
+                       struct catalog_leftover *out);
+/* Submits a request that has these leftovers, and deletes their files. */
+status hive__submit_drop(struct hive_call *self, const struct catalog_request *request,
+                         const struct catalog_leftover *all, size_t count);
+/* Copies the files to an empty folder, submits the request, and deletes the files at the place
+ * that the table does not have then. The caller also needs the privileges for `change`. */
+status hive__submit_move(struct hive_call *self, const struct catalog_request *request,
+                         const struct catalog_request *change, struct str from, struct str to);
+/* Finishes the drops and renames that have left files at, in or around the location. */
+status hive__clear(struct hive_call *self, struct str location);
+
+/* --- locations.c --- */
+
+/* DENIED: the location overlaps another warehouse, on which the caller lacks `locate`. */
+status hive__check_warehouses(struct hive_call *self, struct str location);
+/* The same for a new location of a table. Also sets self->hive.writable. */
+status hive__check_location(struct hive_call *self, struct hive_value table, struct str location);
+/* Whether a folder has files that an earlier table has left. With `asks_gate`, also whether it has
+ * some that another table needs. Takes a new snapshot. */
+status hive__has_foreign_files(struct hive_call *self, struct str location, bool asks_gate,
+                               bool *out);
 
 /* --- databases.c --- */
 
@@ -163,6 +210,8 @@ bool hive__is_own_parameter(struct str name);
 /* --- tables.c --- */
 
 hive_run hive__create_table, hive__alter_table, hive__drop_table;
+/* Fails if self->table, which was found, could not be dropped now. */
+status hive__check_drop(struct hive_call *self, bool deletes_files);
 /* Drops self->table, which was found. */
 status hive__drop_found(struct hive_call *self, bool deletes_files);
 

@@ -76,6 +76,26 @@ static status describe_new(struct hive_call *self, struct str location,
     return hive__parse(self, &body, &request->body);
 }
 
+/* Whether the metadata names only files in its own folder, as a new table's does. tarn would read
+ * and delete the others for this table, so they need `locate`, as in a registration. */
+static bool names_only_own_files(struct hive_call *self, struct str location)
+{
+    static const char *const members[][2] = {{"metadata-log", "metadata-file"},
+                                             {"snapshots", "manifest-list"},
+                                             {"statistics", "statistics-path"},
+                                             {"partition-statistics", "statistics-path"}};
+    const struct json *item;
+
+    for (size_t i = 0; i < COUNTOF(members); i++) {
+        struct json_iter iter = json_iter(json_get(self->hive.metadata, members[i][0]));
+        for (struct str file; json_next(&iter, NULL, &item);)
+            if (!json_as_str(json_get(item, members[i][1]), &file) ||
+                !catalog_is_within(&self->context, file, location))
+                return false;
+    }
+    return true;
+}
+
 status hive__create_iceberg(struct hive_call *self, struct hive_value table)
 {
     struct catalog_request request =
@@ -101,7 +121,7 @@ status hive__create_iceberg(struct hive_call *self, struct hive_value table)
     TRY(read_file(self, file, &request.metadata_file));
     (void)json_as_str(json_get(self->hive.metadata, "location"), &location);
     TRY(describe_new(self, location, json_get(self->hive.metadata, "properties"), &request));
-    if (!catalog_is_within(&self->context, file, location))
+    if (!catalog_is_within(&self->context, file, location) || !names_only_own_files(self, location))
         request.hive = NULL;
     return hive__submit(self, &request);
 }
@@ -205,7 +225,7 @@ static status change_parameters(struct hive_call *self, struct hive_value table)
     struct hive_value old = hive_struct_of(buf_view(&served));
     TRY(hive__spell(self, hive_location(old), &was));
     TRY(hive__spell(self, hive_location(table), &is));
-    if (!str_eq(was, is) ||
+    if (!hive__is_same(self, was, is) ||
         !hive_equal(
             hive_field(hive_field(old, TABLE_STORAGE, HIVE_STRUCT), STORAGE_COLUMNS, HIVE_LIST),
             hive_field(hive_field(table, TABLE_STORAGE, HIVE_STRUCT), STORAGE_COLUMNS, HIVE_LIST)))

@@ -62,23 +62,27 @@ static status usual_location(struct hive_call *self, struct str name, struct str
 
 static bool is_in_table(struct hive_call *self, struct str location)
 {
+    struct str table = hive_location(self->table.table), folder = hive__place(self, table);
     struct str canonical;
 
-    return hive__is_inside(location, hive_location(self->table.table)) &&
-           (catalog_file_is_elsewhere(self->arena, &self->warehouse,
-                                      hive_location(self->table.table))
-                ? memmem(location.data, location.size, "/..", 3) == NULL
-                : is_ok(catalog_file_check(self->arena, &self->warehouse, location, "", NULL,
-                                           &canonical)));
+    if (folder.data == NULL)
+        return memmem(location.data, location.size, "/..", 3) == NULL &&
+               (hive__is_inside(location, table) ||
+                (hive__place(self, location).data == NULL &&
+                 catalog_is_within(&self->context, location, table)));
+    return is_ok(
+               catalog_file_check(self->arena, &self->warehouse, location, "", NULL, &canonical)) &&
+           hive__is_inside(canonical, folder);
 }
 
-/* Another partition may have been pointed at any other folder. */
-static bool has_own_folder(struct hive_call *self, const struct catalog_hive_change *change)
+/* Whether the partition's files go with it. A partition that lies elsewhere only borrows them. */
+static bool has_own_files(struct hive_call *self, const struct catalog_hive_change *change)
 {
     struct str usual;
 
-    return is_in_table(self, change->before) && is_ok(usual_location(self, change->name, &usual)) &&
-           str_eq_nocase(usual, change->before);
+    return hive_deletes_files(self->table.table) && is_in_table(self, change->before) &&
+           is_ok(usual_location(self, change->name, &usual)) &&
+           str_eq_nocase(hive__place(self, usual), hive__place(self, change->before));
 }
 
 /* Completes a change that has its name, `before` and, if it must be there, its location. */
@@ -110,11 +114,13 @@ static status put(struct hive_call *self, struct changes *changes,
                         hive_field(given, PARTITION_PARAMETERS, HIVE_MAP), hive__now_s(self));
     hive_put_number(&row, HIVE_I64, PARTITION_WRITE_ID, 0);
     change.partition = hive_struct_of(buf_view(&row));
-    bool moves = !str_eq(change.location, change.before);
+    bool moves = change.before.data == NULL ? change.location.size > 0
+                                            : !hive__is_same(self, change.location, change.before);
     changes->adds |= change.before.data == NULL;
     changes->removes |= change.before.data != NULL && moves;
     change.is_outside = moves && !is_in_table(self, change.location);
     if (change.is_outside) {
+        TRY(hive__check_warehouses(self, change.location));
         buf_str(&changes->places, STR(",{\"action\":\"" CATALOG_HIVE_PLACE "\",\"location\":"));
         json_write_string(&changes->places, change.location);
         buf_byte(&changes->places, '}');
@@ -342,7 +348,7 @@ status hive__rename_partition(struct hive_call *self)
         return THROW(self, 'O', "Partition already exists: %.*s", STR_ARG(str_cut(to.name, 300)));
     /* Else the next rows with the old values would go into the same folder. */
     from.loses_files = str_is(hive_text(self->table.table, TABLE_TYPE), "MANAGED_TABLE") &&
-                       has_own_folder(self, &from);
+                       has_own_files(self, &from);
     to.location = from.before;
     if (from.loses_files)
         TRY(usual_location(self, to.name, &to.location));
@@ -352,9 +358,7 @@ status hive__rename_partition(struct hive_call *self)
     TRY(describe(self, &changes, &request));
     if (!from.loses_files)
         return hive__submit(self, &request);
-    TRY(hive__submit_move(self, &request, from.before, to.location));
-    hive__remove_folder(self, from.before, hive_location(self->table.table));
-    return OK;
+    return hive__submit_move(self, &request, &request, from.before, to.location);
 }
 
 /* --- dropped partitions --- */
@@ -369,8 +373,7 @@ static status drop_one(struct hive_call *self, struct changes *changes, struct h
     if (change.before.data == NULL && hive__flag(self, 'i'))
         return OK;
     TRY(must_exist(self, &change));
-    change.loses_files = hive__flag(self, 'x') && hive_owns_files(self->table.table) &&
-                         has_own_folder(self, &change);
+    change.loses_files = hive__flag(self, 'x') && has_own_files(self, &change);
     changes->removes = true;
     buf_append(&changes->all, &change, sizeof(change));
     if (list != NULL) {
@@ -383,26 +386,26 @@ static status drop_one(struct hive_call *self, struct changes *changes, struct h
 static status finish_dropping(struct hive_call *self, const struct changes *changes)
 {
     const struct catalog_hive_change *all = items_of(changes);
-    struct hive_files *files = ARENA_ARRAY(self->arena, struct hive_files, count_of(changes) + 1);
+    struct catalog_leftover *left =
+        ARENA_ARRAY(self->arena, struct catalog_leftover, count_of(changes) + 1);
     struct catalog_request request;
+    size_t count = 0;
 
-    if (files == NULL)
+    if (left == NULL)
         return hive__no_memory(self);
     if (changes->all.failed == STATUS_OK && count_of(changes) == 0)
         return OK;
     TRY(describe(self, changes, &request));
     TRY(hive__try(self, &request));
-    for (size_t i = 0; i < count_of(changes); i++)
-        if (all[i].loses_files)
-            TRY(hive__list_files(self, all[i].before, &files[i]));
-    TRY(hive__submit(self, &request));
     for (size_t i = 0; i < count_of(changes); i++) {
-        if (!all[i].loses_files)
-            continue;
-        TRY(hive__delete_files(self, &files[i]));
-        hive__remove_folder(self, all[i].before, hive_location(self->table.table));
+        if (all[i].loses_files && count == 0)
+            TRY(hive__check_gate(self, all[i].before));
+        if (all[i].loses_files)
+            TRY(hive__plan_drop(self, all[i].before, true, &left[count++]));
     }
-    return OK;
+    self->hive.left = left;
+    return count == 0 ? hive__submit(self, &request)
+                      : hive__submit_drop(self, &request, left, count);
 }
 
 status hive__drop_partition(struct hive_call *self)

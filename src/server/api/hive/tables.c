@@ -57,12 +57,19 @@ static struct str type_of(struct hive_value table)
 }
 
 static status write_row(struct hive_call *self, struct hive_value table, struct str location,
-                        int64_t created_s)
+                        int64_t created_s, bool keeps_files)
 {
     const uint64_t kept =
         HIVE_BIT(TABLE_OWNER) | HIVE_BIT(TABLE_VIEW_TEXT) | HIVE_BIT(TABLE_VIEW_EXPANDED);
-    struct buf row = hive__buf(self);
+    struct hive_value parameters = hive_field(table, TABLE_PARAMETERS, HIVE_MAP);
+    struct buf row = hive__buf(self), changed = hive__buf(self);
 
+    if (keeps_files) {
+        hive_put_map_with(&changed, TABLE_PARAMETERS, parameters, HIVE_GC_ENABLED, STR("false"));
+        hive_put_end(&changed);
+        TRY(buf_finish(&changed, "a table", self->diag));
+        parameters = hive_field(hive_struct_of(buf_view(&changed)), TABLE_PARAMETERS, HIVE_MAP);
+    }
     hive_put_fields(&row, table, (HIVE_BIT(29) - 1) & ~kept);
     hive_put_number(&row, HIVE_I32, TABLE_CREATED, created_s);
     hive_put_number(&row, HIVE_I32, TABLE_ACCESSED, hive_number(table, TABLE_ACCESSED, 0));
@@ -70,8 +77,7 @@ static status write_row(struct hive_call *self, struct hive_value table, struct 
     hive_put_storage(&row, TABLE_STORAGE, hive_field(table, TABLE_STORAGE, HIVE_STRUCT),
                      location.size == 0 ? (struct str){NULL, 0} : location);
     hive_put_columns(&row, TABLE_KEYS, hive_field(table, TABLE_KEYS, HIVE_LIST));
-    hive_put_parameters(&row, TABLE_PARAMETERS, hive_field(table, TABLE_PARAMETERS, HIVE_MAP),
-                        hive__now_s(self));
+    hive_put_parameters(&row, TABLE_PARAMETERS, parameters, hive__now_s(self));
     hive_put_text(&row, TABLE_TYPE, type_of(table));
     hive_put_number(&row, HIVE_BOOL, TABLE_REWRITES, hive_number(table, TABLE_REWRITES, 0));
     hive_put_number(&row, HIVE_I32, TABLE_OWNER_TYPE, hive_number(table, TABLE_OWNER_TYPE, 1));
@@ -124,11 +130,51 @@ static bool has_constraints(const struct hive_call *self)
     return false;
 }
 
+static status describe_new(struct hive_call *self, struct str location, struct catalog_request *out)
+{
+    struct buf body = hive__buf(self);
+
+    buf_str(&body, STR("{\"name\":"));
+    json_write_string(&body, self->table.name);
+    buf_str(&body, STR(",\"location\":"));
+    json_write_string(&body, location);
+    buf_byte(&body, '}');
+    *out = hive__request(self, CATALOG_TABLE_CREATE);
+    out->hive = &self->hive;
+    return hive__parse(self, &body, &out->body);
+}
+
+/* A managed table never deletes files that were there before it. It gets another folder, or, if its
+ * client has chosen this one, gc.enabled=false. */
+static status place_new(struct hive_call *self, struct hive_value table, struct str usual,
+                        struct str *out, bool *out_keeps_files)
+{
+    struct catalog_request request;
+    bool is_foreign = false;
+
+    TRY(hive__spell(self, hive_location(table), out));
+    bool is_chosen = out->size > 0;
+    if (!is_chosen)
+        TRY(catalog_hive_default_folder(&self->context, &self->warehouse, usual, false, out));
+    TRY(describe_new(self, *out, &request));
+    /* A refusal comes with the request itself, and no file is looked at for it. */
+    bool is_allowed = is_ok(hive__check(self, &request));
+    diag_reset(self->diag);
+    if (is_allowed && hive_owns_files(table))
+        TRY(hive__has_foreign_files(self, *out, !is_chosen, &is_foreign));
+    is_chosen |= hive__is_same(self, hive_spark_path(table), *out);
+    *out_keeps_files = is_foreign && is_chosen;
+    if (is_foreign && !is_chosen)
+        TRY(catalog_hive_default_folder(&self->context, &self->warehouse, usual, true, out));
+    return is_allowed ? hive__check_location(self, table, *out) : OK;
+}
+
 status hive__create_table(struct hive_call *self)
 {
     struct hive_value table = hive__argument(self, 'o');
-    struct buf body = hive__buf(self);
-    struct str location, usual;
+    struct str location = STR(""), usual;
+    struct catalog_request request;
+    bool keeps_files = false;
 
     TRY(check_name(self, table));
     if (has_constraints(self))
@@ -144,50 +190,56 @@ status hive__create_table(struct hive_call *self)
     if (hive_format_of(table) != HIVE_OWN_FORMAT)
         return hive__create_iceberg(self, table);
     TRY(check_table(self, table));
-    TRY(hive__spell(self, hive_is_view(table) ? STR("") : hive_location(table), &location));
-    if (location.size == 0 && !hive_is_view(table))
-        TRY(catalog_hive_default_folder(&self->context, &self->warehouse, usual, &location));
-    TRY(write_row(self, table, location, hive__now_s(self)));
-    buf_str(&body, STR("{\"name\":"));
-    json_write_string(&body, self->table.name);
-    buf_str(&body, STR(",\"location\":"));
-    json_write_string(&body, location);
-    buf_byte(&body, '}');
-    struct catalog_request request = hive__request(self, CATALOG_TABLE_CREATE);
-    request.hive = &self->hive;
-    TRY(hive__parse(self, &body, &request.body));
+    if (!hive_is_view(table))
+        TRY(place_new(self, table, usual, &location, &keeps_files));
+    TRY(write_row(self, table, location, hive__now_s(self), keeps_files));
+    TRY(describe_new(self, location, &request));
     TRY(hive__submit(self, &request));
     hive__make_folder(self, location);
     return OK;
 }
 
 /* Presto drops Iceberg tables with deleteData, and Hive keeps their files. So that is no purge. */
-status hive__drop_found(struct hive_call *self, bool deletes_files)
+static struct catalog_request describe_drop(struct hive_call *self, bool deletes_files)
 {
     const struct catalog_hive_table *table = &self->table;
     struct catalog_request request = hive__request(
         self, table->object == CATALOG_HIVE_VIEW ? CATALOG_VIEW_DROP : CATALOG_TABLE_DROP);
-    struct str location = hive_location(table->table);
-    struct hive_files files;
 
-    if (table->object != CATALOG_HIVE_OWN)
-        return hive__submit(self, &request);
     self->hive = (struct catalog_hive){.id = table->id, .seen = table->table.bytes};
-    request.hive = &self->hive;
-    request.purge = deletes_files && hive_owns_files(table->table);
-    if (request.purge) {
-        TRY(hive__try(self, &request));
-        TRY(hive__list_files(self, location, &files));
+    if (table->object == CATALOG_HIVE_OWN) {
+        request.hive = &self->hive;
+        request.purge = deletes_files && hive_deletes_files(table->table);
     }
-    TRY(hive__submit(self, &request));
+    return request;
+}
+
+status hive__check_drop(struct hive_call *self, bool deletes_files)
+{
+    struct catalog_request request = describe_drop(self, deletes_files);
+
+    TRY(hive__try(self, &request));
+    return request.purge ? hive__check_gate(self, hive_location(self->table.table)) : OK;
+}
+
+status hive__drop_found(struct hive_call *self, bool deletes_files)
+{
+    struct catalog_request request = describe_drop(self, deletes_files);
+    struct str location = hive_location(self->table.table);
+    struct catalog_leftover *left = ARENA_NEW(self->arena, struct catalog_leftover);
+
+    if (left == NULL)
+        return hive__no_memory(self);
+    if (!request.purge)
+        return hive__submit(self, &request);
+    TRY(hive__check_drop(self, true));
+    TRY(hive__plan_drop(self, location, false, left));
+    self->hive.left = left;
+    TRY(hive__submit_drop(self, &request, left, 1));
     if (self->hive.shares_files)
         LOG(self->call.api->log, WARN, "purge.skipped", "the files of a dropped Hive table stay",
             TEXT("location", location),
             CSTR("why", "another table lies there, in it or around it"));
-    if (!request.purge || self->hive.shares_files)
-        return OK;
-    TRY(hive__delete_files(self, &files));
-    hive__remove_folder(self, location, STR(""));
     return OK;
 }
 
@@ -271,7 +323,27 @@ static status describe_change(struct hive_call *self, struct catalog_request *ou
     return hive__parse(self, &body, &out->body);
 }
 
-static status rename_found(struct hive_call *self, const struct catalog_hive_table *to)
+static status name_is_taken(struct hive_call *self, const struct catalog_hive_table *to)
+{
+    diag_reset(self->diag); /* Iceberg's client looks for these words */
+    return THROW(self, 'O', "new table %.*s.%.*s already exists", STR_ARG(to->database),
+                 STR_ARG(to->name));
+}
+
+static status submit_move(struct hive_call *self, const struct catalog_request *request,
+                          const struct catalog_request *change, struct catalog_hive_table to)
+{
+    TRY(hive__try(self, request));
+    TRY(catalog_hive_find(&self->context, &to));
+    if (to.object != CATALOG_HIVE_NONE)
+        return name_is_taken(self, &to);
+    return hive__submit_move(self, request, change, hive_location(self->table.table),
+                             hive_location(self->hive.table));
+}
+
+/* `change`: of a Hive table whose files move; else NULL. */
+static status rename_found(struct hive_call *self, const struct catalog_hive_table *to,
+                           const struct catalog_request *change)
 {
     struct catalog_request request = hive__request(
         self, self->table.object == CATALOG_HIVE_VIEW ? CATALOG_VIEW_RENAME : CATALOG_TABLE_RENAME);
@@ -290,12 +362,10 @@ static status rename_found(struct hive_call *self, const struct catalog_hive_tab
     jw_end(&w);
     TRY(hive__parse(self, &body, &request.body));
     request.hive = self->table.object == CATALOG_HIVE_OWN ? &self->hive : NULL;
-    status result = hive__submit(self, &request);
-    if (result.code == STATUS_ALREADY_EXISTS) { /* Iceberg's client looks for these words */
-        diag_reset(self->diag);
-        return THROW(self, 'O', "new table %.*s.%.*s already exists", STR_ARG(to->database),
-                     STR_ARG(to->name));
-    }
+    status result =
+        change != NULL ? submit_move(self, &request, change, *to) : hive__submit(self, &request);
+    if (result.code == STATUS_ALREADY_EXISTS)
+        return name_is_taken(self, to);
     TRY(result);
     self->table.database = to->database;
     self->table.name = to->name;
@@ -320,35 +390,46 @@ static status choose_location(struct hive_call *self, struct hive_value table,
                               const struct catalog_hive_table *to, struct str *out)
 {
     const struct catalog_hive_table from = self->table;
-    struct str old = hive_location(from.table), usual;
-    struct hive_files there;
+    struct str old = hive_location(from.table), usual, path;
 
     TRY(hive__spell(self, hive_is_view(table) ? STR("") : hive_location(table), out));
-    if (out->size == 0 && !hive_is_view(table))
+    if (!hive_is_view(table) && (out->size == 0 || hive__is_same(self, *out, old)))
         *out = old;
     if (to == NULL || !str_eq(*out, old) ||
         !str_is(hive_text(from.table, TABLE_TYPE), "MANAGED_TABLE"))
         return OK;
+    bool may_move = hive_deletes_files(from.table) && hive_deletes_files(table);
     TRY(usual_folder(self, &usual));
-    struct str path =
-        hive_lookup(hive_field(hive_field(hive_field(table, TABLE_STORAGE, HIVE_STRUCT),
-                                          STORAGE_SERDE, HIVE_STRUCT),
-                               SERDE_PARAMETERS, HIVE_MAP),
-                    "path");
-    TRY(hive__spell(self, path, &path));
+    TRY(hive__spell(self, hive_spark_path(table), &path));
     self->table = *to;
-    status result = str_eq(usual, old) ? usual_folder(self, out) : OK;
+    status result = hive__is_same(self, usual, old) && may_move ? usual_folder(self, out) : OK;
     self->table = from;
     TRY(result);
-    if (path.size > 0 && !str_eq(path, old))
+    if (path.size > 0 && !hive__is_same(self, path, old))
         *out = path;
-    self->hive.moves = !str_eq(*out, old);
-    if (self->hive.moves)
-        TRY(hive__list_files(self, *out, &there));
-    return !self->hive.moves || !there.has_files
-               ? OK
-               : THROW(self, 'O', "New location for this table already exists: %.*s",
-                       STR_ARG(str_cut(*out, 300)));
+    self->hive.moves = !hive__is_same(self, *out, old);
+    if (self->hive.moves && !may_move)
+        return THROW(self, 'O',
+                     "Spark expects the table at %.*s, but its files must stay where they are: it "
+                     "is external or has " HIVE_GC_ENABLED
+                     "=false. Make it external before the rename",
+                     STR_ARG(str_cut(*out, 200)));
+    return OK;
+}
+
+/* The rename has made the change already. This request gives it its audit record and event. */
+static status record_move(struct hive_call *self, const struct catalog_request *change)
+{
+    struct hive_filter all = {.root = NULL};
+
+    self->hive = (struct catalog_hive){
+        .id = self->hive.id, .seen = self->hive.table.bytes, .table = self->hive.table};
+    status recorded = hive__submit(self, change);
+    self->hive.is_stale = false;
+    if (self->snapshot == NULL)
+        return recorded;
+    diag_reset(self->diag);
+    return catalog_hive_scan(&self->context, &self->table, &all, make_partition_folder, self);
 }
 
 static status alter_own(struct hive_call *self, struct hive_value table,
@@ -358,7 +439,7 @@ static status alter_own(struct hive_call *self, struct hive_value table,
     struct str key = arena_copy(self->arena, setting(self, "expected_parameter_key")), location;
     struct str expected = setting(self, "expected_parameter_value");
     struct catalog_request request;
-    struct hive_filter all = {.root = NULL};
+    bool keeps_files = false;
 
     if (hive_format_of(table) != HIVE_OWN_FORMAT)
         return THROW(self, 'O', "To make a Hive table an Iceberg table, run: tarn table adopt");
@@ -370,21 +451,25 @@ static status alter_own(struct hive_call *self, struct hive_value table,
     self->hive.seen = old.bytes;
     self->hive.cascades = hive__flag(self, 'k') || property_is_true(setting(self, "CASCADE"));
     TRY(choose_location(self, table, to, &location));
-    TRY(write_row(self, table, location, hive_number(old, TABLE_CREATED, 0)));
+    TRY(write_row(self, table, location, hive_number(old, TABLE_CREATED, 0), false));
     TRY(describe_change(self, &request));
-    if (to != NULL) {
+    bool is_placed = !str_eq(location, hive_location(old));
+    if (to != NULL || is_placed)
         TRY(hive__try(self, &request));
-        TRY(rename_found(self, to));
+    if (is_placed || !str_eq(hive_spark_path(table), hive_spark_path(old)))
+        TRY(hive__check_location(self, table, location));
+    if (is_placed && !self->hive.moves && hive_deletes_files(table))
+        TRY(hive__has_foreign_files(self, location, false, &keeps_files));
+    if (keeps_files)
+        TRY(write_row(self, table, location, hive_number(old, TABLE_CREATED, 0), true));
+    if (to != NULL) {
+        TRY(rename_found(self, to, self->hive.moves ? &request : NULL));
         request.ident.name = to->name;
     }
-    if (!self->hive.moves)
-        return hive_equal(old, self->hive.table) && !self->hive.cascades
-                   ? OK
-                   : hive__submit(self, &request);
-    TRY(hive__submit_move(self, &request, hive_location(old), location));
-    if (!self->hive.shares_files)
-        hive__remove_folder(self, hive_location(old), STR(""));
-    return catalog_hive_scan(&self->context, &self->table, &all, make_partition_folder, self);
+    if (self->hive.moves)
+        return record_move(self, &request);
+    return hive_equal(old, self->hive.table) && !self->hive.cascades ? OK
+                                                                     : hive__submit(self, &request);
 }
 
 status hive__alter_table(struct hive_call *self)
@@ -414,5 +499,5 @@ status hive__alter_table(struct hive_call *self)
     bool expects = str_is(setting(self, "expected_parameter_key"), HIVE_METADATA_LOCATION);
     TRY(hive__alter_iceberg(
         self, table, expects ? setting(self, "expected_parameter_value") : STR(""), renames));
-    return renames ? rename_found(self, &to) : OK;
+    return renames ? rename_found(self, &to, NULL) : OK;
 }

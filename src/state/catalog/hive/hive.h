@@ -8,7 +8,7 @@
  * Iceberg's words what it does, so grants, audit and events need no rules of their own. The caller
  * decides from a snapshot. The evaluation only checks that what the caller saw still holds.
  */
-#include "state/catalog/catalog.h"
+#include "state/catalog/hive/leftovers.h"
 #include "table/hive/filter.h"
 #include "table/hive/structs.h"
 
@@ -32,7 +32,7 @@ struct catalog_hive_change {
     struct hive_value partition; /* absent: it is dropped */
     struct str location;         /* empty: it has none */
     bool is_outside;             /* `location` is new, and not in the table's folder */
-    bool loses_files;            /* the caller will delete the files in `before` */
+    bool loses_files;            /* the files in `before` are to be deleted */
 };
 
 struct catalog_hive {
@@ -48,6 +48,12 @@ struct catalog_hive {
     bool cascades;           /* the partitions get its columns */
     const struct catalog_hive_change *changes;
     size_t change_count;
+    /* What is to be deleted: one for the table, or one for each change that loses files. */
+    struct catalog_leftover *left;
+    const struct catalog_leftover *copies; /* of a move */
+    bool may_locate;                       /* of the caller of a rename that moves */
+    const uint64_t *writable; /* tables at the new location that the caller may write */
+    size_t writable_count;
 
     struct str file; /* as the client spells it */
     const struct json *metadata;
@@ -56,8 +62,9 @@ struct catalog_hive {
     bool replaces_log;
 
     /* Results. */
-    bool is_stale;     /* why it has failed: the caller must look again */
-    bool shares_files; /* another object may have files in the folder that the table has left */
+    bool is_stale;      /* why it has failed: the caller must look again */
+    struct str blocked; /* a location of the request, whose leftovers the caller must finish */
+    bool shares_files;  /* another object may have files in the folder that the table has left */
 };
 
 /* --- names.c --- */
@@ -97,10 +104,24 @@ void catalog_hive_sort(struct buf *names);
 status catalog_hive_list(struct catalog_context *context, uint32_t warehouse, struct str database,
                          struct catalog_filter *tables, struct catalog_filter *views,
                          struct buf *out);
-/* The folder for a new Hive table: <namespace>/<name>, with a uuid if that is taken. */
+/* NAMESPACE_NOT_EMPTY: the database has more than these `count` tables and views. */
+status catalog_hive_check_contents(struct catalog_context *context, uint32_t warehouse,
+                                   struct str database, size_t count);
+/* The folder for a new Hive table: <namespace>/<name>, with a uuid if that `is_taken` or has
+ * another table. */
 status catalog_hive_default_folder(struct catalog_context *context,
                                    const struct catalog_warehouse *warehouse, struct str folder,
-                                   struct str *out);
+                                   bool is_taken, struct str *out);
+/* Appends the ids of some of the tables at, in or around a location. */
+status catalog_hive_neighbours(struct catalog_context *context,
+                               const struct catalog_warehouse *warehouse, struct str location,
+                               struct buf *out);
+static inline bool catalog_hive_has_id(const uint64_t *ids, size_t count, uint64_t id)
+{
+    while (count > 0 && ids[count - 1] != id)
+        count--;
+    return count > 0;
+}
 /* Before an adoption. ILLEGAL_ARGUMENT: another table than `id` lies in its folder. */
 status catalog_hive_check_alone(struct catalog_context *context,
                                 const struct catalog_warehouse *warehouse, uint64_t id,

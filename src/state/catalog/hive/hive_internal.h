@@ -29,6 +29,14 @@ status hive__give_way(struct catalog_context *context, const struct catalog__pla
 /* COMMIT_FAILED, which makes the caller look again. */
 status hive__stale(struct catalog_context *context);
 
+/* --- leftover_steps.c --- */
+
+/* Fails like hive__stale while a leftover lies at, in or around a location of the request. */
+status hive__need_clear(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                        struct str location);
+/* Makes the copies of a move the table's files, if the request has any. */
+status hive__take_copies(struct catalog_context *context);
+
 /* --- names.c --- */
 
 status hive__get_number(struct catalog_context *context, const struct key *key, uint64_t *out);
@@ -47,7 +55,9 @@ status hive__change_partitions(struct catalog_context *context,
                                const struct catalog_warehouse *warehouse,
                                struct catalog_hive_table *table);
 /* Gives the partitions the location or the columns of context->hive->table. */
-status hive__follow_table(struct catalog_context *context, const struct catalog_hive_table *table);
+status hive__follow_table(struct catalog_context *context,
+                          const struct catalog_warehouse *warehouse,
+                          const struct catalog_hive_table *table);
 
 /* --- versions.c: a commit of an Iceberg table, with or without a file of the client --- */
 

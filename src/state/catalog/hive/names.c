@@ -138,16 +138,46 @@ status catalog_hive_list(struct catalog_context *context, uint32_t warehouse, st
     return OK;
 }
 
+status catalog_hive_check_contents(struct catalog_context *context, uint32_t warehouse,
+                                   struct str database, size_t count)
+{
+    static const enum key_kind contents[] = {KEY_NAMESPACE, KEY_POLICY, KEY_TABLE_NAME,
+                                             KEY_HIVE_NAME, KEY_VIEW_NAME};
+    const struct catalog_ident ident = {&database, 1};
+    uint64_t id = 0;
+    size_t rows = 0;
+
+    TRY(catalog__namespace_find(context, warehouse, &ident, &id));
+    for (size_t i = 0; i < COUNTOF(contents); i++) {
+        struct key prefix = key_object(warehouse, contents[i], id);
+        struct kv_cursor *cursor = NULL;
+        struct str key, value;
+        status result = OK;
+        TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag,
+                           &cursor));
+        for (bool found = true; is_ok(result) && found; rows += found)
+            result = kv_next(cursor, context->diag, &key, &value, &found);
+        kv_close(cursor);
+        TRY(result);
+    }
+    return rows <= count
+               ? OK
+               : FAIL(context->diag, NAMESPACE_NOT_EMPTY,
+                      "Nothing was dropped: the database %.*s has namespaces, policies or "
+                      "tables that this client does not see. Drop these first",
+                      STR_ARG(str_cut(database, 128)));
+}
+
 status catalog_hive_default_folder(struct catalog_context *context,
                                    const struct catalog_warehouse *warehouse, struct str folder,
-                                   struct str *out)
+                                   bool is_taken, struct str *out)
 {
     char uuid[UUID_TEXT_SIZE];
     bool is_shared = false;
 
     TRY(claims__is_shared(context, warehouse, 0, folder, false, &is_shared));
     uuid_format(uuid_v4(context->prng), uuid);
-    *out = is_shared
+    *out = is_shared || is_taken
                ? arena_printf(context->arena, "%.*s-%.*s", STR_ARG(folder), UUID_TEXT_SIZE, uuid)
                : folder;
     return out->data != NULL ? OK : FAIL(context->diag, NOMEM, "could not name a folder");

@@ -10,8 +10,11 @@
 
 struct writer {
     struct catalog_context *context;
+    const struct catalog_warehouse *warehouse;
     struct catalog_hive_table *table;
     struct buf storage, row;
+    struct str folder; /* of the table, canonical; data == NULL: it lies elsewhere */
+    size_t left_count; /* leftovers that are written */
 };
 
 static status count_users(struct writer *writer, uint64_t id, int more)
@@ -54,6 +57,20 @@ static struct str inside(struct str location, struct str folder)
     return is_inside ? str_from_pos(location, folder.size + 1) : (struct str){NULL, 0};
 }
 
+/* The table's folder as the location spells it, if the location lies there. */
+static struct str spelled_folder(struct writer *writer, struct str location)
+{
+    struct str table = hive_location(writer->table->table);
+
+    if (inside(location, table).data != NULL)
+        return table;
+    struct str rest = inside(
+        catalog_hive_place(writer->context->arena, writer->warehouse, location), writer->folder);
+    return rest.data != NULL && str_ends(location, rest)
+               ? str_slice(location, 0, location.size - rest.size - 1)
+               : table;
+}
+
 static void split(struct str location, struct str table, struct str name, struct str *out_base,
                   struct str *out_path)
 {
@@ -78,7 +95,7 @@ static status put_partition(struct writer *writer, const struct catalog_hive_cha
     struct str base, path;
     uint64_t id = 0;
 
-    split(change->location, hive_location(writer->table->table), change->name, &base, &path);
+    split(change->location, spelled_folder(writer, change->location), change->name, &base, &path);
     buf_clear(&writer->storage);
     buf_text(&writer->storage, base);
     hive_put_fields(&writer->storage, storage, HIVE_BIT(STORAGE_LOCATION));
@@ -93,13 +110,30 @@ static status put_partition(struct writer *writer, const struct catalog_hive_cha
     return rows__put(writer->context, key, &writer->row);
 }
 
-static status change_one(struct writer *writer, const struct catalog_warehouse *warehouse,
-                         const struct catalog_hive_change *change)
+static status leave(struct writer *writer, const struct catalog_hive_change *change)
 {
+    struct catalog_context *context = writer->context;
+    bool is_shared = false;
+
+    if (!hive_deletes_files(writer->table->table))
+        return hive__stale(context);
+    TRY(claims__is_shared(context, writer->warehouse, writer->table->id, change->before, true,
+                          &is_shared));
+    if (is_shared)
+        return FAIL(context->diag, INVALID,
+                    "Another table has files in the folder of the partition %.*s: drop that table "
+                    "first, or make this one external",
+                    STR_ARG(str_cut(change->name, 200)));
+    return leftover__put(context, &context->hive->left[writer->left_count++]);
+}
+
+static status change_one(struct writer *writer, const struct catalog_hive_change *change)
+{
+    const struct catalog_warehouse *warehouse = writer->warehouse;
     struct catalog_context *context = writer->context;
     struct key key = hive__partition_key(writer->table, change->name);
     struct catalog_hive_partition old;
-    bool found = false, is_shared = false;
+    bool found = false;
 
     writer->table->storage.data = NULL; /* an earlier change may have deleted it */
     TRY(catalog_hive_partition(context, writer->table, change->name, &old, &found));
@@ -111,14 +145,10 @@ static status change_one(struct writer *writer, const struct catalog_warehouse *
         return hive__stale(context);
     if (change->is_outside && change->location.size > 0)
         TRY(claims__take_for_partition(context, warehouse, writer->table->id, change->location));
+    if (change->partition.type != HIVE_ABSENT && !str_eq(change->location, change->before))
+        TRY(hive__need_clear(context, warehouse, change->location));
     if (change->loses_files)
-        TRY(claims__is_shared(context, warehouse, writer->table->id, change->before, true,
-                              &is_shared));
-    if (is_shared)
-        return FAIL(context->diag, INVALID,
-                    "Another table has files in the folder of the partition %.*s: drop that table "
-                    "first, or make this one external",
-                    STR_ARG(str_cut(change->name, 200)));
+        TRY(leave(writer, change));
     TRY(change->partition.type == HIVE_ABSENT
             ? kv_delete(context->batch, key_str(&key), context->diag)
             : put_partition(writer, change, &key));
@@ -129,31 +159,44 @@ status hive__change_partitions(struct catalog_context *context,
                                const struct catalog_warehouse *warehouse,
                                struct catalog_hive_table *table)
 {
-    struct writer writer = {context, table, rows__buf(context), rows__buf(context)};
+    struct writer writer = {
+        context,
+        warehouse,
+        table,
+        rows__buf(context),
+        rows__buf(context),
+        catalog_hive_place(context->arena, warehouse, hive_location(table->table))};
 
     for (size_t i = 0; i < context->hive->change_count; i++)
-        TRY(change_one(&writer, warehouse, &context->hive->changes[i]));
+        TRY(change_one(&writer, &context->hive->changes[i]));
     return OK;
 }
 
-static void write_followed(const struct catalog_hive *hive, struct str from, struct str row,
+static void write_followed(struct catalog_context *context,
+                           const struct catalog_warehouse *warehouse, struct str row,
                            struct buf *out)
 {
+    const struct catalog_hive *hive = context->hive;
     struct cursor in = cursor_of(row);
     struct str base = cursor_text(&in), to = hive_location(hive->table);
     struct hive_value fields = hive_struct_of(cursor_bytes(&in, cursor_left(&in)));
     struct hive_value storage = hive_field(hive->table, TABLE_STORAGE, HIVE_STRUCT);
-    bool moves = hive->moves && (str_eq(base, from) || inside(base, from).data != NULL);
+    struct str place = catalog_hive_place(context->arena, warehouse, base);
+    bool moves =
+        hive->moves && place.data != NULL && catalog__location_within(place, hive->left->folder);
+    struct str rest = moves ? str_from_pos(place, hive->left->folder.size) : base;
 
-    buf_varint(out, moves ? to.size + base.size - from.size : base.size);
+    buf_varint(out, (moves ? to.size : 0) + rest.size);
     buf_str(out, moves ? to : STR(""));
-    buf_str(out, str_from_pos(base, moves ? from.size : 0));
+    buf_str(out, rest);
     hive_put_value(out, STORAGE_COLUMNS,
                    hive_field(hive->cascades ? storage : fields, STORAGE_COLUMNS, HIVE_LIST));
     hive_put_fields(out, fields, HIVE_BIT(STORAGE_COLUMNS));
 }
 
-status hive__follow_table(struct catalog_context *context, const struct catalog_hive_table *table)
+status hive__follow_table(struct catalog_context *context,
+                          const struct catalog_warehouse *warehouse,
+                          const struct catalog_hive_table *table)
 {
     struct key prefix = key_part(table->warehouse, KEY_TABLE, table->id, PART_HIVE_STORAGE);
     struct buf row = rows__buf(context);
@@ -170,7 +213,7 @@ status hive__follow_table(struct catalog_context *context, const struct catalog_
         struct key same =
             hive__storage_key(table, PART_HIVE_STORAGE, key_read_u64(key, prefix.size));
         buf_clear(&row);
-        write_followed(context->hive, hive_location(table->table), value, &row);
+        write_followed(context, warehouse, value, &row);
         TRY_OUT(result, rows__put(context, &same, &row));
     }
 out:

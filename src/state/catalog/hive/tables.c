@@ -5,6 +5,7 @@
  * H1  A Hive table claims its folder, so no Iceberg table takes its files for orphans. Hive tables
  *     may share folders with each other, as Hudi's two views of one table do.
  * H2  A table outside the warehouse is only a name: tarn never touches its files.
+ * H3  A table that moves gets its new name and its new folder in one log entry.
  */
 #include "state/catalog/claims.h"
 #include "state/catalog/hive/hive_internal.h"
@@ -56,9 +57,15 @@ static status put_table(struct catalog_context *context, const struct catalog_wa
     struct hive_value wanted = context->hive->table;
     struct key key = key_part(warehouse->id, KEY_TABLE, table->id, PART_HIVE_TABLE);
     struct str location = hive_location(wanted);
+    bool is_new = !hive_is_view(wanted) && !str_eq(location, hive_location(table->table));
 
-    if (!hive_is_view(wanted) && (!str_eq(location, hive_location(table->table)) ||
-                                  hive_owns_files(wanted) != hive_owns_files(table->table)))
+    if (is_new) {
+        TRY(hive__need_clear(context, warehouse, location));
+        TRY(leftover__mark(context, warehouse->id,
+                           catalog_hive_place(context->arena, warehouse, location), false));
+    }
+    if (is_new ||
+        (!hive_is_view(wanted) && hive_owns_files(wanted) != hive_owns_files(table->table)))
         TRY(claims__take_for_hive(context, warehouse, table->id, location,
                                   hive_owns_files(wanted))); /* H1, H2 */
     TRY(kv_put(context->batch, key_str(&key), wanted.bytes, context->diag));
@@ -97,6 +104,22 @@ static status find_seen(struct catalog_context *context, const struct catalog__p
                                                                            : hive__stale(context);
 }
 
+/* The table leaves its folder. The files there are deleted later, or they stay. */
+static status leave(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                    const struct catalog_hive_table *table)
+{
+    struct catalog_hive *hive = context->hive;
+    struct str location = hive_location(table->table);
+
+    if (hive->left != NULL)
+        TRY(claims__is_shared(context, warehouse, table->id, location, false, &hive->shares_files));
+    if (hive->left != NULL && !hive->shares_files)
+        return leftover__put(context, hive->left);
+    TRY(claims__leave(context, warehouse, (struct claims_owner){table->id, .is_hive = true}));
+    return leftover__mark(context, warehouse->id,
+                          catalog_hive_place(context->arena, warehouse, location), true);
+}
+
 static status change(struct catalog_context *context, const struct catalog_warehouse *warehouse,
                      struct catalog_hive_table *table)
 {
@@ -106,31 +129,26 @@ static status change(struct catalog_context *context, const struct catalog_wareh
     if (!str_eq(hive->seen, is_whole ? table->table.bytes : hive_location(table->table)))
         return hive__stale(context);
     TRY(next_version(context, table));
+    TRY(hive__take_copies(context));
     if (!is_whole)
         return hive__change_partitions(context, warehouse, table);
     if (hive->moves) {
-        TRY(claims__is_shared(context, warehouse, table->id, hive_location(table->table), false,
-                              &hive->shares_files));
-        TRY(claims__forget(context, warehouse->id, table->id, true));
+        TRY(leave(context, warehouse, table));
+        TRY(claims__give_up(context, warehouse, table->id, hive_location(table->table)));
     }
     if (hive->moves || hive->cascades)
-        TRY(hive__follow_table(context, table));
+        TRY(hive__follow_table(context, warehouse, table));
     return put_table(context, warehouse, table);
 }
 
 static status drop(struct catalog_context *context, const struct catalog__place *place,
-                   const struct catalog_hive_table *table, bool purges)
+                   const struct catalog_hive_table *table)
 {
     struct catalog_hive *hive = context->hive;
 
     if (!str_eq(hive->seen, table->table.bytes))
         return hive__stale(context);
-    if (purges)
-        TRY(claims__is_shared(context, &place->warehouse, table->id, hive_location(table->table),
-                              false, &hive->shares_files));
-    if (!purges || hive->shares_files)
-        TRY(claims__leave(context, &place->warehouse,
-                          (struct claims_owner){table->id, .is_hive = true}));
+    TRY(leave(context, &place->warehouse, table));
     TRY(drop__put_without_purge(context, table->warehouse, table->id));
     return set_name(context, place, 0);
 }
@@ -160,10 +178,12 @@ OPERATION(hive__operate)
         return create(context, &place);
     TRY(find_seen(context, &place, &table));
     if (request->op == CATALOG_TABLE_DROP)
-        return drop(context, &place, &table, request->purge);
-    if (request->op == CATALOG_TABLE_RENAME)
-        return rename_to(context, &place, json_get(request->body, "destination"));
-    return change(context, warehouse, &table);
+        return drop(context, &place, &table);
+    if (request->op != CATALOG_TABLE_RENAME)
+        return change(context, warehouse, &table);
+    TRY(rename_to(context, &place, json_get(request->body, "destination")));
+    context->guard.may_locate = context->hive->may_locate;
+    return context->hive->moves ? change(context, warehouse, &table) : OK; /* H3 */
 }
 
 status hive__give_way(struct catalog_context *context, const struct catalog__place *place)

@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * files.c - changes that delete or move the files of a managed table or partition.
+ *
+ * A drop looks at the folder, and commits with a leftover (state/catalog/hive/leftovers.h). A move
+ * reserves the new folder, copies the files, and commits with a leftover for the old folder. Then
+ * the call finishes its leftovers. After a crash at any step the table has all its files at the
+ * place that the catalog names, and the leader deletes the others.
+ */
+#include "server/api/hive/hive_call.h"
+
+static status describe(struct hive_call *self, enum catalog_leftover_kind kind, struct str location,
+                       bool is_partition, struct catalog_leftover *out)
+{
+    *out = (struct catalog_leftover){self->warehouse.id, self->table.id,
+                                     prng_u64(self->context.prng) >> 12, kind};
+    if (is_partition)
+        out->top = hive__place(self, hive_location(self->table.table));
+    return catalog_file_check(self->arena, &self->warehouse, location, "The folder", self->diag,
+                              &out->folder);
+}
+
+status hive__check_gate(struct hive_call *self, struct str location)
+{
+    struct catalog_leftover leftover;
+
+    TRY(describe(self, CATALOG_LEFTOVER_DROPPED, location, false, &leftover));
+    const struct gate_order order = hive_leftovers_order(&leftover);
+    hive__pause(self);
+    return hive__resume(self, gate_check(self->call.api->gate, &order, self->diag));
+}
+
+status hive__plan_drop(struct hive_call *self, struct str location, bool is_partition,
+                       struct catalog_leftover *out)
+{
+    struct hive_walk walk = {NULL};
+
+    TRY(describe(self, CATALOG_LEFTOVER_DROPPED, location, is_partition, out));
+    TRY(hive__walk(self, out->folder, &walk));
+    out->newest_ms = walk.newest_ms;
+    return OK;
+}
+
+/* The change has happened, so a failure must not make the call run again, nor be sent on. */
+static status finish(struct hive_call *self, const struct catalog_leftover *all, size_t count)
+{
+    hive__pause(self);
+    status result =
+        hive__resume(self, hive_leftovers_finish(self->call.api->hive_leftovers, &self->warehouse,
+                                                 all, count, self->diag));
+    if (is_ok(result))
+        return OK;
+    struct str why = arena_copy(self->arena, str_from(diag_message(self->diag, result.code)));
+    diag_reset(self->diag);
+    return FAIL(self->diag, INVALID, "The change is made, but old files stay in %.*s, %s: %.*s",
+                STR_ARG(str_cut(all[0].folder, 200)),
+                all[0].is_stored ? "until tarn can delete them" : "and must be deleted by hand",
+                STR_ARG(why));
+}
+
+static status begin_turn(struct hive_call *self, uint64_t table, struct hive_turn *turn)
+{
+    *turn = (struct hive_turn){self->warehouse.id, table};
+    hive__pause(self);
+    hive_leftovers_begin_turn(self->call.api->hive_leftovers, turn);
+    return hive__resume(self, OK);
+}
+
+status hive__submit_drop(struct hive_call *self, const struct catalog_request *request,
+                         const struct catalog_leftover *all, size_t count)
+{
+    struct hive_turn turn;
+    status result = begin_turn(self, self->table.id, &turn);
+
+    if (is_ok(result))
+        result = hive__submit(self, request);
+    if (is_ok(result) && !self->hive.shares_files)
+        result = finish(self, all, count);
+    hive_leftovers_end_turn(self->call.api->hive_leftovers, &turn);
+    return result;
+}
+
+status hive__clear(struct hive_call *self, struct str location)
+{
+    struct hive_leftovers *leftovers = self->call.api->hive_leftovers;
+    struct str place = hive__place(self, location);
+
+    while (place.data != NULL) {
+        struct catalog_leftover there;
+        struct hive_turn turn;
+        TRY(catalog_leftover_near(&self->context, self->warehouse.id, place, &there));
+        if (there.folder.size == 0)
+            break;
+        turn = (struct hive_turn){self->warehouse.id, there.table};
+        hive__pause(self);
+        hive_leftovers_begin_turn(leftovers, &turn);
+        status result = hive_leftovers_finish(leftovers, &self->warehouse, &there, 1, self->diag);
+        hive_leftovers_end_turn(leftovers, &turn);
+        TRY(hive__resume(self, result));
+    }
+    return OK;
+}
+
+/* --- moves --- */
+
+static status copy_page(struct hive_call *self, struct hive_walk *walk,
+                        const struct object_page *page)
+{
+    const struct catalog_leftover *copies = self->hive.copies;
+    struct object_store *store = walk->store;
+
+    for (size_t i = 0; i < page->count; i++) {
+        const struct object_part whole = {page->entries[i].location, 0, page->entries[i].bytes};
+        struct object_text nothing = object_text(STR(""));
+        struct str copy = arena_printf(&walk->arena, "%.*s%.*s", STR_ARG(copies->folder),
+                                       STR_ARG(str_from_pos(whole.source, copies->source.size)));
+        if (copy.data == NULL)
+            return hive__no_memory(self);
+        if (!node_is_leader(self->call.api->node)) /* the next one deletes the copies */
+            return FAIL(self->diag, NOT_LEADER, "the leader has changed while files were copied");
+        TRY(whole.size == 0 ? store->ops->put_new(store, copy, &nothing.base, self->diag)
+                            : store->ops->compose(store, copy, &whole, 1, self->diag));
+        walk->files[i] = copy;
+    }
+    return store->ops->sync(store, walk->files, page->count, self->diag);
+}
+
+/* Refuses the move if another table needs one of the files. */
+static status look_at_source(struct hive_call *self, struct catalog_leftover *old,
+                             uint64_t *out_fingerprint)
+{
+    struct hive_walk walk = {hive__find_holder, hive_leftovers_order(old)};
+
+    TRY(hive__walk(self, old->folder, &walk));
+    old->newest_ms = walk.newest_ms;
+    *out_fingerprint = walk.fingerprint;
+    if (walk.holder.size == 0)
+        return OK;
+    return THROW(self, 'O',
+                 "The rename would move the files in %.*s, but %.*s needs some of them. To rename "
+                 "without moving files, make the table external first",
+                 STR_ARG(str_cut(old->folder, 150)), STR_ARG(str_cut(walk.holder, 150)));
+}
+
+static status copy_and_submit(struct hive_call *self, const struct catalog_request *request,
+                              const struct catalog_request *change, struct catalog_leftover *old)
+{
+    struct hive_walk copied = {copy_page};
+    uint64_t fingerprint = 0;
+
+    TRY(hive__walk(self, old->folder, &copied));
+    TRY(look_at_source(self, old, &fingerprint));
+    if (fingerprint != copied.fingerprint)
+        return THROW(self, 'O',
+                     "The files in %.*s have changed while they were copied, so nothing was "
+                     "renamed. Stop the table's writers, and try again",
+                     STR_ARG(str_cut(old->folder, 200)));
+    TRY(hive__try(self, change)); /* the copy may have taken long */
+    self->hive.may_locate = self->access.catalog.guard.may_locate;
+    return hive__submit(self, request);
+}
+
+static status move(struct hive_call *self, const struct catalog_request *request,
+                   const struct catalog_request *change, struct catalog_leftover *old,
+                   struct catalog_leftover *copies)
+{
+    struct hive_leftovers *leftovers = self->call.api->hive_leftovers;
+    struct hive_walk there = {NULL};
+
+    TRY(hive__walk(self, copies->folder, &there));
+    if (there.file_count > 0)
+        return THROW(self, 'O', "New location for this %s already exists, and has files: %.*s",
+                     old->top.size > 0 ? "partition" : "table",
+                     STR_ARG(str_cut(copies->folder, 300)));
+    hive__pause(self);
+    TRY(hive__resume(self,
+                     hive_leftovers_reserve(leftovers, &self->warehouse, copies, self->diag)));
+    status result = copy_and_submit(self, request, change, old);
+    if (is_ok(result)) {
+        hive__make_folder(self, copies->folder);
+        return self->hive.shares_files ? OK : finish(self, old, 1);
+    }
+    if (self->snapshot == NULL || result.code == STATUS_COMMIT_UNKNOWN)
+        return result;
+    hive__pause(self);
+    struct diag ignored = {0};
+    (void)is_ok(hive_leftovers_finish(leftovers, &self->warehouse, copies, 1, &ignored));
+    return hive__resume(self, result);
+}
+
+status hive__submit_move(struct hive_call *self, const struct catalog_request *request,
+                         const struct catalog_request *change, struct str from, struct str to)
+{
+    struct catalog_leftover *both = ARENA_ARRAY(self->arena, struct catalog_leftover, 2);
+    bool is_partition = self->hive.change_count > 0;
+    uint64_t fingerprint = 0;
+    struct hive_turn turn;
+
+    if (both == NULL)
+        return hive__no_memory(self);
+    struct catalog_leftover *old = &both[0], *copies = &both[1];
+    TRY(hive__try(self, change));
+    TRY(hive__try(self, request));
+    TRY(describe(self, CATALOG_LEFTOVER_MOVED, from, is_partition, old));
+    TRY(describe(self, CATALOG_LEFTOVER_COPYING, to, is_partition, copies));
+    if (catalog_hive_overlap(old->folder, copies->folder))
+        return THROW(self, 'O', "The files cannot move to %.*s: it lies in or around their folder",
+                     STR_ARG(str_cut(to, 300)));
+    copies->source = old->folder;
+    self->hive.left = old;
+    self->hive.copies = copies;
+    TRY(hive__check_gate(self, from));
+    TRY(hive__clear(self, from));
+    TRY(hive__clear(self, to));
+    TRY(look_at_source(self, old, &fingerprint));
+    status result = begin_turn(self, self->table.id, &turn);
+    if (is_ok(result))
+        result = move(self, request, change, old, copies);
+    hive_leftovers_end_turn(self->call.api->hive_leftovers, &turn);
+    return result;
+}

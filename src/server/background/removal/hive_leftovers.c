@@ -1,0 +1,458 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * hive_leftovers.c - empties the folders of leftovers, a page at a time, through the gate.
+ *
+ * F1  A page is deleted only if the leftover's row was still there after the page was listed. So
+ *     it has no file of a later table.
+ * F2  A file stays if it is newer than those that the change saw. Engines write the files of a new
+ *     table or partition before they tell the catalog.
+ * F3  A file stays if it lies in a partition of the same table. The gate knows the other tables.
+ * F4  A copy is deleted only while its original exists.
+ */
+#include "server/background/removal/hive_leftovers.h"
+
+#include "io/env/background.h"
+#include "replica/node/proposal.h"
+#include "state/catalog/hive/hive.h"
+
+enum { BATCH_MAX = 256, ARENA_BYTES = 128 << 20, KEPT_BYTES = 64 << 10 };
+static const uint64_t second_ns = UINT64_C(1000000000);
+
+struct hive_leftovers {
+    struct node *node;
+    struct stores *stores;
+    struct gate *gate;
+    const struct catalog_options *options;
+    struct log *log;
+    struct background background;
+    pthread_cond_t turn_ended;
+    struct hive_turn *turns; /* under the lock of `background` */
+};
+
+/* --- turns --- */
+
+static bool is_taken(const struct hive_leftovers *self, const struct hive_turn *turn)
+{
+    for (const struct hive_turn *each = self->turns; each != NULL; each = each->next)
+        if (each->warehouse == turn->warehouse && each->table == turn->table)
+            return true;
+    return false;
+}
+
+static bool take_turn(struct hive_leftovers *self, struct hive_turn *turn, bool waits)
+{
+    pthread_mutex_lock(&self->background.lock);
+    while (waits && is_taken(self, turn))
+        pthread_cond_wait(&self->turn_ended, &self->background.lock);
+    bool is_free = !is_taken(self, turn);
+    if (is_free) {
+        turn->next = self->turns;
+        self->turns = turn;
+    }
+    pthread_mutex_unlock(&self->background.lock);
+    return is_free;
+}
+
+void hive_leftovers_begin_turn(struct hive_leftovers *self, struct hive_turn *turn)
+{
+    (void)take_turn(self, turn, true);
+}
+
+void hive_leftovers_end_turn(struct hive_leftovers *self, struct hive_turn *turn)
+{
+    pthread_mutex_lock(&self->background.lock);
+    struct hive_turn **at = &self->turns;
+    while (*at != turn)
+        at = &(*at)->next;
+    *at = turn->next;
+    pthread_cond_broadcast(&self->turn_ended);
+    pthread_mutex_unlock(&self->background.lock);
+}
+
+/* --- one batch of a table's leftovers --- */
+
+struct batch {
+    struct hive_leftovers *self;
+    const struct catalog_warehouse *warehouse;
+    const struct catalog_leftover *all;
+    size_t count;
+    struct diag *diag;
+    struct object_store *store;
+    struct arena arena, scratch;
+    struct buf used; /* F3: of struct str */
+    struct catalog_leftover current;
+    bool is_due;
+    struct gate_outcome outcomes[BATCH_MAX];
+};
+
+static status apply_reserve(struct command *command, struct command_context *context)
+{
+    struct batch *batch = command->user;
+
+    return catalog_leftover_reserve(&context->catalog, batch->warehouse, &batch->current);
+}
+
+static status apply_take(struct command *command, struct command_context *context)
+{
+    struct batch *batch = command->user;
+
+    return catalog_leftover_take(&context->catalog, &batch->current, &batch->is_due);
+}
+
+static status apply_end(struct command *command, struct command_context *context)
+{
+    struct batch *batch = command->user;
+
+    for (size_t i = 0; i < batch->count; i++)
+        TRY(catalog_leftover_end(&context->catalog, batch->warehouse, &batch->all[i],
+                                 batch->outcomes[i].kept > 0));
+    return OK;
+}
+
+static const struct command_operation reserve = {"HIVE_COPY", apply_reserve};
+static const struct command_operation take = {"HIVE_DELETE", apply_take};
+static const struct command_operation end = {"HIVE_DELETED", apply_end};
+
+static status propose(struct batch *batch, const struct command_operation *operation)
+{
+    const struct command command = {
+        .operation = operation, .user = batch, .options = batch->self->options};
+    struct arena arena;
+
+    arena_init(&arena, allocator_heap(), ARENA_BYTES);
+    status result = proposal_run(batch->self->node, &command, &arena, batch->diag);
+    arena_deinit(&arena);
+    return result;
+}
+
+status hive_leftovers_reserve(struct hive_leftovers *self,
+                              const struct catalog_warehouse *warehouse,
+                              struct catalog_leftover *copies, struct diag *diag)
+{
+    struct batch batch = {self, warehouse, .diag = diag, .current = *copies};
+
+    TRY(propose(&batch, &reserve));
+    *copies = batch.current;
+    return OK;
+}
+
+static bool has_copies(const struct catalog_leftover *leftover)
+{
+    return leftover->kind == CATALOG_LEFTOVER_COPYING ||
+           leftover->kind == CATALOG_LEFTOVER_ABANDONED;
+}
+
+struct gate_order hive_leftovers_order(const struct catalog_leftover *leftover)
+{
+    return (struct gate_order){
+        .warehouse = leftover->warehouse,
+        .table = leftover->table,
+        .reason = leftover->kind == CATALOG_LEFTOVER_DROPPED ? GATE_HIVE_DROP : GATE_HIVE_MOVE,
+        .folder = leftover->folder};
+}
+
+static bool is_of_dropped_table(const struct catalog_leftover *leftover)
+{
+    return leftover->kind == CATALOG_LEFTOVER_DROPPED && leftover->top.size == 0;
+}
+
+static status note_partition(void *user, const struct catalog_hive_partition *partition)
+{
+    struct batch *batch = user;
+    struct buf location;
+
+    arena_rewind(&batch->scratch, KEPT_BYTES);
+    buf_init(&location, &batch->scratch, SIZE_MAX);
+    catalog_hive_write_location(&location, partition);
+    TRY(buf_finish(&location, "a location", batch->diag));
+    struct str place = catalog_hive_place(&batch->scratch, batch->warehouse, buf_view(&location));
+    for (size_t i = 0; place.data != NULL && i < batch->count; i++) {
+        if (!catalog_hive_overlap(place, batch->all[i].folder))
+            continue;
+        if ((place = arena_copy(&batch->arena, place)).data == NULL)
+            return FAIL(batch->diag, NOMEM, "no memory for the folders of partitions");
+        buf_append(&batch->used, &place, sizeof(place));
+        break;
+    }
+    return OK;
+}
+
+/* F3. No partition comes to a folder that has a row, so any later snapshot shows them all. */
+static status find_used(struct batch *batch)
+{
+    struct catalog_hive_table table = {batch->warehouse->id, .id = batch->all[0].table};
+    struct hive_filter all = {.root = NULL};
+    struct kv_snapshot *snapshot = NULL;
+
+    TRY(node_read_own(batch->self->node, batch->diag, &snapshot));
+    struct catalog_context context = {
+        .view = &snapshot->reader, .arena = &batch->arena, .diag = batch->diag};
+    status result = catalog_hive_scan(&context, &table, &all, note_partition, batch);
+    kv_snapshot_close(snapshot);
+    TRY(result);
+    return buf_finish(&batch->used, "the folders of partitions", batch->diag);
+}
+
+/* F2 */
+static bool is_later(const struct catalog_leftover *leftover, const struct object_entry *file)
+{
+    return !has_copies(leftover) && file->modified_ms > leftover->newest_ms;
+}
+
+static status may_go(struct batch *batch, const struct object_entry *file, bool *out)
+{
+    const struct catalog_leftover *leftover = &batch->current;
+    size_t used_count = BUF_COUNT(batch->used, struct str);
+    uint64_t bytes = 0;
+
+    *out = !is_later(leftover, file);
+    for (size_t i = 0; *out && i < used_count && !is_of_dropped_table(leftover); i++)
+        *out = !catalog_hive_overlap(file->location, BUF_ITEMS(batch->used, struct str)[i]);
+    if (!*out || !has_copies(leftover))
+        return OK;
+    *out = false;
+    if (str_ends(file->location, STR("/"))) /* a marker of Hadoop's is never copied */
+        return OK;
+    struct str original =
+        arena_printf(&batch->scratch, "%.*s%.*s", STR_ARG(leftover->source),
+                     STR_ARG(str_from_pos(file->location, leftover->folder.size)));
+    if (original.data == NULL)
+        return FAIL(batch->diag, NOMEM, "no memory for the name of a file");
+    status found = batch->store->ops->size(batch->store, original, batch->diag, &bytes);
+    *out = is_ok(found) && bytes == file->bytes; /* F4 */
+    if (found.code != STATUS_NOT_FOUND)
+        return found;
+    diag_reset(batch->diag);
+    return OK;
+}
+
+static status delete_page(struct batch *batch, const struct object_page *page,
+                          struct gate_outcome *outcome)
+{
+    const struct gate_order order = hive_leftovers_order(&batch->current);
+    struct str *files = ARENA_ARRAY(&batch->scratch, struct str, page->count + 1);
+    size_t count = 0;
+
+    if (files == NULL)
+        return FAIL(batch->diag, NOMEM, "no memory for a page of files");
+    for (size_t i = 0; i < page->count; i++) {
+        const struct object_entry *file = &page->entries[i];
+        bool goes = false;
+        if (batch->current.kind == CATALOG_LEFTOVER_DROPPED && is_later(&batch->current, file))
+            continue; /* it is not counted, so that the next table may have it */
+        TRY(may_go(batch, file, &goes));
+        if (goes)
+            files[count++] = file->location;
+        else
+            outcome->kept += !str_ends(file->location, STR("/"));
+    }
+    return count == 0 ? OK
+                      : gate_delete(batch->self->gate, &order, files, count, batch->diag, outcome);
+}
+
+/* The folder if it has only empty ones, and then the empty ones between it and its table's. */
+static void remove_folders(struct batch *batch)
+{
+    struct str folder = batch->current.folder, top = batch->current.top;
+    const struct object_store_ops *ops = batch->store->ops;
+
+    for (bool is_first = true;
+         ops->remove_folder != NULL && (is_first || (top.size > 0 && folder.size > top.size));
+         is_first = false) {
+        if (!is_ok(ops->remove_folder(batch->store, folder, is_first, NULL)))
+            return;
+        folder.size = (size_t)str_rfind(folder, '/');
+    }
+}
+
+static status empty_folder(struct batch *batch, struct gate_outcome *outcome)
+{
+    struct object_page page = {.next = {"", 0}};
+    struct buf from;
+
+    buf_init(&from, &batch->arena, SIZE_MAX);
+    do {
+        if (background_is_stopping(&batch->self->background))
+            return FAIL(batch->diag, CANCELLED, "the node is stopping");
+        buf_clear(&from);
+        buf_str(&from, page.next);
+        TRY(buf_finish(&from, "the place in a list", batch->diag));
+        arena_rewind(&batch->scratch, KEPT_BYTES);
+        TRY(batch->store->ops->list(batch->store, batch->current.folder, buf_view(&from),
+                                    &batch->scratch, batch->diag, &page));
+        batch->is_due = true;
+        if (batch->current.is_stored)
+            TRY(propose(batch, &take)); /* F1 */
+        if (!batch->is_due)
+            return OK;
+        TRY(delete_page(batch, &page, outcome));
+    } while (page.next.size > 0);
+    remove_folders(batch);
+    LOG(batch->self->log, INFO, "hive.files.deleted",
+        "the files that a drop or rename has left are deleted, but for those that are needed",
+        TEXT("folder", batch->current.folder), U64("files", outcome->removed),
+        U64("kept", outcome->kept));
+    return OK;
+}
+
+static status finish_batch(struct batch *batch)
+{
+    bool has_partitions = false, has_rows = false;
+
+    for (size_t i = 0; i < batch->count; i++) {
+        has_partitions |= !is_of_dropped_table(&batch->all[i]);
+        has_rows |= batch->all[i].is_stored;
+    }
+    TRY(stores_get(batch->self->stores, batch->warehouse, batch->diag, &batch->store));
+    if (has_partitions)
+        TRY(find_used(batch));
+    for (size_t i = 0; i < batch->count; i++) {
+        batch->current = batch->all[i];
+        /* An emptied warehouse may have been given another location since. */
+        if (catalog_hive_overlap(batch->current.folder, batch->warehouse->location))
+            TRY(empty_folder(batch, &batch->outcomes[i]));
+    }
+    if (!has_rows)
+        return OK;
+    /* Else a power cut could bring files back after their row has gone. */
+    TRY(batch->store->ops->sync(batch->store, NULL, 0, batch->diag));
+    return propose(batch, &end);
+}
+
+status hive_leftovers_finish(struct hive_leftovers *self, const struct catalog_warehouse *warehouse,
+                             const struct catalog_leftover *all, size_t count, struct diag *diag)
+{
+    status result = OK;
+
+    for (size_t done = 0; is_ok(result) && done < count; done += BATCH_MAX) {
+        struct batch batch = {self, warehouse, all + done, u64_min(count - done, BATCH_MAX), diag};
+        arena_init(&batch.arena, allocator_heap(), ARENA_BYTES);
+        arena_init(&batch.scratch, allocator_heap(), ARENA_BYTES);
+        buf_init(&batch.used, &batch.arena, SIZE_MAX);
+        result = finish_batch(&batch);
+        arena_deinit(&batch.scratch);
+        arena_deinit(&batch.arena);
+    }
+    return result;
+}
+
+/* --- the thread --- */
+
+static status list_some(struct hive_leftovers *self, uint32_t warehouse, struct str after,
+                        struct arena *arena, struct diag *diag, struct buf *out)
+{
+    struct kv_snapshot *snapshot = NULL;
+
+    buf_init(out, arena, SIZE_MAX);
+    TRY(node_read_own(self->node, diag, &snapshot));
+    struct catalog_context context = {.view = &snapshot->reader, .arena = arena, .diag = diag};
+    status result = catalog_leftover_list(&context, warehouse, after, BATCH_MAX, out);
+    kv_snapshot_close(snapshot);
+    return result;
+}
+
+/* Skips the tables at which a call is working. False: something has failed. */
+static bool finish_some(struct hive_leftovers *self, const struct catalog_warehouse *warehouse,
+                        const struct catalog_leftover *all, size_t count)
+{
+    bool is_well = true;
+
+    for (size_t first = 0, next = 0; first < count; first = next) {
+        struct hive_turn turn = {warehouse->id, all[first].table};
+        struct diag diag = {0};
+        while (next < count && all[next].table == turn.table)
+            next++;
+        if (!take_turn(self, &turn, false))
+            continue;
+        status result = hive_leftovers_finish(self, warehouse, all + first, next - first, &diag);
+        hive_leftovers_end_turn(self, &turn);
+        is_well &= is_ok(result);
+        if (!is_ok(result) && result.code != STATUS_CANCELLED)
+            LOG(self->log, WARN, "hive.files.failed",
+                "the files that a drop or rename has left could not be deleted; trying again",
+                TEXT("folder", all[first].folder), CSTR("why", diag_message(&diag, result.code)));
+    }
+    return is_well;
+}
+
+static bool finish_warehouse(struct hive_leftovers *self, const struct catalog_warehouse *warehouse,
+                             struct arena *lasting)
+{
+    struct str after = {"", 0};
+    bool is_well = true;
+
+    while (after.data != NULL && !background_is_stopping(&self->background)) {
+        struct diag diag = {0};
+        struct arena arena;
+        struct buf found;
+        arena_init(&arena, allocator_heap(), ARENA_BYTES);
+        bool is_listed = is_ok(list_some(self, warehouse->id, after, &arena, &diag, &found));
+        size_t count = is_listed ? BUF_COUNT(found, struct catalog_leftover) : 0;
+        const struct catalog_leftover *all = BUF_ITEMS(found, struct catalog_leftover);
+        is_well &= finish_some(self, warehouse, all, count);
+        after =
+            count < BATCH_MAX ? (struct str){NULL, 0} : arena_copy(lasting, all[count - 1].folder);
+        arena_deinit(&arena);
+    }
+    return is_well;
+}
+
+static bool run_round(struct hive_leftovers *self)
+{
+    struct catalog_warehouse *all = NULL;
+    struct kv_snapshot *snapshot = NULL;
+    struct diag diag = {0};
+    struct arena arena;
+    size_t count = 0;
+    bool is_well = true;
+
+    if (!node_is_leader(self->node) || !is_ok(node_read_own(self->node, &diag, &snapshot)))
+        return true;
+    arena_init(&arena, allocator_heap(), ARENA_BYTES);
+    status listed = catalog_warehouse_list(&snapshot->reader, &arena, &diag, &all, &count);
+    kv_snapshot_close(snapshot);
+    for (size_t i = 0; is_ok(listed) && i < count; i++)
+        is_well &= finish_warehouse(self, &all[i], &arena);
+    arena_deinit(&arena);
+    return is_well;
+}
+
+/* After a failure it waits twice as long each time, up to a minute. */
+static void *leftovers_main(void *argument)
+{
+    struct hive_leftovers *self = argument;
+
+    for (uint64_t pause_ns = second_ns; background_pause(&self->background, pause_ns);)
+        pause_ns = run_round(self) ? second_ns : u64_min(2 * pause_ns, 60 * second_ns);
+    return NULL;
+}
+
+status hive_leftovers_open(struct env *env, struct node *node, struct stores *stores,
+                           struct gate *gate, const struct catalog_options *options,
+                           struct log *log, struct diag *diag, struct hive_leftovers **out)
+{
+    struct hive_leftovers *self = mem_zalloc(sizeof(*self));
+
+    if (self == NULL)
+        return FAIL(diag, NOMEM, "could not start the removal of the files of Hive tables");
+    *self = (struct hive_leftovers){node, stores, gate, options, log};
+    pthread_cond_init(&self->turn_ended, NULL);
+    status result = background_start(&self->background, env, leftovers_main, self,
+                                     "the removal of the files of Hive tables", diag);
+    if (!is_ok(result)) {
+        pthread_cond_destroy(&self->turn_ended);
+        mem_free(self);
+        return result;
+    }
+    *out = self;
+    return OK;
+}
+
+void hive_leftovers_close(struct hive_leftovers *self)
+{
+    if (self == NULL)
+        return;
+    background_close(&self->background);
+    pthread_cond_destroy(&self->turn_ended);
+    mem_free(self);
+}

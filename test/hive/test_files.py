@@ -1,0 +1,286 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the drops and renames of Hive tables delete and keep, and who may have a location."""
+
+import contextlib
+import json
+import os
+import signal
+import threading
+import time
+
+import boto3
+import door
+import runner
+from door import t
+from harness import fresh_group, wait_for
+from lake import Lake, refused, rows
+from test_access import controlled
+from test_iceberg import cluster
+from thrift.Thrift import TException
+from world import World, moto, moto_program
+
+KEEP = {"gc.enabled": "false"}
+
+
+def folder(hive, name):
+    return door.path(door.get(hive, name).sd.location)
+
+
+def below(top):
+    return sorted(os.path.relpath(f"{root}/{name}", top) for root, _, names in os.walk(top)
+                  for name in names if not name.startswith(".tarn-"))
+
+
+def fill(top, count):
+    os.makedirs(top, exist_ok=True)
+    for i in range(count):
+        with open(f"{top}/{i:06}_0", "w") as file:
+            file.write("rows")
+
+
+def rename(hive, old, new):
+    entry = door.get(hive, old)
+    entry.tableName = new
+    hive.alter_table("ns", old, entry)
+
+
+def interrupt(call, has_begun, stop):
+    """Runs the call, and `stop` as soon as the call has begun its work."""
+    def run():
+        with contextlib.suppress(TException, OSError):
+            call()
+    thread = threading.Thread(target=run)
+    thread.start()
+    while thread.is_alive() and not has_begun():
+        time.sleep(0.0005)
+    stop()
+    thread.join()
+
+
+def test_gc_enabled_false_keeps_files():
+    _, hive = door.shared()
+    hive.create_table(door.table("precious", "y int", **KEEP))
+    home = folder(hive, "precious")
+    for y in "12":
+        fill(door.path(hive.add_partition(door.partition("precious", y)).sd.location), 1)
+    hive.drop_partition("ns", "precious", ["1"], True)
+    hive.rename_partition("ns", "precious", ["2"], door.partition("precious", "3"))
+    rename(hive, "precious", "dear")
+    assert door.path(hive.get_partition("ns", "dear", ["3"]).sd.location) == f"{home}/y=2"
+    hive.drop_table("ns", "dear", True)
+    for location in (None, home):  # the next tables get another folder, or keep the files too
+        hive.create_table(door.table("precious", location=location))
+        assert (folder(hive, "precious") == home) == bool(location)
+        hive.drop_table("ns", "precious", True)
+    assert below(home) == ["y=1/000000_0", "y=2/000000_0"]
+
+
+def test_a_partition_keeps_what_another_one_uses():
+    _, hive = door.shared()
+    hive.create_table(door.table("twins", "y int"))
+    home = folder(hive, "twins")
+    hive.add_partitions([door.partition("twins", y) for y in "135"] + [
+        door.partition("twins", "2", location=f"file://{home}//y=1/"),
+        door.partition("twins", "4", location=f"{home}/y=3/part"),
+        door.partition("twins", "6", location=f"file://{home}/y=5")])
+    for each in ("y=1", "y=3", "y=3/part", "y=5"):
+        fill(f"{home}/{each}", 1)
+    hive.drop_partitions_req(t.DropPartitionsRequest(
+        "ns", "twins", t.RequestPartsSpec(names=["y=1", "y=3"]), deleteData=True))
+    hive.rename_partition("ns", "twins", ["5"], door.partition("twins", "7"))
+    assert below(home) == [f"{each}/000000_0" for each in ("y=1", "y=3/part", "y=5", "y=7")]
+
+
+def test_all_spellings_are_one_location():
+    _, hive = door.shared()
+    hive.create_table(door.table("spelled", "y int"))
+    home = folder(hive, "spelled")
+    for y, location in enumerate((f"FILE:{home}/y=0/", f"FILE://{home}/odd", f"FILE:{home}/y=2")):
+        hive.add_partition(door.partition("spelled", str(y), location=location))
+        fill(location.removeprefix("FILE:"), 1)
+    hive.drop_partition("ns", "spelled", ["2"], True)
+    rename(hive, "spelled", "respelled")
+    new = folder(hive, "respelled")
+    assert [door.path(each.sd.location) for each in hive.get_partitions("ns", "respelled", -1)] == [
+        f"{new}/y=0", f"{new}/odd"]
+    assert (below(home), below(new)) == ([], ["odd/000000_0", "y=0/000000_0"])
+
+
+def test_a_new_table_inherits_only_its_own_files():
+    lake, hive = door.shared()
+    home = f"{lake.root}/ns/former"
+    lake.create("former", {}, location=home).append(rows(1))
+    lake.catalog.drop_table("ns.former")
+    wait_for(lambda: sum(".metadata.json" in each for each in below(home)) == 2, "its files")
+    before = below(home)
+    for location in (None, home):
+        hive.create_table(door.table("former", location=location))
+        assert (folder(hive, "former") == home) == bool(location)
+        hive.drop_table("ns", "former", True)
+    assert below(home) == before
+    fill(f"{lake.root}/ns/selected", 1)  # as CREATE TABLE AS does
+    hive.create_table(door.table("selected"))
+    assert folder(hive, "selected") == f"{lake.root}/ns/selected"
+    hive.drop_table("ns", "selected", True)
+    assert not os.path.exists(f"{lake.root}/ns/selected")
+
+
+def test_a_cascade_that_fails_deletes_nothing():
+    lake, hive = door.shared()
+    lake.catalog.create_namespace("whole")
+    hive.create_table(door.table("a", database="whole"))
+    home = door.path(door.get(hive, "a", "whole").sd.location)
+    fill(home, 1)
+    for name in ("b", "z"):
+        lake.catalog.create_table(f"whole.{name}", rows().schema)
+    lake.tarn("protect", "table", "whole.z")
+    with refused("whole.z is protected"):
+        hive.drop_database("whole", True, True)
+    lake.tarn("protect", "table", "whole.z", "off")
+    lake.catalog.create_namespace("whole.nested")
+    with refused("Nothing was dropped"):
+        hive.drop_database("whole", True, True)
+    assert (hive.get_all_tables("whole"), below(home)) == (["a", "b", "z"], ["000000_0"])
+    lake.catalog.drop_namespace("whole.nested")
+    hive.drop_database("whole", True, True)
+    assert not os.path.exists(home)
+
+
+def test_a_rename_loses_no_file_of_a_writer():
+    _, hive = door.shared()
+    hive.create_table(door.table("busy"))
+    home = folder(hive, "busy")
+    fill(home, 1500)
+    interrupt(lambda: rename(hive, "busy", "idle"),
+              lambda: os.path.exists(f"{home}/../idle/000000_0"), lambda: fill(f"{home}/0", 1))
+    assert (len(below(folder(hive, "busy"))), below(f"{home}/../idle")) == (1501, [])
+
+
+def test_drops_and_renames_are_finished_after_a_kill():
+    with door.started() as lake:
+        hive = door.client(lake.port)
+        hive.create_database(t.Database("ns"))
+
+        def killed(call, has_begun):
+            interrupt(call, has_begun, lake.node.kill)
+            lake.node.start()
+            return door.client(lake.port)
+
+        hive.create_table(door.table("a", "y int"))
+        old, new = f"{lake.root}/ns/a", f"{lake.root}/ns/b"
+        for y in "12":
+            fill(door.path(hive.add_partition(door.partition("a", y)).sd.location), 3000)
+        hive = killed(lambda: hive.drop_partition("ns", "a", ["1"], True),
+                      lambda: not os.path.exists(f"{old}/y=1/000000_0"))
+        door.put(f"{old}/y=1", rows(1))  # an engine writes first, and then adds the partition
+        hive.add_partition(door.partition("a", "1"))
+        assert below(f"{old}/y=1") == ["part-0.parquet"]
+        hive = killed(lambda: rename(hive, "a", "b"), lambda: os.path.exists(f"{new}/y=2/000001_0"))
+        assert (hive.get_all_tables("ns"), len(below(old))) == (["a"], 3001)
+        hive = killed(lambda: rename(hive, "a", "b"),
+                      lambda: not os.path.exists(f"{old}/y=2/000000_0"))
+        assert folder(hive, "b") == new
+        wait_for(lambda: not os.path.exists(old), "the leader deletes the old files")
+        assert len(below(new)) == 3001
+        hive = killed(lambda: hive.drop_table("ns", "b", True),
+                      lambda: not os.path.exists(f"{new}/y=2/000000_0"))
+        hive.create_table(door.table("b"))
+        assert (folder(hive, "b"), below(new)) == (new, [])
+
+
+def test_an_older_cluster_drops_and_renames():
+    with door.started("--hold-version", "10") as lake:
+        hive = door.client(lake.port)
+        hive.create_database(t.Database("ns"))
+        hive.create_table(door.table("a"))
+        fill(folder(hive, "a"), 1)
+        rename(hive, "a", "b")
+        assert below(f"{lake.root}/ns") == ["b/000000_0"]
+        hive.drop_table("ns", "b", True)
+        assert below(f"{lake.root}/ns") == []
+
+
+def test_the_next_leader_finishes_on_s3():
+    with fresh_group() as group, moto(moto_program(), runner.scratch("tarn-moto-")) as store:
+        _, lake = cluster(group)
+        World(lake.uri, store).warehouse("cloud")
+        s3 = boto3.client("s3", endpoint_url=store, region_name="us-east-1",
+                          aws_access_key_id="any", aws_secret_access_key="any")
+        leader, other = group.leader(), group.followers()[0]
+        token = json.loads(Lake(f"http://127.0.0.1:{leader.api}").tarn(
+            "auth", "init", "--data", leader.data, "-o", "json"))["token"]
+
+        def client(node):
+            return door.over_http(f"http://127.0.0.1:{node.api}", token, "/cloud")
+
+        def keys(name):
+            return s3.list_objects_v2(Bucket="lake", Prefix=f"cloud/ns/{name}/")["KeyCount"]
+
+        hive = client(leader)
+        hive.create_database(t.Database("ns", locationUri="s3a://lake/cloud/ns"))
+        hive.create_table(door.table("a", "y int"))
+        hive.add_partition(door.partition("a", "1", location="s3://lake/cloud/ns/a/y=1"))
+        for i in range(40):
+            s3.put_object(Bucket="lake", Key=f"cloud/ns/a/y=1/{i}", Body=b"rows")
+
+        def depose():
+            leader.process.send_signal(signal.SIGSTOP)
+            try:
+                assert 0 < keys("b") < 40
+                wait_for(lambda: keys("b") <= 1, "the next leader deletes the copies")
+            finally:
+                leader.kill()
+        interrupt(lambda: rename(hive, "a", "b"), lambda: keys("b") > 3, depose)
+        hive = client(other)
+        assert (hive.get_all_tables("ns"), keys("a")) == (["a"], 40)
+        rename(hive, "a", "b")
+        assert hive.get_partition("ns", "b", ["1"]).sd.location == "s3a://lake/cloud/ns/b/y=1"
+        assert (keys("a"), keys("b")) == (0, 40)
+        hive.drop_table("ns", "b", True)
+        assert keys("b") == 0
+
+
+def test_locations_need_the_same_rights_as_by_rest():
+    other = runner.scratch("tarn-other-")
+    with door.started("--hive.user", "etl", "--warehouse", f"other={other}") as lake:
+        hive = door.client(lake.port)
+        hive.create_database(t.Database("ns"))
+        hive.create_table(door.table("payroll", "y int", EXTERNAL="TRUE"))
+        payroll = folder(hive, "payroll")
+        secret = lake.create("secret", {}).metadata_location
+        admin = controlled(lake)
+        admin.tarn("grant", "create", "on", "namespace", "ns", "to", "etl")
+        admin.tarn("grant", "read", "on", "table", "ns.payroll", "to", "etl")
+        for location in (payroll, f"file://{payroll}/y=1/"):
+            with refused("is taken"):
+                hive.create_table(door.table("copy", location=location, EXTERNAL="TRUE"))
+        for name in ("hudi_ro", "hudi_rt"):
+            hive.create_table(door.table(name, "y int", f"{lake.root}/ns/hudi", EXTERNAL="TRUE"))
+            hive.add_partition(door.partition(name, "1", location=f"{lake.root}/ns/hudi/1"))
+        moved = door.get(hive, "hudi_ro")
+        moved.sd.location = payroll
+        with refused("is taken"):
+            hive.alter_table("ns", "hudi_ro", moved)
+
+        def create_iceberg(**more):
+            with open(door.path(secret)) as file:
+                metadata = json.load(file) | {"location": f"file://{lake.root}/ns/mine", **more,
+                                              "table-uuid": "0" * 8 + "-0000" * 3 + "-" + "0" * 12}
+            os.makedirs(f"{lake.root}/ns/mine", exist_ok=True)
+            with open(f"{lake.root}/ns/mine/0.metadata.json", "w") as file:
+                json.dump(metadata, file)
+            hive.create_table(door.table("mine", table_type="ICEBERG",
+                                         metadata_location=f"file://{file.name}"))
+        with refused("locate"):
+            create_iceberg(**{"metadata-log": [{"timestamp-ms": 1, "metadata-file": secret}]})
+        create_iceberg()
+
+        admin.tarn("grant", "locate", "on", "warehouse", "lake", "to", "etl")
+        hive.create_table(door.table("copy", location=payroll, EXTERNAL="TRUE"))
+        for location in (f"{other}/ns/t", f"file:{other}//ns/t", os.path.dirname(other)):
+            with refused("another warehouse"):
+                hive.create_table(door.table("far", location=location, EXTERNAL="TRUE"))
+            with refused("another warehouse"):
+                hive.add_partition(door.partition("hudi_ro", "2", location=location))
+        admin.tarn("grant", "locate", "on", "warehouse", "other", "to", "etl")
+        hive.create_table(door.table("far", location=f"{other}/ns/t", EXTERNAL="TRUE"))
