@@ -304,6 +304,9 @@ static status finish_batch(struct batch *batch)
         has_rows |= batch->all[i].is_stored;
     }
     TRY(stores_get(batch->self->stores, batch->warehouse, batch->diag, &batch->store));
+    /* A change is answered before it is applied. After this step every snapshot shows it. */
+    batch->current = batch->all[0];
+    TRY(propose(batch, &take));
     if (has_partitions)
         TRY(find_used(batch));
     for (size_t i = 0; i < batch->count; i++) {
