@@ -30,3 +30,16 @@ struct calendar_date calendar_date_of(int64_t days)
                                   .month = (int)month,
                                   .day = (int)(of_year - (153 * shifted + 2) / 5 + 1)};
 }
+
+bool calendar_is_probable_day(int64_t day)
+{
+    enum { FARTHEST = 115740 }; /* 10^13 ms */
+    return (day >= -FARTHEST && day <= FARTHEST) || day == CALENDAR_DAY_MIN ||
+           day == CALENDAR_DAY_MAX;
+}
+
+bool calendar_is_probable_count(int64_t day)
+{
+    enum { NEAREST = 1157 }; /* 10^11 ms: the seconds of all probable days are fewer */
+    return calendar_is_probable_day(day) && (day < -NEAREST || day >= NEAREST);
+}

@@ -18,6 +18,7 @@ struct age_part {
 };
 struct age {
     int32_t column;
+    struct str name; /* of the column */
     struct lake_type type;
     bool in_seconds; /* a long that counts seconds and not milliseconds */
     struct age_part parts[AGE_SPECS_MAX];
@@ -27,6 +28,14 @@ struct age {
  * live in the arena. */
 status age_open(struct arena *arena, const struct table *table, struct str column,
                 struct diag *diag, struct age *out);
+#define AGE_FORMAT "data-expire.datetime-number-format"
+/* Takes the value of that property, which may be empty. ILLEGAL_ARGUMENT: it is not known. */
+status age_use_format(struct age *age, struct str format, struct diag *diag);
+/* Ask this before acting on a file's age. ILLEGAL_ARGUMENT: the file has a value that cannot be a
+ * time in the column's unit. *out_has_times is false if it has a value that stands for "no time",
+ * such as 0 or -1. */
+status age_check(const struct age *age, const struct data_file *file, struct diag *diag,
+                 bool *out_has_times);
 /* Sets *out_ms (ms since 1970) to a time later than that of every row in the file. False: no such
  * time is known, and some rows may have a null. `whole_partitions`: only the partition value
  * counts, not the column's bound. */

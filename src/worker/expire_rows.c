@@ -13,6 +13,7 @@
  *     have stopped keeps its data. Our own commits note that time in their summary, since earlier
  *     snapshots may expire. If no snapshot has the time any more, nothing is removed.
  * Y2  A row is removed only if its column has a time, and that time is long enough ago.
+ * Y3  One value that cannot be a time fails the task before its commit, so no row is removed.
  */
 #include "base/property.h"
 #include "table/iceberg/replace.h"
@@ -70,8 +71,7 @@ static status read_rules(struct expiry *expiry, struct diag *diag)
     expiry->by_file = str_eq_nocase(level, STR("file"));
     expiry->ignores_commits = str_is(rule, "CURRENT_TIME");
     TRY(age_open(&expiry->arena, expiry->table.metadata, field, diag, &expiry->age));
-    expiry->age.in_seconds =
-        str_is(option(expiry, "data-expire.datetime-number-format"), "TIMESTAMP_S");
+    TRY(age_use_format(&expiry->age, option(expiry, AGE_FORMAT), diag));
     if (expiry->by_file || expiry->age.part_count > 0)
         return OK;
     return FAIL(diag, ILLEGAL_ARGUMENT,
@@ -139,9 +139,11 @@ static status judge(void *context, const struct data_entry *entry, struct diag *
 {
     struct expiry *expiry = context;
     int64_t end_ms = 0;
+    bool has_times = false;
     if (entry->status_of == MANIFEST_DELETED)
         return OK;
-    if (!age_end(&expiry->age, &entry->file, !expiry->by_file, &end_ms))
+    TRY(age_check(&expiry->age, &entry->file, diag, &has_times)); /* Y3 */
+    if (!has_times || !age_end(&expiry->age, &entry->file, !expiry->by_file, &end_ms))
         expiry->unknown_files++; /* Y2 */
     else if (end_ms <= expiry->older_than_ms)
         return take(expiry, entry, diag);

@@ -173,6 +173,10 @@ static status judge(void *context, const struct data_entry *entry, struct diag *
     enum tier tier = tiers_of(&mover->tiers, file, mover->now_ms);
     if (entry->status_of == MANIFEST_DELETED || tier == TIER_HOT)
         return OK;
+    bool has_times = false;
+    TRY(age_check(&mover->tiers.age, file, diag, &has_times));
+    if (!has_times)
+        return OK;
     /* The path is in the manifest's arena, which outlives the batch. */
     mover->batch[mover->count++] =
         (struct due){file->path, (uint64_t)file->size_bytes, days_left(mover, file), tier};

@@ -57,8 +57,7 @@ status tiers_open(struct arena *arena, const struct table *table, struct diag *d
     TRY(read_age(table, "storage-tier.old-versions-kept", diag, &tiers.versions_ms));
     TRY(read_reads(table, diag, &tiers.reads));
     TRY(age_open(arena, table, field, diag, &tiers.age));
-    tiers.age.in_seconds =
-        str_is(table_property(table, "data-expire.datetime-number-format"), "TIMESTAMP_S");
+    TRY(age_use_format(&tiers.age, table_property(table, AGE_FORMAT), diag));
     if (property_is_true(table_property(table, "data-expire.enabled")))
         TRY(read_age(table, "data-expire.retention-time", diag, &tiers.retention_ms));
     *out = tiers;

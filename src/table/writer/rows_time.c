@@ -7,17 +7,16 @@
  * I2  A value that the type cannot have exactly is ROWS_NEAR: digits of a second are cut, and the
  *     infinities and 24:00 become the type's first or last value.
  */
+#include "base/calendar.h"
 #include "table/writer/rows_internal.h"
 
 enum {
     MICROS = 1000000,
     NANOS = 1000000000,
     DAY_SECONDS = 86400,
-    DAY_MIN = -719162, /* the years 1 to 9999 */
-    DAY_MAX = 2932896,
+    DAY_MIN = CALENDAR_DAY_MIN,
+    DAY_MAX = CALENDAR_DAY_MAX,
     NANO_DAY_MAX = 106751,      /* whole days that nanoseconds reach, on both sides of 1970 */
-    PROBABLE_DAYS_MAX = 115740, /* 10^13 ms: the years 1653 to 2286 */
-    PROBABLE_DAYS_MIN = 1157,   /* 10^11 ms: nearer to 1970 lie the seconds of all those years */
     TEXT_MAX = 64
 };
 
@@ -193,13 +192,6 @@ bool rows__has_zone(struct str text)
 
 /* --- numbers --- */
 
-/* People mark "always" and "never" with the first and the last day. */
-static bool is_probable_day(lake_i128 day)
-{
-    return (day >= -PROBABLE_DAYS_MAX && day <= PROBABLE_DAYS_MAX) || day == DAY_MIN ||
-           day == DAY_MAX;
-}
-
 static int32_t digits_of(enum rows_unit unit)
 {
     return unit == ROWS_UNIT_UNSET ? 3 : 3 * (int32_t)(unit - ROWS_SECONDS);
@@ -215,8 +207,7 @@ static enum rows_fit count_timestamp(const struct json_item *item, uint32_t per_
     lake_i128 day = value / per_day - (value % per_day < 0);
     if (day < DAY_MIN || day > DAY_MAX || value < INT64_MIN || value > INT64_MAX)
         return ROWS_UNFIT;
-    if (unit == ROWS_UNIT_UNSET && value != 0 &&
-        (!is_probable_day(day) || (day >= -PROBABLE_DAYS_MIN && day < PROBABLE_DAYS_MIN)))
+    if (unit == ROWS_UNIT_UNSET && value != 0 && !calendar_is_probable_count((int64_t)day))
         return ROWS_UNFIT;
     *out = (int64_t)value;
     return fit;
@@ -237,7 +228,7 @@ static enum rows_fit count_time(const struct json_item *item, enum rows_unit uni
 static enum rows_fit count_date(const struct json_item *item, struct arena *arena, int64_t *out)
 {
     lake_i128 day = 0;
-    if (rows__scale(item, 0, arena, &day) != ROWS_EXACT || !is_probable_day(day))
+    if (rows__scale(item, 0, arena, &day) != ROWS_EXACT || day < DAY_MIN || day > DAY_MAX || !calendar_is_probable_day((int64_t)day))
         return ROWS_UNFIT;
     *out = (int64_t)day;
     return ROWS_EXACT;
