@@ -35,3 +35,7 @@ int64_t delta_checkpoint_interval(const struct json *settings);
 /* The names of the columns in which files then have these ids, and the rows' versions. */
 #define DELTA_ROW_ID_COLUMN "delta.rowTracking.materializedRowIdColumnName"
 #define DELTA_ROW_VERSION_COLUMN "delta.rowTracking.materializedRowCommitVersionColumnName"
+
+/* tarn sets it together with gc.enabled=false when it begins to follow a Delta or Hudi table.
+ * Without it, that value is a user's choice (state/catalog/table/table_protection.c). */
+#define GC_UNTIL_ADOPTED "gc.disabled-until-adopted"

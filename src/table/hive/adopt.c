@@ -253,6 +253,7 @@ static void write_properties(struct hive_value table, struct buf *out)
         bool is_kept = name.size > 0 && !hive_is_statistic(name);
         for (size_t i = 0; i < COUNTOF(others) && is_kept; i++)
             is_kept = !str_starts(name, str_from(others[i]));
+        is_kept |= str_is(name, "gc.enabled") && !property_is_true(hive_as_text(value));
         if (is_kept)
             delta_write_property(out, name, hive_as_text(value));
     }

@@ -313,8 +313,7 @@ status hudi_follow(struct delta_store *store, const struct table *table, bool ad
                                   self.missing_count > 0};
     if (adopts) {
         delta_update_property(FOREIGN_ADOPTED, STR("hudi"), updates);
-        buf_str(updates, STR(",{\"action\":\"remove-properties\",\"removals\":[\"" HUDI_FOLLOWED
-                             "\",\"gc.enabled\"]}"));
+        buf_str(updates, STR(",{\"action\":\"remove-properties\",\"removals\":[\"" HUDI_FOLLOWED "\"]}"));
     } else if (self.is_lost || self.next != NULL) {
         delta_update_property(HUDI_FOLLOWED, state, updates);
     } else {
@@ -345,6 +344,7 @@ status hudi_import(struct delta_store *store, bool adopts, struct arena *arena, 
     } else {
         delta_write_property(&properties, STR(HUDI_FOLLOWED), state);
         delta_write_property(&properties, STR("gc.enabled"), STR("false"));
+        delta_write_property(&properties, STR(GC_UNTIL_ADOPTED), STR("true"));
     }
     return delta_draft_write_metadata(&self.draft, &properties, out_location);
 }

@@ -9,6 +9,7 @@
  */
 #include "state/catalog/delta/delta_internal.h"
 #include "state/catalog/rows.h"
+#include "state/catalog/table/protection.h"
 
 #include <inttypes.h>
 
@@ -217,7 +218,7 @@ static status release(struct table_edit *edit, struct delta_state state)
     TRY(buf_finish(&text, "the state of a Delta log", edit->context->diag));
     TRY(table__property_set(edit, STR(DELTA_FOLLOWED), buf_view(&text)));
     TRY(table__property_set(edit, STR("write.metadata.path"), folder));
-    return table__property_set(edit, STR("gc.enabled"), STR("false"));
+    return table__protection_follow(edit);
 }
 
 static status take_prepared(struct table_edit *edit, const struct delta_prepared *prepared)
@@ -229,7 +230,7 @@ static status take_prepared(struct table_edit *edit, const struct delta_prepared
         TRY(release(edit, prepared->state));
     if (delta->from == DELTA_BY_PATH) {
         TRY(table__property_remove(edit, STR(DELTA_FOLLOWED)));
-        TRY(table__property_remove(edit, STR("gc.enabled")));
+        TRY(table__protection_adopt(edit));
     }
     bool is_kept = delta->to == DELTA_CLOSED || delta->to == DELTA_BY_CATALOG;
     return delta__put_state(edit, is_kept ? &prepared->state : NULL);

@@ -3,6 +3,7 @@
  * hudi_rules.c - a table that follows a Hudi timeline changes only by that timeline.
  */
 #include "state/catalog/delta/delta_internal.h"
+#include "state/catalog/table/protection.h"
 #include "state/kv/cluster_version.h"
 #include "table/hudi/follow.h"
 
@@ -41,7 +42,7 @@ status delta__check_hudi(struct table_edit *edit)
                    : OK;
     if (context->delta != NULL && context->delta->is_follower) {
         edit->now.follows_hudi = !has_properties || has_state(edit);
-        return OK;
+        return edit->now.follows_hudi ? OK : table__protection_adopt(edit);
     }
     bool is_changed = now->current_snapshot_id != base->current_snapshot_id ||
                       now->next_snapshot != base->next_snapshot ||

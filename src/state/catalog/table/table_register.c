@@ -14,7 +14,8 @@
 #include "state/catalog/delta/delta_internal.h"
 #include "state/catalog/maintenance/maintenance_rules.h"
 #include "state/catalog/maintenance/policy.h"
-#include "state/catalog/table/table.h"
+#include "state/catalog/rows.h"
+#include "state/catalog/table/protection.h"
 
 #include <inttypes.h>
 
@@ -51,6 +52,7 @@ struct registration {
     struct table_edit *edit;
     const struct json *root;
     struct diag *diag;
+    const struct json *replaced; /* the properties of the table that it replaces, or NULL */
 };
 
 /* --- helpers --- */
@@ -395,6 +397,7 @@ static status read_properties(struct registration *reg)
     while (json_next(&iter, &key, &value))
         if (json_as_str(value, &text))
             TRY(table__property_set(reg->edit, key, text));
+    TRY(table__protection_inherit(reg->edit, reg->replaced));
     enum delta_mode mode = DELTA_OFF;
     if (table__properties_are_changed(reg->edit))
         TRY(delta__mode_of(reg->edit, &mode));
@@ -694,6 +697,9 @@ status table__register(struct catalog_context *context, const struct catalog__pl
     table__edit_create(edit, context, place, id, TABLE_FORMAT_DEFAULT);
     edit->now.metadata_location = metadata_location;
     edit->now.version = version_of_file(metadata_location);
+    struct key old = key_part(place->warehouse.id, KEY_TABLE, old_id, PART_PROPERTIES);
+    if (old_id != 0)
+        TRY(rows__get(context, &old, &reg.replaced));
     if (old_id != 0) /* before the new table claims its location */
         TRY(table__drop(context, place, old_id, false));
     TRY(read_document(&reg));

@@ -7,6 +7,7 @@
  * in the warehouse. A path without a scheme gets one: on a cluster Java's client would look for it
  * in the default file system.
  */
+#include "state/catalog/table/protection.h"
 #include "state/catalog/table/table.h"
 
 status table__update_assign_uuid(struct table_edit *edit, const struct json *update)
@@ -77,7 +78,8 @@ status table__update_set_properties(struct table_edit *edit, const struct json *
     const struct json *map = member_or_legacy(update, "updates", "updated");
     if (!json_is(map, JSON_OBJECT))
         return FAIL(edit->context->diag, INVALID, "set-properties: updates must be an object");
-    return table__properties_set_all(edit, map, "set-properties");
+    TRY(table__properties_set_all(edit, map, "set-properties"));
+    return table__protection_note(edit, map);
 }
 
 status table__update_remove_properties(struct table_edit *edit, const struct json *update)

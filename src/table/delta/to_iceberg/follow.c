@@ -7,6 +7,7 @@
  */
 #include "table/delta/to_iceberg/follow.h"
 
+#include "base/property.h"
 #include "table/delta/settings.h"
 #include "table/delta/to_iceberg/draft.h"
 #include "table/delta/vector.h"
@@ -250,6 +251,8 @@ static status write_metadata(const struct delta_draft *draft, struct str *out_lo
     delta_write_property(&own, STR(DELTA_ENABLED), STR("true"));
     delta_write_property(&own, STR(DELTA_WRITERS), STR("path"));
     delta_write_property(&own, STR("gc.enabled"), STR("false"));
+    if (property_flag(delta_configuration(&draft->state), "gc.enabled", true))
+        delta_write_property(&own, STR(GC_UNTIL_ADOPTED), STR("true"));
     delta_write_property(&own, STR(DELTA_FOLLOWED), state);
     for (struct json_iter iter = json_iter(delta_configuration(&draft->state));
          json_next(&iter, &key, &value);)
