@@ -192,7 +192,8 @@ static status check_value(const struct age *age, int64_t value, struct diag *dia
         : !is_probable(&other, value) || day_of(&other, value) == CALENDAR_DAY_MAX
             ? "Choose a column with a date, a timestamp, or seconds or milliseconds since 1970"
         : other.in_seconds ? "If the column counts seconds, set " AGE_FORMAT " to TIMESTAMP_S"
-                           : "If the column counts milliseconds, set " AGE_FORMAT " to TIMESTAMP_MS";
+                           : "If the column counts milliseconds, set " AGE_FORMAT
+                             " to TIMESTAMP_MS";
     return FAIL(diag, ILLEGAL_ARGUMENT,
                 "The age of the rows is not known: the column %.*s has the value %" PRId64
                 ", which as %s is a time in the year %" PRId64 ". %s",

@@ -9,6 +9,7 @@
 #include "worker/duckdb/columns.h"
 #include "worker/duckdb/show_rows.h"
 #include "worker/scratch.h"
+#include "worker/suspicion.h"
 
 enum { FILES_MAX = 64, MEMORY_BYTES = 512 << 20, FETCHED_BYTES_MAX = 1 << 30, REQUESTS = 4 };
 
@@ -145,6 +146,8 @@ status remote_sample_rows(struct env *env, struct remote *remote, const struct s
     json_writer_init(&w, out);
     jw_object(&w);
     status result = show_files(&job, sample->count, diag, &w);
+    if (suspicion_is_raised_by(result))
+        suspicion_ask(remote, &job.table, STR("tables"), false);
     engine_close(job.engine);
     compact_view_close(&job);
     scratch_close(&scratch);

@@ -17,11 +17,14 @@
 #include "io/env/env.h"
 #include "worker/remote_table.h"
 
+#include <stdatomic.h>
+
 struct worker;
 struct worker_task {
     struct remote_fence fence; /* for commits */
     uint64_t attempt;          /* 1: the first one */
     struct str kind;
+    struct str queue;
     const struct json *input;      /* an object */
     const struct json *checkpoint; /* saved by an earlier attempt; NULL: none */
 
@@ -35,13 +38,14 @@ struct worker_task {
     uint32_t threads;       /* how many threads it may start */
     uint32_t requests;      /* parallel ones to the table's store: they mostly wait */
 
-    struct buf result;        /* JSON; empty: null */
-    struct str evidence;      /* of a failure, when the text is too long for a diag */
-    bool has_ended;           /* its last commit has ended it */
-    uint64_t wait_ms;         /* worker_task_wait */
-    uint64_t checkpoint_ns;   /* when the last one was saved, or the task began */
-    struct trace_scope scope; /* of its work now */
-    struct span span;         /* for task_span.c, like the next two */
+    struct buf result;            /* JSON; empty: null */
+    struct str evidence;          /* of a failure, when the text is too long for a diag */
+    bool has_ended;               /* its last commit has ended it */
+    atomic_bool has_met_bad_file; /* and has gone on without it (suspicion.h); any thread */
+    uint64_t wait_ms;             /* worker_task_wait */
+    uint64_t checkpoint_ns;       /* when the last one was saved, or the task began */
+    struct trace_scope scope;     /* of its work now */
+    struct span span;             /* for task_span.c, like the next two */
     struct trace_scope ended_span;
     bool has_ended_span;
     struct worker *worker;        /* for task.c; NULL: a command does the work, and only reads */
@@ -110,8 +114,10 @@ const struct task_kind *task_kind_find(struct str name);
 
 /* rewrite_manifests.c: the same files in fewer manifests. */
 status worker_rewrite_manifests(struct worker_task *task, struct diag *diag);
-/* verify_table.c: every file of the current snapshot is there and has its size. */
+/* verify_table.c: every file of the branches and tags is there and has its size. */
 status worker_verify_table(struct worker_task *task, struct diag *diag);
+/* repair_table.c: takes lost files out of the table. */
+status worker_repair_table(struct worker_task *task, struct diag *diag);
 /* compact.c: replaces small files, and files with many deletes, with few good ones. */
 status worker_compact(struct worker_task *task, struct diag *diag);
 /* expire_rows.c: removes expired data from the table. */

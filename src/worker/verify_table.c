@@ -1,183 +1,79 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * verify_table.c - the task verify-table: checks that every file of the current snapshot exists and
- * has the size that its manifest gives.
+ * verify_table.c - the task verify-table: checks that the files of all branches and tags exist and
+ * have their sizes, and that the Delta log can be read. With "all" it checks every snapshot.
  *
- *   {"warehouse": "lake", "namespace": ["shop"], "table": "orders"}
+ *   {"warehouse": "lake", "namespace": ["shop"], "table": "orders", "all": false}
  *
- * Problems that are found are the task's result, not its failure. Data is not read. A checkpoint
- * has the result up to then.
+ * V1  Problems that are found are the task's result, not its failure. Its member "damaged" raises
+ *     or ends the condition table-damaged (server/background/damage.h).
+ * V2  The current snapshot comes first, and a checkpoint has the result up to one of its manifests.
+ *     Other snapshots add only the files that were not seen before.
+ * V3  A snapshot that has expired meanwhile may have lost its files rightly. Then the task begins
+ *     again.
  */
-#include "table/iceberg/manifest.h"
+#include "base/property.h"
+#include "table/delta/actions.h"
 #include "worker/manifest_walk.h"
-#include "worker/parallel.h"
+#include "worker/verify_delta.h"
 
 #include <inttypes.h>
 
-enum { PROBLEMS_SHOWN = 20, LOOKS = 256 };
-static const size_t FILE_BYTES_MAX = (size_t)1 << 30;
+enum { PROBLEMS_SHOWN = 20, TEXT_BYTES_SHOWN = 1000, PUBLISHED_MS = 60000 };
 
 struct problem {
     struct str path;
     struct str what;
-};
-/* A file that a manifest names, and the store's answer. */
-struct look {
-    struct str path;
-    int64_t size; /* as the manifest has it */
-    uint64_t bytes;
-    status result;
-    struct diag why;
+    struct str needed_by;
 };
 struct verify {
+    struct file_check check;
     struct worker_task *task;
     struct remote_table table;
-    struct arena list_arena;     /* of the manifest list */
-    struct arena manifest_arena; /* of the manifest at hand */
+    bool is_thorough;
+    struct arena list_arena; /* of the manifest list at hand */
     struct manifest_walk walk;
-    uint64_t manifests, files, bytes;
-    struct look *looks;
-    size_t look_count;
-    uint64_t problem_count;
+    struct str needed_by;   /* what is being checked: "the tag year-end" */
+    struct buf damaged_ids; /* int64_t[]: other snapshots that have lost files */
+    uint64_t snapshots, problem_count, damaged;
     struct problem problems[PROBLEMS_SHOWN];
 };
 
-static status found(struct verify *verify, struct str path, struct str what, struct diag *diag)
+static status found(struct file_check *check, const struct file_fault *fault, struct diag *diag)
 {
+    struct verify *verify = CONTAINER_OF(check, struct verify, check);
     struct arena *arena = verify->task->arena;
-    worker_task_log(verify->task, LOG_ERROR, "%.*s: %.*s", STR_ARG(path), STR_ARG(what));
+    worker_task_log(verify->task, LOG_ERROR, "%.*s: %.*s", STR_ARG(fault->path),
+                    STR_ARG(fault->what));
+    verify->damaged += fault->is_lost;
     if (verify->problem_count++ >= PROBLEMS_SHOWN)
         return OK;
-    struct problem problem = {arena_copy(arena, path), arena_copy(arena, what)};
-    if (problem.path.data == NULL || problem.what.data == NULL)
+    struct problem problem = {arena_copy(arena, str_cut(fault->path, TEXT_BYTES_SHOWN)),
+                              arena_copy(arena, str_cut(fault->what, TEXT_BYTES_SHOWN)),
+                              arena_copy(arena, verify->needed_by)};
+    if (problem.path.data == NULL || problem.what.data == NULL || problem.needed_by.data == NULL)
         return FAIL(diag, NOMEM, "could not verify a table: no memory");
     verify->problems[verify->problem_count - 1] = problem;
     return OK;
 }
 
-/* A file that is not there is an answer; a store that does not answer is a failure. */
-static bool is_answer(status result)
-{
-    enum status_class class_ = status_class_of(result.code);
-    return class_ == CLASS_NOT_FOUND || class_ == CLASS_INVALID;
-}
-
-/* Asks the store about one file. Problems are reported later, in the order of the files. */
-static status look_at(void *context, size_t index, struct diag *diag)
-{
-    struct verify *verify = context;
-    struct look *look = &verify->looks[index];
-    struct object_store *store = verify->table.store;
-    struct str location;
-    struct arena arena;
-    arena_init(&arena, allocator_heap(), 1 << 20);
-    diag_reset(&look->why);
-    look->result = remote_table_file(&verify->table, &arena, look->path, &look->why, &location);
-    if (is_ok(look->result))
-        look->result = store->ops->size(store, location, &look->why, &look->bytes);
-    arena_deinit(&arena);
-    if (is_ok(look->result) || is_answer(look->result))
-        return OK;
-    return diag_fail(diag, look->result.code, __FILE__, __LINE__, "%s",
-                     diag_message(&look->why, look->result.code));
-}
-
-static status judge(struct verify *verify, const struct look *look, struct diag *diag)
-{
-    if (!is_ok(look->result))
-        return found(verify, look->path, str_from(diag_message(&look->why, look->result.code)),
-                     diag);
-    verify->files++;
-    verify->bytes += look->bytes;
-    if (look->size < 0 || look->bytes == (uint64_t)look->size)
-        return OK;
-    return found(verify, look->path,
-                 arena_printf(&verify->manifest_arena, "has %" PRIu64 " bytes instead of %" PRId64,
-                              look->bytes, look->size),
-                 diag);
-}
-
-/* Stores answer many parallel requests as fast as one. */
-static status check_files(struct verify *verify, struct diag *diag)
-{
-    size_t count = verify->look_count;
-    verify->look_count = 0;
-    TRY(worker_task_check(verify->task, diag));
-    TRY(parallel_run(verify->task->requests, count, look_at, verify, diag));
-    for (size_t i = 0; i < count; i++)
-        TRY(judge(verify, &verify->looks[i], diag));
-    return OK;
-}
-
-/* *out is empty when the file is missing, which is reported as a problem. */
-static status read_file(struct verify *verify, struct str path, struct arena *arena,
-                        struct diag *diag, struct str *out)
-{
-    struct object_store *store = verify->table.store;
-    struct diag why = {.count = 0};
-    struct str location;
-    *out = STR("");
-    status result = remote_table_file(&verify->table, arena, path, &why, &location);
-    if (is_ok(result))
-        result = store->ops->read(store, location, FILE_BYTES_MAX, arena, &why, out);
-    if (is_answer(result))
-        return found(verify, path, str_from(diag_message(&why, result.code)), diag);
-    return is_ok(result) ? OK
-                         : diag_fail(diag, result.code, __FILE__, __LINE__, "%s",
-                                     diag_message(&why, result.code));
-}
-
-static status check_entries(struct verify *verify, struct manifest *manifest, struct diag *diag)
-{
-    for (;;) {
-        struct manifest_entry entry;
-        bool more = false;
-        TRY(manifest_next(manifest, diag, &entry, &more));
-        if (!more)
-            return check_files(verify, diag);
-        if (entry.status_of == MANIFEST_DELETED)
-            continue;
-        struct str path = arena_copy(&verify->manifest_arena, entry.path);
-        if (path.data == NULL)
-            return FAIL(diag, NOMEM, "could not verify a table: no memory");
-        verify->looks[verify->look_count++] = (struct look){.path = path, .size = entry.size_bytes};
-        if (verify->look_count == LOOKS)
-            TRY(check_files(verify, diag));
-    }
-}
-
-static status check_manifest(struct verify *verify, const struct manifest_file *file,
-                             struct diag *diag)
-{
-    struct manifest *manifest = NULL;
-    struct diag why = {.count = 0};
-    struct str bytes;
-    arena_reset(&verify->manifest_arena);
-    TRY(read_file(verify, file->path, &verify->manifest_arena, diag, &bytes));
-    verify->manifests++;
-    if (bytes.size == 0)
-        return OK;
-    status opened = manifest_open(&verify->manifest_arena, bytes, &why, &manifest);
-    if (!is_ok(opened))
-        return found(verify, file->path, str_from(diag_message(&why, opened.code)), diag);
-    status result = check_entries(verify, manifest, diag);
-    manifest_close(manifest);
-    return result;
-}
-
 static void write_result(const struct verify *verify, struct buf *out)
 {
+    const struct {
+        const char *key;
+        uint64_t value;
+    } rows[] = {{"snapshots", verify->snapshots},    {"manifests", verify->check.manifests},
+                {"files", verify->check.files},      {"bytes", verify->check.bytes},
+                {"problems", verify->problem_count}, {"damaged", verify->damaged}};
     struct json_writer w;
     json_writer_init(&w, out);
     jw_object(&w);
-    jw_key(&w, "manifests");
-    jw_u64(&w, verify->manifests);
-    jw_key(&w, "files");
-    jw_u64(&w, verify->files);
-    jw_key(&w, "bytes");
-    jw_u64(&w, verify->bytes);
-    jw_key(&w, "problems");
-    jw_u64(&w, verify->problem_count);
+    jw_key(&w, "table-uuid");
+    jw_str(&w, verify->table.metadata->uuid);
+    for (size_t i = 0; i < COUNTOF(rows); i++) {
+        jw_key(&w, rows[i].key);
+        jw_u64(&w, rows[i].value);
+    }
     jw_key(&w, "examples");
     jw_array(&w);
     for (size_t i = 0; i < u64_min(verify->problem_count, PROBLEMS_SHOWN); i++) {
@@ -186,28 +82,29 @@ static void write_result(const struct verify *verify, struct buf *out)
         jw_str(&w, verify->problems[i].path);
         jw_key(&w, "what");
         jw_str(&w, verify->problems[i].what);
+        jw_key(&w, "needed-by");
+        jw_str(&w, verify->problems[i].needed_by);
         jw_end(&w);
     }
     jw_end(&w);
     jw_end(&w);
 }
 
-/* --- all manifests --- */
+/* --- the current snapshot (V2) --- */
 
 static void take_over(struct verify *verify, const struct json *state)
 {
-    struct json_iter iter = json_iter(json_get(state, "examples"));
-    const struct json *example;
-    size_t count = 0;
-    (void)json_as_u64(json_get(state, "manifests"), &verify->manifests);
-    (void)json_as_u64(json_get(state, "files"), &verify->files);
-    (void)json_as_u64(json_get(state, "bytes"), &verify->bytes);
+    const struct json *examples = json_get(state, "examples");
+    (void)json_as_u64(json_get(state, "manifests"), &verify->check.manifests);
+    (void)json_as_u64(json_get(state, "files"), &verify->check.files);
+    (void)json_as_u64(json_get(state, "bytes"), &verify->check.bytes);
     (void)json_as_u64(json_get(state, "problems"), &verify->problem_count);
-    while (count < PROBLEMS_SHOWN && json_next(&iter, NULL, &example)) {
-        struct problem *problem = &verify->problems[count++];
-        *problem = (struct problem){STR(""), STR("")};
-        (void)json_as_str(json_get(example, "file"), &problem->path);
-        (void)json_as_str(json_get(example, "what"), &problem->what);
+    (void)json_as_u64(json_get(state, "damaged"), &verify->damaged);
+    for (size_t i = 0; i < u64_min(verify->problem_count, PROBLEMS_SHOWN); i++) {
+        const struct json *example = json_at(examples, i);
+        verify->problems[i] =
+            (struct problem){delta_text(example, "file"), delta_text(example, "what"),
+                             delta_text(example, "needed-by")};
     }
 }
 
@@ -223,15 +120,26 @@ static status save(struct verify *verify, const struct manifest_file *line, stru
     return result;
 }
 
-static status check_manifests(struct verify *verify, struct manifest_file *lines, size_t count,
-                              struct diag *diag)
+static status check_current(struct verify *verify, struct diag *diag)
 {
     const struct json *state = NULL;
+    struct buf list;
+    bool is_read = false;
+    verify->needed_by = STR("the branch main");
+    verify->snapshots++;
+    TRY(file_check_list(&verify->check, verify->table.metadata->current, &verify->list_arena, diag,
+                        &list, &is_read));
+    if (!is_read)
+        return OK;
+    struct manifest_file *lines = BUF_ITEMS(list, struct manifest_file);
+    size_t count = BUF_COUNT(list, struct manifest_file);
     size_t done =
         manifest_walk_begin(&verify->walk, verify->task, &verify->table, lines, count, &state);
     take_over(verify, state);
+    for (size_t i = 0; i < count; i++)
+        (void)file_check_is_new(&verify->check, lines[i].path);
     for (size_t i = done; i < count; i++) {
-        TRY(check_manifest(verify, &lines[i], diag));
+        TRY(file_check_manifest(&verify->check, &lines[i], diag));
         worker_task_progress(verify->task, "verifying", i + 1, count, "manifests");
         if (worker_task_is_checkpoint_due(verify->task))
             TRY(save(verify, &lines[i], diag));
@@ -239,65 +147,135 @@ static status check_manifests(struct verify *verify, struct manifest_file *lines
     return OK;
 }
 
-static status read_lines(struct verify *verify, struct str file, struct diag *diag,
-                         struct buf *lines)
+/* --- other snapshots --- */
+
+static struct str name_of(const struct table *table, int64_t id, struct arena *arena)
 {
-    struct manifest_list *list = NULL;
-    struct manifest_file line;
-    bool found = true;
-    TRY(manifest_list_open(&verify->list_arena, file, diag, &list));
-    status result = manifest_list_next(list, diag, &line, &found);
-    while (is_ok(result) && found) {
-        const struct manifest_file kept = {.path = arena_copy(&verify->list_arena, line.path),
-                                           .sequence_number = line.sequence_number};
-        buf_append(lines, &kept, sizeof(kept));
-        result = kept.path.data == NULL ? FAIL(diag, NOMEM, "could not verify a table: no memory")
-                                        : manifest_list_next(list, diag, &line, &found);
-    }
-    manifest_list_close(list);
-    TRY(result);
-    return buf_finish(lines, "the lines of a manifest list", diag);
+    const struct json *ref;
+    struct str name;
+    for (struct json_iter iter = json_iter(table->refs); json_next(&iter, &name, &ref);)
+        if (delta_number(ref, "snapshot-id", -1) == id)
+            return arena_printf(arena, "the %s %.*s",
+                                str_is(delta_text(ref, "type"), "tag") ? "tag" : "branch",
+                                STR_ARG(str_cut(name, 200)));
+    return arena_printf(arena, "the snapshot %" PRId64, id);
 }
 
-static status check_snapshot(struct verify *verify, const struct json *snapshot, struct diag *diag)
+static status check_other(struct verify *verify, const struct table_snapshot *snapshot,
+                          struct diag *diag)
 {
-    struct buf lines;
-    struct str path;
-    struct str bytes;
-    TRY(json_need_str(snapshot, "manifest-list", "the snapshot", diag, &path));
-    TRY(read_file(verify, path, &verify->list_arena, diag, &bytes));
-    if (bytes.size == 0)
+    uint64_t damaged = verify->damaged;
+    struct buf list;
+    bool is_read = false;
+    TRY(worker_task_check(verify->task, diag));
+    arena_reset(&verify->list_arena);
+    verify->needed_by = name_of(verify->table.metadata, snapshot->id, &verify->list_arena);
+    verify->snapshots++;
+    TRY(file_check_list(&verify->check, snapshot, &verify->list_arena, diag, &list, &is_read));
+    const struct manifest_file *lines = BUF_ITEMS(list, struct manifest_file);
+    for (size_t i = 0; i < BUF_COUNT(list, struct manifest_file); i++)
+        if (file_check_is_new(&verify->check, lines[i].path))
+            TRY(file_check_manifest(&verify->check, &lines[i], diag));
+    if (verify->damaged > damaged)
+        buf_append(&verify->damaged_ids, &snapshot->id, sizeof(snapshot->id));
+    return OK;
+}
+
+/* Checks the snapshots of `table`, apart from those that `done` has. */
+static status check_others(struct verify *verify, const struct table *table,
+                           const struct table *done, struct diag *diag)
+{
+    for (size_t i = 0; i < table->snapshot_count; i++) {
+        const struct table_snapshot *snapshot = &table->snapshots[i];
+        if (done != NULL ? table_find_snapshot(done, snapshot->id) == NULL
+                         : snapshot != table->current)
+            TRY(check_other(verify, snapshot, diag));
+        worker_task_progress(verify->task, "verifying", i + 1, table->snapshot_count, "snapshots");
+    }
+    return OK;
+}
+
+/* V3 */
+static status confirm_damage(struct verify *verify, struct diag *diag)
+{
+    const struct table *history = NULL;
+    TRY(buf_finish(&verify->damaged_ids, "a list of snapshots", diag));
+    if (verify->damaged_ids.size == 0)
         return OK;
-    buf_init(&lines, &verify->list_arena, SIZE_MAX);
-    TRY(read_lines(verify, bytes, diag, &lines));
-    return check_manifests(verify, (void *)lines.data, lines.size / sizeof(struct manifest_file),
-                           diag);
+    arena_reset(&verify->list_arena);
+    TRY(remote_table_history(verify->task->remote, &verify->table, &verify->list_arena, diag,
+                             &history));
+    for (size_t i = 0; i < BUF_COUNT(verify->damaged_ids, int64_t); i++)
+        if (table_find_snapshot(history, BUF_ITEMS(verify->damaged_ids, int64_t)[i]) == NULL)
+            return FAIL(diag, COMMIT_FAILED, "a snapshot has expired while it was being checked");
+    return OK;
+}
+
+/* --- the whole --- */
+
+/* A young file may still be on its way to the store. That of a registered table may lie elsewhere,
+ * and a commit that has come since the load may have removed it. */
+static status check_metadata_file(struct verify *verify, struct diag *diag)
+{
+    struct worker_task *task = verify->task;
+    const struct remote_table *table = &verify->table;
+    const struct table *now = NULL;
+    struct diag why = {.count = 0};
+    struct str location;
+    uint64_t bytes = 0;
+    int64_t now_ms = (int64_t)(task->env->ops->wall_ns(task->env) / 1000000);
+    if (table->metadata->last_updated_ms > now_ms - PUBLISHED_MS ||
+        !is_ok(remote_table_file(table, task->arena, table->metadata_location, &why, &location)))
+        return OK;
+    status looked = table->store->ops->size(table->store, location, &why, &bytes);
+    if (looked.code != STATUS_NOT_FOUND)
+        return OK;
+    arena_reset(&verify->list_arena);
+    TRY(remote_table_history(task->remote, table, &verify->list_arena, diag, &now));
+    verify->needed_by = STR("readers of the metadata file");
+    return now->last_updated_ms != table->metadata->last_updated_ms
+               ? OK
+               : file_check_judge(&verify->check, table->metadata_location, looked, &why, diag);
 }
 
 static status verify_all(struct verify *verify, struct diag *diag)
 {
-    TRY(remote_table_load(verify->task->remote, verify->task->arena, diag, &verify->table));
-    const struct json *snapshot = table_current_json(verify->table.metadata);
-    if (snapshot != NULL)
-        TRY(check_snapshot(verify, snapshot, diag));
-    worker_task_log(verify->task, LOG_INFO,
+    struct worker_task *task = verify->task;
+    const struct table *history = NULL;
+    TRY(remote_table_load(task->remote, task->arena, diag, &verify->table));
+    const struct table *heads = verify->table.metadata;
+    verify->check.remembers = verify->is_thorough || heads->snapshot_count > 1;
+    if (heads->current != NULL)
+        TRY(check_current(verify, diag));
+    verify->check.skips_seen = true;
+    TRY(check_others(verify, heads, NULL, diag));
+    if (verify->is_thorough) {
+        TRY(remote_table_history(task->remote, &verify->table, task->arena, diag, &history));
+        TRY(check_others(verify, history, heads, diag));
+    }
+    TRY(confirm_damage(verify, diag));
+    TRY(check_metadata_file(verify, diag));
+    verify->needed_by = STR("Delta's readers");
+    TRY(verify_delta_log(&verify->check, verify->is_thorough, diag));
+    worker_task_log(task, LOG_INFO,
                     "looked at %" PRIu64 " files of %" PRIu64 " manifests: %" PRIu64 " problems",
-                    verify->files, verify->manifests, verify->problem_count);
-    write_result(verify, &verify->task->result);
+                    verify->check.files, verify->check.manifests, verify->problem_count);
+    write_result(verify, &task->result);
     return OK;
 }
 
 status worker_verify_table(struct worker_task *task, struct diag *diag)
 {
-    struct verify verify = {.task = task, .looks = ARENA_ARRAY(task->arena, struct look, LOOKS)};
-    if (verify.looks == NULL)
-        return FAIL(diag, NOMEM, "could not verify a table: no memory");
+    struct verify verify = {.task = task, .is_thorough = property_flag(task->input, "all", false)};
+    verify.check = (struct file_check){.task = task, .table = &verify.table, .found = found};
     TRY(remote_table_named(task->input, diag, &verify.table));
+    buf_init(&verify.damaged_ids, task->arena, SIZE_MAX);
     arena_init(&verify.list_arena, allocator_heap(), task->memory_bytes / 2);
-    arena_init(&verify.manifest_arena, allocator_heap(), task->memory_bytes / 2);
-    status result = verify_all(&verify, diag);
+    status result = file_check_open(&verify.check, diag);
+    if (is_ok(result))
+        result = verify_all(&verify, diag);
+    file_check_close(&verify.check);
     remote_table_close(&verify.table);
-    arena_deinit(&verify.manifest_arena);
     arena_deinit(&verify.list_arena);
     return result;
 }

@@ -7,6 +7,7 @@
  */
 #include "io/net/http/http_client.h"
 #include "state/jobs/jobs.h"
+#include "worker/suspicion.h"
 #include "worker/worker_internal.h"
 
 #include <inttypes.h>
@@ -174,10 +175,12 @@ static status work(struct worker_task *task, struct diag *diag)
         return worker_compact_by_program(task, program, diag);
     if (program != NULL)
         return worker_run_program(task, program, STR(""), diag);
-    if (kind != NULL)
-        return kind->run(task, diag);
-    return FAIL(diag, NOT_IMPLEMENTED, "this worker cannot do tasks of the kind \"%.*s\"",
-                STR_ARG(task->kind));
+    if (kind == NULL)
+        return FAIL(diag, NOT_IMPLEMENTED, "this worker cannot do tasks of the kind \"%.*s\"",
+                    STR_ARG(task->kind));
+    status result = kind->run(task, diag);
+    suspicion_after_task(task, result);
+    return result;
 }
 
 /* Waits for the programs of the tasks that had these GPUs before. */
@@ -252,6 +255,7 @@ static void run_task(struct worker_slot *slot, const struct json *given, struct 
                                .worker = worker,
                                .shared = &slot->progress};
     (void)json_as_str(json_get(given, "kind"), &task.kind);
+    (void)json_as_str(json_get(given, "queue"), &task.queue);
     (void)json_as_u64(json_get(given, "attempt"), &task.attempt);
     task.scratch = arena_printf(claim, "%s/%" PRIu64, worker->scratch.path, slot->fence).data;
     arena_init(&arena, allocator_heap(), task.memory_bytes);

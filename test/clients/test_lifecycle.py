@@ -126,3 +126,39 @@ def test_it_happens_by_itself(target):
         "data-expire.retention-time": "30d"})
     table.append(days_ago(100, 0))
     until(lambda: catalog.load_table(name).scan().to_arrow().num_rows == 2, 60)
+
+
+@needs_node
+def test_numbers_that_are_no_times_remove_no_row(target):
+    queue, catalog, now = target.name("queue"), target.catalog(), int(time.time())
+    old_ms = (now - 200 * 86400) * 1000
+
+    def expired(values, level="file", kind=pa.int64(), **more):
+        """Each list of values is a file. Returns the task's answer, and how many rows stay."""
+        namespace = target.namespace()
+        table = catalog.create_table(f"{namespace}.t", pa.schema({"t": kind}),
+                                     properties={"maintenance.enabled": "false"})
+        if level == "partition":
+            table.update_spec().add_identity("t").commit()
+        for each in values:
+            table.append(pa.table({"t": pa.array(each, kind)}))
+        found = expire(target, queue, namespace, **{
+            "data-expire.enabled": "true", "data-expire.field": "t", "data-expire.level": level,
+            "data-expire.retention-time": "90d", **more})
+        return str(found), table.refresh().scan().to_arrow().num_rows
+
+    seconds = {"data-expire.datetime-number-format": "TIMESTAMP_S"}
+    with workers() as start:
+        start(target, queue)
+        for level in "file", "partition":
+            for value, advice in ((now, "to TIMESTAMP_S"), (20261229, "Choose a column"),
+                                  (202612291430, "Choose a column"), (now * 10**6, "Choose a")):
+                said, left = expired([[old_ms], [value]], level)
+                assert advice in said and left == 2, (level, value, said)
+            assert expired([[old_ms], [0], [-1], [2**63 - 1]], level)[1] == 3
+        assert expired([[now, old_ms]])[1] == 2, "the lower bound counts too"
+        assert expired([[now], [old_ms // 1000]], **seconds)[1] == 1
+        assert "to TIMESTAMP_MS" in expired([[old_ms]], **seconds)[0]
+        assert "wrong unit" in expired([[now * 1000]], kind=pa.timestamp("us"))[0]
+        assert "holds a time" in expired([[20261229]], kind=pa.int32())[0]
+        assert "not seconds" in expired([[now]], **dict.fromkeys(seconds, "seconds"))[0]

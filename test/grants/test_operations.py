@@ -18,7 +18,7 @@ PARENTS = {"warehouse": "server", "namespace": "warehouse", "table": "namespace"
 PARTS = {"server": "name", "warehouse": "w", "namespace": "ns", "table": "t", "view": "v"}
 ABOVE = {"create": "namespace", "describe": "namespace", "locate": "warehouse"}  # after a `+`
 OWN_KINDS = ("compact rewrite-manifests compute-statistics expire-rows move-storage-class "
-             "verify-table expire-snapshots remove-orphans").split()
+             "verify-table repair-table expire-snapshots remove-orphans").split()
 # Operations that need no grant, or have another port: the tests that try them.
 ELSEWHERE = {
     "the suite cost: money.within_the_grants": "COST_REPORT",

@@ -156,7 +156,7 @@ def test_the_effect_decides(lab: Lab) -> None:
     keeper = admin.user("keeper", "maintain")
     ref_age: Json = {"max-ref-age-ms": 1}
     dry_run: Json = {"dry-run": True}
-    for body in (work("expire-rows"), work("expire-snapshots", **ref_age),
+    for body in (work("expire-rows"), work("expire-snapshots", **ref_age), work("repair-table"),
                  work("expire-rows") | {"input": {"warehouse": "lake"}}):
         keeper.lacks("write", "POST", TASKS, body)
         keeper.lacks("write", "POST", JOBS, {"name": "j", **body})

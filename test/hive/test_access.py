@@ -32,7 +32,7 @@ def test_grants_audit_and_events():
         hive.create_database(t.Database("ns"))
         lake.create("t", {}).append(rows(1))
         lake.create("hidden", {})
-        hive.create_table(door.table("h", "y int"))
+        hive.create_table(door.table("h", "y int", **{"gc.enabled": "false"}))
         admin = controlled(lake)
         admin.tarn("grant", "append", "on", "table", "ns.t", "to", "etl")
         admin.tarn("grant", "append", "on", "table", "ns.h", "to", "etl")
@@ -65,6 +65,7 @@ def test_grants_audit_and_events():
             etl.tarn("table", "adopt", "ns.h")
         admin.tarn("table", "adopt", "ns.h")
         assert etl.table("h").properties["adopted-from"] == "hive"  # the grant has stayed
+        assert etl.table("h").properties["gc.enabled"] == "false"
 
 
 def certificates():

@@ -148,6 +148,7 @@ def test_read_only_until_it_is_adopted():
     complete()
     table.commit(c=rows(5))
     lake.tarn("table", "adopt", "ns.adopted")
+    assert "gc.enabled" not in lake.table("adopted").properties
     lake.table("adopted").append(rows(3))
     lake.compact("adopted")
     until(lake, "adopted", [1, 2, 3, 4, 5])

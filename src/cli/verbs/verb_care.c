@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * verb_care.c - maintenance of tables by tasks: tarn table expire, orphans, rewrite-manifests,
- * advise, verify.
+ * advise.
  */
 #include "cli/args.h"
 #include "cli/cost/query.h"
@@ -203,37 +203,4 @@ int cli_table_advise(struct cli *cli)
     }
     client_close(&client);
     return exit_code;
-}
-
-/* --- verify --- */
-
-static void print_problems(struct cli *cli, const struct json *examples)
-{
-    struct json_iter iter = json_iter(examples);
-    const struct json *problem;
-    while (json_next(&iter, NULL, &problem)) {
-        print_safe(cli->out, reply_text(problem, "file"));
-        (void)fputs(": ", cli->out);
-        print_safe(cli->out, reply_text(problem, "what"));
-        (void)fputc('\n', cli->out);
-    }
-}
-
-int cli_table_verify(struct cli *cli)
-{
-    static const struct table_task verify = {"verify-table", "tables", NULL};
-    const struct json *made = NULL;
-    int exit_code = table_task_run(cli, &verify, &made);
-    if (exit_code != CLI_OK)
-        return exit_code;
-    uint64_t problems = reply_number(made, "problems");
-    if (cli->format == CLI_TABLE) {
-        print_problems(cli, json_get(made, "examples"));
-        (void)fprintf(cli->out,
-                      "%" PRIu64 " files of %" PRIu64 " manifests, %" PRIu64 " bytes; %" PRIu64
-                      " problems\n",
-                      reply_number(made, "files"), reply_number(made, "manifests"),
-                      reply_number(made, "bytes"), problems);
-    }
-    return problems == 0 ? CLI_OK : CLI_FAILURE;
 }

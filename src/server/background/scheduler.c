@@ -149,6 +149,7 @@ static void *time_main(void *argument)
     struct scheduler *scheduler = argument;
     while (background_pause(&scheduler->time, pause_ns)) {
         struct diag diag = {0};
+        damage_watch_run(scheduler);
         if (!node_is_leader(scheduler->node)) {
             atomic_store(&scheduler->leads_since_ns, 0);
             atomic_store(&scheduler->session, 0);

@@ -6,6 +6,7 @@
 #include "io/env/background.h"
 #include "replica/node/proposal.h"
 #include "server/background/catalog_work.h"
+#include "server/background/damage.h"
 #include "server/background/scheduler.h"
 #include "state/jobs/oldest.h"
 
@@ -67,6 +68,7 @@ struct scheduler {
     struct jobs_ended_place ended_place;
     size_t failed_count;
     struct scheduler_failed failed[SCHEDULER_FAILED_MAX];
+    struct damage_watch damage;
     size_t seen_count;
     struct scheduler_seen seen[SCHEDULER_SEEN_MAX]; /* ascending by task */
 };

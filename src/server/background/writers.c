@@ -12,6 +12,7 @@
 #include "server/background/writers.h"
 
 #include "io/net/pool.h"
+#include "server/background/damage.h"
 #include "server/background/delta/files.h"
 #include "server/background/document.h"
 #include "server/background/publish_traces.h"
@@ -185,8 +186,11 @@ static status write_file(struct writers *writers, struct kv_reader *view, struct
     struct document_source source = {.base.fill = source_fill};
     enum http_coding coding = job->gzip ? CODING_GZIP : CODING_IDENTITY;
     TRY(stores_get_by_id(writers->stores, view, arena, job->version.warehouse, diag, &store));
-    if (job->delta.file.size > 0)
+    if (job->delta.file.size > 0) {
         TRY(write_delta(writers, store, arena, &job->delta, diag));
+        damage_check_delta_log(writers->log, writers->env, store, view, &job->version, &job->delta,
+                               arena);
+    }
     TRY(catalog_publish_open(view, arena, &job->version, diag, &stream));
     status result =
         document_open(stream, atomic_load(&writers->bodies), coding, 0, diag, &source.document);

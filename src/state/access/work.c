@@ -38,7 +38,7 @@ bool access_work_is_builtin(struct str kind)
 
 uint32_t access_work_needs(struct str kind, const struct json *input)
 {
-    bool removes_rows = str_is(kind, "expire-rows");
+    bool removes_rows = str_is(kind, "expire-rows") || str_is(kind, "repair-table");
     /* The age that a table gives its branches and tags is the choice of its own writers. */
     bool removes_refs =
         str_is(kind, "expire-snapshots") && !json_is_null(json_get(input, "max-ref-age-ms"));
@@ -54,7 +54,8 @@ struct str access_effect_of_work(const struct jobs_work *work)
         {"compact", "rewrite-files"},         {"rewrite-manifests", "rewrite-files"},
         {"expire-rows", "remove-rows"},       {"expire-snapshots", "remove-snapshots"},
         {"remove-orphans", "delete-files"},   {CATALOG_DELTA_TIDY, "delete-files"},
-        {"move-storage-class", "move-files"}, {"compute-statistics", "set-statistics"}};
+        {"move-storage-class", "move-files"}, {"compute-statistics", "set-statistics"},
+        {"repair-table", "remove-rows"}};
     for (size_t i = 0; i < COUNTOF(effects); i++)
         if (str_is(work->kind, effects[i][0]))
             return str_from(effects[i][1]);

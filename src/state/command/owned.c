@@ -3,8 +3,8 @@
  * owned.c - see owned.h.
  *
  * W1  A request under a task's fence is allowed only if the task's owner could have sent it.
- * W2  The fence of a built-in kind is for the task's table alone, and only that of expire-rows lets
- *     `maintain` remove rows. This also holds for tasks without an owner.
+ * W2  The fence of a built-in kind is for the task's table alone, and only those of expire-rows and
+ *     repair-table let `maintain` remove rows. This also holds for tasks without an owner.
  * W3  A request that was answered before is not checked again: its change has happened.
  */
 #include "state/command/owned.h"
@@ -135,7 +135,7 @@ status owned__check_request(const struct command *command, struct command_contex
     access->owner = task.work.owner.user;
     access->effect = access_effect_of_request(request);
     if (access->is_enforced && access_work_is_builtin(task.work.kind) &&
-        !str_is(task.work.kind, "expire-rows"))
+        !str_is(task.work.kind, "expire-rows") && !str_is(task.work.kind, "repair-table"))
         TRY(access_check_directly(access, request)); /* W2 */
     status result =
         task.is_endless ? OK : command_check_owner(&context->catalog, &context->jobs, &task);

@@ -313,7 +313,8 @@ status hudi_follow(struct delta_store *store, const struct table *table, bool ad
                                   self.missing_count > 0};
     if (adopts) {
         delta_update_property(FOREIGN_ADOPTED, STR("hudi"), updates);
-        buf_str(updates, STR(",{\"action\":\"remove-properties\",\"removals\":[\"" HUDI_FOLLOWED "\"]}"));
+        buf_str(updates,
+                STR(",{\"action\":\"remove-properties\",\"removals\":[\"" HUDI_FOLLOWED "\"]}"));
     } else if (self.is_lost || self.next != NULL) {
         delta_update_property(HUDI_FOLLOWED, state, updates);
     } else {

@@ -147,7 +147,7 @@ static bool is_delete_removed(struct run *run, const struct data_entry *entry)
     if (file->content == MANIFEST_FILE_POSITION_DELETES && target.data != NULL &&
         paths_find(&run->removed, target) < run->removed.count)
         return true;
-    return !file->has_content_offset &&
+    return (!file->has_content_offset || run->request->removes_named_vectors) &&
            paths_find(&run->removed_deletes, file->path) < run->removed_deletes.count;
 }
 
@@ -376,13 +376,16 @@ static status collect_missing(struct run *run, struct arena *arena, struct repla
 static status replace_all(struct run *run, struct arena *arena, struct replaced *out)
 {
     const struct replace *request = run->request;
-    struct manifest_file *lines = NULL;
-    size_t count = 0;
+    struct manifest_file *read = NULL;
+    size_t count = request->line_count;
     TRY(snapshot_writer_init(&run->writer, &request->base, arena, run->diag));
     TRY(paths_init(&run->removed, request->removed, request->removed_count, arena, run->diag));
     TRY(paths_init(&run->removed_deletes, request->removed_deletes, request->removed_delete_count,
                    arena, run->diag));
-    TRY(snapshot_read_lines(run->reader, request->base.parent, arena, run->diag, &lines, &count));
+    if (!request->has_lines)
+        TRY(snapshot_read_lines(run->reader, request->base.parent, arena, run->diag, &read,
+                                &count));
+    const struct manifest_file *lines = request->has_lines ? request->lines : read;
     TRY(filter_data(run, lines, count));
     TRY(collect_missing(run, arena, out));
     if (out->gone_count > 0)

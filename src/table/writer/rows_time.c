@@ -16,7 +16,7 @@ enum {
     DAY_SECONDS = 86400,
     DAY_MIN = CALENDAR_DAY_MIN,
     DAY_MAX = CALENDAR_DAY_MAX,
-    NANO_DAY_MAX = 106751,      /* whole days that nanoseconds reach, on both sides of 1970 */
+    NANO_DAY_MAX = 106751, /* whole days that nanoseconds reach, on both sides of 1970 */
     TEXT_MAX = 64
 };
 
@@ -228,7 +228,8 @@ static enum rows_fit count_time(const struct json_item *item, enum rows_unit uni
 static enum rows_fit count_date(const struct json_item *item, struct arena *arena, int64_t *out)
 {
     lake_i128 day = 0;
-    if (rows__scale(item, 0, arena, &day) != ROWS_EXACT || day < DAY_MIN || day > DAY_MAX || !calendar_is_probable_day((int64_t)day))
+    if (rows__scale(item, 0, arena, &day) != ROWS_EXACT || day < DAY_MIN || day > DAY_MAX ||
+        !calendar_is_probable_day((int64_t)day))
         return ROWS_UNFIT;
     *out = (int64_t)day;
     return ROWS_EXACT;

@@ -16,6 +16,7 @@
  *     other groups go on. A task that has then committed nothing fails, and is tried again.
  */
 #include "worker/compact/compact_internal.h"
+#include "worker/suspicion.h"
 
 #include <stdlib.h>
 
@@ -156,6 +157,8 @@ bool compact_blames_files(struct compact_job *job, status failure)
     if (!is_ok(compact_take_engine(job, &ignored))) /* the engine is the cause, not the files */
         return false;
     compact_give_engine(job);
+    if (suspicion_is_raised_by(failure))
+        atomic_store(&job->task->has_met_bad_file, true);
     return true;
 }
 

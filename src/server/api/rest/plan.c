@@ -9,6 +9,7 @@
  * the table's version, and manifests, which are written once (docs/decisions/0010).
  */
 #include "server/api/rest/call.h"
+#include "server/background/damage.h"
 #include "server/plan/scan.h"
 
 enum { PLAN_BYTES_MAX = 512 << 20 };
@@ -29,6 +30,28 @@ static const struct cached_body *find_kept(struct api_call *call, enum kept kind
     return found;
 }
 
+/* A whole Avro file ends with the marker that also ends its header. */
+static bool is_cut_off(struct str file)
+{
+    enum { MARKER_BYTES = 16 };
+    if (file.size < MARKER_BYTES)
+        return true;
+    const char *marker = file.data + file.size - MARKER_BYTES;
+    for (const char *at = file.data; at < marker; at++)
+        if (*at == *marker && memcmp(at, marker, MARKER_BYTES) == 0)
+            return false;
+    return str_starts(file, STR("Obj"));
+}
+
+static void report(const struct file_reader *files, struct str file, const char *what,
+                   struct arena *arena)
+{
+    struct str name = str_from_pos(file, (size_t)(str_rfind(file, '/') + 1));
+    damage_report(
+        files->call->api->log, files->warehouse.name, &files->call->request.ident,
+        arena_printf(arena, "a scan could not be planned\n%.*s: %s", STR_ARG(name), what));
+}
+
 static status read_file(struct lake_reader *self, struct str location, size_t size_max,
                         struct arena *arena, struct diag *diag, struct str *out)
 {
@@ -41,8 +64,13 @@ static status read_file(struct lake_reader *self, struct str location, size_t si
     struct hash128 key = hash128(canonical, files->warehouse.id);
     const struct cached_body *kept = find_kept(files->call, KEPT_MANIFEST, key);
     if (kept == NULL) {
-        TRY(files->store->ops->read(files->store, canonical, size_max, arena, diag, out));
-        body_cache_keep(bodies, key, *out);
+        status read = files->store->ops->read(files->store, canonical, size_max, arena, diag, out);
+        bool is_cut = is_ok(read) && is_cut_off(*out);
+        if (is_cut || read.code == STATUS_NOT_FOUND)
+            report(files, canonical, is_cut ? "it is cut off" : "it is missing", arena);
+        TRY(read);
+        if (!is_cut) /* the whole file may come back */
+            body_cache_keep(bodies, key, *out);
         return OK;
     }
     *out = arena_copy(arena, (struct str){kept->data, kept->size});

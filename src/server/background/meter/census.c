@@ -81,6 +81,8 @@ static status count_page(void *user, const struct object_page *page, struct aren
         census->files++;
         if (file != NULL) {
             file->is_listed = true;
+            ledger->family->cut_files += !file->is_metadata && entry->bytes < file->bytes &&
+                                         file->holds[AFTER].rank == RANK_LIVE;
             tally_add(&ledger->tallies[AFTER], file, AFTER, (enum usage_class)entry->tier,
                       entry->bytes);
             continue;
@@ -96,6 +98,8 @@ static status settle(struct ledger *ledger)
 {
     struct census *census = ledger->user;
     struct family *family = ledger->family;
+    if (ledger->slice == 0)
+        family->cut_files = 0;
     if (ledger->slice == 0)
         census->files = census->missing = census->old_orphans = census->young_orphans = 0;
     for (size_t i = 0; i < BUF_COUNT(family->folders, struct str); i++) {

@@ -59,6 +59,7 @@ struct family {
     struct object_store *store;
     struct buf members; /* the table's own come first, in the order of their commits */
     size_t own_count;
+    uint64_t cut_files; /* live ones that a listing has found shorter than their manifests say */
     struct buf refs;    /* struct catalog_head */
     struct buf graves;  /* uint64_t: objects with its expired snapshots, oldest first */
     struct buf loose;   /* struct loose_file */

@@ -12,6 +12,7 @@
 
 #include "base/condition.h"
 #include "replica/node/proposal.h"
+#include "server/background/damage.h"
 #include "server/background/meter/census.h"
 #include "server/background/meter/difference.h"
 #include "state/access/access.h"
@@ -318,6 +319,14 @@ static void tell_damage(const struct visit *visit, const struct usage_meter *bef
         else
             condition_clear(pass->host->log, note.kind, note.subject);
     }
+    if (visit->family.cut_files == 0 || visit->family.table.standing != CATALOG_NAMED)
+        return;
+    note.subject =
+        arena_printf(&pass->table, "%.*s/%.*s", STR_ARG(pass->warehouse.name), STR_ARG(now->name));
+    note.lapse_s = DAMAGE_REPORT_LASTS_S;
+    condition_raise(pass->host->log, note,
+                    "files of its current snapshot that are cut off: %" PRIu64,
+                    visit->family.cut_files);
 }
 
 static status update(struct visit *visit)

@@ -1,0 +1,174 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * verb_damage.c - tarn table verify and repair.
+ */
+#include "base/property.h"
+#include "cli/args.h"
+#include "cli/task.h"
+#include "cli/verb.h"
+
+#include <inttypes.h>
+
+/* --- verify --- */
+
+static status write_verify(struct cli *cli, struct json_writer *w, struct diag *diag)
+{
+    (void)diag;
+    if (args_has(cli->args, "all")) {
+        jw_key(w, "all");
+        jw_bool(w, true);
+    }
+    return OK;
+}
+
+static void print_line(FILE *out, struct str text)
+{
+    print_safe(out, text);
+    (void)fputc('\n', out);
+}
+
+int cli_table_verify(struct cli *cli)
+{
+    static const struct table_task verify = {"verify-table", "tables", write_verify};
+    const struct json *made = NULL, *problem;
+    int exit_code = table_task_run(cli, &verify, &made);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    uint64_t problems = reply_number(made, "problems");
+    if (cli->format != CLI_TABLE)
+        return problems == 0 ? CLI_OK : CLI_FAILURE;
+    for (struct json_iter iter = json_iter(json_get(made, "examples"));
+         json_next(&iter, NULL, &problem);) {
+        struct str user = reply_text(problem, "needed-by");
+        print_line(cli->out, arena_printf(cli->arena, "%.*s: %.*s%s%.*s",
+                                          STR_ARG(reply_text(problem, "file")),
+                                          STR_ARG(reply_text(problem, "what")),
+                                          user.size > 0 ? "; needed by " : "", STR_ARG(user)));
+    }
+    (void)fprintf(cli->out,
+                  "%" PRIu64 " files of %" PRIu64 " manifests, %" PRIu64 " bytes; %" PRIu64
+                  " problems\n",
+                  reply_number(made, "files"), reply_number(made, "manifests"),
+                  reply_number(made, "bytes"), problems);
+    return problems == 0 ? CLI_OK : CLI_FAILURE;
+}
+
+/* --- repair --- */
+
+/* Prints the members of an object: values as they are, and pairs as ranges. */
+static void print_values(struct cli *cli, const char *title, const struct json *object)
+{
+    const struct json *value;
+    struct str name;
+    struct buf text;
+    buf_init(&text, cli->arena, SIZE_MAX);
+    for (struct json_iter iter = json_iter(object); json_next(&iter, &name, &value);) {
+        bool is_range = json_is(value, JSON_ARRAY);
+        buf_printf(&text, "%s%.*s%s", text.size > 0 ? ", " : title, STR_ARG(name),
+                   is_range ? " from " : " = ");
+        json_write(&text, is_range ? json_at(value, 0) : value);
+        if (json_size(value) == 2) {
+            buf_str(&text, STR(" to "));
+            json_write(&text, json_at(value, 1));
+        }
+    }
+    if (text.size > 0)
+        print_line(cli->out, buf_view(&text));
+}
+
+static void print_lost_file(struct cli *cli, const struct json *lost)
+{
+    struct str kind = reply_text(lost, "kind");
+    uint64_t rows = reply_number(lost, "rows");
+    print_line(cli->out, arena_printf(cli->arena, "%.*s: %.*s", STR_ARG(reply_text(lost, "file")),
+                                      STR_ARG(reply_text(lost, "what"))));
+    if (str_is(kind, "manifest-list"))
+        (void)fprintf(cli->out,
+                      "  a manifest list: snapshot %" PRIu64 " is undone, which added %" PRIu64
+                      " rows\n",
+                      reply_number(lost, "snapshot-id"), rows);
+    else if (str_ends(kind, STR("manifest")))
+        (void)fprintf(cli->out, "  a manifest of %" PRIu64 " files with %" PRIu64 " %s\n",
+                      reply_number(lost, "files"), rows,
+                      str_is(kind, "manifest") ? "rows" : "deletes");
+    else
+        (void)fprintf(cli->out, "  %" PRIu64 " %s\n", rows,
+                      str_is(kind, "data") ? "rows" : "deletes");
+    print_values(cli, "  partition: ", json_get(lost, "partition"));
+    print_values(cli, "  values: ", json_get(lost, "bounds"));
+}
+
+static void print_losses(struct cli *cli, const struct json *found)
+{
+    const struct json *all = json_get(found, "lost"), *lost;
+    uint64_t count = reply_number(found, "lost-files");
+    for (struct json_iter iter = json_iter(all); json_next(&iter, NULL, &lost);)
+        print_lost_file(cli, lost);
+    if (count > json_size(all))
+        (void)fprintf(cli->out, "and %" PRIu64 " more files\n", count - json_size(all));
+    if (reply_number(found, "unchecked-files") > 0)
+        (void)fprintf(cli->out,
+                      "%" PRIu64
+                      " files cannot be checked, and stay; `tarn table verify` says why\n",
+                      reply_number(found, "unchecked-files"));
+    if (count == 0)
+        (void)fputs("the branch main has lost no file, so there is nothing to repair\n", cli->out);
+    else
+        (void)fprintf(cli->out, "%" PRIu64 " files with %" PRIu64 " rows are lost\n", count,
+                      reply_number(found, "lost-rows"));
+    if (property_flag(found, "revives-deleted-rows", false))
+        (void)fputs("deletes are lost too: a repair brings deleted rows back\n", cli->out);
+    (void)fflush(cli->out);
+}
+
+struct confirmed {
+    struct cli cli;
+    struct str losses;
+};
+
+static status write_repair(struct cli *cli, struct json_writer *w, struct diag *diag)
+{
+    (void)diag;
+    jw_key(w, "losses");
+    jw_str(w, CONTAINER_OF(cli, struct confirmed, cli)->losses);
+    jw_key(w, "revive-deleted-rows");
+    jw_bool(w, args_has(cli->args, "revive-deleted-rows"));
+    return OK;
+}
+
+int cli_table_repair(struct cli *cli)
+{
+    static const struct table_task look = {"repair-table", "tables", NULL};
+    static const struct table_task repair = {"repair-table", "tables", write_repair};
+    const struct json *found = NULL, *made = NULL;
+    struct cli quiet = *cli;
+    quiet.dry_run = true;
+    quiet.format = CLI_TABLE;
+    int exit_code = table_task_run(&quiet, &look, &found);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    bool is_done = cli->dry_run || reply_number(found, "lost-files") == 0;
+    if (cli->format == CLI_TABLE)
+        print_losses(cli, found);
+    else if (is_done)
+        print_json_value(cli, found);
+    if (is_done)
+        return CLI_OK;
+    if (property_flag(found, "revives-deleted-rows", false) &&
+        !args_has(cli->args, "revive-deleted-rows"))
+        return print_problem(cli, CLI_FAILURE, "not done: deleted rows would come back", NULL,
+                             "restore the lost files, or add --revive-deleted-rows and delete "
+                             "those rows again");
+    if (!print_confirm(cli, "give up the lost rows of the table", cli->args->words[0], &exit_code))
+        return exit_code;
+    struct confirmed confirmed = {*cli, reply_text(found, "losses")};
+    exit_code = table_task_run(&confirmed.cli, &repair, &made);
+    if (exit_code != CLI_OK || cli->format != CLI_TABLE)
+        return exit_code;
+    if (reply_number(made, "new-snapshot-id") == 0)
+        print_losses(cli, made);
+    else
+        (void)fprintf(cli->out, "committed snapshot %" PRIu64 " without the lost files\n",
+                      reply_number(made, "new-snapshot-id"));
+    return CLI_OK;
+}

@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * damage.c - see damage.h.
+ */
+#include "server/background/damage.h"
+
+#include "base/condition.h"
+#include "server/background/delta/files.h"
+#include "state/catalog/delta/delta.h"
+#include "table/delta/log.h"
+#include "table/delta/paths.h"
+#include "worker/name.h"
+
+#include <inttypes.h>
+
+enum { SUBJECT_BYTES_MAX = 4096, FIRST_CHECKPOINT = 20 };
+
+struct str damage_subject(struct str warehouse, const struct catalog_ident *table,
+                          struct arena *arena)
+{
+    struct name name = {.count = u64_min(table->level_count, NAME_LEVELS_MAX - 1)};
+    struct buf text;
+    for (size_t i = 0; i < name.count; i++)
+        name.levels[i] = table->levels[i];
+    name.levels[name.count++] = table->name;
+    buf_init(&text, arena, SUBJECT_BYTES_MAX);
+    buf_printf(&text, "%.*s/", STR_ARG(warehouse));
+    name_write(&text, &name, name.count);
+    return buf_view(&text);
+}
+
+void damage_report(struct log *log, struct str warehouse, const struct catalog_ident *table,
+                   struct str evidence)
+{
+    struct arena arena;
+    arena_init(&arena, allocator_heap(), 1 << 20);
+    const struct condition_note note = {.kind = CONDITION_TABLE_DAMAGED,
+                                        .subject = damage_subject(warehouse, table, &arena),
+                                        .lapse_s = DAMAGE_REPORT_LASTS_S};
+    condition_raise(log, note, "%.*s", STR_ARG(evidence));
+    arena_deinit(&arena);
+}
+
+/* --- Delta logs --- */
+
+static bool may_exist(struct object_store *store, struct str location)
+{
+    struct diag ignored = {.count = 0};
+    uint64_t size = 0;
+    return location.data == NULL ||
+           store->ops->size(store, location, &ignored, &size).code != STATUS_NOT_FOUND;
+}
+
+/* A log begins with version 0 or with a checkpoint. This mostly takes one request. */
+static bool seems_to_begin(struct object_store *store, const struct catalog_delta_commit *commit,
+                           struct arena *arena)
+{
+    const struct str starts[] = {
+        delta_log_file(commit->table, 0, ".json", arena),
+        arena_printf(arena, "%.*s/" DELTA_LOG "/_last_checkpoint", STR_ARG(commit->table))};
+    bool is_young = commit->version <= FIRST_CHECKPOINT;
+    return may_exist(store, starts[!is_young]) || may_exist(store, starts[is_young]);
+}
+
+void damage_check_delta_log(struct log *log, struct env *env, struct object_store *store,
+                            struct kv_reader *view, const struct catalog_version *version,
+                            const struct catalog_delta_commit *commit, struct arena *arena)
+{
+    struct diag ignored = {.count = 0};
+    struct catalog_context context = {.view = view, .arena = arena, .diag = &ignored};
+    struct catalog_delta_table table = {.id = 0};
+    struct catalog_delta_log state;
+    struct delta_listing listing = {.oldest = 0};
+    if (commit->version == 0 || seems_to_begin(store, commit, arena) ||
+        !is_ok(catalog_delta_get(&context, version->warehouse, version->object_id, &state)) ||
+        state.mode == DELTA_OFF || !is_ok(catalog_delta_find(&context, state.uuid, &table)) ||
+        table.id != version->object_id || table.warehouse.id != version->warehouse)
+        return;
+    struct delta_table_files files = {.all.store = store, .warehouse = &table.warehouse};
+    status listed = delta_table_files_open(&files, env, commit->table, &ignored);
+    if (is_ok(listed))
+        listed = delta_log_list(&files.all.base, arena, &ignored, &listing);
+    if (is_ok(delta_files_close(&files.all, listed, &ignored)) && listing.oldest < 0)
+        damage_report(log, table.warehouse.name, &table.ident,
+                      arena_printf(arena,
+                                   "its Delta log lacks the commits before version %" PRId64
+                                   "\nto make the log anew, set " DELTA_ENABLED
+                                   " to false, delete " DELTA_LOG ", and set it to true",
+                                   commit->version));
+}

@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * verify_delta.c - see verify_delta.h.
+ */
+#include "worker/verify_delta.h"
+
+#include "io/net/http/http_client.h"
+#include "table/delta/log.h"
+#include "table/delta/paths.h"
+#include "table/delta/properties.h"
+#include "table/delta/vector.h"
+#include "worker/delta_files.h"
+
+#include <inttypes.h>
+
+enum { PUBLISHED_MS = 3000, PAUSE_MS = 200 };
+
+struct log_check {
+    struct delta_files files;
+    struct file_check *check;
+    bool is_thorough;
+    struct arena arena;
+    uint64_t actions;
+};
+
+static status find(struct delta_files *files, struct str location, struct arena *arena,
+                   struct diag *diag, struct str *out)
+{
+    struct log_check *self = CONTAINER_OF(files, struct log_check, files);
+    return remote_table_file(self->check->table, arena, location, diag, out);
+}
+
+/* The readers of the log have two more words for damaged bytes. */
+static status judge(struct log_check *self, struct str path, status read, const struct diag *why,
+                    struct diag *diag)
+{
+    bool is_damaged = read.code == STATUS_ILLEGAL_ARGUMENT || read.code == STATUS_INVALID;
+    if (path.data == NULL)
+        return delta_exhausted(diag);
+    return file_check_judge(self->check, path, is_damaged ? (status){STATUS_CORRUPT} : read, why,
+                            diag);
+}
+
+/* The first commit of a new log may still be on its way to the store. */
+static status list_log(struct log_check *self, struct diag *diag, struct delta_listing *out)
+{
+    struct delta_store *store = &self->files.base;
+    int64_t age_ms = store->now_ms - self->check->table->metadata->last_updated_ms;
+    for (age_ms = i64_max(age_ms, 0);; age_ms += PAUSE_MS) {
+        TRY(delta_log_list(store, &self->arena, diag, out));
+        if (out->newest >= 0 || age_ms >= PUBLISHED_MS)
+            return OK;
+        http_client_pause(PAUSE_MS);
+    }
+}
+
+static status count_action(void *context, const struct delta_action *action, struct diag *diag)
+{
+    (void)action;
+    (void)diag;
+    ((struct log_check *)context)->actions++;
+    return OK;
+}
+
+static status check_commit(struct log_check *self, int64_t version, bool is_needed,
+                           struct diag *diag, bool *in_is_whole)
+{
+    const struct delta_reading reading = {&self->files.base, (1U << DELTA_KINDS) - 1,
+                                          .take = count_action, .context = self};
+    struct str path = delta_log_file(self->files.base.location, version, ".json", &self->arena);
+    struct diag why = {.count = 0};
+    TRY(worker_task_check(self->check->task, diag));
+    self->actions = 0;
+    status read = delta_read_commit(&reading, path, &why);
+    if (read.code == STATUS_NOT_FOUND && !is_needed) /* the log was cleaned meanwhile */
+        return OK;
+    if (is_ok(read) && self->actions == 0)
+        read = FAIL(&why, CORRUPT, "it is empty");
+    *in_is_whole &= is_ok(read) || !is_needed;
+    return judge(self, path, read, &why, diag);
+}
+
+static status check_key(struct log_check *self, struct str key, struct arena *arena,
+                        struct diag *diag)
+{
+    struct str path = delta_location_of_key(self->files.base.location, key, arena);
+    return path.data == NULL ? delta_exhausted(diag) : file_check_add(self->check, path, -1, diag);
+}
+
+static status check_add(void *context, const struct delta_action *add, struct diag *diag)
+{
+    struct log_check *self = context;
+    struct str vector = STR("");
+    if (!self->is_thorough)
+        return OK;
+    if (add->vector != NULL)
+        TRY(delta_vector_file(self->files.base.location, add->vector, add->arena, diag, &vector));
+    if (vector.size > 0)
+        TRY(check_key(self, vector, add->arena, diag));
+    return check_key(self, add->key, add->arena, diag);
+}
+
+static status check_log(struct log_check *self, struct diag *diag)
+{
+    const struct delta_reading reading = {&self->files.base, 1U << DELTA_ADD, .take = check_add,
+                                          .context = self};
+    struct str folder =
+        arena_printf(&self->arena, "%.*s/" DELTA_LOG, STR_ARG(self->files.base.location));
+    struct delta_listing listing;
+    struct diag why = {.count = 0};
+    bool is_whole = true;
+    TRY(list_log(self, diag, &listing));
+    if (listing.newest < 0)
+        return judge(self, folder, FAIL(&why, CORRUPT, "the Delta log is missing"), &why, diag);
+    if (listing.oldest < 0)
+        return judge(self, folder,
+                     FAIL(&why, CORRUPT, "the Delta log lacks commits before version %" PRId64,
+                          listing.newest),
+                     &why, diag);
+    const struct delta_segment segment = delta_segment_in(&listing, listing.newest);
+    int64_t needed = segment.checkpoint.version + 1;
+    for (int64_t version = self->is_thorough ? listing.oldest : needed; version <= listing.newest;
+         version++)
+        TRY(check_commit(self, version, version >= needed, diag, &is_whole));
+    if (!is_whole)
+        return OK;
+    status replayed = delta_replay(&segment, &reading, &why);
+    TRY(worker_task_check(self->check->task, diag));
+    TRY(judge(self, folder, replayed, &why, diag));
+    return file_check_flush(self->check, diag);
+}
+
+status verify_delta_log(struct file_check *check, bool is_thorough, struct diag *diag)
+{
+    struct log_check self = {.files = {.store = check->table->store, .find = find},
+                             .check = check,
+                             .is_thorough = is_thorough};
+    if (delta_mode_of(check->table->metadata->properties) == DELTA_OFF)
+        return OK;
+    delta_files_open(&self.files, check->task->env, check->table->location);
+    arena_init(&self.arena, allocator_heap(), check->task->memory_bytes / 2);
+    status result = check_log(&self, diag);
+    arena_deinit(&self.arena);
+    return delta_files_close(&self.files, result, diag);
+}

@@ -1,0 +1,10 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * verify_delta.h - checks that the Delta log of a table can be read.
+ */
+#include "worker/file_check.h"
+
+/* Checks the newest version of the log, if the table has one. `is_thorough`: also the older
+ * commits, and the files that the newest version names. Faults go to the check's `found`. */
+status verify_delta_log(struct file_check *check, bool is_thorough, struct diag *diag);

@@ -1,0 +1,195 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Lost files: how they are found, the condition that tells of them, and the repair."""
+
+import glob
+import json
+import os
+import shutil
+
+import pyarrow.parquet as pq
+from harness import wait_for
+from lake import ON, ids, refused, rows, shared, start
+from node import stop_all
+
+
+def path(location):
+    return location.removeprefix("file://")
+
+
+def filled(lake, name, *batches, properties=None):
+    table = lake.create(name, properties or {})
+    for batch in batches:
+        table.append(rows(*batch))
+    return table
+
+
+def file_with(table, wanted):
+    return path(next(iter(table.scan(f"id = {wanted}").plan_files())).file.file_path)
+
+
+def damage(lake, name):
+    """The table's condition, or None."""
+    return next((each for each in lake.call("GET", "/management/v1/conditions")["conditions"]
+                 if (each["fault"], each["subject"]) == ("table-damaged", f"lake/ns.{name}")), None)
+
+
+def until_damaged(lake, name):
+    return json.dumps(wait_for(lambda: damage(lake, name), f"the condition of {name}"))
+
+
+def until_whole(lake, name):
+    wait_for(lambda: not damage(lake, name), f"the end of the condition of {name}")
+
+
+def repair(lake, name, *flags):
+    return json.loads(lake.tarn("table", "repair", f"ns.{name}", "-o", "json", *flags))
+
+
+def test_tags_and_old_snapshots_are_verified():
+    lake = start("--maintenance", "off")
+    try:
+        lake.catalog.create_namespace("ns")
+        table = filled(lake, "t", [1])
+        tagged = file_with(table, 1)
+        table.manage_snapshots().create_tag(table.current_snapshot().snapshot_id, "end").commit()
+        table.overwrite(rows(2))
+        old = file_with(table, 2)
+        table.overwrite(rows(3))
+        assert "3 files" in lake.tarn("table", "verify", "ns.t", "--all")
+        os.remove(old)
+        assert "2 files" in lake.tarn("table", "verify", "ns.t")
+        with refused(f"{old}: it is missing; needed by the snapshot"):
+            lake.tarn("table", "verify", "ns.t", "--all")
+        os.rename(tagged, tagged + ".away")
+        with refused(f"{tagged}: it is missing; needed by the tag end"):
+            lake.tarn("table", "verify", "ns.t")
+        assert "nothing to repair" in lake.tarn("table", "repair", "ns.t")
+        lake.node.stop()
+        lake.node.start()
+        lake.uri = lake.node.uri
+        assert "the tag end" in until_damaged(lake, "t")
+        os.rename(tagged + ".away", tagged)
+        lake.tarn("table", "verify", "ns.t")
+        until_whole(lake, "t")
+    finally:
+        stop_all([lake.node])
+
+
+def test_each_part_that_meets_a_lost_file_tells():
+    lake = shared()
+    names = ("compacted", "analyzed", "previewed", "measured", "planned", "merged")
+    tables = {name: filled(lake, name, [1], [2], [3]) for name in names}
+    for name in names[:4]:
+        os.truncate(file_with(tables[name], 2), 100)
+    for name in names[4:]:
+        manifest = tables[name].current_snapshot().manifests(tables[name].io)[0]
+        os.truncate(path(manifest.manifest_path), manifest.manifest_length - 20)
+    assert not any(damage(lake, name) for name in names)
+    lake.submit("compact", "compacted", "tables", **{"rewrite-all": True})
+    lake.submit("compute-statistics", "analyzed", "tables")
+    lake.submit("rewrite-manifests", "merged", "tables")
+    with refused(""):
+        lake.tarn("table", "preview", "ns.previewed")
+    lake.task("measure-bytes", "measured")
+    assert not lake.send("POST", "/v1/lake/namespaces/ns/tables/planned/plan", {}).ok
+    for name in names:
+        until_damaged(lake, name)
+    for name in names:
+        assert repair(lake, name, "--yes")["lost-rows"] == 1
+        assert len(lake.as_iceberg(name)) == 2
+    for name in names:
+        until_whole(lake, name)
+
+
+def test_a_lost_delta_log_is_told():
+    lake = shared()
+    filled(lake, "logless", [1], [2], properties=ON)
+    log = f"{lake.folder('logless')}/_delta_log"
+    lake.agree("logless")
+    lake.tarn("table", "verify", "ns.logless", "--all")
+    os.truncate(f"{log}/{1:020}.json", 0)
+    with refused("1.json: it is empty; needed by Delta's readers"):
+        lake.tarn("table", "verify", "ns.logless")
+
+    table = filled(lake, "lone", [1], properties=ON)
+    lake.agree("lone")
+    shutil.rmtree(f"{lake.folder('lone')}/_delta_log")
+    table.append(rows(2))
+    assert "Delta log lacks" in until_damaged(lake, "lone")
+    with refused("lacks commits before version 2"):
+        lake.tarn("table", "verify", "ns.lone")
+
+
+def test_a_repair_shows_the_lost_rows_and_asks():
+    lake = shared()
+    table = lake.create("repaired", ON)
+    table.update_spec().add_identity("name").commit()
+    table.append(rows(1, 4, 7, 2, 3))
+    os.remove(file_with(table, 4))
+    found = repair(lake, "repaired", "--dry-run")
+    lost, = found["lost"]
+    assert (lost["rows"], lost["partition"], lost["bounds"]["id"]) == (3, {"name": "n1"}, [1, 7])
+    with refused("nobody confirmed it"):
+        lake.tarn("table", "repair", "ns.repaired")
+    with refused("needs the"):
+        lake.task("repair-table", "repaired", "tables")
+    with refused("no longer those that were confirmed"):
+        lake.task("repair-table", "repaired", "tables", **{"snapshot-id": 1})
+    other, = glob.glob(f"{lake.folder('repaired')}/data/name=n2/*")
+    os.rename(other, other + ".away")
+    with refused("no longer those that were confirmed"):
+        lake.task("repair-table", "repaired", "tables", losses=found["losses"])
+    os.rename(other + ".away", other)
+    assert table.refresh().current_snapshot().snapshot_id == found["snapshot-id"]
+    until_damaged(lake, "repaired")
+    assert "id from 1 to 7" in lake.tarn("table", "repair", "ns.repaired", "--yes")
+    assert ids(lake.agree("repaired")) == [2, 3]
+    until_whole(lake, "repaired")
+
+
+def test_lost_manifests_and_lists_are_repaired():
+    lake = shared()
+    table = filled(lake, "listless", [1], [2, 3], [4], [5])
+    oldest = table.snapshots()[0].manifests(table.io)[0]
+    os.truncate(path(oldest.manifest_path), 0)
+    os.remove(path(table.current_snapshot().manifest_list))
+    made = repair(lake, "listless", "--yes")
+    assert [(each["kind"], each["rows"]) for each in made["lost"]] == [("manifest-list", 1),
+                                                                       ("manifest", 1)]
+    assert ids(lake.as_iceberg("listless")) == [2, 3, 4]
+    assert table.refresh().current_snapshot().summary["total-records"] == "3"
+    table.append(rows(6))
+    assert ids(lake.iceberg_sql("FROM lake.ns.listless")) == [2, 3, 4, 6]
+    lake.task("expire-snapshots", "listless", **{"older-than-ms": 2**50, "keep": 1})
+    lake.tarn("table", "verify", "ns.listless", "--all")
+    os.remove(path(table.refresh().current_snapshot().manifest_list))
+    with refused("no snapshot of the branch main has a manifest list"):
+        repair(lake, "listless", "--yes")
+
+
+def test_deleted_rows_come_back_only_on_request():
+    lake = shared()
+    filled(lake, "revived", [1, 2, 3])
+    before = set(glob.glob(f"{lake.folder('revived')}/data/*"))
+    lake.iceberg_sql("DELETE FROM lake.ns.revived WHERE id = 2")
+    deletes, = set(glob.glob(f"{lake.folder('revived')}/data/*")) - before
+    os.remove(deletes)
+    with refused("deleted rows would come back"):
+        repair(lake, "revived", "--yes")
+    losses = repair(lake, "revived", "--dry-run")["losses"]
+    with refused("would bring deleted rows back"):
+        lake.task("repair-table", "revived", "tables", losses=losses)
+    assert repair(lake, "revived", "--yes", "--revive-deleted-rows")["lost-rows"] == 0
+    assert ids(lake.as_iceberg("revived")) == [1, 2, 3]
+
+
+def test_files_that_tarn_may_not_see_are_not_lost():
+    lake = shared()
+    table = filled(lake, "outside", [1])
+    file = os.path.join(os.path.dirname(lake.node.data), "outside.parquet")
+    pq.write_table(rows(2), file)
+    table.add_files([f"file://{file}"])
+    assert lake.task("verify-table", "outside", "tables")["damaged"] == 0
+    os.remove(file_with(table, 1))
+    assert repair(lake, "outside", "--yes")["unchecked-files"] == 1
+    assert ids(lake.as_iceberg("outside")) == [2]
