@@ -3,7 +3,7 @@ base_lib = static_library('base',
   'fields.c', 'gzip.c',
   'hash.c', 'hex.c', 'hlc.c', 'json.c', 'json_need.c', 'json_writer.c', 'log.c', 'metric.c',
   'percent.c', 'prng.c', 'property.c', 'redact.c', 'snappy.c', 'status.c', 'str.c', 'timefmt.c',
-  'words.c',
+  'suggest.c', 'words.c',
   'uuid.c', 'zone.c',
   include_directories: src_inc, dependencies: [yyjson_dep, isal_dep, xxhash_dep, zlib_dep])
 base_dep = declare_dependency(link_with: base_lib, include_directories: src_inc)

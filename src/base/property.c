@@ -18,3 +18,9 @@ bool property_flag(const struct json *properties, const char *name, bool when_mi
         return when_missing;
     return json_as_str(value, &text) ? property_is_true(text) : json_as_bool(value, &flag) && flag;
 }
+
+bool property_as_u64(const struct json *value, uint64_t *out)
+{
+    struct str text;
+    return json_as_u64(value, out) || (json_as_str(value, &text) && str_to_u64(text, out));
+}

@@ -11,6 +11,8 @@ bool property_is_true(struct str text);
 /* The property `name` of a JSON object of properties, which may be NULL. A JSON true or false
  * counts as its text; null counts as missing. */
 bool property_flag(const struct json *properties, const char *name, bool when_missing);
+/* A whole number from 0 on, as a JSON number or as text. False: it is neither, or is missing. */
+bool property_as_u64(const struct json *value, uint64_t *out);
 
 /* The table property that names the key of an encrypted table. */
 #define PROPERTY_ENCRYPTION_KEY "encryption.key-id"

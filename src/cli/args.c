@@ -5,7 +5,7 @@
  */
 #include "cli/args.h"
 
-#include "cli/suggest.h"
+#include "base/suggest.h"
 
 #include <stdlib.h>
 

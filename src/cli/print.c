@@ -6,8 +6,8 @@
 #include "cli/print.h"
 
 #include "base/redact.h"
+#include "base/suggest.h"
 #include "cli/args.h"
-#include "cli/suggest.h"
 
 #include <poll.h>
 

@@ -13,9 +13,9 @@
  * twice and an impossible value are reported with their place, and a value's origin can name its
  * line.
  */
+#include "base/suggest.h"
 #include "cli/command.h"
 #include "cli/settings.h"
-#include "cli/suggest.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -25,6 +25,13 @@ void signals_take(void)
     (void)pthread_sigmask(SIG_BLOCK, &set, NULL);
 }
 
+void signals_give_back(void)
+{
+    sigset_t set;
+    signals_to_take(&set);
+    (void)pthread_sigmask(SIG_UNBLOCK, &set, NULL);
+}
+
 void signals_block(void)
 {
     signals_take();

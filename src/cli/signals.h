@@ -14,6 +14,8 @@
 void signals_block(void);
 /* The same, but the end of the terminal still ends the process. */
 void signals_take(void);
+/* Undoes signals_take, so that Ctrl-C ends a question to the user. */
+void signals_give_back(void);
 /* Waits up to `ms` for the first signal; true: it came. */
 bool signals_wait(uint32_t ms);
 /* Call it after the first signal. */

@@ -8,6 +8,7 @@
 #include "cli/signals.h"
 #include "cli/verb.h"
 #include "state/access/access.h"
+#include "state/catalog/maintenance/retention.h"
 
 #include <inttypes.h>
 #include <poll.h>
@@ -187,7 +188,7 @@ status task_write_needs(struct cli *cli, struct json_writer *w, struct diag *dia
 }
 
 static status write_task(struct cli *cli, const struct table_task *task, const struct name *name,
-                         struct buf *out, struct diag *diag)
+                         bool is_confirmed, struct buf *out, struct diag *diag)
 {
     bool is_table = cli->args->word_count > 0;
     const char *warehouse = client_warehouse_given(cli);
@@ -216,6 +217,10 @@ static status write_task(struct cli *cli, const struct table_task *task, const s
     }
     if (task->write != NULL)
         TRY(task->write(cli, &w, diag));
+    if (is_confirmed) {
+        jw_key(&w, RETENTION_CONFIRMATION);
+        jw_bool(&w, true);
+    }
     jw_key(&w, "dry-run");
     jw_bool(&w, cli->dry_run);
     jw_end(&w);
@@ -247,26 +252,73 @@ static void forget(struct cli *cli, const char *id)
     client_close(&client);
 }
 
+/* Whether the server has refused the task only because it goes below the table's policy. */
+static bool needs_confirmation(const struct reply *reply, struct str *out_why)
+{
+    *out_why = reply_text(json_get(reply->json, "error"), "message");
+    return reply->status_code == 400 &&
+           str_ends(*out_why, STR("\"" RETENTION_CONFIRMATION "\": true in the input"));
+}
+
+static int confirm(struct cli *cli, struct str why)
+{
+    int exit_code = CLI_OK;
+    if (args_has(cli->args, "yes"))
+        return CLI_OK;
+    if (!cli->is_interactive || cli->dry_run)
+        return print_problem(cli, CLI_USAGE, "not done: it would keep less than the table's policy",
+                             arena_copy(cli->arena, why).data, NULL);
+    print_safe(cli->err, why);
+    (void)fputc('\n', cli->err);
+    (void)print_confirm(cli, "keep less than the policy of", cli->args->words[0], &exit_code);
+    return exit_code;
+}
+
+/* Sends the task a second time if the server asks for a confirmation, and the user gives it. */
+static int submit(struct cli *cli, const struct table_task *task, const struct name *name,
+                  struct reply *out)
+{
+    struct client client;
+    struct str why;
+    int exit_code = CLI_OK;
+    for (bool is_confirmed = false; exit_code == CLI_OK; is_confirmed = true) {
+        struct diag diag = {.count = 0};
+        struct buf body;
+        buf_init(&body, cli->arena, SIZE_MAX);
+        status written = write_task(cli, task, name, is_confirmed, &body, &diag);
+        if (!is_ok(written))
+            return print_status(cli, written, &diag, NULL);
+        if ((exit_code = client_open_management(cli, &client)) != CLI_OK)
+            return exit_code;
+        signals_take();
+        exit_code = client_call(&client, "POST", STR("/tasks"), buf_view(&body), out);
+        bool asks = exit_code == CLI_OK && !is_confirmed && needs_confirmation(out, &why);
+        if (exit_code == CLI_OK && !asks && out->status_code / 100 != 2)
+            exit_code = client_refused(&client, "POST", STR("/tasks"), out, NULL);
+        client_close(&client);
+        if (!asks)
+            return exit_code;
+        signals_give_back();
+        exit_code = confirm(cli, why);
+    }
+    return exit_code;
+}
+
 int table_task_run(struct cli *cli, const struct table_task *task, const struct json **out)
 {
     struct diag diag = {.count = 0};
     struct name name = {.count = 0};
-    struct reply reply;
-    struct buf body;
+    struct reply reply = {.status_code = 0};
     const char *namespace = args_get(cli->args, "in");
     int exit_code = cli->args->word_count > 0 ? look_for_table(cli, &name) : CLI_OK;
     if (exit_code != CLI_OK)
         return exit_code;
-    buf_init(&body, cli->arena, SIZE_MAX);
     status result = OK;
     if (name.count == 0 && namespace != NULL)
         result = name_parse(cli->arena, str_from(namespace), &diag, &name);
-    if (is_ok(result))
-        result = write_task(cli, task, &name, &body, &diag);
     if (!is_ok(result))
         return print_status(cli, result, &diag, NULL);
-    signals_take();
-    exit_code = client_manage(cli, "POST", STR("/tasks"), buf_view(&body), &reply);
+    exit_code = submit(cli, task, &name, &reply);
     if (exit_code == CLI_OK)
         exit_code = task_wait(cli, id_of(cli, &reply), true, &reply);
     if (exit_code != CLI_OK)

@@ -22,6 +22,7 @@ struct table_task {
     status (*write)(struct cli *cli, struct json_writer *w, struct diag *diag);
 };
 /* Makes a task for the table that the first argument names, else for the namespace of --in or the
- * warehouse, and waits for it. `out` is the result of a task that succeeded; with -o json it is
+ * warehouse, and waits for it. A task that goes below the table's policy needs a confirmation, or
+ * --yes. `out` is the result of a task that succeeded; with -o json it is
  * printed already. */
 int table_task_run(struct cli *cli, const struct table_task *task, const struct json **out);

@@ -5,9 +5,9 @@
  */
 #include "cli/verb.h"
 
+#include "base/suggest.h"
 #include "cli/args.h"
 #include "cli/cost/query.h"
-#include "cli/suggest.h"
 
 #include <stdlib.h>
 #include <unistd.h>

@@ -7,6 +7,7 @@
  */
 #include "worker/gpu_advice.h"
 
+#include "state/catalog/maintenance/retention.h"
 #include "state/usage/worth.h"
 #include "table/parquet/layout.h"
 #include "worker/compact/compact_internal.h"
@@ -180,11 +181,12 @@ static void write_rewrite(struct json_writer *w, const struct advice *advice,
                           const struct sums *sums, const struct json *sheet)
 {
     const struct remote_table *table = &advice->job.table;
+    const struct retention retention = retention_of_properties(table->metadata->properties, 0);
     struct prices prices = {.cpu_hour = 0};
     const struct compaction_facts facts = {
         .files = share_of(advice->files, sums->unfit, advice->count),
         .bytes = share_of(advice->bytes, sums->unfit_bytes, sums->bytes),
-        .kept_days = worth_kept_days(table->metadata->properties)};
+        .kept_days = worth_kept_days(&retention)};
     bool has_prices = sheet != NULL && is_ok(prices_parse(sheet, NULL, &prices));
     const struct compaction_worth worth =
         worth_of_compaction(&prices, prices_of_store(&prices, table->location), &facts);

@@ -8,6 +8,7 @@
 #include "io/net/http/http_client.h"
 #include "state/jobs/jobs.h"
 #include "worker/suspicion.h"
+#include "state/jobs/input.h"
 #include "worker/worker_internal.h"
 
 #include <inttypes.h>
@@ -166,6 +167,8 @@ static status work(struct worker_task *task, struct diag *diag)
 {
     const struct task_kind *kind = task_kind_find(task->kind);
     const char *program = program_for(&task->worker->options, task->kind);
+    TRY(jobs_input_check(task->kind, task->input,
+                         program != NULL ? JOBS_READ_BY_PROGRAM : JOBS_READ_BY_TARN, diag));
     if (str_is(task->kind, "ingest") && program == NULL)
         return worker_ingest(task, diag);
     bool is_for_dropped = str_is(task->kind, JOBS_FIND_UNNEEDED); /* such a table has no name */

@@ -113,14 +113,14 @@ def test_a_task_for_all_tables(target):
         for i in range(2):
             catalog.create_table((*levels, f"t {i}"), numbers(0).schema).append(numbers(i))
     everything = submitted(target, kind="verify-table", queue=queue, tenant="me",
-                           input={"warehouse": "lake", "namespace": [top], "some": "option"})
+                           input={"warehouse": "lake", "namespace": [top], "dry-run": "false"})
     with workers() as start:
         start(target, queue)
         assert ended(target, everything)["result"] == {"tables": 6}
         until(lambda: len(verified(target, queue)) == 6)
     tasks = verified(target, queue)
     assert all(task["result"]["files"] == 1 and task["tenant"] == "me" and
-               task["input"]["some"] == "option" for task in tasks), tasks
+               task["input"]["dry-run"] == "false" for task in tasks), tasks
     assert len({(*task["input"]["namespace"], task["input"]["table"]) for task in tasks}) == 6
 
 

@@ -613,7 +613,10 @@ def test_a_policy_names_the_queue(world):
     for wrong in ({"engine-queue": "catalog"}, {"engine-queue": "a~b"}, {"engine-queue": 1},
                   {"engine-above-files": -1}):
         assert refusal(policy, "snapshot-expiry", **wrong) == 400
-        assert "engine-" in refusal(world.wait, orphans(world, **wrong))
+        if all(isinstance(value, str) for value in wrong.values()):
+            assert "engine-" in refusal(world.wait, orphans(world, **wrong))
+        else:  # a value of the wrong type makes no task
+            assert refusal(orphans, world, **wrong) == 400
     for wrong in "tables", "a~b", "a b":
         assert refusal(policy, "data-compaction", **{"engine-queue": wrong}) == 400
     policy("snapshot-expiry", **{"engine-queue": "spark", "engine-above-files": "2"})

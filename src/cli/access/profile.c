@@ -7,8 +7,8 @@
 #include "cli/access/profile.h"
 
 #include "base/json.h"
+#include "base/suggest.h"
 #include "cli/machine.h"
-#include "cli/suggest.h"
 
 #include <errno.h>
 #include <fcntl.h>

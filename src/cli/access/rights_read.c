@@ -5,11 +5,11 @@
  * `tarn access apply` removes what the file does not have. So nothing in the file is skipped: an
  * unknown key, a key given twice and a second document are errors, and each names its line.
  */
+#include "base/suggest.h"
 #include "cli/access/moment.h"
 #include "cli/access/rights.h"
 #include "cli/client.h"
 #include "cli/machine.h"
-#include "cli/suggest.h"
 
 #include <yaml.h>
 

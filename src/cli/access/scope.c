@@ -4,7 +4,7 @@
  */
 #include "cli/access/scope.h"
 
-#include "cli/suggest.h"
+#include "base/suggest.h"
 
 static const char *const kinds[SCOPE_KINDS] = {"server",    "keys",      "key",   "range", "tenant",
                                                "warehouse", "namespace", "table", "view"};

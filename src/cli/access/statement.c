@@ -4,10 +4,10 @@
  */
 #include "cli/access/statement.h"
 
+#include "base/suggest.h"
 #include "cli/access/moment.h"
 #include "cli/args.h"
 #include "cli/client.h"
-#include "cli/suggest.h"
 
 #include <arpa/inet.h>
 

@@ -3,6 +3,7 @@
  * verb_care.c - maintenance of tables by tasks: tarn table expire, orphans, rewrite-manifests,
  * advise.
  */
+#include "base/timefmt.h"
 #include "cli/args.h"
 #include "cli/cost/query.h"
 #include "cli/settings.h"
@@ -26,6 +27,19 @@ static status write_duration(struct cli *cli, struct json_writer *w, const char 
     jw_key(w, member);
     jw_u64(w, is_ago ? now_ms - u64_min(ms, now_ms - 1) : ms);
     return OK;
+}
+
+static void print_policy(struct cli *cli, const struct json *made)
+{
+    struct str policy = reply_text(made, "policy");
+    if (policy.size == 0)
+        return;
+    (void)fputs("the table has the policy ", cli->out);
+    print_safe(cli->out, policy);
+    (void)fputs(reply_flag(made, "limited-by-policy")
+                    ? ", which keeps everything; --older-than with --yes goes below it\n"
+                    : "\n",
+                cli->out);
 }
 
 /* --- expire --- */
@@ -58,6 +72,7 @@ int cli_table_expire(struct cli *cli)
     if (reply_number(made, "following-snapshots") > 0)
         (void)fprintf(cli->out, "further tasks remove %" PRIu64 " more snapshots\n",
                       reply_number(made, "following-snapshots"));
+    print_policy(cli, made);
     cost_print_freed(cli, made, "freed-bytes");
     return CLI_OK;
 }
@@ -88,6 +103,19 @@ static bool may_remove_young(struct cli *cli, int *out_exit)
                          cli->args->words[0], out_exit);
 }
 
+static void print_delta_wait(struct cli *cli, const struct json *made)
+{
+    uint64_t until_ms = reply_number(made, "kept-for-delta-until-ms");
+    char text[TIMEFMT_SIZE];
+    if (until_ms == 0)
+        return;
+    timefmt_iso_ms(until_ms, text);
+    (void)fprintf(cli->out,
+                  "no file is removed before %s: until then, Delta's readers may need files of "
+                  "expired snapshots (delta.deletedFileRetentionDuration)\n",
+                  text);
+}
+
 int cli_table_orphans(struct cli *cli)
 {
     static const struct table_task orphans = {"remove-orphans", "catalog", write_orphans};
@@ -112,6 +140,8 @@ int cli_table_orphans(struct cli *cli)
                   cli->dry_run ? "would remove" : "removed", reply_number(made, "orphan-files"),
                   reply_number(made, "listed-files"), reply_number(made, "orphan-bytes"),
                   reply_number(made, "young-files"));
+    print_policy(cli, made);
+    print_delta_wait(cli, made);
     cost_print_freed(cli, made, "orphan-bytes");
     if (reply_number(made, "needs-max-share") > 0)
         (void)fprintf(cli->out, "so many files go only with --max-share %" PRIu64 "\n",

@@ -2,16 +2,14 @@
 /*
  * catalog_work.c - expire-snapshots and remove-orphans.
  *
- *   {"warehouse": "lake", "namespace": ["shop"], "table": "orders",
- *    "older-than-ms": T, "keep": N, "max-ref-age-ms": MS, "grace-ms": MS, "dry-run": false}
- *
- *   {"warehouse": "lake", "namespace": ["shop"], "table": "orders",
- *    "older-than-ms": T, "max-share": 20, "engine-queue": Q, "engine-above-files": N,
- *    "dry-run": false}
+ * state/jobs/inputs.def has the fields of their inputs.
  *
  * Without a table the task is for all tables of the namespace and below it, or of the warehouse,
- * and makes a task for each. Values that are not given come from the table's properties. Files are
+ * and makes a task for each. Values that are not given come from the table's retention. Files are
  * deleted after grace-ms, by default a day.
+ *
+ * Numbers that go below a table's policy need a confirmation. Without it, work for that one table
+ * is refused, and work for many tables keeps what the policy keeps.
  */
 #include "server/background/catalog_work.h"
 
@@ -22,13 +20,13 @@
 #include "state/catalog/delta/delta.h"
 #include "state/catalog/ident.h"
 #include "state/command/command.h"
+#include "state/jobs/names.h"
 #include "state/usage/worth.h"
 
 #include <inttypes.h>
 
 enum { SNAPSHOTS_MAX = 1000, WEIGHED_MAX = 1 << 20, TABLES_MAX = 200, ORPHAN_SHARE_DEFAULT = 20 };
 static const uint64_t grace_ms_default = UINT64_C(24) * 3600 * 1000;
-static const uint64_t orphan_age_ms_default = UINT64_C(3) * 24 * 3600 * 1000;
 
 /* Lists the next tables of the warehouse, and keeps those of the task's namespace. */
 static status list_tables(struct catalog_work *work, struct catalog_context *context)
@@ -60,23 +58,95 @@ static status prepare(struct catalog_work *work, struct catalog_context *context
                          : list_tables(work, context);
 }
 
+/* --- what a task asks of the retention --- */
+
+enum maker { MADE_BY_USER, MADE_BY_MAINTENANCE, MADE_AS_PART };
+
+/* maintenance.c names its tasks "KIND:WAREHOUSE:TABLE", and command/parts.c "KIND:HASH". Older
+ * versions did so too. A client that copies such a name only keeps more. */
+static enum maker maker_of(const struct jobs_task *task)
+{
+    enum { HASH_DIGITS = 32 };
+    struct str rest = task->work.unique;
+    struct str kind, first;
+    uint64_t id = 0;
+    if (rest.size == 0 || task->definition.size > 0)
+        return MADE_BY_USER;
+    rest = str_from_pos(rest, jobs_name_is_reserved(rest) ? 1 : 0);
+    if (!str_split(&rest, ':', &kind) || !str_eq(kind, task->work.kind) ||
+        !str_split(&rest, ':', &first))
+        return MADE_BY_USER;
+    if (first.size == HASH_DIGITS)
+        return MADE_AS_PART;
+    return str_to_u64(first, &id) && str_to_u64(rest, &id) ? MADE_BY_MAINTENANCE : MADE_BY_USER;
+}
+
+/* A job that an event starts is for many tables, although each of its tasks names one. */
+static bool is_of_event(const struct jobs_task *task, struct catalog_context *context)
+{
+    struct diag ignored = {.count = 0};
+    struct jobs_context jobs = {.view = context->view, .arena = context->arena, .diag = &ignored};
+    struct jobs_definition job;
+    return task->definition.size > 0 && is_ok(jobs_get_definition(&jobs, task->definition, &job)) &&
+           job.on.size > 0;
+}
+
+static struct catalog_expiry_rules asked_by(const struct catalog_work *work,
+                                            struct catalog_context *context)
+{
+    struct catalog_expiry_rules asked = retention_asked(work->input);
+    enum maker maker = maker_of(work->task);
+    if (maker == MADE_BY_MAINTENANCE)
+        asked.below = CATALOG_BELOW_AUTOMATIC;
+    else if (asked.below == CATALOG_BELOW_REFUSED &&
+             (maker == MADE_AS_PART || is_of_event(work->task, context)))
+        asked.below = CATALOG_BELOW_KEPT;
+    return asked;
+}
+
+status catalog_work_check_retention(struct catalog_context *context, const struct jobs_work *work)
+{
+    struct json_limits limits = json_limits_request();
+    bool expires = str_is(work->kind, "expire-snapshots");
+    const struct json *input = NULL;
+    struct str warehouse = STR("");
+    struct catalog_ident ident;
+    struct retention retention;
+    if ((!expires && !str_is(work->kind, "remove-orphans")) || work->input.size == 0)
+        return OK;
+    TRY(json_parse(context->arena, work->input, &limits, context->diag, &input));
+    (void)json_as_str(json_get(input, "warehouse"), &warehouse);
+    if (!is_ok(catalog_ident_read(input, "table", "the task", context->arena, NULL, &ident)) ||
+        !is_ok(retention_named(context, warehouse, &ident, &retention))) {
+        diag_reset(context->diag); /* a job may be older than its table */
+        return OK;
+    }
+    const struct catalog_expiry_rules asked = retention_asked(input);
+    return expires ? retention_ask_for_expiry(&retention, &asked, context->diag)
+                   : retention_ask_for_orphans(&retention, &asked, context->diag);
+}
+
+static void write_policy(struct json_writer *w, struct str policy, bool is_limited)
+{
+    if (policy.size == 0)
+        return;
+    jw_key(w, "policy");
+    jw_str(w, policy);
+    jw_key(w, "limited-by-policy");
+    jw_bool(w, is_limited);
+}
+
+/* --- expire-snapshots --- */
+
 static status expire_prepare(struct catalog_work *work, struct catalog_context *context)
 {
-    struct catalog_expiry_rules rules = {.keep = 0};
     bool is_table = false;
-    if (json_get(work->input, "engine-queue") != NULL ||
-        json_get(work->input, "engine-above-files") != NULL)
-        return FAIL(context->diag, ILLEGAL_ARGUMENT,
-                    "The files of an expiry are found after its task has ended. Name their queue "
-                    "in a policy of the type snapshot-expiry");
     work->grace_ms = grace_ms_default;
-    (void)json_as_u64(json_get(work->input, "grace-ms"), &work->grace_ms);
-    (void)json_as_u64(json_get(work->input, "older-than-ms"), &rules.older_than_ms);
-    (void)json_as_u64(json_get(work->input, "keep"), &rules.keep);
-    (void)json_as_u64(json_get(work->input, "max-ref-age-ms"), &rules.ref_age_ms);
+    (void)property_as_u64(json_get(work->input, "grace-ms"), &work->grace_ms);
     TRY(prepare(work, context, &is_table));
     if (!is_table)
         return OK;
+    const struct catalog_expiry_rules rules = asked_by(work, context);
     TRY(catalog_expiry_find(context, work->warehouse, &work->ident, &rules,
                             work->dry_run ? WEIGHED_MAX : SNAPSHOTS_MAX, &work->expiry));
     return work->expiry.spec_count > 0 || work->dry_run
@@ -185,6 +255,7 @@ static status expire_change(struct catalog_work *work, struct catalog_context *c
     json_writer_init(&w, out);
     jw_object(&w);
     write_numbers(&w, numbers, COUNTOF(numbers));
+    write_policy(&w, expiry->policy, expiry->is_limited);
     if (work->dry_run)
         TRY(write_freed(work, context, &w));
     jw_end(&w);
@@ -193,14 +264,24 @@ static status expire_change(struct catalog_work *work, struct catalog_context *c
 
 /* --- remove-orphans --- */
 
+static status find_orphan_age(struct catalog_work *work, struct catalog_context *context)
+{
+    struct retention *retention = &work->retention;
+    struct catalog_expiry_rules asked = asked_by(work, context);
+    if (!json_is_null(json_get(work->input, "older-than-ms"))) /* 0 is a time here */
+        asked.older_than_ms = u64_max(asked.older_than_ms, 1);
+    TRY(retention_named(context, work->warehouse, &work->ident, retention));
+    TRY(retention_ask_for_orphans(retention, &asked, context->diag));
+    retention->orphans.policy = arena_copy(work->arena, retention->orphans.policy);
+    work->rules.older_than_ms = retention->orphans_older_than_ms;
+    return OK;
+}
+
 static status orphans_prepare(struct catalog_work *work, struct catalog_context *context)
 {
-    uint64_t now = (uint64_t)catalog_now_ms(context);
     bool is_table = false;
-    work->rules = (struct orphan_rules){.older_than_ms = now - orphan_age_ms_default,
-                                        .share_max = ORPHAN_SHARE_DEFAULT};
-    (void)json_as_u64(json_get(work->input, "older-than-ms"), &work->rules.older_than_ms);
-    (void)json_as_u64(json_get(work->input, "max-share"), &work->rules.share_max);
+    work->rules = (struct orphan_rules){.share_max = ORPHAN_SHARE_DEFAULT};
+    (void)property_as_u64(json_get(work->input, "max-share"), &work->rules.share_max);
     TRY(catalog_policy_queue_read(work->input, context->diag, &work->queue));
     TRY(prepare(work, context, &is_table));
     work->rules.dry_run = work->dry_run;
@@ -211,7 +292,7 @@ static status orphans_prepare(struct catalog_work *work, struct catalog_context 
     TRY(catalog_delta_get(context, work->place.warehouse.id, work->place.table.object_id, &log));
     work->has_delta_writers = log.mode == DELTA_BY_CATALOG;
     if (work->place.may_delete && log.mode != DELTA_BY_PATH)
-        return OK;
+        return find_orphan_age(work, context);
     return FAIL(context->diag, ILLEGAL_ARGUMENT,
                 "Cannot remove orphan files: GC is disabled (deleting files may corrupt other "
                 "tables)");
@@ -224,7 +305,7 @@ static status orphans_act(struct catalog_work *work, struct diag *diag)
                              .folder = work->place.location,
                              .table = work->place.table,
                              .has_delta_writers = work->has_delta_writers};
-    if (work->tables != NULL)
+    if (work->tables != NULL || !retention_allows_orphan_search(&work->retention))
         return OK;
     TRY(stores_get(work->stores, &work->place.warehouse, diag, &job.store));
     return orphan_files_remove(&job, &work->rules, work->arena, diag, &work->report);
@@ -247,6 +328,11 @@ static status orphans_change(struct catalog_work *work, struct catalog_context *
         {"removed-files", report->removed},
         {"needs-max-share", orphan_share_needed(report, &work->rules)}};
     write_numbers(&w, numbers, COUNTOF(numbers));
+    write_policy(&w, work->retention.orphans.policy, work->retention.is_limited);
+    if (work->retention.orphans_wait_until_ms != 0) {
+        jw_key(&w, "kept-for-delta-until-ms");
+        jw_u64(&w, work->retention.orphans_wait_until_ms);
+    }
     if (work->dry_run)
         TRY(write_saving(work, context, HOLDER_ORPHANS, report->bytes, &w));
     else if (report->removed > 0)

@@ -12,6 +12,7 @@
 #include "server/background/removal/orphan_files.h"
 #include "server/background/stores.h"
 #include "state/catalog/administration.h"
+#include "state/catalog/maintenance/retention.h"
 #include "state/jobs/jobs.h"
 
 struct loads;
@@ -34,6 +35,7 @@ struct catalog_work {
     struct loads *loads;
     struct catalog_table_place place;
     bool has_delta_writers;
+    struct retention retention; /* of a search for orphans */
     struct orphan_rules rules;
     struct policy_queue queue;
     struct orphan_report report;
@@ -53,3 +55,7 @@ struct catalog_work_kind {
 };
 /* NULL: there is no kind with that name. */
 const struct catalog_work_kind *catalog_work_find(struct str name);
+
+/* For work that is being defined. ILLEGAL_ARGUMENT: it names a table, and would be refused for
+ * going below that table's policy. */
+status catalog_work_check_retention(struct catalog_context *context, const struct jobs_work *work);

@@ -4,7 +4,6 @@
  */
 #include "server/background/compaction_worth.h"
 
-#include "state/catalog/lookup.h"
 #include "state/catalog/removal/holdings.h"
 
 #include <inttypes.h>
@@ -12,18 +11,17 @@
 enum { YEAR_MONTHS = 12 };
 
 status compaction_sum_of(struct catalog_context *context, const struct catalog_warehouse *warehouse,
-                         uint64_t table, struct compaction_facts facts, struct compaction_sum *out)
+                         const struct maintenance_needs *needs, struct compaction_facts facts,
+                         struct compaction_sum *out)
 {
-    const struct usage_resource resource = {warehouse->id, table};
-    const struct json *properties = NULL;
+    const struct usage_resource resource = {warehouse->id, needs->table};
     struct usage_day month = {.loads = 0};
     struct usage_meter meter;
     TRY(prices_get(context, &out->prices));
     TRY(usage_meter_get(context, resource, &meter));
     TRY(usage_last_month(context, resource, &month));
-    TRY(catalog_properties(context, warehouse->id, CATALOG_OBJECT_TABLE, table, &properties));
     const struct store_prices *store = prices_of_store(&out->prices, warehouse->location);
-    facts.kept_days = out->kept_days = worth_kept_days(properties);
+    facts.kept_days = out->kept_days = worth_kept_days(&needs->retention);
     facts.read_gib = worth_read_fee(store, &meter.numbers.bytes);
     out->worth = worth_of_compaction(&out->prices, store, &facts);
     out->monthly = worth_of_part(store, &meter.numbers.bytes, HOLDER_LIVE, facts.bytes);
@@ -50,7 +48,7 @@ status compaction_hold_back(struct catalog_context *context, struct str warehous
     TRY(catalog_warehouse_get(context->view, context->arena, warehouse, context->options,
                               context->diag, &found));
     TRY(catalog_holding_get(context, found.id, needs->table, &table));
-    TRY(compaction_sum_of(context, &found, needs->table, facts, &sum));
+    TRY(compaction_sum_of(context, &found, needs, facts, &sum));
     if (!sum.is_watched || table.has_delta_log || sum.worth.scans <= YEAR_MONTHS * sum.reads)
         return OK;
     advice->is_due = false;

@@ -16,7 +16,8 @@ struct compaction_sum {
 };
 /* `facts` has files, fewer and bytes. */
 status compaction_sum_of(struct catalog_context *context, const struct catalog_warehouse *warehouse,
-                         uint64_t table, struct compaction_facts facts, struct compaction_sum *out);
+                         const struct maintenance_needs *needs, struct compaction_facts facts,
+                         struct compaction_sum *out);
 /* Takes back a compaction that is due only for small files, if a year of the table's reads would
  * not pay for it. The next one that is due covers these files too. */
 status compaction_hold_back(struct catalog_context *context, struct str warehouse,

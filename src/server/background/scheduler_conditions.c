@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * scheduler_conditions.c - the leader's conditions about tasks that fail, webhooks, warehouses and
- * alarms. They are read from the state, so a new leader finds them again.
+ * scheduler_conditions.c - the leader's conditions about jobs, tasks that fail, webhooks,
+ * warehouses and alarms. They are read from the state, so a new leader finds them again.
  *
  * The leader reads each ended task once, and then only those that have failed. A later task of the
  * same work takes the place of an earlier one.
@@ -12,10 +12,12 @@
 #include "state/catalog/ident.h"
 #include "state/catalog/webhook.h"
 #include "state/etcd/alarm.h"
+#include "state/jobs/input.h"
 #include "state/jobs/names.h"
 #include "worker/name.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 enum { ENDED_AT_ONCE = 2000, DELAYED_AT_ONCE = 256, ATTEMPTS_MIN = 3, SUBJECT_BYTES_MAX = 4096 };
 static const uint64_t every_ns = UINT64_C(2000000000);
@@ -137,6 +139,32 @@ static status look_at_tasks(struct scheduler *scheduler, struct jobs_context *jo
     return OK;
 }
 
+/* --- jobs whose input an older version has accepted --- */
+
+/* Looks at some jobs in each round, and begins again after the last one. */
+static status look_at_jobs(struct scheduler *scheduler, struct jobs_context *one)
+{
+    enum { JOBS_AT_ONCE = 64 };
+    struct jobs_definition *all;
+    size_t count;
+    arena_rewind(one->arena, 1 << 20);
+    TRY(jobs_list_definitions(one, str_from(scheduler->checked_job), JOBS_AT_ONCE, &all, &count));
+    for (const struct jobs_definition *job = all; job < all + count; job++) {
+        struct diag why = {.count = 0};
+        status checked = jobs_input_check_work(&job->work, one->arena, &why);
+        if (status_class_of(checked.code) == CLASS_INVALID)
+            condition_raise(
+                scheduler->log,
+                (struct condition_note){.kind = CONDITION_JOB_INPUT, .subject = job->name}, "%s",
+                diag_message(&why, checked.code));
+    }
+    struct str last = count == JOBS_AT_ONCE ? all[count - 1].name : STR("");
+    (void)snprintf(scheduler->checked_job, sizeof(scheduler->checked_job), "%.*s", STR_ARG(last));
+    if (last.size == 0)
+        condition_sweep(scheduler->log, CONDITION_JOB_INPUT);
+    return OK;
+}
+
 /* --- the others --- */
 
 static status look_at_webhooks(struct scheduler *scheduler, struct jobs_context *context)
@@ -213,6 +241,7 @@ status scheduler__watch_conditions(struct scheduler *scheduler, struct kv_snapsh
     scheduler->conditions_ns = now_ns;
     arena_init(&scratch, allocator_heap(), SCHEDULER_ARENA_BYTES);
     status result = look_at_tasks(scheduler, &jobs, &one);
+    (void)is_ok(look_at_jobs(scheduler, &one)); /* it must not hide the other conditions */
     arena_deinit(&scratch);
     TRY(result);
     TRY(look_at_webhooks(scheduler, &jobs));
@@ -224,14 +253,18 @@ status scheduler__watch_conditions(struct scheduler *scheduler, struct kv_snapsh
 
 void scheduler__forget_conditions(struct scheduler *scheduler)
 {
-    static const enum condition_kind of_other_files[] = {CONDITION_STUCK_TASK, CONDITION_NO_WORKER,
-                                                         CONDITION_PIPELINE, CONDITION_DIFFERS};
+    static const enum condition_kind others[] = {CONDITION_STUCK_TASK, CONDITION_NO_WORKER,
+                                                 CONDITION_PIPELINE, CONDITION_DIFFERS,
+                                                 CONDITION_JOB_INPUT};
     if (scheduler->conditions_ns == 0)
         return;
     scheduler->conditions_ns = 0;
     scheduler->ended_place = (struct jobs_ended_place){0, 0};
     scheduler->failed_count = 0;
+    scheduler->checked_job[0] = '\0';
+    /* The first sweep only ends the round, which may have raised some. */
+    condition_sweep(scheduler->log, CONDITION_JOB_INPUT);
     sweep(scheduler);
-    for (size_t i = 0; i < COUNTOF(of_other_files); i++)
-        condition_sweep(scheduler->log, of_other_files[i]);
+    for (size_t i = 0; i < COUNTOF(others); i++)
+        condition_sweep(scheduler->log, others[i]);
 }

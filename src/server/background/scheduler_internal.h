@@ -66,6 +66,7 @@ struct scheduler {
     uint64_t objects_due_ns; /* when the objects are counted next; 0: they have no metrics */
     uint64_t conditions_ns;  /* when the state was last searched for conditions; 0: never */
     struct jobs_ended_place ended_place;
+    char checked_job[JOBS_TENANT_MAX + JOBS_NAME_MAX + 1]; /* the last whose input was checked */
     size_t failed_count;
     struct scheduler_failed failed[SCHEDULER_FAILED_MAX];
     struct damage_watch damage;

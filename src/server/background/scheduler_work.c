@@ -9,6 +9,7 @@
 #include "server/background/removal/delete_batch.h"
 #include "server/background/scheduler_internal.h"
 #include "state/command/owned.h"
+#include "state/jobs/input.h"
 
 static const uint64_t pause_ns = 100000000;
 static const uint64_t long_task_ns = UINT64_C(2000000000);
@@ -77,6 +78,7 @@ static status prepare(struct scheduler *scheduler, struct catalog_work *work,
     struct kv_snapshot *snapshot;
     struct str input = work->task->work.input;
     TRY(json_parse(work->arena, input.size == 0 ? STR("{}") : input, &limits, diag, &work->input));
+    TRY(jobs_input_check(work->task->work.kind, work->input, JOBS_READ_BY_TARN, diag));
     TRY(node_read_own(scheduler->node, diag, &snapshot));
     struct catalog_context context = {.view = &snapshot->reader,
                                       .arena = work->arena,

@@ -110,11 +110,20 @@ status catalog_dropped_make_jobs(struct catalog_context *context, size_t max, si
 
 /* --- removing old snapshots (expire.c) --- */
 
-/* For a member that is 0, the properties of the table decide. */
+/* What happens to numbers that would keep less than the table's policy. */
+enum catalog_below {
+    CATALOG_BELOW_REFUSED,
+    CATALOG_BELOW_KEPT, /* the policy's numbers hold instead */
+    CATALOG_BELOW_CONFIRMED,
+    /* The numbers are those of an earlier retention. They hold only where they keep more. */
+    CATALOG_BELOW_AUTOMATIC
+};
+/* For a number that is 0, the table's retention decides (maintenance/retention.h). */
 struct catalog_expiry_rules {
     uint64_t older_than_ms; /* unix time: snapshots from then on stay */
     uint64_t keep;          /* at least so many snapshots of each branch stay */
     uint64_t ref_age_ms;    /* older branches and tags are removed, except main */
+    enum catalog_below below;
 };
 struct catalog_expired_ref {
     struct str name;
@@ -125,8 +134,11 @@ struct catalog_expiry {
     size_t snapshot_count;
     struct catalog_expired_ref *refs; /* branches and tags that are too old */
     size_t ref_count;
-    uint64_t kept; /* number of snapshots that stay */
-    uint64_t more; /* snapshots beyond `max` that could be removed */
+    uint64_t kept;           /* number of snapshots that stay */
+    uint64_t more;           /* snapshots beyond `max` that could be removed */
+    struct str policy;       /* the name of the table's expiry policy; empty: it has none */
+    bool is_limited;         /* the policy keeps more than the rules ask for */
+    uint64_t retention_hash; /* of the retention by which they were found; 0: none */
 
     /* Schemas and partition specs that go with the snapshots (expire_unused.c). */
     int32_t *schemas, *specs;
@@ -143,7 +155,7 @@ struct catalog_expiry {
  * Finds the snapshots that may be removed by the rules of Iceberg's expireSnapshots. These
  * snapshots stay: the newest `keep` and the young ones of each branch, those of tags, and young
  * ones to which no ref leads. Reads the row of every snapshot, so it must not run on the core
- * thread. ILLEGAL_ARGUMENT: the table has gc.enabled=false.
+ * thread. ILLEGAL_ARGUMENT: the table has gc.enabled=false, or the rules go below its policy.
  */
 status catalog_expiry_find(struct catalog_context *context, struct str warehouse,
                            const struct catalog_ident *ident,
@@ -151,8 +163,8 @@ status catalog_expiry_find(struct catalog_context *context, struct str warehouse
                            struct catalog_expiry *out);
 /*
  * Removes these snapshots in one commit. Their files are deleted after keep_expired_ms.
- * COMMIT_FAILED: a branch or tag names one of them now, or another commit was built on one of them;
- * find them again.
+ * COMMIT_FAILED: a branch or tag names one of them now, another commit was built on one of them, or
+ * the table's retention has changed; find them again.
  */
 status catalog_expiry_commit(struct catalog_context *context, struct str warehouse,
                              const struct catalog_ident *ident, const struct catalog_expiry *expiry,

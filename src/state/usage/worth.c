@@ -5,6 +5,8 @@
  */
 #include "state/usage/worth.h"
 
+#include "state/catalog/maintenance/retention.h"
+
 enum { BYTES_PER_CPU_SECOND = 25 << 20 };
 static const double SCANS_MAX = 1000000000000000;
 
@@ -40,20 +42,13 @@ double worth_read_fee(const struct store_prices *store, const struct usage_bytes
     return fees / (double)u64_max(usage_of_holder(bytes, HOLDER_LIVE), 1);
 }
 
-uint64_t worth_history_ms(const struct json *properties)
+double worth_kept_days(const struct retention *retention)
 {
-    enum { HISTORY_DAYS = 5 };
-    uint64_t age_ms = HISTORY_DAYS * USAGE_DAY_MS;
-    struct str text;
-    if (json_as_str(json_get(properties, "history.expire.max-snapshot-age-ms"), &text))
-        (void)str_to_u64(text, &age_ms);
-    return age_ms;
-}
-
-double worth_kept_days(const struct json *properties)
-{
-    enum { GRACE_DAYS = 1 };
-    return (double)worth_history_ms(properties) / (double)USAGE_DAY_MS + GRACE_DAYS;
+    enum { GRACE_DAYS = 1, YEAR_DAYS = 365 };
+    uint64_t age_ms = u64_max(retention->age_ms, (uint64_t)i64_max(retention->delta_ms, 0));
+    if (!retention_allows_expiry(retention))
+        return YEAR_DAYS;
+    return (double)age_ms / (double)USAGE_DAY_MS + GRACE_DAYS;
 }
 
 struct compaction_worth worth_of_compaction(const struct prices *prices,

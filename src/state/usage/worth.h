@@ -14,10 +14,10 @@ double worth_of_part(const struct store_prices *store, const struct usage_bytes 
 /* The fee for reading one GiB of a table's live files, on average. */
 double worth_read_fee(const struct store_prices *store, const struct usage_bytes *bytes);
 
-/* How long a table keeps its snapshots. `properties` may be NULL. */
-uint64_t worth_history_ms(const struct json *properties);
-/* The days until the files that a commit replaces are deleted. */
-double worth_kept_days(const struct json *properties);
+/* The days until the files that a commit replaces are deleted. A table that expires nothing counts
+ * with a year. */
+struct retention;
+double worth_kept_days(const struct retention *retention);
 
 /* --- a compaction --- */
 

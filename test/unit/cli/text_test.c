@@ -2,8 +2,8 @@
 /*
  * text_test.c - names with quotes, near words, widths, indented JSON, control bytes.
  */
+#include "base/suggest.h"
 #include "cli/print.h"
-#include "cli/suggest.h"
 #include "worker/name.h"
 
 #include <setjmp.h>

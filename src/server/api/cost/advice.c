@@ -2,9 +2,11 @@
 /*
  * advice.c - what a table could save, by its meter, and the command for it.
  *
- * Savings of one table never overlap: a table that is not used gets no other advice.
+ * Savings of one table never overlap: a table that is not used gets no other advice. No advice
+ * goes below the table's retention as it is now, which may be newer than the meter.
  */
 #include "server/api/cost/cost.h"
+#include "state/catalog/maintenance/retention.h"
 #include "state/catalog/table/scan_rows.h"
 
 #include <inttypes.h>
@@ -26,6 +28,7 @@ struct adviser {
     struct arena *arena;
     uint64_t now_ms;
     struct cost_savings *savings;
+    struct retention retention;
 };
 
 /* For a shell. A backslash stands outside the quotes like a quote, because fish reads it inside. */
@@ -130,38 +133,100 @@ static status open_rows(const struct adviser *adviser, struct catalog_scan_table
 
 /* --- branches and tags whose newest snapshot is older than the table's history --- */
 
+/* *out_ms is the time of the ref's snapshot. */
+static status is_wanted(const struct adviser *adviser, const struct catalog_scan_table *rows,
+                        const struct catalog_head *ref, uint64_t *out_ms, bool *out)
+{
+    const struct cost_item *item = adviser->item;
+    const struct json *snapshot = NULL;
+    *out_ms = adviser->now_ms;
+    TRY(catalog_scan_snapshot(rows, ref->snapshot, item->context->diag, &snapshot));
+    (void)json_as_u64(json_get(snapshot, "timestamp-ms"), out_ms);
+    return retention_wants_ref(item->context, &adviser->retention, item->resource.warehouse,
+                               item->resource.id, ref->name, (int64_t)*out_ms, out);
+}
+
 static status advise_refs(const struct adviser *adviser)
 {
     const struct cost_item *item = adviser->item;
-    const struct json *properties = NULL;
     struct catalog_scan_table rows;
     struct buf refs;
     buf_init(&refs, adviser->arena, SIZE_MAX);
     TRY(catalog_held_refs(item->context, &item->table, &refs));
-    if (catalog_heads_hash(&refs) != adviser->numbers->refs_hash)
+    if (catalog_heads_hash(&refs) != adviser->numbers->refs_hash ||
+        !retention_allows_expiry(&adviser->retention))
         return OK;
     TRY(open_rows(adviser, &rows));
-    TRY(catalog_properties(item->context, item->resource.warehouse, CATALOG_OBJECT_TABLE,
-                           item->resource.id, &properties));
-    uint64_t age_ms = worth_history_ms(properties);
     for (size_t i = 0; i < USAGE_REFS_MAX; i++) {
         const struct usage_share *share = &adviser->numbers->refs[i];
-        const struct json *snapshot = NULL;
-        uint64_t ms = UINT64_MAX;
+        uint64_t ms = 0;
+        bool is_kept = false;
         if (share->bytes == 0 || share->of - 1 >= BUF_COUNT(refs, struct catalog_head))
             continue;
         const struct catalog_head *ref = &BUF_ITEMS(refs, struct catalog_head)[share->of - 1];
-        TRY(catalog_scan_snapshot(&rows, ref->snapshot, item->context->diag, &snapshot));
-        (void)json_as_u64(json_get(snapshot, "timestamp-ms"), &ms);
+        TRY(is_wanted(adviser, &rows, ref, &ms, &is_kept));
         struct str why = arena_printf(adviser->arena,
                                       "only the branch or tag %.*s holds these files, and its "
                                       "snapshot is %" PRIu64 " days old; an expiry frees them then",
                                       STR_ARG(ref->name), days_since(adviser, ms));
-        if (ms < adviser->now_ms && adviser->now_ms - ms > age_ms)
+        if (!is_kept && ms < (uint64_t)adviser->retention.older_than_ms)
             TRY(offer(adviser, part_of(adviser, "drop-ref", HOLDER_REFS, share->bytes, why),
                       "drop-ref", (const struct str[]){ref->name, STR("")}));
     }
     return OK;
+}
+
+/* Whether a policy, or the retention of a branch or tag, still keeps a snapshot of the table. */
+static status is_retained(const struct adviser *adviser, bool *out)
+{
+    const struct cost_item *item = adviser->item;
+    const struct retention_floor *floor = &adviser->retention.snapshots;
+    struct catalog_scan_table rows;
+    struct buf refs;
+    uint64_t ms = 0;
+    *out = floor->keeps_all ||
+           adviser->now_ms - u64_min(adviser->now_ms, item->table.updated_ms) < floor->age_ms;
+    buf_init(&refs, adviser->arena, SIZE_MAX);
+    TRY(catalog_held_refs(item->context, &item->table, &refs));
+    TRY(open_rows(adviser, &rows));
+    for (size_t i = 0; i < BUF_COUNT(refs, struct catalog_head) && !*out; i++)
+        TRY(is_wanted(adviser, &rows, &BUF_ITEMS(refs, struct catalog_head)[i], &ms, out));
+    return OK;
+}
+
+/* --- old snapshots and orphans --- */
+
+/* A change of the table makes the meter count again, but a change of its policy does not. */
+static bool would_expire(const struct adviser *adviser)
+{
+    const struct cost_item *item = adviser->item;
+    struct catalog_expiry expiry;
+    if (adviser->numbers->expirable == 0 || !retention_allows_expiry(&adviser->retention))
+        return false;
+    if (adviser->retention.snapshots.policy.size == 0)
+        return true;
+    status found = catalog_expiry_find(item->context, item->warehouse->name, item->ident,
+                                       &(struct catalog_expiry_rules){.keep = 0}, 0, &expiry);
+    diag_reset(item->context->diag);
+    return is_ok(found) && expiry.more > 0;
+}
+
+static status advise_removals(const struct adviser *adviser)
+{
+    const struct usage_numbers *numbers = adviser->numbers;
+    if (would_expire(adviser))
+        TRY(offer(
+            adviser,
+            part_of(adviser, "expire", HOLDER_HISTORY, numbers->expirable,
+                    STR("these files are only in snapshots that the table's rules no longer keep")),
+            "expire", NULL));
+    if (!retention_allows_orphan_search(&adviser->retention))
+        return OK;
+    struct str why = arena_printf(
+        adviser->arena, "no snapshot names these files, and they are older than %" PRIu64 " days",
+        adviser->retention.orphan_age_ms / USAGE_DAY_MS);
+    return offer(adviser, part_of(adviser, "orphans", HOLDER_ORPHANS, numbers->old_orphans, why),
+                 "orphans", NULL);
 }
 
 /* --- a colder class for a table that is not written any more --- */
@@ -247,15 +312,22 @@ status cost_advise(const struct cost_query *query, const struct cost_item *item,
                    struct cost_savings *savings)
 {
     const struct usage_numbers *numbers = &item->meter.numbers;
-    const struct adviser adviser = {
-        query,  item, numbers, item->context->arena, (uint64_t)catalog_now_ms(&query->context),
-        savings};
+    struct adviser adviser = {.query = query,
+                              .item = item,
+                              .numbers = numbers,
+                              .arena = item->context->arena,
+                              .now_ms = (uint64_t)catalog_now_ms(&query->context),
+                              .savings = savings};
+    bool is_kept = true;
     if (item->type != COST_TABLE || numbers->measured_ms == 0 || item->table.is_followed ||
         numbers->listed_ms == 0 || numbers->missing > 0)
         return OK;
+    TRY(retention_named(item->context, item->warehouse->name, item->ident, &adviser.retention));
     uint64_t written_ms = u64_max(item->table.updated_ms, numbers->first_ms);
     bool is_quiet = is_long_ago(&adviser, written_ms) && !item->table.has_delta_log;
-    if (is_quiet && is_long_ago(&adviser, numbers->used_ms)) {
+    if (is_quiet && is_long_ago(&adviser, numbers->used_ms))
+        TRY(is_retained(&adviser, &is_kept));
+    if (!is_kept) {
         struct usage_bytes freed = numbers->bytes;
         TRY(cost_purgeable(item, &freed));
         const struct saving unused = {
@@ -268,15 +340,7 @@ status cost_advise(const struct cost_query *query, const struct cost_item *item,
                                 days_since(&adviser, u64_max(written_ms, numbers->used_ms)))};
         return offer(&adviser, unused, "drop --purge", NULL);
     }
-    TRY(offer(
-        &adviser,
-        part_of(&adviser, "expire", HOLDER_HISTORY, numbers->expirable,
-                STR("these files are only in snapshots that the table's rules no longer keep")),
-        "expire", NULL));
-    TRY(offer(&adviser,
-              part_of(&adviser, "orphans", HOLDER_ORPHANS, numbers->old_orphans,
-                      STR("no snapshot names these files, and they are older than 3 days")),
-              "orphans", NULL));
+    TRY(advise_removals(&adviser));
     if (usage_of_holder(&numbers->bytes, HOLDER_REFS) > 0)
         TRY(advise_refs(&adviser));
     return is_quiet ? advise_tier(&adviser) : OK;

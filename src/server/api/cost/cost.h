@@ -52,8 +52,9 @@ struct cost_item {
     const struct catalog_warehouse *warehouse; /* NULL: of the cluster */
     const struct store_prices *store;
     struct str tenant;
-    struct str name;      /* as people type it; may be empty */
-    struct str namespace; /* likewise */
+    struct str name;                   /* as people type it; may be empty */
+    struct str namespace;              /* likewise */
+    const struct catalog_ident *ident; /* of a table that has a name; else NULL */
     struct catalog_holding table;
     struct usage_meter meter;
     struct str place; /* to go on after this item */

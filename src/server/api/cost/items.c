@@ -97,6 +97,7 @@ static status visit_named(struct walk *walk, const struct catalog_named *named)
     if (!may)
         return OK;
     item.resource.id = named->id;
+    item.ident = &named->ident;
     TRY(name_item(walk, &named->ident, &item));
     TRY(catalog_holding_get(&walk->one, item.resource.warehouse, named->id, &item.table));
     TRY(usage_meter_get(&walk->one, item.resource, &item.meter));

@@ -97,7 +97,7 @@ status manage__advice(struct manage_call *call)
                                                advice->work_bytes / 2};
         struct compaction_sum sum = {.reads = 0};
         if (advice->files > 0)
-            TRY(compaction_sum_of(&context, &warehouse, needs.table, facts, &sum));
+            TRY(compaction_sum_of(&context, &warehouse, &needs, facts, &sum));
         write_advice(&w, (enum maintenance_kind)kind, advice, &sum, is_priced(&warehouse));
     }
     jw_end(&w);

@@ -6,8 +6,10 @@
  * fence.
  */
 #include "server/api/manage/manage_internal.h"
+#include "server/background/catalog_work.h"
 #include "state/access/work.h"
 #include "state/catalog/ident.h"
+#include "state/jobs/input.h"
 #include "state/jobs/names.h"
 #include "state/usage/charge.h"
 
@@ -47,6 +49,25 @@ static status task_id(struct manage_call *call, uint64_t *out)
         return OK;
     return FAIL(&call->diag, NOT_FOUND, "a task is named by its number, not by \"%.*s\"",
                 STR_ARG(call->ident.name));
+}
+
+static struct catalog_context catalog_of(struct manage_call *call, struct jobs_context *context)
+{
+    return (struct catalog_context){.batch = context->batch,
+                                    .view = context->view,
+                                    .arena = context->arena,
+                                    .stamp = context->stamp,
+                                    .options = call->api->options,
+                                    .diag = context->diag};
+}
+
+/* Only after the check of rights, since a refusal may name the table's policy. */
+static status check_input(struct manage_call *call, struct jobs_context *context,
+                          const struct jobs_work *work)
+{
+    struct catalog_context catalog = catalog_of(call, context);
+    TRY(jobs_input_check_work(work, context->arena, context->diag));
+    return catalog_work_check_retention(&catalog, work);
 }
 
 /* --- answers --- */
@@ -138,6 +159,8 @@ static status write_job(struct manage_call *call, struct json_writer *w,
     catalog.diag = &why;
     status allowed =
         access_as_owner(&catalog, &definition->work.owner, access_check_job, definition);
+    if (is_ok(allowed))
+        allowed = jobs_input_check_work(&definition->work, catalog.arena, &why);
     if (!is_ok(allowed))
         definition->problem = arena_copy(catalog.arena, str_from(diag_message(&why, allowed.code)));
     TRY(access_work_tenant(call->access, &tenant));
@@ -214,6 +237,7 @@ status manage__job_define(struct manage_call *call, struct jobs_context *context
     TRY(need_body(call));
     TRY(jobs_read_definition(call->body, context->arena, context->diag, &definition));
     TRY(manage__adopt_job(call, context, &definition));
+    TRY(check_input(call, context, &definition.work));
     TRY(jobs_define(context, &definition));
     return answer_job(call, context, definition.name);
 }
@@ -326,6 +350,7 @@ static status submit_one(struct manage_call *call, struct jobs_context *context,
     struct jobs_work work;
     TRY(jobs_read_work(json, context->arena, context->diag, &work));
     TRY(manage__adopt_work(call, context, &work));
+    TRY(check_input(call, context, &work));
     TRY(jobs_submit(context, &work, 0, out));
     return manage__find_task(call, context, out->id, out);
 }
@@ -503,12 +528,7 @@ status manage__task_say(struct manage_call *call, struct jobs_context *context)
 static status charge(struct manage_call *call, struct jobs_context *context,
                      const struct word *word)
 {
-    struct catalog_context catalog = {.batch = context->batch,
-                                      .view = context->view,
-                                      .arena = context->arena,
-                                      .stamp = context->stamp,
-                                      .options = call->api->options,
-                                      .diag = context->diag};
+    struct catalog_context catalog = catalog_of(call, context);
     struct streams_writer *pipeline = NULL;
     struct str usage;
     if (!json_as_str(json_get(call->body, "usage"), &usage))

@@ -7,6 +7,7 @@
 #include "state/access/work.h"
 #include "state/catalog/ident.h"
 #include "state/catalog/maintenance/policy.h"
+#include "state/jobs/input.h"
 
 static struct catalog_context reading(struct manage_call *call)
 {
@@ -184,6 +185,33 @@ static status opt_text(struct manage_call *call, const char *name, struct str *o
     return json_opt_str(call->body, name, "the policy", &call->diag, out, &found);
 }
 
+/* The config of a compaction policy becomes the input of its tasks. */
+static status check_options(struct catalog_context *context, const struct catalog_policy *policy)
+{
+    static const char *const of_polaris[] = {"target_file_size_bytes", NULL};
+    struct json_limits limits = json_limits_request();
+    const struct json *json = NULL;
+    struct diag why = {.count = 0};
+    struct json_writer w;
+    struct buf text;
+    if (policy->type != POLICY_DATA_COMPACTION)
+        return OK;
+    TRY(json_parse(context->arena, policy->content, &limits, context->diag, &json));
+    buf_init(&text, context->arena, SIZE_MAX);
+    json_writer_init(&w, &text);
+    jw_object(&w);
+    (void)jw_members(&w, json_get(json, "config"), of_polaris);
+    jw_end(&w);
+    TRY(buf_finish(&text, "the config of a policy", context->diag));
+    TRY(json_parse(context->arena, buf_view(&text), &limits, context->diag, &json));
+    status checked = jobs_input_check(STR("compact"), json, JOBS_READ_BY_TARN, &why);
+    if (is_ok(checked))
+        return OK;
+    return FAIL(context->diag, INVALID_POLICY,
+                "The policy's \"config\" becomes the input of its tasks. %s",
+                diag_message(&why, checked.code));
+}
+
 status manage__policy_create(struct manage_call *call, struct catalog_context *context)
 {
     struct catalog_policy policy = {.description = {"", 0}, .content = {"", 0}};
@@ -196,6 +224,7 @@ status manage__policy_create(struct manage_call *call, struct catalog_context *c
         return FAIL(&call->diag, ILLEGAL_ARGUMENT, "Unknown policy type: %.*s",
                     (int)u64_min(type.size, 100), type.data);
     TRY(catalog_policy_create(context, call->warehouse, &call->ident, &policy));
+    TRY(check_options(context, &policy));
     return answer(call, &policy);
 }
 
@@ -210,6 +239,7 @@ status manage__policy_update(struct manage_call *call, struct catalog_context *c
     TRY(catalog_policy_update(context, call->warehouse, &call->ident, &policy));
     if (!has_content)
         return answer(call, &policy);
+    TRY(check_options(context, &policy));
     struct attachment attachment = {.call = call,
                                     .removes_refs = catalog_policy_removes_refs(context, &policy)};
     TRY(access_owner_of_caller(call->access, true, &attachment.owner));

@@ -7,7 +7,7 @@
 #include "io/removal/hadoop_files.h"
 #include "server/background/meter/ledger.h"
 
-enum { PAGE_BYTES_MAX = 64 << 20, OLD_DAYS = 3 /* as in `tarn table orphans` */ };
+enum { PAGE_BYTES_MAX = 64 << 20 };
 static const uint64_t YOUNG_MS = 6 * 3600 * 1000;
 _Static_assert((int)OBJECT_ARCHIVE == (int)STORED_ARCHIVE, "a tier is a class");
 
@@ -61,7 +61,7 @@ static void count_unnamed(struct census *census, const struct object_entry *entr
         return;
     if (entry->modified_ms + YOUNG_MS > census->now_ms)
         census->young_orphans += entry->bytes;
-    if (entry->modified_ms + OLD_DAYS * USAGE_DAY_MS < census->now_ms &&
+    if (entry->modified_ms < family->orphans_older_than_ms &&
         (str_starts(path, STR("data/")) || str_starts(path, STR("metadata/"))))
         census->old_orphans += entry->bytes;
 }

@@ -4,6 +4,7 @@
  */
 #include "server/background/meter/family.h"
 
+#include "state/catalog/maintenance/retention.h"
 #include "state/catalog/removal/sharers.h"
 
 #include <stdlib.h>
@@ -133,6 +134,17 @@ static void mark_expirable(struct family *family, struct catalog_context *contex
             family_member(family, i)->hold.rank = RANK_EXPIRABLE;
 }
 
+static void follow_retention(struct family *family, struct catalog_context *context,
+                             const struct catalog_ident *name)
+{
+    struct retention retention;
+    if (is_ok(retention_named(context, family->warehouse->name, name, &retention)) &&
+        retention_allows_orphan_search(&retention))
+        family->orphans_older_than_ms = retention.orphans_older_than_ms;
+    diag_reset(context->diag);
+    mark_expirable(family, context, name);
+}
+
 static void mark_heads(struct family *family)
 {
     const struct catalog_head *refs = BUF_ITEMS(family->refs, struct catalog_head);
@@ -163,8 +175,9 @@ status family_read(struct family *family, struct catalog_context *context, uint6
     TRY(add_object(family, context, &family->table, (struct hold){RANK_HISTORY, 0}));
     family->own_count = BUF_COUNT(family->members, struct member);
     TRY(catalog_held_refs(context, &family->table, &family->refs));
+    family->orphans_older_than_ms = 0;
     if (name != NULL)
-        mark_expirable(family, context, name);
+        follow_retention(family, context, name);
     mark_heads(family);
     return add_relatives(family, context);
 }

@@ -69,12 +69,13 @@ struct family {
     bool is_alone;      /* no other table lies in its folders */
     bool has_neighbours;
     bool may_delete;
-    struct str asked_folder; /* family_place's last question, and its answer */
+    uint64_t orphans_older_than_ms; /* `tarn table orphans` would delete those; 0: none */
+    struct str asked_folder;        /* family_place's last question, and its answer */
     uint64_t asked_table;
     char asked_text[1024];
 };
 /* The caller sets the members down to `diag`. Sets the others, but for `store`. With a name, the
- * snapshots that the table's rules would expire get RANK_EXPIRABLE. */
+ * snapshots that the table's rules would expire get RANK_EXPIRABLE, and orphans may be old. */
 status family_read(struct family *family, struct catalog_context *context, uint64_t id,
                    const struct catalog_ident *name);
 static inline struct member *family_member(const struct family *family, size_t at)

@@ -93,17 +93,6 @@ static void read_marks(struct check *check, const struct json *row)
     check->out->marks = check->marks;
 }
 
-/* An age under one of its two names: in days, as in Polaris, or in milliseconds. */
-static bool read_age(const struct json *object, const char *days, const char *milliseconds,
-                     uint64_t *out_ms)
-{
-    uint64_t age = 0;
-    if (!maintenance__number(object, days, &age))
-        return maintenance__number(object, milliseconds, out_ms);
-    *out_ms = u64_min(age, UINT64_MAX / day_ms) * day_ms;
-    return true;
-}
-
 static status read_policies(struct check *check, uint64_t namespace_id)
 {
     static const enum maintenance_kind kinds[] = {[POLICY_DATA_COMPACTION] = MAINTENANCE_COMPACT,
@@ -156,46 +145,20 @@ static void check_manifests(struct check *check)
                         arena_printf(check->context->arena, "%" PRIu64 " manifests", kept + made));
 }
 
-/* When the oldest snapshot became current, by the snapshot log; 0: the log is empty. */
-static status oldest_ms(struct check *check, uint64_t *out)
-{
-    struct catalog_context *context = check->context;
-    struct key prefix = key_part(check->out->warehouse, KEY_TABLE, check->out->table, PART_LOG);
-    struct kv_cursor *cursor = NULL;
-    const struct json *entry = NULL;
-    struct str key;
-    struct str row;
-    bool found = false;
-    *out = 0;
-    TRY(packs_scan(context->view, context->arena, &prefix, check->header.first_log,
-                   check->header.next_log, context->diag, &cursor));
-    status result = kv_next(cursor, context->diag, &key, &row, &found);
-    if (is_ok(result) && found)
-        result = table__fragment(context, row, &entry);
-    if (is_ok(result))
-        (void)json_as_u64(json_get(entry, "timestamp-ms"), out);
-    kv_close(cursor);
-    return result;
-}
-
 /* Due once a day at most: snapshots become old with time, not with commits. */
 static status check_snapshots(struct check *check)
 {
     struct catalog_context *context = check->context;
     uint64_t now = (uint64_t)catalog_now_ms(context);
     uint64_t count = check->header.snapshot_count;
-    uint64_t age = 5 * day_ms;
+    const struct retention *retention = &check->out->retention;
     uint64_t first = 0;
-    (void)maintenance__number(check->properties, "history.expire.max-snapshot-age-ms", &age);
-    (void)read_age(json_get(check->settings[MAINTENANCE_EXPIRE].content, "config"),
-                   "max_snapshot_age_days", "max-snapshot-age-ms", &age);
-    age = u64_min(age, now);
-    TRY(oldest_ms(check, &first));
+    TRY(retention__oldest_ms(context, check->out->warehouse, check->out->table, &check->header,
+                             &first));
     bool is_due = maintenance__is_allowed(check, MAINTENANCE_EXPIRE) &&
                   count > maintenance__threshold(check, MAINTENANCE_EXPIRE, SNAPSHOTS_MANY) &&
-                  first != 0 && first + age < now && check->marks.expired_ms + day_ms < now &&
-                  (property_flag(check->properties, "gc.enabled", true) ||
-                   table__is_followed(&check->header));
+                  first != 0 && first < (uint64_t)retention->older_than_ms &&
+                  check->marks.expired_ms + day_ms < now && retention_allows_expiry(retention);
     if (is_due)
         check->out->marks.expired_ms = now;
     check->out->advice[MAINTENANCE_EXPIRE].fewer = is_due ? count - 1 : 0;
@@ -233,7 +196,7 @@ static void check_age(struct check *check)
 static void check_orphans(struct check *check)
 {
     uint64_t now = (uint64_t)catalog_now_ms(check->context);
-    bool is_due = check->settings[MAINTENANCE_ORPHANS].enable && !check->out->is_off &&
+    bool is_due = check->out->retention.wants_orphan_search && !check->out->is_off &&
                   check->marks.orphans_ms + day_ms < now;
     if (is_due)
         check->out->marks.orphans_ms = now;
@@ -288,40 +251,23 @@ static void write_number(struct json_writer *w, const char *name, uint64_t value
     jw_u64(w, value);
 }
 
-static void write_older_than(const struct check *check, struct json_writer *w, uint64_t age_ms)
-{
-    uint64_t now = (uint64_t)catalog_now_ms(check->context);
-    write_number(w, "older-than-ms", now - u64_min(age_ms, now - 1));
-}
-
-static void write_expiry(const struct check *check, const struct json *config,
-                         struct json_writer *w)
-{
-    uint64_t value = 0;
-    if (read_age(config, "max_snapshot_age_days", "max-snapshot-age-ms", &value))
-        write_older_than(check, w, value);
-    if (maintenance__number(config, "min_snapshot_to_keep", &value) ||
-        maintenance__number(config, "min-snapshots-to-keep", &value))
-        write_number(w, "keep", value);
-    if (read_age(config, "max_ref_age_days", "max-ref-age-ms", &value))
-        write_number(w, "max-ref-age-ms", value);
-}
-
+/* The task looks at the retention again when it runs. These numbers are for the check of its
+ * owner's rights, and for a leader of an older version. */
 static status write_options(struct check *check, enum maintenance_kind kind)
 {
-    static const char orphan_age[] = "max_orphan_file_age_in_days";
-    const struct json *content = check->settings[kind].content;
-    const struct json *config = json_get(content, "config");
+    const struct retention *retention = &check->out->retention;
     struct buf options = rows__buf(check->context);
     struct json_writer w;
-    uint64_t age = 0;
     json_writer_init(&w, &options);
     jw_object(&w);
-    if (kind == MAINTENANCE_EXPIRE)
-        write_expiry(check, config, &w);
-    if (kind == MAINTENANCE_ORPHANS &&
-        (read_age(content, orphan_age, "", &age) || read_age(config, orphan_age, "", &age)))
-        write_older_than(check, &w, age);
+    if (kind == MAINTENANCE_EXPIRE) {
+        write_number(&w, "older-than-ms", u64_max((uint64_t)retention->older_than_ms, 1));
+        write_number(&w, "keep", retention->keep);
+        if (retention->snapshots.ref_age_ms != 0)
+            write_number(&w, "max-ref-age-ms", retention->ref_age_ms);
+    }
+    if (kind == MAINTENANCE_ORPHANS)
+        write_number(&w, "older-than-ms", u64_max(retention->orphans_older_than_ms, 1));
     jw_end(&w);
     check->out->advice[kind].options = buf_view(&options);
     return buf_finish(&options, "the options of a task", check->context->diag);
@@ -341,6 +287,8 @@ static status find_table(struct check *check, struct str warehouse,
                            &check->out->table));
     check->out->warehouse = found.id;
     TRY(read_policies(check, place.namespace_id));
+    TRY(retention_of(context, found.id, check->out->table, place.namespace_id,
+                     &check->out->retention));
     return table__header_get(context->view, context->arena, found.id, check->out->table,
                              context->diag, &check->header);
 }

@@ -8,7 +8,7 @@
  * So a table that cannot become better does not get a new task with each commit. A policy
  * (policy.h) turns a kind of maintenance off, or on with lower limits.
  */
-#include "state/catalog/maintenance/policy.h"
+#include "state/catalog/maintenance/retention.h"
 
 enum maintenance_kind {
     MAINTENANCE_COMPACT,    /* many small data files, or many deletes that readers must apply */
@@ -72,6 +72,7 @@ struct maintenance_needs {
     bool has_budget;                  /* the cluster's version allows the marks of compaction */
     struct maintenance_moment moment; /* of the current snapshot */
     struct maintenance_marks marks;   /* the marks after all tasks that are due have been made */
+    struct retention retention;
     struct maintenance_advice advice[MAINTENANCE_KINDS];
 };
 /* What has become of a task. One that was removed has ended, and is not done. */

@@ -3,6 +3,7 @@
 /*
  * maintenance_rules_internal.h - functions that the files of these rules share.
  */
+#include "base/property.h"
 #include "state/catalog/maintenance/maintenance_rules.h"
 #include "state/catalog/table/scan_rows.h"
 #include "state/catalog/table/table.h"
@@ -32,9 +33,7 @@ struct check {
 /* Summaries and properties have numbers as texts. Policies have numbers or texts. */
 static inline bool maintenance__number(const struct json *object, const char *name, uint64_t *out)
 {
-    struct str text;
-    const struct json *value = json_get(object, name);
-    return json_as_u64(value, out) || (json_as_str(value, &text) && str_to_u64(text, out));
+    return property_as_u64(json_get(object, name), out);
 }
 
 /* How much must have been added before a task is made: a tenth if a policy asks for this kind. */

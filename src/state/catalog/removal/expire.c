@@ -3,21 +3,18 @@
  * expire.c - finds the snapshots that a table need not keep, and makes the commit that removes
  * them.
  *
- * The rules are those of Iceberg's expireSnapshots, with its properties (history.expire.*) and the
- * retention that each branch and tag may have. The table may change between the choice and the
+ * The rules are those of Iceberg's expireSnapshots, with the numbers of the table's retention
+ * (maintenance/retention.h). The table may change between the choice and the
  * commit. So the commit itself refuses to remove a snapshot that a branch or tag names by then.
  */
-#include "base/property.h"
 #include "state/catalog/administration.h"
+#include "state/catalog/maintenance/retention.h"
 #include "state/catalog/operations.h"
 #include "state/catalog/removal/expire_unused.h"
 #include "state/catalog/table/table.h"
-#include "table/delta/properties.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
-
-static const uint64_t age_ms_default = UINT64_C(5) * 24 * 3600 * 1000;
 
 struct kept_snapshot {
     int64_t id;
@@ -34,13 +31,10 @@ struct choice {
     uint64_t table;
     struct key snapshots; /* prefixes of the table's rows */
     struct key refs;
-    const struct json *properties;
+    struct retention retention;
     struct table_header header;
     struct kept_snapshot *all; /* by id */
     size_t count;
-    int64_t older_than_ms;
-    uint64_t keep;
-    uint64_t ref_age_ms;
     int64_t logged; /* the snapshot of the log entry before */
 };
 
@@ -76,59 +70,26 @@ static status each_row(struct choice *choice, struct kv_cursor *cursor, row_fn e
 
 /* --- finding the table --- */
 
-static status read_number(const struct choice *choice, const char *name, uint64_t *out)
-{
-    struct str text;
-    if (!json_as_str(json_get(choice->properties, name), &text) || str_to_u64(text, out))
-        return OK;
-    return FAIL(choice->context->diag, ILLEGAL_ARGUMENT,
-                "The table's property %s must be a number, not \"%.*s\"", name, STR_ARG(text));
-}
-
-static status read_properties(struct choice *choice, uint32_t warehouse, uint64_t id)
-{
-    struct catalog_context *context = choice->context;
-    struct key key = key_part(warehouse, KEY_TABLE, id, PART_PROPERTIES);
-    struct str row;
-    bool found = false;
-    TRY(kv_get(context->view, key_str(&key), context->diag, &row, &found));
-    if (found)
-        TRY(table__fragment(context, row, &choice->properties));
-    /* A followed table loses only its rows (delta/delta_commit.c). */
-    if (!property_flag(choice->properties, "gc.enabled", true) &&
-        !table__is_followed(&choice->header))
-        return FAIL(context->diag, ILLEGAL_ARGUMENT,
-                    "Cannot expire snapshots: GC is disabled (deleting files may corrupt other "
-                    "tables)");
-    return OK;
-}
-
 static status open_choice(struct choice *choice, struct str warehouse,
-                          const struct catalog_ident *ident,
-                          const struct catalog_expiry_rules *rules)
+                          const struct catalog_ident *ident)
 {
     struct catalog_context *context = choice->context;
     struct catalog_warehouse found;
     struct catalog__place place;
-    uint64_t now = (uint64_t)catalog_now_ms(context);
-    uint64_t age = age_ms_default;
     uint64_t id = 0;
     TRY(catalog_warehouse_get(context->view, context->arena, warehouse, context->options,
                               context->diag, &found));
     TRY(names__object_find(context, &found, ident, CATALOG_OBJECT_TABLE, &place, &id));
     TRY(table__header_get(context->view, context->arena, found.id, id, context->diag,
                           &choice->header));
-    TRY(read_properties(choice, found.id, id));
-    choice->keep = 1;
-    TRY(read_number(choice, "history.expire.min-snapshots-to-keep", &choice->keep));
-    TRY(read_number(choice, "history.expire.max-snapshot-age-ms", &age));
-    choice->ref_age_ms = UINT64_MAX;
-    TRY(read_number(choice, "history.expire.max-ref-age-ms", &choice->ref_age_ms));
-    if (rules->ref_age_ms != 0)
-        choice->ref_age_ms = rules->ref_age_ms;
-    choice->keep = u64_max(rules->keep != 0 ? rules->keep : choice->keep, 1);
-    choice->older_than_ms =
-        (int64_t)(rules->older_than_ms != 0 ? rules->older_than_ms : now - u64_min(age, now));
+    TRY(retention_of(context, found.id, id, place.namespace_id, &choice->retention));
+    if (choice->retention.is_gc_off)
+        return FAIL(context->diag, ILLEGAL_ARGUMENT,
+                    "Cannot expire snapshots: GC is disabled (deleting files may corrupt other "
+                    "tables)");
+    if (choice->retention.bad_property != NULL)
+        return FAIL(context->diag, ILLEGAL_ARGUMENT, "The table's property %s must be a number",
+                    choice->retention.bad_property);
     choice->warehouse = found.id;
     choice->table = id;
     choice->snapshots = key_part(found.id, KEY_TABLE, id, PART_SNAPSHOT);
@@ -178,16 +139,13 @@ static status read_snapshot(struct choice *choice, struct arena *arena, struct s
 
 /* Marks all ancestors: the branch leads to them. The newest `keep` stay, and all others up to the
  * first one that is too old. */
-static void walk_branch(struct choice *choice, const struct table_ref *ref)
+static void walk_branch(struct choice *choice, const struct table_ref *ref,
+                        const struct retention_of_ref *own)
 {
-    uint64_t keep = ref->has_min_snapshots ? (uint64_t)ref->min_snapshots_to_keep : choice->keep;
-    int64_t older_than = ref->has_max_snapshot_age
-                             ? catalog_now_ms(choice->context) - ref->max_snapshot_age_ms
-                             : choice->older_than_ms;
     bool staying = true;
     struct kept_snapshot *at = find_snapshot(choice, ref->snapshot_id);
     for (size_t i = 0; at != NULL && i < choice->count; i++) {
-        staying = staying && (i < keep || at->timestamp_ms >= older_than);
+        staying = staying && (i < own->keep || at->timestamp_ms >= own->older_than_ms);
         if (!staying && at->is_led_to)
             return; /* another branch has marked the rest */
         at->is_led_to = true;
@@ -222,7 +180,8 @@ static status look_at_ref(struct choice *choice, struct arena *arena, struct str
     (void)key;
     TRY(json_need_str(row, "name", "a ref", choice->context->diag, &name));
     TRY(table__ref_parse(row, name, choice->context->diag, &ref));
-    uint64_t age = ref.has_max_ref_age ? (uint64_t)ref.max_ref_age_ms : choice->ref_age_ms;
+    const struct retention_of_ref own = retention_of_ref(&choice->retention, &ref);
+    uint64_t age = own.age_ms;
     snapshot = find_snapshot(choice, ref.snapshot_id);
     uint64_t now = (uint64_t)catalog_now_ms(choice->context);
     bool is_old = snapshot != NULL && age < now && snapshot->timestamp_ms < (int64_t)(now - age);
@@ -231,7 +190,7 @@ static status look_at_ref(struct choice *choice, struct arena *arena, struct str
     if (ref.is_tag && snapshot != NULL)
         snapshot->stays = snapshot->is_led_to = true;
     else if (!ref.is_tag)
-        walk_branch(choice, &ref);
+        walk_branch(choice, &ref, &own);
     return OK;
 }
 
@@ -246,8 +205,7 @@ static status keep_for_delta(struct choice *choice, struct arena *arena, struct 
     (void)key;
     (void)out;
     (void)json_as_i64(json_get(row, "timestamp-ms"), &at_ms);
-    if (replaced != NULL &&
-        at_ms > catalog_now_ms(choice->context) - delta_file_retention_ms(choice->properties))
+    if (replaced != NULL && at_ms > catalog_now_ms(choice->context) - choice->retention.delta_ms)
         replaced->stays = true;
     return json_need_i64(row, "snapshot-id", "a log entry", choice->context->diag, &choice->logged);
 }
@@ -265,7 +223,7 @@ static status take(struct choice *choice, size_t max, struct catalog_expiry *out
     for (size_t i = 0; i < choice->count; i++) {
         const struct kept_snapshot *snapshot = &choice->all[i];
         if (snapshot->stays ||
-            (!snapshot->is_led_to && snapshot->timestamp_ms >= choice->older_than_ms)) {
+            (!snapshot->is_led_to && snapshot->timestamp_ms >= choice->retention.older_than_ms)) {
             kept[out->kept++] = snapshot->needs;
         } else if (out->snapshot_count < max) {
             out->snapshots[out->snapshot_count++] = snapshot->id;
@@ -288,7 +246,15 @@ status catalog_expiry_find(struct catalog_context *context, struct str warehouse
 {
     struct choice choice = {.context = context};
     *out = (struct catalog_expiry){.more = 0};
-    TRY(open_choice(&choice, warehouse, ident, rules));
+    TRY(open_choice(&choice, warehouse, ident));
+    out->retention_hash = retention_hash(&choice.retention);
+    TRY(retention_ask_for_expiry(&choice.retention, rules, context->diag));
+    out->policy = arena_copy(context->arena, choice.retention.snapshots.policy);
+    out->is_limited = choice.retention.is_limited;
+    if (choice.retention.snapshots.keeps_all) {
+        out->kept = choice.header.snapshot_count;
+        return OK;
+    }
     choice.all =
         ARENA_ARRAY(context->arena, struct kept_snapshot, choice.header.snapshot_count + 1);
     if (choice.all == NULL)
@@ -302,7 +268,7 @@ status catalog_expiry_find(struct catalog_context *context, struct str warehouse
     TRY(kv_scan_prefix(context->view, context->arena, key_str(&choice.refs), context->diag,
                        &cursor));
     TRY(each_row(&choice, cursor, look_at_ref, out));
-    if (choice.header.delta_versions > 0) {
+    if (choice.retention.delta_ms >= 0) {
         struct key log = key_part(choice.warehouse, KEY_TABLE, choice.table, PART_LOG);
         choice.logged = TABLE_NO_SNAPSHOT;
         TRY(packs_scan(context->view, context->arena, &log, choice.header.first_log,
@@ -366,6 +332,11 @@ status catalog_expiry_commit(struct catalog_context *context, struct str warehou
 {
     struct catalog_request request = {
         .op = CATALOG_TABLE_COMMIT, .warehouse = warehouse, .ident = *ident};
+    struct retention retention;
+    TRY(retention_named(context, warehouse, ident, &retention));
+    if (expiry->retention_hash != 0 && expiry->retention_hash != retention_hash(&retention))
+        return FAIL(context->diag, COMMIT_FAILED,
+                    "The table's retention has changed since the snapshots were chosen");
     TRY(write_updates(context, expiry, &request.body));
     context->keep_expired_ms = keep_expired_ms;
     return catalog_mutate(context, &request, out);

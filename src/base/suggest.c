@@ -5,7 +5,7 @@
  * A word is near when its distance is at most SUGGEST_DISTANCE_MAX and smaller than the word that
  * was typed is long: every one-letter word is two edits away from every other.
  */
-#include "cli/suggest.h"
+#include "base/suggest.h"
 
 static unsigned char lower(char c)
 {
