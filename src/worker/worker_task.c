@@ -6,9 +6,9 @@
  * end of a task may be reported twice: the second report is refused and changes nothing.
  */
 #include "io/net/http/http_client.h"
+#include "state/jobs/input.h"
 #include "state/jobs/jobs.h"
 #include "worker/suspicion.h"
-#include "state/jobs/input.h"
 #include "worker/worker_internal.h"
 
 #include <inttypes.h>

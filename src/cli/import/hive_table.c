@@ -6,6 +6,7 @@
  *     such a table. Any other is only compared, unless --overwrite is given: a partition that was
  *     dropped in tarn must not come back.
  * H2  No call deletes a file.
+ * H3  A new table is marked as imported, since the old Metastore may still use its files.
  */
 #include "base/property.h"
 #include "cli/import/hive.h"
@@ -260,9 +261,17 @@ static status put_table(struct hive_import *self, struct hive_value table, bool 
 {
     struct hive_question ask =
         is_there ? about(self, self->target, "alter_table", self->arena)
-                 : hive_ask_begin(self->target, "create_table", absent, absent, self->arena);
+                 : hive_ask_begin(self->target, "create_table_with_environment_context", absent,
+                                  absent, self->arena);
 
     hive_put_value(&ask.out, is_there ? 3 : 1, table);
+    if (!is_there) { /* H3 */
+        hive_put_head(&ask.out, HIVE_STRUCT, 2);
+        struct hive_items settings = hive_map_begin(&ask.out, 1);
+        hive_map_put(&ask.out, &settings, STR(HIVE_IMPORTED), STR("true"));
+        hive_items_end(&ask.out, settings);
+        hive_put_end(&ask.out);
+    }
     return hive_ask(&ask, self->diag, &table);
 }
 

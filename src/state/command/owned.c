@@ -9,7 +9,11 @@
  */
 #include "state/command/owned.h"
 
+#include "base/property.h"
 #include "state/access/work.h"
+#include "state/catalog/ident.h"
+#include "state/catalog/names.h"
+#include "state/catalog/removal/owner.h"
 
 #include <inttypes.h>
 
@@ -27,6 +31,45 @@ status command_check_owner(struct catalog_context *catalog, struct jobs_context 
     const struct access_pipeline pipeline = {&writer->context.warehouse,
                                              &writer->pipeline.definition};
     return access_as_owner(catalog, &task->work.owner, access_check_pipeline, &pipeline);
+}
+
+static bool is_maintenance(struct str kind)
+{
+    static const char *const kinds[] = {
+        "compact",        "compute-statistics", "expire-rows",  "expire-snapshots",
+        "remove-orphans", "move-storage-class", "repair-table", "rewrite-manifests"};
+    for (size_t i = 0; i < COUNTOF(kinds); i++)
+        if (str_is(kind, kinds[i]))
+            return true;
+    return false;
+}
+
+/* What is wrong with the input or its names is left to the task, which says it better. */
+status command_check_warehouse(struct catalog_context *catalog, const struct jobs_work *work)
+{
+    struct json_limits limits = json_limits_request();
+    struct catalog_context quiet = *catalog;
+    struct diag ignored = {.count = 0};
+    struct catalog_warehouse warehouse;
+    struct catalog__place place;
+    struct catalog_ident ident;
+    const struct json *input = NULL;
+    struct str name = STR("");
+    uint64_t table = 0;
+    quiet.diag = &ignored;
+    if (!is_maintenance(work->kind) ||
+        !is_ok(json_parse(quiet.arena, work->input, &limits, &ignored, &input)) ||
+        property_flag(input, "dry-run", false))
+        return OK;
+    (void)json_as_str(json_get(input, "warehouse"), &name);
+    if (!is_ok(catalog_warehouse_get(quiet.view, quiet.arena, name, quiet.options, &ignored,
+                                     &warehouse)))
+        return OK;
+    if (!is_ok(catalog_ident_read(input, "table", "the task", quiet.arena, &ignored, &ident)) ||
+        !is_ok(
+            names__object_find(&quiet, &warehouse, &ident, CATALOG_OBJECT_TABLE, &place, &table)))
+        table = 0;
+    return owner_check(catalog, &warehouse, table, "Maintenance");
 }
 
 status command_act_for_owner(struct command_context *context, const struct jobs_task *task)
@@ -73,10 +116,13 @@ static status objects(void *self, const struct jobs_task *task, struct str *out_
     catalog.diag = &why;
     status result = command_check_owner(&catalog, &context->jobs, task);
     if (is_ok(result))
+        result = command_check_warehouse(&catalog, &task->work);
+    if (is_ok(result))
         return OK;
     const char *text = diag_message(&why, result.code);
     /* A row that cannot be read must not keep other tasks from their workers. */
-    if (result.code != STATUS_DENIED && result.code != STATUS_CORRUPT)
+    if (result.code != STATUS_DENIED && result.code != STATUS_NOT_OWNER &&
+        result.code != STATUS_CORRUPT)
         return diag_fail(context->catalog.diag, result.code, __FILE__, __LINE__, "%s", text);
     *out_why = arena_copy(catalog.arena, str_from(text));
     return out_why->data != NULL

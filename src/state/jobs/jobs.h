@@ -217,7 +217,7 @@ struct jobs_guard {
     struct str user; /* who has sent the request; empty: tarn itself, or access control is off */
     /* Whether this user may work on the task. For others it does not exist. */
     status (*admits)(void *self, const struct jobs_task *task, bool *out);
-    /* Why the task's owner may not have it done; empty: it may. */
+    /* Why the task may not be done, for its owner or in its warehouse; empty: it may. */
     status (*objects)(void *self, const struct jobs_task *task, struct str *out_why);
     /* Whether the owner may know the table that the input names. */
     status (*informs)(void *self, const struct jobs_work *work, bool *out);

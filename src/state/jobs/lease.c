@@ -148,12 +148,12 @@ static status tasks_of(struct jobs_context *context, const struct jobs_worker *w
     return OK;
 }
 
-/* Stops a ready or running task if its owner may not have it done. */
+/* Stops a ready or running task that may not be done. */
 static status enforce_guard(struct jobs_context *context, struct jobs_task *task, bool *out_goes_on)
 {
     const struct jobs_guard *guard = &context->guard;
     struct str why = STR("");
-    if (guard->objects != NULL && task->work.owner.user.size > 0)
+    if (guard->objects != NULL)
         TRY(guard->objects(guard->self, task, &why));
     *out_goes_on = why.size == 0;
     return *out_goes_on ? OK : task__stop(context, task, why);

@@ -74,6 +74,8 @@ enum {
 #define HIVE_CATALOG "hive" /* the name of a Metastore's first catalog */
 #define HIVE_DEFAULT_DATABASE "default"
 #define HIVE_METADATA_LOCATION "metadata_location"
+/* In the environment of create_table: the table comes from a Metastore that may still use it. */
+#define HIVE_IMPORTED "tarn.imported"
 #define HIVE_PREVIOUS_LOCATION "previous_metadata_location"
 #define HIVE_CHANGE_TIME "transient_lastDdlTime"
 

@@ -136,10 +136,13 @@ static status look_at_source(struct hive_call *self, struct catalog_leftover *ol
     *out_fingerprint = walk.fingerprint;
     if (walk.holder.size == 0)
         return OK;
+    if (self->access.is_enforced) /* the caller may have no right to see that table */
+        walk.holder = STR("");
     return THROW(self, 'O',
-                 "The rename would move the files in %.*s, but %.*s needs some of them. To rename "
-                 "without moving files, make the table external first",
-                 STR_ARG(str_cut(old->folder, 150)), STR_ARG(str_cut(walk.holder, 150)));
+                 "The rename would move the files in %.*s, but another table needs some of "
+                 "them%s%.*s. To rename without moving files, make the table external first",
+                 STR_ARG(str_cut(old->folder, 150)), walk.holder.size > 0 ? ": " : "",
+                 STR_ARG(str_cut(walk.holder, 150)));
 }
 
 static status copy_and_submit(struct hive_call *self, const struct catalog_request *request,

@@ -169,6 +169,11 @@ static status place_new(struct hive_call *self, struct hive_value table, struct 
     return is_allowed ? hive__check_location(self, table, *out) : OK;
 }
 
+static struct str setting(const struct hive_call *self, const char *name)
+{
+    return hive_lookup(hive_field(hive__argument(self, 'e'), 1, HIVE_MAP), name);
+}
+
 status hive__create_table(struct hive_call *self)
 {
     struct hive_value table = hive__argument(self, 'o');
@@ -194,6 +199,7 @@ status hive__create_table(struct hive_call *self)
         TRY(place_new(self, table, usual, &location, &keeps_files));
     TRY(write_row(self, table, location, hive__now_s(self), keeps_files));
     TRY(describe_new(self, location, &request));
+    self->hive.is_imported = !hive_is_view(table) && str_is(setting(self, HIVE_IMPORTED), "true");
     TRY(hive__submit(self, &request));
     hive__make_folder(self, location);
     return OK;
@@ -251,11 +257,6 @@ status hive__drop_table(struct hive_call *self)
 }
 
 /* --- changes --- */
-
-static struct str setting(const struct hive_call *self, const char *name)
-{
-    return hive_lookup(hive_field(hive__argument(self, 'e'), 1, HIVE_MAP), name);
-}
 
 static status check_keys(struct hive_call *self, struct hive_value table)
 {

@@ -68,8 +68,8 @@ struct api_call {
     struct http_body body;
     const struct cached_body *cached; /* instead of response.json */
     struct catalog_stream *stream;
-    struct document *document; /* the stream in the coding for the client */
-    struct early_answer *early;         /* NULL: the answer waits for nothing */
+    struct document *document;  /* the stream in the coding for the client */
+    struct early_answer *early; /* NULL: the answer waits for nothing */
     struct http_response answer;
     struct http_header headers[8];
     struct prng prng;

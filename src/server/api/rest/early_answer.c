@@ -36,7 +36,7 @@ static void file_ready(struct publisher_wait *wait, bool visible)
 }
 
 struct early_answer *early_answer_open(const struct api *api, struct http_exchange *exchange,
-                       const struct catalog_version *version)
+                                       const struct catalog_version *version)
 {
     struct early_answer *early = mem_zalloc(sizeof(*early));
     if (early == NULL)

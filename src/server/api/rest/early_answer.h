@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * early_answer.h - sends the answer to a commit while its metadata file is still being written. Only the
- * end of the answer waits for the file, so no client has a complete answer whose file is missing.
+ * early_answer.h - sends the answer to a commit while its metadata file is still being written.
+ * Only the end of the answer waits for the file, so no client has a complete answer whose file is
+ * missing.
  */
 #include "server/api/api.h"
 
 struct early_answer;
 /* Asks the publisher for the file. NULL: no memory, and nothing was asked. */
 struct early_answer *early_answer_open(const struct api *api, struct http_exchange *exchange,
-                       const struct catalog_version *version);
+                                       const struct catalog_version *version);
 /* Loop thread: whether the file does not exist yet. `context` is the early answer. */
 bool early_answer_is_held(void *context);
 /* Loop thread: `resume` is called when the file exists; false: it exists already. */

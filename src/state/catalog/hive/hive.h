@@ -45,6 +45,7 @@ struct catalog_hive {
 
     struct hive_value table; /* its new row; absent: it stays */
     bool moves;              /* the caller has copied its files to the new location */
+    bool is_imported;        /* another Metastore may still use the new table's files */
     bool cascades;           /* the partitions get its columns */
     const struct catalog_hive_change *changes;
     size_t change_count;

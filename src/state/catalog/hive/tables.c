@@ -9,6 +9,7 @@
  */
 #include "state/catalog/claims.h"
 #include "state/catalog/hive/hive_internal.h"
+#include "state/catalog/removal/owner.h"
 #include "state/kv/cluster_version.h"
 
 status hive__stale(struct catalog_context *context)
@@ -91,6 +92,7 @@ static status create(struct catalog_context *context, const struct catalog__plac
     TRY(catalog__name_must_be_free(context, place, CATALOG_OBJECT_TABLE));
     TRY(catalog__next_id(context, table.warehouse, &table.id));
     TRY(put_table(context, &place->warehouse, &table));
+    TRY(owner_set_imported(context, table.warehouse, table.id, context->hive->is_imported));
     return set_name(context, place, table.id);
 }
 
