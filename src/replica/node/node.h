@@ -266,6 +266,8 @@ status node_read(struct node *node, struct diag *diag, struct kv_snapshot **out)
 /* The same for the node's own work, which commits may wait for. It works even while clients hold so
  * many snapshots that node_read is refused. Only a few at a time. */
 status node_read_own(struct node *node, struct diag *diag, struct kv_snapshot **out);
+/* The same, with every write that this node has answered. It may wait, as node_run does. */
+status node_read_answered(struct node *node, struct diag *diag, struct kv_snapshot **out);
 /* One step of freeing the disk space that the state does not use; `position` begins at 0. It
  * blocks, and holds up applies for about 2 ms. */
 status node_trim(struct node *node, uint64_t *position, struct diag *diag, bool *out_more);
