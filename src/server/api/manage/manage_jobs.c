@@ -9,6 +9,7 @@
 #include "server/background/catalog_work.h"
 #include "state/access/work.h"
 #include "state/catalog/ident.h"
+#include "state/command/owned.h"
 #include "state/jobs/input.h"
 #include "state/jobs/names.h"
 #include "state/usage/charge.h"
@@ -351,6 +352,8 @@ static status submit_one(struct manage_call *call, struct jobs_context *context,
     TRY(jobs_read_work(json, context->arena, context->diag, &work));
     TRY(manage__adopt_work(call, context, &work));
     TRY(check_input(call, context, &work));
+    struct catalog_context catalog = catalog_of(call, context);
+    TRY(command_check_warehouse(&catalog, &work));
     TRY(jobs_submit(context, &work, 0, out));
     return manage__find_task(call, context, out->id, out);
 }
