@@ -10,6 +10,7 @@
  *     long before the hold does.
  * X4  Manifests may name any file, as after add_files. So a file is deleted only if it lies in a
  *     folder that belongs to the table alone.
+ * X5  The files of a followed table belong to its writers, except for the folder _iceberg.
  */
 #include "server/background/removal/delete_batch.h"
 
@@ -19,6 +20,7 @@
 #include "server/background/removal/marker.h"
 #include "server/background/removal/ownership.h"
 #include "state/catalog/lookup.h"
+#include "table/delta/paths.h"
 
 #include <time.h>
 
@@ -146,12 +148,13 @@ static status leave_foreign(struct delete_batch *batch, struct catalog_context *
 {
     struct str folder = STR(""), example = STR("");
     size_t count = 0;
-    bool stays = true;
+    bool stays = true, is_of_follower = false;
+    TRY(referenced_tables_is_of_follower(context, batch->job, &is_of_follower));
     for (size_t i = 0; i < batch->count; i++) {
         if (!str_eq(folder, folder_of(batch->names[i])))
             TRY(is_foreign(batch, context, table, batch->names[i], &stays));
         folder = folder_of(batch->names[i]);
-        if (stays)
+        if (stays || (is_of_follower && !str_ends(folder, STR("/" DELTA_ICEBERG_FOLDER)))) /* X5 */
             example = batch->names[i];
         else
             batch->names[count++] = batch->names[i];

@@ -7,6 +7,7 @@
 #include "server/background/removal/referenced_tables.h"
 
 #include "server/background/stores.h"
+#include "state/catalog/removal/holdings.h"
 #include "state/catalog/removal/owner.h"
 
 enum { NAME_ARENA_BYTES_MAX = 64 << 20, NAMES_AT_ONCE = 4096 };
@@ -243,11 +244,26 @@ static status find_uuid(struct kv_reader *view, struct arena *arena,
     return result.code == STATUS_NO_SUCH_TABLE ? OK : result;
 }
 
-static status why_not(struct catalog_context *context, const struct catalog_drop_job *job,
-                      const char **out)
+status referenced_tables_is_of_follower(struct catalog_context *context,
+                                        const struct catalog_drop_job *job, bool *out)
 {
-    bool has_gc = false, is_imported = false;
-    TRY(catalog_files_may_delete(context->view, context->arena, job, context->diag, &has_gc));
+    struct catalog_holding object = {.is_followed = false};
+    if (job->kind == CATALOG_OBJECT_TABLE)
+        TRY(catalog_holding_get(context, job->warehouse, job->object_id, &object));
+    *out = object.is_followed && object.is_expired;
+    return OK;
+}
+
+/* A followed table has gc.enabled=false for the files of its writers, not for tarn's manifests. */
+static status why_not(struct catalog_context *context, const struct catalog_drop_job *job,
+                      bool is_of_follower, const char **out)
+{
+    struct catalog_holding table = {.is_followed = false};
+    bool has_gc = true, is_imported = false;
+    if (is_of_follower)
+        TRY(catalog_holding_get(context, job->warehouse, job->object_id, &table));
+    if (!table.is_followed)
+        TRY(catalog_files_may_delete(context->view, context->arena, job, context->diag, &has_gc));
     TRY(owner_is_imported(context, job->warehouse, job->object_id, &is_imported));
     *out = !has_gc       ? "its property gc.enabled is false"
            : is_imported ? "it was imported, and its old catalog may still use its files"
@@ -264,7 +280,9 @@ status referenced_tables_may_delete(struct kv_reader *view, struct arena *arena,
     struct str own = {"", 0};
     struct str uuid = {"", 0};
     size_t count = 0;
-    TRY(why_not(&context, job, out_why_not));
+    bool is_of_follower = false;
+    TRY(referenced_tables_is_of_follower(&context, job, &is_of_follower));
+    TRY(why_not(&context, job, is_of_follower, out_why_not));
     if (*out_why_not != NULL || job->kind == CATALOG_OBJECT_VIEW)
         return OK;
     TRY(find_uuid(view, arena, job, &own));
@@ -273,7 +291,7 @@ status referenced_tables_may_delete(struct kv_reader *view, struct arena *arena,
         TRY(find_uuid(view, arena, &jobs[i], &uuid));
         if (own.size == 0 || !str_eq(uuid, own))
             continue;
-        TRY(why_not(&context, &jobs[i], out_why_not));
+        TRY(why_not(&context, &jobs[i], is_of_follower, out_why_not));
         /* A table is older than the objects with its expired snapshots. */
         if (*ret_table == 0 || jobs[i].object_id < *ret_table)
             *ret_table = jobs[i].object_id;

@@ -164,7 +164,7 @@ status retention_of(struct catalog_context *context, uint32_t warehouse, uint64_
     TRY(read_policy(context, &policies[POLICY_SNAPSHOT_EXPIRY], POLICY_SNAPSHOT_EXPIRY,
                     &made.snapshots, &content));
     read_numbers(properties, json_get(content, "config"), &made);
-    made.is_gc_off &= !table__is_followed(&header); /* it loses only rows (delta/delta_commit.c) */
+    made.is_gc_off &= !table__is_followed(&header); /* it loses only files that tarn wrote */
     TRY(read_policy(context, &policies[POLICY_ORPHAN_REMOVAL], POLICY_ORPHAN_REMOVAL, &made.orphans,
                     &content));
     read_orphan_age(content, &made);
