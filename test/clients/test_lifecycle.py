@@ -133,7 +133,7 @@ def test_numbers_that_are_no_times_remove_no_row(target):
     queue, catalog, now = target.name("queue"), target.catalog(), int(time.time())
     old_ms = (now - 200 * 86400) * 1000
 
-    def expired(values, level="file", kind=pa.int64(), **more):
+    def expired(values, level="file", kind="int64", **more):
         """Each list of values is a file. Returns the task's answer, and how many rows stay."""
         namespace = target.namespace()
         table = catalog.create_table(f"{namespace}.t", pa.schema({"t": kind}),

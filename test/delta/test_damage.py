@@ -4,12 +4,14 @@
 import glob
 import json
 import os
+import pathlib
 import shutil
 
 import pyarrow.parquet as pq
-from harness import wait_for
-from lake import ON, ids, refused, rows, shared, start
+from harness import fresh_group, wait_for
+from lake import ON, Lake, ids, refused, rows, shared, start
 from node import stop_all
+from world import ROLE, World, moto, moto_program
 
 
 def path(location):
@@ -29,8 +31,9 @@ def file_with(table, wanted):
 
 def damage(lake, name):
     """The table's condition, or None."""
+    subject = f"{lake.warehouse}/ns.{name}"
     return next((each for each in lake.call("GET", "/management/v1/conditions")["conditions"]
-                 if (each["fault"], each["subject"]) == ("table-damaged", f"lake/ns.{name}")), None)
+                 if (each["fault"], each["subject"]) == ("table-damaged", subject)), None)
 
 
 def until_damaged(lake, name):
@@ -193,3 +196,47 @@ def test_files_that_tarn_may_not_see_are_not_lost():
     os.remove(file_with(table, 1))
     assert repair(lake, "outside", "--yes")["unchecked-files"] == 1
     assert ids(lake.as_iceberg("outside")) == [2]
+
+
+def test_a_repair_needs_write():
+    lake = start("--maintenance", "off")
+    try:
+        lake.catalog.create_namespace("ns")
+        os.remove(file_with(filled(lake, "t", [1], [2]), 1))
+        admin = Lake(lake.uri, token=json.loads(lake.tarn(
+            "auth", "init", "--data", lake.node.data, "-o", "json"))["token"])
+        keeper = Lake(lake.uri, token=admin.tarn("token", "create", "keeper").strip())
+        admin.tarn("grant", "maintain", "on", "table", "ns.t", "to", "keeper")
+        assert repair(keeper, "t", "--dry-run")["lost-rows"] == 1
+        until_damaged(admin, "t")
+        with refused("write"):
+            repair(keeper, "t", "--yes")
+        admin.tarn("grant", "write", "on", "table", "ns.t", "to", "keeper")
+        repair(keeper, "t", "--yes")
+        assert ids(admin.as_iceberg("t")) == [2]
+        until_whole(admin, "t")
+    finally:
+        stop_all([lake.node])
+
+
+def test_on_s3_the_condition_outlives_the_leader():
+    with fresh_group() as group, moto(moto_program(), group.folder) as store:
+        key = pathlib.Path(group.folder, "secrets.key")
+        key.touch(0o600)
+        key.write_text(os.urandom(32).hex(), encoding="ascii")
+        group.three(("--maintenance", "off", "--secrets-key-file", str(key)))
+        leader, door = group.leader(), group.followers()[0]
+        World(door.uri, store).warehouse("cloud", credentials="sts",
+                                         **{"role-arn": ROLE, "sts-endpoint": store})
+        lake = Lake(door.uri, "cloud")
+        lake.catalog.create_namespace("ns")
+        table = filled(lake, "t", [1], [2], properties=ON)
+        table.io.delete(file_with(table, 1))
+        assert lake.task("verify-table", "t", "tables", all=True)["damaged"] == 1
+        until_damaged(lake, "t")
+        leader.kill()
+        group.leader([each for each in group.nodes if each is not leader])
+        wait_for(lambda: leader.name not in until_damaged(lake, "t"), "the new leader's condition")
+        repair(lake, "t", "--yes")
+        assert ids(lake.as_iceberg("t")) == [2]
+        until_whole(lake, "t")
