@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Lost files: how they are found, the condition that tells of them, and the repair."""
 
+import contextlib
 import glob
 import json
 import os
@@ -10,7 +11,7 @@ import shutil
 import pyarrow.parquet as pq
 from harness import fresh_group, wait_for
 from lake import ON, Lake, ids, refused, rows, shared, start
-from node import stop_all
+from node import Process, stop_all
 from world import ROLE, World, moto, moto_program
 
 
@@ -220,7 +221,8 @@ def test_a_repair_needs_write():
 
 
 def test_on_s3_the_condition_outlives_the_leader():
-    with fresh_group() as group, moto(moto_program(), group.folder) as store:
+    with (fresh_group() as group, moto(moto_program(), group.folder) as store,
+          contextlib.ExitStack() as stack):
         key = pathlib.Path(group.folder, "secrets.key")
         key.touch(0o600)
         key.write_text(os.urandom(32).hex(), encoding="ascii")
@@ -228,6 +230,10 @@ def test_on_s3_the_condition_outlives_the_leader():
         leader, door = group.leader(), group.followers()[0]
         World(door.uri, store).warehouse("cloud", credentials="sts",
                                          **{"role-arn": ROLE, "sts-endpoint": store})
+        worker = Process([group.binary, "worker", "--uri", door.uri, "--scratch",
+                          f"{group.folder}/scratch"], f"{group.folder}/worker.log")
+        worker.launch()
+        stack.callback(stop_all, [worker])
         lake = Lake(door.uri, "cloud")
         lake.catalog.create_namespace("ns")
         table = filled(lake, "t", [1], [2], properties=ON)
