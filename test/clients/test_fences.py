@@ -180,7 +180,7 @@ def test_maintenance_needs_no_lock(target: Target) -> None:
     with workers() as start:
         start(target, queue)
         task = ended(target, submitted(target, kind="rewrite-manifests", queue=queue, input={
-            "warehouse": "lake", "namespace": [space], "table": "t", "rewrite-all": True}))
+            "warehouse": "lake", "namespace": [space], "table": "t"}))
     assert task["state"] == "done" and task["result"]["commits"] == 1, task
     task = expire(target, space, **{"older-than-ms": int(time.time() * 1000) + 1000, "keep": 1})
     assert task["state"] == "done" and task["result"]["removed-snapshots"] == 2, task

@@ -81,10 +81,10 @@ def test_a_compaction_brings_no_data(target):
     with workers() as start:
         start(target, queue)
         before = expire(target, queue, namespace, **{"dry-run": True})["older-than-ms"]
-        for kind in "rewrite-manifests", "compact":
+        for kind, options in ("rewrite-manifests", {}), ("compact", {"rewrite-all": True}):
             assert ended(target, submitted(target, kind=kind, queue=queue, input={
                 "warehouse": "lake", "namespace": [namespace], "table": "t",
-                "rewrite-all": True}))["state"] == "done"
+                **options}))["state"] == "done"
             assert table.refresh().current_snapshot().summary.operation.value == "replace"
             expire_all_but_one(target, namespace)
             assert len(table.refresh().metadata.snapshots) == 1

@@ -107,6 +107,13 @@ def test_an_expiry_keeps_what_the_retention_keeps():
         run_job(lake, "expire-snapshots", **now, **{"below-policy": True})
         assert snapshots(lake, "never", "three") == [1, 1]
 
+        lake.tarn("job", "create", "each", "expire-snapshots", "--on", "update-table", "--input",
+                  json.dumps(now))
+        lake.table("year").append(rows(9))
+        result = wait_for(lambda: lake.call("GET", f"{API}/tasks?job=each")["tasks"][0].get(
+            "result"), "the task of the commit ends")
+        assert result["limited-by-policy"] and snapshots(lake, "year") == [2]
+
 
 def test_a_task_that_waits_follows_the_present_policy():
     """A pool without room holds the tasks back. Two have the names of automatic ones."""
