@@ -125,6 +125,7 @@ def test_a_task_that_waits_follows_the_present_policy():
         history(lake, "t")
         stray = pathlib.Path(lake.folder("t"), "data", "stray.parquet")
         stray.write_bytes(b"x")
+        os.utime(stray, (1, 1))
         tasks = [lake.call("POST", f"{API}/tasks", {
             "kind": kind, "queue": "catalog", "unique": unique, "pools": {"gate": 1},
             "input": {"namespace": ["ns"], "table": "t", "older-than-ms": 2**50}})["id"]
