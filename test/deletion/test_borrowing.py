@@ -5,6 +5,7 @@ import json
 import os
 
 from hive_metastore import ttypes as t
+from pyiceberg.table.update import SetPropertiesUpdate
 from sites import data_files, hive_get, hive_storage, hive_table, rows, started, until
 from thrift.Thrift import TException
 
@@ -89,8 +90,11 @@ def an_owner_revokes_a_borrower(site):
 def old_metadata_obeys_gc_enabled(site):
     cleaned = {"write.metadata.delete-after-commit.enabled": "true",
                "write.metadata.previous-versions-max": "1"}
-    kept = site.filled("kept", 1, 2, 3, properties={**cleaned, "gc.enabled": "false"})
-    tidy = site.filled("tidy", 1, 2, 3, properties=cleaned)
+    kept = site.filled("kept", properties={**cleaned, "gc.enabled": "false"})
+    tidy = site.filled("tidy", properties=cleaned)
+    for table in (kept, tidy):
+        for number in "123":  # PyIceberg's own commits would delete the old files themselves
+            table.catalog.commit_table(table, (), (SetPropertiesUpdate(updates={"n": number}),))
 
     def count(table):
         return sum(each.endswith(".metadata.json") for each in site.store.below(table.location()))

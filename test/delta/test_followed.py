@@ -57,11 +57,14 @@ def test_it_is_read_only_and_loses_no_file():
                    lambda _: lake.set("theirs", {"gc.enabled": "true"})):
         with refused("is read-only"):
             change(lake.table("theirs"))
-    before = set(glob.glob(f"{folder}/**", recursive=True))
+    before = {each for each in glob.glob(f"{folder}/**", recursive=True) if "/_iceberg/" not in each}
     with refused("GC is disabled"):
         lake.task("remove-orphans", "theirs")
     assert lake.task("expire-snapshots", "theirs",
                      **{"older-than-ms": 2**60, "grace-ms": 1})["removed-snapshots"] == 2
+    wait_for(lambda: len(glob.glob(f"{folder}/_iceberg/snap-*.avro")) == 1,
+             "the manifest lists of the expired snapshots are deleted")
+    assert ids(lake.agree("theirs")) == [2]
     lake.catalog.purge_table(("ns", "theirs"))
     wait_for(lambda: not lake.call("GET", "/management/v1/warehouse/lake/purges")["purges"],
              "the drop ends")

@@ -46,6 +46,10 @@ def migrate(port, root):
         assert sorted(new.get_partition_names("ns", "parts", -1)) == sorted(
             old.get_partition_names("ns", "parts", -1))
 
+        with refused("was imported"):
+            new.drop_table("ns", "parts", True)
+        with refused("was imported"):
+            new.drop_partition("ns", "parts", ["7", "a/b"], True)
         new.drop_partition("ns", "parts", ["1", "a/b"], False)
         old.drop_partition("ns", "parts", ["7", "a/b"], False)
         door.catalog(port).load_table("ns.ice").append(rows(2))

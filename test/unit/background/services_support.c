@@ -149,9 +149,9 @@ struct catalog_response worker_table(struct fixture *f, const char *properties)
     (void)worker_run(f, CATALOG_NAMESPACE_CREATE, "", "", "{'namespace':['db']}");
     struct str body = arena_printf(
         &f->arena,
-        "{'name':'t','properties':{%s},'schema':{'type':'struct','schema-id':0,'fields':["
-        "{'id':1,'name':'id','required':true,'type':'long'}]}}",
-        properties);
+        "{'name':'t','location':'file://%s/db/t','properties':{%s},'schema':{'type':'struct',"
+        "'schema-id':0,'fields':[{'id':1,'name':'id','required':true,'type':'long'}]}}",
+        f->root, properties);
     return worker_run(f, CATALOG_TABLE_CREATE, "db", "", body.data);
 }
 
