@@ -487,10 +487,30 @@ def hive_tables(m: Maker, catalog: RestCatalog) -> None:
         hive.create_table(door.table(name, "y int, c string"))
         hive.add_partitions([door.partition(name, "1", "a/b"), door.partition(name, "2", "c")])
     hive.drop_table("ns", "gone", True)
+    hive.create_table(door.table("kept"))
+    hive.drop_table("ns", "kept", False)  # its folder stays
     door.lock(hive, "parts")
     hudi = Table(door.path(hive.get_database("ns").locationUri) + "/hudi", 9)
     hudi.commit(a=pa.table({"id": [1, 2]}))
     catalog.register_table(("ns", "hudi"), f"file://{hudi.folder}/.hoodie")
+
+
+def borrowed_and_imported(m: Maker, catalog: RestCatalog) -> None:
+    """Two tables with the files of a third, of which one is revoked, and an imported table."""
+    m.ask("POST", "/v1/lake/namespaces", {"namespace": ["lent"]})
+    lender, *borrowers = (catalog.create_table(("lent", name), schema=rows(0).schema)
+                          for name in ("lender", "borrower", "revoked", "left"))
+    left = borrowers.pop()
+    for table in (lender, left):
+        table.append(rows(0))
+    for table in borrowers:
+        table.add_files([task.file.file_path for task in lender.scan().plan_files()])
+    found = json.loads(m.cli("table", "borrowers", "lent.lender", "-o", "json"))
+    revoked, = (each["id"] for each in found if each["table"].endswith("revoked"))
+    m.cli("table", "borrowers", "lent.lender", "--revoke", revoked, "--yes")
+    m.ask("DELETE", "/v1/lake/namespaces/lent/tables/left?force=true")
+    m.ask("POST", "/v1/lake/namespaces/lent/register",
+          {"name": "imported", "metadata-location": left.metadata_location, "x-imported": True})
 
 
 def costs(m: Maker) -> None:
@@ -713,6 +733,7 @@ def fill(m: Maker, snapshots: int) -> list[dict[str, Any]]:
     compacted(m, catalog)
     delta_tables(m, catalog)
     hive_tables(m, catalog)
+    borrowed_and_imported(m, catalog)
     costs(m)
     say("pipelines")
     pipelines(m)

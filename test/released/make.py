@@ -32,6 +32,7 @@ DAY_MS = 86400000
 PEERS = {f"n{i}": f"127.46.4.{i}:22012" for i in (1, 2, 3)}  # members know each other by these
 DELTA_PATHS = [f"/api/2.1/unity-catalog/delta/v1/catalogs/lake/schemas/delta/tables/{name}"
                for name in ("published", "shared", "followed")]
+LAKE = "/management/v1/warehouse/lake"
 Expectation = dict[str, Any]
 
 
@@ -86,7 +87,8 @@ def record(m: Maker, again: list[Expectation]) -> list[Expectation]:
     address = m.node.address
     found: list[Expectation] = []
     for path in [*paths(address), *DELTA_PATHS, "/management/v1/cost/prices",
-                 "/management/v1/cost?table=shop.orders"]:
+                 "/management/v1/cost?table=shop.orders", f"{LAKE}/ownership",
+                 f"{LAKE}/namespaces/lent/tables/lender/borrowers"]:
         answer = exchange(address, "GET", path)
         expected: Expectation = {"ask": ["GET", path], "status": answer.status}
         body, until = marked(path, answer.json)
@@ -169,7 +171,8 @@ class Release:
         """Copies what the nodes left, without their logs.
 
         States are marked as of another machine, as they will be for whoever unpacks them: what was
-        not stopped cleanly is rebuilt from snapshot and log.
+        not stopped cleanly is rebuilt from snapshot and log. Without its file `origin`, an unpacked
+        folder counts as the original, for which it stands.
         """
         for member in members:
             source, target = f"{self.place}/{member}", f"{self.kept}/{name}/{member}"
@@ -177,6 +180,8 @@ class Release:
                 shutil.copytree(source, target)
             else:
                 shutil.copy(source, target)
+        for origin in pathlib.Path(self.kept, name).glob("*/origin"):
+            origin.unlink()
         for mark in pathlib.Path(self.kept, name).glob("*/state/mark"):
             boot = f"boot {uuid.UUID(int=1)}"
             mark.write_text(re.sub(r"(?m)^boot .*", boot, mark.read_text()))
@@ -200,6 +205,8 @@ class Release:
         assert code == 0, f"the node ended with {code}"
         self.write("clean", expected, folder="clean", data="data", flags=[])
         lasting = [item for item in expected if item not in again]
+        lasting = [item | {"answer": item["answer"] | {"owned": False}}
+                   if item.get("ask") == ["GET", f"{LAKE}/ownership"] else item for item in lasting]
         self.write("backup", lasting, folder="clean", restore="backup", data="restored",
                    flags=["--warehouse", f"lake={data}/warehouse/lake", "--warehouse-root",
                           f"{data}/warehouse", "--secrets-key-file", f"{data}/secrets.key"])
