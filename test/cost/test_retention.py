@@ -196,6 +196,9 @@ def test_delta_keeps_its_versions_after_expiry_and_adoption():
         assert "Delta's readers may need" in lake.tarn("table", "orphans", "ns.theirs")
         assert ids(query(deltalake.DeltaTable(folder, version=0))) == [1]
         lake.pass_days(8)
+        at = "/management/v1/warehouse/lake"
+        wait_for(lambda: not lake.call("GET", f"{at}/deleted-tabulars")["tabulars"]
+                 and not lake.call("GET", f"{at}/purges")["purges"], "the grace time has ended")
         lake.task("remove-orphans", "theirs", **{"max-share": 100})
         assert sum(each.exists() for each in first) == 1
 
