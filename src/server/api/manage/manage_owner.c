@@ -27,7 +27,7 @@ status manage__ownership(struct manage_call *call)
     struct json_writer w;
     size_t imported = 0;
     TRY(manage__warehouse(call, context.view, context.arena, &warehouse));
-    TRY(owner_count_imported(&context, warehouse.id, IMPORTED_COUNTED, &imported));
+    TRY(catalog_count_imported(&context, warehouse.id, IMPORTED_COUNTED, &imported));
     status proved = gate_prove(call->api->gate, warehouse.id, &why);
     if (!is_ok(proved) && proved.code != STATUS_NOT_OWNER) {
         call->diag = why;

@@ -22,6 +22,7 @@
 #include "io/env/origin.h"
 #include "replica/node/proposal.h"
 #include "server/background/removal/marker.h"
+#include "state/catalog/removal/holdings.h"
 #include "state/catalog/removal/owner.h"
 #include "state/kv/cluster_version.h"
 
@@ -335,7 +336,7 @@ static status find_due(struct ownership *ownership, struct catalog_context *cont
         TRY(owner_get(context, &all[i], &row));
         TRY(owner_doubt_of(context, &all[i], &doubt));
         TRY(owner_is_needed(context, all[i].id, &is_needed));
-        TRY(owner_count_imported(context, all[i].id, IMPORTED_COUNTED, &imported));
+        TRY(catalog_count_imported(context, all[i].id, IMPORTED_COUNTED, &imported));
         if (is_needed && atomic_load(&ownership->is_copy))
             doubt = OWNER_COPY;
         raise_conditions(ownership, &all[i], doubt, imported);

@@ -257,3 +257,33 @@ status catalog_occupant_of(struct catalog_context *context,
     }
     return OK;
 }
+
+/* --- imported tables --- */
+
+static status count_named(struct catalog_context *context, struct kv_cursor *cursor, size_t max,
+                          size_t *out)
+{
+    for (*out = 0; *out < max;) {
+        struct catalog_holding table;
+        struct str key, value;
+        bool found = false;
+        TRY(kv_next(cursor, context->diag, &key, &value, &found));
+        if (!found)
+            break;
+        TRY(catalog_holding_get(context, key_read_u32(key, 1), key_read_u64(key, KEY_IN_SIZE),
+                                &table));
+        *out += table.standing == CATALOG_NAMED;
+    }
+    return OK;
+}
+
+status catalog_count_imported(struct catalog_context *context, uint32_t warehouse, size_t max,
+                              size_t *out)
+{
+    struct key prefix = key_in(warehouse, KEY_IMPORTED);
+    struct kv_cursor *cursor = NULL;
+    TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
+    status result = count_named(context, cursor, max, out);
+    kv_close(cursor);
+    return result;
+}

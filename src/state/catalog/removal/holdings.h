@@ -18,6 +18,10 @@ status catalog_named_after(struct catalog_context *context, uint32_t warehouse, 
                            struct str after, size_t max, struct catalog_named **out,
                            size_t *out_count);
 
+/* Counts the imported tables (owner.h) that have a name, up to `max`. */
+status catalog_count_imported(struct catalog_context *context, uint32_t warehouse, size_t max,
+                              size_t *out);
+
 /* --- one table --- */
 
 enum catalog_standing {

@@ -7,7 +7,6 @@
  */
 #include "state/catalog/removal/owner.h"
 
-#include "state/catalog/removal/holdings.h"
 #include "state/catalog/rows.h"
 #include "state/kv/cluster_version.h"
 
@@ -151,34 +150,6 @@ status owner_set_imported(struct catalog_context *context, uint32_t warehouse, u
                              "an import that protects the files of another catalog",
                              context->diag));
     return kv_put(context->batch, key_str(&key), STR(""), context->diag);
-}
-
-static status count_named(struct catalog_context *context, struct kv_cursor *cursor, size_t max,
-                          size_t *out)
-{
-    for (*out = 0; *out < max;) {
-        struct catalog_holding table;
-        struct str key, value;
-        bool found = false;
-        TRY(kv_next(cursor, context->diag, &key, &value, &found));
-        if (!found)
-            break;
-        TRY(catalog_holding_get(context, key_read_u32(key, 1), key_read_u64(key, KEY_IN_SIZE),
-                                &table));
-        *out += table.standing == CATALOG_NAMED;
-    }
-    return OK;
-}
-
-status owner_count_imported(struct catalog_context *context, uint32_t warehouse, size_t max,
-                            size_t *out)
-{
-    struct key prefix = key_in(warehouse, KEY_IMPORTED);
-    struct kv_cursor *cursor = NULL;
-    TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
-    status result = count_named(context, cursor, max, out);
-    kv_close(cursor);
-    return result;
 }
 
 status owner_check(struct catalog_context *context, const struct catalog_warehouse *warehouse,

@@ -58,9 +58,6 @@ status owner_set_imported(struct catalog_context *context, uint32_t warehouse, u
                           bool is_imported);
 status owner_is_imported(struct catalog_context *context, uint32_t warehouse, uint64_t table,
                          bool *out);
-/* Counts the imported tables that have a name, up to `max`. */
-status owner_count_imported(struct catalog_context *context, uint32_t warehouse, size_t max,
-                            size_t *out);
 
 /* NOT_OWNER: the state has a doubt about the warehouse, or the table is imported. */
 status owner_check(struct catalog_context *context, const struct catalog_warehouse *warehouse,
