@@ -202,7 +202,8 @@ class Site:
     def settle(self, warehouse="lake"):
         """Waits until no purge and no expiry has files left to delete."""
         def left(route, member):
-            status, said = self.ask(f"{self.node().uri}/management/v1/warehouse/{warehouse}/{route}")
+            status, said = self.ask(
+                f"{self.node().uri}/management/v1/warehouse/{warehouse}/{route}")
             return status != 200 or said[member]
         until(lambda: not left("deleted-tabulars", "tabulars") and not left("purges", "purges"),
               "all purges end")

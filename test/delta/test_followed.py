@@ -57,7 +57,8 @@ def test_it_is_read_only_and_loses_no_file():
                    lambda _: lake.set("theirs", {"gc.enabled": "true"})):
         with refused("is read-only"):
             change(lake.table("theirs"))
-    before = {each for each in glob.glob(f"{folder}/**", recursive=True) if "/_iceberg/" not in each}
+    before = {each for each in glob.glob(f"{folder}/**", recursive=True)
+              if "/_iceberg/" not in each}
     with refused("GC is disabled"):
         lake.task("remove-orphans", "theirs")
     assert lake.task("expire-snapshots", "theirs",

@@ -185,6 +185,7 @@ def test_folders_whose_locations_have_no_scheme(world):
         table.append(rows(2))
     report = world.tarn("import", "--from-folder", world.lake, uri=target.uri)
     assert report["registered"] == 2, report
+    world.tarn("warehouse", "take-over", "lake", "--yes", uri=target.uri)
     catalog = world.catalog(target.uri)
     for name, form in (("plain", ""), ("short", "file:")):
         table = catalog.load_table((name, "orders"))

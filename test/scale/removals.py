@@ -284,7 +284,8 @@ def test_credentials_for_a_bucket(world):
         until_purged(world, 2)
         assert searches(world)[1:] == [("data-files", "done"), ("manifests", "done")]
         with urllib.request.urlopen(f"{store}/lake?list-type=2", timeout=60) as listing:
-            assert b"<KeyCount>0<" in listing.read()
+            keys = listing.read().decode().split("<Key>")[1:]
+        assert keys and all("_tarn/" in key.split("<")[0] for key in keys), keys
 
 
 @node_flags(*ALL_LARGE)

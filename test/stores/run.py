@@ -278,7 +278,8 @@ class SlowDeletions(proxy.Proxy):
         self.began, self.ended = threading.Event(), threading.Event()
 
     def between(self, asked, ask):
-        if asked.method == "DELETE" or "?delete" in asked.path:
+        is_marker = "/_tarn/" in asked.path  # the owner deletes its old renewals
+        if (asked.method == "DELETE" or "?delete" in asked.path) and not is_marker:
             self.began.set()
             time.sleep(self.delay_s)
             self.ended.set()
