@@ -59,11 +59,13 @@ def test_it_is_read_only_and_loses_no_file():
             change(lake.table("theirs"))
     before = {each for each in glob.glob(f"{folder}/**", recursive=True)
               if "/_iceberg/" not in each}
+    lists = [each.manifest_list.removeprefix("file://")
+             for each in lake.table("theirs").snapshots()]
     with refused("GC is disabled"):
         lake.task("remove-orphans", "theirs")
     assert lake.task("expire-snapshots", "theirs",
                      **{"older-than-ms": 2**60, "grace-ms": 1})["removed-snapshots"] == 2
-    wait_for(lambda: len(glob.glob(f"{folder}/_iceberg/snap-*.avro")) == 1,
+    wait_for(lambda: sum(map(os.path.exists, lists)) == 1,
              "the manifest lists of the expired snapshots are deleted")
     assert ids(lake.agree("theirs")) == [2]
     lake.catalog.purge_table(("ns", "theirs"))
