@@ -181,7 +181,8 @@ def test_storage_classes_on_s3():
                           StorageClass=name)
         lake.measure()
         total = lake.cost()["total"]
-        hot = sum(each["Size"] for each in s3.list_objects_v2(Bucket="lake")["Contents"]) - 500000
+        hot = sum(each["Size"] for each in s3.list_objects_v2(Bucket="lake")["Contents"]
+                  if "_tarn/" not in each["Key"]) - 500000
         assert total["classes"] == {"hot": hot, "warm": 200000, "cold": 300000, "archive": 0}, total
         wanted = (hot * 0.023 + 200000 * 0.0125 + 300000 * 0.004) / (1 << 30)
         assert abs(total["storage-a-month"] / wanted - 1) < 0.001, total

@@ -88,8 +88,8 @@ static status add_relatives(struct family *family, struct catalog_context *conte
                                  &family->may_delete));
     if (family->folders.size == 0)
         return OK;
-    TRY(catalog_overlapping_tables(context->view, family->arena, &self, family->diag, &others,
-                                   &count));
+    TRY(sharers_and_overlapping_tables(context->view, family->arena, &self, family->diag, &others,
+                                       &count));
     qsort(others, count, sizeof(*others), compare_jobs);
     for (size_t i = 0; i < count; i++) {
         struct catalog_holding other;

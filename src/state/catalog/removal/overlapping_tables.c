@@ -28,11 +28,13 @@ static bool is_listed(const struct catalog_drop_job *jobs, size_t count, uint64_
 /* Appends the ids of the warehouse's Iceberg tables that borrow files of the job. `ids` has the
  * tables in the job's place. */
 static status add_borrowers(struct catalog_context *context, const struct catalog_drop_job *job,
-                            struct buf *ids)
+                            bool is_for_meter, struct buf *ids)
 {
     struct buf borrowers;
     bool is_recorded = false;
-    TRY(cluster_version_reached(context->view, CLUSTER_VERSION_0_4_1, context->diag, &is_recorded));
+    if (!is_for_meter)
+        TRY(cluster_version_reached(context->view, CLUSTER_VERSION_0_4_1, context->diag,
+                                    &is_recorded));
     /* Expired snapshots have the links of their table, which is among the ids. */
     for (size_t i = 0, count = BUF_COUNT(*ids, uint64_t); i <= count && !is_recorded; i++)
         TRY(sharers_of(context, job->warehouse,
@@ -47,9 +49,9 @@ static status add_borrowers(struct catalog_context *context, const struct catalo
     return buf_finish(ids, "the tables that share files", context->diag);
 }
 
-status catalog_overlapping_tables(struct kv_reader *view, struct arena *arena,
-                                  const struct catalog_drop_job *job, struct diag *diag,
-                                  struct catalog_drop_job **out, size_t *out_count)
+static status list_tables(struct kv_reader *view, struct arena *arena,
+                          const struct catalog_drop_job *job, bool is_for_meter, struct diag *diag,
+                          struct catalog_drop_job **out, size_t *out_count)
 {
     struct catalog_context context = {.view = view, .arena = arena, .diag = diag};
     struct claims_owner dropped = {job->object_id, job->kind};
@@ -65,7 +67,7 @@ status catalog_overlapping_tables(struct kv_reader *view, struct arena *arena,
         buf_append(&ids, &owners[i].id, sizeof(uint64_t));
     }
     if (job->kind == CATALOG_OBJECT_TABLE)
-        TRY(add_borrowers(&context, job, &ids));
+        TRY(add_borrowers(&context, job, is_for_meter, &ids));
     struct catalog_drop_job *jobs =
         ARENA_ARRAY(arena, struct catalog_drop_job, BUF_COUNT(ids, uint64_t) + 1);
     if (jobs == NULL)
@@ -78,6 +80,20 @@ status catalog_overlapping_tables(struct kv_reader *view, struct arena *arena,
     *out = jobs;
     *out_count = count;
     return OK;
+}
+
+status catalog_overlapping_tables(struct kv_reader *view, struct arena *arena,
+                                  const struct catalog_drop_job *job, struct diag *diag,
+                                  struct catalog_drop_job **out, size_t *out_count)
+{
+    return list_tables(view, arena, job, false, diag, out, out_count);
+}
+
+status sharers_and_overlapping_tables(struct kv_reader *view, struct arena *arena,
+                                      const struct catalog_drop_job *job, struct diag *diag,
+                                      struct catalog_drop_job **out, size_t *out_count)
+{
+    return list_tables(view, arena, job, true, diag, out, out_count);
 }
 
 status catalog_place_is_shared(struct catalog_context *context, const struct catalog_drop_job *job,

@@ -21,3 +21,9 @@ status sharers_forget(struct catalog_context *context, uint32_t warehouse, uint6
  * that exist or can be restored. One may come twice. */
 status sharers_of(struct catalog_context *context, uint32_t warehouse, uint64_t table,
                   struct buf *out);
+/* catalog_overlapping_tables for the meter. Borrowing is recorded only before a deletion, so the
+ * meter needs its own links, too. */
+struct catalog_drop_job;
+status sharers_and_overlapping_tables(struct kv_reader *view, struct arena *arena,
+                                      const struct catalog_drop_job *job, struct diag *diag,
+                                      struct catalog_drop_job **out, size_t *out_count);
