@@ -7,7 +7,7 @@ import sys
 import time
 
 import pyarrow.parquet as pq
-from others import ID, numbers
+from others import ID, LONG_AGO_MS, numbers
 from pyiceberg.partitioning import PartitionField, PartitionSpec
 from pyiceberg.transforms import IdentityTransform
 
@@ -57,7 +57,7 @@ def make_table(world, name, kind):
     table = world.catalog.create_table(
         ("ns", name), ID, partition_spec=by_id if kind == "expire-rows" else PartitionSpec())
     for number in range(FILES):
-        table.append(numbers(number))
+        table.append(numbers(number + (LONG_AGO_MS if kind == "expire-rows" else 0)))
     return table
 
 
@@ -186,7 +186,7 @@ def case_one_result(world, _options):
     def lose(_asked, ask):
         with table.transaction() as change:
             change.set_properties({"data-expire.enabled": "false"})
-        table.append(numbers(FILES))
+        table.append(numbers(LONG_AGO_MS + FILES))
         return ask()
 
     road.on_end = lose

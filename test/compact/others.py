@@ -14,6 +14,7 @@ from pyiceberg.transforms import IdentityTransform
 from pyiceberg.types import LongType, NestedField
 
 ID = Schema(NestedField(1, "id", LongType(), False))
+LONG_AGO_MS = 1_600_000_000_000  # an expiry of rows refuses numbers that are no probable times
 
 
 def numbers(first, count=1):
@@ -26,15 +27,16 @@ def case_version_1(world, _options):
     table = world.catalog.create_table(
         ("ns", "first"), ID, properties={"format-version": "1"},
         partition_spec=PartitionSpec(PartitionField(1, 1000, IdentityTransform(), "id")))
-    for number in range(12):
-        table.append(numbers(number % 4))
+    ids = [LONG_AGO_MS + number for number in range(4)]
+    for number in ids * 3:
+        table.append(numbers(number))
     worker = world.start_worker()
     first = world.compact("first", kind="rewrite-manifests")
     done = world.compact("first", **{"min-input-files": 2})
     assert (first["rewritten-manifests"], done["added-data-files"]) == (12, 4), (first, done)
     for rows in table.refresh().scan().to_arrow(), world.sql("SELECT id FROM lake.ns.first"):
-        assert sorted(rows["id"].to_pylist()) == sorted([*range(4)] * 3), done
-    table.delete("id < 2")
+        assert sorted(rows["id"].to_pylist()) == sorted(ids * 3), done
+    table.delete(f"id < {ids[2]}")
     expired = world.compact("first", kind="expire-rows", **{  # as milliseconds since 1970
         "data-expire.enabled": "true", "data-expire.field": "id",
         "data-expire.retention-time": "1d"})
