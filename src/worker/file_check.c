@@ -115,8 +115,8 @@ static status judge_look(struct file_check *self, struct file_look *look, struct
     return file_check_judge(self, look->path, look->result, &look->why, diag);
 }
 
-/* Stores answer many parallel requests as fast as one. Faults are told in the order of the
- * files. */
+/* Stores answer many parallel requests as fast as one. The worker reports faults in the order of
+ * the files. */
 status file_check_flush(struct file_check *self, struct diag *diag)
 {
     size_t count = self->look_count;
