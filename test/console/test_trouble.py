@@ -16,15 +16,15 @@ def test_without_a_quorum(group: Group) -> None:
     nodes = group.three(["--worker", "off", "--maintenance", "off"])
     leader = group.leader()
     admin = lake.administrator(leader)
-    pages = lake.fill(admin)
     stays, dies = (each for each in nodes if each is not leader)
     visitor = wait_for(lambda: Client(stays, admin.token).send("GET", MANAGE + "/info")[0] == 200
                        and Client(stays, admin.token).visitor(), "a login at a follower")
 
     def says(text: str) -> bool:
-        return text in visitor.get(pages["cluster"]).text
+        return text in visitor.get(address("cluster")).text
 
     wait_for(lambda: says("Healthy: writes work, and 1 more voter may fail"), "health")
+    pages = lake.fill(admin)  # its pipeline is stalled, which becomes a condition after 10 s
     wait_for(lambda: not says("may be old"), "a confirmed page")
     wait_for(lambda: any("Lag of followers" in picture for each in nodes for picture in Client(
         each, admin.token).visitor().get(pages["cluster"]).pictures), "the leader shows the lags")

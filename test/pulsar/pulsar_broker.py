@@ -156,6 +156,16 @@ superUserRoles=admin
                    partitions or None)
         return name
 
+    def add_partitions(self, topic: str, total: int) -> None:
+        """The broker publishes the new number first, and then copies the topic's subscriptions. If
+        a client makes its subscription meanwhile, the partitions exist but the request fails."""
+        try:
+            self.admin("POST", f"{TOPICS}/{topic}/partitions", total)
+        except BrokerError as refusal:
+            if ("Subscription Busy" not in str(refusal)
+                    or self.admin("GET", f"{TOPICS}/{topic}/partitions")["partitions"] != total):
+                raise
+
     def stats(self, topic: str) -> Any:
         """The ledgers and the cursors of a partition."""
         return self.admin("GET", f"{TOPICS}/{topic}/internalStats")

@@ -141,8 +141,7 @@ def test_a_start_time_finds_messages_that_the_compacted_form_lacks(group):
         for number, seconds in enumerate(times):
             here.pipeline(f"t{number}", topic,
                           start=time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds)))
-            here.until(f"t{number}", lambda seen: seen["messages"] > 0 and seen["lag"] == 0,
-                       "it is at the end")
+            here.took(f"t{number}", 30 - 10 * number)  # the lag is an estimate, and may be 0 early
             found = ids(here.rows(f"t{number}"))
             expect(found == list(range(10 * number, 30)), found)
 

@@ -32,7 +32,7 @@ def test_partitions_batches_and_columns(group):
                   "--table", "db.t", "--freshness", "1s", "--tasks", "2",
                   "--columns", "topic,partition,offset,timestamp,key,headers")
         here.took("t", 101)
-        here.broker.admin("POST", f"{TOPICS}/{topic}/partitions", 4)
+        here.broker.add_partitions(topic, 4)
         here.broker.produce(f"{topic}-partition-3", numbered(101, 110))
         state = here.took("t", 110)
         rows = here.rows("t", "id")
