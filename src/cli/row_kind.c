@@ -26,6 +26,8 @@ static const char *part_text(enum key_part part)
     case PART_VIEW_VERSION: return "versions";
     case PART_MAINTENANCE: return "decisions about its maintenance";
     case PART_BORROWING: return "how far it was searched for borrowed files";
+    case PART_CAUSE: return "why its files are deleted";
+    case PART_SCREEN: return "when its orphans were deleted";
     case PART_REVOKED: return "borrowers that were revoked";
     case PART_DELTA: return "state of its Delta log";
     case PART_DELTA_COMMIT: return "last commits of Delta clients";
@@ -80,6 +82,7 @@ static const char *catalog_text(enum key_kind kind)
     case KEY_METER_DAY: return "daily sums of meters";
     case KEY_SHARERS: return "tables that share files";
     case KEY_BORROWS: return "borrowed folders, by table";
+    case KEY_RESTORED: return "restored files and folders";
     case KEY_IMPORTED: return "imported tables that another catalog may use";
     case KEY_EVENT: return "change feed";
     case KEY_IDEMPOTENCY: return "idempotency records";

@@ -42,7 +42,12 @@ uint32_t access_work_needs(struct str kind, const struct json *input)
     /* The age that a table gives its branches and tags is the choice of its own writers. */
     bool removes_refs =
         str_is(kind, "expire-snapshots") && !json_is_null(json_get(input, "max-ref-age-ms"));
-    bool writes = (removes_rows || removes_refs) && !property_flag(input, "dry-run", false);
+    bool is_real = !property_flag(input, "dry-run", false);
+    bool writes = (removes_rows || removes_refs) && is_real;
+    uint64_t grace_ms = RETENTION_GRACE_MS;
+    (void)property_as_u64(json_get(input, "grace-ms"), &grace_ms);
+    if (str_is(kind, "remove-orphans") && is_real && grace_ms < RETENTION_GRACE_MS)
+        return PRIVILEGE_MAINTAIN | PRIVILEGE_OWN;
     if (str_is(kind, CATALOG_HUDI_ADOPT))
         return PRIVILEGE_ALTER | PRIVILEGE_WRITE;
     return PRIVILEGE_MAINTAIN | (writes ? PRIVILEGE_WRITE : 0);

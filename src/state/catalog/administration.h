@@ -74,6 +74,14 @@ status catalog_protect(struct catalog_context *context, struct str warehouse,
 status catalog_is_protected(struct catalog_context *context, struct str warehouse,
                             enum catalog_object kind, const struct catalog_ident *ident, bool *out);
 
+/* Before the drop of a warehouse that has only dropped objects left: ends the time of some of them,
+ * if they give way. *out_has_ended: the drop must wait until they are removed. */
+status catalog_warehouse_clear(struct catalog_context *context,
+                               const struct catalog_warehouse *warehouse, bool *out_has_ended);
+/* Whether dropped objects of the warehouse are being removed. */
+status catalog_warehouse_is_clearing(struct catalog_context *context, uint32_t warehouse,
+                                     bool *out);
+
 /* --- dropped objects that can be restored (undrop.c) --- */
 
 struct catalog_dropped {

@@ -50,8 +50,9 @@ struct catalog_guard {
     bool may_write;  /* the table that the request drops or stages */
 };
 
-struct catalog_delta; /* delta/delta.h */
-struct catalog_hive;  /* hive/hive.h */
+struct catalog_delta;  /* delta/delta.h */
+struct catalog_hive;   /* hive/hive.h */
+struct catalog_screen; /* removal/screen.h */
 
 struct catalog_request {
     enum catalog_op op;
@@ -73,9 +74,10 @@ struct catalog_request {
     size_t view_count;
     /* registerTable, registerView: the metadata file named in the body, read by the caller. */
     struct str metadata_file;
-    bool is_last_try;            /* an append that is refused now is not tried again */
-    struct catalog_delta *delta; /* NULL: the caller cannot write Delta commits */
-    struct catalog_hive *hive;   /* NULL: it is one of Iceberg's own requests */
+    bool is_last_try;              /* an append that is refused now is not tried again */
+    struct catalog_delta *delta;   /* NULL: the caller cannot write Delta commits */
+    struct catalog_hive *hive;     /* NULL: it is one of Iceberg's own requests */
+    struct catalog_screen *screen; /* NULL: the caller cannot look at files */
     /* Idempotency-Key, with a hash of method, path and body that it is bound to. */
     bool has_idempotency_key;
     struct uuid idempotency_key;
@@ -93,6 +95,7 @@ struct catalog_options {
     uint64_t page_size_max;           /* if a client asks for pages */
     uint64_t events_max;              /* requests in the change feed; 0: it is off */
     uint64_t events_age_ms;           /* how long they are kept; 0: no limit */
+    uint64_t undrop_ms;               /* of a new warehouse whose creator names none */
 };
 
 /*
@@ -118,6 +121,10 @@ struct catalog_context {
     uint64_t compared_fields;    /* by all its updates (table__will_compare) */
     struct catalog_delta *delta; /* of the request, like the next */
     struct catalog_hive *hive;
+    struct catalog_screen *screen;
+    /* The task of the leader that makes this change, for the cause of a deletion; 0: none. */
+    uint64_t task;
+    struct str task_owner;
 };
 
 /* The table property with the name of the lock that its writers must hold. */
@@ -256,6 +263,8 @@ struct catalog_warehouse {
     const struct json *storage; /* public part of its storage profile; NULL: none was given */
     struct str secret;          /* its secret part, sealed; empty: none */
     uint64_t undrop_ms;         /* how long a dropped table can be restored; 0: not at all */
+    /* Nobody has chosen the undrop time. It ends early for a dropped table that is in the way. */
+    bool undrop_gives_way;
     bool is_protected;
     bool plans_scans;    /* clients are told to plan scans on the server */
     bool gzips_metadata; /* for tables whose properties name no codec */
@@ -383,6 +392,7 @@ struct catalog_drop_job {
     enum catalog_object kind;
     bool purge;
     struct catalog_purge_progress progress;
+    uint64_t orphan_search; /* not 0: the table lives, and this search deletes its orphans */
 };
 status catalog_drop_list(struct kv_reader *view, struct arena *arena, size_t max, struct diag *diag,
                          struct catalog_drop_job **out, size_t *out_count);

@@ -182,6 +182,10 @@ status undrop__put_expired(struct catalog_context *context, const struct catalog
                            uint64_t id, uint64_t keep_ms);
 /* Keeps the files of an object that waits here. Does nothing if there is no such object. */
 status undrop__keep_files(struct catalog_context *context, uint32_t warehouse, uint64_t id);
+/* Ends the time of the object if it is dropped, and if the warehouse's undrop time gives way. Then
+ * it sets *ret_has_ended. */
+status undrop__give_way(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                        uint64_t id, bool *ret_has_ended);
 /* Call it before an object is dropped. If the object is protected, `force` ends its protection.
  * Without `force`: PROTECTED "<what> <dotted> is protected". */
 status protect__drop(struct catalog_context *context, uint32_t warehouse, uint64_t id,

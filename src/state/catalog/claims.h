@@ -35,6 +35,11 @@ status claims__take(struct catalog_context *context, const struct catalog_wareho
 status claims__take_folder(struct catalog_context *context,
                            const struct catalog_warehouse *warehouse, struct claims_owner owner,
                            struct str folder, const char *what);
+/* removal/give_way.c: ends the undrop time of dropped objects at exactly the place that a table is
+ * about to take, if the warehouse lets them give way. */
+enum claims_taker { CLAIMS_AS_LOCATION, CLAIMS_AS_FOLDER, CLAIMS_AS_HIVE };
+status claims__clear(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                     struct str location, enum claims_taker taker);
 /* Whether claims__take would find no other object there. This ignores whether the warehouse allows
  * shared locations. */
 status claims__is_free(struct catalog_context *context, const struct catalog_warehouse *warehouse,

@@ -27,7 +27,9 @@ static status check_neighbours(struct catalog_context *context, uint32_t warehou
                               context->diag, &header));
         if (!table__is_followed(&header) &&
             (owns_files || !is_same || header.delta_mode == DELTA_OFF))
-            *out = "an Iceberg table lies there, in it or around it";
+            *out =
+                "an Iceberg table lies there, in it or around it. A dropped table counts until its "
+                "time ends, or until `tarn undrop expire`";
     }
     return OK;
 }

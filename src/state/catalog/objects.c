@@ -11,6 +11,7 @@
 #include "state/catalog/delta/delta_internal.h"
 #include "state/catalog/hive/hive_internal.h"
 #include "state/catalog/operations.h"
+#include "state/catalog/removal/cause.h"
 #include "state/catalog/removal/owner.h"
 
 static status ident_of_body(struct catalog_context *context, const struct catalog_request *request,
@@ -52,6 +53,8 @@ static status drop_object(struct catalog_context *context, const struct catalog_
     bool purges = kind == CATALOG_OBJECT_TABLE && request->purge;
     if (kind == CATALOG_OBJECT_TABLE)
         TRY(delta__check_leaving(context, place, id, &purges));
+    if (purges)
+        TRY(deletion_cause_put(context, place->warehouse.id, id, DELETION_PURGE, &place->ident));
     TRY(claims__leave(context, &place->warehouse,
                       (struct claims_owner){id, kind, .is_purging = purges}));
     if (place->warehouse.undrop_ms > 0 && !request->force)

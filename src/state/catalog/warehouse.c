@@ -5,8 +5,8 @@
  *
  * Row W <name>: {"id":1,"name":"lake","location":"file:///data/lake","publish":"sync"}, and when
  * they are not 0, empty or false: "storage-version", "storage" (an object), "secret" (sealed text),
- * "undrop-ms", "protected", "plans-scans", "gzip-metadata", "plain-layout", "shared-locations",
- * "claims".
+ * "undrop-ms", "default-undrop-ms", "protected", "plans-scans", "gzip-metadata", "plain-layout",
+ * "shared-locations", "claims".
  *
  * W1  Locations are canonical and no two of them overlap, so a file belongs to at most one
  *     warehouse.
@@ -29,6 +29,9 @@ struct warehouse_row {
     struct catalog_warehouse warehouse;
     uint64_t publish; /* enum catalog_publish */
     bool is_plain;    /* its layout */
+    /* In place of "undrop-ms" if nobody has chosen that. An older program, which would never let a
+     * dropped table give way, does not see it. */
+    uint64_t default_undrop_ms;
 };
 
 static const char *const publish_names[] = {[PUBLISH_SYNC] = "sync", [PUBLISH_ASYNC] = "async"};
@@ -44,6 +47,7 @@ static const struct field row_items[] = {
     ROW("storage", FIELD_VALUE, warehouse.storage, 0),
     ROW("secret", FIELD_TEXT, warehouse.secret, 0),
     ROW("undrop-ms", FIELD_U64, warehouse.undrop_ms, 0),
+    ROW("default-undrop-ms", FIELD_U64, default_undrop_ms, 0),
     ROW("protected", FIELD_BOOL, warehouse.is_protected, 0),
     ROW("plain-layout", FIELD_BOOL, is_plain, 0),
     ROW("shared-locations", FIELD_BOOL, warehouse.shares_locations, 0),
@@ -60,6 +64,9 @@ static status row_read(struct catalog_context *context, const struct json *json,
     struct warehouse_row row = {.warehouse = {.secret = {"", 0}}};
     TRY(rows__read_struct(context, json, &row_fields, &row));
     row.warehouse.publish = (enum catalog_publish)row.publish;
+    row.warehouse.undrop_gives_way = row.default_undrop_ms > 0;
+    if (row.warehouse.undrop_gives_way)
+        row.warehouse.undrop_ms = row.default_undrop_ms;
     row.warehouse.layout = row.is_plain ? LAYOUT_PLAIN : LAYOUT_UNIQUE;
     *out = row.warehouse;
     return OK;
@@ -71,6 +78,10 @@ status warehouse__write(struct catalog_context *context, const struct catalog_wa
                                 .publish = warehouse->publish,
                                 .is_plain = warehouse->layout == LAYOUT_PLAIN};
     ASSERT(warehouse->id != 0 && warehouse->location.size > 0);
+    if (warehouse->undrop_gives_way) {
+        row.default_undrop_ms = warehouse->undrop_ms;
+        row.warehouse.undrop_ms = 0;
+    }
     struct key key = key_warehouse(warehouse->name);
     return rows__put_struct(context, &key, &row_fields, &row);
 }
@@ -257,6 +268,8 @@ status warehouse__begin(struct catalog_context *context, struct catalog_warehous
     ASSERT(id <= UINT32_MAX);
     warehouse->id = (uint32_t)id;
     warehouse->has_claims = true;
+    warehouse->undrop_ms = context->options != NULL ? context->options->undrop_ms : 0;
+    warehouse->undrop_gives_way = warehouse->undrop_ms > 0;
     return OK;
 }
 

@@ -60,8 +60,6 @@ status catalog_warehouse_change(struct catalog_context *context,
         TRY(warehouse__move(context, &warehouse, change->location));
     if (change->has_publish)
         warehouse.publish = change->publish;
-    if (change->has_undrop)
-        warehouse.undrop_ms = change->undrop_ms;
     if (change->has_protected)
         warehouse.is_protected = change->is_protected;
     if (change->has_plans_scans)
@@ -79,6 +77,10 @@ status catalog_warehouse_change(struct catalog_context *context,
         warehouse.shares_locations = change->shares_locations;
     if (!found)
         TRY(warehouse__begin(context, &warehouse));
+    if (change->has_undrop) {
+        warehouse.undrop_ms = change->undrop_ms;
+        warehouse.undrop_gives_way = false;
+    }
     TRY(warehouse__write(context, &warehouse));
     *out = warehouse;
     return OK;
@@ -132,6 +134,32 @@ status catalog_warehouse_drop(struct catalog_context *context, struct str name, 
     struct key mark = gone_key(warehouse.id);
     TRY(kv_delete(context->batch, key_str(&row), context->diag));
     return kv_put(context->batch, key_str(&mark), STR("{}"), context->diag);
+}
+
+status catalog_warehouse_clear(struct catalog_context *context,
+                               const struct catalog_warehouse *warehouse, bool *out_has_ended)
+{
+    enum { AT_ONCE = 500 };
+    struct key namespaces = key_in(warehouse->id, KEY_NAMESPACE);
+    struct catalog_dropped *dropped = NULL;
+    size_t count = 0;
+    bool is_used = false;
+    *out_has_ended = false;
+    context->view = kv_batch_reader(context->batch);
+    TRY(rows__any(context, &namespaces, &is_used));
+    if (is_used || warehouse->is_protected)
+        return OK;
+    TRY(catalog_dropped_list(context->view, context->arena, warehouse->id, 0, AT_ONCE,
+                             context->diag, &dropped, &count));
+    for (size_t i = 0; i < count; i++)
+        TRY(undrop__give_way(context, warehouse, dropped[i].id, out_has_ended));
+    return OK;
+}
+
+status catalog_warehouse_is_clearing(struct catalog_context *context, uint32_t warehouse, bool *out)
+{
+    struct key jobs = key_in(warehouse, KEY_PURGE);
+    return rows__any(context, &jobs, out);
 }
 
 static status gone_read(struct catalog_context *context, struct kv_cursor *cursor, uint32_t *ids,

@@ -17,6 +17,7 @@
  *   B <folder text> <wh:u32> <id:u64>     the table has files in this folder (removal/borrowing.c)
  *   C <wh:u32> w <id:u64> <folder>        the same, by the table
  *   C <wh:u32> Z <id:u64>                 an imported table, which its old catalog may still use
+ *   C <wh:u32> R <path>                   a file or folder that is kept (removal/restored.c)
  *   C <wh:u32> z <text>                   counters of a warehouse: "next-id", "objects"
  *   C <wh:u32> n <parent:u64> <name>      namespace below parent (0 = root): JSON {id, name,
  *                                         properties}
@@ -128,6 +129,7 @@
  *   c                  the maintenance that was decided for it: JSON (maintenance_rules.c)
  *   D                  the state of its Delta log  e <version:u64>  a commit of a Delta client
  *   B                  how much of it is in the rows B   O <wh:u32> <id:u64>  a revoked borrower
+ *   j                  why its files go (cause.c)  x                orphans were deleted (screen.c)
  *   u <version:u64> <part...>   undo: the row's value before `version` was committed (see outbox.c)
  * A Hive table has p, and H, V, P, S and N (catalog/hive/hive_internal.h).
  * Old rows n and l of a table are packed (catalog/table/packs.h).
@@ -184,6 +186,7 @@ enum key_kind {
     KEY_SHARERS = 'B',
     KEY_BORROWS = 'w',
     KEY_IMPORTED = 'Z',
+    KEY_RESTORED = 'R',
     KEY_EVENT = 'f',
     KEY_IDEMPOTENCY = 'i',
     KEY_IDEMPOTENCY_EXPIRY = 'e'
@@ -207,6 +210,8 @@ enum key_part {
     PART_MAINTENANCE = 'c',
     PART_BORROWING = 'B',
     PART_REVOKED = 'O',
+    PART_CAUSE = 'j',
+    PART_SCREEN = 'x',
     PART_DELTA = 'D',
     PART_DELTA_COMMIT = 'e',
     PART_HIVE_TABLE = 'H',

@@ -17,7 +17,8 @@
 #define MOVE(location) "{'updates':[{'action':'set-location','location':'" location "'}]}"
 #define TAKEN(location)                                                                            \
     "400 IllegalArgumentException: The location " location                                         \
-    " is taken: another table lies there, in it or around it"
+    " is taken: another table lies there, in it or around it. A dropped table counts until its "   \
+    "time ends, or until `tarn undrop expire`"
 
 static status run_change(struct catalog_context *context, void *argument)
 {

@@ -23,6 +23,7 @@ static const struct field row_items[] = {
     ROW("top", FIELD_TEXT, top, 0),
     ROW("source", FIELD_TEXT, source, 0),
     ROW("newest-ms", FIELD_U64, newest_ms, 0),
+    ROW("by", FIELD_TEXT, by, 0),
     ROW("guarded", FIELD_BOOL, is_guarded, 0)};
 static const struct fields row_fields = {row_items, COUNTOF(row_items), "a leftover's row",
                                          .row_status = STATUS_CORRUPT};
@@ -112,6 +113,8 @@ static status put(struct catalog_context *context, enum row_kind kind,
 status leftover__put(struct catalog_context *context, struct catalog_leftover *leftover)
 {
     leftover->is_guarded |= context->guard.is_on;
+    if (leftover->by.size == 0)
+        leftover->by = context->guard.user;
     return put(context, DUE, leftover);
 }
 

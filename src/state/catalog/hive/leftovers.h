@@ -28,6 +28,7 @@ struct catalog_leftover {
     struct str top;     /* of a partition: the folder of its table; else empty */
     struct str source;  /* of copies: the folder of the originals */
     uint64_t newest_ms; /* by the store's clock. A later file belongs to somebody else */
+    struct str by;      /* the user who has dropped or renamed, with access control */
     bool is_guarded;    /* access control was set up */
     bool is_stored;     /* it has, or had, a row */
 };

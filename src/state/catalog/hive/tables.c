@@ -61,6 +61,7 @@ static status put_table(struct catalog_context *context, const struct catalog_wa
     bool is_new = !hive_is_view(wanted) && !str_eq(location, hive_location(table->table));
 
     if (is_new) {
+        TRY(claims__clear(context, warehouse, location, CLAIMS_AS_HIVE));
         TRY(hive__need_clear(context, warehouse, location));
         TRY(leftover__mark(context, warehouse->id,
                            catalog_hive_place(context->arena, warehouse, location), false));

@@ -10,12 +10,14 @@
 #include "state/catalog/maintenance/maintenance_rules_internal.h"
 #include "state/catalog/maintenance/policy.h"
 #include "state/catalog/operations.h"
+#include "state/kv/cluster_version.h"
 
 #include <inttypes.h>
 
 enum {
     MANIFESTS_MORE = 100,
     SNAPSHOTS_MANY = 500,
+    METADATA_PAUSE_MS_MIN = 60000,
     ROWS_SHARE = 10 /* a tenth of the rows is new: planners' estimates are wrong by as much */
 };
 static const uint64_t hour_ms = UINT64_C(3600) * 1000;
@@ -78,7 +80,8 @@ static const struct {
                  MARK("spent-ms", spent_ms),
                  MARK("behind", is_behind),
                  MARK("parked", parked),
-                 MARK("layout-ms", layout_ms)};
+                 MARK("layout-ms", layout_ms),
+                 MARK("metadata-ms", metadata_ms)};
 enum { MARKS_BEFORE_VERSION_4 = 8 };
 
 static uint64_t *mark_at(struct maintenance_marks *marks, size_t i)
@@ -166,6 +169,29 @@ static status check_snapshots(struct check *check)
         check, MAINTENANCE_EXPIRE, is_due,
         arena_printf(context->arena, "%" PRIu64 " snapshots, the oldest of them %" PRIu64 " days",
                      count, first == 0 || first > now ? 0 : (now - first) / day_ms));
+    return OK;
+}
+
+/* Every expiry also removes old metadata files. A table whose snapshots do not expire here gets a
+ * task for these alone: once a day, or more often if its retention is shorter. */
+static status check_metadata(struct check *check)
+{
+    struct catalog_context *context = check->context;
+    struct maintenance_advice *advice = &check->out->advice[MAINTENANCE_EXPIRE];
+    const struct retention *retention = &check->out->retention;
+    uint64_t now = (uint64_t)catalog_now_ms(context), *mark = &check->out->marks.metadata_ms;
+    uint64_t pause_ms = u64_min(day_ms, u64_max(retention->age_ms, METADATA_PAUSE_MS_MIN));
+    bool is_known = false; /* an older leader would expire snapshots */
+    TRY(cluster_version_reached(context->view, CLUSTER_VERSION_0_4_1, context->diag, &is_known));
+    if (!is_known || !retention_allows_metadata_cleanup(retention) ||
+        !maintenance__is_allowed(check, MAINTENANCE_EXPIRE) || *mark + pause_ms > now)
+        return OK;
+    if (*mark != 0 && !advice->is_due) {
+        advice->options = STR("{\"metadata-only\":true}");
+        maintenance__advise(check, MAINTENANCE_EXPIRE, true,
+                            STR("only for metadata files that its metadata log does not name"));
+    }
+    *mark = now;
     return OK;
 }
 
@@ -311,13 +337,14 @@ status catalog_maintenance_find(struct catalog_context *context, struct str ware
     TRY(maintenance__check_compaction(&check));
     check_manifests(&check);
     TRY(check_snapshots(&check));
+    TRY(check_metadata(&check));
     check_age(&check);
     check_orphans(&check);
     TRY(check_statistics(&check));
     for (int kind = 0; kind < MAINTENANCE_KINDS; kind++) {
         ASSERT(out->advice[kind].why.data != NULL); /* every kind was checked */
         if (out->advice[kind].is_due && check.settings[kind].is_there &&
-            kind != MAINTENANCE_COMPACT)
+            kind != MAINTENANCE_COMPACT && out->advice[kind].options.size == 0)
             TRY(write_options(&check, (enum maintenance_kind)kind));
     }
     if (out->is_off) /* work that is skipped now is due when it is on again */

@@ -63,6 +63,9 @@ struct maintenance_marks {
     uint64_t parked;    /* the last task, while it is parked; else 0 */
     /* From cluster version 9 on: of the last task for write.layout=gpu; 0: it has not had that. */
     uint64_t layout_ms;
+    /* From cluster version 11 on: of the last cleanup of old metadata files, or when the table was
+     * first seen to have some. */
+    uint64_t metadata_ms;
 };
 struct maintenance_needs {
     uint32_t warehouse;

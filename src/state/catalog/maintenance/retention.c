@@ -165,6 +165,9 @@ status retention_of(struct catalog_context *context, uint32_t warehouse, uint64_
                     &made.snapshots, &content));
     read_numbers(properties, json_get(content, "config"), &made);
     made.is_gc_off &= !table__is_followed(&header); /* it loses only files that tarn wrote */
+    made.has_old_metadata =
+        header.first_metadata_log > 0 &&
+        json_get(properties, "write.metadata.delete-after-commit.enabled") == NULL;
     TRY(read_policy(context, &policies[POLICY_ORPHAN_REMOVAL], POLICY_ORPHAN_REMOVAL, &made.orphans,
                     &content));
     read_orphan_age(content, &made);
@@ -241,6 +244,19 @@ static status refuse(const struct retention_floor *floor, const char *what, uint
                 "confirm the work: with --yes on the command line, or with "
                 "\"" RETENTION_CONFIRMATION "\": true in the input",
                 STR_ARG(floor->policy), keeps);
+}
+
+status retention_check_removal(const struct retention *retention, uint64_t newest_removed_ms,
+                               uint64_t left, struct diag *diag)
+{
+    const struct retention_floor *floor = &retention->snapshots;
+    if (floor->keeps_all ||
+        (!is_younger(retention, floor, newest_removed_ms) && left >= floor->keep))
+        return OK;
+    return FAIL(diag, ILLEGAL_ARGUMENT,
+                "Cannot remove the snapshots: the table's policy %.*s keeps some of them. Expire "
+                "only older ones, change the policy, or use `tarn table expire` with --yes",
+                STR_ARG(floor->policy));
 }
 
 /* ILLEGAL_ARGUMENT: the numbers go below the policy. */

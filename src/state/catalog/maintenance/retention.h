@@ -15,6 +15,8 @@
 
 /* The field of a task's input that confirms it (T3). Each refusal names it, in quotes. */
 #define RETENTION_CONFIRMATION "below-policy"
+/* How long the files of an expiry or a search for orphans wait, unless the task says otherwise. */
+#define RETENTION_GRACE_MS (UINT64_C(24) * 3600 * 1000)
 
 /* What a policy keeps at least. A number that it does not give is 0. */
 struct retention_floor {
@@ -35,6 +37,8 @@ struct retention {
     uint64_t keep;         /* snapshots of each branch, at least 1 */
     uint64_t ref_age_ms;   /* UINT64_MAX: branches and tags stay */
     int64_t delta_ms;      /* a snapshot stays so long after the next one; -1: no Delta log */
+    /* The metadata log has lost entries, and the table does not say what becomes of their files. */
+    bool has_old_metadata;
 
     struct retention_floor orphans;
     bool wants_orphan_search; /* a policy asks for it */
@@ -61,6 +65,11 @@ static inline bool retention_allows_expiry(const struct retention *retention)
     return !retention->is_gc_off && retention->bad_property == NULL &&
            !retention->snapshots.keeps_all;
 }
+/* A metadata file goes if it was replaced before `older_than_ms`. */
+static inline bool retention_allows_metadata_cleanup(const struct retention *retention)
+{
+    return retention->has_old_metadata && retention_allows_expiry(retention);
+}
 static inline bool retention_allows_orphan_search(const struct retention *retention)
 {
     return !retention->orphans.keeps_all && retention->orphans_wait_until_ms == 0;
@@ -78,6 +87,11 @@ status retention_ask_for_expiry(struct retention *retention,
                                 const struct catalog_expiry_rules *asked, struct diag *diag);
 status retention_ask_for_orphans(struct retention *retention,
                                  const struct catalog_expiry_rules *asked, struct diag *diag);
+
+/* For a client's own expiry, which leaves `left` snapshots. ILLEGAL_ARGUMENT: it goes below the age
+ * or the number that a policy names. */
+status retention_check_removal(const struct retention *retention, uint64_t newest_removed_ms,
+                               uint64_t left, struct diag *diag);
 
 /* --- branches and tags --- */
 

@@ -8,15 +8,19 @@
  * one request to the storage. A commit during this time is refused with HELD, and the API tries it
  * again.
  *
- * Row g: {"by":id,"until-ms":n,"newest":id,"tables":[..]}, one in a warehouse.
+ * Row g: {"by":id,"until-ms":n,"newest":id,"tables":[..]}, one in a warehouse. A search for orphans
+ * adds its number as "search".
  *
  * L1  Only requests that can name files wait: new snapshots, statistics, registered tables.
  *     Requests that take a table out of the catalog without deleting its files wait, too, since the
  *     purge would not look at such a table any more.
  * L2  If a purge dies while it holds tables, the hold ends when the purge is continued, or after
  *     hold_ms. It is continued before all others (drop.c).
+ * L3  The hold of a search for orphans is not taken over by the next search. The first one may be a
+ *     frozen leader that still deletes, and a slow writer's commit could name those files.
  */
 #include "state/catalog/catalog_internal.h"
+#include "state/catalog/removal/screen.h"
 #include "state/catalog/rows.h"
 
 static const uint64_t hold_ms = 150000; /* longer than any request to a storage takes */
@@ -30,6 +34,7 @@ struct hold_row {
     uint64_t until_ms;
     uint64_t newest; /* the id of that moment; all tables with a later id are held */
     struct numbers tables;
+    uint64_t search;
 };
 
 static void write_numbers(struct json_writer *w, const void *at)
@@ -59,7 +64,8 @@ static const struct field_form numbers_form = {.write = write_numbers, .read = r
     FIELD(struct hold_row, name, FIELD_U64, member, FIELD_ALWAYS | FIELD_NEEDED)
 static const struct field row_items[] = {
     ROW("by", by), ROW("until-ms", until_ms), ROW("newest", newest),
-    FIELD_FORM(struct hold_row, "tables", tables, FIELD_ALWAYS, &numbers_form)};
+    FIELD_FORM(struct hold_row, "tables", tables, FIELD_ALWAYS, &numbers_form),
+    FIELD(struct hold_row, "search", FIELD_U64, search, 0)};
 static const struct fields row_fields = {row_items, COUNTOF(row_items), "the row of held tables",
                                          .row_status = STATUS_CORRUPT};
 
@@ -124,16 +130,19 @@ status catalog_hold(struct catalog_context *context, const struct catalog_drop_j
 {
     struct key key = key_in(by->warehouse, KEY_HOLD);
     struct hold_row before;
-    struct hold_row row = {.by = by->object_id};
+    struct hold_row row = {.by = by->object_id, .search = by->orphan_search};
     context->view = kv_batch_reader(context->batch);
     TRY(drop__may_delete(context, by));
     TRY(read_hold(context, by->warehouse, &before));
     TRY(catalog__next_id(context, by->warehouse, &row.newest));
     if (row.newest <= by->object_id) /* the counter of ids is gone with the warehouse's rows */
         return FAIL(context->diag, CANCELLED, "The warehouse of the table was dropped");
-    if (is_in_force(context, &before) && before.by != by->object_id) /* L2 */
+    if (is_in_force(context, &before) &&
+        (before.by != by->object_id || before.search != row.search)) /* L2, L3 */
         return FAIL(context->diag, HELD, "files of another table are being deleted");
     TRY(find_tables(context, by, &row.tables));
+    if (by->orphan_search != 0)
+        TRY(screen__mark(context, by));
     row.until_ms = (uint64_t)catalog_now_ms(context) + hold_ms;
     return rows__put_struct(context, &key, &row_fields, &row);
 }

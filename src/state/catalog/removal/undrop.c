@@ -107,6 +107,25 @@ status catalog_dropped_expire(struct catalog_context *context, struct str wareho
     return end(context, &dropped);
 }
 
+status undrop__give_way(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                        uint64_t id, bool *ret_has_ended)
+{
+    struct key key = dropped__key(warehouse->id, id);
+    struct catalog_dropped dropped = {.warehouse = warehouse->id, .id = id};
+    enum owner_doubt doubt = OWNER_SURE;
+    struct str row;
+    bool found = false;
+    if (warehouse->undrop_gives_way)
+        TRY(kv_get(context->view, key_str(&key), context->diag, &row, &found));
+    if (found)
+        TRY(owner_doubt_of(context, warehouse, &doubt));
+    if (!found || doubt != OWNER_SURE)
+        return OK;
+    *ret_has_ended = true;
+    TRY(dropped__find(context, warehouse->id, id, &dropped));
+    return end(context, &dropped);
+}
+
 /* --- objects whose time is over --- */
 
 /* Ids of objects of a warehouse whose time is over at `now_ms`. */

@@ -292,11 +292,14 @@ status table__header_put(struct table_edit *edit)
 {
     struct str row;
     struct key key = table__key(edit, PART_HEADER);
-    if (!str_eq(edit->now.location, edit->base.location))
+    if (!str_eq(edit->now.location, edit->base.location)) {
+        TRY(claims__clear(edit->context, &edit->place->warehouse, edit->now.location,
+                          CLAIMS_AS_LOCATION));
         TRY(claims__take(
             edit->context, &edit->place->warehouse,
             (struct claims_owner){edit->id, .is_followed = table__is_followed(&edit->now)},
             edit->now.location));
+    }
     TRY(table__properties_claim(edit));
     TRY(table__header_write(&edit->now, edit->context->arena, edit->context->diag, &row));
     return table__put(edit, &key, row);

@@ -9,6 +9,7 @@
  * no file can be forgotten.
  */
 #include "state/catalog/claims.h"
+#include "state/catalog/removal/cause.h"
 #include "state/catalog/table/table.h"
 
 status table__keep_expired_row(struct table_edit *edit, const struct key *row, struct str value)
@@ -46,5 +47,7 @@ status table__put_expired(struct table_edit *edit)
     TRY(claims__copy_to_expired(context, edit->place->warehouse.id, edit->id, edit->expired_id));
     TRY(table__header_write(&header, context->arena, context->diag, &row));
     TRY(kv_put(context->batch, key_str(&key), row, context->diag));
+    TRY(deletion_cause_put(context, edit->place->warehouse.id, edit->expired_id, DELETION_EXPIRY,
+                           &edit->place->ident));
     return undrop__put_expired(context, edit->place, edit->expired_id, context->keep_expired_ms);
 }

@@ -194,10 +194,11 @@ status table__properties_claim(struct table_edit *edit)
     for (size_t i = 0; i < COUNTOF(location_names); i++) {
         const struct str *folder =
             property_map__get(&edit->properties->map, str_from(location_names[i]));
-        if (folder != NULL)
-            TRY(claims__take_folder(edit->context, &edit->place->warehouse,
-                                    (struct claims_owner){.id = edit->id}, *folder,
-                                    location_names[i]));
+        if (folder == NULL)
+            continue;
+        TRY(claims__clear(edit->context, &edit->place->warehouse, *folder, CLAIMS_AS_FOLDER));
+        TRY(claims__take_folder(edit->context, &edit->place->warehouse,
+                                (struct claims_owner){.id = edit->id}, *folder, location_names[i]));
     }
     return OK;
 }

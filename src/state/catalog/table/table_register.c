@@ -14,6 +14,7 @@
 #include "state/catalog/delta/delta_internal.h"
 #include "state/catalog/maintenance/maintenance_rules.h"
 #include "state/catalog/maintenance/policy.h"
+#include "state/catalog/removal/screen.h"
 #include "state/catalog/rows.h"
 #include "state/catalog/table/protection.h"
 
@@ -676,6 +677,7 @@ static status take_over(struct table_edit *edit, uint64_t old_id)
     uint32_t warehouse = edit->place->warehouse.id;
     TRY(table__properties_keep_key(edit, old_id));
     TRY(policy__move(edit->context, warehouse, old_id, edit->id));
+    TRY(screen__copy(edit->context, warehouse, old_id, edit->id));
     return maintenance__copy(edit->context, warehouse, old_id, edit->id);
 }
 

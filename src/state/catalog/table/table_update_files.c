@@ -7,6 +7,7 @@
  * nulls. A statistics file may name a snapshot that does not exist, since writers commit it late.
  * It is removed together with its snapshot.
  */
+#include "state/catalog/removal/screen.h"
 #include "state/catalog/table/table.h"
 
 static status write_blob(const struct json *blob, struct diag *diag, struct json_writer *w)
@@ -114,6 +115,9 @@ static status put_if_changed(struct table_edit *edit, enum key_part part, const 
     if (found && str_eq(row, buf_view(text)))
         return OK;
     TRY(hold__check(edit->context, edit->place->warehouse.id, edit->id));
+    struct screened added = {.table = edit->id, .uuid = edit->now.uuid, .snapshot = id};
+    (void)json_as_str(json_get(json, "statistics-path"), &added.location);
+    TRY(screen__note(edit->context, edit->place->warehouse.id, added));
     edit->changed = true;
     return table__put(edit, &key, buf_view(text));
 }

@@ -7,6 +7,8 @@
  * Outdated sequence numbers and row ids are conflicts (409), not bad requests: the client lost a
  * race and must retry. An engine that gets a 400 fails its job and deletes its files.
  */
+#include "state/catalog/maintenance/retention.h"
+#include "state/catalog/removal/screen.h"
 #include "state/catalog/table/append_race.h"
 #include "state/catalog/table/table.h"
 
@@ -288,6 +290,10 @@ status table__update_add_snapshot(struct table_edit *edit, const struct json *up
     TRY(check_sequence(edit, &snapshot));
     TRY(check_row_ids(edit, &snapshot));
     TRY(table__sinks_check(edit, json));
+    struct screened added = {
+        .table = edit->id, .uuid = edit->now.uuid, .snapshot = snapshot.id, .is_list = true};
+    (void)json_as_str(json_get(json, "manifest-list"), &added.location);
+    TRY(screen__note(edit->context, edit->place->warehouse.id, added));
     return store_snapshot(edit, &snapshot, &text);
 }
 
@@ -319,6 +325,33 @@ static status remove_snapshot(struct table_edit *edit, int64_t id)
     return OK;
 }
 
+/* An engine deletes the files of the snapshots that it removes, and knows nothing of policies.
+ * tarn's own expiry has asked the retention already. */
+static status check_policy(struct table_edit *edit, size_t first)
+{
+    struct catalog_context *context = edit->context;
+    struct retention retention;
+    int64_t newest_ms = 0;
+    if (context->keep_expired_ms != 0 || edit->base.snapshot_count == 0 ||
+        first == edit->removed_count)
+        return OK;
+    TRY(retention_of(context, edit->place->warehouse.id, edit->id, edit->place->namespace_id,
+                     &retention));
+    for (size_t i = first; i < edit->removed_count && retention.snapshots.age_ms != 0; i++) {
+        const struct json *snapshot = NULL;
+        struct str row;
+        bool found = false;
+        int64_t ms = 0;
+        TRY(table__history_get(edit, PART_SNAPSHOT, edit->removed[i], &row, &found));
+        if (found)
+            TRY(table__fragment(context, row, &snapshot));
+        (void)json_as_i64(json_get(snapshot, "timestamp-ms"), &ms);
+        newest_ms = i64_max(newest_ms, ms);
+    }
+    return retention_check_removal(&retention, (uint64_t)newest_ms, edit->now.snapshot_count,
+                                   context->diag);
+}
+
 status table__update_remove_snapshots(struct table_edit *edit, const struct json *update)
 {
     struct diag *diag = edit->context->diag;
@@ -326,11 +359,12 @@ status table__update_remove_snapshots(struct table_edit *edit, const struct json
     TRY(json_need_array(update, "snapshot-ids", "remove-snapshots", diag, &ids));
     struct json_iter iter = json_iter(ids);
     const struct json *value;
+    size_t first = edit->removed_count;
     while (json_next(&iter, NULL, &value)) {
         int64_t id = 0;
         if (!json_as_i64(value, &id))
             return FAIL(diag, INVALID, "remove-snapshots: snapshot-ids must be integers");
         TRY(remove_snapshot(edit, id));
     }
-    return OK;
+    return check_policy(edit, first);
 }

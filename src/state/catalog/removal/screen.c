@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * screen.c - see screen.h. Row T <id> x: struct screen_mark as JSON.
+ *
+ * Each evaluation of a request adds the same things in the same order. So one walk along the list
+ * finds them again.
+ */
+#include "state/catalog/removal/screen.h"
+
+#include "state/catalog/claims.h"
+#include "state/kv/cluster_version.h"
+
+#define ROW(name, kind, member) FIELD(struct screen_mark, name, kind, member, 0)
+static const struct field items[] = {
+    ROW("search", FIELD_U64, search), ROW("batches", FIELD_U64, batches),
+    ROW("at-ms", FIELD_U64, at_ms), ROW("shared", FIELD_BOOL, is_shared)};
+static const struct fields mark_fields = {items, COUNTOF(items), "the mark of deleted orphans",
+                                          .row_status = STATUS_CORRUPT};
+
+/* out->at_ms is 0 if the table has no mark, or if that is too old. */
+static status get_mark(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                       struct screen_mark *out)
+{
+    struct key key = key_part(warehouse, KEY_TABLE, table, PART_SCREEN);
+    const struct json *row = NULL;
+    *out = (struct screen_mark){.at_ms = 0};
+    TRY(rows__get(context, &key, &row));
+    if (row != NULL)
+        TRY(rows__read_struct(context, row, &mark_fields, out));
+    if (out->at_ms + DELETION_MEMORY_MS < (uint64_t)catalog_now_ms(context))
+        *out = (struct screen_mark){.at_ms = 0};
+    return OK;
+}
+
+static status put_mark(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                       const struct screen_mark *mark)
+{
+    struct key key = key_part(warehouse, KEY_TABLE, table, PART_SCREEN);
+    return rows__put_struct(context, &key, &mark_fields, mark);
+}
+
+/* --- commits --- */
+
+/* A list is not compared, since tarn replaces it when it repeats an append. */
+static bool still_passes(const struct screened *seen, const struct screened *added)
+{
+    return seen->has_passed && seen->table == added->table && seen->snapshot == added->snapshot &&
+           seen->is_list == added->is_list &&
+           (seen->is_list || str_eq(seen->location, added->location)) &&
+           seen->mark.search == added->mark.search &&
+           (!seen->has_suspect || seen->mark.batches == added->mark.batches);
+}
+
+status screen__note(struct catalog_context *context, uint32_t warehouse, struct screened added)
+{
+    struct catalog_screen *screen = context->screen;
+    if (screen == NULL || added.location.size == 0)
+        return OK;
+    TRY(get_mark(context, warehouse, added.table, &added.mark));
+    if (added.mark.at_ms == 0)
+        return OK;
+    if (*screen->at == NULL)
+        *screen->at = ARENA_NEW(context->arena, struct screened);
+    struct screened *seen = *screen->at;
+    if (seen != NULL && !still_passes(seen, &added)) {
+        added.next = seen->next;
+        added.uuid = arena_copy(context->arena, added.uuid);
+        added.location = arena_copy(context->arena, added.location);
+        *seen = added;
+        screen->is_waiting = true;
+    }
+    if (seen == NULL || seen->uuid.data == NULL || seen->location.data == NULL)
+        return FAIL(context->diag, NOMEM, "could not note the files of a commit: no memory");
+    screen->at = &seen->next;
+    return OK;
+}
+
+/* --- deletions --- */
+
+static status advance(struct catalog_context *context, const struct catalog_drop_job *search,
+                      uint64_t table)
+{
+    struct screen_mark mark;
+    TRY(get_mark(context, search->warehouse, table, &mark));
+    mark.search = search->orphan_search;
+    mark.batches++;
+    mark.at_ms = (uint64_t)catalog_now_ms(context);
+    mark.is_shared |= table != search->object_id;
+    return put_mark(context, search->warehouse, table, &mark);
+}
+
+status screen__mark(struct catalog_context *context, const struct catalog_drop_job *search)
+{
+    struct claims_owner *others = NULL;
+    size_t count = 0;
+    bool is_stored = false;
+    TRY(cluster_version_reached(context->view, CLUSTER_VERSION_0_4_1, context->diag, &is_stored));
+    if (!is_stored)
+        return OK;
+    TRY(claims__overlapping(context, search->warehouse,
+                            (struct claims_owner){.id = search->object_id}, &others, &count));
+    for (size_t i = 0; i < count; i++)
+        if (!others[i].is_expired && !others[i].is_hive)
+            TRY(advance(context, search, others[i].id));
+    return advance(context, search, search->object_id);
+}
+
+status screen__copy(struct catalog_context *context, uint32_t warehouse, uint64_t from, uint64_t to)
+{
+    struct screen_mark mark;
+    TRY(get_mark(context, warehouse, from, &mark));
+    return mark.at_ms != 0 ? put_mark(context, warehouse, to, &mark) : OK;
+}

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * screen.h - keeps a slow writer from committing files that were deleted as orphans.
+ *
+ * A table whose orphans were deleted has a mark. A commit to such a table names its new snapshots
+ * and statistics files here, and stops. The caller then looks whether their files exist
+ * (server/api/rest/screen.c), and has the request evaluated again. The mark changes with every
+ * deletion, so a commit never relies on a look that a deletion has outdated.
+ */
+#include "state/catalog/catalog.h"
+
+/* How long the journal has a deletion, and how long commits are screened after it. */
+#define DELETION_MEMORY_MS (UINT64_C(90) * 24 * 3600 * 1000)
+
+struct screen_mark {
+    uint64_t search;  /* the last one that has deleted files; it names a version of their filter */
+    uint64_t batches; /* counts the deletions of all searches */
+    uint64_t at_ms;
+    bool is_shared; /* a search of another table in this place has deleted files, too */
+};
+
+/* A manifest list with the files that its snapshot adds, or one statistics file. */
+struct screened {
+    struct screened *next;
+    uint64_t table;
+    struct str uuid;
+    int64_t snapshot;
+    struct str location;
+    bool is_list;
+    struct screen_mark mark;
+    /* Set by the caller. */
+    bool has_passed;
+    bool has_suspect; /* a file exists, but a search that still runs may delete it */
+};
+
+/* It begins as zeros, and lives as long as the request. */
+struct catalog_screen {
+    struct screened *first;
+    struct screened **at; /* during an evaluation: the one that comes next */
+    bool is_waiting;      /* the evaluation has stopped for those that have not passed */
+    unsigned looks;
+};
+
+/* Called by a commit for each thing that it adds; only the members up to `is_list` count. */
+status screen__note(struct catalog_context *context, uint32_t warehouse, struct screened added);
+/* Called when `search` is about to delete orphans in the folder of its table. */
+status screen__mark(struct catalog_context *context, const struct catalog_drop_job *search);
+/* For a table that takes the place of another one. */
+status screen__copy(struct catalog_context *context, uint32_t warehouse, uint64_t from,
+                    uint64_t to);
