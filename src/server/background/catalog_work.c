@@ -6,7 +6,8 @@
  *
  * Without a table the task is for all tables of the namespace and below it, or of the warehouse,
  * and makes a task for each. Values that are not given come from the table's retention. Files are
- * deleted after grace-ms, by default a day.
+ * deleted after grace-ms, by default a day. For orphans that takes a second search, which the first
+ * one submits.
  *
  * Numbers that go below a table's policy need a confirmation. Without it, work for that one table
  * is refused, and work for many tables keeps what the policy keeps.
@@ -16,9 +17,11 @@
 #include "base/property.h"
 #include "server/background/delta/tasks.h"
 #include "server/background/meter/meter.h"
+#include "server/background/removal/old_metadata.h"
 #include "server/background/removal/unused_specs.h"
 #include "state/catalog/delta/delta.h"
 #include "state/catalog/ident.h"
+#include "state/catalog/removal/holdings.h"
 #include "state/command/command.h"
 #include "state/jobs/names.h"
 #include "state/usage/worth.h"
@@ -26,7 +29,8 @@
 #include <inttypes.h>
 
 enum { SNAPSHOTS_MAX = 1000, WEIGHED_MAX = 1 << 20, TABLES_MAX = 200, ORPHAN_SHARE_DEFAULT = 20 };
-static const uint64_t grace_ms_default = UINT64_C(24) * 3600 * 1000;
+static const uint64_t orphan_grace_ms_max = 30 * RETENTION_GRACE_MS;
+static const uint64_t skew_ms = 1000;
 
 /* Lists the next tables of the warehouse, and keeps those of the task's namespace. */
 static status list_tables(struct catalog_work *work, struct catalog_context *context)
@@ -52,10 +56,22 @@ static status prepare(struct catalog_work *work, struct catalog_context *context
 {
     (void)json_as_str(json_get(work->input, "warehouse"), &work->warehouse);
     work->dry_run = property_flag(work->input, "dry-run", false);
+    work->grace_ms = RETENTION_GRACE_MS;
+    (void)property_as_u64(json_get(work->input, "grace-ms"), &work->grace_ms);
     *out_is_table = json_get(work->input, "table") != NULL;
     return *out_is_table ? catalog_ident_read(work->input, "table", "the task", work->arena,
                                               context->diag, &work->ident)
                          : list_tables(work, context);
+}
+
+static status find_place(struct catalog_work *work, struct catalog_context *context)
+{
+    struct catalog_holding table;
+    TRY(catalog_table_place(context, work->warehouse, &work->ident, &work->place));
+    TRY(catalog_holding_get(context, work->place.warehouse.id, work->place.table.object_id,
+                            &table));
+    work->uuid = arena_copy(work->arena, table.uuid);
+    return work->uuid.data != NULL ? OK : FAIL(context->diag, NOMEM, "could not read a table");
 }
 
 /* --- what a task asks of the retention --- */
@@ -138,26 +154,55 @@ static void write_policy(struct json_writer *w, struct str policy, bool is_limit
 
 /* --- expire-snapshots --- */
 
+static bool is_metadata_only(const struct catalog_work *work)
+{
+    return property_flag(work->input, "metadata-only", false);
+}
+
 static status expire_prepare(struct catalog_work *work, struct catalog_context *context)
 {
     bool is_table = false;
-    work->grace_ms = grace_ms_default;
-    (void)property_as_u64(json_get(work->input, "grace-ms"), &work->grace_ms);
     TRY(prepare(work, context, &is_table));
     if (!is_table)
         return OK;
     const struct catalog_expiry_rules rules = asked_by(work, context);
-    TRY(catalog_expiry_find(context, work->warehouse, &work->ident, &rules,
-                            work->dry_run ? WEIGHED_MAX : SNAPSHOTS_MAX, &work->expiry));
-    return work->expiry.spec_count > 0 || work->dry_run
-               ? catalog_table_place(context, work->warehouse, &work->ident, &work->place)
+    TRY(retention_named(context, work->warehouse, &work->ident, &work->retention));
+    if (!is_metadata_only(work))
+        TRY(catalog_expiry_find(context, work->warehouse, &work->ident, &rules,
+                                work->dry_run ? WEIGHED_MAX : SNAPSHOTS_MAX, &work->expiry));
+    TRY(retention_ask_for_expiry(&work->retention, &rules, context->diag));
+    return work->expiry.spec_count > 0 || work->dry_run ||
+                   retention_allows_metadata_cleanup(&work->retention)
+               ? find_place(work, context)
                : OK;
+}
+
+/* The metadata files from before an expiry can take it back, so they wait as long as its files. */
+static status remove_old_metadata(struct catalog_work *work, struct diag *diag)
+{
+    uint64_t grace_ms = is_metadata_only(work) ? 0 : u64_min(work->grace_ms, work->now_ms);
+    struct old_metadata job = {
+        .gate = work->gate,
+        .host = work->host,
+        .place = &work->place,
+        .uuid = work->uuid,
+        .cause = catalog_work_cause(work, DELETION_OLD_METADATA),
+        .before_ms = u64_min((uint64_t)work->retention.older_than_ms, work->now_ms - grace_ms),
+        .dry_run = work->dry_run};
+    if (!retention_allows_metadata_cleanup(&work->retention) || work->expiry.more > 0)
+        return OK;
+    TRY(stores_get(work->stores, &work->place.warehouse, diag, &job.store));
+    return old_metadata_remove(&job, diag, &work->metadata_count);
 }
 
 /* Snapshots expire also while the storage does not answer. */
 static status expire_act(struct catalog_work *work, struct diag *diag)
 {
     struct object_store *store;
+    status cleaned = remove_old_metadata(work, diag);
+    if (is_metadata_only(work))
+        return cleaned;
+    diag_reset(diag);
     if (work->dry_run && work->expiry.snapshot_count > 0) {
         status weighed = meter_weigh_expiry(work, diag, &work->freed_bytes);
         if (!is_ok(weighed))
@@ -249,6 +294,7 @@ static status expire_change(struct catalog_work *work, struct catalog_context *c
         {"following-snapshots", following},
         {"removed-refs", expiry->ref_count},
         {"kept-snapshots", expiry->kept},
+        {"removed-metadata-files", work->metadata_count},
         {"removed-schemas", expiry->schema_count},
         {"removed-specs", expiry->has_checked_specs ? expiry->spec_count : 0}};
     struct json_writer w;
@@ -256,13 +302,18 @@ static status expire_change(struct catalog_work *work, struct catalog_context *c
     jw_object(&w);
     write_numbers(&w, numbers, COUNTOF(numbers));
     write_policy(&w, expiry->policy, expiry->is_limited);
-    if (work->dry_run)
+    if (work->dry_run && !is_metadata_only(work))
         TRY(write_freed(work, context, &w));
     jw_end(&w);
     return OK;
 }
 
 /* --- remove-orphans --- */
+
+static bool is_follow_up(const struct catalog_work *work)
+{
+    return json_get(work->input, "follows") != NULL;
+}
 
 static status find_orphan_age(struct catalog_work *work, struct catalog_context *context)
 {
@@ -285,14 +336,25 @@ static status orphans_prepare(struct catalog_work *work, struct catalog_context 
     TRY(catalog_policy_queue_read(work->input, context->diag, &work->queue));
     TRY(prepare(work, context, &is_table));
     work->rules.dry_run = work->dry_run;
+    work->rules.grace_ms = work->grace_ms;
+    if (work->grace_ms > orphan_grace_ms_max)
+        return FAIL(context->diag, ILLEGAL_ARGUMENT,
+                    "The grace time of orphans is at most 30 days");
     if (!is_table)
         return OK;
-    TRY(catalog_table_place(context, work->warehouse, &work->ident, &work->place));
+    status found = find_place(work, context);
+    work->is_idle = is_follow_up(work) && status_class_of(found.code) == CLASS_NOT_FOUND;
+    if (work->is_idle)
+        return OK;
+    TRY(found);
     struct catalog_delta_log log;
     TRY(catalog_delta_get(context, work->place.warehouse.id, work->place.table.object_id, &log));
     work->has_delta_writers = log.mode == DELTA_BY_CATALOG;
     if (work->place.may_delete && log.mode != DELTA_BY_PATH)
         return find_orphan_age(work, context);
+    work->is_idle = is_follow_up(work);
+    if (work->is_idle)
+        return OK;
     return FAIL(context->diag, ILLEGAL_ARGUMENT,
                 "Cannot remove orphan files: GC is disabled (deleting files may corrupt other "
                 "tables)");
@@ -304,11 +366,44 @@ static status orphans_act(struct catalog_work *work, struct diag *diag)
                              .warehouse = &work->place.warehouse,
                              .folder = work->place.location,
                              .table = work->place.table,
-                             .has_delta_writers = work->has_delta_writers};
-    if (work->tables != NULL || !retention_allows_orphan_search(&work->retention))
+                             .has_delta_writers = work->has_delta_writers,
+                             .uuid = work->uuid,
+                             .cause = catalog_work_cause(work, DELETION_ORPHAN)};
+    if (work->tables != NULL || work->is_idle || !retention_allows_orphan_search(&work->retention))
         return OK;
     TRY(stores_get(work->stores, &work->place.warehouse, diag, &job.store));
     return orphan_files_remove(&job, &work->rules, work->arena, diag, &work->report);
+}
+
+/* The search that deletes what this one has condemned. It judges files of the same age, and keeps
+ * what a policy keeps by then, unless this search was confirmed. */
+static status submit_follow_up(const struct catalog_work *work, struct jobs_context *jobs,
+                               struct json_writer *result)
+{
+    static const char *const replaced[] = {"older-than-ms", "follows", RETENTION_CONFIRMATION,
+                                           NULL};
+    const struct number numbers[] = {{"older-than-ms", work->rules.older_than_ms},
+                                     {"follows", work->task->id}};
+    struct jobs_work next = work->task->work;
+    struct jobs_task made;
+    struct json_writer w;
+    struct buf input;
+    buf_init(&input, jobs->arena, JOBS_INPUT_MAX);
+    json_writer_init(&w, &input);
+    jw_object(&w);
+    (void)jw_members(&w, work->input, replaced);
+    write_numbers(&w, numbers, COUNTOF(numbers));
+    jw_key(&w, RETENTION_CONFIRMATION);
+    jw_bool(&w, property_flag(work->input, RETENTION_CONFIRMATION, false));
+    jw_end(&w);
+    TRY(buf_finish(&input, "the input of a task", jobs->diag));
+    next.input = buf_view(&input);
+    next.unique = STR("");
+    TRY(jobs_submit(jobs, &next, work->grace_ms + skew_ms, &made));
+    const struct number told[] = {{"due-ms", work->now_ms + work->grace_ms},
+                                  {"deleting-task", made.id}};
+    write_numbers(result, told, COUNTOF(told));
+    return OK;
 }
 
 static status orphans_change(struct catalog_work *work, struct catalog_context *context,
@@ -326,8 +421,11 @@ static status orphans_change(struct catalog_work *work, struct catalog_context *
         {"orphan-files", report->orphans},
         {"orphan-bytes", report->bytes},
         {"removed-files", report->removed},
+        {"condemned-files", report->condemned},
         {"needs-max-share", orphan_share_needed(report, &work->rules)}};
     write_numbers(&w, numbers, COUNTOF(numbers));
+    if (report->condemned > 0)
+        TRY(submit_follow_up(work, jobs, &w));
     write_policy(&w, work->retention.orphans.policy, work->retention.is_limited);
     if (work->retention.orphans_wait_until_ms != 0) {
         jw_key(&w, "kept-for-delta-until-ms");

@@ -35,7 +35,11 @@ struct catalog_work {
     struct loads *loads;
     struct catalog_table_place place;
     bool has_delta_writers;
-    struct retention retention; /* of a search for orphans */
+    struct str uuid;         /* of the table */
+    uint64_t now_ms;         /* by the log's clock, when the task began */
+    bool is_idle;            /* its table is gone, and that is no failure */
+    uint64_t metadata_count; /* old metadata files that an expiry has removed */
+    struct retention retention;
     struct orphan_rules rules;
     struct policy_queue queue;
     struct orphan_report report;
@@ -55,6 +59,20 @@ struct catalog_work_kind {
 };
 /* NULL: there is no kind with that name. */
 const struct catalog_work_kind *catalog_work_find(struct str name);
+
+/* For the journal, when the task deletes files of its table. */
+static inline struct deletion_cause catalog_work_cause(const struct catalog_work *work,
+                                                       enum deletion_reason reason)
+{
+    struct diag ignored = {.count = 0};
+    struct catalog_context context = {.arena = work->arena,
+                                      .diag = &ignored,
+                                      .task = work->task->id,
+                                      .task_owner = work->task->work.owner.user};
+    struct deletion_cause cause = deletion_cause_of(&context, reason, &work->ident);
+    cause.decided_ms = work->now_ms;
+    return cause;
+}
 
 /* For work that is being defined. ILLEGAL_ARGUMENT: it names a table, and would be refused for
  * going below that table's policy. */

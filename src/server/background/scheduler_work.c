@@ -42,6 +42,8 @@ static status apply_change(struct command *command, struct command_context *cont
     buf_init(&result, context->jobs.arena, JOBS_INPUT_MAX);
     entry->failure = command_act_for_owner(context, entry->work->task);
     TRY(entry->failure);
+    context->catalog.task = entry->work->task->id;
+    context->catalog.task_owner = entry->work->task->work.owner.user;
     entry->failure = entry->kind->change(entry->work, &context->catalog, &context->jobs, &result);
     TRY(entry->failure);
     TRY(buf_finish(&result, "the result of a task", context->jobs.diag));
@@ -119,6 +121,7 @@ static status work_off(struct scheduler_lane *lane, const struct jobs_task *task
     struct catalog_work work = {.task = task,
                                 .arena = arena,
                                 .env = scheduler->env,
+                                .now_ms = node_log_time_ms(scheduler->node),
                                 .host = &lane->host,
                                 .stores = scheduler->stores,
                                 .gate = scheduler->gate,

@@ -211,7 +211,8 @@ static status remove_by_gate(struct delta_store *self, const struct str *locatio
 {
     struct delta_task *task = CONTAINER_OF(self, struct delta_task, files.all.base);
     const struct catalog_drop_job *table = &task->work->place.table;
-    const struct gate_order order = {table->warehouse, table->object_id, GATE_DELTA_LOG};
+    const struct gate_order order = {table->warehouse, table->object_id, GATE_DELTA_LOG,
+                                     .cause = catalog_work_cause(task->work, DELETION_DELTA_LOG)};
     struct arena arena;
 
     arena_init(&arena, allocator_heap(), DELTA_ARENA_BYTES_MAX);

@@ -188,8 +188,9 @@ static status count_rest(struct catalog_context *context, void *user)
     for (size_t i = 0; i < given->page->count; i++) {
         const struct object_entry *entry = &given->page->entries[i];
         struct str above = str_slice(entry->location, 0, (size_t)str_rfind(entry->location, '/'));
-        if (str_is(str_from_pos(above, rest->warehouse->location.size), MARKER_FOLDER))
-            continue; /* a few bytes that change all the time, and no orphans */
+        if (catalog_location_within(str_from_pos(above, rest->warehouse->location.size),
+                                    STR(MARKER_FOLDER)))
+            continue; /* the marker and the journal are small, and no orphans */
         if (!str_eq(above, folder))
             TRY(catalog_occupant_of(context, rest->warehouse, above, &occupant, &table));
         folder = above;

@@ -11,15 +11,19 @@
  * X4  Manifests may name any file, as after add_files. So a file is deleted only if it lies in a
  *     folder that belongs to the table alone.
  * X5  The files of a followed table belong to its writers, except for the folder _iceberg.
+ * X6  The journal has a file's name before the file is deleted. Only a full disk is no reason to
+ *     wait, since a deletion is what makes room.
  */
 #include "server/background/removal/delete_batch.h"
 
 #include "io/env/env.h"
 #include "replica/node/proposal.h"
 #include "server/background/removal/borrowers.h"
+#include "server/background/removal/journal.h"
 #include "server/background/removal/marker.h"
 #include "server/background/removal/ownership.h"
 #include "state/catalog/lookup.h"
+#include "state/catalog/removal/restored.h"
 #include "table/delta/paths.h"
 
 #include <time.h>
@@ -169,6 +173,33 @@ static status leave_foreign(struct delete_batch *batch, struct catalog_context *
     return OK;
 }
 
+static status leave_restored(struct delete_batch *batch, struct catalog_context *context)
+{
+    size_t count = 0;
+    bool any = false;
+    TRY(restored_any(context, batch->job->warehouse, &any));
+    if (!any)
+        return OK;
+    for (size_t i = 0; i < batch->count; i++) {
+        struct restored_path restored;
+        TRY(restored_find(context, batch->referenced->warehouse, batch->names[i], &restored));
+        if (restored.path.size == 0)
+            batch->names[count++] = batch->names[i];
+    }
+    batch->kept += batch->count - count;
+    batch->count = count;
+    return OK;
+}
+
+static status read_cause(struct delete_batch *batch, struct catalog_context *context)
+{
+    struct deletion_cause *cause = &batch->stored;
+    TRY(deletion_cause_get(context, batch->job->warehouse, batch->job->object_id, cause));
+    cause->table = arena_copy(&batch->arena, cause->table);
+    cause->by = arena_copy(&batch->arena, cause->by);
+    return OK;
+}
+
 /* A search may take hours. The next try of the job sees why it must not delete, and ends. */
 static status check_rows(struct delete_batch *batch, struct catalog_context *context)
 {
@@ -179,7 +210,10 @@ static status check_rows(struct delete_batch *batch, struct catalog_context *con
                                          &table, &why_not));
     if (why_not != NULL)
         return FAIL(batch->diag, UNAVAILABLE, "could not delete files of the table: %s", why_not);
-    return leave_foreign(batch, context, table);
+    if (batch->cause == NULL && batch->host->has_journal)
+        TRY(read_cause(batch, context));
+    TRY(leave_foreign(batch, context, table));
+    return leave_restored(batch, context);
 }
 
 static status check_allowed(struct delete_batch *batch)
@@ -202,6 +236,42 @@ static status prove_owner(struct delete_batch *batch)
     return ownership == NULL ? OK : ownership_prove(ownership, batch->job->warehouse, batch->diag);
 }
 
+static struct journal journal_of(const struct delete_batch *batch)
+{
+    return (struct journal){batch->store, batch->referenced->warehouse->location};
+}
+
+/* X6 */
+static status record(struct delete_batch *batch)
+{
+    if (!batch->host->has_journal || batch->is_unrecorded || batch->count == 0)
+        return OK;
+    struct deletion_cause cause = batch->cause != NULL ? *batch->cause : batch->stored;
+    cause.deleted_ms = now_ns() / 1000000;
+    status result =
+        journal_deleted(journal_of(batch), &cause, batch->names, batch->count, batch->diag);
+    if (result.code != STATUS_NOSPACE)
+        return result;
+    diag_reset(batch->diag);
+    LOG(batch->log, WARN, "journal.skipped",
+        "the warehouse's disk is full, so files are deleted without an entry in the journal",
+        U64("files", batch->count), TEXT("example", batch->names[0]));
+    return OK;
+}
+
+/* Nothing is deleted, so no table is held. The deleter will check the files again. */
+static status condemn(struct delete_batch *batch)
+{
+    TRY(prove_owner(batch));
+    TRY(check_allowed(batch));
+    TRY(journal_condemned(journal_of(batch), batch->cause, batch->condemned_in, batch->names,
+                          batch->count, batch->diag));
+    batch->removed += batch->count;
+    batch->count = 0;
+    arena_reset(&batch->arena);
+    return OK;
+}
+
 static status delete_unneeded(struct delete_batch *batch, uint64_t until_ns)
 {
     size_t count = 0;
@@ -219,6 +289,9 @@ static status delete_unneeded(struct delete_batch *batch, uint64_t until_ns)
     batch->kept += batch->count - count;
     batch->count = count;
     TRY(prove_owner(batch)); /* again, since the reading may have taken long */
+    if (batch->before_delete != NULL)
+        TRY(batch->before_delete(batch));
+    TRY(record(batch));
     return delete_all(batch, until_ns);
 }
 
@@ -236,6 +309,8 @@ status delete_batch_flush(struct delete_batch *batch)
     struct purge_host *host = batch->host;
     if (batch->count == 0)
         return OK;
+    if (batch->cause != NULL && batch->cause->due_ms != 0)
+        return condemn(batch);
     for (size_t i = 0; i < batch->count && host->go_on != NULL; i++)
         if (!host->go_on(host))
             return FAIL(batch->diag, CANCELLED, "the deletion was stopped; it will continue later");

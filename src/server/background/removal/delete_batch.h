@@ -8,6 +8,7 @@
  * and left out. So no commit of these tables can name a file while it is being deleted.
  */
 #include "server/background/removal/referenced_tables.h"
+#include "state/catalog/removal/cause.h"
 
 enum { DELETE_BATCH_FILES = 500 };
 struct delete_batch {
@@ -20,11 +21,19 @@ struct delete_batch {
      * some. */
     status (*find_needed)(struct delete_batch *self);
     struct str folder; /* of a Hive table, whose files lie there; empty: the job's own folders */
-    struct log *log;   /* may be NULL */
+    /* For the journal. NULL: the job's rows have it. With `due_ms` the files are only condemned, in
+     * the table's folder `condemned_in`. */
+    const struct deletion_cause *cause;
+    struct str condemned_in;
+    bool is_unrecorded;
+    /* Called while the tables are held, before files are deleted. May be NULL. */
+    status (*before_delete)(struct delete_batch *self);
+    struct log *log; /* may be NULL */
     struct diag *diag;
-    uint64_t removed;
-    uint64_t kept; /* files that are needed, or not the table's own */
-    uint64_t left; /* files that the storage refused to delete */
+    uint64_t removed;             /* or condemned */
+    uint64_t kept;                /* files that are needed, restored, or not the table's own */
+    uint64_t left;                /* files that the storage refused to delete */
+    struct deletion_cause stored; /* of the job; its texts are in the arena */
     struct arena arena;
     struct str names[DELETE_BATCH_FILES];
     size_t count;

@@ -11,6 +11,7 @@
 
 #include "server/background/removal/borrowers.h"
 #include "server/background/removal/delete_batch.h"
+#include "server/background/removal/journal_keeper.h"
 #include "state/catalog/removal/owner.h"
 
 enum { ARENA_BYTES = 256 << 20 };
@@ -19,6 +20,7 @@ struct gate {
     struct ownership_config config;
     struct ownership *ownership;
     struct borrowers *borrowers;
+    struct journal_keeper *keeper;
 };
 
 status gate_open(const struct ownership_config *config, struct diag *diag, struct gate **out)
@@ -31,6 +33,8 @@ status gate_open(const struct ownership_config *config, struct diag *diag, struc
     if (is_ok(result))
         result = borrowers_open(config->env, config->node, config->stores, config->options, diag,
                                 &gate->borrowers);
+    if (is_ok(result))
+        result = journal_keeper_open(&gate->config, gate->ownership, diag, &gate->keeper);
     if (!is_ok(result)) {
         gate_close(gate);
         return result;
@@ -49,6 +53,7 @@ void gate_close(struct gate *gate)
 {
     if (gate == NULL)
         return;
+    journal_keeper_close(gate->keeper);
     borrowers_close(gate->borrowers);
     ownership_close(gate->ownership);
     mem_free(gate);
@@ -59,6 +64,7 @@ void gate_equip(struct gate *gate, struct purge_host *host)
     host->ownership = gate->ownership;
     host->borrowers = gate->borrowers;
     host->stores = gate->config.stores;
+    host->has_journal = true;
     host->decided_ns = gate->config.env->ops->monotonic_ns(gate->config.env);
 }
 
@@ -136,8 +142,8 @@ static status find_needed(struct delete_batch *batch)
         return OK;
     if (!is_of_hive(passage->order))
         return referenced_tables_add_names(&passage->referenced, &passage->host, &passage->job,
-                                           reason == GATE_OLD_METADATA ? CATALOG_FILES_OTHER
-                                                                       : CATALOG_FILES_CONTENT);
+                                           reason == GATE_UNUSED_LIST ? CATALOG_FILES_CONTENT
+                                                                      : CATALOG_FILES_OTHER);
     TRY(with_state(passage, list_others));
     for (size_t i = 0; i < BUF_COUNT(passage->others, struct borrower); i++)
         TRY(add_other(passage, i));
@@ -196,6 +202,9 @@ static status passage_open(struct gate *gate, const struct gate_order *order, st
     passage->batch.referenced = &passage->referenced;
     passage->batch.find_needed = find_needed;
     passage->batch.folder = is_of_hive(order) ? order->folder : STR("");
+    passage->batch.cause = &order->cause;
+    passage->batch.is_unrecorded =
+        order->reason == GATE_OLD_METADATA || order->reason == GATE_UNUSED_LIST;
     passage->batch.log = gate->config.log;
     passage->batch.diag = diag;
     delete_batch_init(&passage->batch);
@@ -256,6 +265,104 @@ status gate_find_holder(struct gate *gate, const struct gate_order *order, const
     if (is_ok(result))
         result = find_holder(passage, files, count, arena, out_holder);
     passage_close(passage);
+    return result;
+}
+
+/* --- who names one file --- */
+
+struct inquiry {
+    struct purge_host host;
+    struct gate *gate;
+    struct str file;
+    struct arena arena;
+    struct diag *diag;
+    struct catalog_warehouse warehouse;
+    struct object_store *store;
+    struct catalog_drop_job occupant;
+    struct buf tables; /* struct borrower, some of them twice */
+};
+
+static status inquiry_snapshot(struct purge_host *self, struct diag *diag, struct kv_snapshot **out)
+{
+    return node_read_answered(CONTAINER_OF(self, struct inquiry, host)->gate->config.node, diag,
+                              out);
+}
+
+static status list_suspects(struct inquiry *inquiry, struct catalog_context *context)
+{
+    struct str folder = str_slice(inquiry->file, 0, (size_t)str_rfind(inquiry->file, '/'));
+    struct catalog_drop_job *occupant = &inquiry->occupant;
+    enum catalog_occupant kind = CATALOG_NOBODY;
+    TRY(catalog_warehouse_by_id(context, occupant->warehouse, &inquiry->warehouse));
+    TRY(stores_get(inquiry->gate->config.stores, &inquiry->warehouse, context->diag,
+                   &inquiry->store));
+    TRY(catalog_occupant_of(context, &inquiry->warehouse, folder, &kind, &occupant->object_id));
+    buf_init(&inquiry->tables, context->arena, SIZE_MAX);
+    if (kind != CATALOG_NOBODY && kind != CATALOG_A_VIEW)
+        buf_append(&inquiry->tables, &(struct borrower){occupant->warehouse, occupant->object_id},
+                   sizeof(struct borrower));
+    return borrowing_of_folder(context, &inquiry->warehouse, folder, &inquiry->tables);
+}
+
+static status look_for_suspects(struct inquiry *inquiry)
+{
+    struct kv_snapshot *snapshot = NULL;
+    TRY(inquiry_snapshot(&inquiry->host, inquiry->diag, &snapshot));
+    struct catalog_context context = {
+        .view = &snapshot->reader, .arena = &inquiry->arena, .diag = inquiry->diag};
+    status result = list_suspects(inquiry, &context);
+    kv_snapshot_close(snapshot);
+    return result;
+}
+
+static status names_file(struct inquiry *inquiry, struct borrower table, bool *out)
+{
+    struct referenced_files referenced;
+    struct name_filter only;
+    name_filter_init(&only, 0);
+    referenced_files_init(&referenced, 0, inquiry->store, &inquiry->warehouse, inquiry->diag);
+    referenced.candidates = &only;
+    status result = referenced_files_propose(&referenced, &only, inquiry->file);
+    if (is_ok(result))
+        result = referenced_tables_add(&referenced, &inquiry->host, table);
+    /* The gate keeps a file for a table that it cannot read. */
+    *out = is_ok(result) && (referenced.unsure || referenced_files_has(&referenced, inquiry->file));
+    referenced_files_deinit(&referenced);
+    name_filter_deinit(&only);
+    return result;
+}
+
+static status inquire(struct inquiry *inquiry, struct buf *out)
+{
+    TRY(look_for_suspects(inquiry));
+    TRY(gate_find_borrowers(inquiry->gate, &inquiry->occupant, inquiry->diag));
+    TRY(look_for_suspects(inquiry));
+    struct borrower *tables = BUF_ITEMS(inquiry->tables, struct borrower);
+    for (size_t i = 0; i < BUF_COUNT(inquiry->tables, struct borrower); i++) {
+        bool is_new = true, names = false;
+        for (size_t k = 0; k < i && is_new; k++)
+            is_new =
+                tables[k].warehouse != tables[i].warehouse || tables[k].table != tables[i].table;
+        if (is_new)
+            TRY(names_file(inquiry, tables[i], &names));
+        if (names)
+            buf_append(out, &tables[i], sizeof(tables[i]));
+    }
+    return buf_finish(out, "the tables that name a file", inquiry->diag);
+}
+
+status gate_find_needs(struct gate *gate, uint32_t warehouse, struct str file, struct diag *diag,
+                       struct buf *out)
+{
+    struct inquiry inquiry = {.host.snapshot = inquiry_snapshot,
+                              .gate = gate,
+                              .file = file,
+                              .diag = diag,
+                              .occupant.warehouse = warehouse};
+    gate_equip(gate, &inquiry.host);
+    arena_init(&inquiry.arena, allocator_heap(), ARENA_BYTES);
+    status result = inquire(&inquiry, out);
+    arena_deinit(&inquiry.arena);
     return result;
 }
 

@@ -10,11 +10,14 @@
  * Any thread may call these functions. They block, so no snapshot of the state should be open.
  */
 #include "server/background/removal/ownership.h"
+#include "state/catalog/removal/cause.h"
 
 enum gate_reason {
+    /* These two come with every commit, so the journal does not have them. */
     GATE_OLD_METADATA,
-    GATE_DELTA_LOG,
     GATE_UNUSED_LIST,
+    GATE_AGED_METADATA, /* beyond the table's retention */
+    GATE_DELTA_LOG,
     GATE_HIVE_DROP, /* of a table or a partition */
     GATE_HIVE_MOVE  /* the old files after a rename, or the copies of a rename that has failed */
 };
@@ -26,7 +29,8 @@ struct gate_order {
     /* For Hive's reasons: the canonical folder that is emptied. The table's rows may be gone. What
      * the table itself still needs in this folder is the caller's concern. */
     struct str folder;
-    enum catalog_object kind; /* only old metadata files may be those of a view */
+    enum catalog_object kind;    /* only old metadata files may be those of a view */
+    struct deletion_cause cause; /* for the journal */
 };
 
 struct gate_outcome {
@@ -59,6 +63,10 @@ status gate_check(struct gate *gate, const struct gate_order *order, struct diag
 status gate_find_holder(struct gate *gate, const struct gate_order *order, const struct str *files,
                         size_t count, struct arena *arena, struct diag *diag,
                         struct str *out_holder);
+/* On the leader: appends a struct borrower for each table that names a canonical file, also for
+ * dropped tables and expired snapshots. It reads their manifests. */
+status gate_find_needs(struct gate *gate, uint32_t warehouse, struct str file, struct diag *diag,
+                       struct buf *out);
 /* Deletes those of the canonical files that may go, and adds the numbers to *ret_outcome. After a
  * failure some may be deleted, and the call can be repeated. */
 status gate_delete(struct gate *gate, const struct gate_order *order, const struct str *files,

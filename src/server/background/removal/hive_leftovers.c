@@ -148,7 +148,10 @@ struct gate_order hive_leftovers_order(const struct catalog_leftover *leftover)
         .warehouse = leftover->warehouse,
         .table = leftover->table,
         .reason = leftover->kind == CATALOG_LEFTOVER_DROPPED ? GATE_HIVE_DROP : GATE_HIVE_MOVE,
-        .folder = leftover->folder};
+        .folder = leftover->folder,
+        .cause = {leftover->kind == CATALOG_LEFTOVER_DROPPED ? DELETION_HIVE_DROP
+                                                             : DELETION_HIVE_MOVE,
+                  .by = leftover->by}};
 }
 
 static bool is_of_dropped_table(const struct catalog_leftover *leftover)

@@ -21,11 +21,17 @@
  *     more files are removed than were counted.
  * O9  If the folder has a later version of the table than the catalog has, nothing is removed: the
  *     files of the commits that another catalog has made look like orphans.
+ * O10 With a grace time, a search deletes only orphans that the journal has as due, and condemns
+ *     the others. So a file that a slow writer commits meanwhile stays.
+ * O11 The table's filter of deleted orphans has a file before that file is deleted. The filter is
+ *     saved once, so an orphan that was not counted stays for the next search.
  */
 #include "server/background/removal/orphan_files.h"
 
+#include "io/env/env.h"
 #include "io/removal/hadoop_files.h"
 #include "server/background/removal/delete_batch.h"
+#include "server/background/removal/deleted_orphans.h"
 #include "server/background/removal/foreign_table.h"
 #include "server/background/removal/handover.h"
 #include "table/delta/paths.h"
@@ -44,7 +50,13 @@ struct search {
     const struct orphan_job *job;
     const struct orphan_rules *rules;
     struct referenced_files referenced;
+    struct catalog_drop_job table;
     struct delete_batch batch;
+    struct delete_batch condemned; /* O10 */
+    struct deletion_cause verdict;
+    struct name_filter due;
+    struct deleted_orphans going; /* O11 */
+    bool has_saved_going;
     struct hadoop_files hadoop;
     struct arena *arena; /* for the report */
     struct arena name;   /* for the present location */
@@ -79,6 +91,38 @@ static bool is_orphan(struct search *search, const struct object_entry *entry)
 {
     return is_ours(search, entry->location) && !is_needed(search, entry->location) &&
            entry->modified_ms < search->rules->older_than_ms;
+}
+
+static struct journal journal_of(const struct search *search)
+{
+    return (struct journal){search->job->store, search->job->warehouse->location};
+}
+
+/* O10 */
+static bool is_due(const struct search *search, struct str location)
+{
+    return search->rules->grace_ms == 0 ||
+           name_filter_has(&search->due,
+                           str_from_pos(location, search->job->warehouse->location.size));
+}
+
+/* O11 */
+static status save_going(struct delete_batch *batch)
+{
+    struct search *search = CONTAINER_OF(batch, struct search, batch);
+    if (!search->has_saved_going && search->job->host->has_journal)
+        TRY(deleted_orphans_save(&search->going, journal_of(search), search->job->uuid,
+                                 search->diag));
+    search->has_saved_going = true;
+    return OK;
+}
+
+static status take_orphan(struct search *search, struct str location)
+{
+    if (!is_due(search, location))
+        return delete_batch_add(&search->condemned, location);
+    bool is_counted = search->going.count > 0 && deleted_orphans_may_have(&search->going, location);
+    return is_counted ? delete_batch_add(&search->batch, location) : OK;
 }
 
 /* O9. The table is read after the file was listed, so its own commits are not later. */
@@ -156,6 +200,8 @@ static status count_page(struct search *search, const struct object_page *page)
             report->young += !is_needed(search, entry->location);
             continue;
         }
+        if (!search->rules->dry_run && is_due(search, entry->location))
+            TRY(deleted_orphans_add(&search->going, entry->location, search->arena, search->diag));
         report->orphans++;
         report->bytes += entry->bytes;
         if (report->example_count < ORPHAN_EXAMPLES)
@@ -169,7 +215,7 @@ static status remove_page(struct search *search, const struct object_page *page)
     ASSERT(!search->rules->dry_run && search->report.orphans > 0);
     for (size_t i = 0; i < page->count; i++)
         if (is_orphan(search, &page->entries[i]))
-            TRY(delete_batch_add(&search->batch, page->entries[i].location));
+            TRY(take_orphan(search, page->entries[i].location));
     return delete_batch_flush(&search->batch);
 }
 
@@ -303,10 +349,13 @@ static status remove_reported(void *context, const struct object_page *page)
     struct search *search = context;
     struct delete_batch *batch = &search->batch;
     ASSERT(!search->rules->dry_run && batch->count == 0);
-    for (size_t i = 0; i < page->count && batch->removed + batch->count < search->report.orphans;
+    const struct delete_batch *later = &search->condemned;
+    for (size_t i = 0;
+         i < page->count &&
+         batch->removed + batch->count + later->removed + later->count < search->report.orphans;
          i++)
         if (is_orphan(search, &page->entries[i]))
-            TRY(delete_batch_add(batch, page->entries[i].location));
+            TRY(take_orphan(search, page->entries[i].location));
     return delete_batch_flush(batch);
 }
 
@@ -352,9 +401,13 @@ static status hand_over(struct search *search, bool *out_is_done)
 
 static status run(struct search *search)
 {
-    uint64_t slices = 1;
+    uint64_t slices = 1, now_ms = search->job->cause.decided_ms;
     bool is_done = false;
     TRY(delete_batch_prepare(&search->batch));
+    if (search->rules->grace_ms > 0 && !search->rules->dry_run)
+        TRY(journal_due(journal_of(search), search->job->folder,
+                        now_ms - u64_min(now_ms, ORPHAN_VERDICT_MS), now_ms, &search->due,
+                        search->diag));
     TRY(hand_over(search, &is_done));
     if (is_done)
         return OK;
@@ -372,21 +425,44 @@ static status run(struct search *search)
 status orphan_files_remove(const struct orphan_job *job, const struct orphan_rules *rules,
                            struct arena *arena, struct diag *diag, struct orphan_report *out)
 {
-    struct search search = {.job = job, .rules = rules, .arena = arena, .diag = diag};
-    referenced_files_init(&search.referenced, job->host->shrink, job->store, job->warehouse, diag);
-    search.batch = (struct delete_batch){.host = job->host,
-                                         .store = job->store,
-                                         .job = &job->table,
-                                         .job_stays = true,
-                                         .referenced = &search.referenced,
-                                         .diag = diag};
-    delete_batch_init(&search.batch);
-    arena_init(&search.name, allocator_heap(), PAGE_ARENA_BYTES_MAX);
-    status result = run(&search);
-    search.report.removed = search.batch.removed;
-    arena_deinit(&search.name);
-    delete_batch_deinit(&search.batch);
-    referenced_files_deinit(&search.referenced);
-    *out = search.report;
+    struct search *search = mem_zalloc(sizeof(*search));
+    if (search == NULL)
+        return FAIL(diag, NOMEM, "could not search for orphans: no memory");
+    search->job = job;
+    search->rules = rules;
+    search->table = job->table;
+    search->verdict = job->cause;
+    search->arena = arena;
+    search->diag = diag;
+    search->table.orphan_search = env_linux()->ops->wall_ns(env_linux()) | 1;
+    search->verdict.due_ms = job->cause.decided_ms + rules->grace_ms;
+    referenced_files_init(&search->referenced, job->host->shrink, job->store, job->warehouse, diag);
+    search->batch = (struct delete_batch){.host = job->host,
+                                          .store = job->store,
+                                          .job = &search->table,
+                                          .job_stays = true,
+                                          .referenced = &search->referenced,
+                                          .cause = &job->cause,
+                                          .before_delete = save_going,
+                                          .diag = diag};
+    search->condemned = search->batch;
+    search->condemned.cause = &search->verdict;
+    search->condemned.condemned_in = job->folder;
+    delete_batch_init(&search->batch);
+    delete_batch_init(&search->condemned);
+    name_filter_init(&search->due, 0);
+    arena_init(&search->name, allocator_heap(), PAGE_ARENA_BYTES_MAX);
+    status result = run(search);
+    if (is_ok(result))
+        result = delete_batch_flush(&search->condemned);
+    search->report.removed = search->batch.removed;
+    search->report.condemned = search->condemned.removed;
+    name_filter_deinit(&search->due);
+    delete_batch_deinit(&search->condemned);
+    arena_deinit(&search->name);
+    delete_batch_deinit(&search->batch);
+    referenced_files_deinit(&search->referenced);
+    *out = search->report;
+    mem_free(search);
     return result;
 }

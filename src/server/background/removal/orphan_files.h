@@ -5,10 +5,13 @@
  * failed writers.
  */
 #include "server/background/removal/purge_files.h"
+#include "state/catalog/removal/cause.h"
 
 struct orphan_rules {
     uint64_t older_than_ms; /* unix time; files of writers that still run are younger */
     uint64_t share_max;     /* percent of the folder's files that one run may remove */
+    /* An orphan is first condemned. A search after this time deletes it. 0: it goes at once. */
+    uint64_t grace_ms;
     bool dry_run;
 };
 enum { ORPHAN_EXAMPLES = 20 };
@@ -18,6 +21,7 @@ struct orphan_report {
     uint64_t orphans;
     uint64_t bytes;
     uint64_t removed;
+    uint64_t condemned;
     struct str examples[ORPHAN_EXAMPLES]; /* in the arena */
     size_t example_count;
 };
@@ -28,7 +32,11 @@ struct orphan_job {
     struct str folder; /* canonical */
     struct catalog_drop_job table;
     bool has_delta_writers;
+    struct str uuid;             /* of the table */
+    struct deletion_cause cause; /* its `decided_ms` is the present time */
 };
+/* A condemned file that no search has deleted for so long is condemned anew. */
+#define ORPHAN_VERDICT_MS (UINT64_C(7) * 24 * 3600 * 1000)
 /* Removes nothing in case of doubt. ILLEGAL_ARGUMENT: a file of a table cannot be read, the listing
  * spells names differently from the tables, or too many files would be removed. */
 status orphan_files_remove(const struct orphan_job *job, const struct orphan_rules *rules,

@@ -34,6 +34,7 @@ struct purge_host {
     struct ownership *ownership;
     struct borrowers *borrowers;
     struct stores *stores;
+    bool has_journal;
     uint64_t decided_ns; /* monotonic; what tables have borrowed until then must be known */
 };
 

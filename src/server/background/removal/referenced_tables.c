@@ -250,7 +250,7 @@ status referenced_tables_is_of_follower(struct catalog_context *context,
     struct catalog_holding object = {.is_followed = false};
     if (job->kind == CATALOG_OBJECT_TABLE)
         TRY(catalog_holding_get(context, job->warehouse, job->object_id, &object));
-    *out = object.is_followed && object.is_expired;
+    *out = object.is_followed && (object.is_expired || object.standing == CATALOG_NAMED);
     return OK;
 }
 

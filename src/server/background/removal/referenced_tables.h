@@ -33,6 +33,6 @@ status referenced_tables_names(struct purge_host *host, const struct catalog_dro
 status referenced_tables_may_delete(struct kv_reader *view, struct arena *arena,
                                     const struct catalog_drop_job *job, struct diag *diag,
                                     uint64_t *ret_table, const char **out_why_not);
-/* Whether the job is for expired snapshots of a followed table. */
+/* Whether the job is for a followed table that lives, or for expired snapshots of one. */
 status referenced_tables_is_of_follower(struct catalog_context *context,
                                         const struct catalog_drop_job *job, bool *out);
