@@ -482,7 +482,8 @@ static status open_parts(struct server *server, struct diag *diag)
                                  .idempotency_lifetime_ms = config->idempotency_lifetime_ms,
                                  .page_size_max = config->page_size_max,
                                  .events_max = config->events_max,
-                                 .events_age_ms = config->events_age_ms};
+                                 .events_age_ms = config->events_age_ms,
+                                 .undrop_ms = config->undrop_ms};
     TRY(open_metrics(server, diag));
     TRY(loads_create(diag, &server->loads));
     TRY(tracer_open(&(struct tracer_identity){"tarn", config->node_name}, server->log,

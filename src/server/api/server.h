@@ -67,6 +67,7 @@ struct server_config {
     uint64_t page_size_max;
     uint64_t events_max;    /* requests in the change feed of a warehouse; 0: it is off */
     uint64_t events_age_ms; /* how long they are kept; 0: no limit */
+    uint64_t undrop_ms;     /* of new warehouses */
     struct etcd_options etcd;
     struct hive_options hive;
     /* How long new connections are accepted after a stop, if there is a load balancer. */

@@ -24,6 +24,7 @@ void server_config_default(struct server_config *config)
         .events_max = 100000,
         .audit_max = 200000,
         .events_age_ms = UINT64_C(7) * 24 * 3600 * 1000,
+        .undrop_ms = UINT64_C(24) * 3600 * 1000,
         .drain_wait_ms = 8000,
         .drain_timeout_ms = 20000,
         .election_timeout_ms = 300,

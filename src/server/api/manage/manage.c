@@ -15,7 +15,7 @@
 
 #include <inttypes.h>
 
-enum { TRIES_MAX = 200 };
+enum { TRIES_MAX = 200, CLEARING_LOOKS_MAX = 5000, CLEARING_MS_MAX = 15000 };
 
 static void respond(struct http_exchange *exchange)
 {
@@ -133,11 +133,46 @@ static void change_again(struct http_exchange *exchange)
     start_change(call);
 }
 
+static void look_at_clearing(struct http_exchange *exchange);
+
+/* The drop is evaluated again when the files are purged. If they take too long, it fails then. */
+static void wait_for_clearing(struct http_exchange *exchange)
+{
+    struct manage_call *call = exchange->user;
+    bool waits = false;
+    if (is_ok(call->read.result)) {
+        struct kv_snapshot *snapshot = call->read.snapshot;
+        struct catalog_context context = {.view = &snapshot->reader, .arena = exchange->arena};
+        (void)is_ok(catalog_warehouse_is_clearing(&context, call->clearing, &waits));
+        call->news.seen = snapshot->meta.applied_index;
+        kv_snapshot_close(snapshot);
+    }
+    call->news.exchange = exchange;
+    call->news.again = look_at_clearing;
+    if (waits && call->tries++ < CLEARING_LOOKS_MAX &&
+        event_waits_add(call->api->waits, &call->news, CLEARING_MS_MAX))
+        return;
+    call->clearing = 0;
+    diag_reset(&call->diag);
+    start_change(call);
+}
+
+static void look_at_clearing(struct http_exchange *exchange)
+{
+    struct manage_call *call = exchange->user;
+    call->read = (struct api_read){.read.consistency = NODE_LINEARIZABLE};
+    reading_start(call->api->node, exchange, &call->read, &call->diag, wait_for_clearing);
+}
+
 /* M3 */
 static void change_answer(struct http_exchange *exchange)
 {
     struct manage_call *call = exchange->user;
     uint64_t wait_ms = call->wait_ms;
+    if (call->clearing != 0 && is_ok(call->result)) {
+        look_at_clearing(exchange);
+        return;
+    }
     if (wait_ms > 0 && is_ok(call->result) && call->tries++ < TRIES_MAX) {
         call->news.exchange = exchange;
         call->news.again = change_again;

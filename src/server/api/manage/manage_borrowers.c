@@ -18,14 +18,14 @@ static status find_lender(struct manage_call *call, struct catalog_context *cont
 }
 
 /* A borrower may be another tenant's table. Its id is enough to revoke it. */
-static status may_name(struct manage_call *call, struct catalog_context *context,
-                       struct borrower borrower, bool *out)
+status manage__may_name(struct manage_call *call, struct catalog_context *context, uint32_t id,
+                        bool *out)
 {
     struct catalog_warehouse warehouse;
     *out = !call->access->is_enforced;
     if (*out)
         return OK;
-    TRY(catalog_warehouse_by_id(context, borrower.warehouse, &warehouse));
+    TRY(catalog_warehouse_by_id(context, id, &warehouse));
     struct access_object object = access_warehouse_of(&warehouse);
     struct access_held held;
     TRY(access_held(call->access, &object, &held));
@@ -42,7 +42,7 @@ static status write_borrower(struct manage_call *call, struct catalog_context *c
     char id[MANAGE_ID_SIZE];
     bool is_revoked = false, is_named = false;
     TRY(borrowing_is_revoked(context, lender, borrower, &is_revoked));
-    TRY(may_name(call, context, borrower, &is_named));
+    TRY(manage__may_name(call, context, borrower.warehouse, &is_named));
     if (is_named)
         TRY(borrowing_name(context, borrower, &ident, &name));
     manage__id(borrower.warehouse, borrower.table, id);

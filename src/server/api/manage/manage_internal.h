@@ -68,6 +68,7 @@ struct manage_call {
     struct event_wait news;
     uint64_t wait_ms; /* a change that found nothing to do is tried again for so long */
     uint32_t tries;
+    uint32_t clearing; /* a warehouse whose drop waits until its dropped objects are removed */
     struct buf answer; /* JSON */
     int http;
     uint64_t session;
@@ -154,7 +155,16 @@ status manage__warehouse_drop(struct manage_call *call, struct streams_context *
 status manage__ownership(struct manage_call *call);
 status manage__ownership_tables(struct manage_call *call);
 status manage__take_over(struct manage_call *call, struct catalog_context *context);
+/* manage_files.c */
+status manage__files_why(struct manage_call *call);
+status manage__files_restored(struct manage_call *call);
+status manage__files_restore(struct manage_call *call, struct catalog_context *context);
+status manage__files_release(struct manage_call *call, struct catalog_context *context);
+
 /* manage_borrowers.c */
+/* Whether the caller may see the names of a warehouse's tables. */
+status manage__may_name(struct manage_call *call, struct catalog_context *context,
+                        uint32_t warehouse, bool *out);
 status manage__borrowers(struct manage_call *call);
 status manage__borrower_revoke(struct manage_call *call, struct catalog_context *context);
 /* manage_polaris.c */

@@ -313,6 +313,12 @@ status manage__warehouse_change(struct manage_call *call, struct catalog_context
 /* The rows of its pipelines go with all others, but their tasks would stay. */
 status manage__warehouse_drop(struct manage_call *call, struct streams_context *context)
 {
+    bool has_ended = false;
+    if (!call->force)
+        TRY(catalog_warehouse_clear(context->catalog, &context->warehouse, &has_ended));
+    call->clearing = has_ended ? context->warehouse.id : 0;
+    if (has_ended)
+        return OK;
     TRY(streams_stop_all(context));
     return catalog_warehouse_drop(context->catalog, context->warehouse.name, call->force);
 }

@@ -15,6 +15,7 @@
 #include "server/api/writing.h"
 #include "server/background/document.h"
 #include "state/catalog/delta/delta.h"
+#include "state/catalog/removal/screen.h"
 #include "table/hive/adopt.h"
 
 /* appends.c */
@@ -51,6 +52,7 @@ struct api_call {
     const struct json *sent; /* the body as the client sent it */
     struct catalog_delta delta;
     unsigned delta_tries;
+    struct catalog_screen screen;
     struct str new_location; /* of the table that a Delta client creates */
     int32_t new_format_version;
     bool lacks_file; /* a registration whose file was not read, since the request was refused */
@@ -117,6 +119,8 @@ status call__judge_appends(struct api_call *call, struct access_context *access)
 
 /* appends.c: reads the manifests of access.appends, and sets the verdict. */
 status call__check_appends(struct api_call *call);
+/* screen.c: looks for the files of call->screen. ILLEGAL_ARGUMENT: one of them is gone. */
+status call__screen(struct api_call *call);
 /* register.c: reads the metadata file named by the body into call->request.metadata_file. */
 status call__read_metadata_file(struct api_call *call);
 /* delta.c: makes the steps of call->delta ready. */

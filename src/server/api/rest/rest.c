@@ -380,6 +380,15 @@ static bool prepares_delta(struct api_call *call)
     return true;
 }
 
+static bool screens_files(struct api_call *call)
+{
+    if (!call->screen.is_waiting || call->result.code != STATUS_UNAVAILABLE)
+        return false;
+    diag_reset(&call->diag);
+    run_on_pool(call, JOB_WAITS_FOR_FILES, call__screen, write_after_reading);
+    return true;
+}
+
 /* The next leader knows whether a Delta commit has happened. */
 static bool is_for_leader(const struct api_call *call)
 {
@@ -395,8 +404,8 @@ static void write_done(struct node_task *self, status result, struct kv_snapshot
     call->snapshot = snapshot;
     call->session = self->index;
     checking_report_write(&call->api->checking, call->proposal.command.was_refused, result);
-    if (reads_appends(call) || prepares_delta(call) || waits_for_release(call) ||
-        rebase_takes(call))
+    if (reads_appends(call) || prepares_delta(call) || screens_files(call) ||
+        waits_for_release(call) || rebase_takes(call))
         return;
     if (is_for_leader(call)) {
         http_exchange_post(call->exchange, send_to_leader);
@@ -431,7 +440,8 @@ void call__submit_write(struct api_call *call)
     checking_sign(&call->api->checking, call->exchange, access_rule_of(call->request.op),
                   &call->proposal.command);
     call->response.follows = 0;
-    call->verdict.is_wanted = call->delta.is_waiting = false;
+    call->verdict.is_wanted = call->delta.is_waiting = call->screen.is_waiting = false;
+    call->request.screen = &call->screen;
     /* After the submission the core thread has the call, and may answer it before node_submit
      * returns. */
     status submitted =
