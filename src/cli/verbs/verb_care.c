@@ -72,6 +72,10 @@ int cli_table_expire(struct cli *cli)
     if (reply_number(made, "following-snapshots") > 0)
         (void)fprintf(cli->out, "further tasks remove %" PRIu64 " more snapshots\n",
                       reply_number(made, "following-snapshots"));
+    if (reply_number(made, "removed-metadata-files") > 0)
+        (void)fprintf(cli->out, "%s %" PRIu64 " old metadata files\n",
+                      cli->dry_run ? "would remove" : "removed",
+                      reply_number(made, "removed-metadata-files"));
     print_policy(cli, made);
     cost_print_freed(cli, made, "freed-bytes");
     return CLI_OK;
@@ -87,6 +91,7 @@ static status write_orphans(struct cli *cli, struct json_writer *w, struct diag 
         jw_key(w, "max-share");
         jw_u64(w, u64_min(share, 100));
     }
+    TRY(write_duration(cli, w, "grace", "grace-ms", false, diag));
     return write_duration(cli, w, "older-than", "older-than-ms", true, diag);
 }
 
@@ -116,6 +121,25 @@ static void print_delta_wait(struct cli *cli, const struct json *made)
                   text);
 }
 
+static void print_condemned(struct cli *cli, const struct json *made)
+{
+    uint64_t removed = reply_number(made, "removed-files");
+    uint64_t condemned = reply_number(made, "condemned-files");
+    uint64_t orphans = reply_number(made, "orphan-files");
+    char text[TIMEFMT_SIZE];
+    timefmt_iso_ms(reply_number(made, "due-ms"), text);
+    if (removed > 0)
+        (void)fprintf(cli->out, "%" PRIu64 " of them are deleted\n", removed);
+    if (condemned > 0)
+        (void)fprintf(cli->out,
+                      "%" PRIu64 " of them will be removed after %s, by task %" PRIu64
+                      "; until then `tarn files restore PATH` keeps one\n",
+                      condemned, text, reply_number(made, "deleting-task"));
+    if (orphans > removed + condemned)
+        (void)fprintf(cli->out, "%" PRIu64 " of them stay; `tarn files why PATH` tells why\n",
+                      orphans - removed - condemned);
+}
+
 int cli_table_orphans(struct cli *cli)
 {
     static const struct table_task orphans = {"remove-orphans", "catalog", write_orphans};
@@ -127,6 +151,8 @@ int cli_table_orphans(struct cli *cli)
     exit_code = table_task_run(cli, &orphans, &made);
     if (exit_code != CLI_OK || cli->format != CLI_TABLE)
         return exit_code;
+    bool has_removed_all =
+        reply_number(made, "removed-files") >= reply_number(made, "orphan-files");
     struct json_iter iter = json_iter(json_get(made, "examples"));
     while (json_next(&iter, NULL, &name)) {
         struct str text = {"", 0};
@@ -137,9 +163,13 @@ int cli_table_orphans(struct cli *cli)
     (void)fprintf(cli->out,
                   "%s %" PRIu64 " of %" PRIu64 " files, %" PRIu64 " bytes; %" PRIu64
                   " are too young to be judged, or lie outside data/ and metadata/\n",
-                  cli->dry_run ? "would remove" : "removed", reply_number(made, "orphan-files"),
-                  reply_number(made, "listed-files"), reply_number(made, "orphan-bytes"),
-                  reply_number(made, "young-files"));
+                  cli->dry_run      ? "would remove"
+                  : has_removed_all ? "removed"
+                                    : "found no use for",
+                  reply_number(made, "orphan-files"), reply_number(made, "listed-files"),
+                  reply_number(made, "orphan-bytes"), reply_number(made, "young-files"));
+    if (!cli->dry_run && !has_removed_all)
+        print_condemned(cli, made);
     print_policy(cli, made);
     print_delta_wait(cli, made);
     cost_print_freed(cli, made, "orphan-bytes");

@@ -95,6 +95,8 @@ static const struct engine engines[] = {
      "it.\n"},
     {"spark",
      "# Spark 4.1; the tables are in catalog `lake`: SELECT * FROM lake.NAMESPACE.TABLE\n"
+     "# From Iceberg 1.12 on, rest-catalog-purge leaves DROP TABLE ... PURGE to tarn, which can "
+     "undo it.\n"
      "@IF_TOKEN@# TARN_TOKEN holds a token from `tarn token create USER`.\n"
      "@IF_TOKEN@# With an identity provider, set these of spark.sql.catalog.lake instead of "
      "token:\n"
@@ -109,6 +111,7 @@ static const struct engine engines[] = {
      "  --conf spark.sql.catalog.lake.type=rest \\\n"
      "  --conf spark.sql.catalog.lake.uri=@URI@ \\\n"
      "  --conf spark.sql.catalog.lake.warehouse=@WAREHOUSE@ \\\n"
+     "  --conf spark.sql.catalog.lake.rest-catalog-purge=true \\\n"
      "@IF_TOKEN@  --conf spark.sql.catalog.lake.rest.auth.type=oauth2 \\\n"
      "@IF_TOKEN@  --conf spark.sql.catalog.lake.token=\"$TARN_TOKEN\" \\\n"
      "  --conf spark.sql.catalog.lake.header.X-Iceberg-Access-Delegation="
