@@ -42,6 +42,7 @@ struct world_coord;
 struct world_jobs;
 struct world_streams;
 struct world_delta;
+struct world_removal;
 
 /* A record of the log, without its bytes. */
 struct world_record {
@@ -122,7 +123,8 @@ enum world_kind {
     WORLD_JOBS_CLAIM,
     WORLD_JOBS_SPEAK,
     WORLD_STREAMS, /* world_streams.c */
-    WORLD_DELTA    /* world_delta.c */
+    WORLD_DELTA,   /* world_delta.c */
+    WORLD_REMOVAL  /* world_removal.c */
 };
 enum { WORLD_ANSWER_MAX = 6 };
 /* A client's operation, or the leader's part of a forwarded one. */
@@ -233,6 +235,7 @@ struct world {
     struct world_jobs *jobs;       /* NULL: there are no workers */
     struct world_streams *streams; /* NULL: there is no pipeline */
     struct world_delta *delta;     /* NULL: no table has a Delta log */
+    struct world_removal *removal; /* NULL: no file is deleted */
     struct world_access *access;   /* NULL: there are no users */
     struct world_coord *coord;     /* NULL: nobody uses etcd's keys */
     uint64_t next_index;           /* of the log, to be judged */

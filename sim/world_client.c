@@ -13,6 +13,7 @@
 #include "sim/world_coord.h"
 #include "sim/world_delta.h"
 #include "sim/world_jobs.h"
+#include "sim/world_removal.h"
 #include "sim/world_streams.h"
 
 #include <inttypes.h>
@@ -65,6 +66,8 @@ static status apply(struct command *command, struct command_context *context)
         return world_streams_apply(command, context);
     if (operation->kind == WORLD_DELTA)
         return world_delta_apply(command, context);
+    if (operation->kind == WORLD_REMOVAL)
+        return world_removal_apply(command, context);
     if (operation->kind > WORLD_APPEND)
         return world_jobs_apply(operation, &context->jobs);
     if (operation->kind == WORLD_APPEND)
@@ -132,6 +135,8 @@ static void settle(struct world_operation *operation, status result)
             world_streams_settled(operation, result);
         else if (!world->is_over && operation->kind == WORLD_DELTA)
             world_delta_settled(operation, result);
+        else if (!world->is_over && operation->kind == WORLD_REMOVAL)
+            world_removal_settled(operation, result);
         else if (!world->is_over)
             world_jobs_settled(operation, result);
     } else if (operation->kind == WORLD_APPEND) {
@@ -390,6 +395,8 @@ void world_client_turn(struct world *world)
             world_streams_turn(world, node);
         else if (world_delta_wants_turn(world))
             world_delta_turn(world, node);
+        else if (world_removal_wants_turn(world))
+            world_removal_turn(world, node);
         else if (world_access_wants_turn(world))
             world_access_turn(world, node);
         else if (world_coord_wants_turn(world))

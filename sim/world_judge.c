@@ -11,6 +11,7 @@
 #include "sim/world_coord.h"
 #include "sim/world_delta.h"
 #include "sim/world_jobs.h"
+#include "sim/world_removal.h"
 #include "sim/world_streams.h"
 
 #include <inttypes.h>
@@ -74,6 +75,8 @@ static void look_at(struct world *world, const struct raft_entry *entry)
         world_streams_committed(world, entry->index, payload);
     if (world->delta != NULL)
         world_delta_committed(world, entry->index, payload);
+    if (world->removal != NULL)
+        world_removal_committed(world, payload);
     if (world->jobs != NULL)
         world_jobs_committed(world, entry->index, &payload);
 }
@@ -83,7 +86,8 @@ void world_committed(struct world *world, struct world_node *node)
     const struct raft *raft = replica_raft(node->replica);
     struct kv_store *store = replica_store(node->replica);
     bool is_judged = world->catalog != NULL || world->jobs != NULL || world->access != NULL ||
-                     world->coord != NULL || world->streams != NULL || world->delta != NULL;
+                     world->coord != NULL || world->streams != NULL || world->delta != NULL ||
+                     world->removal != NULL;
     if (raft == NULL || store == NULL || !is_judged)
         return;
     uint64_t known = u64_max(kv_store_meta(store).applied_index, raft_commit_index(raft));

@@ -9,6 +9,7 @@
 #include "sim/world_coord.h"
 #include "sim/world_delta.h"
 #include "sim/world_jobs.h"
+#include "sim/world_removal.h"
 #include "sim/world_streams.h"
 
 #include <inttypes.h>
@@ -259,6 +260,7 @@ static void end(struct world *world)
     world_jobs_destroy(world);
     world_streams_destroy(world);
     world_delta_destroy(world);
+    world_removal_destroy(world);
     world_access_destroy(world);
     world_coord_destroy(world);
     sim_queue_deinit(&world->queue);
@@ -285,6 +287,7 @@ void world_sim_run(const struct sim_options *options, struct sim_result *out)
         world_coord_create(world);
         world_streams_create(world);
         world_delta_create(world);
+        world_removal_create(world);
         if (world->coord != NULL || !options->only_keys)
             play(world);
     }
