@@ -453,7 +453,7 @@ def sweep(target, namespace, **more):
     """Runs remove-orphans; returns the task when it has ended."""
     task = submitted(target, kind="remove-orphans", queue="catalog",
                      input={"warehouse": target.prefix.strip("/"), "namespace": [namespace],
-                            "table": "t", **more})
+                            "table": "t", "grace-ms": 0, **more})
     until(lambda: state(target, task)["state"] in ("done", "parked"))
     return state(target, task)
 

@@ -76,7 +76,7 @@ def books(*flags):
 
 def listing(folder):
     return {str(each): each.stat().st_size for each in pathlib.Path(folder).rglob("*")
-            if each.parent.name != "_tarn" and each.is_file()}
+            if "_tarn" not in each.parts and each.is_file()}
 
 
 def listed_bytes(folder):

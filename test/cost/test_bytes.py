@@ -215,7 +215,7 @@ def test_files_that_tables_share():
         assert lake.cost()["total"]["bytes"] == listed_bytes(lake.root)
         assert "orphans" not in lake.holders("ns.owner") and not lake.cost("advise")["savings"]
         assert lake.cost("ns.far")["total"]["basis"]["storage"] == "lower-bound"
-        lake.tarn("table", "orphans", "ns.owner")
+        lake.tarn("table", "orphans", "ns.owner", "--grace", "0s")
         for name in ("owner", "first"):
             last = door.path(lake.table(name).metadata_location)
             lake.tarn("table", "drop", f"ns.{name}", "--purge", "--yes")

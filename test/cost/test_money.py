@@ -114,7 +114,7 @@ def test_advice_comes_true():
         old = {each for each in pathlib.Path(lake.folder("old")).rglob("*") if each.is_file()}
         sizes = {each: each.stat().st_size for each in old}
         run("expire", "--grace", "1ms")
-        run("orphans")
+        run("orphans", "--grace", "0s")
         run("drop-ref", "--yes")
         run("unused-table", "--yes")
         wait_for(lambda: sum(sizes[each] for each in old if not each.exists()) == freed,

@@ -171,12 +171,13 @@ def test_orphans_and_advice_follow_the_retention():
         found = advised("--unused-for", "1d")
         assert found == {("plain", "unused-table")}, found
 
-        results = run_job(lake, "remove-orphans", **{"older-than-ms": 2**50})
+        results = run_job(lake, "remove-orphans", **{"older-than-ms": 2**50, "grace-ms": 0})
         assert [strays[name].exists() for name in names] == [True, True, False], results
         assert "keeps everything" in lake.tarn("table", "orphans", "ns.never")
         with refused("month keeps orphan files for 30 days"):
             lake.tarn("table", "orphans", "ns.month", "--older-than", "2d")
-        lake.task("remove-orphans", "month", **{"older-than-ms": 2**50, "below-policy": True})
+        lake.task("remove-orphans", "month",
+                  **{"older-than-ms": 2**50, "below-policy": True, "grace-ms": 0})
         assert not strays["month"].exists()
 
 
@@ -199,7 +200,7 @@ def test_delta_keeps_its_versions_after_expiry_and_adoption():
         at = "/management/v1/warehouse/lake"
         wait_for(lambda: not lake.call("GET", f"{at}/deleted-tabulars")["tabulars"]
                  and not lake.call("GET", f"{at}/purges")["purges"], "the grace time has ended")
-        lake.task("remove-orphans", "theirs", **{"max-share": 100})
+        lake.task("remove-orphans", "theirs", **{"max-share": 100, "grace-ms": 0})
         assert sum(each.exists() for each in first) == 1
 
 

@@ -84,6 +84,7 @@ class Site:
     """One node or three, with the warehouses `lake` and `other`. Calls go to the nodes in turn."""
 
     is_guarded = is_new = True
+    default_undrop = "0s"
 
     def __init__(self, stack, folder, store, count, name="n"):
         self.stack, self.folder, self.store, self.token = stack, folder, store, ""
@@ -112,6 +113,7 @@ class Site:
 
     def start(self, *nodes):
         for node in nodes or self.nodes:
+            node.default_undrop = self.default_undrop
             node.launch()
         for node in self.nodes:
             until(lambda node=node: self.ask(node.admin_uri + "/readyz")[0] == 200,
@@ -199,6 +201,14 @@ class Site:
         self.tarn(f"table expire shop.{name} --warehouse {warehouse} --older-than 1ms --grace 0s")
         self.settle(warehouse)
 
+    def orphans(self, name, more="--grace 0s", warehouse="lake"):
+        """Takes files of any age for orphans. The task's result."""
+        return json.loads(self.tarn(f"table orphans shop.{name} --warehouse {warehouse} --older-than"
+                                    f" 1ms --max-share 100 --yes -o json {more}"))
+
+    def why(self, location):
+        return json.loads(self.tarn(f"files why {shlex.quote(location)} -o json"))
+
     def settle(self, warehouse="lake"):
         """Waits until no purge and no expiry has files left to delete."""
         def left(route, member):
@@ -232,11 +242,12 @@ class Site:
 
 
 @contextlib.contextmanager
-def started(count=3, is_s3=True, is_guarded=True):
+def started(count=3, is_s3=True, is_guarded=True, keeps_drops=False):
     with contextlib.ExitStack() as stack:
         folder = os.path.realpath(runner.scratch("tarn-deletion-"))
         site = Site(stack, folder, Store(stack, folder, is_s3), count)
         site.is_guarded = is_guarded
+        site.default_undrop = None if keeps_drops else site.default_undrop
         yield site.start()
 
 

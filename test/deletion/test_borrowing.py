@@ -34,7 +34,7 @@ def an_owner_keeps_what_others_use(site, warehouse):
     source.overwrite(rows(3))
     site.expire(f"source_{warehouse}")
     assert not any(map(site.store.has, others))
-    site.tarn(f"table orphans shop.source_{warehouse} --older-than 1ms --yes")
+    site.orphans(f"source_{warehouse}")
     site.tarn(f"table drop shop.source_{warehouse} --purge --yes")
     site.settle()
     assert site.store.below(source.location()) == taken

@@ -11,6 +11,7 @@ import random
 import runner
 from hive_metastore import ttypes as t
 from node import stop_all
+from pyiceberg.exceptions import BadRequestError
 from sites import hive_get, hive_storage, hive_table, rows, started, until
 from thrift.Thrift import TException
 
@@ -22,6 +23,7 @@ class Iceberg:
     def __init__(self, name, warehouse):
         self.name, self.warehouse = name, warehouse
         self.snapshots, self.tagged, self.current = {}, set(), None
+        self.has_policy = False
 
     def files(self):
         return self.snapshots.get(self.current, set())
@@ -83,6 +85,12 @@ class History:
             model.tagged.add(model.current)
 
     def expire_one(self, model):
+        if model.has_policy:
+            at = f"--warehouse {model.warehouse} --grace 0s"
+            self.site.tarn(f"table expire shop.{model.name} {at}")
+            self.site.tarn(f"table expire shop.{model.name} {at} --older-than 1ms", fails=True)
+            self.site.settle(model.warehouse)
+            return
         self.site.expire(model.name, model.warehouse)
         model.snapshots = {each: files for each, files in model.snapshots.items()
                            if each == model.current or each in model.tagged}
@@ -91,11 +99,42 @@ class History:
         self.expire_one(self.pick()[0])
 
     def orphans_of(self, model):
-        self.site.tarn(f"table orphans shop.{model.name} --warehouse {model.warehouse} "
-                       "--older-than 1ms --max-share 100 --yes")
+        self.site.orphans(model.name, warehouse=model.warehouse)
 
     def orphans(self):
         self.orphans_of(self.pick()[0])
+
+    def slow_writer(self):
+        """A search for orphans runs between its files and its commit."""
+        model, table = self.pick()
+        slow = table.transaction()
+        slow.append(rows(self.fresh()))
+        is_delayed = self.chance.random() < 0.5
+        self.site.orphans(model.name, "" if is_delayed else "--grace 0s", model.warehouse)
+        if self.chance.random() < 0.3:
+            self.site.kill_leader()
+        try:
+            slow.commit_transaction()
+        except BadRequestError:
+            assert not is_delayed, "a commit during the delay is refused"
+        self.note(model, table.refresh())
+
+    def branch(self):
+        model, table = self.pick()
+        if model.current is not None and "side" not in table.refs():
+            table.manage_snapshots().create_branch(model.current, "side").commit()
+            table.overwrite(rows(self.fresh()), branch="side")
+            self.note(model, table)
+            model.tagged.add(table.refs()["side"].snapshot_id)
+
+    def policy(self):
+        """From now on the table keeps all snapshots, whoever expires them."""
+        model, _ = self.pick()
+        if not model.has_policy:
+            at, name = f"--warehouse {model.warehouse}", f"shop.p{self.fresh()}"
+            self.site.tarn(f"policy create {name} snapshot-expiry max_snapshot_age_days=365 {at}")
+            self.site.tarn(f"policy attach {name} table shop.{model.name} {at}")
+            model.has_policy = True
 
     def rename(self):
         model, _ = self.pick()
@@ -172,7 +211,7 @@ class History:
     def run(self):
         weights = {"append": 5, "overwrite": 4, "take": 6, "tag": 1, "expire": 3, "orphans": 1,
                    "rename": 1, "purge": 3, "partition": 1, "hive_create": 2, "hive_drop": 1,
-                   "hive_rename": 2, "restore": 1}
+                   "hive_rename": 2, "restore": 1, "slow_writer": 3, "branch": 1, "policy": 1}
         steps = self.chance.choices(list(weights), list(weights.values()), k=STEPS)
         for done, step in enumerate(steps, 1):
             getattr(self, step)()

@@ -176,7 +176,7 @@ def test_maintenance_keeps_what_delta_needs():
     with refused("Delta's readers may still need"):
         table.maintenance.expire_snapshots().by_id(table.snapshots()[0].snapshot_id).commit()
     os.utime(lost, (1, 1))
-    assert lake.task("remove-orphans", "kept")["examples"] == [f"file://{lost}"]
+    assert lake.task("remove-orphans", "kept", **{"grace-ms": 0})["examples"] == [f"file://{lost}"]
     lake.task("compute-statistics", "kept", "tables")
     assert ids(lake.as_delta("kept", 2)) == [0, 1]
     lake.set("kept", {"delta.deletedFileRetentionDuration": "interval 0 seconds"})

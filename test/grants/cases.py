@@ -315,6 +315,11 @@ WAREHOUSES = [
     Case("WAREHOUSE_OWNERSHIP", f"GET {W}/{{w}}/ownership", "warehouse", "own"),
     Case("WAREHOUSE_OWNERSHIP", f"GET {W}/{{w}}/ownership/tables", "warehouse", "own"),
     Case("WAREHOUSE_TAKE_OVER", f"POST {W}/{{w}}/take-over", "warehouse", "own", {"tables": []}),
+    Case("FILE_WHY", f"GET {W}/{{w}}/files/restored", "warehouse", "own"),
+    *(Case(rule, f"POST {W}/{{w}}/files/{verb}", "warehouse", "own", {"path": "file:///elsewhere"},
+           "IllegalArgumentException")
+      for rule, verb in (("FILE_WHY", "why"), ("FILE_RESTORE", "restore"),
+                         ("FILE_RESTORE", "release"))),
     Case("BORROWER_LIST", f"GET {W}/{{t}}/borrowers", "table", "own"),
     Case("BORROWER_REVOKE", f"POST {W}/{{t}}/borrowers", "table", "own",
          {"id": "00000001-0000-8000-8000-00000000002a", "revoked": True}, "NotFoundException"),

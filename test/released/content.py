@@ -513,6 +513,18 @@ def borrowed_and_imported(m: Maker, catalog: RestCatalog) -> None:
           {"name": "imported", "metadata-location": left.metadata_location, "x-imported": True})
 
 
+def restored_and_condemned(m: Maker, catalog: RestCatalog) -> None:
+    """A table with an orphan that is deleted, one that waits, and one that was restored."""
+    table = catalog.create_table(("lent", "littered"), schema=rows(0).schema)
+    table.append(rows(0))
+    for name, more in (("deleted", ["--grace", "0s"]), ("condemned", []), ("restored", [])):
+        location = f"{table.location()}/data/{name}.parquet"
+        with open(location.removeprefix("file://"), "wb") as file:
+            os.utime(file.fileno(), (1, 1))
+        m.cli("table", "orphans", "lent.littered", *more)
+    m.cli("files", "restore", location)
+
+
 def costs(m: Maker) -> None:
     """Meters of all tables, and a price sheet of the user's."""
     sheet = m.ask("GET", "/management/v1/cost/prices")
@@ -734,6 +746,7 @@ def fill(m: Maker, snapshots: int) -> list[dict[str, Any]]:
     delta_tables(m, catalog)
     hive_tables(m, catalog)
     borrowed_and_imported(m, catalog)
+    restored_and_condemned(m, catalog)
     costs(m)
     say("pipelines")
     pipelines(m)

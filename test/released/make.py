@@ -88,6 +88,7 @@ def record(m: Maker, again: list[Expectation]) -> list[Expectation]:
     found: list[Expectation] = []
     for path in [*paths(address), *DELTA_PATHS, "/management/v1/cost/prices",
                  "/management/v1/cost?table=shop.orders", f"{LAKE}/ownership",
+                 f"{LAKE}/files/restored",
                  f"{LAKE}/namespaces/lent/tables/lender/borrowers"]:
         answer = exchange(address, "GET", path)
         expected: Expectation = {"ask": ["GET", path], "status": answer.status}

@@ -91,7 +91,8 @@ def age(table):
 def orphans(world, name="t", **options):
     return world.call("POST", f"{M}/tasks", {
         "kind": "remove-orphans", "queue": "catalog",
-        "input": {"warehouse": "lake", "namespace": ["ns"], "table": name, **options}})["id"]
+        "input": {"warehouse": "lake", "namespace": ["ns"], "table": name, "grace-ms": 0,
+                  **options}})["id"]
 
 
 def expire(world, name="t"):

@@ -108,6 +108,8 @@ class Process:
 
     process: "subprocess.Popen[bytes]" = None  # type: ignore[assignment]  # until the first start
     may_end: tuple[int, ...] = ()  # statuses with which it may end unasked
+    # Most tests of purges do not want to wait a day. None: the default of tarn.
+    default_undrop: str | None = "0s"
     own_session = False  # True: the terminal's interrupt does not reach it
 
     def __init__(self, command: Iterable[Path], log: Path, name: str = "") -> None:
@@ -138,10 +140,13 @@ class Process:
                 resource.setrlimit(what, (value, value))
 
         self._judge()
+        environment = dict(os.environ if self.environment is None else self.environment)
+        if self.default_undrop is not None and "serve" in self.command:
+            environment.setdefault("TARN_DEFAULT_UNDROP", self.default_undrop)
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
                 self.command + self.extra, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                env=self.environment, cwd=self.directory, start_new_session=self.own_session,
+                env=environment, cwd=self.directory, start_new_session=self.own_session,
                 preexec_fn=limit if self.limits else None)
         self._expected, self._judged = {*self.may_end}, False
 

@@ -103,7 +103,7 @@ class Engine(spark_cluster.Engine):
         """Of any age."""
         time.sleep(2)  # the storage counts whole seconds
         return self.leader("remove-orphans", table, **TO_SPARK, **options, **{
-            "older-than-ms": int(time.time() * 1000), "max-share": 100})
+            "older-than-ms": int(time.time() * 1000), "max-share": 100, "grace-ms": 0})
 
     def step_orphans(self) -> None:
         """The files of snapshots in their grace time stay, though the table has forgotten them."""

@@ -1,0 +1,269 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Deletions that can be seen and taken back, and what tarn cleans up by itself."""
+
+import json
+import os
+import time
+
+import deltalake
+import pyarrow as pa
+from hive_metastore import ttypes as t
+from pyiceberg.exceptions import BadRequestError
+from sites import data_files, hive_get, hive_table, rows, started, until
+
+
+def refused(step, text):
+    try:
+        step()
+    except BadRequestError as refusal:
+        assert text in str(refusal), refusal
+    else:
+        raise AssertionError(f"it was not refused with '{text}'")
+
+
+def dropped(site, warehouse="lake"):
+    return site.ask(f"{site.node().uri}/management/v1/warehouse/{warehouse}/deleted-tabulars")[1][
+        "tabulars"]
+
+
+def has_ended(site, result):
+    task = site.ask(f"{site.node().uri}/management/v1/tasks/{result['deleting-task']}")[1]
+    assert task is None or task.get("state") != "parked", task
+    return task and task.get("state") == "done"
+
+
+def stray(site, table, name):
+    return site.store.put(f"{table.location()}/data/{name}.parquet", rows(0))
+
+
+# --- the journal ---
+
+def an_expiry_is_told(site):
+    table = site.filled("told1", 1)
+    (old,) = data_files(table)
+    table.overwrite(rows(2))
+    (need,) = site.why(*data_files(table))["named-by"]
+    assert (need["table"], need["state"]) == ("lake/shop.told1", "live"), need
+    site.tarn("table expire shop.told1 --older-than 1ms")
+    (need,) = site.why(old.replace("s3://", "s3a://"))["named-by"]
+    cause = need["deletion"]
+    assert (cause["reason"], cause["by"], cause["table"]) == ("expiry", "user:admin", "shop.told1")
+    assert abs(cause["due-ms"] / 1000 - time.time() - 86400) < 600, cause
+    site.kill_leader()
+    site.tarn(f"undrop expire {need['id']} --yes")
+    until(lambda: not site.store.has(old), "the file goes")
+    entry = site.why(old)["deleted"][0]
+    assert (entry["reason"], entry["by"], entry["task"]) == ("expiry", "user:admin", cause["task"])
+    assert "an expiry of snapshots of shop.told1" in site.tarn(f"files why {old}")
+    assert "no such file" in site.tarn(f"files restore {old}", fails=True)
+    assert site.why(old + "x")["deleted"] == []
+
+
+def a_hive_drop_is_told(site):
+    hive = site.hive()
+    hive.create_table(hive_table("told2"))
+    file = site.store.put(f"{hive_get(hive, 'told2').sd.location}/0.parquet", rows(0))
+    assert [each["table"] for each in site.why(file)["named-by"]] == ["lake/shop.told2"]
+    hive.drop_table("shop", "told2", True)
+    (entry,) = site.why(file)["deleted"]
+    assert (entry["reason"], entry["by"]) == ("hive-drop", "user:admin"), entry
+
+
+def a_restored_folder_takes_an_expiry_back(site):
+    table = site.filled("told3", 1)
+    first = table.current_snapshot().snapshot_id
+    table.overwrite(rows(2))
+    before = table.metadata_location
+    site.tarn("table expire shop.told3 --older-than 1ms")
+    site.tarn(f"files restore {table.location()}/")
+    (waiting,) = (each for each in dropped(site) if each["name"] == "told3")
+    site.tarn(f"undrop expire {waiting['id']} --yes")
+    until(lambda: not site.ask(f"{site.node().uri}/management/v1/warehouse/lake/purges")[1][
+        "purges"], "the expiry has ended")
+    site.tarn(f"table register shop.told3 {before} --overwrite")
+    assert table.refresh().scan(snapshot_id=first).to_arrow()["id"].to_pylist() == [1]
+    assert "Release that folder" in site.tarn(f"files release {before}", fails=True)
+    site.tarn(f"files release {table.location()}")
+
+
+def orphans_wait(site):
+    table = site.filled("told4", 1)
+    kept, lost = stray(site, table, "kept"), stray(site, table, "lost")
+    slow = table.transaction()
+    slow.append(rows(2))
+    said = site.orphans("told4", "")
+    assert (said["condemned-files"], said["removed-files"]) == (5, 0), said
+    assert site.why(lost)["condemned"][0]["due-ms"] == said["due-ms"]
+    site.tarn(f"files restore {kept}")
+    assert [each["path"] for each in json.loads(site.tarn("files ls -o json"))] == [kept]
+    assert site.orphans("told4", "")["removed-files"] == 0, "none is due yet"
+    said = site.orphans("told4", "--grace 15s")
+    slow.commit_transaction()
+    site.kill_leader()
+    until(lambda: has_ended(site, said), "the second search ends")
+    assert (site.store.has(kept), site.store.has(lost)) == (True, False)
+    assert site.ids("told4") == [1, 2]
+    assert site.why(lost)["deleted"][0]["reason"] == "orphan"
+    assert site.why(kept)["restored"]["by"] == "user:admin"
+    site.tarn(f"files release {kept}")
+    assert site.orphans("told4")["removed-files"] == 1
+
+
+def late_commits_are_refused(site):
+    table = site.filled("late", 1)
+    whole, only_data = table.transaction(), table.transaction()
+    whole.append(rows(2))
+    # As Flink does after a restart: the manifests are new, and the data files are old.
+    with only_data.update_snapshot().fast_append() as append:
+        file = next(iter(table.scan().plan_files())).file
+        file[1] = stray(site, table, "old")
+        append.append_data_file(file)
+        assert site.orphans("late")["removed-files"] == 4
+    site.kill_leader()
+    refused(whole.commit_transaction, "does not exist")
+    refused(only_data.commit_transaction, "old.parquet does not exist")
+    table.refresh().append(rows(3))
+    assert site.ids("late") == [1, 3]
+
+
+def only_an_owner_skips_the_delay(site):
+    site.filled("guarded", 1)
+    site.tarn("grant maintain on table shop.guarded to user:bob")
+    admin, site.token = site.token, site.tarn("token create bob").strip()
+    try:
+        site.tarn("table orphans shop.guarded")
+        assert "own" in site.tarn("table orphans shop.guarded --grace 1h", fails=True)
+        site.tarn(f"files why {site.store.root}/lake/x --warehouse lake", fails=True)
+    finally:
+        site.token = admin
+
+
+def test_deletions_are_seen_and_taken_back():
+    with started(keeps_drops=True) as site:
+        an_expiry_is_told(site)
+        a_hive_drop_is_told(site)
+        a_restored_folder_takes_an_expiry_back(site)
+        orphans_wait(site)
+        late_commits_are_refused(site)
+        only_an_owner_skips_the_delay(site)
+
+
+def test_a_search_goes_through_many_segments():
+    with started(1, is_s3=False, is_guarded=False) as site:
+        table = site.filled("t", 1)
+        odd = stray(site, table, "day=1/é 100%25")
+        site.orphans("t")
+        (shelf,) = (top for top, _, names in os.walk(f"{site.store.disk}/lake/_tarn/journal")
+                    if names and not top.endswith("orphans"))
+        for i in range(1, 450):
+            with open(f"{shelf}/{i:013}-0", "w", encoding="utf-8") as file:
+                file.write('{"reason":"purge"}\n/other\n')
+        assert [each["reason"] for each in site.why(site.store.path(odd))["deleted"]] == ["orphan"]
+
+
+# --- the default undrop time ---
+
+def test_new_warehouses_keep_dropped_tables():
+    with started(keeps_drops=True) as site:
+        catalog, place = site.catalog(), f"{site.store.root}/lake/fixed"
+        (file,) = data_files(site.filled("orders", 1))
+        catalog.purge_table("shop.orders")
+        site.filled("orders", 2)
+        (need,) = site.why(file)["named-by"]
+        assert need["deletion"]["by"] == "user:admin" and need["id"] in site.tarn(f"files why {file}")
+        site.tarn(f"undrop restore {need['id']} shop.back")
+        assert site.ids("back") == [1]
+
+        (file,) = data_files(site.filled("fixed", 1, location=place))
+        catalog.purge_table("shop.fixed")
+        table = site.filled("fixed", 2, location=place)
+        until(lambda: not site.store.has(file), "the dropped table gives way")
+        catalog.drop_table("shop.fixed")
+        catalog.register_table("shop.again", table.metadata_location)
+        assert site.ids("again") == [2]
+        catalog.purge_table("shop.again")
+        try:
+            site.hive().create_table(hive_table("fixed", place))
+            raise AssertionError("a Hive table has inherited the files of a purged table")
+        except (t.MetaException, t.InvalidObjectException) as refusal:
+            assert "undrop expire" in str(refusal), refusal
+
+        site.tarn("warehouse update lake --undrop-seconds 3600")
+        refused(lambda: site.filled("chosen", location=place), "is taken")
+
+        other = site.catalog("other")
+        table = site.filled("last", 1, warehouse="other")
+        other.purge_table("shop.last")
+        other.drop_namespace("shop")
+        site.tarn("warehouse drop other --yes")
+        assert not site.store.below(table.location())
+
+
+# --- retention ---
+
+def metadata_files(site, folder):
+    return {each for each in site.store.below(folder) if each.endswith(".metadata.json")}
+
+
+def logged(table):
+    table.refresh()
+    return {table.metadata_location, *(each.metadata_file for each in table.metadata.metadata_log)}
+
+
+def old_metadata_files_go(site):
+    short = {"write.metadata.previous-versions-max": "3"}
+    earlier = site.filled("earlier", 0, location=f"{site.store.root}/lake/place")
+    site.catalog().drop_table("shop.earlier")
+    foreign = metadata_files(site, earlier.location())
+    table = site.filled("busy", *range(12), location=earlier.location(), properties=short)
+    before = metadata_files(site, table.location())
+    site.tarn("table expire shop.busy --grace 0s")
+    assert metadata_files(site, table.location()) == before, "the retention covers five days"
+    site.tarn("table expire shop.busy --older-than 1ms")
+    assert metadata_files(site, table.location()) >= before, "they wait as the expiry's files do"
+    assert "would remove 10 old" in site.tarn(
+        "table expire shop.busy --older-than 1ms --grace 0s --dry-run")
+    site.tarn("table expire shop.busy --older-than 1ms --grace 0s")
+    assert metadata_files(site, table.location()) == logged(table) | foreign
+    assert site.why(min(before - foreign))["deleted"][0]["reason"] == "old-metadata"
+
+    table = site.filled("opted", *range(6), properties={
+        **short, "write.metadata.delete-after-commit.enabled": "false"})
+    site.tarn("table expire shop.opted --older-than 1ms --grace 0s")
+    assert len(metadata_files(site, table.location())) == 7
+
+
+def an_engine_keeps_what_a_policy_keeps(site):
+    table = site.filled("audited", 1, 2)
+    site.tarn("policy create shop.year snapshot-expiry max_snapshot_age_days=365")
+    site.tarn("policy attach shop.year table shop.audited")
+
+    def expire():
+        table.maintenance.expire_snapshots().by_id(table.snapshots()[0].snapshot_id).commit()
+    refused(expire, "policy year keeps")
+    site.tarn("policy detach shop.year table shop.audited")
+    expire()
+    assert len(table.refresh().snapshots()) == 1
+
+
+def test_retention():
+    with started() as site:
+        old_metadata_files_go(site)
+        an_engine_keeps_what_a_policy_keeps(site)
+
+
+def test_a_followed_table_loses_only_its_old_metadata_files():
+    with started(1, is_s3=False, is_guarded=False) as site:
+        folder = f"{site.store.disk}/lake/followed"
+        deltalake.write_deltalake(folder, pa.table({"id": [0]}))
+        site.tarn(f"table register shop.followed file://{folder}/_delta_log")
+        table = site.catalog().load_table("shop.followed")
+        table.transaction().set_properties({"write.metadata.previous-versions-max": "1"}
+                                           ).commit_transaction()
+        for number in range(1, 5):
+            deltalake.write_deltalake(folder, pa.table({"id": [number]}), mode="overwrite")
+            until(lambda number=number: site.ids("followed") == [number], "it is followed")
+        theirs = {each for each in site.store.below(table.location()) if "/_iceberg/" not in each}
+        site.expire("followed")
+        assert len(metadata_files(site, table.location()) - logged(table)) <= 1
+        assert all(map(site.store.has, theirs))
