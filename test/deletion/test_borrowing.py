@@ -54,6 +54,17 @@ def a_hive_partition_keeps_its_folder(site):
     assert site.store.below(source.location()) == {inside}
 
 
+def a_table_of_spark_keeps_the_folder_of_its_parameter(site):
+    source = site.filled("source7", 1)
+    table = hive_table("of_spark", f"{site.store.root}/lake/of_spark-__PLACEHOLDER__")
+    table.sd.serdeInfo.parameters = {"path": f"{source.location()}/data"}
+    site.hive().create_table(table)
+    taken = data_files(source)
+    site.tarn("table drop shop.source7 --purge --yes")
+    site.settle()
+    assert site.store.below(source.location()) == taken
+
+
 def a_hive_table_neither_moves_nor_deletes_taken_files(site):
     hive = site.hive()
     hive.create_table(hive_table("managed"))
@@ -107,6 +118,7 @@ def all_of_them(site):
     an_owner_keeps_what_others_use(site, "lake")
     an_owner_keeps_what_others_use(site, "other")
     a_hive_partition_keeps_its_folder(site)
+    a_table_of_spark_keeps_the_folder_of_its_parameter(site)
     a_hive_table_neither_moves_nor_deletes_taken_files(site)
     an_owner_revokes_a_borrower(site)
     old_metadata_obeys_gc_enabled(site)

@@ -367,6 +367,9 @@ status borrowing_hive_folders(struct catalog_context *context, struct borrower t
     if (!found || hive_is_view(hive.table))
         return OK;
     struct hive_value keys = hive_field(hive.table, TABLE_KEYS, HIVE_LIST);
+    /* If Hive cannot read a table of Spark, its real folder is in a parameter. */
+    if (hive_count(keys) == 0 && hive_spark_path(hive.table).size > 0)
+        TRY(visit(user, hive_spark_path(hive.table)));
     if (hive_count(keys) == 0)
         return visit(user, hive_location(hive.table));
     buf_init(&folders.location, context->arena, LOCATION_BYTES_MAX);
