@@ -11,19 +11,6 @@
 #include "state/catalog/removal/owner.h"
 #include "state/catalog/table/table.h"
 
-bool table__asserts_create(const struct json *requirements)
-{
-    struct json_iter iter = json_iter(requirements);
-    const struct json *requirement;
-    struct str type;
-    while (json_next(&iter, NULL, &requirement)) {
-        if (json_as_str(json_get(requirement, "type"), &type) &&
-            str_eq_nocase(type, STR("assert-create")))
-            return true;
-    }
-    return false;
-}
-
 static status fail_create_requirements(struct catalog_context *context,
                                        const struct json *requirements)
 {

@@ -156,3 +156,16 @@ status table__requirements_check(struct table_edit *edit, const struct json *req
         TRY(check_one(edit, requirement));
     return OK;
 }
+
+bool table__asserts_create(const struct json *requirements)
+{
+    struct json_iter iter = json_iter(requirements);
+    const struct json *requirement;
+    struct str type;
+    while (json_next(&iter, NULL, &requirement)) {
+        if (json_as_str(json_get(requirement, "type"), &type) &&
+            str_eq_nocase(type, STR("assert-create")))
+            return true;
+    }
+    return false;
+}
