@@ -63,10 +63,11 @@ void world_removal_create(struct world *world)
     uint64_t mixed = (world->options->seed + 1) * UINT64_C(0x9E3779B97F4A7C15);
     if (world->jobs != NULL || world->catalog != NULL || world->access != NULL ||
         world->coord != NULL || world->streams != NULL || world->delta != NULL ||
-        (mixed >> 30) % 8 != 4) /* none of those in seeds.txt */
+        ((mixed >> 30) % 8 != 4 && (mixed >> 30) % 8 != 6)) /* none of those in seeds.txt */
         return;
     world->removal = mem_zalloc(sizeof(*world->removal));
     ASSERT(world->removal != NULL);
+    world->client_ns = u64_min(world->client_ns, 5 * MS); /* a deletion takes several turns */
 }
 
 void world_removal_destroy(struct world *world)
