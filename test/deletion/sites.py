@@ -203,8 +203,8 @@ class Site:
 
     def orphans(self, name, more="--grace 0s", warehouse="lake"):
         """Takes files of any age for orphans. The task's result."""
-        return json.loads(self.tarn(f"table orphans shop.{name} --warehouse {warehouse} --older-than"
-                                    f" 1ms --max-share 100 --yes -o json {more}"))
+        return json.loads(self.tarn(f"table orphans shop.{name} --warehouse {warehouse} "
+                                    f"--older-than 1ms --max-share 100 --yes -o json {more}"))
 
     def why(self, location):
         return json.loads(self.tarn(f"files why {shlex.quote(location)} -o json"))

@@ -170,7 +170,8 @@ def test_new_warehouses_keep_dropped_tables():
         catalog.purge_table("shop.orders")
         site.filled("orders", 2)
         (need,) = site.why(file)["named-by"]
-        assert need["deletion"]["by"] == "user:admin" and need["id"] in site.tarn(f"files why {file}")
+        assert need["deletion"]["by"] == "user:admin"
+        assert need["id"] in site.tarn(f"files why {file}")
         site.tarn(f"undrop restore {need['id']} shop.back")
         assert site.ids("back") == [1]
 

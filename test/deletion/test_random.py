@@ -5,8 +5,11 @@ After each step no needed file is missing. At the end, a table's folder has no d
 needs.
 """
 
+import json
 import os
 import random
+import time
+import uuid
 
 import runner
 from hive_metastore import ttypes as t
@@ -36,6 +39,9 @@ class History:
         self.managed = {}  # name: the files of a managed Hive table
         self.partitions = {}  # value: the files of a partition of the external table `days`
         site.hive().create_table(hive_table("days", f"{site.store.root}/lake/days", ["day"]))
+        self.delta = site.filled("delta", properties={"delta-log.enabled": "true",
+                                                      "delta-log.writers": "catalog"})
+        self.delta_files, self.delta_newest = set(), None  # Delta keeps all of them for a week
 
     def fresh(self):
         self.number += 1
@@ -43,7 +49,7 @@ class History:
 
     def needed(self):
         return set().union(*(each for table in self.icebergs for each in table.snapshots.values()),
-                           *self.managed.values(), *self.partitions.values())
+                           *self.managed.values(), *self.partitions.values(), self.delta_files)
 
     def pick(self):
         if len(self.icebergs) < 3:
@@ -118,6 +124,37 @@ class History:
         except BadRequestError:
             assert not is_delayed, "a commit during the delay is refused"
         self.note(model, table.refresh())
+
+    def delta_commit(self):
+        """A Delta client replaces the table's file through Unity Catalog's API. It may be slow."""
+        site, folder, name = self.site, self.delta.location(), f"part-{uuid.uuid4()}.parquet"
+        route = "/api/2.1/unity-catalog/delta/v1/catalogs/lake/schemas/shop/tables/delta"
+        file = site.store.put(f"{folder}/{name}", rows(self.fresh()))
+        actions = [{"add": {"path": name, "partitionValues": {}, "dataChange": True,
+                            "size": os.path.getsize(site.store.path(file)), "modificationTime": 1}}]
+        if self.delta_newest:
+            actions.append({"remove": {"path": self.delta_newest, "dataChange": True}})
+        grace = self.chance.choice([None, "", "--grace 0s"])
+        if grace is not None:
+            site.expire("delta")
+            site.orphans("delta", grace)
+        loaded = until(lambda: (site.ask(site.leader().uri + route)[1]), "the table loads")
+        version, now_ms = loaded["latest-table-version"] + 1, time.time_ns() // 10**6 + 1
+        staged = f"{version:020}.{uuid.uuid4()}.json"
+        with site.store.files.open_output_stream(
+                f"{folder.split('://')[1]}/_delta_log/_staged_commits/{staged}") as out:
+            for each in ({"commitInfo": {"inCommitTimestamp": now_ms, "txnId": staged}}, *actions):
+                out.write(json.dumps(each).encode() + b"\n")
+        status, said = site.ask(site.node().uri + route, {
+            "requirements": [{"type": "assert-table-uuid",
+                              "uuid": loaded["metadata"]["table-uuid"]}],
+            "updates": [{"action": "add-commit", "commit": {
+                "version": version, "timestamp": now_ms, "file-name": staged, "file-size": 1,
+                "file-modification-timestamp": 1}}]})
+        assert status == 200 or (grace and name in str(said)), (status, said)
+        if status == 200:
+            self.delta_files.add(file)
+            self.delta_newest = name
 
     def branch(self):
         model, table = self.pick()
@@ -211,7 +248,8 @@ class History:
     def run(self):
         weights = {"append": 5, "overwrite": 4, "take": 6, "tag": 1, "expire": 3, "orphans": 1,
                    "rename": 1, "purge": 3, "partition": 1, "hive_create": 2, "hive_drop": 1,
-                   "hive_rename": 2, "restore": 1, "slow_writer": 3, "branch": 1, "policy": 1}
+                   "hive_rename": 2, "restore": 1, "slow_writer": 3, "branch": 1, "policy": 1,
+                   "delta_commit": 3}
         steps = self.chance.choices(list(weights), list(weights.values()), k=STEPS)
         for done, step in enumerate(steps, 1):
             getattr(self, step)()

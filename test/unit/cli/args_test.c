@@ -184,7 +184,7 @@ static void every_noun_lists_and_removes(void **state)
             continue;
         assert_string_equal(reached(noun, sub), sub); /* no synonym hides a command */
         bool lists = !is_one_of(noun, without_objects);
-        bool removes = lists && strcmp(noun, "access") != 0;
+        bool removes = lists && !is_one_of(noun, "access files");
         if (lists != (reached(noun, "ls")[0] != 0) || removes != (reached(noun, "rm")[0] != 0) ||
             removes != (reached(noun, "remove")[0] != 0))
             fail_msg("nouns.def does not say how `tarn %s` lists and removes", noun);
