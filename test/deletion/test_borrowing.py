@@ -54,6 +54,15 @@ def a_hive_partition_keeps_its_folder(site):
     assert site.store.below(source.location()) == {inside}
 
 
+def a_hive_table_that_was_never_changed_keeps_its_folder(site):
+    source = site.filled("source8", 1)
+    taken = data_files(source)
+    site.hive("other").create_table(hive_table("fresh", f"{source.location()}/data"))
+    site.tarn("table drop shop.source8 --purge --yes")
+    site.settle()
+    assert site.store.below(source.location()) == taken
+
+
 def a_table_of_spark_keeps_the_folder_of_its_parameter(site):
     source = site.filled("source7", 1)
     table = hive_table("of_spark", f"{site.store.root}/lake/of_spark-__PLACEHOLDER__")
@@ -118,6 +127,7 @@ def all_of_them(site):
     an_owner_keeps_what_others_use(site, "lake")
     an_owner_keeps_what_others_use(site, "other")
     a_hive_partition_keeps_its_folder(site)
+    a_hive_table_that_was_never_changed_keeps_its_folder(site)
     a_table_of_spark_keeps_the_folder_of_its_parameter(site)
     a_hive_table_neither_moves_nor_deletes_taken_files(site)
     an_owner_revokes_a_borrower(site)

@@ -45,9 +45,13 @@ status catalog_holding_get(struct catalog_context *context, uint32_t warehouse, 
     if (is_table)
         TRY(read_header(context, row, out));
     else
-        TRY(has_row(context, key_part(warehouse, KEY_TABLE, id, PART_HIVE_VERSION), &row,
+        TRY(has_row(context, key_part(warehouse, KEY_TABLE, id, PART_HIVE_TABLE), &row,
                     &out->is_hive));
-    if (out->is_hive) {
+    bool has_version = false; /* a Hive table gets one with its first change */
+    if (out->is_hive)
+        TRY(has_row(context, key_part(warehouse, KEY_TABLE, id, PART_HIVE_VERSION), &row,
+                    &has_version));
+    if (has_version) {
         struct cursor version = cursor_of(row);
         out->version = cursor_u64le(&version);
     }
