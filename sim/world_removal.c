@@ -212,6 +212,8 @@ static status hold(struct catalog_context *catalog, struct deleter *deleter)
     size_t count = 0;
     TRY(cluster_version_need(catalog->view, CLUSTER_VERSION_0_4_1, "a screen", catalog->diag));
     TRY(catalog_table_place(catalog, STR(""), &ident, &place));
+    if (deleter->round % 2 == 0) /* as a new leader does */
+        TRY(catalog_end_holds_of_searches(catalog, &(bool){false}));
     if (deleter->round % 3 == 0)
         TRY(catalog_drop_list(catalog->view, catalog->arena, 1, catalog->diag, &jobs, &count));
     deleter->job = count > 0 ? jobs[0] : place.table;

@@ -82,6 +82,7 @@ static const char *catalog_text(enum key_kind kind)
     case KEY_METER_DAY: return "daily sums of meters";
     case KEY_SHARERS: return "tables that share files";
     case KEY_BORROWS: return "borrowed folders, by table";
+    case KEY_SCREEN_LEFT: return "dropped tables whose orphans were deleted";
     case KEY_RESTORED: return "restored files and folders";
     case KEY_IMPORTED: return "imported tables that another catalog may use";
     case KEY_EVENT: return "change feed";

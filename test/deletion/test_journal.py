@@ -40,7 +40,7 @@ def stray(site, table, name):
 
 def an_expiry_is_told(site):
     table = site.filled("told1", 1)
-    (old,) = data_files(table)
+    (old,), before = data_files(table), table.metadata_location
     table.overwrite(rows(2))
     (need,) = site.why(*data_files(table))["named-by"]
     assert (need["table"], need["state"]) == ("lake/shop.told1", "live"), need
@@ -57,6 +57,8 @@ def an_expiry_is_told(site):
     assert "an expiry of snapshots of shop.told1" in site.tarn(f"files why {old}")
     assert "no such file" in site.tarn(f"files restore {old}", fails=True)
     assert site.why(old + "x")["deleted"] == []
+    site.settle()
+    assert "has deleted" in site.tarn(f"table register shop.told1 {before} --overwrite", fails=True)
 
 
 def a_hive_drop_is_told(site):
@@ -120,6 +122,8 @@ def late_commits_are_refused(site):
         append.append_data_file(file)
         assert site.orphans("late")["removed-files"] == 4
     site.kill_leader()
+    site.catalog().drop_table("shop.late")
+    site.catalog().register_table("shop.late", table.metadata_location)
     refused(whole.commit_transaction, "does not exist")
     refused(only_data.commit_transaction, "old.parquet does not exist")
     table.refresh().append(rows(3))
@@ -146,6 +150,26 @@ def test_deletions_are_seen_and_taken_back():
         orphans_wait(site)
         late_commits_are_refused(site)
         only_an_owner_skips_the_delay(site)
+
+
+def test_commits_go_on_when_the_leader_dies_while_it_deletes_orphans():
+    with started() as site:
+        table = site.filled("t", 1)
+        folder = site.store.path(f"{table.location()}/data")
+        for i in range(3000):
+            with open(f"{folder}/left{i}", "wb") as file:
+                os.utime(file.fileno(), (1, 1))
+        site.ask(site.node().uri + "/management/v1/tasks", {
+            "kind": "remove-orphans", "queue": "catalog",
+            "input": {"namespace": ["shop"], "table": "t", "grace-ms": 0, "max-share": 100}})
+        leader = site.leader()
+        while len(os.listdir(folder)) > 2900:
+            time.sleep(0.005)
+        leader.kill()
+        site.start(leader)
+        site.catalog().load_table("shop.t").append(rows(2))
+        until(lambda: len(os.listdir(folder)) == 2, "the search goes on")
+        assert site.ids("t") == [1, 2]
 
 
 def test_a_search_goes_through_many_segments():
@@ -178,9 +202,16 @@ def test_new_warehouses_keep_dropped_tables():
         (file,) = data_files(site.filled("fixed", 1, location=place))
         catalog.purge_table("shop.fixed")
         table = site.filled("fixed", 2, location=place)
-        until(lambda: not site.store.has(file), "the dropped table gives way")
+        site.orphans("fixed")
+        (need,) = site.why(file)["named-by"]
+        assert "Another table" in site.tarn(f"undrop restore {need['id']} shop.first", fails=True)
         catalog.drop_table("shop.fixed")
+        site.tarn(f"undrop restore {need['id']} shop.first")
+        assert site.ids("first") == [1]
+        catalog.purge_table("shop.first")
         catalog.register_table("shop.again", table.metadata_location)
+        site.tarn(f"undrop expire {need['id']} --yes")
+        until(lambda: not site.store.has(file), "the table that has stepped aside is purged")
         assert site.ids("again") == [2]
         catalog.purge_table("shop.again")
         try:
@@ -225,13 +256,16 @@ def old_metadata_files_go(site):
     assert "would remove 10 old" in site.tarn(
         "table expire shop.busy --older-than 1ms --grace 0s --dry-run")
     site.tarn("table expire shop.busy --older-than 1ms --grace 0s")
-    assert metadata_files(site, table.location()) == logged(table) | foreign
+    until(lambda: metadata_files(site, table.location()) == logged(table) | foreign,
+          "only the files of the log and those of the earlier table are left")
     assert site.why(min(before - foreign))["deleted"][0]["reason"] == "old-metadata"
 
     table = site.filled("opted", *range(6), properties={
         **short, "write.metadata.delete-after-commit.enabled": "false"})
+    before = metadata_files(site, table.location())
     site.tarn("table expire shop.opted --older-than 1ms --grace 0s")
-    assert len(metadata_files(site, table.location())) == 7
+    site.orphans("opted")
+    assert len(before) == 7 and metadata_files(site, table.location()) >= before
 
 
 def an_engine_keeps_what_a_policy_keeps(site):

@@ -258,14 +258,14 @@ def purge_leaves_nothing(node, server):
     """Purging a table removes its objects, and only those."""
     catalog = catalog_of(node, server)
     folder = catalog.load_table("ns.t").location()[len("s3://lake/"):]
-    others = [key for key in server.objects() if folder not in key]
-    assert len(server.objects()) > len(others)
+    others = [key for key in server.objects() if folder not in key and "/_tarn/" not in key]
+    assert any(folder in key for key in server.objects())
     catalog.purge_table("ns.t")
     end = time.monotonic() + 60
     while any(folder in key for key in server.objects()):
         assert time.monotonic() < end, [key for key in server.objects() if folder in key]
         time.sleep(0.2)
-    assert sorted(others) == sorted(server.objects())
+    assert sorted(others) == sorted(key for key in server.objects() if "/_tarn/" not in key)
 
 
 class SlowDeletions(proxy.Proxy):

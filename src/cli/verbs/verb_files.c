@@ -133,8 +133,10 @@ static void say_need(struct cli *cli, const struct json *need, bool is_safe)
     struct str id = reply_text(need, "id"), table = reply_text(need, "table");
     bool is_live = str_is(reply_text(need, "state"), "live");
     if (deletion == NULL)
-        say(cli, arena_printf(cli->arena, "The %stable %.*s needs the file.",
-                              is_live ? "" : "dropped ", STR_ARG(table.size > 0 ? table : id)));
+        say(cli, arena_printf(cli->arena,
+                              is_live ? "The table %.*s needs the file."
+                                      : "The file is kept for %.*s of `tarn undrop list`.",
+                              STR_ARG(table.size > 0 ? table : id)));
     if (deletion == NULL || is_safe)
         return;
     say_cause(cli, "The file may be deleted from", deletion, "due-ms");
@@ -169,7 +171,8 @@ static void say_kept(struct cli *cli, const struct json *answer, const struct bu
     else if (str_is(reply_text(answer, "found"), "folder"))
         say(cli, STR("This is a folder. Ask about one of its files."));
     else
-        say(cli, STR("No snapshot and no Hive table names the file, and no deletion of it waits."));
+        say(cli, STR("No deletion of the file waits. No Iceberg table and no Hive table names it, "
+                     "but it may belong to a Delta log or to another program."));
 }
 
 static void say_missing(struct cli *cli, const struct buf *entries)

@@ -324,6 +324,7 @@ static status find_orphan_age(struct catalog_work *work, struct catalog_context 
     TRY(retention_named(context, work->warehouse, &work->ident, retention));
     TRY(retention_ask_for_orphans(retention, &asked, context->diag));
     retention->orphans.policy = arena_copy(work->arena, retention->orphans.policy);
+    work->rules.keeps_metadata = retention->keeps_metadata;
     work->rules.older_than_ms = retention->orphans_older_than_ms;
     return OK;
 }

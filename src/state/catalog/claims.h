@@ -35,11 +35,15 @@ status claims__take(struct catalog_context *context, const struct catalog_wareho
 status claims__take_folder(struct catalog_context *context,
                            const struct catalog_warehouse *warehouse, struct claims_owner owner,
                            struct str folder, const char *what);
-/* removal/give_way.c: ends the undrop time of dropped objects at exactly the place that a table is
- * about to take, if the warehouse lets them give way. */
+/* removal/give_way.c: dropped objects at exactly the place that a table is about to take give way,
+ * if the warehouse lets them. */
 enum claims_taker { CLAIMS_AS_LOCATION, CLAIMS_AS_FOLDER, CLAIMS_AS_HIVE };
 status claims__clear(struct catalog_context *context, const struct catalog_warehouse *warehouse,
                      struct str location, enum claims_taker taker);
+/* For a table that is restored: takes back the locations at which it has stepped aside.
+ * ALREADY_EXISTS. */
+status claims__return(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                      uint64_t id);
 /* Whether claims__take would find no other object there. This ignores whether the warehouse allows
  * shared locations. */
 status claims__is_free(struct catalog_context *context, const struct catalog_warehouse *warehouse,

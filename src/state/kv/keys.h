@@ -18,6 +18,7 @@
  *   C <wh:u32> w <id:u64> <folder>        the same, by the table
  *   C <wh:u32> Z <id:u64>                 an imported table, which its old catalog may still use
  *   C <wh:u32> R <path>                   a file or folder that is kept (removal/restored.c)
+ *   C <wh:u32> X <uuid>                   orphans of a table that has left were deleted (screen.c)
  *   C <wh:u32> z <text>                   counters of a warehouse: "next-id", "objects"
  *   C <wh:u32> n <parent:u64> <name>      namespace below parent (0 = root): JSON {id, name,
  *                                         properties}
@@ -187,6 +188,7 @@ enum key_kind {
     KEY_BORROWS = 'w',
     KEY_IMPORTED = 'Z',
     KEY_RESTORED = 'R',
+    KEY_SCREEN_LEFT = 'X',
     KEY_EVENT = 'f',
     KEY_IDEMPOTENCY = 'i',
     KEY_IDEMPOTENCY_EXPIRY = 'e'

@@ -15,7 +15,7 @@
 
 #include <inttypes.h>
 
-enum { TRIES_MAX = 200, CLEARING_LOOKS_MAX = 5000, CLEARING_MS_MAX = 15000 };
+enum { TRIES_MAX = 200, CLEARING_LOOKS_MAX = 5000, CLEARING_MS_MAX = 10000 };
 
 static void respond(struct http_exchange *exchange)
 {

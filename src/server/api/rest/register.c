@@ -7,12 +7,41 @@
  */
 #include "base/gzip.h"
 #include "server/api/rest/call.h"
+#include "server/background/removal/foreign_table.h"
+#include "server/background/removal/journal.h"
 #include "state/catalog/lookup.h"
 #include "state/kv/cluster_version.h"
 #include "table/hudi/timeline.h"
 
 /* Twice the size of a log entry. A larger file could not be registered. */
 enum { METADATA_FILE_MAX_BYTES = 128 << 20 };
+
+/* The journal is asked, so a table whose files are missing for another reason can still be
+ * registered, and then repaired. */
+static status check_not_deleted(struct api_call *call, const struct catalog_warehouse *warehouse,
+                                struct object_store *store, struct arena *arena)
+{
+    struct json_limits limits = json_limits_document();
+    struct journal_search search = {.position = STR("")};
+    const struct json *metadata = NULL;
+    uint64_t bytes = 0;
+    if (!is_ok(json_parse(arena, call->request.metadata_file, &limits, NULL, &metadata)) ||
+        !is_ok(catalog_file_check(arena, warehouse, metadata_current_list(metadata), "", NULL,
+                                  &search.file)) ||
+        store->ops->size(store, search.file, NULL, &bytes).code != STATUS_NOT_FOUND)
+        return OK;
+    buf_init(&search.found, arena, SIZE_MAX);
+    do {
+        TRY(journal_find((struct journal){store, warehouse->location}, &search, arena,
+                         &call->diag));
+    } while (search.position.size > 0 && search.found.size == 0);
+    return search.found.size == 0
+               ? OK
+               : FAIL(&call->diag, ILLEGAL_ARGUMENT,
+                      "Cannot register the file: tarn has deleted the files of its current "
+                      "snapshot, "
+                      "so the table could not be read. Register a later metadata file");
+}
 
 static status read_file(struct api_call *call, struct kv_reader *view, struct str location)
 {
@@ -30,7 +59,13 @@ static status read_file(struct api_call *call, struct kv_reader *view, struct st
     if (gzip_is(bytes))
         TRY(gzip_inflate(bytes, METADATA_FILE_MAX_BYTES, arena, &call->diag, &bytes));
     call->request.metadata_file = bytes;
-    return OK;
+    if (call->request.op != CATALOG_TABLE_REGISTER)
+        return OK;
+    struct arena scratch;
+    arena_init(&scratch, allocator_heap(), 8 * (size_t)METADATA_FILE_MAX_BYTES);
+    status result = check_not_deleted(call, &warehouse, store, &scratch);
+    arena_deinit(&scratch);
+    return result;
 }
 
 /* An import writes files, so it is not begun for a request that will be refused. */

@@ -16,6 +16,8 @@
  *     the start. Jobs that wait do not take the place of others.
  * J4  The thread keeps up with many clients that drop tables: small objects share a log entry, and
  *     a round that has finished several jobs is followed by the next one at once.
+ * J5  A new leader ends the holds that searches for orphans have left. Their tasks begin again, and
+ *     may take long to come to their next deletion.
  */
 #include "server/background/removal/drop_queue.h"
 
@@ -23,6 +25,7 @@
 #include "replica/node/proposal.h"
 #include "server/background/removal/purgers.h"
 #include "state/catalog/administration.h"
+#include "state/catalog/removal/screen.h"
 #include "state/kv/keys.h"
 
 #include <inttypes.h>
@@ -55,6 +58,7 @@ struct drop_queue {
     size_t passed_count;   /* jobs of the last round that found no thread */
     size_t finished_count; /* jobs of this round */
     uint64_t listed_ns;    /* when they were listed */
+    uint64_t term;         /* in which J5 was done */
     struct background background;
     size_t waiting_count;
     struct waiting waiting[WAITING_MAX]; /* J3; used only by the thread */
@@ -296,13 +300,40 @@ static void try_jobs(struct drop_queue *queue, const struct round *round)
     }
 }
 
+static status apply_ending(struct command *command, struct command_context *context)
+{
+    return catalog_end_holds_of_searches(&context->catalog, command->user);
+}
+
+static const struct command_operation end_holds = {"FILES_RELEASE", apply_ending};
+
+/* J5 */
+static status end_left_holds(struct drop_queue *queue, struct arena *arena, struct diag *diag)
+{
+    uint64_t term = node_term(queue->node);
+    struct kv_snapshot *snapshot = NULL;
+    bool any = false;
+    if (queue->term == term)
+        return OK;
+    TRY(node_read_own(queue->node, diag, &snapshot));
+    struct catalog_context context = {.view = &snapshot->reader, .arena = arena, .diag = diag};
+    status result = catalog_end_holds_of_searches(&context, &any);
+    kv_snapshot_close(snapshot);
+    if (is_ok(result) && any)
+        result = propose(queue, &end_holds, &any, diag);
+    queue->term = is_ok(result) ? term : 0;
+    return result;
+}
+
 static status run_round(struct drop_queue *queue)
 {
     struct round round = {.due = false};
     struct arena arena;
     struct diag diag = {0};
     arena_init(&arena, allocator_heap(), ARENA_MAX_BYTES);
-    status result = read_state(queue, &arena, &diag, &round);
+    status result = end_left_holds(queue, &arena, &diag);
+    if (is_ok(result))
+        result = read_state(queue, &arena, &diag, &round);
     queue->listed_ns = queue->env->ops->monotonic_ns(queue->env);
     if (is_ok(result) && round.no_claims)
         result = prepare(queue, true, 0, &diag);

@@ -54,7 +54,7 @@ status metadata_file_uuid(struct object_store *store, const struct object_entry 
     return OK;
 }
 
-static struct str current_list(const struct json *metadata)
+struct str metadata_current_list(const struct json *metadata)
 {
     struct json_iter iter = json_iter(json_get(metadata, "snapshots"));
     const struct json *snapshot;
@@ -83,7 +83,7 @@ status foreign_table_is_readable(struct object_store *store,
     if (!is_ok(result) && diag != NULL)
         *diag = ignored;
     TRY(result);
-    struct str list = current_list(metadata);
+    struct str list = metadata_current_list(metadata);
     if (list.size == 0)
         return OK;
     result = catalog_file_check(arena, warehouse, list, "File", &ignored, &list);

@@ -15,6 +15,8 @@ status metadata_file_read(struct object_store *store, struct str location, struc
 /* The uuid of its table, in the arena. Empty: it has none, is no metadata file, or is gone. */
 status metadata_file_uuid(struct object_store *store, const struct object_entry *entry,
                           struct arena *arena, struct diag *diag, struct str *out);
+/* The manifest list of its current snapshot; empty: it has none. */
+struct str metadata_current_list(const struct json *metadata);
 /* Whether the table of a metadata file can still be read: the manifest list of its current snapshot
  * exists. */
 status foreign_table_is_readable(struct object_store *store,

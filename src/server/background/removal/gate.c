@@ -278,7 +278,6 @@ struct inquiry {
     struct diag *diag;
     struct catalog_warehouse warehouse;
     struct object_store *store;
-    struct catalog_drop_job occupant;
     struct buf tables; /* struct borrower, some of them twice */
 };
 
@@ -291,16 +290,11 @@ static status inquiry_snapshot(struct purge_host *self, struct diag *diag, struc
 static status list_suspects(struct inquiry *inquiry, struct catalog_context *context)
 {
     struct str folder = str_slice(inquiry->file, 0, (size_t)str_rfind(inquiry->file, '/'));
-    struct catalog_drop_job *occupant = &inquiry->occupant;
-    enum catalog_occupant kind = CATALOG_NOBODY;
-    TRY(catalog_warehouse_by_id(context, occupant->warehouse, &inquiry->warehouse));
+    TRY(catalog_warehouse_by_id(context, inquiry->warehouse.id, &inquiry->warehouse));
     TRY(stores_get(inquiry->gate->config.stores, &inquiry->warehouse, context->diag,
                    &inquiry->store));
-    TRY(catalog_occupant_of(context, &inquiry->warehouse, folder, &kind, &occupant->object_id));
     buf_init(&inquiry->tables, context->arena, SIZE_MAX);
-    if (kind != CATALOG_NOBODY && kind != CATALOG_A_VIEW)
-        buf_append(&inquiry->tables, &(struct borrower){occupant->warehouse, occupant->object_id},
-                   sizeof(struct borrower));
+    TRY(borrowing_others_around(context, &inquiry->warehouse, folder, &inquiry->tables));
     return borrowing_of_folder(context, &inquiry->warehouse, folder, &inquiry->tables);
 }
 
@@ -334,8 +328,8 @@ static status names_file(struct inquiry *inquiry, struct borrower table, bool *o
 
 static status inquire(struct inquiry *inquiry, struct buf *out)
 {
-    TRY(look_for_suspects(inquiry));
-    TRY(gate_find_borrowers(inquiry->gate, &inquiry->occupant, inquiry->diag));
+    TRY(gate_find_borrowers(inquiry->gate, &(struct catalog_drop_job){inquiry->warehouse.id},
+                            inquiry->diag));
     TRY(look_for_suspects(inquiry));
     struct borrower *tables = BUF_ITEMS(inquiry->tables, struct borrower);
     for (size_t i = 0; i < BUF_COUNT(inquiry->tables, struct borrower); i++) {
@@ -358,7 +352,7 @@ status gate_find_needs(struct gate *gate, uint32_t warehouse, struct str file, s
                               .gate = gate,
                               .file = file,
                               .diag = diag,
-                              .occupant.warehouse = warehouse};
+                              .warehouse.id = warehouse};
     gate_equip(gate, &inquiry.host);
     arena_init(&inquiry.arena, allocator_heap(), ARENA_BYTES);
     status result = inquire(&inquiry, out);

@@ -90,7 +90,8 @@ static bool is_needed(struct search *search, struct str location)
 static bool is_orphan(struct search *search, const struct object_entry *entry)
 {
     return is_ours(search, entry->location) && !is_needed(search, entry->location) &&
-           entry->modified_ms < search->rules->older_than_ms;
+           entry->modified_ms < search->rules->older_than_ms &&
+           !(search->rules->keeps_metadata && is_metadata_file(entry->location));
 }
 
 static struct journal journal_of(const struct search *search)

@@ -12,6 +12,7 @@ struct orphan_rules {
     uint64_t share_max;     /* percent of the folder's files that one run may remove */
     /* An orphan is first condemned. A search after this time deletes it. 0: it goes at once. */
     uint64_t grace_ms;
+    bool keeps_metadata; /* no metadata file is an orphan */
     bool dry_run;
 };
 enum { ORPHAN_EXAMPLES = 20 };

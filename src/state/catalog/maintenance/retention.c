@@ -165,9 +165,10 @@ status retention_of(struct catalog_context *context, uint32_t warehouse, uint64_
                     &made.snapshots, &content));
     read_numbers(properties, json_get(content, "config"), &made);
     made.is_gc_off &= !table__is_followed(&header); /* it loses only files that tarn wrote */
+    static const char removes_old[] = "write.metadata.delete-after-commit.enabled";
+    made.keeps_metadata = !property_flag(properties, removes_old, true);
     made.has_old_metadata =
-        header.first_metadata_log > 0 &&
-        json_get(properties, "write.metadata.delete-after-commit.enabled") == NULL;
+        header.first_metadata_log > 0 && json_get(properties, removes_old) == NULL;
     TRY(read_policy(context, &policies[POLICY_ORPHAN_REMOVAL], POLICY_ORPHAN_REMOVAL, &made.orphans,
                     &content));
     read_orphan_age(content, &made);

@@ -39,6 +39,7 @@ struct retention {
     int64_t delta_ms;      /* a snapshot stays so long after the next one; -1: no Delta log */
     /* The metadata log has lost entries, and the table does not say what becomes of their files. */
     bool has_old_metadata;
+    bool keeps_metadata; /* it says that they stay, so they are no orphans either */
 
     struct retention_floor orphans;
     bool wants_orphan_search; /* a policy asks for it */

@@ -237,6 +237,19 @@ status borrowing_of_folder(struct catalog_context *context,
     return buf_finish(out, "the tables that borrow files", context->diag);
 }
 
+status borrowing_others_around(struct catalog_context *context,
+                               const struct catalog_warehouse *warehouse, struct str folder,
+                               struct buf *out)
+{
+    struct claims_search search = {context, warehouse->id, CLAIMS_LEAVING | CLAIMS_HIVE,
+                                   .max = SIZE_MAX};
+    TRY(claims__look_up(&search, str_from_pos(folder, warehouse->location.size)));
+    for (size_t i = 0; i < search.count; i++)
+        buf_append(out, &(struct borrower){warehouse->id, search.found[i].id},
+                   sizeof(struct borrower));
+    return buf_finish(out, "the tables around a folder", context->diag);
+}
+
 struct lender {
     struct str root;
     struct buf borrowers;

@@ -43,6 +43,11 @@ status borrowing_forget(struct catalog_context *context, uint32_t warehouse, uin
 status borrowing_of_folder(struct catalog_context *context,
                            const struct catalog_warehouse *warehouse, struct str folder,
                            struct buf *out);
+/* Appends those at or around the folder that the above may leave out: Hive tables, and tables that
+ * are being purged. */
+status borrowing_others_around(struct catalog_context *context,
+                               const struct catalog_warehouse *warehouse, struct str folder,
+                               struct buf *out);
 /* Appends each other table once that borrows from the folders of a table. */
 status borrowing_of_table(struct catalog_context *context, const struct catalog_drop_job *table,
                           bool with_revoked, struct buf *out);

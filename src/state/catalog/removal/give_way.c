@@ -3,33 +3,54 @@
  * give_way.c - a dropped table that lies where a new one is to be.
  *
  * Programs drop a table and create it again at the same location, or register it there. An undrop
- * time that nobody has chosen must not break them, so it ends then. If the new table is refused,
- * the request's batch is given up, and the dropped table stays.
+ * time that nobody has chosen must not break them. If the new table is refused, the request's batch
+ * is given up, and the dropped table stays.
+ *
+ * Y1  The time of a table that keeps its files ends. It can be registered again.
+ * Y2  A purged table only steps aside: it lies in its locations as expired snapshots do. So its
+ *     files stay for the rest of its time, and it can be restored when the place is free again.
  */
 #include "state/catalog/claims_internal.h"
 #include "state/catalog/removal/dropped_rows.h"
 #include "state/catalog/removal/holdings.h"
+#include "state/catalog/removal/screen.h"
+#include "state/kv/cluster_version.h"
 
-/* A purge begins after the new table exists. It then leaves a Delta log, and all files that a Hive
- * table has in its folder. The new table would inherit those. */
-static status may_give_way(struct catalog_context *context, uint32_t warehouse, uint64_t id,
-                           enum claims_taker taker, bool *out)
+static status step_aside_at(struct catalog_context *context, uint32_t warehouse,
+                            struct claims_owner owner, struct str path, void *extra)
+{
+    (void)extra;
+    return owner.is_shared_folder ? OK : claims__put(context, warehouse, owner, path);
+}
+
+/* A purge leaves a Delta log where another table lies, and all files that a Hive table has in its
+ * folder. The new table would inherit those, so the purged one does not give way then. */
+static status give_way(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                       uint64_t id, enum claims_taker taker)
 {
     struct catalog_holding holding;
     struct catalog_dropped dropped;
-    TRY(catalog_holding_get(context, warehouse, id, &holding));
-    *out = holding.standing == CATALOG_DROPPED;
-    if (!*out)
+    bool has_ended = false, may_step_aside = false;
+    TRY(catalog_holding_get(context, warehouse->id, id, &holding));
+    if (holding.standing != CATALOG_DROPPED)
         return OK;
-    TRY(dropped__find(context, warehouse, id, &dropped));
-    *out = !dropped.purge || (taker != CLAIMS_AS_HIVE && !holding.has_delta_log);
-    return OK;
+    TRY(dropped__find(context, warehouse->id, id, &dropped));
+    if (dropped.purge && (taker == CLAIMS_AS_HIVE || holding.has_delta_log))
+        return OK;
+    if (dropped.purge && taker == CLAIMS_AS_LOCATION) /* an older program could not bring it back */
+        TRY(cluster_version_reached(context->view, CLUSTER_VERSION_0_4_1, context->diag,
+                                    &may_step_aside));
+    if (!may_step_aside)
+        return undrop__give_way(context, warehouse, id, &has_ended);
+    TRY(screen__leave(context, warehouse->id, id));
+    return claims__each(context, warehouse->id, (struct claims_owner){id, .is_expired = true},
+                        step_aside_at, NULL);
 }
 
 status claims__clear(struct catalog_context *context, const struct catalog_warehouse *warehouse,
                      struct str location, enum claims_taker taker)
 {
-    bool is_folder = taker == CLAIMS_AS_FOLDER, has_ended = false;
+    bool is_folder = taker == CLAIMS_AS_FOLDER;
     struct claims_search search = {.context = context,
                                    .warehouse = warehouse->id,
                                    .lists =
@@ -43,11 +64,39 @@ status claims__clear(struct catalog_context *context, const struct catalog_wareh
         return OK;
     struct str path = str_from_pos(place, warehouse->location.size);
     TRY(is_folder ? claims__look_at_guests(&search, path) : claims__look_at(&search, path));
-    for (size_t i = 0; i < search.count; i++) {
-        bool may = false;
-        TRY(may_give_way(context, warehouse->id, search.found[i].id, taker, &may));
-        if (may)
-            TRY(undrop__give_way(context, warehouse, search.found[i].id, &has_ended));
-    }
+    for (size_t i = 0; i < search.count; i++)
+        TRY(give_way(context, warehouse, search.found[i].id, taker));
     return OK;
+}
+
+static status return_to(struct catalog_context *context, uint32_t id, struct claims_owner owner,
+                        struct str path, void *extra)
+{
+    const struct catalog_warehouse *warehouse = extra;
+    struct claims_search graves = {context, id, CLAIMS_GRAVES, .max = SIZE_MAX};
+    bool is_aside = false, is_free = true;
+    TRY(claims__look_at(&graves, path));
+    for (size_t i = 0; i < graves.count; i++)
+        is_aside |= graves.found[i].id == owner.id;
+    if (!is_aside || owner.is_shared_folder)
+        return OK;
+    struct str location =
+        arena_printf(context->arena, "%.*s%.*s", STR_ARG(warehouse->location), STR_ARG(path));
+    TRY(claims__clear(context, warehouse, location, CLAIMS_AS_LOCATION));
+    if (!warehouse->shares_locations)
+        TRY(claims__path_is_free(context, warehouse, owner, path, &is_free));
+    if (is_free)
+        return claims__put(context, id, owner, path);
+    return FAIL(
+        context->diag, ALREADY_EXISTS,
+        "Another table now lies at %.*s, where this one was. Drop that table first; without "
+        "a purge its files stay",
+        STR_ARG(str_cut(location, 200)));
+}
+
+status claims__return(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                      uint64_t id)
+{
+    struct catalog_warehouse own = *warehouse;
+    return claims__each(context, warehouse->id, (struct claims_owner){.id = id}, return_to, &own);
 }

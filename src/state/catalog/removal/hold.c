@@ -16,8 +16,8 @@
  *     purge would not look at such a table any more.
  * L2  If a purge dies while it holds tables, the hold ends when the purge is continued, or after
  *     hold_ms. It is continued before all others (drop.c).
- * L3  The hold of a search for orphans is not taken over by the next search. The first one may be a
- *     frozen leader that still deletes, and a slow writer's commit could name those files.
+ * L3  A search for orphans whose hold is ended by somebody else may be a frozen leader that still
+ *     deletes. So commits that name its files wait for the hold's time (screen.h). Others go on.
  */
 #include "state/catalog/catalog_internal.h"
 #include "state/catalog/removal/screen.h"
@@ -126,6 +126,36 @@ static status find_tables(struct catalog_context *context, const struct catalog_
     return OK;
 }
 
+/* L3 */
+static status distrust(struct catalog_context *context, uint32_t warehouse,
+                       const struct hold_row *left)
+{
+    for (size_t i = 0; i < left->tables.count && left->search != 0; i++)
+        TRY(screen__distrust(context, warehouse, left->tables.items[i], left->until_ms));
+    return OK;
+}
+
+status catalog_end_holds_of_searches(struct catalog_context *context, bool *out_any)
+{
+    struct catalog_warehouse *all = NULL;
+    size_t count = 0;
+    *out_any = false;
+    if (context->batch != NULL)
+        context->view = kv_batch_reader(context->batch);
+    TRY(catalog_warehouse_list(context->view, context->arena, context->diag, &all, &count));
+    for (size_t i = 0; i < count; i++) {
+        struct key key = key_in(all[i].id, KEY_HOLD);
+        struct hold_row row;
+        TRY(read_hold(context, all[i].id, &row));
+        *out_any |= row.search != 0;
+        if (row.search == 0 || context->batch == NULL)
+            continue;
+        TRY(distrust(context, all[i].id, &row));
+        TRY(kv_delete(context->batch, key_str(&key), context->diag));
+    }
+    return OK;
+}
+
 status catalog_hold(struct catalog_context *context, const struct catalog_drop_job *by)
 {
     struct key key = key_in(by->warehouse, KEY_HOLD);
@@ -137,10 +167,10 @@ status catalog_hold(struct catalog_context *context, const struct catalog_drop_j
     TRY(catalog__next_id(context, by->warehouse, &row.newest));
     if (row.newest <= by->object_id) /* the counter of ids is gone with the warehouse's rows */
         return FAIL(context->diag, CANCELLED, "The warehouse of the table was dropped");
-    if (is_in_force(context, &before) &&
-        (before.by != by->object_id || before.search != row.search)) /* L2, L3 */
+    if (is_in_force(context, &before) && before.by != by->object_id) /* L2 */
         return FAIL(context->diag, HELD, "files of another table are being deleted");
     TRY(find_tables(context, by, &row.tables));
+    TRY(distrust(context, by->warehouse, &before));
     if (by->orphan_search != 0)
         TRY(screen__mark(context, by));
     row.until_ms = (uint64_t)catalog_now_ms(context) + hold_ms;

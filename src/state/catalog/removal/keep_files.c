@@ -6,6 +6,7 @@
  * snapshots are also files of the table as it is now, and no row will show which.
  */
 #include "state/catalog/claims.h"
+#include "state/catalog/removal/screen.h"
 
 /* Keeps the files of all objects that are being purged at the locations of the table. */
 static status keep_purged(struct catalog_context *context, uint32_t warehouse,
@@ -26,6 +27,7 @@ static status keep_purged(struct catalog_context *context, uint32_t warehouse,
 status drop__put_without_purge(struct catalog_context *context, uint32_t warehouse, uint64_t id)
 {
     TRY(keep_purged(context, warehouse, (struct claims_owner){.id = id}));
+    TRY(screen__leave(context, warehouse, id));
     return drop__put(context, warehouse, id, CATALOG_OBJECT_TABLE, false);
 }
 

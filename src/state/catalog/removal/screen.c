@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * screen.c - see screen.h. Row T <id> x: struct screen_mark as JSON.
+ * screen.c - see screen.h. Row T <id> x: struct screen_mark as JSON. Row X <uuid>: the same, of a
+ * table that has left the catalog.
  *
  * Each evaluation of a request adds the same things in the same order. So one walk along the list
  * finds them again.
@@ -8,20 +9,20 @@
 #include "state/catalog/removal/screen.h"
 
 #include "state/catalog/claims.h"
+#include "state/catalog/removal/holdings.h"
 #include "state/kv/cluster_version.h"
 
 #define ROW(name, kind, member) FIELD(struct screen_mark, name, kind, member, 0)
 static const struct field items[] = {
     ROW("search", FIELD_U64, search), ROW("batches", FIELD_U64, batches),
-    ROW("at-ms", FIELD_U64, at_ms), ROW("shared", FIELD_BOOL, is_shared)};
+    ROW("at-ms", FIELD_U64, at_ms), ROW("unsure-until-ms", FIELD_U64, unsure_until_ms),
+    ROW("shared", FIELD_BOOL, is_shared)};
 static const struct fields mark_fields = {items, COUNTOF(items), "the mark of deleted orphans",
                                           .row_status = STATUS_CORRUPT};
 
 /* out->at_ms is 0 if the table has no mark, or if that is too old. */
-static status get_mark(struct catalog_context *context, uint32_t warehouse, uint64_t table,
-                       struct screen_mark *out)
+static status read_mark(struct catalog_context *context, struct key key, struct screen_mark *out)
 {
-    struct key key = key_part(warehouse, KEY_TABLE, table, PART_SCREEN);
     const struct json *row = NULL;
     *out = (struct screen_mark){.at_ms = 0};
     TRY(rows__get(context, &key, &row));
@@ -30,6 +31,12 @@ static status get_mark(struct catalog_context *context, uint32_t warehouse, uint
     if (out->at_ms + DELETION_MEMORY_MS < (uint64_t)catalog_now_ms(context))
         *out = (struct screen_mark){.at_ms = 0};
     return OK;
+}
+
+static status get_mark(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                       struct screen_mark *out)
+{
+    return read_mark(context, key_part(warehouse, KEY_TABLE, table, PART_SCREEN), out);
 }
 
 static status put_mark(struct catalog_context *context, uint32_t warehouse, uint64_t table,
@@ -71,6 +78,10 @@ status screen__note(struct catalog_context *context, uint32_t warehouse, struct 
     }
     if (seen == NULL || seen->uuid.data == NULL || seen->location.data == NULL)
         return FAIL(context->diag, NOMEM, "could not note the files of a commit: no memory");
+    if (seen->has_suspect && (uint64_t)catalog_now_ms(context) < added.mark.unsure_until_ms)
+        return FAIL(context->diag, HELD,
+                    "A search for orphans that was interrupted may still delete files of this "
+                    "commit; try again in three minutes");
     screen->at = &seen->next;
     return OK;
 }
@@ -105,9 +116,66 @@ status screen__mark(struct catalog_context *context, const struct catalog_drop_j
     return advance(context, search, search->object_id);
 }
 
-status screen__copy(struct catalog_context *context, uint32_t warehouse, uint64_t from, uint64_t to)
+status screen__distrust(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                        uint64_t until_ms)
 {
     struct screen_mark mark;
-    TRY(get_mark(context, warehouse, from, &mark));
-    return mark.at_ms != 0 ? put_mark(context, warehouse, to, &mark) : OK;
+    TRY(get_mark(context, warehouse, table, &mark));
+    mark.unsure_until_ms = u64_max(mark.unsure_until_ms, until_ms);
+    return mark.at_ms != 0 ? put_mark(context, warehouse, table, &mark) : OK;
+}
+
+/* --- tables that leave, and come again --- */
+
+static struct key left_key(uint32_t warehouse, struct str uuid)
+{
+    struct key key = key_in(warehouse, KEY_SCREEN_LEFT);
+    key_name(&key, uuid);
+    return key;
+}
+
+/* Each new row looks at the one behind it. Uuids are random, so most rows that are too old go. */
+static status forget_next(struct catalog_context *context, uint32_t warehouse,
+                          const struct key *own)
+{
+    struct key prefix = key_in(warehouse, KEY_SCREEN_LEFT), next = {.size = 0};
+    struct kv_cursor *cursor = NULL;
+    struct str end = STR(""), key, value;
+    struct screen_mark mark;
+    bool found = false;
+    TRY(kv_prefix_end(context->arena, key_str(&prefix), context->diag, &end));
+    TRY(kv_scan(context->view, context->arena, key_str(own), end, context->diag, &cursor));
+    status result = kv_next(cursor, context->diag, &key, &value, &found);
+    if (is_ok(result) && found)
+        key_bytes(&next, key);
+    kv_close(cursor);
+    if (next.size == 0)
+        return result;
+    TRY(read_mark(context, next, &mark));
+    return mark.at_ms == 0 ? kv_delete(context->batch, key_str(&next), context->diag) : OK;
+}
+
+status screen__leave(struct catalog_context *context, uint32_t warehouse, uint64_t table)
+{
+    struct catalog_holding holding;
+    struct screen_mark mark;
+    TRY(get_mark(context, warehouse, table, &mark));
+    if (mark.at_ms == 0)
+        return OK;
+    TRY(catalog_holding_get(context, warehouse, table, &holding));
+    struct key key = left_key(warehouse, holding.uuid);
+    TRY(forget_next(context, warehouse, &key));
+    return rows__put_struct(context, &key, &mark_fields, &mark);
+}
+
+status screen__inherit(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                       struct str uuid)
+{
+    struct key key = left_key(warehouse, uuid);
+    struct screen_mark mark;
+    TRY(read_mark(context, key, &mark));
+    if (mark.at_ms == 0)
+        return OK;
+    TRY(kv_delete(context->batch, key_str(&key), context->diag));
+    return put_mark(context, warehouse, table, &mark);
 }

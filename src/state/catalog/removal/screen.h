@@ -17,7 +17,8 @@ struct screen_mark {
     uint64_t search;  /* the last one that has deleted files; it names a version of their filter */
     uint64_t batches; /* counts the deletions of all searches */
     uint64_t at_ms;
-    bool is_shared; /* a search of another table in this place has deleted files, too */
+    uint64_t unsure_until_ms; /* an interrupted search may still delete files until then */
+    bool is_shared;           /* a search of another table in this place has deleted files, too */
 };
 
 /* A manifest list with the files that its snapshot adds, or one statistics file. */
@@ -46,6 +47,15 @@ struct catalog_screen {
 status screen__note(struct catalog_context *context, uint32_t warehouse, struct screened added);
 /* Called when `search` is about to delete orphans in the folder of its table. */
 status screen__mark(struct catalog_context *context, const struct catalog_drop_job *search);
-/* For a table that takes the place of another one. */
-status screen__copy(struct catalog_context *context, uint32_t warehouse, uint64_t from,
-                    uint64_t to);
+/* Called when the hold of a search ends although the search has not released it. */
+status screen__distrust(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                        uint64_t until_ms);
+/* A table that leaves the catalog with its files leaves its mark behind, for a table that is
+ * registered with the same uuid. */
+status screen__leave(struct catalog_context *context, uint32_t warehouse, uint64_t table);
+status screen__inherit(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                       struct str uuid);
+
+/* hold.c, for a new leader: ends the holds that searches for orphans have left. Without a batch it
+ * only looks for them. */
+status catalog_end_holds_of_searches(struct catalog_context *context, bool *out_any);

@@ -8,6 +8,7 @@
  * never ends: a restored backup may have a drop that was undone later.
  */
 #include "state/catalog/administration.h"
+#include "state/catalog/claims.h"
 #include "state/catalog/events.h"
 #include "state/catalog/removal/dropped_rows.h"
 #include "state/catalog/removal/owner.h"
@@ -81,6 +82,8 @@ status catalog_undrop(struct catalog_context *context, struct str warehouse, uin
         return FAIL(context->diag, INVALID, "A table or view needs a namespace");
     TRY(catalog__place_find(context, &found, &wanted, &place));
     TRY(catalog__name_must_be_free(context, &place, kind));
+    if (kind == CATALOG_OBJECT_TABLE)
+        TRY(claims__return(context, &found, id));
     TRY(catalog__name_put(context, &place, kind, id));
     TRY(dropped__forget(context, &dropped));
     TRY(events__undropped(context, &found, &wanted, dropped.kind, id));

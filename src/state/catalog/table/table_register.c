@@ -677,7 +677,6 @@ static status take_over(struct table_edit *edit, uint64_t old_id)
     uint32_t warehouse = edit->place->warehouse.id;
     TRY(table__properties_keep_key(edit, old_id));
     TRY(policy__move(edit->context, warehouse, old_id, edit->id));
-    TRY(screen__copy(edit->context, warehouse, old_id, edit->id));
     return maintenance__copy(edit->context, warehouse, old_id, edit->id);
 }
 
@@ -707,6 +706,7 @@ status table__register(struct catalog_context *context, const struct catalog__pl
     TRY(read_document(&reg));
     TRY(table__pack_history(edit));
     TRY(table__header_put(edit));
+    TRY(screen__inherit(context, place->warehouse.id, id, edit->now.uuid));
     if (old_id != 0)
         TRY(take_over(edit, old_id));
     TRY(table__respond_header(context, place, id, &edit->now, true, false, out));
