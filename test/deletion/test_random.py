@@ -172,6 +172,7 @@ class History:
             self.site.tarn(f"policy create {name} snapshot-expiry max_snapshot_age_days=365 {at}")
             self.site.tarn(f"policy attach {name} table shop.{model.name} {at}")
             model.has_policy = True
+        self.expire_one(model)
 
     def rename(self):
         model, _ = self.pick()
