@@ -24,3 +24,6 @@ test('document', executable('services_document_test', 'document_test.c',
 test('name_filter', executable('services_name_filter_test', 'name_filter_test.c',
     dependencies: [background_dep, cmocka_dep]),
   suite: 'unit/background')
+test('journal', executable('services_journal_test', 'journal_test.c',
+    dependencies: [background_dep, cmocka_dep]),
+  suite: 'unit/background')

@@ -453,6 +453,29 @@ static void history_is_kept_as_polaris_policies_say(void **state)
     assert_string_equal(expiry.options, wanted);
 }
 
+static void old_metadata_files_go_without_an_expiry(void **state)
+{
+    struct fixture *f = *state;
+    const uint64_t day = UINT64_C(24) * 3600 * 1000;
+    struct expiry_look expiry;
+    snapshots = 0;
+    for (int i = 0; i < 110; i++)
+        grow(f, 1, 0);
+    for (int i = 0; i < 2; i++, f->now_ms += day) { /* an older leader would expire snapshots */
+        table_change(f, look_at_expiry, &expiry);
+        assert_false(expiry.is_due);
+    }
+    assert_string_equal(fixture_change(f, rise, NULL), "200");
+    table_change(f, look_at_expiry, &expiry);
+    assert_false(expiry.is_due);
+    f->now_ms += day + 1000;
+    table_change(f, look_at_expiry, &expiry);
+    assert_true(expiry.is_due);
+    assert_string_equal(expiry.options, "{\"metadata-only\":true}");
+    table_change(f, look_at_expiry, &expiry);
+    assert_false(expiry.is_due);
+}
+
 /* The file that tells a table, as another catalog has it by now. */
 static status overwrite_table(struct catalog_context *context, void *argument)
 {
@@ -545,6 +568,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_table_may_want_none, setup, teardown),
         cmocka_unit_test_setup_teardown(statistics_follow_the_rows, setup, teardown),
         cmocka_unit_test_setup_teardown(history_is_kept_as_polaris_policies_say, setup, teardown),
+        cmocka_unit_test_setup_teardown(old_metadata_files_go_without_an_expiry, setup, teardown),
         cmocka_unit_test_setup_teardown(an_overwritten_table_keeps_its_policies, setup, teardown),
         cmocka_unit_test_setup_teardown(what_might_keep_data_is_not_ignored, setup, teardown),
         cmocka_unit_test_setup_teardown(version_1_needs_no_upgrade, setup_version_1, teardown),
