@@ -139,6 +139,16 @@ def test_health_and_critical_with_members_down(group):
     group.tarn("cluster", "health", node=leader, code=6)
 
 
+def add_member(group, old, new):
+    """With two voters, a machine that stands still for an election timeout deposes the leader.
+    The outcome is unknown then, and an operator looks and asks again."""
+    words = ("cluster", "add", new.name, f"127.0.0.1:{new.peer}")
+    code, said = group.tarn(*words, node=old, code=None)
+    expect(code == 0 or "may still happen" in said, said)
+    wait_for(lambda: old.member(new.name) or group.tarn(*words, node=old, code=None)[0] == 0,
+             f"{new.name} is added")
+
+
 def test_one_becomes_three(group):
     first = group.node("n1")
     alone = list(first.command)
@@ -155,7 +165,7 @@ def test_one_becomes_three(group):
         each.start()
     first.until_ready()
     for each in (second, third):
-        group.tarn("cluster", "add", each.name, f"127.0.0.1:{each.peer}", node=first)
+        add_member(group, first, each)
         wait_for(lambda each=each: first.member(each.name)["role"] == "voter" or group.tarn(
             "cluster", "promote", each.name, node=first, code=None)[0] == 0, "promoted")
     group.whole()
