@@ -53,7 +53,7 @@ class Store:
             server = Versitygw(folder)
             if server.missing():
                 raise runner.Skip(server.missing())
-            stack.enter_context(server.start())
+            self.process = stack.enter_context(server.start())
             self.environment, self.client = server.environment(), server.client()
             self.root, self.disk = "s3://lake", f"{server.files}/lake"
             self.files = pyarrow.fs.S3FileSystem(

@@ -3,6 +3,8 @@
 
 import json
 import os
+import re
+import signal
 import time
 
 import deltalake
@@ -136,8 +138,10 @@ def only_an_owner_skips_the_delay(site):
     admin, site.token = site.token, site.tarn("token create bob").strip()
     try:
         site.tarn("table orphans shop.guarded")
-        assert "own" in site.tarn("table orphans shop.guarded --grace 1h", fails=True)
-        site.tarn(f"files why {site.store.root}/lake/x --warehouse lake", fails=True)
+        said = site.tarn("table orphans shop.guarded --grace 1h", fails=True)
+        assert re.search(r"\bown\b", said), said
+        said = site.tarn(f"files why {site.store.root}/lake/x --warehouse lake", fails=True)
+        assert re.search(r"\bown\b", said), said
     finally:
         site.token = admin
 
@@ -159,16 +163,24 @@ def test_commits_go_on_when_the_leader_dies_while_it_deletes_orphans():
         for i in range(3000):
             with open(f"{folder}/left{i}", "wb") as file:
                 os.utime(file.fileno(), (1, 1))
-        site.ask(site.node().uri + "/management/v1/tasks", {
-            "kind": "remove-orphans", "queue": "catalog",
-            "input": {"namespace": ["shop"], "table": "t", "grace-ms": 0, "max-share": 100}})
         leader = site.leader()
+        task = site.ask(leader.uri + "/management/v1/tasks", {
+            "kind": "remove-orphans", "queue": "catalog",
+            "input": {"namespace": ["shop"], "table": "t", "grace-ms": 0, "max-share": 100}})[1]
         while len(os.listdir(folder)) > 2900:
             time.sleep(0.005)
-        leader.kill()
+        site.store.process.send_signal(signal.SIGSTOP)  # the leader stands still with its hold
+        try:
+            time.sleep(0.5)
+            # A second attempt would take the hold over, and so hide a hold that nobody ends.
+            assert site.ask(f"{leader.uri}/management/v1/tasks/{task['id']}/cancel", {})[0] == 200
+            leader.kill()
+        finally:
+            site.store.process.send_signal(signal.SIGCONT)
         site.start(leader)
         site.catalog().load_table("shop.t").append(rows(2))
-        until(lambda: len(os.listdir(folder)) == 2, "the search goes on")
+        site.orphans("t")
+        assert len(os.listdir(folder)) == 2
         assert site.ids("t") == [1, 2]
 
 
