@@ -183,7 +183,8 @@ static void say_missing(struct cli *cli, const struct buf *entries)
                   "deleted-ms");
     if (count == 0)
         say(cli, STR("The file does not exist, and tarn's journal of the last 90 days does not "
-                     "have it. An engine or a rule of the store may have deleted it."));
+                     "have it. An engine or a rule of the store may have deleted it. The journal "
+                     "leaves out old metadata files and manifest lists that go with a commit."));
 }
 
 /* --- why --- */
@@ -271,7 +272,7 @@ static int must_exist(const struct target *target)
         return exit_code;
     return print_problem(target->cli, CLI_NOT_FOUND, "there is no such file or folder",
                          "only a file that still waits for its deletion can be restored",
-                         "`tarn files why PATH` tells who has deleted it");
+                         "`tarn files why PATH` tells which user or task has deleted it");
 }
 
 int cli_files_restore(struct cli *cli)

@@ -39,8 +39,7 @@ static status check_not_deleted(struct api_call *call, const struct catalog_ware
                ? OK
                : FAIL(&call->diag, ILLEGAL_ARGUMENT,
                       "Cannot register the file: tarn has deleted the files of its current "
-                      "snapshot, "
-                      "so the table could not be read. Register a later metadata file");
+                      "snapshot, so the table could not be read. Register a later metadata file");
 }
 
 static status read_file(struct api_call *call, struct kv_reader *view, struct str location)
