@@ -46,6 +46,8 @@ def migrate(port, root):
         assert sorted(new.get_partition_names("ns", "parts", -1)) == sorted(
             old.get_partition_names("ns", "parts", -1))
 
+        # A tarn that serves as the old Metastore owns the folder. The tables stay imported.
+        lake.call("POST", "/management/v1/warehouse/lake/take-over", {"warehouse": True})
         with refused("was imported"):
             new.drop_table("ns", "parts", True)
         with refused("was imported"):
