@@ -4,7 +4,7 @@
  * (docs/deletion.md).
  */
 #include "server/api/manage/manage_internal.h"
-#include "server/background/removal/gate.h"
+#include "server/background/removal/file_users.h"
 #include "server/background/removal/journal.h"
 #include "server/background/removal/orphan_files.h"
 #include "state/catalog/removal/borrowing.h"
@@ -170,8 +170,8 @@ static status write_needs(struct question *question)
     struct kv_reader *view = context->view;
     struct buf tables;
     buf_init(&tables, context->arena, SIZE_MAX);
-    TRY(gate_find_needs(question->call->api->gate, question->warehouse.id, question->path,
-                        context->diag, &tables));
+    TRY(file_users_find(question->call->api->gate, question->call->api->node,
+                        question->warehouse.id, question->path, context->diag, &tables));
     TRY(node_read(question->call->api->node, context->diag, &newer));
     context->view = &newer->reader;
     status result = OK;

@@ -64,6 +64,7 @@ void gate_equip(struct gate *gate, struct purge_host *host)
     host->ownership = gate->ownership;
     host->borrowers = gate->borrowers;
     host->stores = gate->config.stores;
+    host->leader = gate->config.node;
     host->has_journal = true;
     host->decided_ns = gate->config.env->ops->monotonic_ns(gate->config.env);
 }
@@ -193,8 +194,10 @@ static status passage_open(struct gate *gate, const struct gate_order *order, st
     passage->job = (struct catalog_drop_job){order->warehouse, order->table, order->kind};
     passage->host.snapshot = host_snapshot;
     gate_equip(gate, &passage->host);
-    if (!is_of_hive(order))
+    if (!is_of_hive(order)) {
         passage->host.borrowers = NULL;
+        passage->host.leader = NULL;
+    }
     arena_init(&passage->arena, allocator_heap(), ARENA_BYTES);
     referenced_files_init(&passage->referenced, 0, NULL, &passage->warehouse, diag);
     passage->batch.host = &passage->host;
@@ -265,98 +268,6 @@ status gate_find_holder(struct gate *gate, const struct gate_order *order, const
     if (is_ok(result))
         result = find_holder(passage, files, count, arena, out_holder);
     passage_close(passage);
-    return result;
-}
-
-/* --- who names one file --- */
-
-struct inquiry {
-    struct purge_host host;
-    struct gate *gate;
-    struct str file;
-    struct arena arena;
-    struct diag *diag;
-    struct catalog_warehouse warehouse;
-    struct object_store *store;
-    struct buf tables; /* struct borrower, some of them twice */
-};
-
-static status inquiry_snapshot(struct purge_host *self, struct diag *diag, struct kv_snapshot **out)
-{
-    return node_read_answered(CONTAINER_OF(self, struct inquiry, host)->gate->config.node, diag,
-                              out);
-}
-
-static status list_suspects(struct inquiry *inquiry, struct catalog_context *context)
-{
-    struct str folder = str_slice(inquiry->file, 0, (size_t)str_rfind(inquiry->file, '/'));
-    TRY(catalog_warehouse_by_id(context, inquiry->warehouse.id, &inquiry->warehouse));
-    TRY(stores_get(inquiry->gate->config.stores, &inquiry->warehouse, context->diag,
-                   &inquiry->store));
-    buf_init(&inquiry->tables, context->arena, SIZE_MAX);
-    TRY(borrowing_others_around(context, &inquiry->warehouse, folder, &inquiry->tables));
-    return borrowing_of_folder(context, &inquiry->warehouse, folder, &inquiry->tables);
-}
-
-static status look_for_suspects(struct inquiry *inquiry)
-{
-    struct kv_snapshot *snapshot = NULL;
-    TRY(inquiry_snapshot(&inquiry->host, inquiry->diag, &snapshot));
-    struct catalog_context context = {
-        .view = &snapshot->reader, .arena = &inquiry->arena, .diag = inquiry->diag};
-    status result = list_suspects(inquiry, &context);
-    kv_snapshot_close(snapshot);
-    return result;
-}
-
-static status names_file(struct inquiry *inquiry, struct borrower table, bool *out)
-{
-    struct referenced_files referenced;
-    struct name_filter only;
-    name_filter_init(&only, 0);
-    referenced_files_init(&referenced, 0, inquiry->store, &inquiry->warehouse, inquiry->diag);
-    referenced.candidates = &only;
-    status result = referenced_files_propose(&referenced, &only, inquiry->file);
-    if (is_ok(result))
-        result = referenced_tables_add(&referenced, &inquiry->host, table);
-    /* The gate keeps a file for a table that it cannot read. */
-    *out = is_ok(result) && (referenced.unsure || referenced_files_has(&referenced, inquiry->file));
-    referenced_files_deinit(&referenced);
-    name_filter_deinit(&only);
-    return result;
-}
-
-static status inquire(struct inquiry *inquiry, struct buf *out)
-{
-    TRY(gate_find_borrowers(inquiry->gate, &(struct catalog_drop_job){inquiry->warehouse.id},
-                            inquiry->diag));
-    TRY(look_for_suspects(inquiry));
-    struct borrower *tables = BUF_ITEMS(inquiry->tables, struct borrower);
-    for (size_t i = 0; i < BUF_COUNT(inquiry->tables, struct borrower); i++) {
-        bool is_new = true, names = false;
-        for (size_t k = 0; k < i && is_new; k++)
-            is_new =
-                tables[k].warehouse != tables[i].warehouse || tables[k].table != tables[i].table;
-        if (is_new)
-            TRY(names_file(inquiry, tables[i], &names));
-        if (names)
-            buf_append(out, &tables[i], sizeof(tables[i]));
-    }
-    return buf_finish(out, "the tables that name a file", inquiry->diag);
-}
-
-status gate_find_needs(struct gate *gate, uint32_t warehouse, struct str file, struct diag *diag,
-                       struct buf *out)
-{
-    struct inquiry inquiry = {.host.snapshot = inquiry_snapshot,
-                              .gate = gate,
-                              .file = file,
-                              .diag = diag,
-                              .warehouse.id = warehouse};
-    gate_equip(gate, &inquiry.host);
-    arena_init(&inquiry.arena, allocator_heap(), ARENA_BYTES);
-    status result = inquire(&inquiry, out);
-    arena_deinit(&inquiry.arena);
     return result;
 }
 

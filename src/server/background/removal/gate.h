@@ -63,10 +63,6 @@ status gate_check(struct gate *gate, const struct gate_order *order, struct diag
 status gate_find_holder(struct gate *gate, const struct gate_order *order, const struct str *files,
                         size_t count, struct arena *arena, struct diag *diag,
                         struct str *out_holder);
-/* On the leader: appends a struct borrower for each table that names a canonical file, also for
- * dropped tables and expired snapshots. It reads their manifests. */
-status gate_find_needs(struct gate *gate, uint32_t warehouse, struct str file, struct diag *diag,
-                       struct buf *out);
 /* Deletes those of the canonical files that may go, and adds the numbers to *ret_outcome. After a
  * failure some may be deleted, and the call can be repeated. */
 status gate_delete(struct gate *gate, const struct gate_order *order, const struct str *files,

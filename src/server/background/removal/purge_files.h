@@ -11,6 +11,7 @@
 
 struct borrowers;
 struct handover_host;
+struct node;
 struct ownership;
 struct stores;
 
@@ -34,6 +35,7 @@ struct purge_host {
     struct ownership *ownership;
     struct borrowers *borrowers;
     struct stores *stores;
+    struct node *leader; /* must still lead when files are deleted; NULL: their names are unique */
     bool has_journal;
     uint64_t decided_ns; /* monotonic; what tables have borrowed until then must be known */
 };
