@@ -45,7 +45,7 @@ def rows(*ids):
 class Store:
     """An S3 server that checks signatures, or a folder. The tests look at its files on the disk."""
 
-    def __init__(self, stack, folder, is_s3):
+    def __init__(self, stack, folder, is_s3, proxy_class=None):
         self.environment, self.client = {}, {}
         self.root, self.disk = f"file://{folder}/store", f"{folder}/store"
         self.files = pyarrow.fs.LocalFileSystem()
@@ -55,6 +55,10 @@ class Store:
                 raise runner.Skip(server.missing())
             self.process = stack.enter_context(server.start())
             self.environment, self.client = server.environment(), server.client()
+            if proxy_class:  # only the nodes go through it
+                self.proxy = proxy_class(self.environment["AWS_ENDPOINT_URL"])
+                self.environment["AWS_ENDPOINT_URL"] = self.proxy.uri
+                stack.callback(self.proxy.stop)
             self.root, self.disk = "s3://lake", f"{server.files}/lake"
             self.files = pyarrow.fs.S3FileSystem(
                 access_key="tarn", secret_key=SECRET, region="us-east-1", scheme="http",
@@ -242,10 +246,10 @@ class Site:
 
 
 @contextlib.contextmanager
-def started(count=3, is_s3=True, is_guarded=True, keeps_drops=False):
+def started(count=3, is_s3=True, is_guarded=True, keeps_drops=False, proxy_class=None):
     with contextlib.ExitStack() as stack:
         folder = os.path.realpath(runner.scratch("tarn-deletion-"))
-        site = Site(stack, folder, Store(stack, folder, is_s3), count)
+        site = Site(stack, folder, Store(stack, folder, is_s3, proxy_class), count)
         site.is_guarded = is_guarded
         site.default_undrop = None if keeps_drops else site.default_undrop
         yield site.start()

@@ -268,6 +268,8 @@ status node_read(struct node *node, struct diag *diag, struct kv_snapshot **out)
 status node_read_own(struct node *node, struct diag *diag, struct kv_snapshot **out);
 /* The same, with every write that this node has answered. It may wait, as node_run does. */
 status node_read_answered(struct node *node, struct diag *diag, struct kv_snapshot **out);
+/* Asks a majority whether this node still leads in `term`, and waits. UNAVAILABLE: it does not. */
+status node_confirm_lead(struct node *node, uint64_t term, struct diag *diag);
 /* One step of freeing the disk space that the state does not use; `position` begins at 0. It
  * blocks, and holds up applies for about 2 ms. */
 status node_trim(struct node *node, uint64_t *position, struct diag *diag, bool *out_more);

@@ -11,6 +11,7 @@ struct waiter {
     struct node_task task;
     struct node_task *wrapped;
     struct node_change change;
+    struct node_read read;
     pthread_mutex_t lock;
     pthread_cond_t wake;
     struct kv_snapshot *snapshot;
@@ -99,6 +100,25 @@ status node_read_answered(struct node *node, struct diag *diag, struct kv_snapsh
         (void)clock_nanosleep(CLOCK_MONOTONIC, 0, &pause, NULL);
     }
     return FAIL(diag, UNAVAILABLE, "the node has not yet applied the writes that it has answered");
+}
+
+static void read_done(struct node_read *self, status result, struct kv_snapshot *snapshot)
+{
+    kv_snapshot_close(snapshot);
+    waiter_tell(CONTAINER_OF(self, struct waiter, read), result);
+}
+
+/* A node that was deposed learns the new term before a linearizable read is answered. */
+status node_confirm_lead(struct node *node, uint64_t term, struct diag *diag)
+{
+    struct waiter waiter = {.read = {NODE_LINEARIZABLE, .opens_snapshot = true, .done = read_done}};
+    waiter_init(&waiter);
+    node_read_submit(node, &waiter.read);
+    status result = waiter_wait(&waiter);
+    waiter_deinit(&waiter);
+    if (is_ok(result) && node_is_leader(node) && node_term(node) == term)
+        return OK;
+    return FAIL(diag, UNAVAILABLE, "this node could not confirm that it still leads the cluster");
 }
 
 static void change_done(struct node_change *self, status result)

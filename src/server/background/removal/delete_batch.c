@@ -13,6 +13,9 @@
  * X5  The files of a followed table belong to its writers, except for the folder _iceberg.
  * X6  The journal has a file's name before the file is deleted. Only a full disk is no reason to
  *     wait, since a deletion is what makes room.
+ * X7  The next leader finishes a deletion at once, and then a new table may use the same names, as
+ *     Hive's writers and Delta's log do. So a request to the storage begins only just after a
+ *     majority has confirmed the leader.
  */
 #include "server/background/removal/delete_batch.h"
 
@@ -32,7 +35,8 @@ enum {
     NAMES_BYTES_MAX = 8 << 20,
     ROWS_BYTES_MAX = 512 << 20,
     HOLD_TRIES = 400,
-    HOLD_PAUSE_NS = 25000000
+    HOLD_PAUSE_NS = 25000000,
+    CONFIRMED_NS = 500000000
 };
 static const uint64_t hold_ns = UINT64_C(60) * 1000000000; /* less than the 150 s in hold.c */
 
@@ -80,11 +84,21 @@ static uint64_t now_ns(void)
     return env_linux()->ops->wall_ns(env_linux());
 }
 
-/* X3 */
-static status check_time(const struct delete_batch *batch, uint64_t until_ns)
+/* The right to send requests that delete files. */
+struct permit {
+    uint64_t until_ns;     /* X3 */
+    uint64_t term;         /* X7 */
+    uint64_t confirmed_ns; /* when the leader last asked the majority */
+};
+
+static status check_permit(const struct delete_batch *batch, struct permit *permit)
 {
-    if (now_ns() < until_ns)
-        return OK;
+    for (uint64_t now = now_ns(); now < permit->until_ns; now = now_ns()) {
+        if (batch->host->leader == NULL || now - permit->confirmed_ns < CONFIRMED_NS)
+            return OK;
+        TRY(node_confirm_lead(batch->host->leader, permit->term, batch->diag));
+        permit->confirmed_ns = now;
+    }
     return FAIL(
         batch->diag, UNAVAILABLE,
         "could not delete files: too much time has passed since the needed files were listed");
@@ -92,12 +106,12 @@ static status check_time(const struct delete_batch *batch, uint64_t until_ns)
 
 /* Deletes the files one by one, since the storage refuses to delete some of them. Those are logged
  * and left. */
-static status delete_each(struct delete_batch *batch, uint64_t until_ns)
+static status delete_each(struct delete_batch *batch, struct permit *permit)
 {
     ASSERT(!batch->referenced->unsure);
     for (size_t i = 0; i < batch->count; i++) {
         struct diag diag = {.count = 0};
-        TRY(check_time(batch, until_ns));
+        TRY(check_permit(batch, permit));
         status result = batch->store->ops->remove(batch->store, batch->names[i], &diag);
         if (!is_ok(result) && !is_final(result))
             return fail_with(batch, result, &diag);
@@ -111,18 +125,17 @@ static status delete_each(struct delete_batch *batch, uint64_t until_ns)
     return OK;
 }
 
-static status delete_all(struct delete_batch *batch, uint64_t until_ns)
+static status delete_all(struct delete_batch *batch, struct permit *permit)
 {
     ASSERT(!batch->referenced->unsure && batch->count <= DELETE_BATCH_FILES);
     struct object_store *store = batch->store;
     size_t step = store->ops->removes_singly ? 1 : batch->count;
     for (size_t i = 0; i < batch->count; i += step) {
         struct diag diag = {.count = 0};
-        TRY(check_time(batch, until_ns));
+        TRY(check_permit(batch, permit));
         status result = store->ops->remove_many(store, &batch->names[i], step, &diag);
         if (!is_ok(result))
-            return is_final(result) ? delete_each(batch, until_ns)
-                                    : fail_with(batch, result, &diag);
+            return is_final(result) ? delete_each(batch, permit) : fail_with(batch, result, &diag);
     }
     batch->removed += batch->count;
     return OK;
@@ -272,7 +285,7 @@ static status condemn(struct delete_batch *batch)
     return OK;
 }
 
-static status delete_unneeded(struct delete_batch *batch, uint64_t until_ns)
+static status delete_unneeded(struct delete_batch *batch, struct permit *permit)
 {
     size_t count = 0;
     TRY(check_allowed(batch));
@@ -292,7 +305,7 @@ static status delete_unneeded(struct delete_batch *batch, uint64_t until_ns)
     if (batch->before_delete != NULL)
         TRY(batch->before_delete(batch));
     TRY(record(batch));
-    return delete_all(batch, until_ns);
+    return delete_all(batch, permit);
 }
 
 status delete_batch_prepare(struct delete_batch *batch)
@@ -315,10 +328,11 @@ status delete_batch_flush(struct delete_batch *batch)
         if (!host->go_on(host))
             return FAIL(batch->diag, CANCELLED, "the deletion was stopped; it will continue later");
     TRY(delete_batch_prepare(batch)); /* before the hold, since it may take long */
-    uint64_t until_ns = now_ns() + (host->hold_ns == 0 ? hold_ns : host->hold_ns);
+    struct permit permit = {now_ns() + (host->hold_ns == 0 ? hold_ns : host->hold_ns),
+                            host->leader != NULL ? node_term(host->leader) : 0};
     if (host->hold != NULL)
         TRY(host->hold(host, batch->job, true, batch->diag));
-    status result = delete_unneeded(batch, until_ns);
+    status result = delete_unneeded(batch, &permit);
     batch->count = 0;
     arena_reset(&batch->arena);
     if (host->hold != NULL) { /* X1 */
