@@ -69,7 +69,7 @@ BANNED = [
      "server/background/removal/gate.h",
      ["io/object_store", "worker/renewing_store.c", "server/background/removal/delete_batch.c",
       "server/background/removal/marker.c", "server/background/removal/journal.c",
-      "server/api/manage/manage_validate.c",
+      "server/background/removal/deleted_orphans.c", "server/api/manage/manage_validate.c",
       "cli/verbs/verb_doctor.c", "worker/snapshot_commit.c", "worker/delta_files.c"]),
 ]
 

@@ -119,12 +119,41 @@ static void the_filter_keeps_all_names_while_it_grows(void **state)
     assert_true(wrong < count / 100);
 }
 
+static void save_name(struct place *place, const char *uuid, uint64_t number)
+{
+    struct deleted_orphans search = {.size = 0};
+    assert_true(is_ok(deleted_orphans_add(&search, name_of(&number), &place->arena, NULL)));
+    assert_true(is_ok(deleted_orphans_save(&search, place->journal, str_from(uuid), NULL)));
+}
+
+/* The copy that comes back stands for the late request of a frozen leader. */
+static void a_late_writer_takes_no_name_out_of_the_filter(void **state)
+{
+    struct place *place = *state;
+    struct deleted_orphans read;
+    struct diag diag = {.count = 0};
+    const char *in = place->folder;
+    save_name(place, "u", 1);
+    assert_int_equal(system(arena_printf(&place->arena, "cp -r %s/_tarn %s/late", in, in).data), 0);
+    save_name(place, "u", 2);
+    assert_int_equal(system(arena_printf(&place->arena, "cp -r %s/late/. %s/_tarn", in, in).data),
+                     0);
+    for (uint64_t saved = 2; saved <= 3; saved++) {
+        assert_true(
+            is_ok(deleted_orphans_read(place->journal, STR("u"), &place->arena, &diag, &read)));
+        for (uint64_t number = 1; number <= 4; number++)
+            assert_int_equal(deleted_orphans_may_have(&read, name_of(&number)), number <= saved);
+        save_name(place, "u", 3);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_file_is_found_by_its_whole_name, setup, teardown),
         cmocka_unit_test_setup_teardown(trimming_keeps_what_is_young_or_not_due, setup, teardown),
-        cmocka_unit_test_setup_teardown(the_filter_keeps_all_names_while_it_grows, setup,
+        cmocka_unit_test_setup_teardown(the_filter_keeps_all_names_while_it_grows, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_late_writer_takes_no_name_out_of_the_filter, setup,
                                         teardown)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

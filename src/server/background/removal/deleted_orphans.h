@@ -22,6 +22,6 @@ bool deleted_orphans_may_have(const struct deleted_orphans *self, struct str loc
 /* Reads the filter of a table. If that is lost or damaged, *out has no bits. Blocks. */
 status deleted_orphans_read(struct journal journal, struct str uuid, struct arena *arena,
                             struct diag *diag, struct deleted_orphans *out);
-/* Adds all names to the filter of a table, durably. Only one thread may do so at a time. Blocks. */
+/* Adds all names to the filter of a table, durably. Blocks. */
 status deleted_orphans_save(const struct deleted_orphans *self, struct journal journal,
                             struct str uuid, struct diag *diag);
