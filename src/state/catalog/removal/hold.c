@@ -171,8 +171,7 @@ status catalog_hold(struct catalog_context *context, const struct catalog_drop_j
         return FAIL(context->diag, HELD, "files of another table are being deleted");
     TRY(find_tables(context, by, &row.tables));
     TRY(distrust(context, by->warehouse, &before));
-    if (by->orphan_search != 0)
-        TRY(screen__mark(context, by));
+    TRY(by->orphan_search != 0 ? screen__mark(context, by) : screen__mark_expiry(context, by));
     row.until_ms = (uint64_t)catalog_now_ms(context) + hold_ms;
     return rows__put_struct(context, &key, &row_fields, &row);
 }

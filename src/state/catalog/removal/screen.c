@@ -9,18 +9,25 @@
 #include "state/catalog/removal/screen.h"
 
 #include "state/catalog/claims.h"
-#include "state/catalog/removal/holdings.h"
+#include "state/catalog/removal/borrowing.h"
 #include "state/kv/cluster_version.h"
+
+#include <inttypes.h>
 
 #define ROW(name, kind, member) FIELD(struct screen_mark, name, kind, member, 0)
 static const struct field items[] = {
-    ROW("search", FIELD_U64, search), ROW("batches", FIELD_U64, batches),
-    ROW("at-ms", FIELD_U64, at_ms), ROW("unsure-until-ms", FIELD_U64, unsure_until_ms),
-    ROW("shared", FIELD_BOOL, is_shared)};
+    ROW("search", FIELD_U64, search),       ROW("batches", FIELD_U64, batches),
+    ROW("at-ms", FIELD_U64, at_ms),         ROW("unsure-until-ms", FIELD_U64, unsure_until_ms),
+    ROW("expiry-ms", FIELD_U64, expiry_ms), ROW("shared", FIELD_BOOL, is_shared)};
 static const struct fields mark_fields = {items, COUNTOF(items), "the mark of deleted orphans",
                                           .row_status = STATUS_CORRUPT};
 
-/* out->at_ms is 0 if the table has no mark, or if that is too old. */
+static bool is_empty(const struct screen_mark *mark)
+{
+    return mark->at_ms == 0 && mark->expiry_ms == 0;
+}
+
+/* The times of deletions that are too old become 0. */
 static status read_mark(struct catalog_context *context, struct key key, struct screen_mark *out)
 {
     const struct json *row = NULL;
@@ -29,7 +36,9 @@ static status read_mark(struct catalog_context *context, struct key key, struct 
     if (row != NULL)
         TRY(rows__read_struct(context, row, &mark_fields, out));
     if (out->at_ms + DELETION_MEMORY_MS < (uint64_t)catalog_now_ms(context))
-        *out = (struct screen_mark){.at_ms = 0};
+        *out = (struct screen_mark){.expiry_ms = out->expiry_ms};
+    if (out->expiry_ms + DELETION_MEMORY_MS < (uint64_t)catalog_now_ms(context))
+        out->expiry_ms = 0;
     return OK;
 }
 
@@ -86,6 +95,20 @@ status screen__note(struct catalog_context *context, uint32_t warehouse, struct 
     return OK;
 }
 
+status screen__check_parent(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                            int64_t parent)
+{
+    struct screen_mark mark = {.expiry_ms = 0};
+    if (context->screen != NULL)
+        TRY(get_mark(context, warehouse, table, &mark));
+    if (mark.expiry_ms == 0)
+        return OK;
+    return FAIL(context->diag, COMMIT_FAILED,
+                "Cannot commit: the parent snapshot %" PRId64 " has expired, so its files may have "
+                "been deleted. Load the table again, and start from a snapshot that it still has",
+                parent);
+}
+
 /* --- deletions --- */
 
 static status advance(struct catalog_context *context, const struct catalog_drop_job *search,
@@ -114,6 +137,20 @@ status screen__mark(struct catalog_context *context, const struct catalog_drop_j
         if (!others[i].is_expired && !others[i].is_hive)
             TRY(advance(context, search, others[i].id));
     return advance(context, search, search->object_id);
+}
+
+status screen__mark_expiry(struct catalog_context *context, const struct catalog_drop_job *purge)
+{
+    struct catalog_drop_job table;
+    struct screen_mark mark;
+    bool is_stored = false;
+    TRY(cluster_version_reached(context->view, CLUSTER_VERSION_0_4_1, context->diag, &is_stored));
+    TRY(borrowing_lender(context, purge, &table));
+    if (!is_stored || table.object_id == purge->object_id)
+        return OK;
+    TRY(get_mark(context, table.warehouse, table.object_id, &mark));
+    mark.expiry_ms = (uint64_t)catalog_now_ms(context);
+    return put_mark(context, table.warehouse, table.object_id, &mark);
 }
 
 status screen__distrust(struct catalog_context *context, uint32_t warehouse, uint64_t table,
@@ -152,7 +189,7 @@ static status forget_next(struct catalog_context *context, uint32_t warehouse,
     if (next.size == 0)
         return result;
     TRY(read_mark(context, next, &mark));
-    return mark.at_ms == 0 ? kv_delete(context->batch, key_str(&next), context->diag) : OK;
+    return is_empty(&mark) ? kv_delete(context->batch, key_str(&next), context->diag) : OK;
 }
 
 status screen__leave(struct catalog_context *context, uint32_t warehouse, uint64_t table)
@@ -160,7 +197,7 @@ status screen__leave(struct catalog_context *context, uint32_t warehouse, uint64
     struct catalog_holding holding;
     struct screen_mark mark;
     TRY(get_mark(context, warehouse, table, &mark));
-    if (mark.at_ms == 0)
+    if (is_empty(&mark))
         return OK;
     TRY(catalog_holding_get(context, warehouse, table, &holding));
     struct key key = left_key(warehouse, holding.uuid);
@@ -174,7 +211,7 @@ status screen__inherit(struct catalog_context *context, uint32_t warehouse, uint
     struct key key = left_key(warehouse, uuid);
     struct screen_mark mark;
     TRY(read_mark(context, key, &mark));
-    if (mark.at_ms == 0)
+    if (is_empty(&mark))
         return OK;
     TRY(kv_delete(context->batch, key_str(&key), context->diag));
     return put_mark(context, warehouse, table, &mark);

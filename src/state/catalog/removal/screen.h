@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * screen.h - keeps a slow writer from committing files that were deleted as orphans.
+ * screen.h - keeps a slow writer from committing files that tarn has deleted.
  *
  * A table whose orphans were deleted has a mark. A commit to such a table names its new snapshots
  * and statistics files here, and stops. The caller then looks whether their files exist
  * (server/api/rest/screen.c), and has the request evaluated again. The mark changes with every
  * deletion, so a commit never relies on a look that a deletion has outdated.
+ *
+ * A snapshot also has the files of its parent. So the mark says, too, whether files of expired
+ * snapshots were deleted. In such a table the parent of a new snapshot must still exist.
  */
 #include "state/catalog/catalog.h"
 
@@ -18,6 +21,7 @@ struct screen_mark {
     uint64_t batches; /* counts the deletions of all searches */
     uint64_t at_ms;
     uint64_t unsure_until_ms; /* an interrupted search may still delete files until then */
+    uint64_t expiry_ms;       /* when files of expired snapshots were last deleted */
     bool is_shared;           /* a search of another table in this place has deleted files, too */
 };
 
@@ -47,6 +51,11 @@ struct catalog_screen {
 status screen__note(struct catalog_context *context, uint32_t warehouse, struct screened added);
 /* Called when `search` is about to delete orphans in the folder of its table. */
 status screen__mark(struct catalog_context *context, const struct catalog_drop_job *search);
+/* Called when a purge is about to delete files. It may be the purge of expired snapshots. */
+status screen__mark_expiry(struct catalog_context *context, const struct catalog_drop_job *purge);
+/* Called by a commit whose snapshot has a parent that the table does not have. COMMIT_FAILED. */
+status screen__check_parent(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                            int64_t parent);
 /* Called when the hold of a search ends although the search has not released it. */
 status screen__distrust(struct catalog_context *context, uint32_t warehouse, uint64_t table,
                         uint64_t until_ms);

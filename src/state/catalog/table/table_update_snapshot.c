@@ -20,6 +20,7 @@ struct snapshot_fields {
     int64_t id;
     int64_t timestamp_ms;
     int64_t sequence_number;
+    int64_t parent;
     bool has_parent;
     bool has_first_row, has_added_rows;
     int64_t first_row_id;
@@ -32,6 +33,7 @@ static status parse_parent(const struct json *json, struct diag *diag,
     int64_t parent = TABLE_NO_SNAPSHOT;
     bool found = false;
     TRY(json_opt_i64(json, "parent-snapshot-id", "snapshot", diag, &parent, &found));
+    snapshot->parent = parent;
     snapshot->has_parent = found && parent != TABLE_NO_SNAPSHOT;
     return OK;
 }
@@ -250,6 +252,17 @@ static status check_row_ids(struct table_edit *edit, const struct snapshot_field
     return OK;
 }
 
+static status check_parent(struct table_edit *edit, const struct snapshot_fields *snapshot)
+{
+    struct table_snapshot_index index;
+    bool exists = true;
+    if (snapshot->has_parent && edit->now.next_snapshot > edit->now.snapshot_count)
+        TRY(table__index_get(edit, snapshot->parent, &index, &exists));
+    return exists ? OK
+                  : screen__check_parent(edit->context, edit->place->warehouse.id, edit->id,
+                                         snapshot->parent);
+}
+
 static status store_snapshot(struct table_edit *edit, const struct snapshot_fields *snapshot,
                              const struct buf *text)
 {
@@ -289,6 +302,7 @@ status table__update_add_snapshot(struct table_edit *edit, const struct json *up
     TRY(check_time(edit, &snapshot));
     TRY(check_sequence(edit, &snapshot));
     TRY(check_row_ids(edit, &snapshot));
+    TRY(check_parent(edit, &snapshot));
     TRY(table__sinks_check(edit, json));
     struct screened added = {
         .table = edit->id, .uuid = edit->now.uuid, .snapshot = snapshot.id, .is_list = true};
