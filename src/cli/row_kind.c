@@ -35,6 +35,7 @@ static const char *part_text(enum key_part part)
     case PART_HIVE_VERSION: return "versions of Hive tables";
     case PART_HIVE_PARTITION: return "partitions";
     case PART_HIVE_STORAGE: return "storages of partitions";
+    case PART_HIVE_FOLDER: return "folders of partitions";
     case PART_HIVE_USERS: return "counts of partitions";
     case PART_UNDO: return "undo rows of unpublished versions";
     }
@@ -81,6 +82,7 @@ static const char *catalog_text(enum key_kind kind)
     case KEY_METER: return "meters";
     case KEY_METER_DAY: return "daily sums of meters";
     case KEY_SHARERS: return "tables that share files";
+    case KEY_PARTITION_FOLDER: return "folders of Hive partitions";
     case KEY_BORROWS: return "borrowed folders, by table";
     case KEY_SCREEN_LEFT: return "dropped tables whose orphans were deleted";
     case KEY_RESTORED: return "restored files and folders";

@@ -6,12 +6,14 @@ import os
 import re
 import signal
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import deltalake
+import proxy
 import pyarrow as pa
 from hive_metastore import ttypes as t
 from pyiceberg.exceptions import BadRequestError
-from sites import data_files, hive_get, hive_table, rows, started, until
+from sites import PATIENCE_S, data_files, hive_get, hive_table, rows, started, until
 
 
 def refused(step, text):
@@ -132,6 +134,25 @@ def late_commits_are_refused(site):
     assert site.ids("late") == [1, 3]
 
 
+def a_child_of_an_expired_snapshot_is_refused(site):
+    table = site.filled("forked", 1)
+    first = table.current_snapshot().snapshot_id
+    table.manage_snapshots().create_branch(first, "old").commit()
+    slow = table.transaction()
+    slow.append(rows(2), branch="old")
+    # As a writer that stages a snapshot: its commit moves no branch, so it requires nothing.
+    staged = {"requirements": [], "updates": [json.loads(slow._updates[0].model_dump_json())]}
+    table.manage_snapshots().remove_branch("old").commit()
+    table.overwrite(rows(3))
+    site.expire("forked")
+    staged["updates"][0]["snapshot"] |= {"sequence-number": 9,
+                                         "timestamp-ms": int(time.time() * 1000)}
+    status, said = site.ask(f"{site.node().uri}/v1/lake/namespaces/shop/tables/forked", staged)
+    assert status == 409 and f"snapshot {first} has expired" in said["error"]["message"], said
+    table.refresh().append(rows(4))
+    assert site.ids("forked") == [3, 4]
+
+
 def only_an_owner_skips_the_delay(site):
     site.filled("guarded", 1)
     site.tarn("grant maintain on table shop.guarded to user:bob")
@@ -184,13 +205,43 @@ def test_commits_go_on_when_the_leader_dies_while_it_deletes_orphans():
         assert site.ids("t") == [1, 2]
 
 
+class Freezer(proxy.Proxy):
+    """Stands before the store, and stops a node when that writes to the journal."""
+
+    victim = None
+
+    def between(self, asked, ask):
+        if self.victim and asked.method == "PUT" and "/_tarn/journal/" in asked.path:
+            self.victim.process.send_signal(signal.SIGSTOP)
+            self.victim = None
+        return ask()
+
+
+def test_a_leader_that_wakes_up_spares_the_files_of_the_next_table():
+    with started(proxy_class=Freezer) as site, ThreadPoolExecutor(1) as pool:
+        site.hive().create_table(hive_table("t"))
+        file = site.store.put(f"{hive_get(site.hive(), 't').sd.location}/000000_0", rows(1))
+        frozen = site.store.proxy.victim = site.leader()
+        everybody, site.nodes = site.nodes, [frozen]
+        drop = pool.submit(site.hive().drop_table, "shop", "t", True)
+        site.nodes = [each for each in everybody if each is not frozen]
+        try:
+            until(lambda: not site.store.has(file), "the next leader finishes the drop")
+            site.hive().create_table(hive_table("t"))
+            site.store.put(file, rows(2))
+        finally:
+            frozen.process.send_signal(signal.SIGCONT)
+        drop.exception(PATIENCE_S)  # the old leader has gone on, and has answered
+        assert site.store.has(file), "the old leader has deleted the new table's file"
+
+
 def test_a_search_goes_through_many_segments():
     with started(1, is_s3=False, is_guarded=False) as site:
         table = site.filled("t", 1)
         odd = stray(site, table, "day=1/é 100%25")
         site.orphans("t")
         (shelf,) = (top for top, _, names in os.walk(f"{site.store.disk}/lake/_tarn/journal")
-                    if names and not top.endswith("orphans"))
+                    if names and "/filters/" not in top)
         for i in range(1, 450):
             with open(f"{shelf}/{i:013}-0", "w", encoding="utf-8") as file:
                 file.write('{"reason":"purge"}\n/other\n')
@@ -199,8 +250,27 @@ def test_a_search_goes_through_many_segments():
 
 # --- the default undrop time ---
 
+def a_purged_table_steps_aside_in_its_data_folder(site):
+    catalog, apart = site.catalog(), {"write.data.path": f"{site.store.root}/lake/apart"}
+    (file,) = data_files(site.filled("apart", 1, properties=apart))
+    catalog.purge_table("shop.apart")
+    table = site.filled("apart", 2, properties=apart)
+    (second,) = data_files(table)
+    table.overwrite(rows(3))
+    site.tarn("table expire shop.apart --older-than 1ms --grace 0s")
+    until(lambda: not site.store.has(second), "the folder is the new table's own")
+    (waiting,) = (each for each in dropped(site) if each["name"] == "apart")
+    restore = f"undrop restore {waiting['id']} shop.apart_first"
+    assert "Another table" in site.tarn(restore, fails=True)
+    catalog.purge_table("shop.apart")
+    site.tarn(restore)
+    assert site.ids("apart_first") == [1] and site.store.has(file)
+    refused(lambda: site.filled("third", properties=apart), "another table has files there")
+
+
 def test_new_warehouses_keep_dropped_tables():
     with started(keeps_drops=True) as site:
+        a_purged_table_steps_aside_in_its_data_folder(site)
         catalog, place = site.catalog(), f"{site.store.root}/lake/fixed"
         (file,) = data_files(site.filled("orders", 1))
         catalog.purge_table("shop.orders")
@@ -295,6 +365,7 @@ def an_engine_keeps_what_a_policy_keeps(site):
 
 def test_retention():
     with started() as site:
+        a_child_of_an_expired_snapshot_is_refused(site)
         old_metadata_files_go(site)
         an_engine_keeps_what_a_policy_keeps(site)
 

@@ -290,3 +290,33 @@ def test_locations_need_the_same_rights_as_by_rest():
                 hive.add_partition(door.partition("hudi_ro", "2", location=location))
         admin.tarn("grant", "locate", "on", "warehouse", "other", "to", "etl")
         hive.create_table(door.table("far", location=f"{other}/ns/t", EXTERNAL="TRUE"))
+
+
+def test_a_partition_outside_its_table_opens_to_nobody_else():
+    with door.started("--hive.user", "etl") as lake:
+        hive, loose = door.client(lake.port), f"file://{lake.root}/ns/loose"
+        hive.create_database(t.Database("ns"))
+        admin = controlled(lake)
+        admin.tarn("grant", "create", "on", "namespace", "ns", "to", "etl")
+        owner = door.over_http(lake.uri, admin.token)
+        owner.create_table(door.table("payroll", "y int", EXTERNAL="TRUE"))
+        owner.add_partitions([door.partition("payroll", str(y), location=f"{loose}/{y}")
+                              for y in range(3000)])
+        owner.create_table(door.table("left"))
+        left = door.get(owner, "left").sd.location
+        owner.drop_table("ns", "left", False)
+        hive.create_table(door.table("mine", "y int", EXTERNAL="TRUE"))
+        etl = Lake(lake.uri, token=admin.tarn("token", "create", "etl").strip())
+        for location in (loose, f"{loose}/7", f"{loose}/7/below"):
+            with refused("partition of another Hive table"):
+                hive.create_table(door.table("copy", location=location, EXTERNAL="TRUE"))
+            with refused("partition of another Hive table"):
+                hive.add_partition(door.partition("mine", "1", location=location))
+            with refused("partition of another Hive table"):
+                etl.create("copy", {}, location=location)
+        with refused("files of a dropped table"):
+            hive.add_partition(door.partition("mine", "1", location=left))
+        hive.add_partition(door.partition("mine", "1", location=f"{loose}/7x"))
+        hive.add_partition(door.partition("mine", "2", location=f"{loose}/7x"))
+        owner.drop_table("ns", "payroll", False)
+        etl.create("copy", {}, location=f"{loose}/7")

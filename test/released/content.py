@@ -659,8 +659,8 @@ def repeated(m: Maker) -> list[dict[str, Any]]:
 
 
 def owned(m: Maker, admin: str, etl: str, ann: str) -> None:
-    """Work that has an owner or a tenant, and a location that a user has left. These are stored
-    only while access control is on."""
+    """Work that has an owner or a tenant, a location that a user has left, and the folder of a
+    partition. These are stored only while access control is on."""
     def run(token: str, *commands: str) -> None:
         for words in commands:
             m.cli(*words.split(), TARN_TOKEN=token)
@@ -674,6 +674,9 @@ def owned(m: Maker, admin: str, etl: str, ann: str) -> None:
     ask(etl, "/v1/lake/namespaces/owned/tables", {"name": "t", "schema": LONG})
     ask(etl, "/v1/lake/namespaces/owned/tables",
         {"name": "left", "schema": LONG, "location": f"file://{m.root}/lake/owned/left"})
+    hive = door.over_http(m.uri, admin)
+    hive.create_table(door.table("far", "y int", EXTERNAL="TRUE"))
+    hive.add_partition(door.partition("far", "1", location=f"file://{m.root}/lake/loose"))
     run(etl, "table drop owned.left --yes", "job create of-etl refresh --queue owned",
         "job run of-etl", "policy create owned.never snapshot-expiry enable=false",
         "policy attach owned.never table owned.t")

@@ -213,6 +213,12 @@ status claims__put(struct catalog_context *context, uint32_t warehouse, struct c
     return change(context, warehouse, owner, path, true);
 }
 
+status claims__withdraw(struct catalog_context *context, uint32_t warehouse,
+                        struct claims_owner owner, struct str path)
+{
+    return change(context, warehouse, owner, path, false);
+}
+
 static status need_claims(struct catalog_context *context,
                           const struct catalog_warehouse *warehouse)
 {

@@ -12,6 +12,8 @@
  * G4  tarn reads and deletes for a table only files that no other table can have written.
  * G5  Nor does a new table lie where credentials for a dropped or staged table may still be valid.
  *     G3 makes no exception here, since credentials open all that is below their folder.
+ * G6  Nor does it lie where a partition of another Hive table does, unless its creator has
+ *     `locate`.
  */
 #include "state/catalog/claims_internal.h"
 #include "state/catalog/lookup.h"
@@ -102,6 +104,12 @@ status claims__guard_location(struct catalog_context *context,
                "location, or ask for the privilege locate on the warehouse";
         return OK;
     }
+    TRY(claims__has_partition_of_other(context, warehouse->id, owner.id, path, &found));
+    if (found) {
+        *out = "a partition of another Hive table lies there, in it or around it. Choose another "
+               "location, or ask for the privilege locate on the warehouse";
+        return OK;
+    }
     TRY(is_open_to_others(context, warehouse->id, path, &found));
     if (found)
         *out = "credentials for a dropped or staged table may still open it, for an hour at most. "
@@ -109,20 +117,28 @@ status claims__guard_location(struct catalog_context *context,
     return OK;
 }
 
+status claims__folder_is_free(struct catalog_context *context,
+                              const struct catalog_warehouse *warehouse, uint64_t id,
+                              struct str path, bool *out)
+{
+    struct claims_search search =
+        first_of(context, warehouse->id, id, CLAIMS_TABLES | CLAIMS_GUESTS);
+    TRY(claims__look_down(&search, path));
+    TRY(look_at_guests_above(&search, path));
+    *out = search.count == 0;
+    return OK;
+}
+
 status claims__guard_folder(struct catalog_context *context,
                             const struct catalog_warehouse *warehouse, uint64_t id, struct str path,
                             const char **out)
 {
-    struct claims_search search =
-        first_of(context, warehouse->id, id, CLAIMS_TABLES | CLAIMS_GUESTS);
-    *out = NULL;
-    if (context->guard.user.size == 0 || warehouse->shares_locations)
-        return OK;
-    TRY(claims__look_down(&search, path));
-    TRY(look_at_guests_above(&search, path));
-    if (search.count > 0)
-        *out = "another table has files there, in it or around it. With access control, each "
-               "table needs a folder of its own";
+    bool is_free = true;
+    if (context->guard.user.size > 0 && !warehouse->shares_locations)
+        TRY(claims__folder_is_free(context, warehouse, id, path, &is_free));
+    *out = is_free ? NULL
+                   : "another table has files there, in it or around it. With access control, "
+                     "each table needs a folder of its own";
     return OK;
 }
 

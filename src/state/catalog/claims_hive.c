@@ -135,6 +135,23 @@ status claims__is_shared(struct catalog_context *context, const struct catalog_w
     return OK;
 }
 
+/* No table lies there, but files of another partition or of a dropped table may. */
+static status take_free_folder(struct catalog_context *context,
+                               const struct catalog_warehouse *warehouse, uint64_t id,
+                               struct str place)
+{
+    struct str path = str_from_pos(place, warehouse->location.size);
+    const char *why_not = NULL;
+
+    if (!context->guard.may_locate)
+        TRY(claims__guard_location(context, warehouse, (struct claims_owner){id, .is_hive = true},
+                                   path, false, &why_not));
+    if (why_not != NULL)
+        return FAIL(context->diag, DENIED, "a partition cannot lie at %.*s: %s",
+                    STR_ARG(str_cut(place, 200)), why_not);
+    return claims__note_partition(context, warehouse->id, id, path);
+}
+
 status claims__take_for_partition(struct catalog_context *context,
                                   const struct catalog_warehouse *warehouse, uint64_t id,
                                   struct str location)
@@ -150,7 +167,7 @@ status claims__take_for_partition(struct catalog_context *context,
         return OK;
     TRY(claims__is_shared(context, warehouse, id, location, false, &is_shared));
     if (!is_shared)
-        return OK;
+        return place.data != NULL ? take_free_folder(context, warehouse, id, place) : OK;
     /* An engine would read the other table's files for those who may read this one. */
     if (context->guard.user.size > 0 && !context->guard.may_locate)
         return FAIL(context->diag, DENIED,

@@ -47,6 +47,9 @@ status claims__path(struct catalog_context *context, const struct catalog_wareho
 /* Writes both rows of a claim. */
 status claims__put(struct catalog_context *context, uint32_t warehouse, struct claims_owner owner,
                    struct str path);
+/* Deletes only the row by which others find the claim. */
+status claims__withdraw(struct catalog_context *context, uint32_t warehouse,
+                        struct claims_owner owner, struct str path);
 typedef status (*claims_visit)(struct catalog_context *context, uint32_t warehouse,
                                struct claims_owner owner, struct str path, void *extra);
 /* Calls `visit` for every location and folder that the object has or had. */
@@ -82,7 +85,19 @@ status claims__guard_location(struct catalog_context *context,
 status claims__guard_folder(struct catalog_context *context,
                             const struct catalog_warehouse *warehouse, uint64_t id, struct str path,
                             const char **out);
+/* Whether no other table has files at, in or around a folder of write.*.path. */
+status claims__folder_is_free(struct catalog_context *context,
+                              const struct catalog_warehouse *warehouse, uint64_t id,
+                              struct str path, bool *out);
 /* Whether a location lies in a folder of another table's write.*.path, and may have its files. */
 status claims__is_in_folder_of_other(struct catalog_context *context, uint32_t warehouse,
                                      uint64_t id, struct str path, bool *out);
 bool claims__is_named_for_table(struct str path);
+
+/* --- claims_partitions.c --- */
+
+status claims__note_partition(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                              struct str path);
+/* Whether such a folder of another table than `self` lies at, in or around the path. */
+status claims__has_partition_of_other(struct catalog_context *context, uint32_t warehouse,
+                                      uint64_t self, struct str path, bool *out);

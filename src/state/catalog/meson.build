@@ -1,5 +1,6 @@
 catalog_lib = static_library('catalog',
-  'claims.c', 'claims_guard.c', 'claims_hive.c', 'claims_make.c', 'claims_search.c',
+  'claims.c', 'claims_guard.c', 'claims_hive.c', 'claims_make.c', 'claims_partitions.c',
+  'claims_search.c',
   'config.c', 'dispatch.c', 'etag.c', 'events.c', 'events_read.c',
   'delta/delta_commit.c', 'delta/delta_index.c', 'delta/delta_rows.c', 'delta/delta_rules.c',
   'delta/hudi_rules.c',

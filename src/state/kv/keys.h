@@ -40,6 +40,8 @@
  *   C <wh:u32> g                         tables whose files are being deleted (hold.c)
  *   C <wh:u32> l <path>                   tables and views with this location (catalog/claims.c)
  *   C <wh:u32> L <id:u64> <path>          the locations of a table or view
+ *   C <wh:u32> Q <path> // <id:u64>       a Hive table has a partition in this folder, outside its
+ *                                         own (catalog/claims_partitions.c)
  *   C <wh:u32> u <uuid:16> <id:u64>       the name of a table with a Delta log (catalog/delta/)
  *   C <wh:u32> F <id:u64>                 the name of a table that follows its Delta log
  *   C <wh:u32> f <position:u64>          change feed: what one request did
@@ -132,7 +134,7 @@
  *   B                  how much of it is in the rows B   O <wh:u32> <id:u64>  a revoked borrower
  *   j                  why its files go (cause.c)  x                orphans were deleted (screen.c)
  *   u <version:u64> <part...>   undo: the row's value before `version` was committed (see outbox.c)
- * A Hive table has p, and H, V, P, S and N (catalog/hive/hive_internal.h).
+ * A Hive table has p, and H, V, P, S and N (catalog/hive/hive_internal.h), and F (see Q).
  * Old rows n and l of a table are packed (catalog/table/packs.h).
  */
 #include "state/kv/kv.h"
@@ -167,6 +169,7 @@ enum key_kind {
     KEY_HOLD = 'g',
     KEY_CLAIM = 'l',
     KEY_CLAIM_OF = 'L',
+    KEY_PARTITION_FOLDER = 'Q',
     KEY_POLICY = 'y',
     KEY_POLICY_ON = 'Y',
     KEY_WEBHOOK = 'h',
@@ -221,6 +224,7 @@ enum key_part {
     PART_HIVE_PARTITION = 'P',
     PART_HIVE_STORAGE = 'S',
     PART_HIVE_USERS = 'N',
+    PART_HIVE_FOLDER = 'F',
     PART_UNDO = 'u'
 };
 

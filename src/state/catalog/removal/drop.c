@@ -245,7 +245,9 @@ status catalog_drop_step(struct catalog_context *context, const struct catalog_d
     if (pending)
         return FAIL(own.diag, UNAVAILABLE, "could not remove object %llu: it is still published",
                     (unsigned long long)job->object_id);
-    TRY(delete_kind(&own, job, catalog_kind_of(job->kind)->rows, max_rows, &empty));
+    TRY(claims__forget_partitions(&own, job->warehouse, job->object_id, max_rows, &empty));
+    if (empty)
+        TRY(delete_kind(&own, job, catalog_kind_of(job->kind)->rows, max_rows, &empty));
     if (empty)
         TRY(delete_kind(&own, job, KEY_GRANTS, max_rows, &empty));
     if (empty && job->kind == CATALOG_OBJECT_VIEW)

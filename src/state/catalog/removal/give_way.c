@@ -9,6 +9,7 @@
  * Y1  The time of a table that keeps its files ends. It can be registered again.
  * Y2  A purged table only steps aside: it lies in its locations as expired snapshots do. So its
  *     files stay for the rest of its time, and it can be restored when the place is free again.
+ * Y3  In the same way it stops being a guest of the folders of its write.*.path.
  */
 #include "state/catalog/claims_internal.h"
 #include "state/catalog/removal/dropped_rows.h"
@@ -21,6 +22,14 @@ static status step_aside_at(struct catalog_context *context, uint32_t warehouse,
 {
     (void)extra;
     return owner.is_shared_folder ? OK : claims__put(context, warehouse, owner, path);
+}
+
+/* Y3 */
+static status leave_folder(struct catalog_context *context, uint32_t warehouse,
+                           struct claims_owner owner, struct str path, void *extra)
+{
+    (void)extra;
+    return owner.is_shared_folder ? claims__withdraw(context, warehouse, owner, path) : OK;
 }
 
 /* A purge leaves a Delta log where another table lies, and all files that a Hive table has in its
@@ -37,18 +46,21 @@ static status give_way(struct catalog_context *context, const struct catalog_war
     TRY(dropped__find(context, warehouse->id, id, &dropped));
     if (dropped.purge && (taker == CLAIMS_AS_HIVE || holding.has_delta_log))
         return OK;
-    if (dropped.purge && taker == CLAIMS_AS_LOCATION) /* an older program could not bring it back */
+    if (dropped.purge) /* an older program could not bring it back */
         TRY(cluster_version_reached(context->view, CLUSTER_VERSION_0_4_1, context->diag,
                                     &may_step_aside));
     if (!may_step_aside)
         return undrop__give_way(context, warehouse, id, &has_ended);
+    if (taker == CLAIMS_AS_FOLDER)
+        return claims__each(context, warehouse->id, (struct claims_owner){.id = id}, leave_folder,
+                            NULL);
     TRY(screen__leave(context, warehouse->id, id));
     return claims__each(context, warehouse->id, (struct claims_owner){id, .is_expired = true},
                         step_aside_at, NULL);
 }
 
-status claims__clear(struct catalog_context *context, const struct catalog_warehouse *warehouse,
-                     struct str location, enum claims_taker taker)
+static status clear(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                    struct str location, enum claims_taker taker)
 {
     bool is_folder = taker == CLAIMS_AS_FOLDER;
     struct claims_search search = {.context = context,
@@ -57,9 +69,7 @@ status claims__clear(struct catalog_context *context, const struct catalog_wareh
                                        is_folder ? CLAIMS_GUESTS : CLAIMS_TABLES | CLAIMS_VIEWS,
                                    .max = 16};
     struct str place;
-    /* Tables may share a folder unless access control holds. */
     if (!warehouse->undrop_gives_way || warehouse->shares_locations ||
-        (is_folder && context->guard.user.size == 0) ||
         !is_ok(catalog_location_check(context->arena, warehouse, location, "", NULL, &place)))
         return OK;
     struct str path = str_from_pos(place, warehouse->location.size);
@@ -69,22 +79,46 @@ status claims__clear(struct catalog_context *context, const struct catalog_wareh
     return OK;
 }
 
+status claims__clear(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                     struct str location, enum claims_taker taker)
+{
+    /* Tables may share a folder unless access control holds. */
+    return taker == CLAIMS_AS_FOLDER && context->guard.user.size == 0
+               ? OK
+               : clear(context, warehouse, location, taker);
+}
+
+static status is_aside_at(struct catalog_context *context, uint32_t warehouse,
+                          struct claims_owner owner, struct str path, bool *out)
+{
+    struct claims_search search = {context, warehouse,
+                                   owner.is_shared_folder ? CLAIMS_GUESTS : CLAIMS_GRAVES,
+                                   .max = SIZE_MAX};
+    bool is_listed = false;
+    TRY(owner.is_shared_folder ? claims__look_at_guests(&search, path)
+                               : claims__look_at(&search, path));
+    for (size_t i = 0; i < search.count; i++)
+        is_listed |= search.found[i].id == owner.id;
+    *out = owner.is_shared_folder ? !is_listed : is_listed;
+    return OK;
+}
+
 static status return_to(struct catalog_context *context, uint32_t id, struct claims_owner owner,
                         struct str path, void *extra)
 {
     const struct catalog_warehouse *warehouse = extra;
-    struct claims_search graves = {context, id, CLAIMS_GRAVES, .max = SIZE_MAX};
     bool is_aside = false, is_free = true;
-    TRY(claims__look_at(&graves, path));
-    for (size_t i = 0; i < graves.count; i++)
-        is_aside |= graves.found[i].id == owner.id;
-    if (!is_aside || owner.is_shared_folder)
+    TRY(is_aside_at(context, id, owner, path, &is_aside));
+    if (!is_aside)
         return OK;
     struct str location =
         arena_printf(context->arena, "%.*s%.*s", STR_ARG(warehouse->location), STR_ARG(path));
-    TRY(claims__clear(context, warehouse, location, CLAIMS_AS_LOCATION));
+    TRY(clear(context, warehouse, location,
+              owner.is_shared_folder ? CLAIMS_AS_FOLDER : CLAIMS_AS_LOCATION));
     if (!warehouse->shares_locations)
-        TRY(claims__path_is_free(context, warehouse, owner, path, &is_free));
+        TRY(owner.is_shared_folder
+                ? claims__folder_is_free(context, warehouse, owner.id, path, &is_free)
+                : claims__path_is_free(context, warehouse, owner, path, &is_free));
     if (is_free)
         return claims__put(context, id, owner, path);
     return FAIL(
