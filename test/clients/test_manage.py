@@ -13,6 +13,7 @@ import urllib.request
 
 from harness import (SCHEMA, OwnNode, Target, assert_error, exchange, needs_node,
                      set_properties)
+from node import contents_below
 
 SECRET = "canary+secret/0815=="
 
@@ -55,13 +56,8 @@ def files_with(folder, text):
     """Files below a folder that hold the text, plain or in base64 at any offset."""
     needles = [text.encode()]
     needles += [base64.b64encode(b"x" * i + text.encode())[i * 4 // 3 + 2:-4] for i in range(3)]
-    found = []
-    for at, _, names in os.walk(folder):
-        for name in names:
-            with open(os.path.join(at, name), "rb") as file:
-                data = file.read()
-            found += [name for needle in needles if needle in data]
-    return found
+    return [path for path, data in contents_below(folder).items()
+            if any(needle in data for needle in needles)]
 
 
 # --- warehouses ---

@@ -5,6 +5,7 @@ import os
 import secrets
 
 from harness import expect, make_namespace, make_table, request, wait_for
+from node import contents_below
 
 ROOT = "/management/v1/warehouse"
 
@@ -40,10 +41,8 @@ def test_secrets_need_the_same_key_everywhere(group):
         code, answer = manage(node, "GET", "/cold")
         expect(code == 200 and answer["has-secret"] and secret not in str(answer),
                f"show at {node.name}: {code} {answer}")
-    for at, _, names in os.walk(group.folder):
-        for name in names:
-            with open(os.path.join(at, name), "rb") as file:
-                expect(secret.encode() not in file.read(), f"the secret is in {at}/{name}")
+    for path, data in contents_below(group.folder).items():
+        expect(secret.encode() not in data, f"the secret is in {path}")
 
 
 def test_undrop_with_another_leader(group):

@@ -325,8 +325,7 @@ def test_passwords(lab: Lab) -> None:
     for _ in range(12):  # neither other users nor right passwords count
         assert "token" in next(anybody.stream("auth/authenticate", name="root", password=SECRET))
     texts = [json.dumps(admin.audit()).encode(), lab.log().encode(),
-             *(path.read_bytes() for path in pathlib.Path(lab.node.data).rglob("*")
-               if path.is_file() and path.stat().st_size < 100 << 20)]
+             *nodes.contents_below(lab.node.data, 100 << 20).values()]
     assert not any(each.encode() in text for each in (SECRET, root.token or "") for text in texts)
 
 
@@ -341,9 +340,8 @@ def test_a_hash_of_bcrypt(lab: Lab) -> None:
     root.ok("auth/user/add", name="empty", hashedPassword=b64(of_nothing))
     for node in trio.nodes:
         assert login(node.api, "app").error("kv/range", key="k") == DENIED
-        assert not any(hashed[29:].encode() in path.read_bytes()
-                       for path in pathlib.Path(node.data).rglob("*")
-                       if path.is_file() and path.stat().st_size < 100 << 20)
+        assert not any(hashed[29:].encode() in data
+                       for data in nodes.contents_below(node.data, 100 << 20).values())
     for name, password in (("app", "wrong"), ("app", hashed[29:]), ("app", SECRET + "\0more"),
                            ("app", "x" * 1000), ("empty", "")):
         assert Gateway(port).error("auth/authenticate", name=name, password=password) == FAILED

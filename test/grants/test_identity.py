@@ -14,6 +14,7 @@ import judge
 import secured
 from harness import Response, assert_error, uuid7
 from lab import MANAGE, ORDERS, SERVER, SHOP, Client, Lab, append, initialize, on
+from node import contents_below
 from secured import until
 
 INIT, TOKENS, WHOAMI = (f"{MANAGE}/access/{name}" for name in ("init", "tokens", "whoami"))
@@ -189,8 +190,8 @@ def test_tokens_are_nowhere(lab: Lab) -> None:
                Client(node.admin_port).send("GET", "/metrics")]
     backup = admin.at(node.admin_port).ok("POST", "/v1/snapshot")["path"]  # a backup is its copy
     places = {str(answer): answer.body + bytes(answer.headers) for answer in answers}
-    places |= {str(file): file.read_bytes() for file in lab.folder.rglob("*")
-               if file.is_file() and file.name != "bootstrap.token"}
+    places |= {path: data for path, data in contents_below(lab.folder).items()
+               if not path.endswith("/bootstrap.token")}
     assert any(name.startswith(backup) for name in places)
     for secret in (first, str(admin.token), token):
         part = secret[-34:-2]  # a token begins with its id, which is no secret

@@ -4,6 +4,7 @@
 import subprocess
 
 from lab import MANAGE, Json, Lab
+from node import contents_below
 from secured import until
 from webhook_receiver import SECRET, receiver
 
@@ -49,7 +50,7 @@ def test_secrets_inside_urls_are_nowhere(lab: Lab) -> None:
         LAKE + "/pipelines", LAKE + "/webhooks", MANAGE + "/tasks", MANAGE + "/audit?after=0")]
     admin.at(lab.node.admin_port).ok("POST", "/v1/snapshot")
     places = {str(answer): answer.body for answer in answers}
-    places |= {str(file): file.read_bytes() for file in lab.folder.rglob("*") if file.is_file()}
+    places |= contents_below(lab.folder)
     for words in (["ns", "ls", "--uri", f"ftp://me:planted@{NOWHERE}"],
                   ["connect", "duckdb", "--uri", f"http://me:planted@127.0.0.1:{admin.port}"],
                   ["serve", "--data", str(lab.folder / "none"), "--oidc",

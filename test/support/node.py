@@ -332,3 +332,15 @@ class Node(Process):
     def is_ready(self) -> bool:
         """What /readyz says, as a balancer would ask."""
         return http_status(self.admin_port, "/readyz", 2) == 200
+
+
+def contents_below(folder: str | os.PathLike[str], size_max: int = 1 << 40) -> dict[str, bytes]:
+    """The files below a folder. A running node may delete some meanwhile, such as old markers."""
+    found = {}
+    for top, _, names in os.walk(folder):
+        for path in (os.path.join(top, name) for name in names):
+            with contextlib.suppress(FileNotFoundError):
+                if os.path.isfile(path) and os.path.getsize(path) < size_max:
+                    with open(path, "rb") as file:
+                        found[path] = file.read()
+    return found
