@@ -21,8 +21,8 @@ from runner import Failure, Report
 
 SHOWN = 20
 # Of these releases, only TARN_ALL opens more than the parts named here.
-USUAL = {"462cdd7": ["killed"], "d059a1a": [], "0.3.0": [], "0.3.1": [],
-         "0.3.2": [], "0.3.3": [], "0.3.4": [], "0.3.5": [],
+USUAL = {"462cdd7": ["killed"], "d059a1a": [], "c0ddf19": ["backup", "cluster"],
+         "0.3.0": [], "0.3.1": [], "0.3.2": [], "0.3.3": [], "0.3.4": [], "0.3.5": [],
          "0.3.6": [], "0.4.0": ["killed", "interfaces"],
          "0.4.1": ["killed", "interfaces"]}
 
