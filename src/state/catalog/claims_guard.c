@@ -104,7 +104,8 @@ status claims__guard_location(struct catalog_context *context,
                "location, or ask for the privilege locate on the warehouse";
         return OK;
     }
-    TRY(claims__has_partition_of_other(context, warehouse->id, owner.id, path, &found));
+    TRY(claims__has_partition_of_other(context, warehouse->id, owner.id, path,
+                                       !claims__is_named_for_table(path), &found)); /* G3 */
     if (found) {
         *out = "a partition of another Hive table lies there, in it or around it. Choose another "
                "location, or ask for the privilege locate on the warehouse";

@@ -98,6 +98,7 @@ bool claims__is_named_for_table(struct str path);
 
 status claims__note_partition(struct catalog_context *context, uint32_t warehouse, uint64_t table,
                               struct str path);
-/* Whether such a folder of another table than `self` lies at, in or around the path. */
+/* Whether such a folder of another table than `self` lies at or in the path, or perhaps around
+ * it. */
 status claims__has_partition_of_other(struct catalog_context *context, uint32_t warehouse,
-                                      uint64_t self, struct str path, bool *out);
+                                      uint64_t self, struct str path, bool looks_around, bool *out);

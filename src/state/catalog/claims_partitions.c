@@ -11,7 +11,6 @@
  * A path is cut to PATH_MAX_BYTES at a slash. The result lies around the folder, which is stricter.
  */
 #include "state/catalog/claims_internal.h"
-#include "state/catalog/removal/holdings.h"
 #include "state/kv/cluster_version.h"
 
 enum { PATH_MAX_BYTES = 380 };
@@ -63,7 +62,7 @@ static status find_other(struct catalog_context *context, uint32_t warehouse, ui
     status result = OK;
     TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
     for (bool has_row = true; !*ret_found;) {
-        struct catalog_holding table;
+        bool is_leaving = false;
         struct str key, value;
         TRY_OUT(result, kv_next(cursor, context->diag, &key, &value, &has_row));
         if (!has_row)
@@ -71,8 +70,10 @@ static status find_other(struct catalog_context *context, uint32_t warehouse, ui
         uint64_t id = key_read_u64(key, key.size - 8);
         if (id == self || id == passed)
             continue;
-        TRY_OUT(result, catalog_holding_get(context, warehouse, id, &table));
-        *ret_found = table.standing == CATALOG_NAMED || table.standing == CATALOG_DROPPED;
+        struct key removal = key_object(warehouse, KEY_PURGE, id);
+        TRY_OUT(result,
+                kv_get(context->view, key_str(&removal), context->diag, &value, &is_leaving));
+        *ret_found = !is_leaving;
         passed = id;
     }
 out:
@@ -81,9 +82,8 @@ out:
 }
 
 status claims__has_partition_of_other(struct catalog_context *context, uint32_t warehouse,
-                                      uint64_t self, struct str path, bool *out)
+                                      uint64_t self, struct str path, bool looks_around, bool *out)
 {
-    bool looks_around = !claims__is_named_for_table(path);
     struct str near = cut(path);
     *out = false;
     if (near.size == path.size)
