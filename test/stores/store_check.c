@@ -13,6 +13,7 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 #include <unistd.h>
 
 enum { ARENA_BYTES = 512 << 20, WRITERS = 16, LARGE_BYTES = 20 << 20, MANY = 1050 };
@@ -65,11 +66,14 @@ static status put_new(struct checker *c, struct str location, struct str text)
 static status expect(struct checker *c, struct str location, struct str wanted)
 {
     struct str text = {"", 0};
-    uint64_t bytes = 0;
+    uint64_t bytes = 0, modified_ms = 0;
     TRY(c->store->ops->read(c->store, location, 64 << 20, &c->arena, &c->diag, &text));
     TRY(c->store->ops->size(c->store, location, &c->diag, &bytes));
     if (!str_eq(text, wanted) || bytes != wanted.size)
         return FAIL(&c->diag, CORRUPT, "%.*s is not what was written", STR_ARG(location));
+    TRY(c->store->ops->modified(c->store, location, &c->diag, &modified_ms));
+    if (llabs((long long)(modified_ms / 1000) - time(NULL)) > 3600)
+        return FAIL(&c->diag, CORRUPT, "%.*s has a wrong time", STR_ARG(location));
     return OK;
 }
 

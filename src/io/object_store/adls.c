@@ -66,21 +66,35 @@ static status adls_read_range(struct object_store *self, struct str location, ui
 }
 
 static status head(struct adls_store *store, struct str location, struct arena *arena,
-                   struct diag *diag, uint64_t *out_bytes)
+                   struct diag *diag, struct transport_answer *out)
 {
-    struct transport_answer answer;
     struct adls_call call = {.method = "HEAD"};
     TRY(adls__key(store, location, diag, &call.key));
-    TRY(adls__call(store, &call, arena, diag, &answer));
-    return http_store_sized(&store->profile, &answer, location, arena, diag, out_bytes);
+    return adls__call(store, &call, arena, diag, out);
 }
 
 static status adls_size(struct object_store *self, struct str location, struct diag *diag,
                         uint64_t *out_bytes)
 {
+    struct transport_answer answer;
     struct arena arena;
     arena_init(&arena, allocator_heap(), CALL_ARENA_BYTES);
-    status result = head(of(self), location, &arena, diag, out_bytes);
+    status result = head(of(self), location, &arena, diag, &answer);
+    if (is_ok(result))
+        result = http_store_sized(&of(self)->profile, &answer, location, &arena, diag, out_bytes);
+    arena_deinit(&arena);
+    return result;
+}
+
+static status adls_modified(struct object_store *self, struct str location, struct diag *diag,
+                            uint64_t *out_ms)
+{
+    struct transport_answer answer;
+    struct arena arena;
+    arena_init(&arena, allocator_heap(), CALL_ARENA_BYTES);
+    status result = head(of(self), location, &arena, diag, &answer);
+    if (is_ok(result))
+        result = http_store_dated(&of(self)->profile, &answer, location, &arena, diag, out_ms);
     arena_deinit(&arena);
     return result;
 }
@@ -173,6 +187,7 @@ static const struct object_store_ops adls_ops = {.prepare = adls_prepare,
                                                  .class_of = adls_class_of,
                                                  .sync = adls_sync,
                                                  .size = adls_size,
+                                                 .modified = adls_modified,
                                                  .remove = adls_remove,
                                                  .removes_singly = true,
                                                  .remove_many = adls_remove_many,

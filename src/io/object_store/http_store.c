@@ -360,6 +360,18 @@ status http_store_sized(const struct storage_profile *profile,
     return OK;
 }
 
+status http_store_dated(const struct storage_profile *profile,
+                        const struct transport_answer *answer, struct str location,
+                        struct arena *arena, struct diag *diag, uint64_t *out_ms)
+{
+    if (answer->status_code != 200)
+        return http_store_fail(profile, answer, "look at", location, arena, diag);
+    if (!timefmt_read(transport_header_get(answer, "last-modified"), out_ms))
+        return FAIL(diag, UNAVAILABLE, "could not look at %.*s: the storage sent no time",
+                    STR_ARG(location));
+    return OK;
+}
+
 status http_store_removed(const struct storage_profile *profile,
                           const struct transport_answer *answer, struct str location,
                           struct arena *arena, struct diag *diag)

@@ -107,6 +107,9 @@ status http_store_ranged(const struct storage_profile *profile,
 status http_store_sized(const struct storage_profile *profile,
                         const struct transport_answer *answer, struct str location,
                         struct arena *arena, struct diag *diag, uint64_t *out_bytes);
+status http_store_dated(const struct storage_profile *profile,
+                        const struct transport_answer *answer, struct str location,
+                        struct arena *arena, struct diag *diag, uint64_t *out_ms);
 /* The answer to DELETE. Success also when there was no such object. */
 status http_store_removed(const struct storage_profile *profile,
                           const struct transport_answer *answer, struct str location,

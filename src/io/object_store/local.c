@@ -586,21 +586,35 @@ static status local_sync(struct object_store *self, const struct str *locations,
     return OK;
 }
 
-static status local_size(struct object_store *self, struct str location, struct diag *diag,
-                         uint64_t *out_bytes)
+static status look_at(struct object_store *self, struct str location, struct diag *diag,
+                      struct stat *out)
 {
     char path[PATH_MAX_BYTES];
-    struct stat info;
     TRY(relative(of(self), location, diag, path));
     int fd = open_beneath(of(self), path, O_PATH);
     if (fd < 0)
         return failed(diag, errno, "look at", location);
-    int outcome = fstat(fd, &info);
+    int outcome = fstat(fd, out);
     int error = errno;
     close(fd);
-    if (outcome != 0)
-        return failed(diag, error, "look at", location);
+    return outcome == 0 ? OK : failed(diag, error, "look at", location);
+}
+
+static status local_size(struct object_store *self, struct str location, struct diag *diag,
+                         uint64_t *out_bytes)
+{
+    struct stat info = {.st_size = 0};
+    TRY(look_at(self, location, diag, &info));
     *out_bytes = (uint64_t)info.st_size;
+    return OK;
+}
+
+static status local_modified(struct object_store *self, struct str location, struct diag *diag,
+                             uint64_t *out_ms)
+{
+    struct stat info = {.st_size = 0};
+    TRY(look_at(self, location, diag, &info));
+    *out_ms = (uint64_t)info.st_mtim.tv_sec * 1000 + (uint64_t)info.st_mtim.tv_nsec / 1000000;
     return OK;
 }
 
@@ -705,6 +719,7 @@ static const struct object_store_ops local_ops = {.prepare = local_prepare,
                                                   .class_of = local_class_of,
                                                   .sync = local_sync,
                                                   .size = local_size,
+                                                  .modified = local_modified,
                                                   .remove = local_remove,
                                                   .remove_many = local_remove_many,
                                                   .list = local_list,

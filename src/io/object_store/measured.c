@@ -161,6 +161,14 @@ static status measured_size(struct object_store *self, struct str location, stru
     return end(&m, m.inner->ops->size(m.inner, location, diag, out_bytes));
 }
 
+static status measured_modified(struct object_store *self, struct str location, struct diag *diag,
+                                uint64_t *out_ms)
+{
+    struct measure m;
+    begin(&m, self, HEAD, location);
+    return end(&m, m.inner->ops->modified(m.inner, location, diag, out_ms));
+}
+
 static status measured_list(struct object_store *self, struct str folder, struct str from,
                             struct arena *arena, struct diag *diag, struct object_page *out)
 {
@@ -294,6 +302,7 @@ void object_store_measure(struct object_store **store, const struct object_measu
                                               .class_of = measured_class_of,
                                               .sync = measured_sync,
                                               .size = measured_size,
+                                              .modified = measured_modified,
                                               .remove = measured_remove,
                                               .removes_singly = (*store)->ops->removes_singly,
                                               .remove_many = measured_remove_many,

@@ -107,6 +107,10 @@ struct object_store_ops {
                    struct diag *diag);
     status (*size)(struct object_store *self, struct str location, struct diag *diag,
                    uint64_t *out_bytes);
+    /* When the object was written, as a unix time by the storage's clock. It may be rounded down to
+     * a second. NULL: the store cannot tell. */
+    status (*modified)(struct object_store *self, struct str location, struct diag *diag,
+                       uint64_t *out_ms);
     /* Success when there is no such object. */
     status (*remove)(struct object_store *self, struct str location, struct diag *diag);
     /* remove_many sends one request per object. A caller with little time should remove them one by

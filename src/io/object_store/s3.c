@@ -64,21 +64,35 @@ static status s3_read_range(struct object_store *self, struct str location, uint
 }
 
 static status head(struct s3_store *store, struct str location, struct arena *arena,
-                   struct diag *diag, uint64_t *out_bytes)
+                   struct diag *diag, struct transport_answer *out)
 {
-    struct transport_answer answer;
     struct s3_call call = {.method = "HEAD"};
     TRY(s3__key(store, location, diag, &call.key));
-    TRY(s3__call(store, &call, arena, diag, &answer));
-    return http_store_sized(&store->profile, &answer, location, arena, diag, out_bytes);
+    return s3__call(store, &call, arena, diag, out);
 }
 
 static status s3_size(struct object_store *self, struct str location, struct diag *diag,
                       uint64_t *out_bytes)
 {
+    struct transport_answer answer;
     struct arena arena;
     arena_init(&arena, allocator_heap(), CALL_ARENA_BYTES);
-    status result = head(of(self), location, &arena, diag, out_bytes);
+    status result = head(of(self), location, &arena, diag, &answer);
+    if (is_ok(result))
+        result = http_store_sized(&of(self)->profile, &answer, location, &arena, diag, out_bytes);
+    arena_deinit(&arena);
+    return result;
+}
+
+static status s3_modified(struct object_store *self, struct str location, struct diag *diag,
+                          uint64_t *out_ms)
+{
+    struct transport_answer answer;
+    struct arena arena;
+    arena_init(&arena, allocator_heap(), CALL_ARENA_BYTES);
+    status result = head(of(self), location, &arena, diag, &answer);
+    if (is_ok(result))
+        result = http_store_dated(&of(self)->profile, &answer, location, &arena, diag, out_ms);
     arena_deinit(&arena);
     return result;
 }
@@ -123,6 +137,7 @@ static const struct object_store_ops s3_ops = {.prepare = s3_prepare,
                                                .class_of = s3__class_of,
                                                .sync = s3_sync,
                                                .size = s3_size,
+                                               .modified = s3_modified,
                                                .remove = s3_remove,
                                                .remove_many = s3__remove_many,
                                                .list = s3__list,

@@ -372,3 +372,14 @@ void referenced_files_look_again(struct referenced_files *referenced)
     name_set_clear(&referenced->manifests);
     name_set_clear(&referenced->tables);
 }
+
+bool file_name_is_unique(struct str location)
+{
+    struct str name = str_from_pos(location, (size_t)(str_rfind(location, '/') + 1));
+    struct uuid ignored;
+    for (size_t at = 0; at + UUID_TEXT_SIZE <= name.size; at++)
+        if (name.data[at + 8] == '-' &&
+            uuid_parse(str_slice(name, at, at + UUID_TEXT_SIZE), &ignored))
+            return true;
+    return false;
+}

@@ -86,3 +86,7 @@ static inline struct manifest_file referenced_files_unlisted(struct str location
 {
     return (struct manifest_file){.path = location, .spec_id = -1};
 }
+
+/* Whether the last part of a location has a uuid, as the files of Iceberg's writers do. No later
+ * file gets such a name. */
+bool file_name_is_unique(struct str location);

@@ -34,6 +34,9 @@
  *     manifest might go whose files the first pass took for needed.
  * I9  No row names the files of a Delta log. They are listed, and go first, so that its readers
  *     find no table. They stay if another table lies in this place.
+ * I10 A data file stays if it was written after the drop or the expiry. It has only the name of the
+ *     old file, as when a daily export is repeated. The store is asked only if the name has no
+ *     uuid.
  */
 #include "server/background/removal/purge_files.h"
 
@@ -73,6 +76,8 @@ struct purge {
     uint64_t table;          /* whose expired snapshots are purged; 0: none */
     struct str delta_folder; /* the table's, if tarn has written a Delta log there */
     bool has_neighbour;      /* another table lies in that place (I9) */
+    bool is_in_delta_log;    /* whose last commits may have been published after the drop */
+    uint64_t decided_ms;     /* of the drop or the expiry (I10); 0: not known */
     uint64_t unread;         /* lists and manifests that another try may read */
     uint64_t unclear;        /* those outside of the warehouse, and files with invalid names */
 };
@@ -121,11 +126,37 @@ static void keep(struct purge *purge, struct str location, const char *why, uint
     ++*count;
 }
 
+/* I10 */
+static status is_rewritten(struct purge *purge, struct str inside, bool *out)
+{
+    struct object_store *store = purge->store;
+    struct diag diag = {.count = 0};
+    uint64_t modified_ms = 0;
+    *out = false;
+    if (purge->now.progress.step != CATALOG_PURGE_DATA || purge->decided_ms == 0 ||
+        purge->is_in_delta_log || store->ops->modified == NULL || file_name_is_unique(inside))
+        return OK;
+    status result = store->ops->modified(store, inside, &diag, &modified_ms);
+    if (!is_ok(result) && result.code != STATUS_NOT_FOUND && !is_final(result)) {
+        keep_diag(purge, &diag);
+        return result;
+    }
+    *out = modified_ms > purge->decided_ms;
+    if (!*out)
+        return OK;
+    log_left(purge, inside, "it was written again after the drop or the expiry");
+    if (purge->host->go_on != NULL && !purge->host->go_on(purge->host))
+        return FAIL(purge->diag, CANCELLED, "the deletion was stopped; it will continue later");
+    return OK;
+}
+
 static status remove_own(struct purge *purge, struct str inside)
 {
+    bool stays = referenced_files_has(&purge->shared, inside);
     ASSERT(purge->now.progress.step < CATALOG_PURGE_ROWS);
-    return referenced_files_has(&purge->shared, inside) ? OK
-                                                        : delete_batch_add(&purge->batch, inside);
+    if (!stays)
+        TRY(is_rewritten(purge, inside, &stays));
+    return stays ? OK : delete_batch_add(&purge->batch, inside);
 }
 
 static status remove_file(struct purge *purge, struct str location)
@@ -554,6 +585,7 @@ static status remove_delta_log(struct purge *purge)
     struct object_page page = {.next = STR("")};
     struct arena *arenas[] = {&purge->list_arena, &purge->manifest_arena};
 
+    purge->is_in_delta_log = true;
     for (size_t n = 0; n == 0 || page.next.size > 0; n++) {
         arena_reset(arenas[n % 2]);
         TRY(purge->store->ops->list(purge->store, purge->delta_folder, page.next, arenas[n % 2],
@@ -563,16 +595,20 @@ static status remove_delta_log(struct purge *purge)
                     str_from_pos(page.entries[i].location, purge->delta_folder.size + 1)))
                 TRY(remove_file(purge, page.entries[i].location));
     }
+    purge->is_in_delta_log = false;
     TRY(delete_batch_flush(&purge->batch));
     return advance(purge, false);
 }
 
 /* --- the whole --- */
 
-static status find_warehouse(struct purge *purge)
+static status read_job(struct purge *purge)
 {
     struct catalog_context context = {
         .view = purge->view, .arena = &purge->arena, .diag = purge->diag};
+    struct deletion_cause cause;
+    TRY(deletion_cause_get(&context, purge->job->warehouse, purge->job->object_id, &cause));
+    purge->decided_ms = cause.decided_ms;
     return catalog_warehouse_by_id(&context, purge->job->warehouse, &purge->warehouse);
 }
 
@@ -583,7 +619,7 @@ static status look_around(struct purge *purge, const char **out_why_not)
     status result = OK;
     TRY(purge->host->snapshot(purge->host, purge->diag, &snapshot));
     purge->view = &snapshot->reader;
-    TRY_OUT(result, find_warehouse(purge));
+    TRY_OUT(result, read_job(purge));
     TRY_OUT(result, referenced_tables_may_delete(purge->view, &purge->arena, purge->job,
                                                  purge->diag, &purge->table, out_why_not));
     TRY_OUT(result, find_delta_log(purge));
