@@ -1,27 +1,34 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * screen.c - looks whether the files of a commit still exist, in a table whose orphans were deleted
- * (state/catalog/removal/screen.h).
+ * screen.c - looks whether the files of a commit still exist (state/catalog/removal/screen.h). It
+ * reads the manifest list, and the manifests that the snapshot adds.
  *
- * It reads the manifest list, and the manifests that the snapshot adds. It asks the store only for
- * those new data files that the table's filter of deleted orphans may have. A file outside the
- * table's own folders was no orphan of it, and is none of this caller's business.
+ * S1  If orphans of the table were deleted, it asks the store for those new data files that the
+ *     table's filter may have. A file outside the table's own folders was no orphan of it.
+ * S2  If the table takes existing files, it asks the store for each, or for a sample if they are
+ *     very many. It asks only for a few that look like the table's own new files.
+ * S3  S2 refuses only a file that the journal has. So a writer cannot find out which files the
+ *     tables of others have.
  */
 #include "io/removal/referenced_files.h"
 #include "server/api/rest/call.h"
 #include "server/background/removal/deleted_orphans.h"
 
 enum { ARENA_BYTES = 512 << 20, FILE_BYTES_MAX = 256 << 20, LOOKS_MAX = 12 };
+enum { TAKEN_MAX = 1000, FRESH_MAX = 4, SEARCHES_MAX = 4 }; /* S2, S3 */
 
 struct look {
     struct api_call *call;
     struct catalog_warehouse warehouse;
     struct object_store *store;
     struct screened *added;
+    struct str folder; /* the table's location, canonical; empty: it has none in the warehouse */
     struct deleted_orphans orphans;
     struct arena list;     /* for the filter and the manifest list */
     struct arena manifest; /* for the present one */
     struct arena name;     /* for the present location */
+    uint64_t added_count;  /* of the snapshot's files */
+    uint64_t passed, fresh, searches;
     struct diag diag;
     bool is_refused;
 };
@@ -44,6 +51,22 @@ static status is_own(struct look *look, struct str file, bool *out)
     return OK;
 }
 
+static bool has_lost_orphans(const struct look *look)
+{
+    return look->added->mark.at_ms != 0;
+}
+
+static status refuse(struct look *look, struct str file, const char *why)
+{
+    look->is_refused = true;
+    return FAIL(&look->call->diag, ILLEGAL_ARGUMENT,
+                "Cannot commit: the file %.*s does not exist. %s, which `tarn files why` tells. "
+                "Write the data again",
+                STR_ARG(str_cut(file, 300)), why);
+}
+
+/* --- deleted orphans (S1) --- */
+
 /* `asked`: what the store has said about the file. */
 static status judge(struct look *look, struct str file, status asked)
 {
@@ -51,24 +74,65 @@ static status judge(struct look *look, struct str file, status asked)
     if (asked.code != STATUS_NOT_FOUND)
         return asked;
     diag_reset(&look->diag);
-    look->is_refused = true;
-    return FAIL(&look->call->diag, ILLEGAL_ARGUMENT,
-                "Cannot commit: the file %.*s does not exist. It may have been removed as an "
-                "orphan, which `tarn files why` tells. Write the data again",
-                STR_ARG(str_cut(file, 300)));
+    return refuse(look, file, "It may have been removed as an orphan");
 }
 
 static status look_for(struct look *look, struct str written)
 {
     struct str file;
     uint64_t bytes = 0;
-    bool counts = find(look, written, &file) && deleted_orphans_may_have(&look->orphans, file);
+    bool counts = has_lost_orphans(look) && find(look, written, &file) &&
+                  deleted_orphans_may_have(&look->orphans, file);
     if (counts)
         TRY(is_own(look, file, &counts));
     return counts
                ? judge(look, file, look->store->ops->size(look->store, file, &look->diag, &bytes))
                : OK;
 }
+
+/* --- files that the table takes (S2) --- */
+
+/* Whether the store has given an answer that no second try changes. */
+static bool is_final(struct look *look, status asked)
+{
+    enum status_class class_ = status_class_of(asked.code);
+    if (asked.code != STATUS_NOT_FOUND && class_ != CLASS_DENIED && class_ != CLASS_INVALID)
+        return false;
+    diag_reset(&look->diag);
+    return true;
+}
+
+/* S3. A search that does not end on its first page stands for a deletion: the file is missing. */
+static status judge_missing(struct look *look, struct str file)
+{
+    struct journal_search search = {file, .position = STR("")};
+    look->searches++;
+    buf_init(&search.found, &look->name, SIZE_MAX);
+    TRY(journal_find((struct journal){look->store, look->warehouse.location}, &search, &look->name,
+                     &look->diag));
+    return search.found.size + search.position.size > 0
+               ? refuse(look, file, "An expiry, a purge or another cleanup may have deleted it")
+               : OK;
+}
+
+static status look_for_taken(struct look *look, struct str written)
+{
+    struct str file;
+    uint64_t bytes = 0;
+    if (look->passed++ % (look->added_count / TAKEN_MAX + 1) != 0 ||
+        look->searches == SEARCHES_MAX || !find(look, written, &file))
+        return OK;
+    bool is_inside = look->folder.size > 0 && catalog_location_within(file, look->folder);
+    if (is_inside && file_name_is_unique(file) && look->fresh++ >= FRESH_MAX)
+        return OK;
+    look->added->has_own_taken |= is_inside && !file_name_is_unique(file);
+    status asked = look->store->ops->size(look->store, file, &look->diag, &bytes);
+    if (!is_final(look, asked))
+        return asked;
+    return asked.code == STATUS_NOT_FOUND ? judge_missing(look, file) : OK;
+}
+
+/* --- the walk --- */
 
 /* *out is empty if the file is not the table's own. */
 static status read_own(struct look *look, struct str written, struct arena *arena, struct str *out)
@@ -80,9 +144,24 @@ static status read_own(struct look *look, struct str written, struct arena *aren
         TRY(is_own(look, file, &counts));
     if (!counts)
         return OK;
-    return judge(
-        look, file,
-        look->store->ops->read(look->store, file, FILE_BYTES_MAX, arena, &look->diag, out));
+    status read =
+        look->store->ops->read(look->store, file, FILE_BYTES_MAX, arena, &look->diag, out);
+    if (has_lost_orphans(look))
+        return judge(look, file, read);
+    return is_final(look, read) ? OK : read;
+}
+
+static bool is_new(const struct look *look, const struct manifest_file *line)
+{
+    return line->snapshot_id == look->added->snapshot || line->snapshot_id == 0;
+}
+
+static status count_added(void *context, const struct manifest_file *line)
+{
+    struct look *look = context;
+    if (is_new(look, line) && line->added_files > 0)
+        look->added_count += u64_min((uint64_t)line->added_files, UINT32_MAX);
+    return OK;
 }
 
 static status look_at_manifest(void *context, const struct manifest_file *line)
@@ -92,7 +171,7 @@ static status look_at_manifest(void *context, const struct manifest_file *line)
     struct manifest_entry entry;
     struct str bytes;
     bool found = true;
-    if (line->snapshot_id != look->added->snapshot && line->snapshot_id != 0)
+    if (!is_new(look, line))
         return OK;
     arena_reset(&look->manifest);
     TRY(read_own(look, line->path, &look->manifest, &bytes));
@@ -101,8 +180,11 @@ static status look_at_manifest(void *context, const struct manifest_file *line)
     status result = manifest_open(&look->manifest, bytes, &look->diag, &manifest);
     while (is_ok(result) && found) {
         result = manifest_next(manifest, &look->diag, &entry, &found);
-        if (is_ok(result) && found && entry.status_of == MANIFEST_ADDED)
-            result = look_for(look, entry.path);
+        if (!is_ok(result) || !found || entry.status_of != MANIFEST_ADDED)
+            continue;
+        result = look_for(look, entry.path);
+        if (is_ok(result) && look->added->takes_files)
+            result = look_for_taken(look, entry.path);
     }
     if (manifest != NULL)
         manifest_close(manifest);
@@ -116,14 +198,20 @@ static status look_at(struct look *look, struct screened *added)
     look->added = added;
     look->orphans = (struct deleted_orphans){.size = 0};
     arena_reset(&look->list);
-    if (!added->mark.is_shared)
+    if (!is_ok(catalog_file_check(&look->list, &look->warehouse, added->folder, "", NULL,
+                                  &look->folder)))
+        look->folder = STR("");
+    look->added_count = look->passed = look->fresh = 0;
+    if (has_lost_orphans(look) && !added->mark.is_shared)
         TRY(deleted_orphans_read(journal, added->uuid, &look->list, &look->diag, &look->orphans));
     if (!added->is_list)
         return look_for(look, added->location);
     TRY(read_own(look, added->location, &look->list, &bytes));
-    status result = bytes.size == 0 ? OK
-                                    : referenced_files_in_list(&look->list, bytes, look_at_manifest,
-                                                               look, &look->diag);
+    if (bytes.size == 0)
+        return OK;
+    status result = referenced_files_in_list(&look->list, bytes, count_added, look, &look->diag);
+    if (is_ok(result))
+        result = referenced_files_in_list(&look->list, bytes, look_at_manifest, look, &look->diag);
     /* No search for orphans runs in a table whose manifests tarn cannot read, as encrypted ones. */
     return result.code == STATUS_INVALID ? OK : result;
 }
@@ -147,7 +235,7 @@ status call__screen(struct api_call *call)
     struct look look = {.call = call};
     if (++call->screen.looks > LOOKS_MAX)
         return FAIL(&call->diag, COMMIT_FAILED,
-                    "orphans of the table were deleted while the commit's files were checked");
+                    "files of the table were deleted while the commit's files were checked");
     arena_init(&look.list, allocator_heap(), ARENA_BYTES);
     arena_init(&look.manifest, allocator_heap(), ARENA_BYTES);
     arena_init(&look.name, allocator_heap(), ARENA_BYTES);

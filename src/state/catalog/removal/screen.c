@@ -64,7 +64,8 @@ static bool still_passes(const struct screened *seen, const struct screened *add
            seen->is_list == added->is_list &&
            (seen->is_list || str_eq(seen->location, added->location)) &&
            seen->mark.search == added->mark.search &&
-           (!seen->has_suspect || seen->mark.batches == added->mark.batches);
+           (!seen->has_suspect || seen->mark.batches == added->mark.batches) &&
+           (!seen->has_own_taken || seen->mark.expiry_ms == added->mark.expiry_ms);
 }
 
 status screen__note(struct catalog_context *context, uint32_t warehouse, struct screened added)
@@ -73,7 +74,7 @@ status screen__note(struct catalog_context *context, uint32_t warehouse, struct 
     if (screen == NULL || added.location.size == 0)
         return OK;
     TRY(get_mark(context, warehouse, added.table, &added.mark));
-    if (added.mark.at_ms == 0)
+    if (added.mark.at_ms == 0 && !added.takes_files)
         return OK;
     if (*screen->at == NULL)
         *screen->at = ARENA_NEW(context->arena, struct screened);
@@ -81,11 +82,13 @@ status screen__note(struct catalog_context *context, uint32_t warehouse, struct 
     if (seen != NULL && !still_passes(seen, &added)) {
         added.next = seen->next;
         added.uuid = arena_copy(context->arena, added.uuid);
+        added.folder = arena_copy(context->arena, added.folder);
         added.location = arena_copy(context->arena, added.location);
         *seen = added;
         screen->is_waiting = true;
     }
-    if (seen == NULL || seen->uuid.data == NULL || seen->location.data == NULL)
+    if (seen == NULL || seen->uuid.data == NULL || seen->folder.data == NULL ||
+        seen->location.data == NULL)
         return FAIL(context->diag, NOMEM, "could not note the files of a commit: no memory");
     if (seen->has_suspect && (uint64_t)catalog_now_ms(context) < added.mark.unsure_until_ms)
         return FAIL(context->diag, HELD,

@@ -8,6 +8,9 @@
  * (server/api/rest/screen.c), and has the request evaluated again. The mark changes with every
  * deletion, so a commit never relies on a look that a deletion has outdated.
  *
+ * A table with a name mapping takes files that were written long before, by add_files. Any deleter
+ * of any table may have deleted those, so its commits stop here even without a mark.
+ *
  * A snapshot also has the files of its parent. So the mark says, too, whether files of expired
  * snapshots were deleted. In such a table the parent of a new snapshot must still exist.
  */
@@ -30,13 +33,16 @@ struct screened {
     struct screened *next;
     uint64_t table;
     struct str uuid;
+    struct str folder; /* the table's location */
     int64_t snapshot;
     struct str location;
     bool is_list;
+    bool takes_files; /* the table has a name mapping */
     struct screen_mark mark;
     /* Set by the caller. */
     bool has_passed;
-    bool has_suspect; /* a file exists, but a search that still runs may delete it */
+    bool has_suspect;   /* a file exists, but a search that still runs may delete it */
+    bool has_own_taken; /* a file exists, but an expiry of this table may delete it */
 };
 
 /* It begins as zeros, and lives as long as the request. */
@@ -47,7 +53,7 @@ struct catalog_screen {
     unsigned looks;
 };
 
-/* Called by a commit for each thing that it adds; only the members up to `is_list` count. */
+/* Called by a commit for each thing that it adds; only the members up to `takes_files` count. */
 status screen__note(struct catalog_context *context, uint32_t warehouse, struct screened added);
 /* Called when `search` is about to delete orphans in the folder of its table. */
 status screen__mark(struct catalog_context *context, const struct catalog_drop_job *search);

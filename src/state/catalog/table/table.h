@@ -215,6 +215,8 @@ status table__property_set(struct table_edit *edit, struct str key, struct str v
 status table__property_remove(struct table_edit *edit, struct str key);
 /* False when absent. The properties must have been loaded. */
 bool table__property_get(const struct table_edit *edit, const char *key, struct str *out);
+/* Does not parse the properties, so a value that contains the key counts too. */
+status table__property_may_exist(struct table_edit *edit, const char *key, bool *out);
 bool table__properties_are_changed(const struct table_edit *edit);
 void table__properties_write(const struct table_edit *edit, struct buf *out);
 bool table__property_is_reserved(struct str key);

@@ -4,7 +4,7 @@
  * written.
  *
  * Properties that every commit needs are copied into the header (store_settings), so that an append
- * never reads this row.
+ * never parses this row.
  */
 #include "base/property.h"
 #include "state/catalog/claims.h"
@@ -64,6 +64,19 @@ status table__properties(struct table_edit *edit, struct table_properties **out)
         edit->properties = made;
     }
     *out = edit->properties;
+    return OK;
+}
+
+status table__property_may_exist(struct table_edit *edit, const char *key, bool *out)
+{
+    struct key row_key = table__key(edit, PART_PROPERTIES);
+    struct str text;
+    if (edit->properties != NULL) {
+        *out = table__property_get(edit, key, &text);
+        return OK;
+    }
+    TRY(table__get(edit, &row_key, &text, out));
+    *out = *out && memmem(text.data, text.size, key, strlen(key)) != NULL;
     return OK;
 }
 

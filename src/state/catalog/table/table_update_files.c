@@ -115,7 +115,8 @@ static status put_if_changed(struct table_edit *edit, enum key_part part, const 
     if (found && str_eq(row, buf_view(text)))
         return OK;
     TRY(hold__check(edit->context, edit->place->warehouse.id, edit->id));
-    struct screened added = {.table = edit->id, .uuid = edit->now.uuid, .snapshot = id};
+    struct screened added = {
+        .table = edit->id, .uuid = edit->now.uuid, .folder = edit->now.location, .snapshot = id};
     (void)json_as_str(json_get(json, "statistics-path"), &added.location);
     TRY(screen__note(edit->context, edit->place->warehouse.id, added));
     edit->changed = true;

@@ -263,6 +263,19 @@ static status check_parent(struct table_edit *edit, const struct snapshot_fields
                                          snapshot->parent);
 }
 
+/* add_files gives a table a name mapping. A Delta log needs one too, but tarn reads the files of
+ * such commits anyway. */
+static status may_take_files(struct table_edit *edit, const struct json *snapshot, bool *out)
+{
+    struct str operation = STR("");
+    (void)json_as_str(json_get(json_get(snapshot, "summary"), "operation"), &operation);
+    *out = false;
+    if (edit->context->screen == NULL || edit->delta != NULL || table__is_followed(&edit->now) ||
+        str_is(operation, "replace") || str_is(operation, "delete"))
+        return OK;
+    return table__property_may_exist(edit, "schema.name-mapping.default", out);
+}
+
 static status store_snapshot(struct table_edit *edit, const struct snapshot_fields *snapshot,
                              const struct buf *text)
 {
@@ -304,9 +317,13 @@ status table__update_add_snapshot(struct table_edit *edit, const struct json *up
     TRY(check_row_ids(edit, &snapshot));
     TRY(check_parent(edit, &snapshot));
     TRY(table__sinks_check(edit, json));
-    struct screened added = {
-        .table = edit->id, .uuid = edit->now.uuid, .snapshot = snapshot.id, .is_list = true};
+    struct screened added = {.table = edit->id,
+                             .uuid = edit->now.uuid,
+                             .folder = edit->now.location,
+                             .snapshot = snapshot.id,
+                             .is_list = true};
     (void)json_as_str(json_get(json, "manifest-list"), &added.location);
+    TRY(may_take_files(edit, json, &added.takes_files));
     TRY(screen__note(edit->context, edit->place->warehouse.id, added));
     return store_snapshot(edit, &snapshot, &text);
 }
