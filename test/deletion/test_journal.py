@@ -153,6 +153,60 @@ def a_child_of_an_expired_snapshot_is_refused(site):
     assert site.ids("forked") == [3, 4]
 
 
+def a_file_that_is_written_again_stays(site):
+    table = site.filled("daily")
+    again, once = (stray(site, table, name) for name in ("day1", "day2"))
+    table.add_files([again, once])
+    table.delete()
+    site.tarn("table expire shop.daily --older-than 1ms")
+    time.sleep(1.1)  # S3 rounds a file's time down to a second
+    site.store.put(again, rows(7))
+    slow, late = table.refresh().transaction(), table.transaction()
+    slow.add_files([again])
+    late.add_files([once])
+    site.tarn(f"undrop expire {dropped(site)[0]['id']} --yes")
+    site.settle()
+    assert (site.store.has(again), site.store.has(once)) == (True, False)
+    refused(late.commit_transaction, "day2.parquet does not exist")
+    slow.commit_transaction()
+    assert site.ids("daily") == [7]
+
+
+def a_slow_borrower_is_refused(site):
+    lender, borrower = site.filled("lender", 1), site.filled("borrower")
+    slow = borrower.transaction()
+    slow.add_files(list(data_files(lender)))
+    site.catalog().purge_table("shop.lender")
+    site.settle()
+    refused(slow.commit_transaction, "does not exist")
+
+
+def a_table_of_another_format_stops_a_search(site):
+    table = site.filled("outer", 1)
+    inner = site.store.path(f"{table.location()}/data/side")
+    deltalake.write_deltalake(inner, rows(5))
+    assert "a Delta or Hudi table lies" in site.tarn(
+        "table orphans shop.outer --older-than 1ms --grace 0s --max-share 100 --yes", fails=True)
+    assert deltalake.DeltaTable(inner).to_pyarrow_table() == rows(5)
+
+
+def a_managed_table_inherits_no_table_in_a_subfolder(site):
+    (file,) = data_files(site.filled("inner", 1, location=f"{site.store.root}/lake/shop/top/inner"))
+    site.catalog().drop_table("shop.inner")
+    site.settle()
+    site.hive().create_table(hive_table("top"))
+    site.hive().drop_table("shop", "top", True)
+    assert site.store.has(file)
+
+
+def test_files_that_no_commit_has_named_yet():
+    with started() as site:
+        a_file_that_is_written_again_stays(site)
+        a_slow_borrower_is_refused(site)
+        a_table_of_another_format_stops_a_search(site)
+        a_managed_table_inherits_no_table_in_a_subfolder(site)
+
+
 def only_an_owner_skips_the_delay(site):
     site.filled("guarded", 1)
     site.tarn("grant maintain on table shop.guarded to user:bob")
@@ -368,6 +422,18 @@ def test_retention():
         a_child_of_an_expired_snapshot_is_refused(site)
         old_metadata_files_go(site)
         an_engine_keeps_what_a_policy_keeps(site)
+
+
+def test_a_delta_table_in_the_folder_of_an_adopted_one_stays():
+    """Its folder has two letters, as those do in which Delta's writers spread their files."""
+    with started(1, is_s3=False, is_guarded=False) as site:
+        folder = f"{site.store.disk}/lake/adopted"
+        deltalake.write_deltalake(folder, rows(1))
+        site.tarn(f"table register shop.adopted file://{folder}/_delta_log")
+        site.tarn("table adopt shop.adopted")
+        deltalake.write_deltalake(f"{folder}/v2", rows(2))
+        assert "a Delta or Hudi table lies" in site.tarn(
+            "table orphans shop.adopted --older-than 1ms --grace 0s --yes", fails=True)
 
 
 def test_a_followed_table_loses_only_its_old_metadata_files():

@@ -269,11 +269,15 @@ def test_credentials_for_a_bucket(world):
             table.append(rows)
         with table.io.new_output(f"{table.location()}/data/lost").create() as out:
             out.write(b"x")
+        # Hadoop and PyArrow leave such markers of folders.
+        marker = f"{store}/{table.location().removeprefix('s3://')}/metadata/"
+        urllib.request.urlopen(urllib.request.Request(marker, b"", method="PUT")).close()
         os.environ |= {"AWS_ACCESS_KEY_ID": "a", "AWS_SECRET_ACCESS_KEY": "b",
                        "AWS_REGION": "us-east-1", "AWS_ENDPOINT_URL_S3": "http://127.0.0.1:9"}
         worker = real_worker(world)
         done = world.wait(orphans(world, "u", warehouse="w", **{"older-than-ms": 1 << 50}))
-        assert done["examples"] == [f"{table.location()}/data/lost"], done
+        assert done["examples"][0] == f"{table.location()}/data/lost", done
+        assert "removal.taken_back" not in world.node.said()
         purge(world, "t", "w")
         until_purged(world, 1)
         assert "has no credentials for" in world.node.said()

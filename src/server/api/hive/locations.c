@@ -4,6 +4,7 @@
  * catalog has the others (state/catalog/claims_hive.c).
  */
 #include "server/api/hive/hive_call.h"
+#include "server/background/removal/foreign_table.h"
 
 /* --- privileges --- */
 
@@ -74,12 +75,16 @@ status hive__check_location(struct hive_call *self, struct hive_value table, str
 
 /* --- files of others --- */
 
-static status find_metadata(struct hive_call *self, struct hive_walk *walk,
-                            const struct object_page *page)
+/* A Delta or Hudi log in the folder itself is that of the new table, which its engine has
+ * written. */
+static status find_table(struct hive_call *self, struct hive_walk *walk,
+                         const struct object_page *page)
 {
     (void)self;
     for (size_t i = 0; i < page->count; i++)
-        walk->is_done |= str_ends(walk->files[i], STR(".metadata.json"));
+        walk->is_done |=
+            str_ends(walk->files[i], STR(".metadata.json")) ||
+            foreign_table_has_log_at(str_from_pos(walk->files[i], walk->order.folder.size + 1));
     return OK;
 }
 
@@ -88,7 +93,7 @@ status hive__has_foreign_files(struct hive_call *self, struct str location, bool
                                bool *out)
 {
     struct str place = hive__place(self, location);
-    struct hive_walk iceberg = {find_metadata};
+    struct hive_walk tables = {find_table, {.folder = place}};
     struct hive_walk all = {
         asks_gate ? hive__find_holder : NULL,
         {.warehouse = self->warehouse.id, .reason = GATE_HIVE_DROP, .folder = place}};
@@ -105,10 +110,7 @@ status hive__has_foreign_files(struct hive_call *self, struct str location, bool
         if (*out || all.file_count == 0)
             return OK;
     }
-    struct str metadata = arena_printf(self->arena, "%.*s/metadata", STR_ARG(place));
-    if (metadata.data == NULL)
-        return hive__no_memory(self);
-    TRY(hive__walk(self, metadata, &iceberg));
-    *out = iceberg.is_done;
+    TRY(hive__walk(self, place, &tables));
+    *out = tables.is_done;
     return OK;
 }

@@ -93,3 +93,12 @@ status foreign_table_is_readable(struct object_store *store,
     *out = result.code != STATUS_NOT_FOUND;
     return OK;
 }
+
+bool foreign_table_has_log_at(struct str path)
+{
+    static const char *const logs[] = {"/_delta_log/", "/.hoodie/"};
+    bool found = false;
+    for (size_t i = 0; i < COUNTOF(logs) && !str_ends(path, STR("/")); i++)
+        found |= memmem(path.data, path.size, logs[i], strlen(logs[i])) != NULL;
+    return found;
+}

@@ -22,3 +22,6 @@ struct str metadata_current_list(const struct json *metadata);
 status foreign_table_is_readable(struct object_store *store,
                                  const struct catalog_warehouse *warehouse, struct str location,
                                  struct arena *arena, struct diag *diag, bool *out);
+/* Whether a file belongs to the log of a Delta or Hudi table in a subfolder. `path` is its path
+ * within a table's folder, without a slash at the beginning. */
+bool foreign_table_has_log_at(struct str path);

@@ -220,6 +220,7 @@ static bool is_plausible(struct question *question, struct str location)
     const struct handover *handover = question->handover;
     struct str inside = STR("");
     arena_rewind(&question->arena, KEPT_BYTES);
+    location.size -= str_ends(location, STR("/")); /* the marker of a folder on S3 */
     bool is_valid = is_ok(catalog_file_check(&question->arena, handover->referenced->warehouse,
                                              location, "File", NULL, &inside));
     if (is_valid && name_set_has(&handover->stays, inside))

@@ -178,8 +178,15 @@ static status check_metadata(struct search *search, const struct object_entry *e
 
 static status check_foreign_table(struct search *search, const struct object_entry *entry)
 {
+    struct str path = str_from_pos(entry->location, search->job->folder.size + 1);
+    bool is_judged = is_ours(search, entry->location);
     struct arena arena;
-    if (!is_metadata_file(entry->location))
+    if ((is_judged || search->job->has_delta_writers) && foreign_table_has_log_at(path))
+        return FAIL(search->diag, ILLEGAL_ARGUMENT,
+                    "Nothing was removed: a Delta or Hudi table lies in the table's folder too. It "
+                    "has the file %.*s. Move that table, or delete it if nobody needs it any more",
+                    STR_ARG(entry->location));
+    if (!is_judged || !is_metadata_file(entry->location))
         return OK;
     arena_init(&arena, allocator_heap(), METADATA_ARENA_BYTES_MAX);
     status result = check_metadata(search, entry, &arena);
@@ -194,8 +201,7 @@ static status count_page(struct search *search, const struct object_page *page)
         const struct object_entry *entry = &page->entries[i];
         search->recognised += name_set_has(&search->referenced.known, entry->location);
         report->listed++;
-        if (!referenced_files_has(&search->referenced, entry->location) &&
-            is_ours(search, entry->location))
+        if (!referenced_files_has(&search->referenced, entry->location))
             TRY(check_foreign_table(search, entry)); /* a young file may be its only one */
         if (!is_orphan(search, entry)) {
             report->young += !is_needed(search, entry->location);
