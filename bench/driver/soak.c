@@ -79,7 +79,9 @@ static uint64_t due_ns(const struct soak *soak)
 
 static bool is_over(const struct soak *soak, uint64_t now_ns)
 {
-    return now_ns >= soak->end_ns || soak->errors >= ERRORS_MAX || soak->disk_is_full;
+    /* On a busy machine the creation of the first tables may take all the time of a short run. */
+    return (now_ns >= soak->end_ns && soak->done > 0) || soak->errors >= ERRORS_MAX ||
+           soak->disk_is_full;
 }
 
 static bool has_good_table(const struct client *client)
