@@ -7,7 +7,7 @@ from harness import Group, expect, wait_for
 
 
 def test_a_paused_leader_is_missed_by_its_pulses(group: Group) -> None:
-    nodes = group.three()
+    nodes = group.three(["--election-timeout", "300ms"])  # the default
 
     def is_missed() -> bool:
         """On a busy machine the election timeout may come first; then it is tried again."""
