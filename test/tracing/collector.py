@@ -15,6 +15,7 @@ from harness import expect, wait_for
 from opentelemetry.proto.collector.trace.v1 import trace_service_pb2 as service
 
 INTERNAL, SERVER, CLIENT, CONSUMER = 1, 2, 3, 5
+CALLERS: dict[str, str] = {}  # by trace: the span id in the traceparent that a test has sent
 
 
 @dataclasses.dataclass
@@ -189,9 +190,11 @@ class Collector(http.server.ThreadingHTTPServer):
             raise AssertionError(f"{late}; the last spans: {seen}") from None
 
     def root(self, trace: str) -> Span:
-        """The span of a request whose trace nobody else exports."""
+        """The span of the request that has begun a trace. Later requests of that trace, such as a
+        worker's, may be exported first."""
         return min(self.find(f"a request in {trace}",
-                             lambda each: each.trace == trace and each.kind == SERVER),
+                             lambda each: each.trace == trace and each.kind == SERVER
+                             and each.parent == CALLERS.get(trace, each.parent)),
                    key=lambda each: each.began)
 
     def children(self, parent: Span, name: str, count: int) -> list[Span]:

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import harness
-from collector import Collector
+from collector import CALLERS, Collector
 from harness import expect, wait_for
 
 TABLE = "/v1/lake/namespaces/demo/tables/t"
@@ -80,7 +80,8 @@ def make_table(node: Any) -> None:
 def new_trace(sampled: bool = True) -> tuple[str, dict[str, str]]:
     """A trace id, and the header that continues it."""
     trace = secrets.token_hex(16)
-    return trace, {"traceparent": f"00-{trace}-{secrets.token_hex(8)}-0{int(sampled)}"}
+    CALLERS[trace] = secrets.token_hex(8)
+    return trace, {"traceparent": f"00-{trace}-{CALLERS[trace]}-0{int(sampled)}"}
 
 
 def ask(node: Any, method: str = "GET", path: str = "/v1/lake/namespaces", body: Any = None,
