@@ -97,6 +97,7 @@ class Site:
         self.turn, self.nodes = itertools.count(), []
         self.environment = {"PATH": os.environ["PATH"], "TARN_CA_CERT": self.ca, **SANITIZERS,
                             "XDG_CONFIG_HOME": os.environ["XDG_CONFIG_HOME"], **store.environment}
+        self.environment["TARN_ELECTION_TIMEOUT"] = "2s"  # a busy disk changes no leader
         if not os.path.exists(self.ca):
             self.tarn(f"cert ca --out {folder}/tls")
             self.tarn(f"cert node --ca {folder}/tls --name all --host 127.0.0.1 --out {folder}/tls")
