@@ -190,8 +190,9 @@ def case_one_result(world, _options):
         return ask()
 
     road.on_end = lose
-    worker = world.start_worker(road.uri)
-    task = world.submit("spared", "expire-rows")
+    # Automatic maintenance may add a task for this table to the usual queue.
+    worker = world.start_worker(road.uri, "--queue", "apart")
+    task = world.submit("spared", "expire-rows", queue="apart")
     world.wait(task)
     assert worker.stop() == 0 and road.ends == 1, road.ends
     found = world.call("GET", f"/management/v1/tasks/{task}")
