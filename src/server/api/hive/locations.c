@@ -3,6 +3,7 @@
  * locations.c - the rules for a new location that need the caller's privileges or the store. The
  * catalog has the others (state/catalog/claims_hive.c).
  */
+#include "io/removal/hadoop_files.h"
 #include "server/api/hive/hive_call.h"
 #include "server/background/removal/foreign_table.h"
 
@@ -83,7 +84,7 @@ static status find_table(struct hive_call *self, struct hive_walk *walk,
     (void)self;
     for (size_t i = 0; i < page->count; i++)
         walk->is_done |=
-            str_ends(walk->files[i], STR(".metadata.json")) ||
+            is_metadata_file(walk->files[i]) ||
             foreign_table_has_log_at(str_from_pos(walk->files[i], walk->order.folder.size + 1));
     return OK;
 }

@@ -137,14 +137,18 @@ static status is_rewritten(struct purge *purge, struct str inside, bool *out)
         purge->is_in_delta_log || store->ops->modified == NULL || file_name_is_unique(inside))
         return OK;
     status result = store->ops->modified(store, inside, &diag, &modified_ms);
-    if (!is_ok(result) && result.code != STATUS_NOT_FOUND && !is_final(result)) {
+    bool is_known = is_ok(result) || result.code == STATUS_NOT_FOUND;
+    if (!is_known && !is_final(result)) {
         keep_diag(purge, &diag);
         return result;
     }
-    *out = modified_ms > purge->decided_ms;
+    *out = !is_known || modified_ms > purge->decided_ms;
     if (!*out)
         return OK;
-    log_left(purge, inside, "it was written again after the drop or the expiry");
+    if (is_known)
+        log_left(purge, inside, "it was written again after the drop or the expiry");
+    else
+        keep(purge, inside, diag_message(&diag, result.code), &purge->unread);
     if (purge->host->go_on != NULL && !purge->host->go_on(purge->host))
         return FAIL(purge->diag, CANCELLED, "the deletion was stopped; it will continue later");
     return OK;
