@@ -22,7 +22,7 @@ sys.path.insert(0, os.path.join(ROOT, "test", "grants"))
 
 import lab as labs  # noqa: E402
 import trio as trios  # noqa: E402
-from secured import until  # noqa: E402
+from waiting import until  # noqa: E402
 
 PROBE = "/v1/lake/namespaces/side/tables/probe"
 MODES = ("linearizable", "stale")

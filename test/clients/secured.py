@@ -11,8 +11,7 @@ import pathlib
 import ssl
 import subprocess
 import tempfile
-import time
-from typing import Any, Callable, Iterator
+from typing import Iterator
 
 import harness
 from node import Node, Process
@@ -21,15 +20,6 @@ SERVER = ("--tls.cert", "tls/n1.crt", "--tls.key", "tls/n1.key")
 MUTUAL = (*SERVER, "--tls.client-ca", "tls/ca.crt")
 TRUST = ("--ca-cert", "tls/ca.crt")
 CLIENT = (*TRUST, "--client-cert", "tls/etl.crt", "--client-key", "tls/etl.key")
-
-
-def until(condition: Callable[[], Any]) -> Any:
-    """The first result that is true."""
-    deadline = time.monotonic() + 60
-    while not (result := condition()):
-        assert time.monotonic() < deadline, "waited for a minute"
-        time.sleep(0.02)
-    return result
 
 
 def ask(connection: http.client.HTTPConnection, path: str, method: str = "GET",

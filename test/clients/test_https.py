@@ -14,10 +14,11 @@ import grpc
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from harness import Skip, Target, assert_error, engines, needs_engine, needs_node, nodes
-from secured import CLIENT, MUTUAL, SERVER, TRUST, Site, ask, site_of, until
+from secured import CLIENT, MUTUAL, SERVER, TRUST, Site, ask, site_of
 
 APPENDS = """
 import pyarrow
+from waiting import until
 catalog.create_namespace("shop")
 table = catalog.create_table("shop.orders", schema=pyarrow.schema([("id", pyarrow.int64())]))
 for number in range(6):

@@ -10,7 +10,8 @@ import time
 import pyarrow as pa
 
 from harness import SCHEMA, assert_error, exchange, needs_node, set_properties
-from test_manage import manage, until
+from test_manage import manage
+from waiting import until
 
 WORKER = {"capacity": {"cpu-milli": 1000}}
 

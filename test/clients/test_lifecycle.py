@@ -13,9 +13,9 @@ from pyiceberg.types import DateType, LongType, NestedField
 from harness import needs_engine, needs_node
 from test_jobs import expire as expire_snapshots
 from test_jobs import submitted
-from test_manage import until
 from test_protocol_tables import commit
 from test_worker import ended, workers
+from waiting import until
 
 SCHEMA = Schema(NestedField(1, "id", LongType(), required=False),
                 NestedField(2, "day", DateType(), required=False))
@@ -125,7 +125,7 @@ def test_it_happens_by_itself(target):
         "data-expire.enabled": "true", "data-expire.field": "day",
         "data-expire.retention-time": "30d"})
     table.append(days_ago(100, 0))
-    until(lambda: catalog.load_table(name).scan().to_arrow().num_rows == 2, 60)
+    until(lambda: catalog.load_table(name).scan().to_arrow().num_rows == 2)
 
 
 @needs_node

@@ -14,6 +14,7 @@ import urllib.request
 from harness import (SCHEMA, OwnNode, Target, assert_error, exchange, needs_node,
                      set_properties)
 from node import contents_below
+from waiting import until
 
 SECRET = "canary+secret/0815=="
 
@@ -43,13 +44,6 @@ def table(target, name, namespace, table_name):
 
 def drop(target, name, namespace, table_name, query=""):
     return target.send("DELETE", f"/v1/{name}/namespaces/{namespace}/tables/{table_name}{query}")
-
-
-def until(condition, timeout_s=60):
-    end = time.monotonic() + timeout_s
-    while not condition():
-        assert time.monotonic() < end, "it did not happen in time"
-        time.sleep(0.1)
 
 
 def files_with(folder, text):

@@ -7,7 +7,7 @@ import uuid
 
 from harness import SCHEMA, Skip, assert_error, needs_node
 from pyiceberg.io import load_file_io
-from test_manage import until
+from waiting import until
 
 SNAPSHOTS = 30000
 

@@ -14,7 +14,8 @@ from typing import Any
 from harness import (SCHEMA, OwnNode, Response, Target, assert_error, exchange, needs_node,
                      snapshot, uuid7)
 from test_jobs import ask
-from test_manage import files_with, manage, until
+from test_manage import files_with, manage
+from waiting import until
 
 Json = dict[str, Any]
 P = "/warehouse/lake/pipelines"

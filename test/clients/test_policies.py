@@ -11,7 +11,7 @@ from pyiceberg.types import LongType, NestedField
 
 from harness import assert_error, exchange, needs_engine, needs_node
 from test_jobs import ask
-from test_manage import until
+from waiting import until
 
 ON = {"version": "2025-02-03", "enable": True}
 
@@ -113,7 +113,7 @@ def test_a_table_gets_maintenance_by_itself(target):
     until(lambda: care_tasks(target, namespace))
     task, = care_tasks(target, namespace)
     assert task["input"]["min-input-files"] == "2", task
-    until(lambda: care_tasks(target, namespace)[0]["state"] in ("done", "parked"), 60)
+    until(lambda: care_tasks(target, namespace)[0]["state"] in ("done", "parked"))
     task, = care_tasks(target, namespace)
     assert task["state"] == "done", task
     scan = target.catalog().load_table(f"{namespace}.t").scan()

@@ -16,8 +16,8 @@ from pyiceberg.types import DateType, LongType, NestedField, StringType
 
 from harness import needs_engine
 from test_jobs import submitted
-from test_manage import until
 from test_worker import ended, workers
+from waiting import until
 
 SCHEMA = Schema(NestedField(1, "id", LongType(), required=False),
                 NestedField(2, "city", StringType(), required=False),
@@ -145,7 +145,7 @@ def test_statistics_follow_the_table(target):
             newest = table.current_snapshot().snapshot_id
             return [file for file in table.metadata.statistics if file.snapshot_id == newest]
 
-        until(known, 60)
+        until(known)
     (statistics,) = known()
     assert [(blob.fields, blob.properties) for blob in statistics.blob_metadata] == [
         ([1], {"ndv": "1500"})], statistics

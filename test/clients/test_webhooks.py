@@ -5,6 +5,7 @@ import json
 import time
 
 from harness import SCHEMA, assert_error, exchange, needs_node
+from waiting import until
 from webhook_receiver import SECRET, receiver
 
 
@@ -13,14 +14,6 @@ def hooks(target, method, path="", body=None):
     data = None if body is None else json.dumps(body).encode()
     return exchange(target.address, method, f"/management/v1/warehouse/lake/webhooks{path}", data,
                     {"Content-Type": "application/json"})
-
-
-def until(condition, timeout_s=60):
-    """Waits for it."""
-    end = time.monotonic() + timeout_s
-    while not condition():
-        assert time.monotonic() < end, "it did not happen in time"
-        time.sleep(0.05)
 
 
 def make_tables(target, namespace, names):

@@ -13,7 +13,6 @@ import time
 from harness import OwnNode, Target, needs_node
 from node import TARN, Process, stop_all
 from test_jobs import ask, numbers, state, submitted
-from test_manage import until
 
 LEASE_S = 10
 
@@ -77,7 +76,7 @@ def verify(target, queue, namespace):
 
 
 def ended(target, task, timeout_s=60):
-    until(lambda: state(target, task)["state"] in ("done", "parked"), timeout_s)
+    until(lambda: state(target, task)["state"] in ("done", "parked"), "the end of the task", timeout_s)
     return state(target, task)
 
 
@@ -251,6 +250,7 @@ sys.exit(what.get("code", 0))
 
 TALKER = """#!/usr/bin/env python3
 import json, pathlib, sys, time
+from waiting import until
 what = json.load(sys.stdin)["input"]
 sys.stdout.buffer.write(b"\\x1b[31mbegins\\x1b[0m \\xff\\x07\\n" + b"long" * 100000)
 sys.stdout.buffer.write(b"\\n10%\\r20%\\r\\n")
@@ -345,7 +345,7 @@ def test_what_a_dead_worker_has_said(target):
         worker = start(target, queue, "--run", f"talk={program(folder, TALKER)}")
         task = submitted(target, kind="talk", queue=queue,
                          input={"until": f"{folder}/never", "lines": 50000})
-        until(lambda: [line["text"] for line in said(target, task)][-1:] == ["line 49999"], 60)
+        until(lambda: [line["text"] for line in said(target, task)][-1:] == ["line 49999"])
         worker.signal(signal.SIGKILL)
         worker.until_ended()
         lines = said(target, task)

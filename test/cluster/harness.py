@@ -17,6 +17,7 @@ sys.path += [os.path.join(ROOT, "demo"), os.path.join(ROOT, "test", "support")]
 
 import runner  # noqa: E402
 from node import TARN, stop_all  # noqa: E402
+from waiting import until  # noqa: E402
 
 
 def _load_demo():
@@ -38,17 +39,6 @@ with open(os.path.join(ROOT, "src", "state", "kv", "cluster_version.def")) as _t
 def expect(condition, text):
     if not condition:
         raise AssertionError(text() if callable(text) else str(text))
-
-
-def wait_for(condition, what, seconds=PATIENCE_S):
-    """The first true answer of `condition`, asked again and again."""
-    end = time.monotonic() + seconds
-    while time.monotonic() < end:
-        result = condition()
-        if result:
-            return result
-        time.sleep(0.03)
-    raise AssertionError(f"{what}: not within {seconds} s")
 
 
 def request(port, method, path, body=None, headers=None, timeout=PATIENCE_S):
@@ -95,10 +85,10 @@ class Node(demo.Member):
 
     def start(self):
         self.launch()
-        wait_for(self.is_started, f"{self.name} listens")
+        until(self.is_started, f"{self.name} listens")
 
     def until_ready(self):
-        wait_for(self.is_ready, f"{self.name} is ready")
+        until(self.is_ready, f"{self.name} is ready")
 
     def status(self):
         """What it says of the cluster; who is up answers, now and then late. See also look()."""
@@ -160,11 +150,11 @@ class Group:
                                     for each in seen):
                 return None
             return demo.all_voters(nodes) if all(each.is_ready() for each in nodes) else None
-        return wait_for(all_ready, "the cluster is whole", seconds)
+        return until(all_ready, "the cluster is whole", seconds)
 
     def leader(self, nodes=None):
-        return wait_for(lambda: demo.leader_of([each for each in nodes or self.nodes
-                                                if each.is_up()]), "somebody leads")
+        return until(lambda: demo.leader_of([each for each in nodes or self.nodes
+                                             if each.is_up()]), "somebody leads")
 
     def followers(self, nodes=None):
         leader = self.leader(nodes)
@@ -178,7 +168,7 @@ class Group:
                 return None
             states = {(each["applied-index"], each["digest"]) for each in seen}
             return states.pop()[1] if len(states) == 1 else None
-        return wait_for(agree, "all nodes have the same state", seconds)
+        return until(agree, "all nodes have the same state", seconds)
 
     def tarn(self, *words, node=None, code=0, parse=False):
         """Runs the CLI; its output. `code` None takes any exit code, and gives it too."""

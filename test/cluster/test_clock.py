@@ -7,7 +7,8 @@ import struct
 import subprocess
 import time
 
-from harness import ROOT, Skip, expect, make_namespace, make_table, wait_for
+from harness import ROOT, Skip, expect, make_namespace, make_table
+from waiting import until
 
 DAY_NS = 86400 * 10**9
 
@@ -48,13 +49,13 @@ def test_one_clock_moves_no_date(group):
     group.whole()
     make_namespace(nodes[0])
     group.tarn("cluster", "transfer-leader", "n2", node=nodes[0])
-    wait_for(lambda: group.leader() is nodes[1], "the second leads")
+    until(lambda: group.leader() is nodes[1], "the second leads")
     expect(abs(written_at(nodes[1], "a") - time.time()) < 600, "the date is not today's")
-    wait_for(lambda: nodes[1].events("clock.differs"), "it warns")
+    until(lambda: nodes[1].events("clock.differs"), "it warns")
     expect(not nodes[0].events("clock.differs"), "the others' clocks are right")
     clocks["n2"].move(0)
     group.tarn("cluster", "transfer-leader", "n3", node=nodes[0])
-    wait_for(lambda: group.leader() is nodes[2], "the third leads")
+    until(lambda: group.leader() is nodes[2], "the third leads")
     clocks["n3"].move(DAY_NS)
     time.sleep(1)
     expect(abs(written_at(nodes[2], "b") - time.time()) < 600, "the date is not today's")

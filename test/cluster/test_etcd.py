@@ -7,7 +7,8 @@ import shutil
 import subprocess
 import time
 
-from harness import Skip, expect, wait_for
+from harness import Skip, expect
+from waiting import until
 
 
 PATIENT = ("--command-timeout=60s", "--dial-timeout=60s")
@@ -55,7 +56,7 @@ def test_any_node(group):
         expect(etcdctl(each, "get", "greeting") == "greeting\nhello\n", f"get at {each.name}")
         members = json.loads(etcdctl(each, "member", "list", "-w", "json"))
         expect({m["name"] for m in members["members"]} == {"n1", "n2", "n3"}, members)
-    wait_for(lambda: leaders(nodes) == [group.leader()], "one leads, and etcdctl knows it")
+    until(lambda: leaders(nodes) == [group.leader()], "one leads, and etcdctl knows it")
     expect(etcdctl(follower, "del", "greeting") == "1\n", "deleted at a follower")
     expect(etcdctl(leader, "get", "greeting") == "", "gone at the leader")
     leader.kill()

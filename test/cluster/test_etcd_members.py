@@ -7,8 +7,9 @@ import re
 import subprocess
 from typing import Any
 
-from harness import Group, Node, expect, wait_for
+from harness import Group, Node, expect
 from test_etcd import etcdctl
+from waiting import until
 
 Json = dict[str, Any]
 
@@ -55,10 +56,10 @@ def test_members_come_and_go(group: Group) -> None:
     added = call(follower, "cluster/member/add", peerURLs=[peer_url(learner)], isLearner=True)
     expect(added["member"]["isLearner"] and len(added["members"]) == 4, added)
     number = added["member"]["ID"]
-    wait_for(lambda: call(learner, "maintenance/status").get("isLearner"), "it is a learner")
+    until(lambda: call(learner, "maintenance/status").get("isLearner"), "it is a learner")
     expect("[-]non_learner failed" in fetch(learner, "/readyz")[1], "a learner is not ready")
     refused(group.leader(), "maintenance/transfer-leadership", "transferee", targetID=number)
-    wait_for(lambda: "members" in call(follower, "cluster/member/promote", ID=number), "promoted")
+    until(lambda: "members" in call(follower, "cluster/member/promote", ID=number), "promoted")
     expect("isLearner" not in members(follower)["n4"], "it votes")
 
     text = etcdctl(follower, "member", "add", "n5", "--peer-urls", peer_url(voter))
@@ -78,7 +79,7 @@ def test_leader_alarms_and_hashes(group: Group) -> None:
     number = members(leader)[heir.name]["ID"]
     refused(other, "maintenance/transfer-leadership", "etcdserver: not leader", targetID=number)
     etcdctl(leader, "move-leader", f"{int(number):x}")
-    wait_for(lambda: group.leader() is heir, "the leadership has moved")
+    until(lambda: group.leader() is heir, "the leadership has moved")
 
     etcdctl(other, "put", "k", "v")
     counted = [fetch(each, "/metrics")[1].count(
@@ -97,7 +98,7 @@ def test_leader_alarms_and_hashes(group: Group) -> None:
     other.extra = ["--limits.disk-reserve", "1000000GiB"]
     other.start()
     full = [{"memberID": members(heir)[other.name]["ID"], "alarm": "NOSPACE"}]
-    wait_for(lambda: call(heir, "maintenance/alarm").get("alarms") == full, "the disk is full")
+    until(lambda: call(heir, "maintenance/alarm").get("alarms") == full, "the disk is full")
     expect(fetch(other, "/health") == (503, '{"health":"false","reason":"ALARM NOSPACE"}\n'), "ill")
     etcdctl(other, "put", "k", "the others have room")
 
@@ -106,8 +107,8 @@ def test_without_a_quorum(group: Group) -> None:
     alone, *others = group.three()
     for each in others:
         each.kill()
-    wait_for(lambda: call(alone, "maintenance/status").get("errors") == ["etcdserver: no leader"],
-             "it has no leader")
+    until(lambda: call(alone, "maintenance/status").get("errors") == ["etcdserver: no leader"],
+          "it has no leader")
     health = fetch(alone, "/health")
     expect(health == (503, '{"health":"false","reason":"RAFT NO LEADER"}\n'), health)
     expect("[-]linearizable_read failed" in fetch(alone, "/readyz")[1], "not ready")

@@ -6,7 +6,8 @@ import os
 import threading
 import time
 
-from harness import expect, full_answer, key, make_namespace, wait_for, write
+from harness import expect, full_answer, key, make_namespace, write
+from waiting import until
 from webhook_receiver import SECRET, receiver
 
 EVENTS = "/v1/lake/events"
@@ -30,7 +31,7 @@ def gets_on(acknowledged):
     """Some time at work, and some changes."""
     before = len(acknowledged)
     time.sleep(1)
-    wait_for(lambda: len(acknowledged) > before + 5, "writes get on")
+    until(lambda: len(acknowledged) > before + 5, "writes get on")
 
 
 def write_through_failovers(group, nodes):
@@ -101,8 +102,8 @@ def test_a_webhook_is_told_everything_through_failovers(group):
         expect(code in (201, 409), answer)  # 409: made, but the first answer did not come
         write_through_failovers(group, nodes)
         feed = whole_feed(nodes[0])
-        wait_for(lambda: len({each["event-id"] for each in server.events()}) >= len(feed),
-                 "everything was told")
+        until(lambda: len({each["event-id"] for each in server.events()}) >= len(feed),
+              "everything was told")
         first = {each["event-id"]: each for each in reversed(server.events())}
         told = list(dict.fromkeys(each["event-id"] for each in server.events()))
         expect([first[each] for each in told] == feed, "the webhook was told another story")

@@ -7,12 +7,12 @@ import shutil
 import sys
 import time
 
-from harness import (ROOT, expect, fill, make_namespace, make_table, namespaces,
-                     wait_for)
+from harness import ROOT, expect, fill, make_namespace, make_table, namespaces
 
 sys.path.append(os.path.join(ROOT, "test", "crash", "kill"))
 
 from disk import Disk  # noqa: E402
+from waiting import until  # noqa: E402
 
 SMALL = ["--snapshot-after", "1MiB"]
 LARGE = ["--snapshot-after", "70MiB"]
@@ -133,7 +133,7 @@ def test_one_far_behind_gets_what_the_log_has(group):
     make_namespace(leader)
     make_table(leader, "t1")
     fill(leader, 300, 30000)
-    wait_for(lambda: len(leader.events("snapshot.taken")) >= 2, "snapshots")
+    until(lambda: len(leader.events("snapshot.taken")) >= 2, "snapshots")
     late.start()
     # It is killed again and again while it catches up.
     for pause in (0.15, 0.3, 0.4):
@@ -150,7 +150,7 @@ def test_one_far_behind_gets_what_the_log_has(group):
 def fill_segments(leader):
     """Until the log has given up a segment, of 64 MiB, behind the older of two snapshots."""
     fill(leader, 150, 999996)
-    wait_for(lambda: len(leader.events("snapshot.taken")) >= 2, "the log is compacted", 60)
+    until(lambda: len(leader.events("snapshot.taken")) >= 2, "the log is compacted", 60)
 
 
 def test_one_far_behind_gets_a_snapshot(group):
@@ -167,9 +167,9 @@ def test_one_far_behind_gets_a_snapshot(group):
         late.start()
     group.whole()
     group.same_state()
-    wait_for(lambda: late.events("snapshot.installed"), "it came as a snapshot")
+    until(lambda: late.events("snapshot.installed"), "it came as a snapshot")
     expect(namespaces(late) == namespaces(leader), "the same namespaces")
-    wait_for(lambda: len(glob.glob(os.path.join(late.data, "state*"))) == 1, "nothing is left")
+    until(lambda: len(glob.glob(os.path.join(late.data, "state*"))) == 1, "nothing is left")
 
 
 def test_the_sender_of_a_snapshot_is_killed(group):
@@ -179,10 +179,10 @@ def test_the_sender_of_a_snapshot_is_killed(group):
     leader = group.leader()
     fill_segments(leader)
     late.start()
-    wait_for(lambda: late.events("snapshot.offered"), "an offer")
+    until(lambda: late.events("snapshot.offered"), "an offer")
     leader.kill()
-    wait_for(lambda: group.leader() and group.leader() is not leader, "another leads")
-    make_namespace(wait_for(lambda: group.leader(), "a leader"), "meanwhile")
+    until(lambda: group.leader() and group.leader() is not leader, "another leads")
+    make_namespace(until(lambda: group.leader(), "a leader"), "meanwhile")
     leader.start()
     group.whole()
     group.same_state()
@@ -203,7 +203,7 @@ def test_a_node_joins_when_its_disk_has_space(group):
         late.command[at] = os.path.join(disk.path, "data")
         for each in nodes:
             each.start()
-        wait_for(lambda: late.events("cluster.join.delayed"), "it says why it does not join")
+        until(lambda: late.events("cluster.join.delayed"), "it says why it does not join")
         make_namespace(nodes[0])
         expect(late.is_up() and not late.is_ready(), "it waits")
         os.remove(ballast)

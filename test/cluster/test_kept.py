@@ -9,7 +9,8 @@ import threading
 import time
 import uuid
 
-from harness import demo, expect, wait_for
+from harness import demo, expect
+from waiting import until
 
 
 class Balancer(threading.Thread):
@@ -72,7 +73,7 @@ def test_no_request_fails_while_nodes_end(group):
     nodes = group.three(["--election-timeout", "5s"])  # a busy machine changes no leader
     balancer, stop = Balancer(nodes), threading.Event()
     balancer.start()
-    wait_for(lambda: len(balancer.ready()) == 3, "the balancer knows all nodes")
+    until(lambda: len(balancer.ready()) == 3, "the balancer knows all nodes")
     clients = [KeptClient(i, balancer, stop, (0, 0, 0.003, 0.02, 0.3)[i % 5]) for i in range(10)]
     for each in clients:
         each.start()
@@ -81,7 +82,7 @@ def test_no_request_fails_while_nodes_end(group):
         expect(each.stop() == 0, f"{each.name} ends well")
         each.start()
         group.whole()
-        wait_for(lambda: len(balancer.ready()) == 3, "the balancer knows all nodes")
+        until(lambda: len(balancer.ready()) == 3, "the balancer knows all nodes")
     stop.set()
     for each in clients:
         each.join(demo.GIVE_UP_S)

@@ -4,8 +4,9 @@
 import os
 import secrets
 
-from harness import expect, make_namespace, make_table, request, wait_for
+from harness import expect, make_namespace, make_table, request
 from node import contents_below
+from waiting import until
 
 ROOT = "/management/v1/warehouse"
 
@@ -60,9 +61,9 @@ def test_undrop_with_another_leader(group):
     old = group.leader()
     old.kill()
     rest = [node for node in nodes if node is not old]
-    leader = wait_for(lambda: group.leader(rest), "another one leads")
-    code, answer = wait_for(lambda: ok(manage(leader, "GET", "/lake/deleted-tabulars")),
-                            "what was dropped is listed")
+    leader = until(lambda: group.leader(rest), "another one leads")
+    code, answer = until(lambda: ok(manage(leader, "GET", "/lake/deleted-tabulars")),
+                         "what was dropped is listed")
     ids = {each["name"]: each["id"] for each in answer["tabulars"]}
     expect("kept" in ids, f"listed: {ids}")
     code, answer = manage(leader, "POST", "/lake/deleted-tabulars/undrop",
@@ -70,9 +71,9 @@ def test_undrop_with_another_leader(group):
     expect(code == 200, f"restore: {code} {answer}")
     code, answer = request(leader.api, "GET", "/v1/lake/namespaces/demo/tables/kept")
     expect(code == 200 and answer["metadata"] == made[0]["metadata"], f"load: {code} {answer}")
-    wait_for(lambda: manage(leader, "GET", "/lake/deleted-tabulars")[1]["tabulars"] == [],
-             "the time of the other one is over")
-    wait_for(lambda: manage(leader, "GET", "/lake/purges")[1]["purges"] == [], "it is removed")
+    until(lambda: manage(leader, "GET", "/lake/deleted-tabulars")[1]["tabulars"] == [],
+          "the time of the other one is over")
+    until(lambda: manage(leader, "GET", "/lake/purges")[1]["purges"] == [], "it is removed")
     old.start()
     group.same_state()
 
@@ -99,10 +100,10 @@ def test_what_a_task_said_with_another_leader(group):
     old = group.leader()
     old.kill()
     rest = [node for node in nodes if node is not old]
-    wait_for(lambda: group.leader(rest), "another one leads")
+    until(lambda: group.leader(rest), "another one leads")
     path = f"/management/v1/tasks/{task}/logs"
     for node in rest:
-        _, answer = wait_for(lambda node=node: ok(request(node.api, "GET", path)),
-                             f"{node.name} answers")
+        _, answer = until(lambda node=node: ok(request(node.api, "GET", path)),
+                          f"{node.name} answers")
         texts = [line["text"] for line in answer["lines"]]
         expect(texts == ["hello"], f"at {node.name}: {texts}")

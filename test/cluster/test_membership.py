@@ -5,16 +5,17 @@ import shutil
 import threading
 import time
 
-from harness import demo, expect, fill, make_namespace, namespaces, wait_for
+from harness import demo, expect, fill, make_namespace, namespaces
+from waiting import until
 
 
 def test_forms_in_any_order(group):
     nodes = group.listed(3)
     for each in (nodes[2], nodes[1]):
         each.start()
-    wait_for(nodes[2].status, "it answers")
+    until(nodes[2].status, "it answers")
     time.sleep(1)
-    seen = wait_for(nodes[2].status, "it answers")
+    seen = until(nodes[2].status, "it answers")
     expect(seen["waiting"] and not seen["members"], f"two of three made a cluster: {seen}")
     nodes[0].start()
     group.whole()
@@ -41,9 +42,9 @@ def test_verbs(group):
 
     text = group.tarn("cluster", "transfer-leader", follower.name, node=other)
     expect(follower.name in text, text)
-    wait_for(lambda: group.leader() is follower, "the leadership moved")
+    until(lambda: group.leader() is follower, "the leadership moved")
     text = group.tarn("cluster", "transfer-leader", node=other)
-    wait_for(lambda: group.leader() is not follower, "the leadership moved to anybody")
+    until(lambda: group.leader() is not follower, "the leadership moved to anybody")
     text = group.tarn("cluster", "transfer-leader", "--json", node=other)
     group.tarn("cluster", "transfer-leader", "nobody", node=other, code=3)
     group.tarn("cluster", "remove", "nobody", "-y", node=other, code=3)
@@ -62,19 +63,19 @@ def test_a_fourth_joins_and_leaves(group):
     make_namespace(nodes[0])
     fourth = group.node("n4")
     fourth.start()
-    wait_for(lambda: fourth.status()["waiting"], "the fourth waits")
+    until(lambda: fourth.status()["waiting"], "the fourth waits")
     follower = group.followers(nodes)[0]
     group.tarn("cluster", "add", "n4", f"127.0.0.1:{fourth.peer}", "--learner", node=follower)
-    wait_for(lambda: (follower.member("n4") or {}).get("role") == "learner", "it is a learner")
-    wait_for(lambda: namespaces(fourth) == ["demo"] if fourth.status()["ready"] else None,
-             "it has the data")
+    until(lambda: (follower.member("n4") or {}).get("role") == "learner", "it is a learner")
+    until(lambda: namespaces(fourth) == ["demo"] if fourth.status()["ready"] else None,
+          "it has the data")
     time.sleep(1)
     expect(follower.member("n4")["role"] == "learner", "it stays one")
     group.tarn("cluster", "promote", "n4", node=fourth)
     group.whole(group.nodes)
     group.tarn("cluster", "remove", "n4", "-y", node=follower)
-    wait_for(lambda: follower.member("n4") is None, "it is gone")
-    wait_for(lambda: group.leader(nodes).status()["failure-tolerance"] == 1, "three are left")
+    until(lambda: follower.member("n4") is None, "it is gone")
+    until(lambda: group.leader(nodes).status()["failure-tolerance"] == 1, "three are left")
     make_namespace(follower, "after")
 
 
@@ -88,7 +89,7 @@ def test_an_added_node_is_promoted_by_any_leader(group):
     fill(nodes[0], 5)
     fourth = group.node("n4")
     fourth.start()
-    wait_for(lambda: fourth.status()["waiting"], "the fourth waits")
+    until(lambda: fourth.status()["waiting"], "the fourth waits")
     leader = group.leader(nodes)
     adding = threading.Thread(target=group.tarn, args=(
         "cluster", "add", "n4", f"127.0.0.1:{fourth.peer}"), kwargs={"node": leader})
@@ -99,7 +100,7 @@ def test_an_added_node_is_promoted_by_any_leader(group):
     adding.join()
     if leader.member("n4")["role"] == "learner":
         group.tarn("cluster", "transfer-leader", node=leader)
-        wait_for(lambda: group.leader(nodes) is not leader, "somebody else leads")
+        until(lambda: group.leader(nodes) is not leader, "somebody else leads")
     fourth.resume()
     group.whole(group.nodes)
     expect(namespaces(fourth)[0].startswith("fill"), "it has the data")
@@ -110,7 +111,7 @@ def test_the_leader_may_be_removed(group):
     leader = group.leader()
     rest = [each for each in nodes if each is not leader]
     group.tarn("cluster", "remove", leader.name, "-y", node=rest[0])
-    wait_for(lambda: len(rest[0].status()["members"]) == 2 and group.leader(rest), "two are left")
+    until(lambda: len(rest[0].status()["members"]) == 2 and group.leader(rest), "two are left")
     make_namespace(rest[0])
     expect(namespaces(rest[1]) == ["demo"], "the other shows it")
 
@@ -125,15 +126,15 @@ def test_health_and_critical_with_members_down(group):
         rows = group.tarn("cluster", "critical", "--json", node=leader, parse=True)
         why = {each["name"]: each["why"] for each in rows}
         return why.get(down[0].name) == "down" and len(why) == 3
-    wait_for(critical, "one is down, so nobody else may be")
-    wait_for(lambda: group.tarn("cluster", "health", node=leader, code=None)[0] == 0,
-             "two of three can write")
+    until(critical, "one is down, so nobody else may be")
+    until(lambda: group.tarn("cluster", "health", node=leader, code=None)[0] == 0,
+          "two of three can write")
     down[1].kill()
 
     def unhealthy():
         code, text = group.tarn("cluster", "health", node=leader, code=None)
         return text if code == 6 else None
-    expect("UNHEALTHY" in wait_for(unhealthy, "no majority"), "health says so")
+    expect("UNHEALTHY" in until(unhealthy, "no majority"), "health says so")
     expect("NO MAJORITY" in group.tarn("cluster", "status", node=leader), "status says so")
     leader.kill()
     group.tarn("cluster", "health", node=leader, code=6)
@@ -145,8 +146,8 @@ def add_member(group, old, new):
     words = ("cluster", "add", new.name, f"127.0.0.1:{new.peer}")
     code, said = group.tarn(*words, node=old, code=None)
     expect(code == 0 or "may still happen" in said, said)
-    wait_for(lambda: old.member(new.name) or group.tarn(*words, node=old, code=None)[0] == 0,
-             f"{new.name} is added")
+    until(lambda: old.member(new.name) or group.tarn(*words, node=old, code=None)[0] == 0,
+          f"{new.name} is added")
 
 
 def test_one_becomes_three(group):
@@ -166,7 +167,7 @@ def test_one_becomes_three(group):
     first.until_ready()
     for each in (second, third):
         add_member(group, first, each)
-        wait_for(lambda each=each: first.member(each.name)["role"] == "voter" or group.tarn(
+        until(lambda each=each: first.member(each.name)["role"] == "voter" or group.tarn(
             "cluster", "promote", each.name, node=first, code=None)[0] == 0, "promoted")
     group.whole()
     expect(third.status()["cluster-id"] == cluster, "the cluster id stays")
@@ -211,7 +212,7 @@ def test_a_lost_disk_comes_in_under_a_new_id(group):
     def replaced():
         found = group.leader().status()["members"]
         return len(found) == 3 and all(each["node-id"] != old for each in found)
-    wait_for(replaced, "the old id is gone")
+    until(replaced, "the old id is gone")
     expect(victim.status()["node-id"] != old, "a new id")
     expect(namespaces(victim) == ["demo"], "the data is back")
     group.same_state()
@@ -229,7 +230,7 @@ def test_the_leader_need_not_be_in_the_list(group):
     group.tarn("cluster", "add", "n4", f"127.0.0.1:{heir.peer}", node=nodes[0])
     group.whole([*nodes, heir])
     group.tarn("cluster", "transfer-leader", "n4", node=nodes[0])
-    wait_for(lambda: group.leader([*nodes, heir]) is heir, "it leads")
+    until(lambda: group.leader([*nodes, heir]) is heir, "it leads")
 
     removed, lost = nodes
     group.tarn("cluster", "remove", removed.name, "-y", node=heir)
@@ -273,10 +274,10 @@ def test_another_cluster_is_refused(group):
 
     def refused():
         return [line for each in (one, two) for line in each.events("peer.refused")]
-    lines = wait_for(refused, "a refusal is logged")
+    lines = until(refused, "a refusal is logged")
     expect("cluster" in str(lines[0]), lines[0])
     for each in (one, two):
-        seen = wait_for(each.status, f"{each.name} answers")
+        seen = until(each.status, f"{each.name} answers")
         expect(len(seen["members"]) == 1, f"{each.name} has other members: {seen}")
         expect(namespaces(each) == [each.name], "its data")
 
@@ -298,7 +299,7 @@ def test_many_changes_at_once(group):
     for each in threads:
         each.join()
     expect(all(code == 0 for code, _ in answers), answers)
-    wait_for(lambda: len(nodes[1].status()["members"]) == 5, "both are in")
+    until(lambda: len(nodes[1].status()["members"]) == 5, "both are in")
 
 
 def test_a_cluster_that_moved_finds_itself(group):
@@ -320,8 +321,8 @@ def test_a_cluster_that_moved_finds_itself(group):
         make_namespace(nodes[1], f"found_{len(namespaces(nodes[0]))}")
 
     start(new)
-    wait_for(lambda: {each["peer-address"] for each in nodes[2].status()["members"]}
-             == {f"127.0.0.1:{each.peer}" for each in nodes}, "the new addresses are known")
+    until(lambda: {each["peer-address"] for each in nodes[2].status()["members"]}
+          == {f"127.0.0.1:{each.peer}" for each in nodes}, "the new addresses are known")
     for each in nodes:
         expect(each.stop() == 0, "it stops")
     start(old)  # a list that nobody has mended: the stored ones are tried, too

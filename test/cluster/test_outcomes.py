@@ -10,7 +10,8 @@ import json
 import threading
 import time
 
-from harness import demo, expect, full_answer, key, namespaces, wait_for
+from harness import demo, expect, full_answer, key, namespaces
+from waiting import until
 
 
 class Writer(threading.Thread):
@@ -65,7 +66,7 @@ def write_while(nodes, job):
         """Some time at work, and some writes that happened."""
         before = sum(len(each.happened) for each in writers)
         time.sleep(0.4)
-        wait_for(lambda: sum(len(each.happened) for each in writers) > before + 6, "writes get on")
+        until(lambda: sum(len(each.happened) for each in writers) > before + 6, "writes get on")
     try:
         job(gets_on)
     finally:
@@ -99,7 +100,7 @@ def test_nothing_is_unknown_while_the_leadership_moves(group):
             before = group.leader()
             code, text = group.tarn("cluster", "transfer-leader", node=nodes[i % 3], code=None)
             expect(code == 0, text)
-            wait_for(lambda before=before: group.leader() is not before, "somebody else leads")
+            until(lambda before=before: group.leader() is not before, "somebody else leads")
         gets_on()
     happened, did_not, unknown = write_while(nodes, move)
     check(group, nodes, happened, did_not, unknown, "transfers")
@@ -118,14 +119,14 @@ def test_outcomes_are_true_while_leaders_die(group):
                 leader.kill()
             else:
                 leader.pause()
-            wait_for(lambda rest=rest: demo.leader_of(rest), "another leads")
+            until(lambda rest=rest: demo.leader_of(rest), "another leads")
             if how == "kill":
                 gets_on()
                 leader.start()
             else:  # soon all writers wait for the one that is paused
                 time.sleep(0.4)
                 leader.resume()
-            wait_for(leader.is_ready, "it is back")
+            until(leader.is_ready, "it is back")
     happened, did_not, unknown = write_while(nodes, kill)
     check(group, nodes, happened, did_not, unknown, "kills and a pause")
 

@@ -5,7 +5,8 @@ import http.client
 import threading
 import time
 
-from harness import expect, full_answer, key, make_namespace, namespaces, wait_for
+from harness import expect, full_answer, key, make_namespace, namespaces
+from waiting import until
 
 LIST = "/v1/lake/namespaces"
 
@@ -26,7 +27,7 @@ def token_of_write(node, name):
     def written():
         code, headers, _ = full_answer(node.api, "POST", LIST, {"namespace": [name]}, identity)
         return headers["tarn-session"] if code == 200 else None
-    return wait_for(written, f"{name} is written at {node.name}")
+    return until(written, f"{name} is written at {node.name}")
 
 
 def test_levels_and_headers(group):
@@ -125,7 +126,7 @@ def test_a_cut_off_leader_says_how_old_it_is(group):
     nodes = group.three(["--election-timeout", "5s"])
     make_namespace(nodes[0])
     alone = group.leader()
-    wait_for(lambda: int(read(alone, "stale")[1]["tarn-age-ms"]) < 1000, "it has just heard them")
+    until(lambda: int(read(alone, "stale")[1]["tarn-age-ms"]) < 1000, "it has just heard them")
     for each in nodes:
         if each is not alone:
             each.pause()
@@ -157,4 +158,4 @@ def test_without_a_majority(group):
         expect(code == 503, f"a linearizable read without a majority: {code} {answer}")
     except (TimeoutError, http.client.HTTPException):
         pass
-    wait_for(lambda: not alone.is_ready(), "it is not ready")
+    until(lambda: not alone.is_ready(), "it is not ready")

@@ -6,7 +6,8 @@ import time
 import uuid
 
 from careful import CarefulClient, table_of
-from harness import demo, expect, wait_for
+from harness import demo, expect
+from waiting import until
 
 
 def test_rolling_restart(group):
@@ -29,7 +30,7 @@ def test_rolling_restart(group):
             leads = group.leader() is each
             expect(each.stop() == 0, f"{each.name} ends well")
             if leads:
-                wait_for(lambda each=each: group.leader() is not each, "another leads")
+                until(lambda each=each: group.leader() is not each, "another leads")
             each.start()
             group.whole()
     stop.set()

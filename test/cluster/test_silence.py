@@ -3,7 +3,8 @@
 
 import time
 
-from harness import Group, expect, wait_for
+from harness import Group, expect
+from waiting import until
 
 
 def test_a_paused_leader_is_missed_by_its_pulses(group: Group) -> None:
@@ -15,11 +16,11 @@ def test_a_paused_leader_is_missed_by_its_pulses(group: Group) -> None:
         rest = [each for each in nodes if each is not old]
         time.sleep(0.1)  # for the first pulse
         old.pause()
-        wait_for(lambda: any(each.status()["is-leader"] for each in rest), "another leads")
+        until(lambda: any(each.status()["is-leader"] for each in rest), "another leads")
         old.resume()
         return any(event["peer"] == old.name for each in rest
                    for event in each.events("peer.silent"))
-    wait_for(is_missed, "a follower misses the pulses", 120)
+    until(is_missed, "a follower misses the pulses", 120)
 
 
 def test_a_long_election_timeout_is_waited_for(group: Group) -> None:

@@ -4,7 +4,8 @@
 import os
 import shutil
 
-from harness import expect, make_namespace, namespaces, wait_for
+from harness import expect, make_namespace, namespaces
+from waiting import until
 
 
 def certify(group, node, ca):
@@ -32,16 +33,16 @@ def test_three_with_mutual_tls(group):
     stranger.stop()
     stranger.extra = certify(group, stranger, "other")
     stranger.start()
-    wait_for(lambda: [line for each in nodes for line in each.events("peer.refused")],
-             "a certificate of another authority is refused")
-    wait_for(lambda: not leader.member(stranger.name)["connected"], "it is out")
+    until(lambda: [line for each in nodes for line in each.events("peer.refused")],
+          "a certificate of another authority is refused")
+    until(lambda: not leader.member(stranger.name)["connected"], "it is out")
     # Without any certificate as well.
     stranger.stop()
     stranger.extra = []
     stranger.start()
     rest = [each for each in nodes if each is not stranger]
-    wait_for(lambda: group.leader(rest).member(stranger.name).get("silent-ms", 0) > 2500,
-             "still out")
+    until(lambda: group.leader(rest).member(stranger.name).get("silent-ms", 0) > 2500,
+          "still out")
     stranger.stop()
     stranger.extra = certify(group, stranger, "ca")
     stranger.start()
@@ -103,7 +104,7 @@ def test_an_authority_is_replaced_without_restarts(group):
     stranger.stop()
     stranger.extra = certify(group, stranger, "old")
     stranger.start()
-    wait_for(lambda: stays.events("peer.refused"), "the old authority is nobody's any more")
+    until(lambda: stays.events("peer.refused"), "the old authority is nobody's any more")
     stranger.stop()
     stranger.extra = put_files(group, stranger, "new", ["new"])
     stranger.start()

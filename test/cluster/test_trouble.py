@@ -7,11 +7,12 @@ import shutil
 import sys
 import urllib.request
 
-from harness import ROOT, demo, expect, fill, make_namespace, namespaces, wait_for
+from harness import ROOT, demo, expect, fill, make_namespace, namespaces
 
 sys.path.append(os.path.join(ROOT, "test", "crash", "kill"))
 
 from disk import Disk  # noqa: E402
+from waiting import until  # noqa: E402
 
 
 def on_disk(group, node, megabytes):
@@ -45,15 +46,15 @@ def test_a_leader_whose_disk_is_full_hands_over(group):
         group.whole()
         make_namespace(nodes[0])
         group.tarn("cluster", "transfer-leader", "n1", node=nodes[1])
-        wait_for(lambda: group.leader() is nodes[0], "the first leads")
+        until(lambda: group.leader() is nodes[0], "the first leads")
         path = ballast(disk, 100)  # below the reserve of 256 MiB
-        wait_for(lambda: group.leader() is not nodes[0], "another one leads")
+        until(lambda: group.leader() is not nodes[0], "another one leads")
         for each in nodes:
             make_namespace(each, f"at_{each.name}")
         health = group.tarn("cluster", "health", node=nodes[1])
         expect("n1:up(disk full)" in health and " healthy " in health, health)
         os.remove(path)
-        wait_for(lambda: not nodes[1].member("n1")["disk-full"], "it has room again")
+        until(lambda: not nodes[1].member("n1")["disk-full"], "it has room again")
     finally:
         group.close()
         disk.remove()
@@ -70,7 +71,7 @@ def test_refused_writes_are_no_health(group):
     def refused():
         code, text = group.tarn("cluster", "health", node=nodes[1], code=None)
         return text if code == 6 and "UNHEALTHY" in text and text.count("disk full") == 3 else None
-    wait_for(refused, "health says so")
+    until(refused, "health says so")
     with urllib.request.urlopen(f"http://127.0.0.1:{nodes[1].admin}/metrics") as answer:
         expect("\ntarn_raft_failure_tolerance -1\n" in answer.read().decode(), "the metric")
     expect("WRITES REFUSED" in group.tarn("cluster", "status", node=nodes[1]), "status says so")
@@ -88,15 +89,15 @@ def test_a_hung_member_is_down_within_seconds(group):
     hung.pause()
     try:
         for each in others:
-            wait_for(lambda each=each: each.status()["failure-tolerance"] == 0,
-                     f"{each.name} sees it", 8)
+            until(lambda each=each: each.status()["failure-tolerance"] == 0,
+                  f"{each.name} sees it", 8)
             rows = group.tarn("cluster", "critical", "--json", node=each, parse=True)
             expect({row["name"]: row["why"] for row in rows}[hung.name] == "down", rows)
             expect(len(rows) == 3, rows)
     finally:
         hung.resume()
     for each in nodes:
-        wait_for(lambda each=each: each.status()["failure-tolerance"] == 1, "all are up again")
+        until(lambda each=each: each.status()["failure-tolerance"] == 1, "all are up again")
 
 
 def test_disks_are_replaced_one_by_one(group):
@@ -125,20 +126,20 @@ def test_a_follower_without_a_byte_comes_back_by_itself(group):
             each.start()
         group.whole()
         group.tarn("cluster", "transfer-leader", "n1", node=nodes[1])
-        wait_for(lambda: group.leader() is nodes[0], "the first leads")
+        until(lambda: group.leader() is nodes[0], "the first leads")
         path = ballast(disk, 0)
         fill(nodes[0], 3, 300000, "some")  # there is room in the log's newest segment
-        wait_for(lambda: nodes[2].events("state.lacks_space"), "the state waits for space")
+        until(lambda: nodes[2].events("state.lacks_space"), "the state waits for space")
         group.tarn("cluster", "transfer-leader", "n3", node=nodes[1], code=None)
         make_namespace(nodes[1], "meanwhile")  # whoever was made the leader, one that can write is
         fill(nodes[0], 90, 999996)  # more than the log's segments on that disk
-        wait_for(lambda: nodes[2].events("wal.lacks_space"), "the log waits for space")
+        until(lambda: nodes[2].events("wal.lacks_space"), "the log waits for space")
         expect(group.leader().status()["failure-tolerance"] == 0, "it acknowledges nothing")
         os.remove(path)
         group.same_state()
         group.whole()
         expect(not nodes[2].events("node.failed"), "it has not failed")
-        wait_for(lambda: nodes[1].status()["failure-tolerance"] == 1, "one more may fail")
+        until(lambda: nodes[1].status()["failure-tolerance"] == 1, "one more may fail")
     finally:
         group.close()
         disk.remove()

@@ -8,7 +8,8 @@ import subprocess
 import time
 
 import harness
-from harness import Skip, expect, make_namespace, namespaces, wait_for
+from harness import Skip, expect, make_namespace, namespaces
+from waiting import until
 
 
 DEAD_AFTER_S = 5
@@ -22,9 +23,9 @@ def test_the_dead_are_removed_while_one_more_may_fail(group):
     first, second, third = [each for each in nodes if each is not leader]
     first.kill()
     begin = time.monotonic()
-    wait_for(lambda: leader.member(first.name) is None, "the dead one of four is removed")
+    until(lambda: leader.member(first.name) is None, "the dead one of four is removed")
     expect(time.monotonic() - begin > DEAD_AFTER_S / 2, "removed before its time")
-    wait_for(lambda: leader.status()["failure-tolerance"] == 1, "one more may fail")
+    until(lambda: leader.status()["failure-tolerance"] == 1, "one more may fail")
     second.kill()
     time.sleep(DEAD_AFTER_S + 2)
     expect(leader.member(second.name)["role"] == "voter", "the dead one of three is removed")
@@ -84,7 +85,7 @@ def test_peers_on_ipv6(group):
     fourth = group.node("n4")
     fourth.command[fourth.command.index("--peer-listen") + 1] = f"[::1]:{fourth.peer}"
     fourth.start()
-    wait_for(lambda: fourth.status()["waiting"], "the fourth waits")
+    until(lambda: fourth.status()["waiting"], "the fourth waits")
     group.tarn("cluster", "add", "n4", f"[::1]:{fourth.peer}", node=leader)
     group.whole(group.nodes)
     expect(namespaces(fourth) == ["demo"], "it has the data")

@@ -7,7 +7,8 @@ import pathlib
 import time
 import urllib.request
 
-from harness import NEWEST, expect, make_namespace, namespaces, wait_for
+from harness import NEWEST, expect, make_namespace, namespaces
+from waiting import until
 
 HOLD = ["--hold-version", "2"]
 
@@ -24,7 +25,7 @@ def page(node, path):
 def test_a_new_cluster_has_the_newest_version(group):
     nodes = group.three()
     release = group.tarn("version", "-o", "json", parse=True)["version"]
-    wait_for(lambda: all(node.status()["cluster-version"] == NEWEST for node in nodes), "the rise")
+    until(lambda: all(node.status()["cluster-version"] == NEWEST for node in nodes), "the rise")
     seen = group.tarn("cluster", "status", "-o", "json", node=nodes[1], parse=True)
     expect(seen["version-waits-for"] is None, seen)
     expect([(each["version"], each["release"]) for each in seen["members"]]
@@ -55,8 +56,8 @@ def test_one_hold_and_an_absent_learner_keep_the_version(group):
         node.start()
     group.whole(nodes)
     # One pause of either voter ends the leadership, and the outcome is unknown. 4: it is a member.
-    wait_for(lambda: group.tarn("cluster", "add", "far", f"127.0.0.1:{learner.peer}", "--learner",
-                                node=nodes[0], code=None)[0] in (0, 4), "the learner is added")
+    until(lambda: group.tarn("cluster", "add", "far", f"127.0.0.1:{learner.peer}", "--learner",
+                             node=nodes[0], code=None)[0] in (0, 4), "the learner is added")
     learner.until_ready()
     group.tarn("cluster", "transfer-leader", "n2", node=nodes[0])
     make_namespace(nodes[1])
@@ -66,13 +67,13 @@ def test_one_hold_and_an_absent_learner_keep_the_version(group):
     expect([format_of(node) for node in group.nodes] == [1] * 3, "folders are not marked")
 
     learner.stop()
-    wait_for(lambda: not nodes[1].member("far")["connected"], "the learner is missed")
+    until(lambda: not nodes[1].member("far")["connected"], "the learner is missed")
     code, text = group.tarn("cluster", "upgrade", node=nodes[0], code=None)
     expect(code != 0 and "far cannot be reached" in text, text)
     learner.start()
-    wait_for(lambda: group.leader(nodes).member("far")["connected"], "the learner is back")
+    until(lambda: group.leader(nodes).member("far")["connected"], "the learner is back")
     group.tarn("cluster", "upgrade", node=nodes[0])
-    wait_for(lambda: all(node.status()["cluster-version"] == NEWEST for node in group.nodes),
-             "the rise")
+    until(lambda: all(node.status()["cluster-version"] == NEWEST for node in group.nodes),
+          "the rise")
     expect([format_of(node) for node in group.nodes] == [NEWEST] * 3, "folders are marked")
     expect(namespaces(learner) == ["demo"], "what was written before")

@@ -10,9 +10,10 @@ from typing import Any
 
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
-from harness import PATIENCE_S, ROOT, expect, wait_for
+from harness import PATIENCE_S, ROOT, expect
 from selenium import webdriver
 from selenium.webdriver import ActionChains, Keys
+from waiting import until
 
 AXE = pathlib.Path(ROOT, "build/console/node_modules/axe-core/axe.min.js")
 FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-sync",
@@ -108,5 +109,5 @@ class Browser:
     def enter(self, part: str) -> None:
         """Presses Enter, and waits for a page that has `part` in its address."""
         self.type(Keys.ENTER)
-        wait_for(lambda: part in self.driver.current_url
-                 and self.run("return document.readyState") == "complete", f"the page {part}")
+        until(lambda: part in self.driver.current_url
+              and self.run("return document.readyState") == "complete", f"the page {part}")

@@ -10,9 +10,10 @@ import time
 import lake
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
-from harness import Group, expect, wait_for
+from harness import Group, expect
 from lake import MANAGE
 from visitor import Visitor, address
+from waiting import until
 
 ORDERS = {"type": "table", "warehouse": "lake", "namespace": ["shop"], "name": "orders"}
 SERVER = {"type": "server"}
@@ -145,7 +146,7 @@ def test_a_providers_token_under_tls(group: Group) -> None:
     expect(page.headers.get("set-cookie", "").endswith("; Secure"), f"{page.headers} {page.text}")
     expect("user:corp~ann" in visitor.get(address("warehouses")).source, "the user's name")
     expect(visitor.send("POST", "/console/login", {"token": token(-5)}).status == 401, "expired")
-    wait_for(lambda: visitor.send("POST", "/console/login", {"token": token(2)}).status == 303,
-             "a login with a short token")
-    wait_for(lambda: visitor.send("GET", address("warehouses")).status == 401,
-             "the session ends with its token")
+    until(lambda: visitor.send("POST", "/console/login", {"token": token(2)}).status == 303,
+          "a login with a short token")
+    until(lambda: visitor.send("GET", address("warehouses")).status == 401,
+          "the session ends with its token")

@@ -9,10 +9,11 @@ from typing import Any
 
 import lake
 import pyarrow
-from harness import Group, expect, wait_for
+from harness import Group, expect
 from lake import MANAGE
 from pyiceberg.catalog.rest import RestCatalog
 from visitor import Visitor, address
+from waiting import until
 
 ORDERS = {"warehouse": "lake", "name": "shop.orders"}
 ON_ORDERS = {"type": "table", "warehouse": "lake", "namespace": ["shop"], "name": "orders"}
@@ -53,7 +54,7 @@ def test_each_action_works_and_is_recorded(group: Group) -> None:
         "task": task["id"], "fence": task["fence"], "question": {
             "kind": "truncated", "topic": "clicks", "partitions": [0],
             "text": "messages are gone"}})
-    wait_for(lambda: "lake/clicks" in visitor.get(pages["lake"]).links, "the first page names it")
+    until(lambda: "lake/clicks" in visitor.get(pages["lake"]).links, "the first page names it")
     expect("Healthy" not in visitor.get(pages["lake"]).text + visitor.get(pages["cluster"]).text,
            "")
     answer = visitor.get(pages["pipeline"]).links["Answer earliest"]
@@ -142,8 +143,8 @@ def test_readers_rows_and_filters(group: Group) -> None:
     expect(len(visitor.get(address("grants", text="DESCRIBE")).rows) == 1 + 2,
            "one grant, two roles")
     looker.act(address("act", kind="compact", **ORDERS), 403)
-    (denied,) = wait_for(lambda: visitor.get(address("audit", kind="denied", text="submit")).rows,
-                         "the record of the refusal")
+    (denied,) = until(lambda: visitor.get(address("audit", kind="denied", text="submit")).rows,
+                      "the record of the refusal")
     expect(denied[2] == "user:looker", denied)
     admin.post(MANAGE + "/tasks", {"tasks": [{"kind": "load"}, {"kind": "unload"}]})
     expect([row[2] for row in visitor.get(address("tasks", text="unl")).rows] == ["unload"],

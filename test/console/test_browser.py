@@ -10,10 +10,11 @@ import time
 
 import lake
 from browser import FOCUS, Browser
-from harness import Group, expect, wait_for
+from harness import Group, expect
 from runner import ALL
 from selenium.webdriver import Keys
 from visitor import Visitor, address
+from waiting import until
 
 ALL_RULES = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"]
 WITH_MARKUP = {"table", "odd-schema", "refs", "view", "task", "tasks", "pipeline", "search",
@@ -48,9 +49,9 @@ def check(browser: Browser, origin: str, name: str) -> None:
 def log_in_by_keyboard(browser: Browser, origin: str, token: str) -> None:
     browser.driver.get(origin)
     check(browser, origin, "login")
-    wait_for(lambda: browser.run(FOCUS)[0] == "Token", "the focus")
+    until(lambda: browser.run(FOCUS)[0] == "Token", "the focus")
     browser.type(token, Keys.ENTER)
-    wait_for(lambda: browser.driver.title.startswith("Lake"), "the first page")
+    until(lambda: browser.driver.title.startswith("Lake"), "the first page")
     expect(browser.run("return document.cookie") == "", "a script can read the cookie")
 
 
@@ -79,9 +80,9 @@ def follow_a_link_from_another_site(browser: Browser, origin: str) -> None:
     """localhost is another site than 127.0.0.1. /livez stands for a page there."""
     browser.driver.get(origin.replace("127.0.0.1", "localhost") + "/livez")
     browser.run(f"location = '{origin}/console/jobs'")
-    wait_for(lambda: browser.driver.title.startswith("Log in"), "the form, without the cookie")
+    until(lambda: browser.driver.title.startswith("Log in"), "the form, without the cookie")
     browser.driver.find_element("link text", "go on to the page").click()
-    wait_for(lambda: browser.driver.title.startswith("Jobs"), "the page, with the cookie")
+    until(lambda: browser.driver.title.startswith("Jobs"), "the page, with the cookie")
     browser.complaints()
 
 
@@ -89,8 +90,8 @@ def see_the_policy_work(browser: Browser) -> None:
     browser.run("document.body.append(Object.assign(document.createElement('script'), "
                 "{textContent: 'window.hasRun = true'}))")
     expect(not browser.run("return window.hasRun"), "an inline script has run")
-    wait_for(lambda: any("Content Security Policy" in each for each in browser.complaints()),
-             "the browser reports the violation")
+    until(lambda: any("Content Security Policy" in each for each in browser.complaints()),
+          "the browser reports the violation")
 
 
 def see_a_cluster_without_quorum(browser: Browser, group: Group) -> None:
@@ -105,8 +106,8 @@ def see_a_cluster_without_quorum(browser: Browser, group: Group) -> None:
             if each is not leader:
                 each.kill()
         visitor = Visitor(leader.admin)
-        wait_for(lambda: "Writes have stopped" in visitor.get(address("cluster")).text,
-                 "the loss of the quorum")
+        until(lambda: "Writes have stopped" in visitor.get(address("cluster")).text,
+              "the loss of the quorum")
         browser.driver.get(origin + address("cluster"))
         expect(browser.run("return document.querySelector('#old') != null"), "the page may be old")
         check(browser, origin, "cluster-without-quorum")
@@ -169,7 +170,7 @@ def test_an_owner_over_tls(group: Group) -> None:
         def click(text: str, shows: str, by: str = "link text") -> None:
             begin = time.monotonic()
             browser.driver.find_element(by, text).click()
-            wait_for(lambda: shows in browser.run("return document.body?.textContent ?? ''"), shows)
+            until(lambda: shows in browser.run("return document.body?.textContent ?? ''"), shows)
             if ALL:
                 print(f"{time.monotonic() - begin:.2f} s: {text}")
         browser.driver.get(origin + address("warehouses"))

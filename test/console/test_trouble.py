@@ -7,9 +7,10 @@ import socket
 import time
 
 import lake
-from harness import PATIENCE_S, Group, expect, wait_for
+from harness import PATIENCE_S, Group, expect
 from lake import MANAGE, Client
 from visitor import Visitor, address
+from waiting import until
 
 
 def test_without_a_quorum(group: Group) -> None:
@@ -17,22 +18,22 @@ def test_without_a_quorum(group: Group) -> None:
     leader = group.leader()
     admin = lake.administrator(leader)
     stays, dies = (each for each in nodes if each is not leader)
-    visitor = wait_for(lambda: Client(stays, admin.token).send("GET", MANAGE + "/info")[0] == 200
-                       and Client(stays, admin.token).visitor(), "a login at a follower")
+    visitor = until(lambda: Client(stays, admin.token).send("GET", MANAGE + "/info")[0] == 200
+                    and Client(stays, admin.token).visitor(), "a login at a follower")
 
     def says(text: str) -> bool:
         return text in visitor.get(address("cluster")).text
 
-    wait_for(lambda: says("Healthy: writes work, and 1 more voter may fail"), "health")
+    until(lambda: says("Healthy: writes work, and 1 more voter may fail"), "health")
     pages = lake.fill(admin)  # its pipeline is stalled, which becomes a condition after 10 s
-    wait_for(lambda: not says("may be old"), "a confirmed page")
-    wait_for(lambda: any("Lag of followers" in picture for each in nodes for picture in Client(
+    until(lambda: not says("may be old"), "a confirmed page")
+    until(lambda: any("Lag of followers" in picture for each in nodes for picture in Client(
         each, admin.token).visitor().get(pages["cluster"]).pictures), "the leader shows the lags")
     dies.kill()
-    wait_for(lambda: says(f"0 more voters may fail; {dies.name} is down") and says("Degraded"),
-             "the loss of one node")
+    until(lambda: says(f"0 more voters may fail; {dies.name} is down") and says("Degraded"),
+          "the loss of one node")
     leader.kill()
-    wait_for(lambda: says("Writes have stopped") and says("may be old"), "the loss of the quorum")
+    until(lambda: says("Writes have stopped") and says("may be old"), "the loss of the quorum")
     visitor = Client(stays, admin.token).visitor()
     for path in pages.values():
         visitor.get(path).shows("This page may be old", "last heard from its cluster")
@@ -70,7 +71,7 @@ def test_a_store_that_hangs(group: Group) -> None:
         visits = [pool.submit(client.visitor().send, "GET", files) for _ in range(12)]
         try:
             # More visits than the console has threads. Those without room in the queue end at once.
-            busy = wait_for(lambda: [each for each in visits if each.done()], "a full queue")
+            busy = until(lambda: [each for each in visits if each.done()], "a full queue")
             expect(busy[0].result().status == 503, busy[0].result().source)
             client.visitor().get(address("table", warehouse="far", name="a.t"))
             client.visitor().get("/livez")

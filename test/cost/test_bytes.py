@@ -14,8 +14,8 @@ import runner
 import timeline
 import world
 from books import Books, books, judge, listed_bytes, listing
-from harness import wait_for
 from lake import ON, SHARED, ids, refused, rows
+from waiting import until
 
 SEEDS = range(20 if runner.LONG else 2)
 DATA = ("live", "history", "branches-and-tags")
@@ -98,8 +98,8 @@ def all_formats(lake, chance):
         partition = hive.add_partition(door.partition("hive", str(step)))
         door.put(partition.sd.location, some_rows(chance))
     lake.until_followed("path", 4)
-    wait_for(lambda: sorted(lake.as_iceberg("hudi")["id"].to_pylist()) == sorted(hudi.ids()),
-             "Hudi")
+    until(lambda: sorted(lake.as_iceberg("hudi")["id"].to_pylist()) == sorted(hudi.ids()),
+          "Hudi")
     lake.compact("shared")
     lake.tarn("table", "expire", "ns.plain", "--older-than", "1ms")
     lake.tarn("warehouse", "update", "lake", "--undrop-seconds", "3600")
@@ -115,7 +115,7 @@ def all_formats(lake, chance):
         lake.measure()
         seen.update(report=lake.cost(), files=listing(lake.root))
         return seen["files"] == before and seen["report"]["total"]["bytes"] == sum(before.values())
-    wait_for(is_still, "the holders add up to the listing", 20)
+    until(is_still, "the holders add up to the listing", 20)
     report = seen["report"]
     groups = {(each["type"], each["name"]): each for each in report["groups"]}
     assert sum(report["total"]["holders"].values()) == report["total"]["bytes"]
@@ -152,11 +152,11 @@ def test_it_measures_by_itself_and_keeps_the_days_over_a_kill():
     with books("--measure-every", "200ms") as lake:
         table = lake.create("t", {})
         table.append(rows(1))
-        first = wait_for(lambda: lake.cost()["total"]["tables-not-measured"] == 0 and
-                         lake.holders().get("live"), "the first measure")
+        first = until(lambda: lake.cost()["total"]["tables-not-measured"] == 0 and
+                      lake.holders().get("live"), "the first measure")
         lake.pass_days(2)
         table.append(rows(2))
-        wait_for(lambda: lake.holders()["live"] > first, "the second one")
+        until(lambda: lake.holders()["live"] > first, "the second one")
         before = [day["bytes"] for day in lake.cost()["days"][-4:-1]]
         assert before[0] == 0 and before[1] == before[2] > first, before
         lake.node.kill()
@@ -219,7 +219,7 @@ def test_files_that_tables_share():
         for name in ("owner", "first"):
             last = door.path(lake.table(name).metadata_location)
             lake.tarn("table", "drop", f"ns.{name}", "--purge", "--yes")
-            wait_for(lambda last=last: not os.path.exists(last), f"{name} is purged")
+            until(lambda last=last: not os.path.exists(last), f"{name} is purged")
         assert [ids(lake.as_iceberg(name)) for name in ("borrower", "second")] == [[2], [3]]
 
 

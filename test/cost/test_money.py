@@ -12,8 +12,8 @@ import subprocess
 
 import runner
 from books import GIB, books, listed_bytes
-from harness import wait_for
 from lake import refused, rows
+from waiting import until
 
 FORMULA = '=HYPERLINK("x"),1'
 
@@ -71,10 +71,10 @@ def test_work_and_reads():
             "report-type": "scan-report", "table-name": "ns.t", "snapshot-id": 1, "filter": True,
             "schema-id": 0, "projected-field-ids": [1], "projected-field-names": ["id"],
             "metrics": {"total-file-size-in-bytes": {"unit": "bytes", "value": 5 * GIB}}})
-        wait_for(lambda: lake.cost("ns.t")["total"]["scanned-bytes"] == 5 * GIB, "the scan")
+        until(lambda: lake.cost("ns.t")["total"]["scanned-bytes"] == 5 * GIB, "the scan")
         loads = lake.cost("ns.t")["total"]["loads"]
         lake.table("t")
-        wait_for(lambda: lake.cost("ns.t")["total"]["loads"] == loads + 1, "the load")
+        until(lambda: lake.cost("ns.t")["total"]["loads"] == loads + 1, "the load")
 
 
 def test_advice_comes_true():
@@ -117,14 +117,14 @@ def test_advice_comes_true():
         run("orphans", "--grace", "0s")
         run("drop-ref", "--yes")
         run("unused-table", "--yes")
-        wait_for(lambda: sum(sizes[each] for each in old if not each.exists()) == freed,
-                 "the expiry frees what its dry run has said")
+        until(lambda: sum(sizes[each] for each in old if not each.exists()) == freed,
+              "the expiry frees what its dry run has said")
         wanted = freed + 50000 + by_kind["unused-table"]["bytes"]
 
         def is_shown():
             lake.measure()
             return lake.cost()["total"]["deleted-bytes"] >= wanted - 5000  # new metadata is less
-        wait_for(is_shown, "the saving is shown", 30)
+        until(is_shown, "the saving is shown", 30)
         total = lake.cost()["total"]
         assert near(total["saved-a-month"], total["deleted-bytes"]), total
         assert total["bytes"] == listed_bytes(lake.root)

@@ -12,9 +12,9 @@ import time
 import deltalake
 import runner
 from books import books
-from harness import wait_for
 from lake import ids, query, refused, rows
 from node import TARN
+from waiting import until
 
 API = "/management/v1"
 DAY_MS = 86400000
@@ -46,7 +46,7 @@ def run_job(lake, kind, **members):
         tasks = [each for each in lake.call("GET", f"{API}/tasks")["tasks"] if each["id"] >= first]
         assert all(each["state"] != "parked" for each in tasks), tasks
         return all(each["state"] == "done" for each in tasks) and tasks[1:]
-    return {each["input"]["table"]: each["result"] for each in wait_for(ended, "the job ends")}
+    return {each["input"]["table"]: each["result"] for each in until(ended, "the job ends")}
 
 
 def on_terminal(lake, answer, *words):
@@ -110,7 +110,7 @@ def test_an_expiry_keeps_what_the_retention_keeps():
         lake.tarn("job", "create", "each", "expire-snapshots", "--on", "update-table", "--input",
                   json.dumps(now))
         lake.table("year").append(rows(9))
-        result = wait_for(lambda: lake.call("GET", f"{API}/tasks?job=each")["tasks"][0].get(
+        result = until(lambda: lake.call("GET", f"{API}/tasks?job=each")["tasks"][0].get(
             "result"), "the task of the commit ends")
         assert result["limited-by-policy"] and snapshots(lake, "year") == [2]
 
@@ -134,8 +134,8 @@ def test_a_task_that_waits_follows_the_present_policy():
                                  ("expire-snapshots", "of-a-person"))]
         policy(lake, "t", "snapshot-expiry", "max_snapshot_age_days=365")
         lake.call("POST", f"{API}/pools/gate", {"capacity": 4})
-        wait_for(lambda: [lake.call("GET", f"{API}/tasks/{each}")["state"] for each in tasks]
-                 == ["done", "done", "parked"], "the tasks end")
+        until(lambda: [lake.call("GET", f"{API}/tasks/{each}")["state"] for each in tasks]
+              == ["done", "done", "parked"], "the tasks end")
         assert snapshots(lake, "t") == [3] and stray.exists()
 
 
@@ -187,7 +187,7 @@ def test_delta_keeps_its_versions_after_expiry_and_adoption():
         deltalake.write_deltalake(folder, rows(1))
         deltalake.write_deltalake(folder, rows(2), mode="overwrite")
         lake.tarn("table", "register", "ns.theirs", f"file://{folder}/_delta_log")
-        wait_for(lambda: snapshots(lake, "theirs") == [2], "both versions are followed")
+        until(lambda: snapshots(lake, "theirs") == [2], "both versions are followed")
         first = list(pathlib.Path(folder).glob("*.parquet"))
         for each in first:
             os.utime(each, (time.time() - 4 * 86400,) * 2)
@@ -198,8 +198,8 @@ def test_delta_keeps_its_versions_after_expiry_and_adoption():
         assert ids(query(deltalake.DeltaTable(folder, version=0))) == [1]
         lake.pass_days(8)
         at = "/management/v1/warehouse/lake"
-        wait_for(lambda: not lake.call("GET", f"{at}/deleted-tabulars")["tabulars"]
-                 and not lake.call("GET", f"{at}/purges")["purges"], "the grace time has ended")
+        until(lambda: not lake.call("GET", f"{at}/deleted-tabulars")["tabulars"]
+              and not lake.call("GET", f"{at}/purges")["purges"], "the grace time has ended")
         lake.task("remove-orphans", "theirs", **{"max-share": 100, "grace-ms": 0})
         assert sum(each.exists() for each in first) == 1
 
@@ -244,8 +244,8 @@ def test_an_input_has_only_the_fields_of_its_kind():
         with subprocess.Popen([TARN, "worker", "--uri", lake.uri, "--queue", "theirs", "--scratch",
                                runner.scratch("tarn-scratch-")], stderr=subprocess.DEVNULL) as own:
             try:
-                error = wait_for(lambda: lake.call("GET", f"{API}/tasks/{task}").get("error"),
-                                 "a worker without a program refuses the option")
+                error = until(lambda: lake.call("GET", f"{API}/tasks/{task}").get("error"),
+                              "a worker without a program refuses the option")
             finally:
                 own.terminate()
         assert "option-of-an-engine" in error and snapshots(lake, "t") == [3]

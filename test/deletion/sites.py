@@ -9,7 +9,6 @@ import shlex
 import shutil
 import ssl
 import subprocess
-import time
 import urllib.error
 import urllib.request
 
@@ -24,18 +23,11 @@ from pyiceberg.catalog import load_catalog
 from run import SECRET, Versitygw
 from thrift.protocol import TBinaryProtocol
 from thrift.transport import THttpClient
+from waiting import until
 
 PATIENCE_S = 90
 NUMBERS = itertools.count(1)
 PARQUET = "org.apache.hadoop.hive.ql.io.parquet."
-
-
-def until(condition, what):
-    end = time.monotonic() + PATIENCE_S
-    while not (found := condition()):
-        assert time.monotonic() < end, f"{what}: not within {PATIENCE_S} s"
-        time.sleep(0.1)
-    return found
 
 
 def rows(*ids):

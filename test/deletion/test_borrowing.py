@@ -6,8 +6,9 @@ import os
 
 from hive_metastore import ttypes as t
 from pyiceberg.table.update import SetPropertiesUpdate
-from sites import data_files, hive_get, hive_storage, hive_table, rows, started, until
+from sites import data_files, hive_get, hive_storage, hive_table, rows, started
 from thrift.Thrift import TException
+from waiting import until
 
 
 def a_taker_deletes_only_its_own(site):

@@ -13,7 +13,8 @@ import proxy
 import pyarrow as pa
 from hive_metastore import ttypes as t
 from pyiceberg.exceptions import BadRequestError
-from sites import PATIENCE_S, data_files, hive_get, hive_table, rows, started, until
+from sites import PATIENCE_S, data_files, hive_get, hive_table, rows, started
+from waiting import until
 
 
 def refused(step, text):

@@ -6,7 +6,8 @@ import os
 import shutil
 import time
 
-from sites import data_files, rows, started, until
+from sites import data_files, rows, started
+from waiting import until
 
 
 def is_doubtful(site):

@@ -15,8 +15,9 @@ import runner
 from hive_metastore import ttypes as t
 from node import stop_all
 from pyiceberg.exceptions import BadRequestError
-from sites import hive_get, hive_storage, hive_table, rows, started, until
+from sites import hive_get, hive_storage, hive_table, rows, started
 from thrift.Thrift import TException
+from waiting import until
 
 SEED = int(os.environ.get("DELETION_SEED", "1"))
 STEPS = int(os.environ.get("DELETION_STEPS", "600" if runner.LONG else "60"))

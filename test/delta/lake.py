@@ -18,8 +18,8 @@ import pyarrow.parquet as pq
 import requests
 import runner
 from checksum import lines
-from harness import wait_for
 from node import TARN, Node, stop_all
+from waiting import until
 
 UNITY = "/api/2.1/unity-catalog"
 ON = {"delta-log.enabled": "true"}
@@ -108,7 +108,7 @@ class Lake:
             found = self.call("GET", f"/management/v1/tasks/{task['id']}")
             assert found["state"] != "parked", found
             return found if found["state"] == "done" else None
-        return wait_for(ended, f"{kind} of {name}", 120)["result"]
+        return until(ended, f"{kind} of {name}", 120)["result"]
 
     def compact(self, name):
         return self.task("compact", name, "tables", **{"rewrite-all": True})
@@ -175,7 +175,7 @@ class Lake:
         return found
 
     def until_followed(self, name, version):
-        wait_for(lambda: json.loads(self.table(name).properties["delta-log.state"]).get(
+        until(lambda: json.loads(self.table(name).properties["delta-log.state"]).get(
             "version", 0) == version, f"{name} follows version {version}")
 
     def stage(self, name, *actions, ahead=1, info=None):

@@ -9,9 +9,9 @@ import time
 
 import deltalake
 import pyarrow as pa
-from harness import wait_for
 from lake import SHARED, UNITY, Lake, actions, ids, refused, rows, shared, start
 from pyiceberg.transforms import BucketTransform
+from waiting import until
 
 
 def failure(answer):
@@ -146,7 +146,7 @@ def test_a_client_creates_renames_and_drops():
     lake.call("DELETE", f"{UNITY}/tables/lake.made.u")
     assert lake.send("POST", f"{UNITY}/temporary-table-credentials",
                      keys).json()["error_code"] == "TABLE_NOT_FOUND"
-    wait_for(lambda: not any(files for _, _, files in os.walk(folder)), "its files are deleted")
+    until(lambda: not any(files for _, _, files in os.walk(folder)), "its files are deleted")
 
 
 def test_an_external_table_is_followed():
@@ -181,7 +181,7 @@ def test_maintenance_keeps_what_delta_needs():
     assert ids(lake.as_delta("kept", 2)) == [0, 1]
     lake.set("kept", {"delta.deletedFileRetentionDuration": "interval 0 seconds"})
     assert lake.task("expire-snapshots", "kept", **at_once)["removed-snapshots"] == 3
-    wait_for(lambda: not glob.glob(f"{folder}/part-*"), "the compacted files are deleted")
+    until(lambda: not glob.glob(f"{folder}/part-*"), "the compacted files are deleted")
     assert ids(lake.agree("kept")) == [0, 1, 2]
 
 

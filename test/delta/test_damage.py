@@ -9,9 +9,10 @@ import pathlib
 import shutil
 
 import pyarrow.parquet as pq
-from harness import fresh_group, wait_for
+from harness import fresh_group
 from lake import ON, Lake, ids, refused, rows, shared, start
 from node import Process, stop_all
+from waiting import until
 from world import ROLE, World, moto, moto_program
 
 
@@ -38,11 +39,11 @@ def damage(lake, name):
 
 
 def until_damaged(lake, name):
-    return json.dumps(wait_for(lambda: damage(lake, name), f"the condition of {name}"))
+    return json.dumps(until(lambda: damage(lake, name), f"the condition of {name}"))
 
 
 def until_whole(lake, name):
-    wait_for(lambda: not damage(lake, name), f"the end of the condition of {name}")
+    until(lambda: not damage(lake, name), f"the end of the condition of {name}")
 
 
 def repair(lake, name, *flags):
@@ -242,7 +243,7 @@ def test_on_s3_the_condition_outlives_the_leader():
         until_damaged(lake, "t")
         leader.kill()
         group.leader([each for each in group.nodes if each is not leader])
-        wait_for(lambda: leader.name not in until_damaged(lake, "t"), "the new leader's condition")
+        until(lambda: leader.name not in until_damaged(lake, "t"), "the new leader's condition")
         repair(lake, "t", "--yes")
         assert ids(lake.as_iceberg("t")) == [2]
         until_whole(lake, "t")

@@ -12,9 +12,9 @@ import deltalake
 import pyarrow as pa
 import runner
 from checksum import checksum, lines
-from harness import wait_for
 from lake import SHARED, actions, ids, query, refused, rows, shared, start
 from pyiceberg.types import StringType
+from waiting import until
 
 
 def imported(lake, name, *batches, **options):
@@ -65,12 +65,12 @@ def test_it_is_read_only_and_loses_no_file():
         lake.task("remove-orphans", "theirs")
     assert lake.task("expire-snapshots", "theirs",
                      **{"older-than-ms": 2**60, "grace-ms": 1})["removed-snapshots"] == 2
-    wait_for(lambda: sum(map(os.path.exists, lists)) == 1,
-             "the manifest lists of the expired snapshots are deleted")
+    until(lambda: sum(map(os.path.exists, lists)) == 1,
+          "the manifest lists of the expired snapshots are deleted")
     assert ids(lake.agree("theirs")) == [2]
     lake.catalog.purge_table(("ns", "theirs"))
-    wait_for(lambda: not lake.call("GET", "/management/v1/warehouse/lake/purges")["purges"],
-             "the drop ends")
+    until(lambda: not lake.call("GET", "/management/v1/warehouse/lake/purges")["purges"],
+          "the drop ends")
     assert before <= set(glob.glob(f"{folder}/**", recursive=True))
 
 
@@ -103,8 +103,8 @@ def test_a_released_iceberg_table_outlives_vacuum():
     lake.tarn("table", "release", "ns.given")
     given = deltalake.DeltaTable(lake.folder("given"))
     given.vacuum(0, dry_run=False, enforce_retention_duration=False, full=True)
-    wait_for(lambda: "must-rebuild" not in lake.table("given").properties["delta-log.state"],
-             "new manifests")
+    until(lambda: "must-rebuild" not in lake.table("given").properties["delta-log.state"],
+          "new manifests")
     assert ids(lake.agree("given")) == ids(query(given)) == [1]
 
 

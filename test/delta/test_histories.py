@@ -18,9 +18,10 @@ import deltalake
 import pyarrow as pa
 import runner
 import spark
-from harness import fresh_group, wait_for
+from harness import fresh_group
 from lake import SHARED, Lake, ids
 from node import Process
+from waiting import until
 from world import ROLE, World, moto, moto_program
 
 SEED = int(os.environ.get("SEED", "1"))
@@ -121,8 +122,8 @@ class History:
                     except Exception as error:
                         error.add_note(f"seed {SEED}, step {step}, {name}")
                         raise
-            wait_for(lambda: any(each.summary.operation.value == "replace"
-                                 for each in lake.table("t").snapshots()), "a compaction", 120)
+            until(lambda: any(each.summary.operation.value == "replace"
+                              for each in lake.table("t").snapshots()), "a compaction", 120)
         finally:
             self.worker.kill()
         lake.task("tidy-delta-log", "t")
@@ -191,7 +192,7 @@ def pipeline(lake):
 
         def append(one):
             kafka.produce("t", [json.dumps({"id": one})])
-            wait_for(lambda: one in ids(lake.as_delta("t")), "the pipeline commits", 120)
+            until(lambda: one in ids(lake.as_delta("t")), "the pipeline commits", 120)
         yield append, None, 1
     finally:
         kafka.kill()

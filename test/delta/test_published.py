@@ -14,10 +14,10 @@ import polars
 import pyarrow as pa
 import requests
 from checksum import lines
-from harness import wait_for
 from lake import ON, actions, delta_duckdb, ids, query, refused, rows, shared
 from pyiceberg.transforms import BucketTransform, IdentityTransform
 from pyiceberg.types import LongType, StringType
+from waiting import until
 
 
 def by_path(folder, where="true"):
@@ -177,7 +177,7 @@ def test_checkpoints_and_cleanup():
     log = f"{lake.folder('long')}/_delta_log"
     for each in range(4):
         table.append(rows(each, each + 100))
-    wait_for(lambda: os.path.exists(f"{log}/_last_checkpoint"), "a checkpoint")
+    until(lambda: os.path.exists(f"{log}/_last_checkpoint"), "a checkpoint")
     for file in glob.glob(f"{log}/**/*.*", recursive=True):
         os.utime(file, (1, 1))
     lake.iceberg_sql("DELETE FROM lake.ns.long WHERE id = 100")
@@ -208,13 +208,13 @@ def test_a_damaged_log_is_reported_and_made_anew():
     log = f"{lake.folder('damaged')}/_delta_log"
     shutil.copy(f"{log}/{0:020}.json", f"{log}/{1:020}.json")
     table.append(rows(1))
-    wait_for(lambda: "delta.damaged" in lake.node.said(), "the log's thread has written it")
+    until(lambda: "delta.damaged" in lake.node.said(), "the log's thread has written it")
     # Alone in a round of the publisher, the ending commit is flushed by its name, which is gone.
-    wait_for(lambda: "\ntarn_publish_pending 0" in requests.get(
+    until(lambda: "\ntarn_publish_pending 0" in requests.get(
         f"{lake.node.admin_uri}/metrics", timeout=60).text, "an empty outbox")
     lake.set("damaged", {"delta-log.enabled": "false"})
     shutil.rmtree(log)
     # The outbox keeps the ending commit for a moment, and a new log would begin with it.
-    wait_for(lambda: lake.send("POST", "/v1/lake/namespaces/ns/tables/damaged", {
+    until(lambda: lake.send("POST", "/v1/lake/namespaces/ns/tables/damaged", {
         "updates": [{"action": "set-properties", "updates": ON}]}).ok, "a new log")
     assert ids(lake.agree("damaged")) == [1]

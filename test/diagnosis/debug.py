@@ -9,7 +9,8 @@ import tarfile
 import urllib.request
 from typing import Any
 
-from harness import ROOT, Group, Node, expect, wait_for
+from harness import ROOT, Group, Node, expect
+from waiting import until
 
 sys.path.append(os.path.join(ROOT, "test", "monitoring"))
 
@@ -53,8 +54,8 @@ def findings(group: Group, *words: str) -> list[Json]:
 
 def finding(group: Group, fault: str, *words: str) -> Json:
     """Waits until the analysis names a fault."""
-    return dict(wait_for(lambda: next((each for each in findings(group, *words)
-                                       if each["fault"] == fault), None), f"the finding {fault}"))
+    return dict(until(lambda: next((each for each in findings(group, *words)
+                                    if each["fault"] == fault), None), f"the finding {fault}"))
 
 
 def events(group: Group, *words: str) -> list[Json]:
@@ -91,5 +92,5 @@ def single(group: Group, *flags: str) -> Node:
     (node,) = group.listed(1, flags)
     node.start()
     node.until_ready()
-    wait_for(lambda: is_on_disk(group, node, "process.start"), "the recorder has its file")
+    until(lambda: is_on_disk(group, node, "process.start"), "the recorder has its file")
     return node

@@ -9,9 +9,10 @@ import subprocess
 import time
 
 import debug
-from harness import Group, demo, expect, make_namespace, make_table, request, wait_for
+from harness import Group, demo, expect, make_namespace, make_table, request
 
 import faults  # isort: skip (debug.py has put its folder on the path)
+from waiting import until
 
 
 def test_members_are_found_and_missing_ones_noted(group: Group) -> None:
@@ -33,7 +34,7 @@ def test_members_are_found_and_missing_ones_noted(group: Group) -> None:
     done = debug.run(group, "debug", "bundle", debug.url(first), "--file", path)
     expect(done.returncode == 4 and "--force" in done.stderr, done.stderr)
 
-    wait_for(lambda: debug.is_on_disk(group, third, "process.start"), "it has a file")
+    until(lambda: debug.is_on_disk(group, third, "process.start"), "it has a file")
     third.kill()
     down = debug.finding(group, "member-down", "--admin-uri", debug.url(first))
     expect(down["node"] == "n3", down)
@@ -62,8 +63,8 @@ def test_access_control_without_a_quorum(group: Group) -> None:
     token = first_token(group)
     os.rename(os.path.join(group.folder, "config"), os.path.join(group.folder, "no-profile"))
     first = ("--admin-uri", debug.url(nodes[0]))
-    wait_for(lambda: all(debug.run(group, "debug", "events", debug.url(each)).returncode == 5
-                         for each in nodes), "all demand a token")
+    until(lambda: all(debug.run(group, "debug", "events", debug.url(each)).returncode == 5
+                      for each in nodes), "all demand a token")
     expect(len(debug.bundle(group, *first, "--token", token)[1]) == 3, "all members")
     for each in nodes[1:]:
         each.kill()
@@ -79,7 +80,7 @@ def test_https_with_an_expired_certificate(group: Group) -> None:
     node.extra += ["--tls.cert", cert, "--tls.key", key]
     faults.redate(group, node, -1)
     node.start()
-    wait_for(lambda: debug.is_on_disk(group, node, "process.start"), "it serves")
+    until(lambda: debug.is_on_disk(group, node, "process.start"), "it serves")
     for source in (f"https://127.0.0.1:{node.admin}", node.data):
         debug.finding(group, "expired-certificate", source, "--ca-cert", authority)
 
@@ -135,7 +136,7 @@ def test_planted_secrets_are_not_in_it(group: Group) -> None:
     # A start that fails repeats the wrong setting in its error.
     own, node.command = node.command, node.command[len(variables) + 1:]
     node.start()
-    wait_for(lambda: debug.is_on_disk(group, node, "process.start"), "it has a file")
+    until(lambda: debug.is_on_disk(group, node, "process.start"), "it has a file")
     node.stop()
     node.command = own
     node.extra += ["--warehouse", f"w=s3://k:{planted('s3')}/x@b/p?X-Amz-Signature={planted('q')}"]
@@ -170,7 +171,7 @@ def test_planted_secrets_are_not_in_it(group: Group) -> None:
                          "--sasl-password", f"@{password}")
     expect(pipeline.returncode == 0, pipeline.stderr)
     make_table(node, "t")
-    wait_for(lambda: node.events("webhook.failed"), "the webhook fails")
+    until(lambda: node.events("webhook.failed"), "the webhook fails")
     secrets = ["planted", base64.b64encode(b"planted")[:8].decode()]
     for path in (node.extra[1], node.extra[node.extra.index("--peer-key") + 1],
                  os.path.join(node.data, "bootstrap.token")):

@@ -8,9 +8,10 @@ import time
 
 import debug
 from debug import Json
-from harness import ROOT, Group, Node, demo, expect, request, wait_for
+from harness import ROOT, Group, Node, demo, expect, request
 
 import faults  # isort: skip (debug.py has put its folder on the path)
+from waiting import until
 
 
 def is_real(finding: Json, nodes: list[Node], slowed: Node | None) -> bool:
@@ -142,7 +143,7 @@ def test_a_healthy_cluster_has_no_finding(group: Group) -> None:
             time.sleep(3)
             found = [each for each in diagnose(scene, None) if "symptom-of" not in each]
             expect(not found, found)
-        wait_for(lambda: scene.commits >= 30, "the client commits")
+        until(lambda: scene.commits >= 30, "the client commits")
         seen = debug.answer(group, (0, 1), "analyze", "--admin-uri", debug.url(scene.nodes[0]),
                             "--timeout", "60s")
         expect([each.get("not-examined") for each in seen["nodes"]] == [None] * 3, seen)
@@ -160,13 +161,13 @@ def test_one_list_for_all_readers(group: Group) -> None:
         found = request(node.api, "GET", "/management/v1/conditions")[1]["conditions"]
         return {(each["fault"], each["subject"]) for each in found}
     wanted = {("provider-down", "corp"), ("job-fails", "nightly")}
-    wait_for(lambda: all(wanted <= listed(each) for each in (first, second, group.leader())),
-             "each member lists both")
+    until(lambda: all(wanted <= listed(each) for each in (first, second, group.leader())),
+          "each member lists both")
     expect("provider-down" in group.tarn("conditions", node=second, code=1), "the command")
-    wait_for(lambda: wanted <= {(each["fault"], each["subject"]) for each in
-                                debug.findings(group, "--admin-uri", debug.url(second))}, "analyze")
-    wait_for(lambda: debug.metrics(first).get(
+    until(lambda: wanted <= {(each["fault"], each["subject"]) for each in
+                             debug.findings(group, "--admin-uri", debug.url(second))}, "analyze")
+    until(lambda: debug.metrics(first).get(
         'tarn_conditions{condition="provider-down",severity="critical"}') == 1, "the metric")
     expect(first.is_ready(), "a condition takes no node out of service")
     group.tarn("job", "forget", str(task), node=second)
-    wait_for(lambda: ("job-fails", "nightly") not in listed(first), "the condition ends")
+    until(lambda: ("job-fails", "nightly") not in listed(first), "the condition ends")

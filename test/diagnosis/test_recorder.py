@@ -7,7 +7,8 @@ import signal
 import subprocess
 
 import debug
-from harness import Group, expect, make_namespace, make_table, wait_for
+from harness import Group, expect, make_namespace, make_table
+from waiting import until
 
 
 def names(group: Group, source: str) -> list[str]:
@@ -18,12 +19,12 @@ def names(group: Group, source: str) -> list[str]:
 
 def test_a_kill_is_told_and_a_stop_is_not(group: Group) -> None:
     node = debug.single(group, "--log-level", "error")
-    wait_for(lambda: debug.run(group, "debug", "analyze", node.data).returncode != 7, "a sample")
+    until(lambda: debug.run(group, "debug", "analyze", node.data).returncode != 7, "a sample")
     expect("crash" not in [each["fault"] for each in debug.findings(group, node.data)], "it runs")
     node.stop()
     expect("crash" not in [each["fault"] for each in debug.findings(group, node.data)], "stopped")
     node.start()
-    wait_for(lambda: names(group, node.data).count("start") == 2, "the second start is on disk")
+    until(lambda: names(group, node.data).count("start") == 2, "the second start is on disk")
     node.kill()
     expect(names(group, node.data) == ["start", "stopping", "stopped", "start"], "the order")
     expect(any(each["sev"] == "INFO" and "msg" in each for each in debug.events(group, node.data)),
@@ -75,7 +76,7 @@ def test_a_damaged_file(group: Group) -> None:
         file.write(os.urandom(4096 + 100))
     expect(names(group, node.data) == ["stopping", "stopped"], "only the first record is lost")
     node.start()
-    wait_for(lambda: names(group, node.data)[-1:] == ["start"], "it records again")
+    until(lambda: names(group, node.data)[-1:] == ["start"], "it records again")
 
 
 def test_a_node_runs_without_the_file(group: Group) -> None:
@@ -85,7 +86,7 @@ def test_a_node_runs_without_the_file(group: Group) -> None:
     node.until_ready()
     make_namespace(node)
     make_table(node, "t")
-    wait_for(lambda: node.events("recorder.file.failed"), "it says so")
+    until(lambda: node.events("recorder.file.failed"), "it says so")
     seen = [each["event"] for each in debug.events(group, debug.url(node))]
     expect(seen.count("recorder.file.failed") == 1 and "process.start" in seen, seen)
     expect(node.stop() == 0, "it stops as usual")

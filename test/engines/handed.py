@@ -6,20 +6,12 @@ import os
 import signal
 import subprocess
 import sys
-import time
 import urllib.request
 
 from lake import ROOT
+from waiting import until
 
 LATE = "the task is not yours any more"
-
-
-def until(condition, timeout_s=240):
-    """Waits for it."""
-    end = time.monotonic() + timeout_s
-    while not condition():
-        assert time.monotonic() < end, "it did not happen in time"
-        time.sleep(0.1)
 
 
 class Worker:
@@ -67,7 +59,7 @@ class Worker:
         with open(self.gate, "wb"):
             pass
         task = self.submit(name, options)
-        until(lambda: self.ask("GET", task)["state"] in ("done", "parked"))
+        until(lambda: self.ask("GET", task)["state"] in ("done", "parked"), seconds=240)
         return self.ask("GET", task)
 
     def compact(self, name, **options):
@@ -82,12 +74,12 @@ class Worker:
         os.remove(self.gate)
         os.remove(self.said)
         task = self.submit(name, options)
-        until(lambda: os.path.exists(self.said))
+        until(lambda: os.path.exists(self.said), seconds=240)
         self.process.send_signal(signal.SIGSTOP)
         self.ask("POST", f"{task}/cancel", {})
         with open(self.gate, "wb"):
             pass
-        until(lambda: LATE in self.words())
+        until(lambda: LATE in self.words(), seconds=240)
 
     def words(self):
         """What the program has said."""

@@ -19,11 +19,11 @@ import urllib.request
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(os.path.dirname(HERE), "credentials"))
 
-from handed import until  # noqa: E402
 from lake import Lake  # noqa: E402
 import node as nodes  # noqa: E402
 import runner  # noqa: E402
 from world import ROLE, World, moto, moto_program, versitygw  # noqa: E402
+from waiting import until  # noqa: E402
 
 ENGINE_S = 900
 LOGINS = "logins"  # no scenario: logins.py starts a node of its own, with access control
@@ -106,7 +106,7 @@ def check_totals(uri):
             page = ask(f"?pageToken={token}")
             found, token = found + page["tasks"], page.get("next-page-token")
         return [each for each in found if each["id"] >= first and each["kind"] == "remove-orphans"]
-    until(lambda: all(each["state"] in ("done", "parked") for each in searches()))
+    until(lambda: all(each["state"] in ("done", "parked") for each in searches()), seconds=240)
     stopped = [each["error"] for each in searches() if "summary says" in each.get("error", "")]
     assert not stopped, stopped
     return f"{sum(each['state'] == 'done' for each in searches()[1:])} tables"

@@ -10,10 +10,10 @@ from typing import Any
 
 import pyarrow as pa
 
-from handed import until
 from interposed import Proxy
 from node import TARN
 from scenarios import spark, trino
+from waiting import until
 
 
 def with_spark(folder: Path, uri: str, token: str, at_end: contextlib.ExitStack) -> dict[str, str]:
@@ -83,7 +83,7 @@ def outlives_its_token(world: Any, engine: str) -> None:
 
         def task() -> Any:
             return world.send(world.administrator, f"/management/v1/tasks/{made['id']}").json()
-        until(lambda: task()["state"] in ("done", "parked"))
+        until(lambda: task()["state"] in ("done", "parked"), seconds=240)
     assert task()["state"] == "done" and revoked, command("job", "logs", str(made["id"]))
     assert (task()["result"]["commits"], task()["result"]["added-data-files"]) == (3, 3), task()
     assert sorted(table.refresh().scan().to_arrow()["id"].to_pylist()) == [1, 1, 2, 2, 3, 3]

@@ -13,7 +13,8 @@ from typing import Any
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
-from harness import PATIENCE_S, Node, expect, wait_for
+from harness import PATIENCE_S, Node, expect
+from waiting import until
 
 HOSTS = ("127.0.0.1", "127.0.0.2", "127.0.0.3")
 PEM = serialization.Encoding.PEM
@@ -91,7 +92,7 @@ def start(node: Node, *flags: str) -> Node:
 
 def until_serving(node: Node) -> Node:
     """Waits for the line that scripts wait for."""
-    wait_for(lambda: "ready to serve client requests" in node.said() or not node.is_up(), "start")
+    until(lambda: "ready to serve client requests" in node.said() or not node.is_up(), "start")
     expect(node.is_up(), node.said)
     return node
 

@@ -11,11 +11,12 @@ from collections.abc import Iterator
 from typing import Any
 
 import grpc
-from harness import PATIENCE_S, ROOT, Group, Node, demo, expect, wait_for
+from harness import PATIENCE_S, ROOT, Group, Node, demo, expect
 
 sys.path.append(os.path.join(ROOT, "test", "clients"))
 
 import etcd_wire as wire  # noqa: E402
+from waiting import until  # noqa: E402
 
 Message = dict[str, Any]
 HEAD = {1: ("header", wire.HEADER)}
@@ -189,7 +190,7 @@ def server(group: Group) -> Iterator[Client]:
              "--initial-advertise-peer-urls", peer, "--initial-cluster", f"default={peer}",
              "--watch-progress-notify-interval", "1s"], stderr=subprocess.DEVNULL) as process:
         try:
-            wait_for(lambda: not Client(ports[0]).begin("Range", key=b"a").exception(), "etcd")
+            until(lambda: not Client(ports[0]).begin("Range", key=b"a").exception(), "etcd")
             yield Client(ports[0])
         finally:
             process.kill()

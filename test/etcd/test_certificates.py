@@ -6,7 +6,8 @@ import ssl
 from by_flags import Authority, ask, cluster_flag, start, until_serving
 from client import same
 from cryptography.hazmat.primitives.serialization import Encoding
-from harness import Group, Node, expect, wait_for
+from harness import Group, Node, expect
+from waiting import until
 
 PUT = {"key": "aw==", "value": "dg=="}
 
@@ -57,8 +58,8 @@ def test_a_certificate_is_a_user_with_a_password(group: Group) -> None:
     urls = [f"https://127.0.0.1:{until_serving(node).api}/v3/" for node in nodes]
 
     def send(url: str, name: str, body: object) -> tuple[int, str]:
-        return wait_for(lambda: (got := ask(url, authority.client(name), body))[0] < 500 and got,
-                        "a leader")
+        return until(lambda: (got := ask(url, authority.client(name), body))[0] < 500 and got,
+                     "a leader")
     for path, body in (("user/add", {"name": "root", "password": "secret"}),
                        ("user/grant", {"user": "root", "role": "root"}), ("enable", {})):
         send(f"{urls[0]}auth/{path}", "root", body)

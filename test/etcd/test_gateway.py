@@ -6,7 +6,8 @@ import socket
 from typing import Any
 
 from client import Client, bare, lone_node, same, server
-from harness import PATIENCE_S, Group, expect, full_answer, wait_for
+from harness import PATIENCE_S, Group, expect, full_answer
+from waiting import until
 
 
 def post(etcd: Client, path: str, body: Any, method: str = "POST") -> tuple[int, Any]:
@@ -78,8 +79,8 @@ def test_streams(group: Group) -> None:
                  [{"type": "DELETE", "kv": {"key": "YQ==", "mod_revision": "3"}}])
         etcd.call("Lock", name=b"l", lease=lease)
         with open_stream(etcd, "/v3/lock/lock", '{"name":"bA=="}'):
-            wait_for(lambda: len(etcd.keys(b"l/")) == 2, "it waits")
-        wait_for(lambda: len(etcd.keys(b"l/")) == 1, "it has left")
+            until(lambda: len(etcd.keys(b"l/")) == 2, "it waits")
+        until(lambda: len(etcd.keys(b"l/")) == 1, "it has left")
 
 
 def test_a_stop_ends_streams(group: Group) -> None:

@@ -5,7 +5,8 @@ import threading
 from typing import Any
 
 from client import Client, Message, Stream, lone_node, same, server
-from harness import Group, wait_for
+from harness import Group
+from waiting import until
 
 
 def fill(etcd: Client, prefix: bytes, count: int, value: bytes) -> None:
@@ -60,13 +61,13 @@ def test_defragment(group: Group) -> None:
     revision = etcd.call("DeleteRange", key=b"gone", range_end=b"gonf")["header"]["revision"]
     etcd.call("Compact", revision=revision, physical=1)
     # A node that is busy answers with the sizes that it has seen last.
-    wait_for(lambda: etcd.call("Status").get("size", 0) > 40e6, "the keys take space")
+    until(lambda: etcd.call("Status").get("size", 0) > 40e6, "the keys take space")
     writer = threading.Thread(target=fill, args=(etcd, b"kept-later", 1000, b"k" * 1000))
     writer.start()
     while writer.is_alive():
         etcd.call("Defragment")
     etcd.call("Defragment")
-    wait_for(lambda: (now := etcd.call("Status"))["size"] < now["used"] + 4e6 < 20e6, "it is freed")
+    until(lambda: (now := etcd.call("Status"))["size"] < now["used"] + 4e6 < 20e6, "it is freed")
     node.kill()
     node.start()
     node.until_ready()

@@ -16,7 +16,8 @@ from collections.abc import Iterator
 from typing import Any
 
 from client import Client, same
-from harness import Group, Skip, demo, expect, wait_for
+from harness import Group, Skip, demo, expect
+from waiting import until
 
 OBJECTS = int(os.environ.get("TARN_KUBERNETES_OBJECTS", "10000"))
 KILL_EVERY_S, COMPACT_EVERY_S, PATIENCE_S = 3, 15, 1200
@@ -48,7 +49,7 @@ class Kubernetes:
             "--service-account-key-file=sa.key", "--service-account-signing-key-file=sa.key",
             "--authorization-mode=RBAC", "--service-cluster-ip-range=10.0.0.0/24",
             "--endpoint-reconciler-type=none", f"--etcd-compaction-interval={COMPACT_EVERY_S}s")
-        wait_for(lambda: self.kubectl("get", "--raw", "/readyz") == "ok", "the API server", 300)
+        until(lambda: self.kubectl("get", "--raw", "/readyz") == "ok", "the API server", 300)
         self.start("kube-controller-manager", self.config, "--secure-port=0",
                    "--leader-elect=false", "--kube-api-qps=500", "--kube-api-burst=500",
                    "--controllers=replicaset,serviceaccount,garbagecollector,podgc")
@@ -70,7 +71,7 @@ class Kubernetes:
 
     def listing(self, kind: str) -> dict[str, Any]:
         """The objects of the test."""
-        return dict(json.loads(wait_for(
+        return dict(json.loads(until(
             lambda: self.kubectl("get", "--raw", f"{PATH}/{kind}?labelSelector=test"), "a list")))
 
     def names(self, kind: str) -> set[str]:
@@ -101,7 +102,7 @@ class Kubernetes:
 
     def lists_of_caches(self) -> int:
         """How often the API server has filled its caches from the store."""
-        text = wait_for(lambda: self.kubectl("get", "--raw", "/metrics"), "metrics")
+        text = until(lambda: self.kubectl("get", "--raw", "/metrics"), "metrics")
         return sum(map(int, re.findall(r"^apiserver_watch_cache_initializations_total\S* (\d+)",
                                        text, re.M)))
 
@@ -149,13 +150,13 @@ def settle_pods(kube: Kubernetes, count: int) -> None:
     replicas = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "metadata": {"name": "r"}, "spec": {
         "replicas": count, "selector": {"matchLabels": labels}, "template": {
             "metadata": {"labels": labels}, "spec": {"containers": [{"name": "c", "image": "i"}]}}}}
-    wait_for(lambda: kube.kubectl("apply", "--validate=false", "-f", "-", given=replicas), "apply")
+    until(lambda: kube.kubectl("apply", "--validate=false", "-f", "-", given=replicas), "apply")
 
     def has_count() -> bool:
         time.sleep(2)
         return kube.kubectl("get", "rs", "r", "-o", "jsonpath={.status.replicas}") == str(count)
 
-    wait_for(has_count, f"{count} pods", PATIENCE_S)
+    until(has_count, f"{count} pods", PATIENCE_S)
 
 
 def test_objects_while_leaders_die(group: Group) -> None:
@@ -167,7 +168,7 @@ def test_objects_while_leaders_die(group: Group) -> None:
     pods = OBJECTS // 5
     with contextlib.ExitStack() as stack:
         kube = Kubernetes(programs, group, stack)
-        wait_for(lambda: kube.kubectl("get", "serviceaccount", "default"), "the controllers", 300)
+        until(lambda: kube.kubectl("get", "serviceaccount", "default"), "the controllers", 300)
         watches = [(kube.watch("configmaps"), OBJECTS - pods), (kube.watch("pods"), pods)]
         lists, first = kube.lists_of_caches(), Client(nodes[0].api).put(b"begin")
         with killed_leaders(group) as killed:
@@ -176,13 +177,13 @@ def test_objects_while_leaders_die(group: Group) -> None:
             settle_maps(kube, "delete", set())
             settle_pods(kube, 0)
         # A deletion has two steps. If a kill came between them, a collector does the second.
-        wait_for(lambda: time.sleep(2) or not kube.names("pods"), "no pods", PATIENCE_S)
+        until(lambda: time.sleep(2) or not kube.names("pods"), "no pods", PATIENCE_S)
         for seen, count in watches:
-            wait_for(lambda seen=seen: all(each == ["ADDED", "DELETED"]
-                                           for each in list(seen.values())), "all events")
+            until(lambda seen=seen: all(each == ["ADDED", "DELETED"]
+                                        for each in list(seen.values())), "all events")
             expect(len(seen) >= count, f"{len(seen)} of {count} objects")
         same(kube.lists_of_caches(), lists)
-        wait_for(lambda: Client(nodes[0].api).begin("Range", key=b"begin", revision=first)
-                 .exception(60), "a compaction by the API server")
+        until(lambda: Client(nodes[0].api).begin("Range", key=b"begin", revision=first)
+              .exception(60), "a compaction by the API server")
         expect(lists > 0 and killed, "nothing was tested")
         print(f"      {OBJECTS} objects, {len(killed)} leaders killed, no cache filled again")

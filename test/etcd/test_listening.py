@@ -3,7 +3,8 @@
 
 from by_flags import HOSTS, Authority, ask, start, until_serving
 from client import Client, same
-from harness import Group, demo, expect, wait_for
+from harness import Group, demo, expect
+from waiting import until
 
 PUT = {"key": "aw==", "value": "dg=="}
 
@@ -29,12 +30,12 @@ def test_the_static_pod_of_kubeadm(group: Group) -> None:
     for host, node in nodes.items():
         until_serving(node)
         for url in (f"https://{each}:{node.api}/v3/kv/put" for each in ("127.0.0.1", host)):
-            wait_for(lambda url=url: ask(url, known, PUT)[0] == 200, "a put")
+            until(lambda url=url: ask(url, known, PUT)[0] == 200, "a put")
             same(ask(url, stranger, PUT)[0], 401)
             same(ask(url.replace("https", "http"), None, PUT)[0], 400)
         probes = f"http://127.0.0.1:{node.admin}"
         for path in ("/livez", "/readyz", "/health?exclude=NOSPACE&serializable=true"):
-            wait_for(lambda url=probes + path: ask(url)[0] == 200, path)
+            until(lambda url=probes + path: ask(url)[0] == 200, path)
         expect("\netcd_server_has_leader " in ask(probes + "/metrics")[1], "etcd's metrics")
         same([ask(probes + "/v3/kv/put", None, PUT)[0], ask(probes + "/v1/cluster")[0],
               ask(probes + "/v1/config")[0]], [404] * 3)

@@ -5,12 +5,13 @@ import shutil
 import subprocess
 
 from client import Client, bare, same, server
-from harness import Group, Skip, expect, wait_for
+from harness import Group, Skip, expect
+from waiting import until
 
 
 def until_count(etcd: Client, name: bytes, count: int) -> None:
     """Waits until a lock has so many contenders."""
-    wait_for(lambda: len(etcd.keys(name + b"/")) == count, f"{count} contenders")
+    until(lambda: len(etcd.keys(name + b"/")) == count, f"{count} contenders")
 
 
 def test_lock(group: Group) -> None:

@@ -9,7 +9,8 @@ import subprocess
 
 from by_flags import Authority
 from client import same
-from harness import Group, Node, Skip, demo, expect, wait_for
+from harness import Group, Node, Skip, demo, expect
+from waiting import until
 
 LENIENT = "--strict-reconfig-check=false"
 
@@ -38,7 +39,7 @@ def etcdctl(node: Node, *words: str) -> str:
         stderr=subprocess.STDOUT, text=True, timeout=150, check=False).stdout
 
 
-def until(node: Node, pattern: str, *words: str) -> str:
+def until_says(node: Node, pattern: str, *words: str) -> str:
     """Repeats a command until its output matches: on a busy machine the leader may change."""
     said = [""]
 
@@ -46,7 +47,7 @@ def until(node: Node, pattern: str, *words: str) -> str:
         said[0] = etcdctl(node, *words)
         return re.search(pattern, said[0]) is not None
     try:
-        wait_for(matches, pattern)
+        until(matches, pattern)
     except AssertionError as late:
         raise AssertionError(f"{words} at {node.name}: {said[0]}") from late
     return said[0]
@@ -55,13 +56,13 @@ def until(node: Node, pattern: str, *words: str) -> str:
 def listed(at: Node, port: int, state: str = "[a-z]+") -> list[str]:
     """The line of the member with this peer port: id, state, name, URLs, whether it learns."""
     pattern = f"(?m)^[0-9a-f]+, {state}, [^,]*, {url(port)}, .*$"
-    return re.findall(pattern, until(at, pattern, "member", "list"))[0].split(", ")
+    return re.findall(pattern, until_says(at, pattern, "member", "list"))[0].split(", ")
 
 
 def add(at: Node, new: Node, *flags: str) -> str:
     """Gives the node the flags that etcdctl prints. Returns its id."""
-    said = until(at, "added to cluster|URLs already exists", "member", "add", new.name,
-                 "--peer-urls", url(new.peer), *flags)
+    said = until_says(at, "added to cluster|URLs already exists", "member", "add", new.name,
+                      "--peer-urls", url(new.peer), *flags)
     printed = re.findall(r'(?m)^ETCD_(\w+)="(.*)"$', said)
     new.extra = [f"--{name.lower().replace('_', '-')}={value}" for name, value in printed]
     line = listed(at, new.peer)
@@ -74,13 +75,13 @@ def add(at: Node, new: Node, *flags: str) -> str:
 
 
 def remove(at: Node, number: str) -> None:
-    until(at, "removed from cluster|member not found", "member", "remove", number)
-    wait_for(lambda: number not in etcdctl(at, "member", "list"), "it is not listed")
+    until_says(at, "removed from cluster|member not found", "member", "remove", number)
+    until(lambda: number not in etcdctl(at, "member", "list"), "it is not listed")
 
 
 def status(node: Node) -> tuple[str, str]:
     """The ids of the node and of its leader."""
-    said = json.loads(until(node, r'^\[.*"leader"', "endpoint", "status", "-w", "json"))
+    said = json.loads(until_says(node, r'^\[.*"leader"', "endpoint", "status", "-w", "json"))
     return f"{said[0]['Status']['header']['member_id']:x}", f"{said[0]['Status']['leader']:x}"
 
 
@@ -90,19 +91,19 @@ def lead(group: Group, nodes: list[Node], heir: Node) -> None:
     def leads() -> bool:
         etcdctl(group.leader(nodes), "move-leader", number)
         return status(heir) == (number, number)
-    wait_for(leads, f"{heir.name} leads")
+    until(leads, f"{heir.name} leads")
 
 
 def test_from_one_to_three(group: Group) -> None:
     one, two, three = (member(group, name, LENIENT) for name in ("one", "two", "three"))
     one.start()
-    until(one, "OK", "put", "k", "before")
+    until_says(one, "OK", "put", "k", "before")
     ids = {"two": add(one, two), "three": add(one, three, "--learner")}
-    until(one, "URLs already exists", "member", "add", "x", "--peer-urls", url(two.peer))
-    until(one, "in sync with leader", "member", "promote", ids["three"])
+    until_says(one, "URLs already exists", "member", "add", "x", "--peer-urls", url(two.peer))
+    until_says(one, "in sync with leader", "member", "promote", ids["three"])
     one.kill()
     one.start()
-    until(one, "OK", "put", "k", "an unstarted voter costs no quorum")
+    until_says(one, "OK", "put", "k", "an unstarted voter costs no quorum")
 
     two.start()
     group.whole([one, two])
@@ -111,16 +112,16 @@ def test_from_one_to_three(group: Group) -> None:
     lead(group, [one, two], two)
 
     three.start()
-    until(three, "costs no quorum", "get", "k")
+    until_says(three, "costs no quorum", "get", "k")
     same(listed(three, three.peer, "started")[::5], [ids["three"], "true"])
-    until(one, "promoted in cluster|a learner member\n", "member", "promote", ids["three"])
+    until_says(one, "promoted in cluster|a learner member\n", "member", "promote", ids["three"])
     group.whole()
     one.kill()
-    until(three, "OK", "put", "k", "two of three")
+    until_says(three, "OK", "put", "k", "two of three")
     three.kill()
     three.start()
     group.leader()
-    until(three, "two of three", "get", "k")
+    until_says(three, "two of three", "get", "k")
     same(status(three)[0], ids["three"])
 
 
@@ -147,12 +148,12 @@ def test_a_member_gets_another_address(group: Group) -> None:
     one, two = (member(group, name, LENIENT) for name in ("one", "two"))
     one.start()
     number = add(one, two)
-    until(one, "URLs already exists", "member", "update", number, "--peer-urls", url(one.peer))
-    until(one, "member not found", "member", "update", "1", "--peer-urls", url(two.api))
+    until_says(one, "URLs already exists", "member", "update", number, "--peer-urls", url(one.peer))
+    until_says(one, "member not found", "member", "update", "1", "--peer-urls", url(two.api))
 
     def move() -> int:
         (port,) = demo.free_ports(1)
-        until(one, "updated in cluster", "member", "update", number, "--peer-urls", url(port))
+        until_says(one, "updated in cluster", "member", "update", number, "--peer-urls", url(port))
         two.extra = ["--initial-cluster-state=existing", "--listen-peer-urls", url(port)]
         return port
     first = move()
@@ -180,15 +181,15 @@ def test_peers_with_tls_and_a_name_that_is_taken(group: Group) -> None:
         each.command += ["--listen-peer-urls", own, "--peer-trusted-ca-file", authority.ca,
                          "--peer-cert-file", cert, "--peer-key-file", key]
     one.start()
-    until(one, "added to cluster|already exists", "member", "add", "two", "--peer-urls", urls[1])
+    until_says(one, "added to cluster|already exists", "member", "add", "two", "--peer-urls", urls[1])
     two.extra = ["--initial-cluster-state=existing", "--name=one"]
     two.start()
-    wait_for(lambda: "cluster.name.taken" in one.said(), "the leader says why it waits")
-    until(one, f", unstarted, , {urls[1]},", "member", "list")
+    until(lambda: "cluster.name.taken" in one.said(), "the leader says why it waits")
+    until_says(one, f", unstarted, , {urls[1]},", "member", "list")
     two.stop()
     two.extra.pop()
     two.start()
-    until(two, f", started, two, {urls[1]},", "member", "list")
+    until_says(two, f", started, two, {urls[1]},", "member", "list")
 
 
 def test_an_unhealthy_cluster_refuses(group: Group) -> None:
@@ -201,9 +202,9 @@ def test_an_unhealthy_cluster_refuses(group: Group) -> None:
     living, dead = listed(a, b.peer)[0], listed(a, c.peer)[0]
     c.kill()
     new = member(group, "d")
-    wait_for(lambda: not any(each.member("c")["connected"] for each in (a, b)), "c is missed")
-    until(a, "unhealthy cluster", "member", "add", "d", "--peer-urls", url(new.peer))
-    until(a, "unhealthy cluster", "member", "remove", living)
+    until(lambda: not any(each.member("c")["connected"] for each in (a, b)), "c is missed")
+    until_says(a, "unhealthy cluster", "member", "add", "d", "--peer-urls", url(new.peer))
+    until_says(a, "unhealthy cluster", "member", "remove", living)
     expect(len(a.status()["members"]) == 3, "nothing has changed")
     remove(a, dead)
     add(a, new)

@@ -11,7 +11,8 @@ import shutil
 import signal
 import subprocess
 
-from harness import Group, Skip, demo, expect, wait_for
+from harness import Group, Skip, demo, expect
+from waiting import until
 
 USER = "postgres" if os.geteuid() == 0 else None  # PostgreSQL does not run as root
 
@@ -74,11 +75,11 @@ def test_failover(group: Group) -> None:
     with contextlib.ExitStack() as stack:
         first = Member(program, group, "first")
         stack.callback(first.kill)
-        wait_for(first.is_primary, "a primary", 180)
+        until(first.is_primary, "a primary", 180)
         second = Member(program, group, "second")
         stack.callback(second.kill)
         first.sql("create table t as select 42 as n")
-        wait_for(lambda: second.sql("select n from t") == "42", "a replica", 180)
+        until(lambda: second.sql("select n from t") == "42", "a replica", 180)
         for _ in range(3):
             leader = group.leader()
             leader.kill()
@@ -87,5 +88,5 @@ def test_failover(group: Group) -> None:
         expect(first.is_primary() and not second.is_primary(), "the roles have changed")
         expect("demot" not in (first.folder / "log").read_text(), "the primary has stepped down")
         first.kill()
-        wait_for(second.is_primary, "the replica is promoted", 180)
+        until(second.is_primary, "the replica is promoted", 180)
         expect(second.sql("insert into t select n + 1 from t") == "INSERT 0 1", "no write")

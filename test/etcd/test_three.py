@@ -7,7 +7,8 @@ import time
 import urllib.request
 
 from client import HAS_LEADER, Client, bare, lone_node, same
-from harness import Group, Node, expect, wait_for
+from harness import Group, Node, expect
+from waiting import until
 
 NO_LEADER = ("UNAVAILABLE", "etcdserver: no leader")
 
@@ -60,7 +61,7 @@ def test_leases_and_locks_outlive_the_leader(group: Group) -> None:
     lease, idle = etcd.lease(6), etcd.lease(600)
     etcd.call("Lock", name=b"l", lease=lease)
     waiting = etcd.begin("Lock", name=b"l", lease=idle)
-    wait_for(lambda: len(etcd.keys(b"l/")) == 2, "it waits")
+    until(lambda: len(etcd.keys(b"l/")) == 2, "it waits")
     stream = etcd.stream("LeaseKeepAlive")
     for turn in range(16):
         time.sleep(0.5)
@@ -87,7 +88,7 @@ def test_without_a_quorum(group: Group) -> None:
     same(etcd.watch(key=b"k", start_revision=2).events(1)[0]["kv"]["mod_revision"], 2)
     same(etcd.refusal("Put", key=b"k"), ("DEADLINE_EXCEEDED", "context deadline exceeded"))
     nodes[1].start()
-    wait_for(lambda: not etcd.begin("Put", key=b"k").exception(60), "a write")
+    until(lambda: not etcd.begin("Put", key=b"k").exception(60), "a write")
     same(patient.events(1)[0]["kv"]["mod_revision"], 3)
 
 

@@ -17,6 +17,7 @@ from pyiceberg.partitioning import PartitionField, PartitionSpec
 from pyiceberg.schema import Schema
 from pyiceberg.transforms import IdentityTransform
 from pyiceberg.types import LongType, NestedField, StringType
+from waiting import until
 
 SCHEMA = Schema(NestedField(1, "id", LongType(), required=False),
                 NestedField(2, "city", StringType(), required=False))
@@ -47,7 +48,7 @@ def run(world, kind, table, seconds=120, **options):
         found = harness.request(port, "GET", f"/management/v1/tasks/{task['id']}")[1]
         harness.expect(found["state"] not in ("parked", "cancelled"), found)
         return found if found["state"] == "done" else None
-    return harness.wait_for(ended, f"{kind} of {table}", seconds)["result"]
+    return until(ended, f"{kind} of {table}", seconds)["result"]
 
 
 def rows_of(world, name):

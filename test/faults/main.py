@@ -27,6 +27,7 @@ import run as stores  # noqa: E402
 import runner  # noqa: E402
 import weather  # noqa: E402
 import writers  # noqa: E402
+from waiting import until  # noqa: E402
 
 KEYS = {"access-key-id": "tarn", "secret-access-key": stores.SECRET}
 TOKEN_LIFE_S = 12
@@ -89,7 +90,7 @@ def strike(world, made, fault, rounds):
             world.kill()
         return world.weather.made[fault] >= rounds and all(
             each.told.total() >= count + rounds for each, count in zip(made, before))
-    harness.wait_for(enough, f"{fault}: {rounds} times, and {rounds} answers for each writer", 240)
+    until(enough, f"{fault}: {rounds} times, and {rounds} answers for each writer", 240)
     world.weather.fault = None
 
 
@@ -102,7 +103,7 @@ def write_through(world, rounds):
         for fault in ("slow", "busy", "lost", "kill"):
             strike(world, made, fault, rounds)
             before = [each.told[writers.DID] for each in made]
-            harness.wait_for(lambda before=before: all(
+            until(lambda before=before: all(
                 each.told[writers.DID] > count for each, count in zip(made, before)),
                 f"both writers get on after {fault}", 240)
     finally:
@@ -212,7 +213,7 @@ def with_new_keys(write):
         except (OSError, duckdb.Error) as problem:
             harness.expect("ExpiredToken" in str(problem), problem)
             return False
-    harness.wait_for(works, "a write with new credentials", 120)
+    until(works, "a write with new credentials", 120)
 
 
 def outlive_tokens(world, binary, folder):

@@ -7,25 +7,17 @@ import os
 import pathlib
 import subprocess
 import sys
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any
 
 import runner
 from node import TARN, Process
+from waiting import until
 from world import World
 
 POLARS = runner.ROOT / "contrib/rewrite-with-polars.py"
 # Programs of workers begin with `#!/usr/bin/env python3`.
 os.environ["PATH"] = f"{os.path.dirname(sys.executable)}:{os.environ['PATH']}"
-
-
-def until(find: Callable[[], Any], timeout_s: float = 60) -> Any:
-    end = time.monotonic() + timeout_s
-    while not (found := find()):
-        assert time.monotonic() < end, "it did not happen"
-        time.sleep(0.02)
-    return found
 
 
 class Site(World):

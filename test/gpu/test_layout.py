@@ -12,7 +12,8 @@ import runner
 from node import TARN
 from pages import broken_rules
 from pyiceberg.types import FixedType
-from site_ import site, until
+from site_ import site
+from waiting import until
 
 
 def rows(count, first=0):

@@ -9,7 +9,7 @@ import subprocess
 import pyarrow as pa
 import pyarrow.parquet as pq
 import runner
-from site_ import POLARS, machine_file, site, until
+from site_ import POLARS, machine_file, site
 from world import Parked
 
 GATED = f"""
@@ -64,6 +64,7 @@ def test_a_wrong_result_leaves_the_table_alone():
         before = lake.sql("FROM lake.ns.t ORDER BY id"), lake.files("t")
         lake.worker("--queue", "wild", "--rewriter", lake.program("wild", """
 import json, sys
+from waiting import until
 for each in json.load(sys.stdin)["inputs"]:
     open(each["path"], "w").close()
 print('{"files": []}')

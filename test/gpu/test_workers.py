@@ -8,7 +8,7 @@ import time
 import harness
 import runner
 from fleet import topology
-from site_ import machine_file, site, until
+from site_ import machine_file, site
 
 CPUS = (sorted(os.sched_getaffinity(0)) + [1023])[:2]
 # It notes who has which device, ignores SIGTERM, and ends when its file is there.
@@ -131,6 +131,7 @@ def test_processes_of_another_session_end_with_their_task():
         lake.worker("--queue", "default", "--gpus", "1", "--run",
                     "hold=" + str(lake.program("p", """
 import json, subprocess
+from waiting import until
 shell = subprocess.Popen("sleep 60 & echo $!; wait", shell=True, start_new_session=True,
                          stdout=subprocess.PIPE)
 print(json.dumps({"pid": int(shell.stdout.readline())}))

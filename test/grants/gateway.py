@@ -7,7 +7,7 @@ import json
 from typing import Any, Iterator
 
 from lab import Json
-from secured import until
+from waiting import until
 
 DENIED = "etcdserver: permission denied"
 BAD_TOKEN = "etcdserver: invalid auth token"

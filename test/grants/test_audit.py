@@ -8,8 +8,8 @@ import threading
 from lab import (MANAGE, ORDERS, SHOP, Client, Json, Lab, append, change, ident, initialize, on,
                  properties, rename, table_body)
 from harness import uuid7
-from secured import until
 from trio import attempt
+from waiting import until
 
 
 def check_chain(records: list[Json]) -> None:

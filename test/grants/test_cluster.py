@@ -8,9 +8,9 @@ from typing import Any
 
 from harness import uuid7
 from lab import MANAGE, ORDERS, SHOP, Client, Json, Lab, append, change, on, properties
-from secured import until
 from test_audit import check_chain
 from trio import Trio, Writer, attempt, decided, writers
+from waiting import until
 
 ROUNDS = 18
 KILLS = {5: "during", 11: "after", 16: "during"}  # when the leader dies, beside the revocation

@@ -14,9 +14,9 @@ from lab import MANAGE, ORDERS, SHOP, Json, Lab, append_to, commit, on, properti
 from pyiceberg.avro.file import AvroFile, AvroOutputFile
 from pyiceberg.manifest import MANIFEST_LIST_FILE_SCHEMAS, ManifestFile
 from pyiceberg.types import DecimalType
-from secured import until
 from test_engines import ROWS, run_task
 from test_pitfalls import IN_SHOP, undrop_on
+from waiting import until
 
 TABLES = SHOP + "/tables"
 DAYS = pa.table({"id": [1, 2], "city": ["Ulm", None], "day": [datetime.date.today()] * 2})

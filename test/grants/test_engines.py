@@ -16,7 +16,7 @@ from harness import engines
 from lab import MANAGE, Client, Json, Lab, Skip, change, on
 from pyiceberg import exceptions
 from pyiceberg.types import StringType
-from secured import until
+from waiting import until
 
 ROWS = pa.table({"id": [1, 2, 3]})
 IN_SHOP = on("namespace", "shop")

@@ -8,8 +8,8 @@ from typing import Any
 import grpc
 from gateway import BAD_TOKEN, DENIED, NO_TOKEN, Gateway, b64, keys
 from lab import MANAGE, Client, Json, Lab, change
-from secured import until
 from trio import Trio
+from waiting import until
 
 WATCH = {"key": "/app/", "range_end": "/app0"}
 

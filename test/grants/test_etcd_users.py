@@ -11,9 +11,10 @@ from typing import Any, Callable
 
 from gateway import BAD_TOKEN, DENIED, NO_TOKEN, Gateway, b64, keys
 from lab import MANAGE, ROOT, SERVER, Client, Lab, Skip, change, initialize, nodes
-from secured import MUTUAL, site_of, until
+from secured import MUTUAL, site_of
 from test_audit import check_chain
 from trio import Trio
+from waiting import until
 
 FAILED = "etcdserver: authentication failed, invalid user ID or password"
 NOT_ENABLED = "etcdserver: authentication is not enabled"

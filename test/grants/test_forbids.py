@@ -8,8 +8,8 @@ from typing import Any
 from gateway import BAD_TOKEN, DENIED, Gateway, b64, keys
 from issuer import Issuer
 from lab import MANAGE, ORDERS, SERVER, SHOP, Client, Json, Lab, change, on, properties, view_body
-from secured import until
 from trio import Patient, Trio
+from waiting import until
 from webhook_receiver import receiver
 
 CHANGES, WHOAMI = MANAGE + "/access/changes", MANAGE + "/access/whoami"

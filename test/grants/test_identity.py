@@ -15,7 +15,7 @@ import secured
 from harness import Response, assert_error, uuid7
 from lab import MANAGE, ORDERS, SERVER, SHOP, Client, Lab, append, initialize, on
 from node import contents_below
-from secured import until
+from waiting import until
 
 INIT, TOKENS, WHOAMI = (f"{MANAGE}/access/{name}" for name in ("init", "tokens", "whoami"))
 

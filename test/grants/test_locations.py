@@ -5,9 +5,9 @@ import pathlib
 
 import harness
 from lab import MANAGE, ORDERS, SHOP, Client, Lab, append, on, properties, table_body, view_body
-from secured import until
 from test_engines import ROWS
 from test_pitfalls import IN_SHOP, creation, folder, nothing_is_being_removed
+from waiting import until
 
 TABLES = SHOP + "/tables"
 

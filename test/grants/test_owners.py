@@ -10,13 +10,13 @@ from typing import Any
 from harness import assert_error
 from lab import (MANAGE, ORDERS, ROOT, SERVER, SHOP, Client, Json, Lab, append, append_to, change,
                  commit, on, properties, rename, table_body)
-from secured import until
 from test_engines import filled
 from test_pipelines import COMMIT, EVOLVE, P
 from test_tenants import settle, tenant
 
 sys.path.append(str(ROOT / "test" / "login"))
 from provider import Provider  # noqa: E402
+from waiting import until  # noqa: E402
 
 JOBS, TASKS, WORKERS = (f"{MANAGE}/{name}" for name in ("jobs", "tasks", "workers"))
 POLICIES = "/polaris/v1/lake/namespaces/shop/policies"

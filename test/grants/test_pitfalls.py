@@ -14,8 +14,8 @@ from harness import SCHEMA, uuid7
 from lab import (MANAGE, ORDERS, SERVER, SHOP, Client, Json, Lab, append, append_to, change,
                  commit, ident, on, properties, rename, table_body, view_body)
 from pyiceberg.manifest import write_manifest_list
-from secured import until
 from test_engines import ROWS, run_task
+from waiting import until
 
 SALARIES = "/v1/lake/namespaces/vault/tables/salaries"
 CHANGES, RENAME = MANAGE + "/access/changes", "/v1/lake/tables/rename"

@@ -17,8 +17,8 @@ import proxy
 import world
 from harness import engines
 from lab import MANAGE, Client, Json, Lab, Skip, change, on, table_body
-from secured import until
 from test_engines import ROWS, refused
+from waiting import until
 
 VENDED = {"X-Iceberg-Access-Delegation": "vended-credentials"}
 TABLES = "/v1/cloud/namespaces/ns/tables"

@@ -5,7 +5,7 @@ import subprocess
 
 from lab import MANAGE, Json, Lab
 from node import contents_below
-from secured import until
+from waiting import until
 from webhook_receiver import SECRET, receiver
 
 LAKE = MANAGE + "/warehouse/lake"

@@ -9,7 +9,7 @@ from typing import Any
 
 from harness import Response
 from lab import MANAGE, ROOT, SHOP, Client, Json, Lab, append_to, initialize
-from secured import until
+from waiting import until
 
 # test/cluster and test/clients both call their module `harness`.
 _spec = importlib.util.spec_from_file_location("cluster_harness", ROOT / "test/cluster/harness.py")

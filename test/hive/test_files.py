@@ -12,10 +12,11 @@ import boto3
 import door
 import runner
 from door import t
-from harness import fresh_group, wait_for
+from harness import fresh_group
 from lake import Lake, refused, rows
 from test_access import controlled
 from thrift.Thrift import TException
+from waiting import until
 from world import World, moto, moto_program
 
 KEEP = {"gc.enabled": "false"}
@@ -110,7 +111,7 @@ def test_a_new_table_inherits_only_its_own_files():
     home = f"{lake.root}/ns/former"
     lake.create("former", {}, location=home).append(rows(1))
     lake.catalog.drop_table("ns.former")
-    wait_for(lambda: sum(".metadata.json" in each for each in below(home)) == 2, "its files")
+    until(lambda: sum(".metadata.json" in each for each in below(home)) == 2, "its files")
     before = below(home)
     for location in (None, home):
         hive.create_table(door.table("former", location=location))
@@ -182,7 +183,7 @@ def test_drops_and_renames_are_finished_after_a_kill():
         hive = killed(lambda: rename(hive, "a", "b"),
                       lambda: not os.path.exists(f"{old}/y=2/000000_0"))
         assert folder(hive, "b") == new
-        wait_for(lambda: not os.path.exists(old), "the leader deletes the old files")
+        until(lambda: not os.path.exists(old), "the leader deletes the old files")
         assert len(below(new)) == 3001
         hive = killed(lambda: hive.drop_table("ns", "b", True),
                       lambda: not os.path.exists(f"{new}/y=2/000000_0"))
@@ -233,7 +234,7 @@ def test_the_next_leader_finishes_on_s3():
             leader.process.send_signal(signal.SIGSTOP)
             try:
                 assert 0 < keys("b") < 80
-                wait_for(lambda: keys("b") == 0, "the next leader deletes the copies")
+                until(lambda: keys("b") == 0, "the next leader deletes the copies")
             finally:
                 leader.kill()
         interrupt(lambda: rename(hive, "a", "b"), lambda: keys("b") > 3, depose)

@@ -14,21 +14,21 @@ import zipfile
 import door
 import pyarrow as pa
 import runner
-from harness import wait_for
 from lake import ids, refused, rows
 from timeline import Table
+from waiting import until
 
 
 def registered(lake, name, table):
     lake.tarn("table", "register", f"ns.{name}", f"file://{table.folder}/.hoodie")
 
 
-def until(lake, name, wanted):
+def until_rows(lake, name, wanted):
     def has_them():
         with contextlib.suppress(FileNotFoundError):  # Hudi has deleted a file
             return ids(lake.as_iceberg(name)) == wanted
         return False
-    wait_for(has_them, f"{name} has {wanted}")
+    until(has_them, f"{name} has {wanted}")
     assert ids(lake.iceberg_sql(f"FROM lake.ns.{name}")) == wanted
 
 
@@ -39,22 +39,22 @@ def follow(version):
     table.commit(a=rows(1, 3))
     slow = table.begin(c=rows(4))
     registered(lake, name, table)
-    until(lake, name, [1, 2, 3])
+    until_rows(lake, name, [1, 2, 3])
     assert table.ids() == [1, 2, 3] and lake.table(name).schema().column_names == ["id", "name"]
     table.commit(replaces=["b"], d=rows(5))
-    until(lake, name, [1, 3, 5])
+    until_rows(lake, name, [1, 3, 5])
     slow()
-    until(lake, name, table.ids())
+    until_rows(lake, name, table.ids())
     wider = table.commit(a=rows(1).append_column("more", pa.array([6], pa.int32())))
-    until(lake, name, [1, 4, 5])
+    until_rows(lake, name, [1, 4, 5])
     assert [each.summary["added-data-files"]
             for each in lake.table(name).snapshots()] == list("2111")
     assert lake.as_iceberg(name).sort_by("id")["more"].to_pylist() == [6, None, None]
     table.roll_back(wider)
-    until(lake, name, [1, 3, 4, 5])
+    until_rows(lake, name, [1, 3, 4, 5])
     table.archive(first)
     table.commit(replaces=["c"])
-    until(lake, name, [1, 3, 5])
+    until_rows(lake, name, [1, 3, 5])
 
 
 def test_follows_version_6():
@@ -77,11 +77,11 @@ def test_an_archived_timeline():
     os.mkdir(table.folder / "backup")
     shutil.copy(copy, table.folder / f"backup/a-0_0-1-1_{old[0]}.parquet")
     registered(lake, "archived", table)
-    until(lake, "archived", [2, 3, 4])
+    until_rows(lake, "archived", [2, 3, 4])
     failed()
     for at in range(60):
         table.commit(c=rows(100 + at))
-    until(lake, "archived", [2, 3, 9, 159])
+    until_rows(lake, "archived", [2, 3, 9, 159])
 
 
 def test_what_is_refused():
@@ -107,13 +107,13 @@ def test_what_is_refused():
     table.roll_back(texts)
     table.archive(first)
     registered(lake, "refused", table)
-    until(lake, "refused", [2, 3])
+    until_rows(lake, "refused", [2, 3])
     table.commit(d=pa.table({"id": ["4"]}))
-    wait_for(lambda: "has a type" in json.dumps(lake.call("GET", "/management/v1/tasks")),
-             "the task is parked")
-    until(lake, "refused", [2, 3])
+    until(lambda: "has a type" in json.dumps(lake.call("GET", "/management/v1/tasks")),
+          "the task is parked")
+    until_rows(lake, "refused", [2, 3])
     table.commit(d=rows(4))
-    until(lake, "refused", [2, 3, 4])
+    until_rows(lake, "refused", [2, 3, 4])
 
 
 def files_of(table):
@@ -127,7 +127,7 @@ def test_read_only_until_it_is_adopted():
     assert "1 registered" in lake.tarn("import", "--from-folder", f"{lake.root}/tree")
     assert "1 same" in lake.tarn("import", "--from-folder", f"{lake.root}/tree")
     table.commit(a=rows(1, 2))
-    until(lake, "adopted", [1, 2])
+    until_rows(lake, "adopted", [1, 2])
     before = files_of(table)
     for change in ({"gc.enabled": "true"}, {"hudi-timeline.state": "0"},
                    {"delta-log.enabled": "true"}):
@@ -151,7 +151,7 @@ def test_read_only_until_it_is_adopted():
     assert "gc.enabled" not in lake.table("adopted").properties
     lake.table("adopted").append(rows(3))
     lake.compact("adopted")
-    until(lake, "adopted", [1, 2, 3, 4, 5])
+    until_rows(lake, "adopted", [1, 2, 3, 4, 5])
     assert files_of(table) > before and list(table.timeline.glob("*.restore.inflight"))
     with refused("it was adopted"):
         registered(lake, "again", table)

@@ -6,8 +6,8 @@ import glob
 
 import door
 import java
-from harness import wait_for
 from lake import refused
+from waiting import until
 
 SETTINGS = {"spark.serializer": "org.apache.spark.serializer.KryoSerializer",
             "spark.sql.extensions": "org.apache.spark.sql.hudi.HoodieSparkSessionExtension",
@@ -36,7 +36,7 @@ def follows(lake, sql, name):
         except FileNotFoundError:  # Hudi's cleaner is ahead
             return False
         return sorted(list(each.values()) for each in found.to_pylist()) == wanted
-    wait_for(is_equal, f"Iceberg has {wanted}")
+    until(is_equal, f"Iceberg has {wanted}")
     assert sorted(list(each.values()) for each in lake.iceberg_sql(
         f"FROM lake.ns.{name}_ice").to_pylist()) == wanted
     return wanted

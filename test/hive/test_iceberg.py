@@ -12,9 +12,10 @@ import time
 import door
 import runner
 from door import t
-from harness import fresh_group, wait_for
+from harness import fresh_group
 from lake import SHARED, Lake, ids, refused, rows
 from node import free_ports
+from waiting import until
 
 
 def test_one_table_through_both_doors():
@@ -85,8 +86,8 @@ def test_a_lock_ends_without_heartbeats():
         hive = door.client(lake.port)
         first, second = door.lock(hive, "t"), door.lock(hive, "t")
         assert (first.state, second.state) == (t.LockState.ACQUIRED, t.LockState.WAITING)
-        wait_for(lambda: hive.check_lock(t.CheckLockRequest(second.lockid)).state ==
-                 t.LockState.ACQUIRED, "the second has the lock")
+        until(lambda: hive.check_lock(t.CheckLockRequest(second.lockid)).state ==
+              t.LockState.ACQUIRED, "the second has the lock")
         with refused("NoSuchLock"):
             hive.heartbeat(t.HeartbeatRequest(first.lockid))
 
@@ -135,8 +136,8 @@ def test_both_doors_while_leaders_are_killed():
 
         def progress():
             before = {name: len(each) for name, each in done.items()}
-            wait_for(lambda: all(len(done[name]) > before[name] + 1 for name in done),
-                     "both commit")
+            until(lambda: all(len(done[name]) > before[name] + 1 for name in done),
+                  "both commit")
 
         with concurrent.futures.ThreadPoolExecutor() as pool:
             pool.submit(write, "hive", door.catalog(node.hive))

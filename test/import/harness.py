@@ -6,7 +6,6 @@ import json
 import os
 import subprocess
 import sys
-import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
@@ -88,11 +87,3 @@ class World:
 def outcomes(report):
     """{name: outcome} of a report."""
     return {each["name"]: each["outcome"] for each in report["objects"]}
-
-
-def wait_for(condition, seconds=60):
-    """Until the condition holds."""
-    end = time.monotonic() + seconds
-    while not condition():
-        assert time.monotonic() < end, "it did not happen in time"
-        time.sleep(0.05)

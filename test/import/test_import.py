@@ -12,7 +12,8 @@ from pyiceberg.schema import Schema
 from pyiceberg.types import LongType, NestedField
 from pyiceberg.view.metadata import SQLViewRepresentation, ViewVersion
 
-from harness import SCHEMA, ids, outcomes, rows, wait_for
+from harness import SCHEMA, ids, outcomes, rows
+from waiting import until
 
 
 def fill(catalog):
@@ -202,7 +203,7 @@ def test_folders_whose_locations_have_no_scheme(world):
         report = world.tarn("table", "verify", f"{name}.orders", uri=target.uri)
         assert report["problems"] == 0, report
         catalog.purge_table((name, "orders"))
-        wait_for(lambda path=beside: not os.listdir(path))
+        until(lambda path=beside: not os.listdir(path))
 
 
 def test_folder_of_a_hadoop_table_that_a_catalog_went_on_with(world):

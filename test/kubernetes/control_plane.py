@@ -12,12 +12,13 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 import programs
-from harness import Group, Skip, expect, wait_for
+from harness import Group, Skip, expect
 from stand_in.api import API_PORT, CORE, NAMESPACE, NODE_IP, TOKEN, Api
 from stand_in.dns import Dns
 from stand_in.image import Image
 from stand_in.kubelet import Kubelet
 from stand_in.network import POD_RANGE, SERVICE_RANGE, own_network
+from waiting import until
 
 ISSUER = "https://kubernetes.default.svc.cluster.local"
 MACHINES = 4
@@ -120,7 +121,7 @@ class Kubernetes:
                 expect(process.poll() is None, f"{name} has ended: see {self.folder}/{name}.log")
             return condition() or self.api.has_ended.wait(0.2)
 
-        return wait_for(holds, f"{what} (logs in {self.folder})", programs.PATIENCE_S)
+        return until(holds, f"{what} (logs in {self.folder})", programs.PATIENCE_S)
 
     def run(self, name: str, *words: str, given: str = "") -> str:
         """The output of helm or kubectl, which must succeed."""

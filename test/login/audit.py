@@ -4,7 +4,8 @@
 import hashlib
 import json
 
-from world import World, wait_for
+from waiting import until
+from world import World
 
 
 def sequences(text: str) -> list[int]:
@@ -34,9 +35,9 @@ def tail_and_search(world: World) -> None:
     assert world.json(f"audit search --operation {denied['operation'].lower()} ORDERS") == denied
     assert world.tarn("audit search --since 2100-01-01") == ""
     world.start("audit tail --follow -n 1 -o json", "follower")
-    wait_for(lambda: world.read("follower.out"))
+    until(lambda: world.read("follower.out"))
     world.tarn("role create late")
-    wait_for(lambda: world.read("follower.out").count("\n") == 2)
+    until(lambda: world.read("follower.out").count("\n") == 2)
     assert sequences(world.read("follower.out")) == [last, last + 1]
 
 
@@ -78,7 +79,7 @@ def reader_falls_behind(world: World) -> None:
     kept = world.tarn("audit tail --after 2 -o json", "records 3 to 8 are missing", 7)
     assert sequences(kept) == [9, 10, 11, 12, 13]
     world.start("audit tail --follow --after 2", "follower")
-    wait_for(lambda: "records 3 to 8 are missing" in world.read("follower.err"))
+    until(lambda: "records 3 to 8 are missing" in world.read("follower.err"))
 
 
 CASES = [record_names_an_object_once,

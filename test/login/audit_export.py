@@ -10,11 +10,12 @@ from typing import Any
 
 import duckdb
 from audit import make_records
-from world import TIMEOUT_S, World, wait_for
+from world import TIMEOUT_S, World
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "demo"))
 
 import engines  # noqa: E402
+from waiting import until  # noqa: E402
 
 EXPORT = "audit export shop.audit --scratch scratch"
 
@@ -113,7 +114,7 @@ def follower_ignores_its_own_commit(world: World) -> None:
     world.start(f"{EXPORT} --follow --every 50ms -o json", "follower")
 
     def wait_for_lines(count: int) -> None:
-        wait_for(lambda: world.read("follower.out").count("\n") >= count)
+        until(lambda: world.read("follower.out").count("\n") >= count)
 
     for commits in (1, 2):
         wait_for_lines(commits)

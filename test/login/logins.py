@@ -12,10 +12,11 @@ from typing import Any
 import duckdb
 import requests
 from provider import Provider
-from world import TIMEOUT_S, World, wait_for
+from world import TIMEOUT_S, World
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "demo"))
 import engines  # noqa: E402
+from waiting import until  # noqa: E402
 
 
 def change_profile(world: World, **members: Any) -> None:
@@ -213,7 +214,7 @@ def worker_follows_its_token_file(world: World) -> None:
     first = world.json("token create worker")
     world.write("token", first["token"])
     worker = world.start("worker --name busy --token @token --scratch scratch", "worker")
-    wait_for(lambda: "busy" in world.tarn("job workers"))
+    until(lambda: "busy" in world.tarn("job workers"))
     world.write("token", world.token_of("worker"))
     world.tarn(f"token revoke {first['id']}")
     world.tarn("table verify shop.orders")
@@ -228,7 +229,7 @@ def program_gets_the_token_of_its_worker(world: World) -> None:
     world.start(f"worker --token {world.token_of('runner')} --run mine=./program"
                 " --scratch scratch", "worker")
     world.post("/management/v1/tasks", {"kind": "mine", "queue": "tables"})
-    wait_for((world.folder / "who").exists)
+    until((world.folder / "who").exists)
     assert "user:runner" in world.read("who")
 
 

@@ -7,8 +7,6 @@ import os
 import shlex
 import subprocess
 import sys
-import time
-from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -18,14 +16,6 @@ sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
 from node import SANITIZERS, Node, stop_all  # noqa: E402
 
 TIMEOUT_S = 60
-
-
-def wait_for(is_ready: Callable[[], object]) -> None:
-    """Fails when it takes too long."""
-    end = time.monotonic() + TIMEOUT_S
-    while not is_ready():
-        assert time.monotonic() < end, "it did not happen in time"
-        time.sleep(0.05)
 
 
 class World:

@@ -33,18 +33,8 @@ from typing import Any
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
-from harness import (
-    ROOT,
-    Group,
-    Node,
-    Skip,
-    demo,
-    expect,
-    make_namespace,
-    make_table,
-    request,
-    wait_for,
-)
+from harness import ROOT, Group, Node, Skip, demo, expect, make_namespace, make_table, request
+from waiting import until
 
 MIB = 1 << 20
 TABLES = "/v1/lake/namespaces/demo/tables"
@@ -125,7 +115,7 @@ def running(group: Group, nodes: list[Node], before: Before) -> Iterator[Scene]:
     make_table(leader, "steady")
     scene = Scene(group, nodes)
     with repeated(lambda: commit_steadily(scene), 0.1):
-        wait_for(lambda: scene.commits >= 3, "the steady client commits")
+        until(lambda: scene.commits >= 3, "the steady client commits")
         if before is not None:
             before(scene)
         yield scene
@@ -300,7 +290,7 @@ def full_disk(group: Group, size: int = 3, before: Before = None) -> Iterator[Sc
                 for _ in range(192):
                     file.write(bytes(MIB))
             scene.node, scene.heal = node, lambda: os.remove(ballast)
-            wait_for(lambda: node.events("disk.full"), "the node notices")
+            until(lambda: node.events("disk.full"), "the node notices")
             yield scene
     finally:
         if node.is_up():
@@ -317,7 +307,7 @@ def lost_quorum(group: Group, size: int = 3, before: Before = None) -> Iterator[
         scene.heal = lambda: [each.start() for each in scene.stopped]
         for each in scene.stopped:
             each.kill()
-        wait_for(lambda: survivor.status()["leader-id"] is None, "the leader steps down")
+        until(lambda: survivor.status()["leader-id"] is None, "the leader steps down")
         yield scene
 
 
@@ -329,7 +319,7 @@ def clock_ahead(group: Group, size: int = 3, before: Before = None) -> Iterator[
     with running(group, nodes, before) as scene:
         scene.node, scene.heal = nodes[-1], lambda: ahead_ns(0)
         ahead_ns(3600 * 10**9)
-        wait_for(lambda: nodes[-1].events("clock.differs"), "the node notices")
+        until(lambda: nodes[-1].events("clock.differs"), "the node notices")
         yield scene
 
 
@@ -394,7 +384,7 @@ def s3_behind_proxy(group: Group) -> Iterator[Any]:
     try:
         with process(group, "s3", program, "--quiet", "--access", "tarn", "--secret", "s3-secret",
                      "--port", f"127.0.0.1:{port}", "posix", "--sidecar", side, files):
-            wait_for(lambda: listens(port), "the S3 server listens")
+            until(lambda: listens(port), "the S3 server listens")
             yield proxy
     finally:
         proxy.stop()
@@ -427,7 +417,7 @@ def store_throttles(group: Group, size: int = 3, before: Before = None) -> Itera
                 before(scene)
             proxy.is_busy = True
             scene.subject, scene.heal = "s3", lambda: setattr(proxy, "is_busy", False)
-            wait_for(lambda: proxy.refused >= 3, "the store refuses requests")
+            until(lambda: proxy.refused >= 3, "the store refuses requests")
             yield scene
 
 
@@ -467,7 +457,7 @@ def expired_certificate(group: Group, size: int = 3, before: Before = None) -> I
         node.kill()
         redate(group, node, -1)
         node.start()
-        wait_for(lambda: any(each.events("peer.refused") for each in nodes), "it is refused")
+        until(lambda: any(each.events("peer.refused") for each in nodes), "it is refused")
         yield scene
 
 
@@ -478,8 +468,8 @@ def stuck_task(group: Group, size: int = 3, before: Before = None) -> Iterator[S
         node = scene.node = group.leader()
         with worker(group, node, "exec sleep 900"):
             task = submit(node)
-            wait_for(lambda: request(node.api, "GET", task)[1].get("state") == "running",
-                     "the task runs")
+            until(lambda: request(node.api, "GET", task)[1].get("state") == "running",
+                  "the task runs")
             scene.subject = "etl"
             scene.heal = lambda: request(node.api, "POST", f"{task}/cancel", {})
             yield scene

@@ -21,13 +21,14 @@ from typing import Any
 
 import faults
 import yaml
-from harness import PATIENCE_S, ROOT, Group, Node, Skip, demo, expect, wait_for
+from harness import PATIENCE_S, ROOT, Group, Node, Skip, demo, expect
 
 DEPLOY = os.path.join(ROOT, "deploy", "monitoring")
 RULES = os.path.join(DEPLOY, "alerts.yaml")
 sys.path.append(DEPLOY)
 
 import alerts  # noqa: E402
+from waiting import until  # noqa: E402
 
 PAGE_OF = {each.name: each.page for each in alerts.ALERTS}
 RULE_OF = {PAGE_OF[rule["alert"]]: rule for each in
@@ -142,7 +143,7 @@ class Tape:
         def is_resolved() -> bool:
             self.record(8)
             return not self.evaluate('ALERTS{alertstate="firing"}', (page,))
-        wait_for(is_resolved, f"{page} resolves", 2 * PATIENCE_S)
+        until(is_resolved, f"{page} resolves", 2 * PATIENCE_S)
 
 
 class Server:
@@ -181,5 +182,5 @@ def server(group: Group) -> Iterator[Server]:
                         f"--web.listen-address=127.0.0.1:{port}",
                         "--enable-feature=exemplar-storage"):
         running = Server(port)
-        wait_for(running.is_ready, "Prometheus is ready")
+        until(running.is_ready, "Prometheus is ready")
         yield running

@@ -6,8 +6,9 @@ import pathlib
 import tempfile
 
 import faults
-from harness import Group, demo, expect, fill, request, wait_for, write
+from harness import Group, demo, expect, fill, request, write
 from prometheus import Firing, Tape, scrape
+from waiting import until
 
 # These depend on the machine that runs the test, unless the nodes' folders are in memory.
 IS_IN_MEMORY = tempfile.gettempdir().startswith("/dev/shm/")
@@ -158,7 +159,7 @@ def test_leader_flapping_and_divergence(group: Group) -> None:
         return scrape(nodes[0])["tarn_raft_leader_changes_total"] > first + 8
 
     first = scrape(nodes[0])["tarn_raft_leader_changes_total"]
-    wait_for(has_flapped, "the leadership moves nine times")
+    until(has_flapped, "the leadership moves nine times")
     expect("diverged" not in tape.until_fired("leader-flapping"), "nobody has diverged yet")
 
     # A row changes on one disk. The node's digest differs from the next change of that row on.
@@ -173,5 +174,5 @@ def test_leader_flapping_and_divergence(group: Group) -> None:
     group.whole()
     request(other.api, "POST", "/v1/lake/namespaces/marked/properties", {"updates": {"a": "b"}})
     fill(other, 260, size=6)
-    wait_for(lambda: scrape(victim)["tarn_raft_diverged_total"], "the node is told")
+    until(lambda: scrape(victim)["tarn_raft_diverged_total"], "the node is told")
     expect(about(tape.until_fired("diverged"), "diverged", "instance") == [victim.name], "who")

@@ -15,10 +15,11 @@ from typing import Any
 import confluent_kafka
 import faults
 import prometheus
-from harness import PATIENCE_S, ROOT, Group, Node, expect, request, wait_for
+from harness import PATIENCE_S, ROOT, Group, Node, expect, request
 from prometheus import DEPLOY, RULES, alerts
 
 import generate  # isort: skip
+from waiting import until
 
 
 def text_of(*path: str) -> str:
@@ -120,7 +121,7 @@ def check_exemplars(server: prometheus.Server, node: Node) -> None:
                    for series in server.ask("query_exemplars", query=target["expr"]) or []
                    for each in series["exemplars"])
     expect(target["exemplar"], "the panel asks for exemplars")
-    wait_for(has_arrived, "Prometheus has the exemplar")
+    until(has_arrived, "Prometheus has the exemplar")
 
 
 def test_each_panel_shows_data(group: Group) -> None:
@@ -148,5 +149,5 @@ def test_each_panel_shows_data(group: Group) -> None:
         def evaluated() -> list[dict[str, Any]]:
             rules = [rule for each in server.ask("rules")["groups"] for rule in each["rules"]]
             return rules if all(rule["health"] != "unknown" for rule in rules) else []
-        rules = wait_for(evaluated, "Prometheus has evaluated the rules")
+        rules = until(evaluated, "Prometheus has evaluated the rules")
         expect([rule["health"] for rule in rules] == ["ok"] * len(alerts.ALERTS), rules)

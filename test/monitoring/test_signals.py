@@ -7,8 +7,9 @@ import time
 import urllib.parse
 
 import faults
-from harness import Group, Node, expect, make_table, request, wait_for
+from harness import Group, Node, expect, make_table, request
 from prometheus import exposition, program, scrape
+from waiting import until
 
 HOT = "tarn_catalog_table_conflicts_total"
 SILENT = 'tarn_scheduler_oldest_without_progress_seconds{queue="etl"}'
@@ -53,7 +54,7 @@ def test_catalog_disk_and_backup(group: Group) -> None:
 
         wanted = {f'tarn_catalog_objects{{kind="{kind}"}}': count for kind, count in
                   {"warehouse": 1, "namespace": 1, "table": 92, "view": 0}.items()}
-        wait_for(lambda: wanted.items() <= scrape(node).items(), "the objects are counted")
+        until(lambda: wanted.items() <= scrape(node).items(), "the objects are counted")
 
         now, disk = scrape(node), os.statvfs(node.data)
         expect(now["tarn_disk_size_bytes"] == disk.f_blocks * disk.f_frsize, "the disk's size")
@@ -80,7 +81,7 @@ def test_ages_of_tasks(group: Group) -> None:
     begun = time.monotonic()
     post("tasks", kind="load", queue="etl", tenant="z")
     with faults.repeated(lambda: post("tasks", kind="load", queue="etl", tenant="a"), 0.5):
-        age = wait_for(lambda: (value := scrape(node).get(READY, 0)) > 1 and value, "it waits")
+        age = until(lambda: (value := scrape(node).get(READY, 0)) > 1 and value, "it waits")
     expect(age < time.monotonic() - begun + 0.1, age)
 
     session = post("workers", name="w", queues=["etl"], **{"lease-ms": 120_000})["session"]
@@ -91,6 +92,6 @@ def test_ages_of_tasks(group: Group) -> None:
         post(f"tasks/{task['id']}/checkpoint", fence=task["fence"], progress={"done": done[0]})
 
     with faults.repeated(report, 0.2):
-        wait_for(lambda: scrape(node).get(SILENT, 0) > 1, "the same progress is none")
+        until(lambda: scrape(node).get(SILENT, 0) > 1, "the same progress is none")
         with faults.repeated(lambda: done.insert(0, len(done)), 0.2):
-            wait_for(lambda: scrape(node).get(SILENT) == 0, "other progress is some")
+            until(lambda: scrape(node).get(SILENT) == 0, "other progress is some")

@@ -16,11 +16,12 @@ import threading
 import time
 
 import pulsar
-from harness import expect, wait_for
+from harness import expect
 from pulsar_broker import TOPICS, BrokerError, Pulsar
 from pulsar_world import Lake
 from faults import Faults  # isort: skip (pulsar_world makes it importable)
 from world import PATIENCE_S  # isort: skip
+from waiting import until
 
 PARTITIONS = 3
 TOPIC = "flow"
@@ -60,7 +61,7 @@ class Flow(threading.Thread):
         """Returns the next id."""
         self.ends.set()
         self.join()
-        wait_for(lambda: len(self.results) == self.count - self.first, "all is sent", PATIENCE_S)
+        until(lambda: len(self.results) == self.count - self.first, "all is sent", PATIENCE_S)
         expect(set(self.results) <= {pulsar.Result.Ok}, set(self.results))
         self.producer.close()
         return self.count
@@ -96,7 +97,7 @@ class PulsarFaults(Faults):
             with contextlib.suppress(BrokerError):  # a task's last request may be under way
                 broker.admin("POST", f"{TOPICS}/{name}/subscription/tarn.lake.t/skip_all")
             return broker.stats(name)["ledgers"][0]["ledgerId"] > ledger
-        wait_for(is_gone, "the ledger is deleted", PATIENCE_S)
+        until(is_gone, "the ledger is deleted", PATIENCE_S)
         with self.without_flow():
             self.here.resume("t")
             self.here.question("t", "truncated")
@@ -121,7 +122,7 @@ class PulsarFaults(Faults):
                 self.questions += 1
                 self.here.resume("t", "earliest")
             return last <= self.taken().keys()
-        wait_for(has_last, "it reads on", PATIENCE_S)
+        until(has_last, "it reads on", PATIENCE_S)
         if self.questions > asked:
             self.forgiven |= set(range(self.flow.first, sent)) - self.taken().keys()
         self.flow = Flow(self.here.broker, sent + PARTITIONS)
@@ -141,7 +142,7 @@ class PulsarFaults(Faults):
             expect(max(taken.values()) == 1, f"twice: {taken.most_common(3)}")
             time.sleep(0.2)
             return wanted <= taken.keys()
-        wait_for(has_all, "the table has each message", PATIENCE_S)
+        until(has_all, "the table has each message", PATIENCE_S)
         return len(wanted)
 
 

@@ -15,9 +15,10 @@ import time
 import pulsar
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
-from harness import expect, wait_for
+from harness import expect
 from pulsar_broker import TOPICS
 from pulsar_world import ids, lake, numbered
+from waiting import until
 from world import PATIENCE_S
 
 
@@ -25,7 +26,7 @@ def until_trimmed(here, topic, ledger):
     def is_gone():
         here.broker.admin("POST", f"{TOPICS}/{topic}/trim")
         return here.broker.stats(topic)["ledgers"][0]["ledgerId"] > ledger
-    wait_for(is_gone, "the ledger is deleted", PATIENCE_S)
+    until(is_gone, "the ledger is deleted", PATIENCE_S)
 
 
 def open_ledger(here, topic):
@@ -123,7 +124,7 @@ def test_deleted_messages_are_a_question(group):
 def compact(here, topic):
     path = f"{TOPICS}/{topic}/compaction"
     here.broker.admin("PUT", path)
-    wait_for(lambda: here.broker.admin("GET", path)["status"] == "SUCCESS", "it is compacted")
+    until(lambda: here.broker.admin("GET", path)["status"] == "SUCCESS", "it is compacted")
 
 
 def test_a_start_time_finds_messages_that_the_compacted_form_lacks(group):
@@ -204,7 +205,7 @@ def test_an_empty_partition(group):
 
         def until_warned_of(ledger):
             until_followed()
-            wait_for(lambda: f"deleted the ledger {ledger}," in here.workers[0].said(), "it warns")
+            until(lambda: f"deleted the ledger {ledger}," in here.workers[0].said(), "it warns")
         until_followed()
         expect("pipeline.gap.unproven" not in here.workers[0].said(), "no warning without a gap")
         ledger = open_ledger(here, topic)

@@ -9,9 +9,10 @@ import time
 from pathlib import Path
 
 import pulsar
-from harness import expect, request, wait_for
+from harness import expect, request
 from pulsar_broker import TOPICS
 from pulsar_world import ids, lake, numbered
+from waiting import until
 from world import PATIENCE_S, PIPELINES
 
 
@@ -45,8 +46,8 @@ def test_partitions_batches_and_columns(group):
         expect([headers[0], headers[1][0], headers[2]]
                == [("trace", "a1"), "pulsar.message-id", ("pulsar.event-time-ms", "5")], headers)
         expect((rows[100]["_kafka_key"], rows[100]["_kafka_topic"]) == (b"k", topic), rows[100])
-        wait_for(lambda: backlog(here, f"{topic}-partition-3") == 1,
-                 "the subscription keeps only the last entry", PATIENCE_S)
+        until(lambda: backlog(here, f"{topic}-partition-3") == 1,
+              "the subscription keeps only the last entry", PATIENCE_S)
         said = here.tarn("pipeline", "rm", "t", "--yes")
         expect(f"unsubscribe -s tarn.lake.t public/default/{topic}" in said, said)
 

@@ -11,8 +11,9 @@ import tempfile
 from collections.abc import Iterator
 
 from broker import QUICK_START, Broker
-from harness import expect, wait_for
+from harness import expect
 from node import free_ports, tail
+from waiting import until
 
 JARS = os.environ.get("TARN_DEBEZIUM", "")
 MARIADB = os.environ.get("TARN_MARIADB", "")
@@ -79,13 +80,13 @@ class Database:
         self.spawn("connect", ["java", "-Xmx512m", *QUICK_START, "-cp", os.path.join(JARS, "*"),
                                "org.apache.kafka.connect.cli.ConnectStandalone", *self.files])
         try:
-            wait_for(lambda: self.streaming() == len(self.files) - 1, "Debezium streams", 180)
+            until(lambda: self.streaming() == len(self.files) - 1, "Debezium streams", 180)
         except AssertionError as late:
             raise AssertionError(f"{late}\n{tail(self.folder + '/connect.log', 60)}") from None
 
     def kill_connect(self) -> None:
         """Starts it again. It then sends its last events once more."""
-        wait_for(lambda: os.path.exists(f"{self.folder}/offsets"), "Connect stores offsets", 120)
+        until(lambda: os.path.exists(f"{self.folder}/offsets"), "Connect stores offsets", 120)
         self.running["connect"].kill()
         self.running["connect"].wait()
         self._start_connect()
@@ -105,7 +106,7 @@ class PostgreSQL(Database):
                                 "-k", "", "-p", str(self.port), "-c", "wal_level=logical"], user)
         self.client = [f"{programs}/psql", "-XAtq", "-v", "ON_ERROR_STOP=1", "-h", "127.0.0.1",
                        "-U", "postgres", "-p", str(self.port)]
-        wait_for(lambda: self.run("SELECT 1").returncode == 0, "PostgreSQL answers", 120)
+        until(lambda: self.run("SELECT 1").returncode == 0, "PostgreSQL answers", 120)
         self.sql("CREATE PUBLICATION dbz_publication FOR ALL TABLES")
 
     def settings(self, prefix: str, broker: Broker) -> dict[str, str]:
@@ -133,7 +134,7 @@ class MariaDB(Database):
                                "--character-set-server=utf8mb4"])
         self.client = [f"{MARIADB}/usr/bin/mariadb", "--no-defaults", "-NBr", "-h", "127.0.0.1",
                        "-P", str(self.port), "-u", "root", "--default-character-set=utf8mb4"]
-        wait_for(lambda: self.run("CREATE DATABASE public").returncode == 0, "MariaDB answers", 120)
+        until(lambda: self.run("CREATE DATABASE public").returncode == 0, "MariaDB answers", 120)
         self.client.append("public")
 
     def settings(self, prefix: str, broker: Broker) -> dict[str, str]:

@@ -9,7 +9,8 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from harness import expect, wait_for
+from harness import expect
+from waiting import until
 from world import PATIENCE_S, Lake, Worker
 
 DISK_SIZE = "size=4g"
@@ -43,7 +44,7 @@ class Faults:
             return next(((worker, each["partition"]) for each in seen["partitions"]
                          for worker in self.here.workers
                          if names.get(each["task"]) == worker.name), None)
-        worker, partition = wait_for(find, "a worker has a task", PATIENCE_S)
+        worker, partition = until(find, "a worker has a task", PATIENCE_S)
         return worker, partition
 
     def until_taken_over(self, worker: Worker, partition: int) -> None:
@@ -99,7 +100,7 @@ class Faults:
             return subprocess.run(["mount", "-o", f"remount,{options}", self.disk],
                                   capture_output=True, check=False).returncode == 0
         self.here.until("t", lambda seen: not seen.get("problem"), "it has no problem")
-        wait_for(lambda: remount(broken()), "the store fails")
+        until(lambda: remount(broken()), "the store fails")
         self.here.until("t", lambda seen: seen.get("problem"), "it says why it is stalled")
         expect(remount(whole), "the store takes writes again")
 

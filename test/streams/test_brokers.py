@@ -14,9 +14,10 @@ from typing import Any
 from broker import Broker
 from confluent_kafka import Producer
 from confluent_kafka.admin import NewTopic
-from harness import Skip, expect, wait_for
+from harness import Skip, expect
 from node import free_ports
 from runner import ALL
+from waiting import until
 from world import PATIENCE_S, Lake, ids, lake, numbered
 
 
@@ -152,7 +153,7 @@ def until_partition(broker: Broker, topic: str, what: str, **wanted: Any) -> Non
         return found is not None and 0 in found.partitions and all(
             sorted(seen) == value if isinstance(seen := getattr(found.partitions[0], key), list)
             else seen == value for key, value in wanted.items())
-    wait_for(is_so, what, PATIENCE_S)
+    until(is_so, what, PATIENCE_S)
 
 
 def it_reads_in_its_zone(here: Lake, gates: list[Gate]) -> None:

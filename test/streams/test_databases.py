@@ -10,7 +10,8 @@ from typing import Any
 
 import debezium
 from confluent_kafka import Consumer, TopicPartition
-from harness import Skip, expect, wait_for
+from harness import Skip, expect
+from waiting import until
 from world import PATIENCE_S, Lake, lake
 
 SEED = int(os.environ.get("SEED", "1"))
@@ -133,7 +134,7 @@ def until_read(here: Lake, source: debezium.Database, prefix: str) -> Any:
         return end("done") > 0 and (sum(each["next"] for each in seen["partitions"]) ==
                                     sum(map(end, [*ALTERS, "done"])))
     try:
-        wait_for(is_read, "all events are committed", 2 * PATIENCE_S)
+        until(is_read, "all events are committed", 2 * PATIENCE_S)
     except AssertionError as late:
         raise AssertionError(f"{late}: {here.manage('GET', '/db')}") from None
     finally:

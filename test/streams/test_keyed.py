@@ -9,7 +9,8 @@ from typing import Any
 import pyarrow
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import NewTopic
-from harness import expect, request, wait_for
+from harness import expect, request
+from waiting import until
 from world import PATIENCE_S, PIPELINES, Lake, ids, lake
 
 LACKS = "__debezium_unavailable_value"
@@ -71,8 +72,8 @@ def test_rejected_changes_are_told_until_their_rows_are_right(group: Any) -> Non
         expect(seen["missing-changes"] == 4 and seen["reasons"][0]["count"] == 4, seen)
         for said in (tarn(here, "ls"), tarn(here, "get", "t")):
             expect("city" in said and "differ from their source" in said, said)
-        wait_for(lambda: 'missing_changes{pipeline="lake/t"} 4' in metrics(here), "the metric")
-        wait_for(lambda: "pipeline.rejected" in here.node.said(), "the log tells")
+        until(lambda: 'missing_changes{pipeline="lake/t"} 4' in metrics(here), "the metric")
+        until(lambda: "pipeline.rejected" in here.node.said(), "the log tells")
         here.workers[0].kill()
         here.workers[0].launch()
         here.broker.produce(topic, [put(1), put(2, plan="paid")])
@@ -109,7 +110,7 @@ def test_on_reject_stop_asks_for_each_message(group: Any) -> None:
         seen = asked(here, "rejected")
         expect((seen["question"]["offset"], seen["rejected"], ids(here.rows("t"))) == (1, 0, [1]),
                seen)
-        wait_for(lambda: all(words in analysis(here) for words in (
+        until(lambda: all(words in analysis(here) for words in (
             "lake/t waits for an answer", "would be rejected")), "the analysis names it")
         code, _ = request(here.node.api, "POST", PIPELINES + "/t/resume", {"from": "latest"})
         expect(code == 400, code)
@@ -353,8 +354,8 @@ def test_a_pause_longer_than_deletes_are_kept_is_asked_about(group: Any) -> None
             producer.produce(f"gaps-{name}", **put(2, plan="b"))
         producer.commit_transaction(PATIENCE_S)
         reader = Consumer({"bootstrap.servers": here.broker.address, "group.id": "gaps"})
-        wait_for(lambda: reader.get_watermark_offsets(TopicPartition("gaps-t", 0))[1] == 3,
-                 "the marker is written", PATIENCE_S)
+        until(lambda: reader.get_watermark_offsets(TopicPartition("gaps-t", 0))[1] == 3,
+              "the marker is written", PATIENCE_S)
         reader.close()
         for name in settings:
             here.manage("POST", f"/{name}/resume")
@@ -373,9 +374,9 @@ def test_an_unknown_lag_and_a_table_with_rows_are_told(group: Any) -> None:
                     "--table", "db.t")
         expect("warning: the table t has rows already" in said, said)
         expect("?" in tarn(here, "ls").split(), tarn(here, "ls"))
-        wait_for(lambda: "tarn_pipeline_rows{" in metrics(here), "the pipeline has metrics")
-        wait_for(lambda: any(line.startswith("tarn_pipeline_lag_messages{") and line.endswith(" -1")
-                             for line in metrics(here).splitlines()), "the lag is -1", 120)
+        until(lambda: "tarn_pipeline_rows{" in metrics(here), "the pipeline has metrics")
+        until(lambda: any(line.startswith("tarn_pipeline_lag_messages{") and line.endswith(" -1")
+                          for line in metrics(here).splitlines()), "the lag is -1", 120)
         here.worker()
         here.until("t", lambda seen: seen["lag-is-known"], "the lag is known")
-        wait_for(lambda: 'lag_messages{pipeline="lake/t"} 0' in metrics(here), "the lag is 0")
+        until(lambda: 'lag_messages{pipeline="lake/t"} 0' in metrics(here), "the lag is 0")

@@ -19,8 +19,9 @@ from botocore.auth import SigV4QueryAuth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 from broker import Broker
-from harness import ROOT, expect, request, wait_for
+from harness import ROOT, expect, request
 from node import Process, free_ports, http_status
+from waiting import until
 from world import PATIENCE_S, PIPELINES, Lake, ids, lake, numbered
 
 SECRET = "a secret & more"
@@ -58,7 +59,7 @@ def provider(folder: str) -> Iterator[str]:
     with running(["node", f"{ROOT}/test/identity/provider/main.mjs",
                   f"{ROOT}/build/identity/provider", str(port), json.dumps(realm)],
                  f"{folder}/provider.log", {}):
-        wait_for(lambda: http_status(port, "/jwks") == 200, "the provider answers", PATIENCE_S)
+        until(lambda: http_status(port, "/jwks") == 200, "the provider answers", PATIENCE_S)
         yield f"http://127.0.0.1:{port}"
 
 
@@ -223,7 +224,7 @@ def test_tokens_for_msk(group: Any) -> None:
         here.pipeline("lent", "t", **iam, brokers=lent.address)
         here.pipeline("thief", "t", **iam, brokers=f"{lent.address},{own.address}")
         here.until_problem("thief", f"does not use its own identity for the broker {own.address}")
-        wait_for(lambda: own.tokens and lent.tokens, "both log in", PATIENCE_S)
+        until(lambda: own.tokens and lent.tokens, "both log in", PATIENCE_S)
     for taker, key in ((own, Credentials("OWN", SECRET)),
                        (lent, Credentials("WORKER", "w/+", "session/+="))):
         expect(all(is_signed_by(token, key, "eu-west-1") for token in taker.tokens), taker.tokens)

@@ -10,8 +10,9 @@ from typing import Any
 
 from confluent_kafka import Consumer, TopicPartition
 from engines import pyiceberg_catalog
-from harness import ROOT, Skip, expect, wait_for
+from harness import ROOT, Skip, expect
 from node import SANITIZERS
+from waiting import until
 from world import PATIENCE_S, ids, lake, numbered, shared_broker
 
 
@@ -44,8 +45,8 @@ def test_a_single_node_on_s3_with_access_control(group: Any) -> None:
         return json.loads(done.stdout)
 
     def until_rows(count: int) -> None:
-        wait_for(lambda: tarn("pipeline", "get", "t", "--warehouse", "s3")["messages"] == count,
-                 f"{count} messages are committed", PATIENCE_S)
+        until(lambda: tarn("pipeline", "get", "t", "--warehouse", "s3")["messages"] == count,
+              f"{count} messages are committed", PATIENCE_S)
     with stores.moto(stores.moto_program(), group.folder) as store:
         stores.World(uri, store).warehouse("s3", credentials="sts",
                                            **{"role-arn": stores.ROLE, "sts-endpoint": store})
@@ -89,7 +90,7 @@ def test_flink_takes_the_stream_and_gives_it_back(group: Any) -> None:
                 env={**os.environ, "FLINK_CONF_DIR": conf}, stdin=subprocess.DEVNULL, stdout=log,
                 stderr=log) as job:
             try:
-                wait_for(lambda: job.poll() is not None or len(here.rows("t")) == 30 and [
+                until(lambda: job.poll() is not None or len(here.rows("t")) == 30 and [
                     each.offset for each in consumer.committed(asked, 60)] == [15, 15],
                     "Flink has committed", 300)
                 expect(job.poll() is None, f"Flink has ended: see {script}.log")

@@ -6,7 +6,8 @@ from typing import Any
 
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import NewPartitions
-from harness import expect, request, wait_for
+from harness import expect, request
+from waiting import until
 from world import PASSWORD, PIPELINES, USER, Lake, ids, lake, numbered, pem
 
 
@@ -59,7 +60,7 @@ def test_where_it_begins(group: Any) -> None:
         here.committed("late", 5)
         admin = here.broker.admin()
         admin.create_partitions([NewPartitions(topic, 2)])[topic].result(120)
-        wait_for(lambda: len(admin.list_topics(timeout=60).topics[topic].partitions) == 2, "grown")
+        until(lambda: len(admin.list_topics(timeout=60).topics[topic].partitions) == 2, "grown")
         here.broker.produce(topic, numbered(5, 7, partitions=2))
         for name, wanted in (("late", [5, 6]), ("timed", [3, 4, 5, 6])):
             here.committed(name, 7)
@@ -80,7 +81,7 @@ def test_kafkas_tools_see_the_offsets_but_do_not_decide(group: Any) -> None:
             count += 1
             here.committed("told", count)
             return bool(consumer.committed([TopicPartition(topic, 0)], 120)[0].offset > 0)
-        wait_for(is_told, "Kafka has an offset", 120)
+        until(is_told, "Kafka has an offset", 120)
         here.workers[0].kill()
         consumer.commit(offsets=[TopicPartition(topic, 0, 0)], asynchronous=False)
         consumer.close()

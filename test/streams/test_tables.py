@@ -7,8 +7,9 @@ from typing import Any
 
 import pyarrow
 import pyarrow.parquet
-from harness import expect, wait_for
+from harness import expect
 from pyiceberg.types import StringType
+from waiting import until
 from world import ids, lake, numbered
 
 NOON = datetime.datetime(2026, 1, 31, 12, tzinfo=datetime.timezone.utc)
@@ -177,7 +178,7 @@ def test_rows_stay_whole_while_the_table_is_compacted(group: Any) -> None:
                 here.group.tarn("table", "compact", "db.t", node=here.node)
             return any(each.summary.operation.value == "replace"
                        for each in here.table("t").snapshots())
-        wait_for(is_compacted, "a compaction has committed", 120)
+        until(is_compacted, "a compaction has committed", 120)
         here.broker.produce(topic, numbered(count, count + 10))
         here.committed("t", count + 10)
         expect(ids(here.rows("t")) == list(range(count + 10)), "each once")

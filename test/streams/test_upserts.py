@@ -18,12 +18,13 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 import pyarrow
-from harness import ROOT, expect, request, wait_for
+from harness import ROOT, expect, request
 from pyiceberg.transforms import BucketTransform
 from world import PATIENCE_S, Lake, lake
 
 sys.path.append(os.path.join(ROOT, "test", "compact"))
 from tables import write_equality_delete
+from waiting import until
 
 SEED = int(os.environ.get("SEED", "1"))
 REGIONS = ("north", "south", None)
@@ -100,8 +101,8 @@ def begin_compaction(here: Lake, name: str, options: dict[str, Any]) -> Any:
 
 def result_of(here: Lake, task: Any) -> Any:
     path = f"/management/v1/tasks/{task}"
-    wait_for(lambda: call(here, "GET", path)["state"] in ("done", "parked"), "a compaction ends",
-             PATIENCE_S)
+    until(lambda: call(here, "GET", path)["state"] in ("done", "parked"), "a compaction ends",
+          PATIENCE_S)
     ended = call(here, "GET", path)
     expect(ended["state"] == "done", ended)
     return ended["result"]
@@ -153,7 +154,7 @@ def check_indexed(here: Lake, name: str, keys: int) -> None:
     def counts() -> list[int]:
         lines = call(here, "GET", task_path(here, name) + "/logs")["lines"]
         return [int(each["text"].split()[1]) for each in lines if each["text"][:8] == "indexed "]
-    wait_for(counts, "the task's log tells of the index", PATIENCE_S)
+    until(counts, "the task's log tells of the index", PATIENCE_S)
     expect(counts() == [keys] or was_restarted(here, name), counts())
 
 

@@ -16,8 +16,9 @@ from typing import Any
 import harness
 from broker import Broker
 from engines import duckdb_connection, pyiceberg_catalog
-from harness import expect, wait_for
+from harness import expect
 from node import Process, free_ports, stop_all
+from waiting import until
 
 PIPELINES = "/management/v1/warehouse/lake/pipelines"
 PATIENCE_S = 120
@@ -127,7 +128,7 @@ class Lake:
             seen[0] = self.manage("GET", f"/{name}")
             return condition(seen[0])
         try:
-            wait_for(look, what, PATIENCE_S)
+            until(look, what, PATIENCE_S)
         except AssertionError as late:
             logs = "".join(each.said()[-1500:] for each in self.workers)
             raise AssertionError(f"{late}: {json.dumps(seen[0])}\n{logs}") from None

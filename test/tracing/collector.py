@@ -11,8 +11,9 @@ from collections.abc import Callable
 from typing import Any
 
 from google.protobuf.unknown_fields import UnknownFieldSet
-from harness import expect, wait_for
+from harness import expect
 from opentelemetry.proto.collector.trace.v1 import trace_service_pb2 as service
+from waiting import until
 
 INTERNAL, SERVER, CLIENT, CONSUMER = 1, 2, 3, 5
 CALLERS: dict[str, str] = {}  # by trace: the span id in the traceparent that a test has sent
@@ -184,7 +185,7 @@ class Collector(http.server.ThreadingHTTPServer):
             found = [each for each in self.spans if wanted(each)]
             return found if len(found) >= count else None
         try:
-            return list(wait_for(look, what))
+            return list(until(look, what))
         except AssertionError as late:
             seen = [(each.name, each.process, each.trace[:6]) for each in self.spans[-60:]]
             raise AssertionError(f"{late}; the last spans: {seen}") from None

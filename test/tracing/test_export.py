@@ -9,8 +9,9 @@ from typing import Any
 
 import harness
 from collector import Answer, Collector
-from harness import expect, wait_for
+from harness import expect
 from traced import ONLY_ASKED, ask, items, metrics, single, until_items
+from waiting import until
 
 
 def test_variables_shape_the_request(group: Any) -> None:
@@ -110,7 +111,7 @@ def test_a_refusal_is_final(group: Any) -> None:
                 ask(node)
             until_items(node, ok, dropped)
         expect(len(collector.requests) == 5, collector.requests)
-        warnings = wait_for(lambda: node.events("tracing.export.failed"), "a warning")
+        warnings = until(lambda: node.events("tracing.export.failed"), "a warning")
         expect("HTTP status 400" in str(warnings[0]), warnings)
 
 
@@ -120,7 +121,7 @@ def test_a_collector_that_hangs_holds_up_nothing(group: Any) -> None:
         node = single(group, collector, {**ONLY_ASKED, "BSP_MAX_QUEUE_SIZE": "10",
                                          "EXPORTER_OTLP_TIMEOUT": "0", "BSP_EXPORT_TIMEOUT": "0"})
         ask(node)
-        wait_for(lambda: collector.requests, "the collector has a request")
+        until(lambda: collector.requests, "the collector has a request")
         for _ in range(50):
             ask(node)
         until_items(node, 0, 40)

@@ -9,7 +9,7 @@ from typing import Any
 
 import harness
 from collector import SERVER, Collector
-from harness import expect, wait_for
+from harness import expect
 from traced import (
     CHANGE,
     ONLY_ASKED,
@@ -23,6 +23,7 @@ from traced import (
     single,
     three,
 )
+from waiting import until
 
 STALE = {**CHANGE, "requirements": [{"type": "assert-current-schema-id", "current-schema-id": 7}]}
 NO_TAIL = {"TARN_TAIL_SAMPLING": "false"}
@@ -126,7 +127,7 @@ def test_a_flood_of_conflicts_is_cut(group: Any) -> None:
                 ask(node, "POST", TABLE, STALE, 409, sampled=None)
             count += 50
             return items(node, "suppressed") > 0
-        wait_for(is_cut, "conflicts are suppressed")
+        until(is_cut, "conflicts are suppressed")
         seconds = time.monotonic() - began
         exported(node, collector)
         kept = sum(each.attributes.get("tarn.kept") == "conflict" for each in collector.spans)
@@ -147,7 +148,7 @@ def test_exemplars_lead_to_spans(group: Any) -> None:
         for name, span_name in wanted.items():
             line = (f'^{name}_duration_seconds_bucket{{.*le="(.*)"}} ([0-9]+) # '
                     f'{{trace_id="{trace}",span_id="([0-9a-f]{{16}})"}} ([0-9.]+) ([0-9.]+)$')
-            ((bound, count, span_id, value, at),) = wait_for(
+            ((bound, count, span_id, value, at),) = until(
                 lambda line=line: re.findall(line, metrics(node, open_metrics), re.MULTILINE), name)
             (span,) = [each for each in collector.of(trace) if each.id == span_id]
             expect(span.name.startswith(span_name) and int(count) > 0, span)

@@ -19,7 +19,7 @@ import harness
 import pyarrow
 import requests
 from collector import CLIENT, CONSUMER, SERVER, Collector, Span
-from harness import expect, wait_for
+from harness import expect
 from opentelemetry import propagate
 from opentelemetry.exporter.otlp.proto.http.trace_exporter import OTLPSpanExporter
 from opentelemetry.sdk.resources import Resource
@@ -40,6 +40,7 @@ from traced import (
     three,
     worker,
 )
+from waiting import until
 
 SECRET = "sesame-0123456789"
 SKEW_NS = 5e6  # between the clocks of two processes, as they have read them
@@ -64,7 +65,7 @@ def moto() -> Iterator[str]:
     process = subprocess.Popen([sys.executable, "-m", "moto.server", "-H", "127.0.0.1", "-p",
                                 str(port)], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     try:
-        wait_for(lambda: listens(port), "moto listens", 180)
+        until(lambda: listens(port), "moto listens", 180)
         url = f"http://127.0.0.1:{port}"
         urllib.request.urlopen(urllib.request.Request(f"{url}/lake", method="PUT")).close()
         yield url

@@ -12,7 +12,8 @@ from typing import Any
 
 import harness
 from collector import CALLERS, Collector
-from harness import expect, wait_for
+from harness import expect
+from waiting import until
 
 TABLE = "/v1/lake/namespaces/demo/tables/t"
 TABLE_ROUTE = "/v1/{prefix}/namespaces/{namespace}/tables/{table}"
@@ -112,7 +113,7 @@ def items(node: Any, result: str) -> float:
 
 
 def until_items(node: Any, ok: int, dropped: int) -> None:
-    wait_for(lambda: items(node, "ok") + items(node, "dropped") >= ok + dropped,
-             "the spans are counted")
+    until(lambda: items(node, "ok") + items(node, "dropped") >= ok + dropped,
+          "the spans are counted")
     counted = (items(node, "ok"), items(node, "dropped"))
     expect(counted == (ok, dropped), f"ok and dropped are {counted}, not {(ok, dropped)}")

@@ -6,8 +6,9 @@ import threading
 import time
 
 from careful import CarefulClient, table_of
-from harness import NEWEST, TARN, demo, expect, make_namespace, wait_for
+from harness import NEWEST, TARN, demo, expect, make_namespace
 from programs import HOLD, PREVIOUS, PREVIOUS_VERSION, WITH_ACCESS, WITHOUT_ACCESS, roll, run, three
+from waiting import until
 
 
 @contextlib.contextmanager
@@ -24,8 +25,8 @@ def load(group):
         for number, client in enumerate(clients):
             client.at = number
         counts = [len(client.acknowledged) for client in clients]
-        wait_for(lambda: all(len(client.acknowledged) > count + 10
-                             for client, count in zip(clients, counts)), "more commits")
+        until(lambda: all(len(client.acknowledged) > count + 10
+                          for client, count in zip(clients, counts)), "more commits")
 
     try:
         go_on()
@@ -53,8 +54,8 @@ def roll_under_load(group, go_on, program, flags=(), nodes=None):
 
 
 def until_risen(group):
-    wait_for(lambda: all(node.status()["cluster-version"] == NEWEST for node in group.nodes),
-             "the rise")
+    until(lambda: all(node.status()["cluster-version"] == NEWEST for node in group.nodes),
+          "the rise")
 
 
 def test_upgrade_goes_back_half_way_and_then_through(group):
@@ -68,7 +69,7 @@ def test_upgrade_goes_back_half_way_and_then_through(group):
                seen)
         for leader in ("n2", "n3"):
             group.tarn("cluster", "transfer-leader", leader, node=nodes[0])
-            wait_for(lambda leader=leader: nodes[0].member(leader)["is-leader"], "a new leader")
+            until(lambda leader=leader: nodes[0].member(leader)["is-leader"], "a new leader")
             code, text = group.tarn("cluster", "upgrade", node=nodes[0], code=None)
             expect(code != 0 and "n3 runs tarn 0.2.0" in text, text)
         roll_under_load(group, go_on, WITH_ACCESS, nodes=nodes[:2])

@@ -11,9 +11,9 @@ import shutil
 import subprocess
 import time
 
-from harness import (NEWEST, PATIENCE_S, TARN, expect, fill, make_namespace, namespaces, request,
-                     wait_for)
+from harness import NEWEST, PATIENCE_S, TARN, expect, fill, make_namespace, namespaces, request
 from programs import EARLIER, HOLD, WITH_ACCESS, WITHOUT_ACCESS, run, three
+from waiting import until
 
 REFUSAL = f"the data folder has format {NEWEST}; this version reads 1"
 
@@ -80,8 +80,8 @@ def is_kept_out(group, node, program, headers=None):
     words = ["--token", headers["Authorization"].split()[1]] if headers else []
     refusals = node.said().count("too old for cluster version")
     run(node, program)
-    wait_for(lambda: node.said().count("too old for cluster version") > refusals, "its refusal")
-    wait_for(lambda: any(member["too-old"] for member in request(
+    until(lambda: node.said().count("too old for cluster version") > refusals, "its refusal")
+    until(lambda: any(member["too-old"] for member in request(
         other.admin, "GET", "/v1/cluster", None, headers)[1]["members"]), "the others know")
     code, text = group.tarn("cluster", "health", *words, node=other, code=None)
     expect(code == 6 and "UNHEALTHY" in text and f"{node.name}:DOWN(too old)" in text, text)
@@ -99,7 +99,7 @@ def test_members_do_not_come_back_older(group):
         expect(not os.path.exists(f"{nodes[2].data}/wal"), f"{program} has joined")
     leader = group.leader()
     fill(leader, 150, 999996)  # until the log no longer reaches back to the rise
-    wait_for(lambda: len(leader.events("snapshot.taken")) >= 2, "the log is compacted")
+    until(lambda: len(leader.events("snapshot.taken")) >= 2, "the log is compacted")
     run(nodes[2], TARN)
     group.whole()
     group.same_state()
@@ -151,13 +151,13 @@ def test_kills_during_the_rise(group):
         time.sleep(random.choice([0, 0, 0.001, 0.005]) if turn else 0)
         node.kill()
         run(node, WITH_ACCESS)
-        wait_for(lambda: not node.is_up() or node.is_ready(), "the earlier program decides")
+        until(lambda: not node.is_up() or node.is_ready(), "the earlier program decides")
         seen.add(node.is_up())
         expect(namespaces(node) == ["demo"] if node.is_up() else node.until_ended() == 1, turn)
         run(node, TARN, HOLD)
         node.until_ready()
         wanted = 2 if is_unmarked() else NEWEST
-        wait_for(lambda wanted=wanted: node.status()["cluster-version"] == wanted, "the version")
+        until(lambda wanted=wanted: node.status()["cluster-version"] == wanted, "the version")
         expect(namespaces(node) == ["demo"], turn)
         node.stop()
     expect(seen == {True, False}, f"the kills were all on one side of the rise: {seen}")

@@ -11,10 +11,10 @@ import signal
 import subprocess
 from collections.abc import Iterator
 
-from handed import until
 from lake import HOME, Lake, missing
 from node import free_ports
 from routed import Routed
+from waiting import until
 
 SPARK = f"{HOME}/spark/python/pyspark"
 QUICK = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Djava.net.preferIPv4Stack=true"
@@ -74,7 +74,7 @@ class Engine:
                        "AWS_EC2_METADATA_DISABLED": "true"}
         self.daemons = [
             self.start("master.Master", environment, "--port", port, "--webui-port", master_ui)]
-        until(lambda: "elected leader" in (self.folder / "master.Master").read_text())
+        until(lambda: "elected leader" in (self.folder / "master.Master").read_text(), seconds=240)
         self.daemons.append(
             self.start("worker.Worker", environment, "--webui-port", worker_ui, "--cores", "2",
                        "--memory", "2g", "--work-dir", lake.file("work"), master))

@@ -11,11 +11,11 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 from pyiceberg.table import Table
 
-from handed import until
 from lake import Lake, engines
 from node import TARN, Node
 from routed import Routed
 from scenarios import spark_cluster
+from waiting import until
 from world import ROLE, World
 
 TO_SPARK = {"engine-queue": "spark", "engine-above-files": 0}
@@ -89,7 +89,7 @@ class Engine(spark_cluster.Engine):
         path = "/%d" % self.routed.ask("", {"kind": kind, "queue": "catalog", "input": {
             "warehouse": Lake.vended, "namespace": table.name()[:-1], "table": table.name()[-1],
             **options}})["id"]
-        until(lambda: self.routed.ask(path)["state"] in ("done", "parked"), PATIENCE_S)
+        until(lambda: self.routed.ask(path)["state"] in ("done", "parked"), seconds=PATIENCE_S)
         return self.routed.ask(path)
 
     def expire(self, table: Table, grace_ms: int) -> int:
@@ -163,7 +163,7 @@ class Engine(spark_cluster.Engine):
         before = needed(table)
         task = self.expire(table, 1)
         after = needed(table)
-        until(lambda: there(table, before) <= after, PATIENCE_S)
+        until(lambda: there(table, before) <= after, seconds=PATIENCE_S)
         manifests = sum(each.endswith(".avro") and "/snap-" not in each for each in before - after)
         assert self.searches(task) == [("data-files", 1), ("manifests", manifests)]
         assert there(table, before) == after and table.scan().to_arrow()["id"].to_pylist() == [2]
@@ -179,6 +179,6 @@ class Engine(spark_cluster.Engine):
             until(lambda: len(json.loads(routed.tarn("job", "workers", "-o", "json"))) == 2)
             routed.tarn("table", "drop", ".".join(table.name()), "--purge", "--yes", "--warehouse",
                         "local")
-            until(lambda: not there(table, files), PATIENCE_S)
+            until(lambda: not there(table, files), seconds=PATIENCE_S)
         found = self.searches(last)
         assert found[0] == ("data-files", 3) and found[1][0] == "manifests", found

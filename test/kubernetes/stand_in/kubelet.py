@@ -19,13 +19,13 @@ import threading
 import time
 from collections.abc import Callable
 
-from harness import wait_for
 
 from stand_in.api import CORE, NAMESPACE, NODE_IP, Api, Object, unverified
 from stand_in.dns import DOMAIN
 from stand_in.image import Image
 from stand_in.network import Network, Sandbox
 from stand_in.volumes import Missing, Volumes, field
+from waiting import until
 
 CONTAINER_FIELDS = {
     "name", "image", "imagePullPolicy", "command", "args", "env", "envFrom", "ports", "resources",
@@ -62,7 +62,7 @@ class Run:
             self.process = subprocess.Popen(
                 [sys.executable, "-IS", pathlib.Path(__file__).with_name("container.py"),
                  pod.folder / "plan.json"], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        self.pid = int(wait_for(id_file.read_text, "the container's process"))
+        self.pid = int(until(id_file.read_text, "the container's process"))
         pod.api.thread(self.probe_start)
 
     def passes(self, probe: Object) -> bool:

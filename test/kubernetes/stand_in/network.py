@@ -14,9 +14,10 @@ import subprocess
 import threading
 from collections.abc import Iterator
 
-from harness import Skip, wait_for
+from harness import Skip
 
 from stand_in.api import NAMESPACE, NODE_IP, Api, Object
+from waiting import until
 
 CLONE_NEWNET = 0x40000000
 POD_RANGE, SERVICE_RANGE = "10.244.0.0/16", "10.96.0.0/24"
@@ -71,7 +72,7 @@ class Sandbox:
         self.address = f"10.244.{number // 250}.{number % 250 + 2}"
         self.holder = subprocess.Popen(["unshare", "--net", "--uts", "cat"], stdin=subprocess.PIPE)
         pid, here = self.holder.pid, os.readlink("/proc/thread-self/ns/net")
-        wait_for(lambda: os.readlink(f"/proc/{pid}/ns/net") != here, "the pod's namespace")
+        until(lambda: os.readlink(f"/proc/{pid}/ns/net") != here, "the pod's namespace")
         ip(f"link add {self.link} type veth peer name eth0 netns {pid}",
            f"link set {self.link} up", f"route add {self.address}/32 dev {self.link}")
         with network_of(pid):
