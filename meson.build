@@ -128,7 +128,8 @@ unpacked = 'build-libraries'
 yyjson_dep = dependency('yyjson', version: '>=0.10', required: not fs.exists(unpacked / 'yyjson'))
 if not yyjson_dep.found()
   yyjson_dep = declare_dependency(
-    link_with: static_library('yyjson', unpacked / 'yyjson/yyjson.c', c_args: '-w',
+    link_with: static_library('yyjson', unpacked / 'yyjson/yyjson.c',
+      c_args: ['-w', '-fno-sanitize=undefined'], # with it, this one file takes minutes
       override_options: ['warning_level=0', 'optimization=2', 'debug=false']),
     include_directories: include_directories(unpacked / 'yyjson', is_system: true))
 endif
