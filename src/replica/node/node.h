@@ -260,14 +260,16 @@ status node_submit(struct node *node, struct node_task *task, struct diag *diag)
 status node_run(struct node *node, struct node_task *task, struct diag *diag,
                 struct kv_snapshot **out_snapshot);
 
-/* Opens a snapshot of what this node has applied (STALE), without waiting; the caller closes it.
+/* Opens a snapshot with every write that this node has answered; the caller closes it. A write is
+ * answered before it is applied, so this may wait for one apply.
  * UNAVAILABLE: the node has no state yet, or too many snapshots are open. */
 status node_read(struct node *node, struct diag *diag, struct kv_snapshot **out);
 /* The same for the node's own work, which commits may wait for. It works even while clients hold so
  * many snapshots that node_read is refused. Only a few at a time. */
 status node_read_own(struct node *node, struct diag *diag, struct kv_snapshot **out);
-/* The same, with every write that this node has answered. It may wait, as node_run does. */
-status node_read_answered(struct node *node, struct diag *diag, struct kv_snapshot **out);
+/* What this node has applied, without waiting. It may lack a write that was just answered, so it is
+ * for a caller on an HTTP loop that has waited in its own way, or that only watches. */
+status node_read_applied(struct node *node, struct diag *diag, struct kv_snapshot **out);
 /* Asks a majority whether this node still leads in `term`, and waits. UNAVAILABLE: it does not. */
 status node_confirm_lead(struct node *node, uint64_t term, struct diag *diag);
 /* One step of freeing the disk space that the state does not use; `position` begins at 0. It

@@ -9,6 +9,7 @@
 #include "replica/node/node_internal.h"
 
 #include <inttypes.h>
+#include <time.h>
 
 /* --- writing --- */
 
@@ -62,16 +63,41 @@ static status check_readable(const struct node *node, struct diag *diag)
     return OK;
 }
 
-status node_read(struct node *node, struct diag *diag, struct kv_snapshot **out)
+status node_read_applied(struct node *node, struct diag *diag, struct kv_snapshot **out)
 {
     TRY(check_readable(node, diag));
     return replica_snapshot(node->replica, diag, out);
 }
 
+static status read_answered(struct node *node,
+                            status (*open)(struct replica *, struct diag *, struct kv_snapshot **),
+                            struct diag *diag, struct kv_snapshot **out)
+{
+    enum { TRIES = 10000, PAUSE_STEP_NS = 20000, PAUSE_MAX_NS = 1000000 };
+    uint64_t answered = replica_answered_index(node->replica);
+    for (uint64_t i = 1; i <= TRIES; i++) {
+        struct kv_snapshot *snapshot;
+        TRY(check_readable(node, diag));
+        TRY(open(node->replica, diag, &snapshot));
+        if (snapshot->meta.applied_index >= answered) {
+            *out = snapshot;
+            return OK;
+        }
+        kv_snapshot_close(snapshot);
+        const struct timespec pause = {.tv_nsec = (long)u64_min(i * PAUSE_STEP_NS, PAUSE_MAX_NS)};
+        (void)clock_nanosleep(CLOCK_MONOTONIC, 0, &pause, NULL);
+    }
+    return FAIL(diag, UNAVAILABLE, "the node has not yet applied the writes that it has answered");
+}
+
+status node_read(struct node *node, struct diag *diag, struct kv_snapshot **out)
+{
+    return read_answered(node, replica_snapshot, diag, out);
+}
+
 status node_read_own(struct node *node, struct diag *diag, struct kv_snapshot **out)
 {
-    TRY(check_readable(node, diag));
-    return replica_snapshot_own(node->replica, diag, out);
+    return read_answered(node, replica_snapshot_own, diag, out);
 }
 
 status node_trim(struct node *node, uint64_t *position, struct diag *diag, bool *out_more)
@@ -103,7 +129,7 @@ bool node_read_now(struct node *node, struct node_read *read, struct kv_snapshot
         read->age_ns = age_ns(node);
     if (read->consistency == NODE_LINEARIZABLE && !newest)
         return false;
-    if (!is_ok(node_read(node, NULL, &snapshot)))
+    if (!is_ok(node_read_applied(node, NULL, &snapshot)))
         return false;
     if (snapshot->meta.applied_index < u64_max(min_index, answered)) {
         kv_snapshot_close(snapshot);

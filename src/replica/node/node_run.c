@@ -4,8 +4,6 @@
  */
 #include "replica/node/node_internal.h"
 
-#include <time.h>
-
 /* A task that wraps another one and wakes the thread that waits for it. */
 struct waiter {
     struct node_task task;
@@ -84,22 +82,6 @@ status node_run(struct node *node, struct node_task *task, struct diag *diag,
     else
         kv_snapshot_close(waiter.snapshot);
     return result;
-}
-
-status node_read_answered(struct node *node, struct diag *diag, struct kv_snapshot **out)
-{
-    enum { TRIES = 10000 };
-    static const struct timespec pause = {.tv_nsec = 1000000};
-    uint64_t answered = replica_answered_index(node->replica);
-    for (int i = 0; i < TRIES; i++) {
-        TRY(node_read_own(node, diag, out));
-        if ((*out)->meta.applied_index >= answered)
-            return OK;
-        kv_snapshot_close(*out);
-        *out = NULL;
-        (void)clock_nanosleep(CLOCK_MONOTONIC, 0, &pause, NULL);
-    }
-    return FAIL(diag, UNAVAILABLE, "the node has not yet applied the writes that it has answered");
 }
 
 static void read_done(struct node_read *self, status result, struct kv_snapshot *snapshot)

@@ -9,7 +9,7 @@ void checking_tend(struct checking *checking)
     struct kv_snapshot *snapshot = NULL;
     bool is_on = false;
     bool is_initialized = false;
-    if (!is_ok(node_read(checking->node, NULL, &snapshot)))
+    if (!is_ok(node_read_applied(checking->node, NULL, &snapshot)))
         return;
     status result = access_switch_read(&snapshot->reader, NULL, &is_on, &is_initialized);
     kv_snapshot_close(snapshot);

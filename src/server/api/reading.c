@@ -70,7 +70,7 @@ static void finish(struct http_exchange *exchange, const struct api_read *asked,
     else if (is_ok(self->result) && self->borrows && *shared != NULL)
         self->snapshot = *shared;
     else if (is_ok(self->result))
-        self->result = node_read(self->node, self->read.diag, &self->snapshot);
+        self->result = node_read_applied(self->node, self->read.diag, &self->snapshot);
     if (self->borrows && is_ok(self->result))
         *shared = self->snapshot;
     self->then(exchange);

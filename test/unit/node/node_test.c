@@ -136,17 +136,12 @@ static uint64_t run_increment(struct fixture *f, const char *key)
     return add.value;
 }
 
-/* Reads as a client does: a write may be answered before it is applied. */
 static uint64_t read_counter(struct fixture *f, const char *key)
 {
-    struct node_read read = {.consistency = NODE_STALE};
     struct kv_snapshot *snapshot;
     struct str value;
     bool found = false;
-    for (int tries = 0; !node_read_now(f->node, &read, &snapshot); tries++) {
-        assert_true(tries < 60000);
-        usleep(1000);
-    }
+    assert_true(is_ok(node_read(f->node, &f->diag, &snapshot)));
     assert_true(is_ok(kv_get(&snapshot->reader, str_from(key), &f->diag, &value, &found)));
     uint64_t counter = found ? parse(value) : 0;
     kv_snapshot_close(snapshot);
@@ -222,6 +217,30 @@ static void pipelined_done(struct node_task *self, status result, struct kv_snap
     }
     kv_snapshot_close(snapshot);
     atomic_fetch_sub(p->left, 1);
+}
+
+/* The value is large, so that its apply takes longer than the way from the answer to the read. */
+static void a_read_sees_what_was_answered(void **state)
+{
+    struct fixture *f = *state;
+    struct pipelined *one = calloc(1, sizeof(*one));
+    assert_non_null(one);
+    f->options.run_single_task_inline = false;
+    start(f);
+    for (uint64_t count = 1; count <= 100; count++) {
+        atomic_int left = 1;
+        increment_init(&one->add, "seen");
+        one->add.pad = 60000;
+        one->add.task.done = pipelined_done;
+        one->left = &left;
+        assert_true(is_ok(node_submit(f->node, &one->add.task, &f->diag)));
+        while (atomic_load(&left) > 0)
+            (void)sched_yield();
+        assert_true(is_ok(one->result));
+        assert_int_equal(read_counter(f, "seen"), count);
+        arena_deinit(&one->add.arena);
+    }
+    free(one);
 }
 
 static void answers_show_their_own_state(void **state)
@@ -579,6 +598,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(writes_survive_restarts, setup, teardown),
         cmocka_unit_test_setup_teardown(second_process_is_refused, setup, teardown),
         cmocka_unit_test_setup_teardown(concurrent_writers_lose_nothing, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_read_sees_what_was_answered, setup, teardown),
         cmocka_unit_test_setup_teardown(answers_show_their_own_state, setup, teardown),
         cmocka_unit_test_setup_teardown(looking_tasks_see_their_place, setup, teardown),
         cmocka_unit_test_setup_teardown(lost_state_is_rebuilt, setup, teardown),

@@ -71,7 +71,7 @@ static status enter(struct etcd_watchers *watchers)
     struct etcd_stream *stream = watchers->stream;
     struct http_exchange brief = {.arena = stream->arena, .caller = stream->exchange->caller};
     watchers->snapshot = NULL;
-    TRY(node_read(stream->etcd->node, &stream->diag, &watchers->snapshot));
+    TRY(node_read_applied(stream->etcd->node, &stream->diag, &watchers->snapshot));
     watchers->context = (struct coord_context){
         .view = &watchers->snapshot->reader, .arena = stream->arena, .diag = &stream->diag};
     status result = checking_begin(stream->etcd->checking, &brief, watchers->snapshot,

@@ -112,7 +112,7 @@ static status list_unread(struct update *update, uint64_t since_ns)
     bool walks = borrowers->walked_ns < since_ns || borrowers->term != term ||
                  begun_ns - borrowers->walked_ns > WALK_SHARE * borrowers->walk_took_ns;
     status result = OK;
-    TRY(node_read_answered(borrowers->node, update->diag, &snapshot));
+    TRY(node_read_own(borrowers->node, update->diag, &snapshot));
     struct catalog_context context = {
         .view = &snapshot->reader, .arena = &update->arena, .diag = update->diag};
     if (walks) {

@@ -23,7 +23,7 @@ struct inquiry {
 
 static status inquiry_snapshot(struct purge_host *self, struct diag *diag, struct kv_snapshot **out)
 {
-    return node_read_answered(CONTAINER_OF(self, struct inquiry, host)->node, diag, out);
+    return node_read_own(CONTAINER_OF(self, struct inquiry, host)->node, diag, out);
 }
 
 static status list_suspects(struct inquiry *inquiry, struct catalog_context *context)

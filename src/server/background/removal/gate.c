@@ -104,8 +104,7 @@ static bool is_of_hive(const struct gate_order *order)
 
 static status host_snapshot(struct purge_host *self, struct diag *diag, struct kv_snapshot **out)
 {
-    return node_read_answered(CONTAINER_OF(self, struct passage, host)->gate->config.node, diag,
-                              out);
+    return node_read_own(CONTAINER_OF(self, struct passage, host)->gate->config.node, diag, out);
 }
 
 static status with_state(struct passage *passage,

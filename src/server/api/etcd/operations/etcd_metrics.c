@@ -151,7 +151,7 @@ static void write_keys(struct scrape *self)
 {
     struct kv_snapshot *snapshot = NULL;
     struct coord_revisions revisions;
-    if (!is_ok(node_read(self->etcd->node, NULL, &snapshot)))
+    if (!is_ok(node_read_applied(self->etcd->node, NULL, &snapshot)))
         return;
     struct coord_context context = {.view = &snapshot->reader, .arena = self->exchange->arena};
     if (is_ok(coord_revisions(context.view, NULL, &revisions))) {

@@ -66,7 +66,7 @@ static void look(struct probe *probe, struct arena *arena)
 {
     struct kv_snapshot *snapshot = NULL;
     node_status(probe->etcd->node, &probe->node);
-    status result = node_read(probe->etcd->node, NULL, &snapshot);
+    status result = node_read_applied(probe->etcd->node, NULL, &snapshot);
     if (is_ok(result)) {
         struct coord_context context = {.view = &snapshot->reader, .arena = arena};
         result = etcd__alarms(&context, &probe->node, &probe->alarms);
