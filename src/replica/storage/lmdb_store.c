@@ -241,13 +241,8 @@ out:
     return result;
 }
 
-static int open_env(struct lmdb_store *store, const struct lmdb_store_options *options,
-                    uint64_t file_size)
+static int open_mapped(struct lmdb_store *store, unsigned readers, uint64_t map_size)
 {
-    unsigned readers = options->readers_max == 0 ? READERS_MAX_DEFAULT : options->readers_max;
-    uint64_t wanted = options->map_size_bytes == 0 ? map_size_default : options->map_size_bytes;
-    uint64_t map_size = u64_max((wanted + 0xffff) & ~UINT64_C(0xffff),
-                                (2 * file_size + 0xffff) & ~UINT64_C(0xffff));
     int rc = mdb_env_create(&store->mdb);
     if (rc == 0)
         rc = mdb_env_set_maxdbs(store->mdb, 1);
@@ -257,6 +252,25 @@ static int open_env(struct lmdb_store *store, const struct lmdb_store_options *o
         rc = mdb_env_set_mapsize(store->mdb, (size_t)u64_min(map_size, SIZE_MAX / 2));
     if (rc == 0)
         rc = mdb_env_open(store->mdb, store->path, env_flags, 0600);
+    return rc;
+}
+
+/* A process may have less address space than is wanted, as under `ulimit -v` or Valgrind. A smaller
+ * map is as good, until it has to grow. */
+static int open_env(struct lmdb_store *store, const struct lmdb_store_options *options,
+                    uint64_t file_size)
+{
+    unsigned readers = options->readers_max == 0 ? READERS_MAX_DEFAULT : options->readers_max;
+    uint64_t wanted = options->map_size_bytes == 0 ? map_size_default : options->map_size_bytes;
+    int rc = 0;
+    for (;; wanted /= 4) {
+        uint64_t map_size = (u64_max(wanted, 2 * file_size) + 0xffff) & ~UINT64_C(0xffff);
+        rc = open_mapped(store, readers, map_size);
+        if ((rc != ENOMEM && rc != EINVAL) || wanted <= u64_max(2 * file_size, UINT64_C(1) << 30))
+            break;
+        mdb_env_close(store->mdb);
+        store->mdb = NULL;
+    }
     int dead = 0;
     if (rc == 0)
         rc = mdb_reader_check(store->mdb, &dead);

@@ -223,6 +223,18 @@ static struct kv_store *store_with_row(struct place *place, size_t size)
     return store;
 }
 
+static void test_a_map_that_is_too_large_is_made_smaller(void **state)
+{
+    struct place *place = *state;
+    struct kv_store *store = NULL;
+    struct lmdb_store_options options = options_of("boot");
+    options.map_size_bytes = UINT64_C(1) << 58; /* more than any process has */
+    assert_true(is_ok(lmdb_store_open(env_linux(), place->store, &options, allocator_heap(),
+                                      &place->diag, &store)));
+    assert_true(is_ok(lmdb_store_verify(store, &place->diag)));
+    kv_store_close(store);
+}
+
 static void test_mapped_memory_is_given_back(void **state)
 {
     struct place *place = *state;
@@ -795,6 +807,7 @@ int main(void)
         CASE(test_against_model),
         CASE(test_digest_equals_that_of_memory),
         CASE(test_reopens_where_it_was),
+        CASE(test_a_map_that_is_too_large_is_made_smaller),
         CASE(test_mapped_memory_is_given_back),
         CASE(test_a_copy_gives_mapped_memory_back),
         CASE(test_a_bad_entry_applies_nothing),
