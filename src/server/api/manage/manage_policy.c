@@ -279,7 +279,12 @@ static status read_target(struct manage_call *call, struct policy_target *out)
     if (kind == POLICY_ON_TABLE)
         path.name = path.levels[--path.level_count];
     *out = (struct policy_target){.kind = (enum policy_target_kind)kind, .ident = path};
-    return check_target(call, out, PRIVILEGE_MAINTAIN);
+    status allowed = check_target(call, out, PRIVILEGE_MAINTAIN);
+    if (status_class_of(allowed.code) != CLASS_NOT_FOUND ||
+        allowed.code == STATUS_NO_SUCH_WAREHOUSE)
+        return allowed;
+    diag_reset(&call->diag); /* the same answer as without access control */
+    return catalog_policy_no_target(&call->diag);
 }
 
 status manage__policy_attach(struct manage_call *call, struct catalog_context *context)

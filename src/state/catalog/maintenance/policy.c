@@ -270,6 +270,11 @@ static status find_target(struct catalog_context *context, struct str warehouse,
     return climb(context, home->warehouse.id, home->namespace_id, chain);
 }
 
+status catalog_policy_no_target(struct diag *diag)
+{
+    return FAIL(diag, NO_SUCH_TARGET, "What the policy should be attached to does not exist");
+}
+
 /* Finds the target of an attach request. If the target is missing, this request has its own
  * error. */
 static status need_target(struct catalog_context *context, struct str warehouse,
@@ -280,8 +285,7 @@ static status need_target(struct catalog_context *context, struct str warehouse,
     if (status_class_of(found.code) != CLASS_NOT_FOUND || found.code == STATUS_NO_SUCH_WAREHOUSE)
         return found;
     diag_reset(context->diag);
-    return FAIL(context->diag, NO_SUCH_TARGET,
-                "What the policy should be attached to does not exist");
+    return catalog_policy_no_target(context->diag);
 }
 
 /* --- attaching --- */

@@ -66,6 +66,8 @@ status catalog_policy_update(struct catalog_context *context, struct str warehou
 /* POLICY_IN_USE: the policy is attached, and `detaches` is false. */
 status catalog_policy_drop(struct catalog_context *context, struct str warehouse,
                            const struct catalog_ident *ident, bool detaches);
+/* The failure for a target that is missing or hidden. */
+status catalog_policy_no_target(struct diag *diag);
 /* POLICY_ATTACHED: the target has another one of this type. NO_SUCH_TARGET. */
 status catalog_policy_attach(struct catalog_context *context, struct str warehouse,
                              const struct catalog_ident *ident, const struct policy_target *target);
