@@ -15,7 +15,6 @@
 #include "server/background/damage.h"
 #include "server/background/meter/census.h"
 #include "server/background/meter/difference.h"
-#include "state/access/access.h"
 #include "state/catalog/lookup.h"
 #include "state/catalog/removal/sharers.h"
 #include "state/kv/cluster_version.h"
@@ -82,18 +81,15 @@ static uint64_t less(uint64_t value, uint64_t by)
 
 /* --- results --- */
 
-/* With access control a table may not use the files of another, and so cannot keep them. */
 static status link_tables(struct catalog_context *catalog, const struct result *result,
                           bool *out_any)
 {
     uint32_t warehouse = result->resource.warehouse;
-    bool is_controlled = false, is_initialized = false, has_new = false;
+    bool has_new = false;
     struct buf others;
     if (result->is_gone)
         return sharers_forget(catalog, warehouse, result->resource.id);
-    if (result->links.size > 0)
-        TRY(access_switch_read(catalog->view, catalog->diag, &is_controlled, &is_initialized));
-    for (size_t at = 0; at < result->links.size && !is_controlled; at += sizeof(uint64_t)) {
+    for (size_t at = 0; at < result->links.size; at += sizeof(uint64_t)) {
         uint64_t other;
         bool is_new = false;
         memcpy(&other, result->links.data + at, sizeof(other));
