@@ -27,6 +27,7 @@ from pyiceberg.types import (DoubleType, LongType, NestedField, StringType, Time
 from wire import bytes_text, etcd, exchange, quoted
 
 import door
+import files
 from broker import Broker
 from engines import duckdb_connection
 from pulsar_broker import LIBRARY, Pulsar
@@ -490,7 +491,7 @@ def hive_tables(m: Maker, catalog: RestCatalog) -> None:
     hive.create_table(door.table("kept"))
     hive.drop_table("ns", "kept", False)  # its folder stays
     door.lock(hive, "parts")
-    hudi = Table(door.path(hive.get_database("ns").locationUri) + "/hudi", 9)
+    hudi = Table(files.path(hive.get_database("ns").locationUri) + "/hudi", 9)
     hudi.commit(a=pa.table({"id": [1, 2]}))
     catalog.register_table(("ns", "hudi"), f"file://{hudi.folder}/.hoodie")
 

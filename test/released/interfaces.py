@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a program offers to its users: commands, flags, settings, routes, metrics, log events.
 
-An inventory lists them as a released version had them (interfaces.json). collect() looks for the
+An inventory lists them as a released version had them (inventory.py). collect() looks for the
 same in today's program, over the kept folder `clean`; compare() tells what is gone or other than it
 was. New things are fine.
 """
@@ -19,10 +19,9 @@ from typing import Any
 
 from expected import AMONG, ANY, differences
 from folders import Clock, Folder, Node
+from inventory import LISTS, Inventory, read
 from node import free_ports
 from wire import exchange, grpc, token
-
-Inventory = dict[str, Any]
 
 # Values for settings whose default does not show what they take.
 GIVEN = {"data": "/tmp/x", "listen": "127.0.0.1:22100", "admin": "127.0.0.1:22101",
@@ -121,7 +120,6 @@ ASKED = {"Range": b"\x0a\x01a", "Put": b"\x0a\x01a", "DeleteRange": b"\x0a\x01a"
          "UserChangePassword": b"\x0a\x01x\x12\x01q", "UserDelete": b"\x0a\x01x",
          "UserGet": b"\x0a\x03app", "UserGrantRole": b"\x0a\x03app\x12\x03app",
          "UserRevokeRole": b"\x0a\x03app\x12\x03app"}
-LISTS = ("log-events", "environment", "metric-names")  # looked for in the program itself
 
 
 # --- what a program says of itself ---
@@ -389,7 +387,7 @@ def as_sets(inventory: Inventory) -> None:
 
 def released(home: pathlib.Path) -> Inventory:
     """The inventory of a release, with what was changed since on purpose (changed.json)."""
-    known: Inventory = json.loads((home / "interfaces.json").read_text(encoding="utf-8"))
+    known = read()[home.name]
     changes = home / "changed.json"
     for change in json.loads(changes.read_text(encoding="utf-8")) if changes.exists() else []:
         entries = known[change["of"]]

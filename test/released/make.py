@@ -20,11 +20,13 @@ import time
 import uuid
 from typing import Any
 
+import inventory
 from content import AWAY, SECRET, SIGNING, Maker, fill, repeated, rights, rows, say
 from expected import AMONG, ANY, hive, paths
 from folders import ARCHIVE, HERE, ROOT, Clock, Node, held
 from formats import RECORD, release_number, stored_forms
-from interfaces import Inventory, collect
+from interfaces import collect
+from inventory import Inventory
 from pyiceberg.catalog.rest import RestCatalog
 from wire import etcd, exchange
 
@@ -360,10 +362,9 @@ def main() -> None:
         pack(scratch, home / ARCHIVE)
         say("interfaces")
         wanted, clock = of_sources(), Clock(scratch)
-        inventory = agreed(*(collect(options.binary, home, wanted, clock) for _ in range(2)))
-        (home / "interfaces.json").write_text(json.dumps(
-            inventory, ensure_ascii=False, indent=1, sort_keys=True) + "\n", encoding="utf-8")
-    say(f"{home}: {sum(map(len, inventory.values()))} interfaces, "
+        found = agreed(*(collect(options.binary, home, wanted, clock) for _ in range(2)))
+        inventory.write(inventory.read() | {number: found})
+    say(f"{home}: {sum(map(len, found.values()))} interfaces, "
         f"{(home / ARCHIVE).stat().st_size} bytes of folders")
 
 
