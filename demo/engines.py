@@ -13,6 +13,7 @@ import duckdb
 from pyiceberg.catalog.rest import RestCatalog
 
 EXTENSIONS = ("httpfs", "avro", "iceberg")
+_checked: set[str] = set()
 
 
 def pyiceberg_catalog(uri, warehouse=None, **properties):
@@ -31,8 +32,12 @@ def _extension_path(name):
     return path if os.path.exists(path) else None
 
 
-def load_extensions(connection, names=EXTENSIONS):
-    """Loads extensions from their wheels; by default those that Iceberg tables need."""
+def duckdb_with(names=EXTENSIONS, **config):
+    """A new connection with extensions from their wheels; by default those for Iceberg tables.
+
+    DuckDB needs most of a second to check their signatures, so only the first connection does."""
+    connection = duckdb.connect(config={"autoinstall_known_extensions": False, **config,
+                                        "allow_unsigned_extensions": _checked >= set(names)})
     for name in names:
         path = _extension_path(name)
         if path is None:
@@ -41,6 +46,8 @@ def load_extensions(connection, names=EXTENSIONS):
                 f"install the wheel duckdb-extension-{name}=={duckdb.__version__}")
         quoted = path.replace("'", "''")
         connection.execute(f"LOAD '{quoted}'")
+    _checked.update(names)
+    return connection
 
 
 def duckdb_connection(uri, warehouse=None, alias="lake"):
@@ -49,8 +56,7 @@ def duckdb_connection(uri, warehouse=None, alias="lake"):
     Without REMOVE_FILES_ON_DELETE false, DuckDB 1.5 deletes the files of a commit whose answer was
     lost, though the table may have them by then.
     """
-    connection = duckdb.connect(config={"autoinstall_known_extensions": False})
-    load_extensions(connection)
+    connection = duckdb_with()
     connection.execute("SET TimeZone = 'UTC'")
     connection.execute(
         f"ATTACH '{warehouse or ''}' AS {alias} "
