@@ -36,7 +36,7 @@ from pyiceberg.partitioning import PartitionField, PartitionSpec  # noqa: E402
 from pyiceberg.schema import Schema  # noqa: E402
 from pyiceberg.transforms import IdentityTransform  # noqa: E402
 from pyiceberg.types import DateType, LongType, NestedField  # noqa: E402
-from world import KEYS, ROLE, World, call, moto, moto_program, versitygw  # noqa: E402
+from s3_servers import KEYS, ROLE, Warehouses, call, moto, moto_program, versitygw  # noqa: E402
 
 ROWS = pa.table({"id": pa.array([1, 2, 3], pa.int64())})
 
@@ -371,7 +371,7 @@ def main():
         node = nodes.Node(nodes.TARN, os.path.join(folder, "node"),
                           arguments=["--warehouse", f"local={folder}/local"])
         node.start()
-        world, other = World(node.uri, store), World(node.uri, strict, "versitygw-")
+        world, other = Warehouses(node.uri, store), Warehouses(node.uri, strict, "versitygw-")
         runs = [(test, world) for test in (test_vended, test_validated, test_staged, test_shared,
                                            test_static, test_cooling, test_cooling_goes_on,
                                            test_cooling_versions, test_none, test_sas,

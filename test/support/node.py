@@ -110,6 +110,7 @@ class Process:
     may_end: tuple[int, ...] = ()  # statuses with which it may end unasked
     # Most tests of purges do not want to wait a day. None: the default of tarn.
     default_undrop: str | None = "0s"
+    poll_s = 0.005  # between two looks at a process that is starting
     own_session = False  # True: the terminal's interrupt does not reach it
 
     def __init__(self, command: Iterable[Path], log: Path, name: str = "") -> None:
@@ -162,7 +163,7 @@ class Process:
                 self.kill()
                 raise NodeError(f"{self.name} did not start within {timeout_s:.0f} s:\n"
                                 + tail(self.log))
-            time.sleep(0.005)
+            time.sleep(self.poll_s)
 
     def is_up(self) -> bool:
         """Whether there is a process."""
@@ -279,6 +280,7 @@ class Node(Process):
     """`tarn serve` over one data folder."""
 
     own_session = True  # the demo leaves its node running
+    scheme = "http"
 
     def __init__(self, binary: Path, data: Path, listen: str = "127.0.0.1:0",
                  admin: str = "127.0.0.1:0", log: Path | None = None,
@@ -294,12 +296,12 @@ class Node(Process):
     @property
     def uri(self) -> str:
         """The root of the REST catalog."""
-        return f"http://127.0.0.1:{self.port}"
+        return f"{self.scheme}://127.0.0.1:{self.port}"
 
     @property
     def admin_uri(self) -> str:
         """The root of the health and metrics service."""
-        return f"http://127.0.0.1:{self.admin_port}"
+        return f"{self.scheme}://127.0.0.1:{self.admin_port}"
 
     def start(self, timeout_s: float = START_TIMEOUT_S) -> float:
         """Starts the node; the seconds until is_started()."""

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What suites over S3 stand on: two servers of it, and warehouses in them.
+"""Two more S3 servers beside the MinIO of the production setup, and warehouses in them.
 
-moto speaks S3 and STS, but checks neither signatures nor policies; versitygw checks every signature
-and has no STS.
+moto has storage classes and takes any keys, but checks neither signatures nor policies. versitygw
+checks every signature and keeps its objects as plain files, but has no token service.
 """
 
 import contextlib
@@ -15,6 +15,8 @@ import sys
 import time
 import urllib.error
 import urllib.request
+from collections.abc import Iterator
+from typing import Any
 
 from node import free_ports
 from pyiceberg.catalog.rest import RestCatalog
@@ -24,7 +26,8 @@ ROLE = "arn:aws:iam::123456789012:role/lake"
 KEYS = {"access-key-id": "AKIATARN", "secret-access-key": "tarn-planted-secret"}
 
 
-def call(uri, method="GET", body=None, headers=None):
+def call(uri: str, method: str = "GET", body: Any = None,
+         headers: dict[str, str] | None = None) -> tuple[int, Any, Any]:
     """(status, headers, JSON or None) of one request."""
     data = None if body is None else json.dumps(body).encode()
     request = urllib.request.Request(uri, data=data, method=method,
@@ -40,7 +43,7 @@ def call(uri, method="GET", body=None, headers=None):
 
 
 @contextlib.contextmanager
-def versitygw(folder):
+def versitygw(folder: str) -> Iterator[str | None]:
     """An S3 server that checks every signature, with a bucket; its URL, or None."""
     program = os.path.join(ROOT, "build", "stores", "versitygw")
     program = os.environ.get("VERSITYGW", program)
@@ -68,7 +71,7 @@ def versitygw(folder):
 
 
 @contextlib.contextmanager
-def moto(program, folder):
+def moto(program: Any, folder: str) -> Iterator[str]:
     """A moto server with a bucket; its URL."""
     (port,) = free_ports(1)
     url = f"http://127.0.0.1:{port}"
@@ -88,13 +91,13 @@ def moto(program, folder):
         server.wait(60)
 
 
-class World:
-    """A node, a store, and warehouses in it, whose names begin as the store's."""
+class Warehouses:
+    """Those of one node in one store."""
 
-    def __init__(self, uri, store, name=""):
+    def __init__(self, uri: str, store: str, name: str = "") -> None:
         self.uri, self.store, self.name = uri, store, name
 
-    def warehouse(self, name, bucket="lake", **storage):
+    def warehouse(self, name: str, bucket: str = "lake", **storage: Any) -> None:
         """A new warehouse below a bucket."""
         profile = {"endpoint": self.store, "region": "us-east-1", "path-style": True,
                    "allow-private-endpoint": True, **KEYS, **storage}
@@ -104,18 +107,18 @@ class World:
         assert code in (200, 201), answer
         assert KEYS["secret-access-key"] not in json.dumps(answer)
 
-    def catalog(self, name, delegation, planning="client"):
+    def catalog(self, name: str, delegation: str, planning: str = "client") -> Any:
         """PyIceberg, which knows nothing but the catalog's address."""
         return RestCatalog(name, uri=self.uri, warehouse=name,
                            **{"header.X-Iceberg-Access-Delegation": delegation,
                               "scan-planning-mode": planning})
 
-    def table(self, warehouse, name="t"):
+    def table(self, warehouse: str, name: str = "t") -> str:
         """The URL of a table."""
         return f"{self.uri}/v1/{warehouse}/namespaces/ns/tables/{name}"
 
 
-def moto_program():
+def moto_program() -> str | None:
     """The one beside this Python, else one on the path."""
     beside = os.path.join(os.path.dirname(sys.executable), "moto_server")
     return beside if os.access(beside, os.X_OK) else shutil.which("moto_server")

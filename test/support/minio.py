@@ -1,0 +1,90 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The S3 server of the production setup: one MinIO for each process of the tests.
+
+MinIO checks signatures, and its token service enforces session policies as Amazon documents them.
+SeaweedFS 4.18 does not fit: with such a policy it refuses listings, multipart uploads and deletes
+of several objects.
+"""
+
+import atexit
+import functools
+import itertools
+import os
+import shutil
+import tempfile
+import threading
+from typing import Any
+
+import runner
+from node import Process, free_ports, http_status
+
+PROGRAM = runner.ROOT / "build/minio/bin/minio"
+KEY, SECRET, REGION = "owner", "secret-of-the-store", "us-east-1"
+_lock = threading.Lock()
+
+
+class Server:
+    """`client` has the keys of the owner, which only the nodes and the judges of a test use."""
+
+    def __init__(self) -> None:
+        import boto3  # it loads slowly, and the simple setup does not need it
+        from botocore.config import Config
+        if not PROGRAM.exists():
+            raise runner.Failure("there is no MinIO; ./dev setup production installs it")
+        folder, (port,) = tempfile.mkdtemp(prefix="tarn-minio-"), free_ports(1)
+        atexit.register(shutil.rmtree, folder, ignore_errors=True)
+        self.address, self.uri = f"127.0.0.1:{port}", f"http://127.0.0.1:{port}"
+        self.process = Process([PROGRAM, "server", "--quiet", "--address", self.address,
+                                f"{folder}/data"], f"{folder}/minio.log")
+        # By default it asks its maker for updates, and opens a port for its console.
+        self.process.environment = {
+            "HOME": folder, "MINIO_ROOT_USER": KEY, "MINIO_ROOT_PASSWORD": SECRET,
+            "MINIO_UPDATE": "off", "MINIO_BROWSER": "off", "MINIO_CALLHOME_ENABLE": "off",
+            "MINIO_CI_CD": "1", "MINIO_API_ODIRECT": "off", "MINIO_SCANNER_SPEED": "slowest",
+            "GOGC": "400"}
+        self.process.launch()
+        atexit.register(self.process.kill)
+        self.process.wait_until(lambda: http_status(port, "/minio/health/cluster") == 200)
+        self.client = boto3.session.Session().client(
+            "s3", endpoint_url=self.uri, region_name=REGION, aws_access_key_id=KEY,
+            aws_secret_access_key=SECRET, config=Config(
+                parameter_validation=False, request_checksum_calculation="when_required"))
+        self._numbers = itertools.count(1)
+
+    def new_bucket(self) -> str:
+        """Its location."""
+        name = f"bucket-{next(self._numbers)}"
+        self.client.create_bucket(Bucket=name)
+        return f"s3://{name}"
+
+    def profile(self) -> dict[str, Any]:
+        """For a warehouse whose clients get keys for one table."""
+        return {"endpoint": self.uri, "sts-endpoint": self.uri, "region": REGION,
+                "path-style": True, "allow-private-endpoint": True, "access-key-id": KEY,
+                "secret-access-key": SECRET, "credentials": "sts",
+                "role-arn": "arn:aws:iam::123456789012:role/lake"}
+
+    def environment(self) -> dict[str, str]:
+        """For a program that has keys of its own."""
+        return {"AWS_ACCESS_KEY_ID": KEY, "AWS_SECRET_ACCESS_KEY": SECRET, "AWS_REGION": REGION,
+                "AWS_ENDPOINT_URL": self.uri, "AWS_ALLOW_HTTP": "true"}
+
+    def iceberg_properties(self) -> dict[str, str]:
+        """For an Iceberg client that has keys of its own."""
+        return {"s3.endpoint": self.uri, "s3.access-key-id": KEY, "s3.secret-access-key": SECRET,
+                "s3.region": REGION, "s3.path-style-access": "true"}
+
+
+@functools.cache
+def _started() -> Server:
+    # No client may look for keys at a cloud's metadata address, or fall back to Amazon's servers.
+    os.environ.update(AWS_EC2_METADATA_DISABLED="true", HTTPS_PROXY="http://127.0.0.1:9",
+                      NO_PROXY="127.0.0.1,localhost")
+    server: Server = runner.of_suite(Server)
+    return server
+
+
+def server() -> Server:
+    """The first call starts it."""
+    with _lock:
+        return _started()

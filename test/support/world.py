@@ -1,0 +1,333 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A running tarn with the warehouse `lake`, in the simple setup or as in production.
+
+simple      one node, a local folder, no TLS and no access control
+production  three nodes behind a balancer, TLS for clients and peers, access control with the
+            ordinary user `etl`, a separate worker, and S3 with keys for one table at a time
+
+TARN_SETUP=production is the switch; README.md says how a suite gets it.
+"""
+
+import contextlib
+import functools
+import json
+import os
+import pathlib
+import ssl
+import subprocess
+import threading
+import urllib.error
+import urllib.request
+from collections.abc import Iterable
+from typing import Any, Self
+
+import minio
+import runner
+from balancer import Balancer
+from node import TARN, Node, Process, free_ports, stop_all, tail
+from waiting import until
+
+PRODUCTION = {"simple": False, "production": True}[os.environ.get("TARN_SETUP", "simple")]
+USER = "etl"
+# The user owns neither the server nor the warehouse, and may not grant.
+ON_WAREHOUSE = ["create", "write", "alter", "drop", "maintain", "locate", "audit"]
+_lock = threading.Lock()
+
+
+@functools.cache
+def _made_secrets() -> str:
+    folder = pathlib.Path(runner.of_suite(lambda: runner.scratch("tarn-pki-")))
+    for words in (["ca"], *(["node", "--name", name, "--host", "127.0.0.1"]
+                            for name in ("n1", "n2", "n3", "balancer"))):
+        subprocess.run([TARN, "cert", *words, "--out", folder], check=True, capture_output=True)
+    (folder / "balancer.pem").write_text(
+        (folder / "balancer.crt").read_text() + (folder / "balancer.key").read_text())
+    (folder / "secrets.key").touch(0o600)
+    (folder / "secrets.key").write_text(os.urandom(32).hex())
+    return str(folder)
+
+
+def secrets() -> str:
+    """The folder with the certificates, and with the key for the secrets of warehouses."""
+    with _lock:
+        return _made_secrets()
+
+
+@functools.cache
+def _trust() -> ssl.SSLContext:
+    return ssl.create_default_context(cafile=f"{secrets()}/ca.crt")
+
+
+class Member(Node):
+    """A node of the production setup."""
+
+    scheme = "https"
+    poll_s = 0.1  # each look costs a handshake
+
+    def __init__(self, folder: str, name: str) -> None:
+        pki = secrets()
+        super().__init__(TARN, f"{folder}/{name}")
+        self.command += [
+            "--tls.cert", f"{pki}/{name}.crt", "--tls.key", f"{pki}/{name}.key",
+            "--peer-cert", f"{pki}/{name}.crt", "--peer-key", f"{pki}/{name}.key",
+            "--peer-ca", f"{pki}/ca.crt", "--secrets-key-file", f"{pki}/secrets.key"]
+
+    def ask(self, url: str, body: Any = None, token: str = "") -> tuple[int, Any]:
+        """Status and answer; status 0 when the node does not answer."""
+        request = urllib.request.Request(
+            url, None if body is None else json.dumps(body).encode(),
+            {"Content-Type": "application/json",
+             **({"Authorization": f"Bearer {token}"} if token else {})})
+        try:
+            answer = urllib.request.urlopen(request, timeout=60, context=_trust())
+        except urllib.error.HTTPError as refusal:
+            answer = refusal
+        except OSError:
+            return 0, None
+        with answer:
+            text = answer.read()
+        return answer.status, json.loads(text) if text.startswith(b"{") else text.decode()
+
+    def is_started(self) -> bool:
+        return self.is_ready()
+
+    def is_ready(self) -> bool:
+        return self.ask(f"{self.admin_uri}/readyz")[0] == 200
+
+
+class Worker(Process):
+    """One `tarn worker`, started. In production it has a token, and no keys for the store."""
+
+    may_end = (0,)
+
+    def __init__(self, uri: str, folder: str, name: str, flags: Iterable[object] = (),
+                 environment: dict[str, str] | None = None, binary: str = TARN) -> None:
+        super().__init__([binary, "worker", "--uri", uri, "--name", name, "--scratch",
+                          f"{folder}/scratch", *map(str, flags)], f"{folder}/{name}.log")
+        self.environment = {**os.environ, **(environment or {})}
+        self.launch()
+
+    def until_registered(self) -> Self:
+        self.wait_until(lambda: "worker.registered" in self.said())
+        return self
+
+
+class World:
+    """Started. `flags` are for each node; without `--worker off` there is a worker. `is_cluster`
+    gives the simple setup three nodes, of which clients use the first.
+
+    uri, port    where clients go. A request without a token is one of the ordinary user, or with
+                 `for_admin` one of the administrator
+    hive_port    the same for Thrift, with `has_hive`
+    root         the warehouse's location, as files.path() spells it
+    """
+
+    def __init__(self, *flags: str, is_production: bool = PRODUCTION, root: str | None = None,
+                 has_hive: bool = False, environment: dict[str, str] | None = None,
+                 folder: str | None = None, is_cluster: bool = False,
+                 for_admin: bool = False) -> None:
+        self.is_production, self.flags = is_production, list(flags)
+        self.folder = os.path.realpath(folder or runner.scratch("tarn-world-"))
+        self.root = root or f"{minio.server().new_bucket() if is_production else self.folder}/lake"
+        self.binary, self.admin_token, self.token, self.worker_token = TARN, "", "", ""
+        self.workers: list[Worker] = []
+        self.balancer: Balancer | None = None
+        self.doors: list[Balancer] = []
+        self.own_worker: Worker | None = None
+        self.nodes = self._three_nodes() if is_production or is_cluster else [
+            Node(TARN, f"{self.folder}/data")]
+        if not is_production:
+            os.makedirs(self.root, exist_ok=True)
+        self.hive_ports = hive_ports = free_ports(len(self.nodes)) if has_hive else []
+        for node, port in zip(self.nodes, hive_ports):
+            node.command += ["--hive", f"127.0.0.1:{port}"] + ["--hive.user", USER] * is_production
+        keys = minio.server().environment() if is_production else {}
+        for node in self.nodes:
+            node.command += ["--warehouse", f"lake={self.root}"]
+            node.own_session, node.environment = False, os.environ | keys | (environment or {})
+        self.port, self.hive_port = self.nodes[0].port, hive_ports[0] if has_hive else 0
+        try:
+            self.start()
+            if is_production:
+                self._set_up(for_admin)
+        except BaseException:
+            self.close()
+            raise
+
+    def _three_nodes(self) -> list[Node]:
+        ports = dict(zip(("n1", "n2", "n3"), free_ports(3)))
+        nodes = [Member(self.folder, name) if self.is_production
+                 else Node(TARN, f"{self.folder}/{name}") for name in ports]
+        for node in nodes:
+            node.command += [
+                "--node-name", node.name, "--peer-listen", f"127.0.0.1:{ports[node.name]}",
+                "--peers", ",".join(f"{name}=127.0.0.1:{port}" for name, port in ports.items()),
+                # On two busy cores the default would now and then change the leader in a test.
+                "--election-timeout", "2s", "--drain-wait", "1ms"]
+        return nodes
+
+    def _set_up(self, for_admin: bool) -> None:
+        first = self.nodes[0]
+        assert isinstance(first, Member)
+
+        def manage(path: str, body: Any) -> Any:
+            status, answer = first.ask(f"{first.uri}/management/v1/{path}", body, self.admin_token)
+            assert status // 100 == 2, f"{path}: {status} {answer}"
+            return answer
+        self.admin_token = pathlib.Path(first.data, "bootstrap.token").read_text().strip()
+        self.admin_token = manage("access/init", {"name": "admin"})["token"]
+        told = self.variables(self.admin_token) | {"TARN_URI": first.uri}
+        subprocess.run([TARN, "warehouse", "update", "lake", "--storage", "-"], check=True,
+                       env=os.environ | told, stdout=subprocess.DEVNULL,
+                       input=json.dumps(minio.server().profile()).encode())
+        manage("access/changes", {"changes": [
+            {"action": "grant", "subject": subject, "privileges": privileges, "on": on}
+            for subject, privileges, on in (
+                (USER, ON_WAREHOUSE, {"type": "warehouse", "warehouse": "lake"}),
+                (USER, ["work"], {"type": "server"}),
+                ("worker", ["maintain"], {"type": "server"}))]})
+        self.admin_token, self.token, self.worker_token = (  # some tests let years pass
+            manage("access/tokens", {"user": name, "lifetime-seconds": 10**8})["token"]
+            for name in ("admin", USER, "worker"))
+        self.balancer = Balancer(self.folder, secrets(),
+                                 self.admin_token if for_admin else self.token,
+                                 [node.port for node in self.nodes], self.hive_ports)
+        self.port, self.hive_port = self.balancer.plain_port, self.balancer.hive_port
+        wishes = [value for flag, value in zip(self.flags, self.flags[1:]) if flag == "--worker"]
+        if wishes[-1:] != ["off"]:
+            self.own_worker = self._worker("worker", ("--queue", "tables", "--queue", "streams"))
+
+    # --- addresses ---
+
+    @property
+    def uri(self) -> str:
+        return f"http://127.0.0.1:{self.port}"
+
+    @property
+    def own_uri(self) -> str:
+        """For tarn's own programs, which speak TLS and bring their token."""
+        return f"https://127.0.0.1:{self.balancer.tls_port}" if self.balancer else self.uri
+
+    def door(self, node: Node | None = None, token: str = "") -> tuple[str, int]:
+        """Another `uri` and `hive_port`: for a client that stays with one node while others are
+        killed, or for one whose requests get another token than the ordinary user's."""
+        nodes = [node] if node else self.nodes
+        hive_ports = [port for each, port in zip(self.nodes, self.hive_ports) if each in nodes]
+        if not self.is_production:
+            return nodes[0].uri, hive_ports[0] if hive_ports else 0
+        os.mkdir(folder := f"{self.folder}/door{len(self.doors)}")
+        self.doors.append(Balancer(folder, secrets(), token or self.token,
+                                   [each.port for each in nodes], hive_ports))
+        return f"http://127.0.0.1:{self.doors[-1].plain_port}", self.doors[-1].hive_port
+
+    def variables(self, token: str = "") -> dict[str, str]:
+        """What tells the command line where the catalog is, and who calls."""
+        told = {"TARN_URI": self.own_uri, "TARN_ADMIN_URI": self.nodes[0].admin_uri,
+                "TARN_TOKEN": token or self.token, "XDG_CONFIG_HOME": f"{self.folder}/config"}
+        return told | ({"TARN_CA_CERT": f"{secrets()}/ca.crt"} if self.is_production else {})
+
+    def look(self, node: Node, path: str) -> Any:
+        """What the admin port of a node answers; None unless that is 200."""
+        if isinstance(node, Member):
+            status, answer = node.ask(node.admin_uri + path, token=self.admin_token)
+            return answer if status == 200 else None
+        bearer = {"Authorization": f"Bearer {self.admin_token}"} if self.admin_token else {}
+        try:
+            with urllib.request.urlopen(urllib.request.Request(node.admin_uri + path, None, bearer),
+                                        timeout=60) as plain:
+                text = plain.read().decode()
+        except OSError:
+            return None
+        return json.loads(text) if text.startswith("{") else text
+
+    def leader(self) -> Node:
+        def leads(node: Node) -> bool:
+            seen: Any = node.is_up() and self.look(node, "/v1/cluster")
+            return bool(seen) and seen["leader-id"] == seen["node-id"]
+        found: Node = until(lambda: next(filter(leads, self.nodes), None), "a node leads")
+        return found
+
+    def follower(self) -> Node:
+        leader = self.leader()
+        return next(node for node in self.nodes if node is not leader and node.is_up())
+
+    def leader_but(self, spared: Node) -> Node:
+        """The leader, after the leadership has left this node."""
+        while (leader := self.leader()) is spared:
+            subprocess.run([TARN, "cluster", "transfer-leader", self.follower().name], check=False,
+                           env=os.environ | self.variables(self.admin_token), capture_output=True)
+        return leader
+
+    def until_same_state(self) -> None:
+        def agree() -> bool:
+            seen = [self.look(node, "/v1/cluster") for node in self.nodes]
+            states = {(each["applied-index"], each["digest"]) for each in seen if each}
+            return all(seen) and len(states) == 1
+        until(agree, "all nodes have the same state")
+
+    # --- processes ---
+
+    def start(self) -> None:
+        """Starts the nodes that are down, and waits until all serve."""
+        for node in self.nodes:
+            if not node.is_up():
+                node.extra = self.flags
+                node.launch()
+        for node in self.nodes:
+            node.wait_until(node.is_started)
+
+    def is_up(self) -> bool:
+        return all(node.is_up() for node in self.nodes)
+
+    def stop(self) -> None:
+        """All nodes, by SIGTERM."""
+        for node in self.nodes:
+            node.terminate()
+        for node in self.nodes:
+            assert node.stop() == 0, f"{node.name} did not stop cleanly:\n{tail(node.log)}"
+
+    def kill(self) -> None:
+        """All nodes, by kill -9."""
+        for node in self.nodes:
+            node.pause()  # so that none takes over from another one
+        for node in self.nodes:
+            node.kill()
+
+    def kill_leader(self) -> None:
+        """Returns when it serves again."""
+        self.leader().kill()
+        self.start()
+
+    def _worker(self, name: str, flags: Iterable[object], uri: str | None = None,
+                has_keys: bool = False) -> Worker:
+        told = self.variables(self.worker_token)
+        told |= minio.server().environment() if has_keys and self.is_production else {}
+        return Worker(uri or self.own_uri, self.folder, name, flags, told, self.binary)
+
+    def worker(self, *flags: object, uri: str | None = None, has_keys: bool = False) -> Worker:
+        """A further worker. `uri`: of something that stands between it and the catalog."""
+        self.workers.append(self._worker(f"w{len(self.workers)}", flags, uri, has_keys))
+        return self.workers[-1]
+
+    def said(self) -> str:
+        """The logs of all nodes."""
+        return "".join(node.said() for node in self.nodes)
+
+    def last_words(self) -> str:
+        return "".join(f"{each.log}:\n{tail(each.log, 5)}"
+                       for each in (*self.nodes, *filter(None, [self.own_worker]), *self.workers))
+
+    def close(self) -> None:
+        stop_all([*self.workers, *filter(None, [self.own_worker])])
+        stop_all(self.nodes)
+        for balancer in (*self.doors, *filter(None, [self.balancer])):
+            balancer.kill()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, _kind: object, failure: BaseException | None, _trace: object) -> None:
+        if failure:
+            with contextlib.suppress(TypeError):  # Thrift's exceptions cannot be changed
+                failure.add_note(self.last_words())
+        self.close()
