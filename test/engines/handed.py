@@ -8,13 +8,13 @@ import subprocess
 import sys
 import urllib.request
 
-from lake import ROOT
+from stage import ROOT
 from waiting import until
 
 LATE = "the task is not yours any more"
 
 
-class Worker:
+class Handover:
     """`tarn worker` with one program, which begins each task when there is the file `gate`."""
 
     def __init__(self, lake, program, **environment):

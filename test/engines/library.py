@@ -5,7 +5,7 @@ import json
 import os
 from concurrent.futures import ThreadPoolExecutor
 
-import lake as lakes
+import stage
 
 ROWS = [{"id": 1, "country": "NO"}, {"id": 2, "country": "SE"}, {"id": 3, "country": "NO"}]
 COLUMNS = "id", "country", "amount"
@@ -20,7 +20,7 @@ class Library:
     @classmethod
     def missing(cls):
         """Why it cannot run here, or None."""
-        return lakes.missing(cls.name)
+        return stage.missing(cls.name)
 
     def __init__(self, lake):
         self.lake = lake
@@ -30,12 +30,12 @@ class Library:
 
     def act(self, *act):
         """What the program says of one act."""
-        program = os.path.join(lakes.HOME, self.name, "lake")
+        program = os.path.join(stage.HOME, self.name, "lake")
         return self.lake.act([program], self.namespace, *act)
 
     def rows(self, table, *how):
         """A table as the library reads it."""
-        return lakes.ordered([row[each] for each in COLUMNS if each in row]
+        return stage.ordered([row[each] for each in COLUMNS if each in row]
                              for row in self.act("rows", table, *how))
 
     def agree(self, table, wanted):

@@ -20,7 +20,7 @@ import pyarrow as pa
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "identity"))
 
 from providers import BRIEF_S, SECRET, Keycloak, OidcProvider, Provider  # noqa: E402
-from world import World  # noqa: E402
+from guarded import Guarded  # noqa: E402
 from connected import Engine, Flink, Login, Spark, Trino  # noqa: E402
 import renewal  # noqa: E402
 from runner import Report  # noqa: E402
@@ -36,12 +36,12 @@ NO_CLOUD = {"AWS_ACCESS_KEY_ID": "none", "AWS_SECRET_ACCESS_KEY": "none",
 class Case:
     """One login of one engine. It has a namespace of its own, and no grant between the cases."""
 
-    def __init__(self, world: World, engine: Engine, login: Login, namespace: str) -> None:
-        self.world, self.engine, self.login, self.namespace = world, engine, login, namespace
+    def __init__(self, guarded: Guarded, engine: Engine, login: Login, namespace: str) -> None:
+        self.guarded, self.engine, self.login, self.namespace = guarded, engine, login, namespace
         self.sql = engine.sql
-        self.administrator = world.catalog(token=world.administrator)
+        self.administrator = guarded.catalog(token=guarded.administrator)
         # Trino 476 creates tables only in a namespace that has a location of its own.
-        location = f"file://{world.node.data}/warehouse/lake/{namespace}"
+        location = f"file://{guarded.node.data}/warehouse/lake/{namespace}"
         self.administrator.create_namespace(
             namespace, {"location": location} if isinstance(engine, Trino) else {})
 
@@ -52,13 +52,13 @@ class Case:
     @contextlib.contextmanager
     def granted(self, privilege: str, kind: str, name: str) -> Iterator[None]:
         """The login has this grant while the block runs."""
-        what, token = [privilege, "on", kind, name], ["--token", self.world.administrator]
-        self.world.command("grant", *what, "to", self.login.subject, *token)
+        what, token = [privilege, "on", kind, name], ["--token", self.guarded.administrator]
+        self.guarded.command("grant", *what, "to", self.login.subject, *token)
         try:
             self.engine.connect(self.login)
             yield
         finally:
-            self.world.command("revoke", *what, "from", self.login.subject, *token)
+            self.guarded.command("revoke", *what, "from", self.login.subject, *token)
 
     def outlive_tokens(self) -> None:
         """Waits until every token that the engine has from a provider has expired."""
@@ -83,8 +83,8 @@ class Case:
         """The statement fails for lack of the privilege. The audit log says that, because Flink's
         local cluster ends with the job and loses its error."""
         self.refused(statement, privilege, "MiniCluster", "Fail to wait execution finish")
-        records = self.world.command("audit", "search", "--outcome", "denied", "-o", "json",
-                                     "--token", self.world.administrator)
+        records = self.guarded.command("audit", "search", "--outcome", "denied", "-o", "json",
+                                       "--token", self.guarded.administrator)
         assert privilege in records, records
 
 
@@ -126,21 +126,21 @@ def append_adds_rows_and_removes_none(case: Case) -> None:
 CASES = [create_is_enough_for_the_life_of_a_table, append_adds_rows_and_removes_none]
 
 
-def start(report: Report, world: World) -> list[Login]:
+def start(report: Report, guarded: Guarded) -> list[Login]:
     """Starts the node and the providers that are installed."""
-    providers: list[Provider] = [OidcProvider(world.folder)]
+    providers: list[Provider] = [OidcProvider(guarded.folder)]
     if Keycloak.is_installed():
-        providers.append(Keycloak(world.folder))
+        providers.append(Keycloak(guarded.folder))
     else:
         report.skip("logins at keycloak", "not installed; ./dev setup keycloak installs it")
-    world.serve(*(f"{provider.name}={provider.issuer},audience=tarn,leeway={LEEWAY_S}"
-                  for provider in providers))
-    world.catalog(token=world.administrator).create_table(
+    guarded.serve(*(f"{provider.name}={provider.issuer},audience=tarn,leeway={LEEWAY_S}"
+                    for provider in providers))
+    guarded.catalog(token=guarded.administrator).create_table(
         "shop.salaries", pa.schema({"id": pa.int64()}))
-    token = world.command("token", "create", "etl", "--token", world.administrator).strip()
+    token = guarded.command("token", "create", "etl", "--token", guarded.administrator).strip()
     logins = [Login("own-token", "user:etl", token)]
     for provider in providers:
-        world.at_end.callback(provider.stop)
+        guarded.at_end.callback(provider.stop)
         provider.start()
         logins.append(Login(provider.name, provider.group("engineers", provider.name), blanks={
             "CLIENT-ID:SECRET": f"brief:{SECRET}", "TOKEN-ENDPOINT": provider.token_endpoint,
@@ -148,19 +148,19 @@ def start(report: Report, world: World) -> list[Login]:
     return logins
 
 
-def run_engine(report: Report, name: str, world: World, logins: list[Login]) -> None:
+def run_engine(report: Report, name: str, guarded: Guarded, logins: list[Login]) -> None:
     """All cases with all logins, in one process of the engine."""
-    printed = world.command("connect", name, "--token", world.administrator)
-    (world.folder / name).mkdir()
+    printed = guarded.command("connect", name, "--token", guarded.administrator)
+    (guarded.folder / name).mkdir()
     with contextlib.ExitStack() as at_end:
-        engine = ENGINES[name](printed, logins, world.folder / name, at_end)
+        engine = ENGINES[name](printed, logins, guarded.folder / name, at_end)
         print(f"# logins of {name} {engine.version}", flush=True)
         for login in logins:
             if why := engine.impossible.get(login.name):
                 report.skip(f"{name} with {login.name}", why)
                 continue
             for number, function in enumerate(CASES):
-                case = Case(world, engine, login, f"{name}_{login.catalog}_{number}")
+                case = Case(guarded, engine, login, f"{name}_{login.catalog}_{number}")
                 title = f"{name} with {login.name}: {function.__name__.replace('_', ' ')}"
                 report.run(title, functools.partial(function, case))
 
@@ -180,13 +180,13 @@ def main() -> int:
     if names:
         with tempfile.TemporaryDirectory(prefix="tarn-logins-") as folder, \
                 contextlib.ExitStack() as at_end:
-            world = World(Path(folder), at_end)
-            logins = start(report, world)
+            guarded = Guarded(Path(folder), at_end)
+            logins = start(report, guarded)
             for name in names:
-                run_engine(report, name, world, logins)
+                run_engine(report, name, guarded, logins)
                 if name in renewal.ENGINES:
                     report.run(f"{name} as a worker: a task outlives its token",
-                               functools.partial(renewal.outlives_its_token, world, name))
+                               functools.partial(renewal.outlives_its_token, guarded, name))
     return report.end()
 
 

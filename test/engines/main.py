@@ -17,12 +17,12 @@ import textwrap
 import urllib.request
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(os.path.dirname(HERE), "credentials"))
+sys.path.append(os.path.join(os.path.dirname(HERE), "support"))
 
-from lake import Lake  # noqa: E402
+from stage import Stage  # noqa: E402
 import node as nodes  # noqa: E402
 import runner  # noqa: E402
-from world import ROLE, World, moto, moto_program, versitygw  # noqa: E402
+from s3_servers import ROLE, Warehouses, moto, moto_program, versitygw  # noqa: E402
 from waiting import until  # noqa: E402
 
 ENGINE_S = 900
@@ -51,7 +51,7 @@ def run_scenario(name, *place):
     if why := engine_class.missing():
         report.skip(name, why)
         return report.end()
-    with contextlib.closing(engine_class(Lake(*place))) as engine:
+    with contextlib.closing(engine_class(Stage(*place))) as engine:
         print(f"# {name} {engine.version}", flush=True)
         report.run_all({f"{name}: {each[5:].replace('_', ' ')}": getattr(engine, each)
                         for each in vars(engine_class)
@@ -98,7 +98,7 @@ def check_totals(uri):
             return json.load(reply)
 
     first = ask("", {"kind": "remove-orphans", "queue": "catalog", "attempts-max": 1,
-                     "input": {"warehouse": Lake.vended, "dry-run": True}})["id"]
+                     "input": {"warehouse": Stage.vended, "dry-run": True}})["id"]
 
     def searches():
         found, token = [], ""
@@ -138,9 +138,10 @@ def main():
                           arguments=["--warehouse", f"local={folder}/local"])
         node.start()
         try:
-            World(node.uri, store).warehouse(
-                Lake.vended, credentials="sts", **{"role-arn": ROLE, "sts-endpoint": store})
-            World(node.uri, strict or store).warehouse(Lake.signed, **{"remote-signing": True})
+            Warehouses(node.uri, store).warehouse(
+                Stage.vended, credentials="sts", **{"role-arn": ROLE, "sts-endpoint": store})
+            Warehouses(node.uri, strict or store).warehouse(Stage.signed,
+                                                            **{"remote-signing": True})
             for name in names:
                 run_engine(report, name, node.uri, store, folder)
             report.run("the totals of all summaries", lambda: check_totals(node.uri))

@@ -15,7 +15,7 @@ import pyarrow as pa
 import pyarrow.parquet
 from pyiceberg.table import Table
 
-from lake import Lake, ordered
+from stage import Stage, ordered
 
 CITIES = [None, "", "O'Hara\\", "') OR ('1' = '1", "Tromsø a/b%"]
 SCHEMA = pa.schema([("id", pa.int64()), ("city", pa.string()), ("day", pa.date32())])
@@ -34,7 +34,7 @@ def files_of(table: Table) -> dict[Any, set[str]]:
 class Routed:
     """A worker for the engine. The node's own worker plans."""
 
-    def __init__(self, lake: Lake, engine: str, *flags: str, **environment: str) -> None:
+    def __init__(self, lake: Stage, engine: str, *flags: str, **environment: str) -> None:
         self.lake, self.engine = lake, engine
         self.namespace = lake.namespace(f"routed_{engine}")
         self.progress: list[Json] = []  # all that the engine's tasks have shown

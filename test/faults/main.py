@@ -33,7 +33,7 @@ KEYS = {"access-key-id": "tarn", "secret-access-key": stores.SECRET}
 TOKEN_LIFE_S = 12
 
 
-class World:
+class Exposed:
     """Nodes of tarn, a warehouse on an S3 server behind the weather, three tables."""
 
     def __init__(self, binary, folder, count, sky, **storage):
@@ -125,7 +125,7 @@ def on_versitygw(arguments, folder, count):
         raise harness.Skip(server.missing())
     with server.start():
         sky = weather.Weather(f"http://127.0.0.1:{server.port}", arguments.seed)
-        world = World(harness.TARN, folder, count, sky, credentials="static")
+        world = Exposed(harness.TARN, folder, count, sky, credentials="static")
         try:
             yield world
         finally:
@@ -195,9 +195,9 @@ def expired(arguments, folder):
         urllib.request.urlopen(urllib.request.Request(f"http://127.0.0.1:{port}/lake",
                                                       method="PUT")).close()
         sky = weather.Weather(f"http://127.0.0.1:{port}", arguments.seed, TOKEN_LIFE_S)
-        world = World(harness.TARN, folder, 1, sky, credentials="sts",
-                      **{"role-arn": "arn:aws:iam::123456789012:role/lake",
-                         "sts-endpoint": sky.uri})
+        world = Exposed(harness.TARN, folder, 1, sky, credentials="sts",
+                        **{"role-arn": "arn:aws:iam::123456789012:role/lake",
+                           "sts-endpoint": sky.uri})
         try:
             outlive_tokens(world, harness.TARN, folder)
         finally:

@@ -13,7 +13,7 @@ import warnings
 from typing import Any, Iterator
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path += [str(ROOT / "test" / name) for name in ("clients", "credentials", "openapi")]
+sys.path += [str(ROOT / "test" / name) for name in ("clients", "openapi")]
 
 import harness  # noqa: E402
 import node as nodes  # noqa: E402

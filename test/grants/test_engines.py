@@ -85,8 +85,7 @@ def test_duckdb(lab: Lab) -> None:
     uri = lab.node.uri
 
     def attached(secret: str) -> Any:
-        connection = duckdb.connect(config={"autoinstall_known_extensions": False})
-        engines.load_extensions(connection)
+        connection = engines.duckdb_with()
         connection.execute(f"CREATE SECRET s (TYPE iceberg, {secret})")
         connection.execute(f"ATTACH 'lake' AS lake (TYPE iceberg, ENDPOINT '{uri}', SECRET s)")
         return connection

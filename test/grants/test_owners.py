@@ -46,7 +46,7 @@ def parked(client: Client, task: Json) -> str:
     return client.ok("GET", f"{TASKS}/{task['id']}")["error"]
 
 
-class Worker:
+class Claimer:
     def __init__(self, client: Client, *queues: str, name: str = "w") -> None:
         self.client, self.path = client, f"{WORKERS}/{name}"
         self.session = {"session": client.ok("POST", WORKERS, {
@@ -75,7 +75,7 @@ def test_two_tenants_use_the_same_names(lab: Lab) -> None:
             client.ok("POST", JOBS, {"name": name, "kind": "load", "queue": "q", "unique": "u",
                                      "pools": {"lock": 1}, "input": {"secret": secret}})
         made = client.ok("POST", JOBS + "/a/run")
-        (task,) = Worker(client, "q").claim()
+        (task,) = Claimer(client, "q").claim()
         assert (task["id"], task["input"]) == (made["id"], {"secret": secret}), task
         assert [task[key] for key in ("definition", "queue", "unique", "worker", "pools")] == \
             ["a", "q", "u", "w", {"lock": 1}], task
@@ -102,15 +102,15 @@ def test_two_tenants_use_the_same_names(lab: Lab) -> None:
             one.gets(404, method, path + part, word if method == "POST" else None)
         one.gets(404, "POST", "/v1/one/namespaces/shop/tables/orders", properties({"a": "b"}),
                  fence(task, ":done"))
-        mine = Worker(one, "q", name="x")
+        mine = Claimer(one, "q", name="x")
         one.ok("POST", mine.path + "/claim", mine.session | {"done": [task]})
         assert admin.ok("GET", path)["state"] == "running"
     one.ok("DELETE", JOBS + "/a")
     two.ok("GET", JOBS + "/a")
     admin.ok("POST", JOBS + "/two~a/pause")
     two.ok("POST", TASKS, {"kind": "load", "queue": "shared"})
-    assert Worker(clerk, "two~shared", name="c").claim() == []
-    assert len(Worker(admin, "two~shared", name="a").claim()) == 1
+    assert Claimer(clerk, "two~shared", name="c").claim() == []
+    assert len(Claimer(admin, "two~shared", name="a").claim()) == 1
 
 
 def test_a_worker_gets_what_it_has_rights_for(lab: Lab) -> None:
@@ -119,8 +119,8 @@ def test_a_worker_gets_what_it_has_rights_for(lab: Lab) -> None:
     mine = admin.ok("POST", TASKS, work("compact", "one"))
     assert {task["tenant"] for task in theirs} == {"two"}
     clerk = admin.user("clerk")
-    assert Worker(clerk, "tables", name="c").claim() == [] == clerk.ok("GET", TASKS)["tasks"]
-    worker = Worker(one, "tables")
+    assert Claimer(clerk, "tables", name="c").claim() == [] == clerk.ok("GET", TASKS)["tasks"]
+    worker = Claimer(one, "tables")
     assert [task["id"] for task in worker.claim()] == [mine["id"]]
     other = admin.user("one/other")
     other.gets(409, "POST", worker.path + "/heartbeat", worker.session)
@@ -137,7 +137,7 @@ def test_nobody_takes_the_names_of_maintenance(lab: Lab) -> None:
         for warehouse in range(3) for table in range(12)]})
     admin.ok("POST", ORDERS, properties({"data-expire.enabled": "true"}))
     admin.ok("POST", ORDERS, append_to(admin.metadata()))
-    (task,) = until(Worker(admin.user("keeper", "maintain"), "tables").claim)
+    (task,) = until(Claimer(admin.user("keeper", "maintain"), "tables").claim)
     assert [each["unique"] for each in admin.ok("GET", TASKS)["tasks"]].count(task["unique"]) == 2
 
 
@@ -148,7 +148,7 @@ def test_an_event_tells_only_what_the_owner_sees(lab: Lab) -> None:
         client.ok("POST", f"/v1/{name}/namespaces/shop/tables/orders", append())
     assert [task["input"]["warehouse"] for task in admin.ok("GET", TASKS)["tasks"]] == ["one"]
     assert admin.user("one/clerk").ok("GET", TASKS)["tasks"] == []
-    assert len(Worker(one, "q").claim()) == 1
+    assert len(Claimer(one, "q").claim()) == 1
 
 
 def test_the_effect_decides(lab: Lab) -> None:
@@ -167,7 +167,7 @@ def test_the_effect_decides(lab: Lab) -> None:
     keeper.ok("POST", TASKS, work("expire-rows", **dry_run))
     admin.ok("POST", TASKS, work("compact"))
     admin.ok("POST", JOBS + "/j/run")
-    dry, compaction, expiry = Worker(keeper, "tables").claim()
+    dry, compaction, expiry = Claimer(keeper, "tables").claim()
     delete = append(operation="delete")
     keeper.lacks("write", "POST", ORDERS, delete, fence(dry))
     keeper.lacks("write", "POST", ORDERS, delete, fence(compaction))
@@ -183,7 +183,7 @@ def test_work_stops_when_its_owner_loses_the_right(lab: Lab) -> None:
     bob = admin.user("bob", "maintain write")
     bob.ok("POST", JOBS, {"name": "j", **work("expire-rows")})
     bob.ok("POST", JOBS + "/j/run")
-    worker = Worker(admin, "tables")
+    worker = Claimer(admin, "tables")
     (running,) = worker.claim()
     waiting = bob.ok("POST", JOBS + "/j/run")
     first = append(operation="delete")
@@ -240,7 +240,7 @@ def test_the_queue_of_an_engine_is_the_tenants(lab: Lab) -> None:
     one.ok("POST", TASKS, work("compact", "one", **{"engine-queue": "big"}))
     one.ok("POST", TASKS, work("compact", "one", **{"engine-queue": "two~big"}))
     one.ok("POST", TASKS, work("compact", "one"))
-    whole, *wrong = sorted(Worker(admin, "tables").claim(), key=lambda task: task["id"])
+    whole, *wrong = sorted(Claimer(admin, "tables").claim(), key=lambda task: task["id"])
 
     def parts(task: Json) -> Json:
         return {"parts-of": {"id": task["id"], "fence": task["fence"]},
@@ -250,8 +250,8 @@ def test_the_queue_of_an_engine_is_the_tenants(lab: Lab) -> None:
     assert len(wrong) == 2
     for task in wrong:
         admin.gets(400, "POST", TASKS, parts(task))
-    assert Worker(two, "big").claim() == Worker(admin, "big", name="other").claim() == []
-    assert [task["id"] for task in Worker(one, "big").claim()] == [part["id"]]
+    assert Claimer(two, "big").claim() == Claimer(admin, "big", name="other").claim() == []
+    assert [task["id"] for task in Claimer(one, "big").claim()] == [part["id"]]
 
 
 def test_a_program_gets_new_tokens_and_reports(lab: Lab) -> None:
@@ -338,7 +338,7 @@ def test_a_pipeline_has_an_owner(lab: Lab) -> None:
     refused("alter", THE_ORDERS)
     refused("create", on("namespace", "shop"), table="new")
     assert bob.ok("POST", P, PIPELINE)["owner"] == "user:bob"
-    worker = Worker(admin.user("worker", "maintain"), "streams")
+    worker = Claimer(admin.user("worker", "maintain"), "streams")
     (task,) = worker.claim()
 
     def body(operation: str, *updates: Json) -> Json:
@@ -370,7 +370,7 @@ def test_an_owner_with_groups(lab: Lab) -> None:
     admin.grant("group:corp~/analysts", "maintain", SERVER)
     until(lambda: ann.send("GET", ORDERS).status == 200)
     ann.ok("POST", JOBS, {"name": "j", **work("compact")})
-    worker = Worker(admin, "tables")
+    worker = Claimer(admin, "tables")
     of_job = ann.ok("POST", JOBS + "/j/run")
     assert len(worker.claim()) == 1
     # Her token says that she is not in this group. For a job, tarn cannot tell later.
@@ -393,7 +393,7 @@ def test_work_without_an_owner_goes_on(lab: Lab) -> None:
     admin.ok("POST", JOBS + "/j/run")
     admin.ok("POST", MANAGE + "/access", {"enabled": True})
     keeper = admin.user("keeper", "maintain")
-    (task,) = Worker(keeper, "tables").claim()
+    (task,) = Claimer(keeper, "tables").claim()
     keeper.ok("POST", ORDERS, append(operation="delete"), fence(task, ":done"))
     assert admin.audit()[-1]["effect"] == "remove-rows"
 
@@ -405,7 +405,7 @@ def test_an_older_cluster_stores_no_owner(lab: Lab) -> None:
     one.gets(404, "POST", JOBS, {"name": "j", **work("expire-rows", "two")})
     one.ok("POST", JOBS, {"name": "j", "kind": "load", "queue": "q"})
     one.ok("POST", JOBS + "/j/run")
-    assert len(Worker(one, "q").claim()) == 1
+    assert len(Claimer(one, "q").claim()) == 1
     admin.gets(406, "POST", WORKERS, {"name": "x", "queues": ["one~q"]})
     for part in (JOBS, TASKS, WORKERS):
         text = admin.gets(200, "GET", part).body
@@ -418,7 +418,7 @@ def test_a_search_for_the_leader_needs_the_table(lab: Lab) -> None:
     lost = f"{table.location()}/data/lost"
     bob, finder = admin.user("bob", "maintain", in_shop), admin.user("finder", "work")
     admin.grant("finder", "maintain", in_shop)
-    worker, stranger = Worker(finder, "tables"), admin.user("stranger", "work")
+    worker, stranger = Claimer(finder, "tables"), admin.user("stranger", "work")
     path = pathlib.Path(lost.removeprefix("file://"))
     path.touch()
 
@@ -447,7 +447,7 @@ def test_a_search_for_the_leader_needs_the_table(lab: Lab) -> None:
 
 def test_no_worker_searches_a_place_with_two_tables(lab: Lab) -> None:
     admin, table = filled(lab, 1, "--worker", "off", "--leader-files-max", "1")
-    worker = Worker(admin, "tables")
+    worker = Claimer(admin, "tables")
     admin.ok("POST", f"{MANAGE}/warehouse/lake", {"shared-locations": True})
     admin.table("vault.inner", location=f"{table.location()}/data/inner")
     task = admin.ok("POST", TASKS, work("remove-orphans", queue="catalog", table="t"))

@@ -14,7 +14,7 @@ import urllib.request
 from typing import Any
 
 import proxy
-import world
+import s3_servers
 from harness import engines
 from lab import MANAGE, Client, Json, Lab, Skip, change, on, table_body
 from test_engines import ROWS, refused
@@ -30,16 +30,16 @@ MAY = {"write": ALL, "read": READS, "describe": set(), "append": CREATES, "alter
 
 
 def store_of(lab: Lab) -> str:
-    if (program := world.moto_program()) is None:
+    if (program := s3_servers.moto_program()) is None:
         raise Skip("there is no moto_server")
-    return lab.stack.enter_context(world.moto(program, str(lab.folder)))
+    return lab.stack.enter_context(s3_servers.moto(program, str(lab.folder)))
 
 
 def warehouse(admin: Client, store: str, name: str = "cloud", **storage: Any) -> None:
     admin.ok("POST", MANAGE + "/warehouse", {
         "name": name, "location": f"s3://lake/{name}", "storage": {
             "endpoint": store, "region": "us-east-1", "path-style": True,
-            "allow-private-endpoint": True, **world.KEYS, **storage}})
+            "allow-private-endpoint": True, **s3_servers.KEYS, **storage}})
     admin.namespace("ns", name)
     admin.table("ns.t", name)
 
@@ -72,7 +72,7 @@ def watched(lab: Lab, store: str) -> tuple[str, dict[str, set[str]]]:
 def test_vended_keys(lab: Lab) -> None:
     admin, store = lab.serve(), store_of(lab)
     sts, made = watched(lab, store)
-    warehouse(admin, store, credentials="sts", **{"role-arn": world.ROLE, "sts-endpoint": sts})
+    warehouse(admin, store, credentials="sts", **{"role-arn": s3_servers.ROLE, "sts-endpoint": sts})
     users = {name: admin.user(name, name, on("namespace", "ns", "cloud")) for name in MAY}
 
     def opened(answer: Json) -> set[str]:
@@ -128,7 +128,7 @@ def check_static_keys(admin: Client) -> None:
                    client.send("POST", tables + "/t/plan", {}, VENDED),
                    client.send("POST", tables, table_body(f"s{number}"), VENDED),
                    client.send("POST", tables, table_body("x", **{"stage-create": True}), VENDED)]
-        shown = [world.KEYS["secret-access-key"].encode() in each.body for each in answers]
+        shown = [s3_servers.KEYS["secret-access-key"].encode() in each.body for each in answers]
         assert shown[:2] == [True] * 2 if gets else not any(shown), (privilege, place, shown)
 
 
@@ -177,7 +177,7 @@ def test_signatures(lab: Lab) -> None:
 
 def test_an_append_replaces_no_file(lab: Lab) -> None:
     """versitygw checks each signature, and knows conditional writes."""
-    admin, store = lab.serve(), lab.stack.enter_context(world.versitygw(str(lab.folder)))
+    admin, store = lab.serve(), lab.stack.enter_context(s3_servers.versitygw(str(lab.folder)))
     if store is None:
         raise Skip("there is no versitygw")
     warehouse(admin, store, "cloud", **{"remote-signing": True})
@@ -224,7 +224,8 @@ def test_an_append_replaces_no_file(lab: Lab) -> None:
 
 def test_no_table_where_old_keys_are_valid(lab: Lab) -> None:
     admin, store = lab.serve(), store_of(lab)
-    warehouse(admin, store, credentials="sts", **{"role-arn": world.ROLE, "sts-endpoint": store})
+    warehouse(admin, store, credentials="sts",
+              **{"role-arn": s3_servers.ROLE, "sts-endpoint": store})
     eve, bob = (admin.user(name, "create", on("namespace", "ns", "cloud"))
                 for name in ("eve", "bob"))
     admin.namespace("ns.early", "cloud")

@@ -13,7 +13,7 @@ import requests
 from cryptography.hazmat.primitives.asymmetric import rsa
 
 import kubernetes
-from world import ROOT, TIMEOUT_S, nodes
+from guarded import ROOT, TIMEOUT_S, nodes
 
 FOLDER = os.environ.get("TARN_KUBERNETES", "")
 ADMINISTRATOR = "token-of-the-tests"

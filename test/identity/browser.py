@@ -6,7 +6,7 @@ import http.cookiejar
 import urllib.parse
 import urllib.request
 
-from world import TIMEOUT_S
+from guarded import TIMEOUT_S
 
 PAGES_MAX = 10
 

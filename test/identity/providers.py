@@ -12,7 +12,7 @@ from typing import Any
 
 import requests
 
-from world import ROOT, TIMEOUT_S, nodes
+from guarded import ROOT, TIMEOUT_S, nodes
 
 INSTALLED = ROOT / "build" / "identity"
 SECRET = "secret-of-the-tests"  # of every account

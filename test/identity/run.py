@@ -18,24 +18,24 @@ from pathlib import Path
 import apiserver
 import cases
 from providers import Keycloak, OidcProvider, Provider
-from world import World, nodes
-import runner  # world.py has put its folder on the path
+from guarded import Guarded, nodes
+import runner  # guarded.py has put its folder on the path
 
 CASES_AT_ONCE = 5
 
 
 @contextlib.contextmanager
-def fresh_world() -> Iterator[World]:
+def fresh_world() -> Iterator[Guarded]:
     """The fixture of a case. A failure shows the node's last words."""
     at_end = contextlib.ExitStack()
-    world = World(Path(runner.scratch("tarn-identity-")), at_end)
+    guarded = Guarded(Path(runner.scratch("tarn-identity-")), at_end)
     try:
         with at_end:
-            yield world
+            yield guarded
     except Exception as failure:
-        failure.add_note(nodes.tail(world.node.log))
+        failure.add_note(nodes.tail(guarded.node.log))
         raise
-    assert world.node.process.returncode == 0, "the node did not stop cleanly"
+    assert guarded.node.process.returncode == 0, "the node did not stop cleanly"
 
 
 def run_cases(report: runner.Report, functions: list[Callable[..., None]], missing: str = "",

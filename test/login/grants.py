@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import yaml
-from world import World
+from terminal import Terminal
 
 EXAMPLE = """\
 roles:
@@ -23,61 +23,61 @@ managed:
 """
 
 
-def apply(world: World, text: str, flags: str = "") -> None:
+def apply(terminal: Terminal, text: str, flags: str = "") -> None:
     """Afterwards nothing differs."""
-    world.write("rights.yaml", text)
-    world.tarn(f"access apply rights.yaml --yes {flags}")
-    assert world.tarn("access diff rights.yaml") == ""
+    terminal.write("rights.yaml", text)
+    terminal.tarn(f"access apply rights.yaml --yes {flags}")
+    assert terminal.tarn("access diff rights.yaml") == ""
 
 
-def grant_and_ask(world: World) -> None:
-    world.serve_shop()
-    etl = f"--token {world.token_of('etl')}"
-    world.tarn("grant append on namespace shop to etl --dry-run", "would have granted")
-    world.tarn("can-i append on table shop.orders --for etl", "no", 5)
-    world.tarn(f"can-i append on table shop.orders {etl}", "no", 5)
-    world.tarn("grant append,create on namespace shop to etl", "to user:etl")
-    assert world.json("grant append on namespace shop to etl")["changed"] == 0
-    world.tarn(f"can-i append on table shop.orders {etl}", "yes")
-    world.tarn(f"table drop shop.orders --yes {etl}", "tarn explain", 5)
-    world.tarn("explain read on table shop.orders --for etl", "namespace shop")
-    world.tarn("forbid read on table shop.orders to etl")
-    assert not world.json("explain append on table shop.orders --for etl")["allowed"]
-    world.tarn("who-can read on table shop.orders", "forbid")
-    world.tarn("revoke read on table shop.orders from etl", "nothing changed")
-    world.tarn("revoke read on table shop.orders from etl --forbid", "revoked the forbid")
-    world.tarn("grant read on keys '' to etl --grant-option", 'keys ""')
-    world.tarn("access ls --for etl", "--grant-option")
-    world.tarn("revoke all on server from etl")
-    assert world.json("access ls --for etl")["grants"] == []
-    world.tarn("access managed shop on")
-    world.tarn("access ls on namespace shop", "managed access is on")
-    assert {"operation", "object", "needs"} == set(world.json("access operations")[0])
+def grant_and_ask(terminal: Terminal) -> None:
+    terminal.serve_shop()
+    etl = f"--token {terminal.token_of('etl')}"
+    terminal.tarn("grant append on namespace shop to etl --dry-run", "would have granted")
+    terminal.tarn("can-i append on table shop.orders --for etl", "no", 5)
+    terminal.tarn(f"can-i append on table shop.orders {etl}", "no", 5)
+    terminal.tarn("grant append,create on namespace shop to etl", "to user:etl")
+    assert terminal.json("grant append on namespace shop to etl")["changed"] == 0
+    terminal.tarn(f"can-i append on table shop.orders {etl}", "yes")
+    terminal.tarn(f"table drop shop.orders --yes {etl}", "tarn explain", 5)
+    terminal.tarn("explain read on table shop.orders --for etl", "namespace shop")
+    terminal.tarn("forbid read on table shop.orders to etl")
+    assert not terminal.json("explain append on table shop.orders --for etl")["allowed"]
+    terminal.tarn("who-can read on table shop.orders", "forbid")
+    terminal.tarn("revoke read on table shop.orders from etl", "nothing changed")
+    terminal.tarn("revoke read on table shop.orders from etl --forbid", "revoked the forbid")
+    terminal.tarn("grant read on keys '' to etl --grant-option", 'keys ""')
+    terminal.tarn("access ls --for etl", "--grant-option")
+    terminal.tarn("revoke all on server from etl")
+    assert terminal.json("access ls --for etl")["grants"] == []
+    terminal.tarn("access managed shop on")
+    terminal.tarn("access ls on namespace shop", "managed access is on")
+    assert {"operation", "object", "needs"} == set(terminal.json("access operations")[0])
 
 
-def roles_and_conditions(world: World) -> None:
-    world.serve_shop()
-    world.tarn("role create analysts")
-    world.tarn("role add role:analysts bob group:corp~/a", "added user:bob, group:corp~/a to")
-    world.tarn("role remove analysts bob")
-    assert world.json("role ls") == [{"name": "analysts", "members": ["group:corp~/a"]}]
-    world.tarn("grant read on warehouse lake to role:analysts --network 10.0.0.0/8 --until 8h")
+def roles_and_conditions(terminal: Terminal) -> None:
+    terminal.serve_shop()
+    terminal.tarn("role create analysts")
+    terminal.tarn("role add role:analysts bob group:corp~/a", "added user:bob, group:corp~/a to")
+    terminal.tarn("role remove analysts bob")
+    assert terminal.json("role ls") == [{"name": "analysts", "members": ["group:corp~/a"]}]
+    terminal.tarn("grant read on warehouse lake to role:analysts --network 10.0.0.0/8 --until 8h")
     question = "can-i read on table shop.orders --for corp~ann --group corp~/b --group corp~/a"
-    world.tarn(f"{question} --address 10.1.2.3", "yes")
-    world.tarn(f"{question} --address 192.0.2.1", "no", 5)
-    world.tarn("grant read on server to bob --from 2100-01-01T02:00:00+02:00",
-               "--from 2100-01-01T00:00:00Z")
-    world.tarn("grant read on server to bob --if-property access.class=public")
-    world.tarn("can-i read on table shop.orders --for bob", "no", 5)
-    world.tarn("table properties set shop.orders access.class=public")
-    world.tarn("can-i read on table shop.orders --for bob", "yes")
-    world.tarn("role drop analysts", "--yes", 2)
-    world.tarn("role drop analysts --yes")
-    world.tarn("grant read on server to role:analysts", "tarn role create", 3)
+    terminal.tarn(f"{question} --address 10.1.2.3", "yes")
+    terminal.tarn(f"{question} --address 192.0.2.1", "no", 5)
+    terminal.tarn("grant read on server to bob --from 2100-01-01T02:00:00+02:00",
+                  "--from 2100-01-01T00:00:00Z")
+    terminal.tarn("grant read on server to bob --if-property access.class=public")
+    terminal.tarn("can-i read on table shop.orders --for bob", "no", 5)
+    terminal.tarn("table properties set shop.orders access.class=public")
+    terminal.tarn("can-i read on table shop.orders --for bob", "yes")
+    terminal.tarn("role drop analysts", "--yes", 2)
+    terminal.tarn("role drop analysts --yes")
+    terminal.tarn("grant read on server to role:analysts", "tarn role create", 3)
 
 
-def mistakes(world: World) -> None:
-    world.environment["TARN_URI"] = "http://127.0.0.1:1"
+def mistakes(terminal: Terminal) -> None:
+    terminal.environment["TARN_URI"] = "http://127.0.0.1:1"
     for line, says in {
         "grant reed on server to bob": "did you mean 'read'?",
         "grant all on server to bob": "`own`",
@@ -97,7 +97,7 @@ def mistakes(world: World) -> None:
         "access managed shop yes": "neither on nor off",
         "audit search --outcome maybe": "ok or denied",
     }.items():
-        world.tarn(line, says, 2)
+        terminal.tarn(line, says, 2)
     entry = "grants:\n  - to: bob\n    privileges: [read]\n    on: server\n"
     for text, says in {
         "": ":1: the file is empty",
@@ -115,60 +115,62 @@ def mistakes(world: World) -> None:
         entry + "    grant-option: yes": ":5: 'grant-option' must be true or false",
         entry.replace("read", "reed"): ":3: there is no privilege 'reed'",
     }.items():
-        world.write("bad.yaml", text)
-        world.tarn("access diff bad.yaml", says, 2)
+        terminal.write("bad.yaml", text)
+        terminal.tarn("access diff bad.yaml", says, 2)
 
 
-def file_makes_the_server_equal(world: World) -> None:
-    world.serve_shop()
-    world.tarn("grant drop on server to former")
-    world.write("rights.yaml", EXAMPLE)
-    changes = world.tarn("access diff rights.yaml", "- revoke drop on server from user:former")
-    assert len(world.json("access diff rights.yaml")["changes"]) == len(changes.splitlines()) == 8
-    world.tarn("access apply rights.yaml", "--yes", 2)
-    world.tarn("access apply rights.yaml --dry-run", "would have made 8 changes")
-    world.write("bad.yaml", EXAMPLE.replace("shop.orders", "shop.nosuch"))
-    world.tarn("access apply bad.yaml --yes", "bad.yaml:7: ", 3)
-    assert world.tarn("access diff rights.yaml") == changes
-    apply(world, EXAMPLE)
-    world.tarn("access apply rights.yaml", "nothing changed")
-    apply(world, "grants: []")
-    world.tarn("can-i own on server", "yes")
-    assert world.json("role ls") == []
+def file_makes_the_server_equal(terminal: Terminal) -> None:
+    terminal.serve_shop()
+    terminal.tarn("grant drop on server to former")
+    terminal.write("rights.yaml", EXAMPLE)
+    changes = terminal.tarn("access diff rights.yaml", "- revoke drop on server from user:former")
+    assert len(terminal.json("access diff rights.yaml")["changes"]) == \
+        len(changes.splitlines()) == 8
+    terminal.tarn("access apply rights.yaml", "--yes", 2)
+    terminal.tarn("access apply rights.yaml --dry-run", "would have made 8 changes")
+    terminal.write("bad.yaml", EXAMPLE.replace("shop.orders", "shop.nosuch"))
+    terminal.tarn("access apply bad.yaml --yes", "bad.yaml:7: ", 3)
+    assert terminal.tarn("access diff rights.yaml") == changes
+    apply(terminal, EXAMPLE)
+    terminal.tarn("access apply rights.yaml", "nothing changed")
+    apply(terminal, "grants: []")
+    terminal.tarn("can-i own on server", "yes")
+    assert terminal.json("role ls") == []
 
 
-def odd_names_survive(world: World) -> None:
-    world.serve_shop()
+def odd_names_survive(terminal: Terminal) -> None:
+    terminal.serve_shop()
     names = ["a.b", 'say "hi"', "x: y, [z] #", "größe\u2028\U0001f600", " true ", "back\\slash'"]
     for name in names:
         quoted = shlex.quote('"' + name.replace('"', '""') + '"')
-        world.tarn(f"ns create {quoted}")
-        world.tarn(f"grant read on namespace {quoted} to {shlex.quote('group:corp~' + name)}"
-                   f" --if-property {shlex.quote('access.k=' + name)} --as-written")
-        world.tarn(f"access managed {quoted} on")
+        terminal.tarn(f"ns create {quoted}")
+        terminal.tarn(f"grant read on namespace {quoted} to {shlex.quote('group:corp~' + name)}"
+                      f" --if-property {shlex.quote('access.k=' + name)} --as-written")
+        terminal.tarn(f"access managed {quoted} on")
     for prefix in [*names, "", '""', "line\nbreak\x7f\x85"]:
-        world.tarn(f"grant read on keys {shlex.quote(prefix)} to user:corp~a:b")
-    world.tarn("role create 007")
-    world.post("/management/v1/access/changes", {"changes": [
+        terminal.tarn(f"grant read on keys {shlex.quote(prefix)} to user:corp~a:b")
+    terminal.tarn("role create 007")
+    terminal.post("/management/v1/access/changes", {"changes": [
         {"action": "grant", "subject": "null", "privileges": ["read"], "on": {"type": "server"},
          "condition": {"network": "FD00:0::1/8"}}]})
-    exported = world.tarn("access export")
-    as_json = world.json("access export")
+    exported = terminal.tarn("access export")
+    as_json = terminal.json("access export")
     assert yaml.load(exported, yaml.BaseLoader) == as_json
-    apply(world, "grants: []")
-    apply(world, exported)
-    assert world.json("access export") == as_json
+    apply(terminal, "grants: []")
+    apply(terminal, exported)
+    assert terminal.json("access export") == as_json
 
 
-def a_refusal_names_the_change(world: World) -> None:
-    world.serve_shop()
-    world.tarn("role create readers")
-    world.tarn("role add readers ann role:nosuch bob", "change 2 of 3: there is no role nosuch", 3)
-    world.tarn("role add readers role:nosuch", "there is no role nosuch", 3)
-    assert "change 1" not in world.errors
-    world.tarn("grant grant on server to ann")
-    world.tarn("forbid grant on table shop.orders to ann")
-    world.write("rights.yaml", """roles: {readers: []}
+def a_refusal_names_the_change(terminal: Terminal) -> None:
+    terminal.serve_shop()
+    terminal.tarn("role create readers")
+    terminal.tarn("role add readers ann role:nosuch bob",
+                  "change 2 of 3: there is no role nosuch", 3)
+    terminal.tarn("role add readers role:nosuch", "there is no role nosuch", 3)
+    assert "change 1" not in terminal.errors
+    terminal.tarn("grant grant on server to ann")
+    terminal.tarn("forbid grant on table shop.orders to ann")
+    terminal.write("rights.yaml", """roles: {readers: []}
 grants:
   - {to: ann, privileges: [grant], on: server}
   - {to: bob, privileges: [read], on: namespace shop}
@@ -176,25 +178,25 @@ grants:
 forbids:
   - {to: ann, privileges: [grant], on: table shop.orders}
 """)
-    world.tarn("access apply rights.yaml --yes", "rights.yaml:5: ", 3)
-    assert "change 2" not in world.errors
-    world.tarn("grant read on namespace shop to everyone")
-    world.write("rights.yaml", world.read("rights.yaml").replace("nosuch", "orders").replace(
+    terminal.tarn("access apply rights.yaml --yes", "rights.yaml:5: ", 3)
+    assert "change 2" not in terminal.errors
+    terminal.tarn("grant read on namespace shop to everyone")
+    terminal.write("rights.yaml", terminal.read("rights.yaml").replace("nosuch", "orders").replace(
         "forbids:", "  - {to: everyone, privileges: [read], on: namespace shop}\nforbids:"))
-    world.tarn(f"access apply rights.yaml --yes --token {world.token_of('ann')}",
-               "rights.yaml:5: ", 5)
+    terminal.tarn(f"access apply rights.yaml --yes --token {terminal.token_of('ann')}",
+                  "rights.yaml:5: ", 5)
 
 
-def applying_user_keeps_its_right(world: World) -> None:
-    world.serve_shop()
-    ann = f"--token {world.token_of('ann')}"
+def applying_user_keeps_its_right(terminal: Terminal) -> None:
+    terminal.serve_shop()
+    ann = f"--token {terminal.token_of('ann')}"
     rights = "roles: {%s: [ann]}\ngrants: [{to: role:%s, privileges: [own], on: server%s}]"
-    apply(world, rights % ("old", "old", ""))
-    apply(world, rights % ("new", "new", ", until: 2100-01-01"), ann)
-    apply(world, rights % ("new", "new", ", until: 2200-01-01"), ann)
-    world.tarn(f"access ls {ann}", "--until 2200-01-01")
-    apply(world, "roles: {new: [], other: [bob]}", ann)
-    world.tarn(f"can-i grant on server {ann}", "no", 5)
+    apply(terminal, rights % ("old", "old", ""))
+    apply(terminal, rights % ("new", "new", ", until: 2100-01-01"), ann)
+    apply(terminal, rights % ("new", "new", ", until: 2200-01-01"), ann)
+    terminal.tarn(f"access ls {ann}", "--until 2200-01-01")
+    apply(terminal, "roles: {new: [], other: [bob]}", ann)
+    terminal.tarn(f"can-i grant on server {ann}", "no", 5)
 
 
 def random_rights(chance: random.Random) -> dict[str, Any]:
@@ -226,39 +228,39 @@ def meaning(rights: dict[str, Any]) -> set[Any]:
     return facts
 
 
-def any_file_follows_any_other(world: World) -> None:
-    world.serve_shop()
+def any_file_follows_any_other(terminal: Terminal) -> None:
+    terminal.serve_shop()
     chance = random.Random(1)
     for _ in range(20):
         rights = random_rights(chance)
-        apply(world, json.dumps(rights), "--as-written")
-        assert meaning(world.json("access export")) == meaning(rights)
+        apply(terminal, json.dumps(rights), "--as-written")
+        assert meaning(terminal.json("access export")) == meaning(rights)
 
 
-def manual_lists_the_operations(world: World) -> None:
+def manual_lists_the_operations(terminal: Terminal) -> None:
     table = "".join(f"| `{row['operation']}` | {row['object']} | {row['needs']} |\n"
-                    for row in world.json("access operations"))
+                    for row in terminal.json("access operations"))
     manual = (Path(__file__).resolve().parents[2] / "docs" / "access-api.md").read_text()
     assert manual.endswith(f"| --- |\n{table}"), f"docs/access-api.md should end with:\n{table}"
 
 
-def stop_a_user(world: World) -> None:
-    world.serve_shop()
-    eve = f"--token {world.token_of('eve')}"
-    world.tarn("role create analysts")
-    world.tarn("forbid all on server to eva", "would stop nobody", 1)
-    world.tarn("forbid read on server to group:corp~a", "no identity provider corp", 1)
-    world.tarn("forbid all on server to eve", "forbidden all on server to user:eve")
-    world.tarn(f"whoami {eve}", "user:eve is stopped", 5)
-    apply(world, world.tarn("access export"))
-    world.tarn("revoke all on server from eve --forbid")
-    world.tarn(f"whoami {eve}", "user:eve")
+def stop_a_user(terminal: Terminal) -> None:
+    terminal.serve_shop()
+    eve = f"--token {terminal.token_of('eve')}"
+    terminal.tarn("role create analysts")
+    terminal.tarn("forbid all on server to eva", "would stop nobody", 1)
+    terminal.tarn("forbid read on server to group:corp~a", "no identity provider corp", 1)
+    terminal.tarn("forbid all on server to eve", "forbidden all on server to user:eve")
+    terminal.tarn(f"whoami {eve}", "user:eve is stopped", 5)
+    apply(terminal, terminal.tarn("access export"))
+    terminal.tarn("revoke all on server from eve --forbid")
+    terminal.tarn(f"whoami {eve}", "user:eve")
     text = "roles: {analysts: []}\nforbids:\n  - {to: %s, privileges: [all], on: server}\n"
-    world.write("rights.yaml", text % "analysts")
-    world.tarn("access apply rights.yaml --yes", "rights.yaml:3: user:analysts is not known", 1)
-    apply(world, text % "analysts", "--as-written")
-    apply(world, text % "eve")
-    world.tarn(f"whoami {eve}", "is stopped", 5)
+    terminal.write("rights.yaml", text % "analysts")
+    terminal.tarn("access apply rights.yaml --yes", "rights.yaml:3: user:analysts is not known", 1)
+    apply(terminal, text % "analysts", "--as-written")
+    apply(terminal, text % "eve")
+    terminal.tarn(f"whoami {eve}", "is stopped", 5)
 
 
 CASES = [any_file_follows_any_other, stop_a_user,

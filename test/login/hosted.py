@@ -11,7 +11,7 @@ from typing import Any
 
 from logins import change_profile
 from provider import Provider
-from world import World
+from terminal import Terminal
 
 DEVICE_GRANT = "urn:ietf:params:oauth:grant-type:device_code"
 
@@ -74,37 +74,37 @@ class AllTenants(Provider):
         return super().answer(path.removeprefix("/common/v2.0"), form)
 
 
-def login_at_google(world: World) -> None:
-    google = Google(world.at_end)
+def login_at_google(terminal: Terminal) -> None:
+    google = Google(terminal.at_end)
     google.polls = ["authorization_pending"]
-    world.serve_shop(f"--oidc 'g={google.url},audience=cli,client-id=cli,require=hd=example.org,"
-                     "public-client-secret=GOCSPX-1,token-type=id,scope=openid email,"
-                     "subject-claim=email'")
-    world.tarn("login", "logged in as user:g~ann@example.org")
-    assert json.loads(world.profiles.read_text())["profiles"]["default"]["expires-ms"] < (
+    terminal.serve_shop(f"--oidc 'g={google.url},audience=cli,client-id=cli,require=hd=example.org,"
+                        "public-client-secret=GOCSPX-1,token-type=id,scope=openid email,"
+                        "subject-claim=email'")
+    terminal.tarn("login", "logged in as user:g~ann@example.org")
+    assert json.loads(terminal.profiles.read_text())["profiles"]["default"]["expires-ms"] < (
         time.time() + 300) * 1000, "the ID token's own end counts"
     for issued in (2, 3):
-        change_profile(world, expires_ms=1)
-        world.tarn("whoami", "user:g~ann@example.org")
+        change_profile(terminal, expires_ms=1)
+        terminal.tarn("whoami", "user:g~ann@example.org")
         assert google.issued == issued
-    world.tarn("logout")
-    assert "GOCSPX" not in world.profiles.read_text()
+    terminal.tarn("logout")
+    assert "GOCSPX" not in terminal.profiles.read_text()
 
 
-def login_at_auth0_and_all_tenants(world: World) -> None:
-    auth0, entra = Auth0(world.at_end), AllTenants(world.at_end)
+def login_at_auth0_and_all_tenants(terminal: Terminal) -> None:
+    auth0, entra = Auth0(terminal.at_end), AllTenants(terminal.at_end)
     auth0.issuer, entra.issuer = f"{auth0.url}/", entra.url + "/{tenantid}/v2.0"
-    world.serve_shop(
+    terminal.serve_shop(
         f"--oidc a={auth0.issuer},audience=https://tarn.example.org,client-id=cli,"
         f"groups-claim=https://example.org/roles --oidc ms={entra.url}/common/v2.0,audience=tarn,"
         "client-id=cli,require=tid=t1,subject-claim=oid")
-    world.tarn("login --issuer a", "logged in as user:a~auth0|1")
-    world.tarn("whoami", "group:a~sales")
-    world.tarn("login --issuer ms", "logged in as user:ms~o1")
+    terminal.tarn("login --issuer a", "logged in as user:a~auth0|1")
+    terminal.tarn("whoami", "group:a~sales")
+    terminal.tarn("login --issuer ms", "logged in as user:ms~o1")
 
 
-def keys_through_a_proxy(world: World) -> None:
-    provider = Provider(world.at_end)
+def keys_through_a_proxy(terminal: Terminal) -> None:
+    provider = Provider(terminal.at_end)
     heads: list[bytes] = []
 
     class Proxy(socketserver.BaseRequestHandler):
@@ -114,13 +114,13 @@ def keys_through_a_proxy(world: World) -> None:
                 onward.sendall(heads[-1].replace(provider.url.encode(), b"", 1))
                 self.request.sendall(b"".join(iter(lambda: onward.recv(65536), b"")))
 
-    proxy = world.at_end.enter_context(socketserver.TCPServer(("127.0.0.1", 0), Proxy))
+    proxy = terminal.at_end.enter_context(socketserver.TCPServer(("127.0.0.1", 0), Proxy))
     threading.Thread(target=proxy.serve_forever, args=(0.05,)).start()
-    world.at_end.callback(proxy.shutdown)
-    world.environment["NO_PROXY"] = "*"
-    world.serve_shop(f"--oidc corp={provider.url},audience=tarn,"
-                     f"proxy=http://me:word@127.0.0.1:{proxy.server_address[1]}")
-    world.tarn("whoami", "user:corp~ann", TARN_TOKEN=provider.tokens()["access_token"])
+    terminal.at_end.callback(proxy.shutdown)
+    terminal.environment["NO_PROXY"] = "*"
+    terminal.serve_shop(f"--oidc corp={provider.url},audience=tarn,"
+                        f"proxy=http://me:word@127.0.0.1:{proxy.server_address[1]}")
+    terminal.tarn("whoami", "user:corp~ann", TARN_TOKEN=provider.tokens()["access_token"])
     assert len(heads) == 2 and all(b"Proxy-Authorization: Basic bWU6d29yZA==" in h for h in heads)
 
 

@@ -11,17 +11,17 @@ import audit_export
 import grants
 import hosted
 import logins
-from world import World
+from terminal import Terminal
 
-import runner  # world.py has put its folder on the path
+import runner  # terminal.py has put its folder on the path
 from node import TARN
 
 
 @contextlib.contextmanager
-def fresh_world() -> Iterator[World]:
+def fresh_world() -> Iterator[Terminal]:
     """The fixture of a case."""
     with contextlib.ExitStack() as at_end:
-        yield World(Path(TARN), Path(runner.scratch("tarn-login-")), at_end)
+        yield Terminal(Path(TARN), Path(runner.scratch("tarn-login-")), at_end)
 
 
 def main() -> int:

@@ -261,7 +261,7 @@ def transformed(field: Json, transform: str, row: Any) -> Any:
     return value.hex().upper() if isinstance(value, bytes) else value
 
 
-class World:
+class Folder:
     def __init__(self, folder: pathlib.Path):
         self.folder = folder
         self.duckdb = duckdb.connect(config={"threads": 1})
@@ -312,7 +312,7 @@ def check_order(rows: list[Any], numbers: list[int], sorts: list[tuple[Json, Jso
     assert numbers == wanted
 
 
-def random_table(world: World, seed: int) -> None:
+def random_table(place: Folder, seed: int) -> None:
     rng = random.Random(seed)
     full = random_type(rng, itertools.count(1), 0, "struct")
     first = narrower(rng, full) if seed % 2 else copy.deepcopy(full)
@@ -331,7 +331,7 @@ def random_table(world: World, seed: int) -> None:
                 rows.append(random_value(rng, type_, True, few))
                 lines.append(json.dumps(to_json(type_, rows[-1])))
         lines.append("=" + json.dumps(full))
-    made = world.write(
+    made = place.write(
         first, lines, rng.choice([0, 0, 6000]), sorts=[sort for _, sort in sorts],
         parts=[{"source-id": field["id"], "field-id": 1000, "name": "p", "transform": transform}
                for field, transform in parts],
@@ -339,7 +339,7 @@ def random_table(world: World, seed: int) -> None:
             "write.parquet.compression-codec": rng.choice(["zstd", "gzip", "uncompressed"]),
             "write.parquet.row-group-size-bytes": rng.choice(["1500", "4000", "100000000"])})
     assert not made["refused"], made["refused"]
-    world.check(first, made, rows)
+    place.check(first, made, rows)
     for file in made["files"]:
         assert file["order"] == (1 if sorts else -1)
         check_order(rows, file["numbers"], sorts)
@@ -352,14 +352,14 @@ def struct_of(*fields: tuple[str, Json]) -> Json:
                                          for i, (name, t) in enumerate(fields)]}
 
 
-def test_full_pages_follow_a_schema_that_grows_by_values(world: World) -> None:
+def test_full_pages_follow_a_schema_that_grows_by_values(place: Folder) -> None:
     schema = struct_of(("id", "int"), ("word", "string"))
     rows: list[Json] = [{"id": i, "word": f"w{i % 300 if i < 17000 else i}"} for i in range(20000)]
     for i, row in enumerate(rows[5:]):
         row["n"] = i % 7
     rows += [{"id": 2**40, "n": 10.5, "at": "1970-01-01T01:00:01+01:00", "l": [{}, {"a": [1]}]},
              {"l": [{"b": "x"}, None], "at": None, "nothing": [{"a": None}]}]
-    made = world.write(schema, [json.dumps(row) for row in rows])
+    made = place.write(schema, [json.dumps(row) for row in rows])
     types = {field["name"]: kind_of(field["type"]) for field in made["schema"]["fields"]}
     assert types == {"id": "long", "word": "string", "n": "double", "at": "timestamptz",
                      "l": "list"}
@@ -367,46 +367,46 @@ def test_full_pages_follow_a_schema_that_grows_by_values(world: World) -> None:
         row["n"] = float(row["n"])
     rows[-2]["at"] = 10**6
     assert len(made["files"]) == 1
-    world.check(schema, made, rows)
+    place.check(schema, made, rows)
     encodings = pq.read_metadata(made["files"][0]["path"]).row_group(0).column(1).encodings
     assert {"PLAIN", "PLAIN_DICTIONARY"} <= set(encodings)
 
 
-def test_filters_find_nans_and_long_texts(world: World) -> None:
+def test_filters_find_nans_and_long_texts(place: Folder) -> None:
     rows: list[Json] = [{"x": 1.5, "s": "é" * 3000 + "a"}, {"x": "NaN", "s": "é" * 3000 + "b"}]
-    made = world.write(struct_of(("x", "double"), ("s", "string")), [json.dumps(r) for r in rows])
+    made = place.write(struct_of(("x", "double"), ("s", "string")), [json.dumps(r) for r in rows])
     path = made["files"][0]["path"]
     assert made["files"][0]["size"] < 3000
     for condition in ("x > 100", f"s = '{rows[0]['s']}'", f"s = '{rows[1]['s']}'"):
-        assert len(world.duckdb.sql(f"FROM '{path}' WHERE {condition}").fetchall()) == 1
+        assert len(place.duckdb.sql(f"FROM '{path}' WHERE {condition}").fetchall()) == 1
 
 
-def test_files_have_their_size_and_can_be_spliced(world: World) -> None:
+def test_files_have_their_size_and_can_be_spliced(place: Folder) -> None:
     rng = random.Random(1)
     schema = struct_of(("n", "long"), ("word", "string"))
     rows = [{"n": rng.getrandbits(63), "word": rng.choice("abc")} for _ in range(4000)]
-    made = world.write(schema, [json.dumps(row) for row in rows], 8000)
+    made = place.write(schema, [json.dumps(row) for row in rows], 8000)
     assert len(made["files"]) >= 3
     assert all(2000 < file["size"] < 16000 for file in made["files"])
-    out = str(world.folder / "spliced.parquet")
+    out = str(place.folder / "spliced.parquet")
     subprocess.run([sys.argv[2], out, *(file["path"] for file in made["files"])], check=True,
                    capture_output=True, timeout=120)
-    world.check_rows(schema, out, rows)
+    place.check_rows(schema, out, rows)
 
 
-def test_pages_are_as_the_table_asks(world: World) -> None:
+def test_pages_are_as_the_table_asks(place: Folder) -> None:
     rng = random.Random(1)
     schema = struct_of(("n", "long"), ("list", {"type": "list", "element-id": 9, "element": "long",
                                                 "element-required": False}))
     rows = [{"n": rng.getrandbits(63), "list": [i] * (i % 4)} for i in range(3000)]
     lines = [json.dumps(row) for row in rows]
-    made = world.write(schema, lines, properties={"write.parquet.page-row-limit": "100"})
-    world.check(schema, made, rows)
+    made = place.write(schema, lines, properties={"write.parquet.page-row-limit": "100"})
+    place.check(schema, made, rows)
     for pages in page_locations(made["files"][0]["path"]):
         assert [page[2] for page in pages] == [*range(0, 3000, 100)]
-    made = world.write(schema, lines, properties={
+    made = place.write(schema, lines, properties={
         "write.parquet.page-size-bytes": "4000", "write.parquet.compression-codec": "uncompressed"})
-    world.check(schema, made, rows)
+    place.check(schema, made, rows)
     for pages in page_locations(made["files"][0]["path"]):
         assert max(page[1] for page in pages) < 4400 and len(pages) < 12, pages
 
@@ -416,7 +416,7 @@ def main() -> int:
     for seed in range(int(sys.argv[3]) if len(sys.argv) > 3 else 30):
         tests[f"random table {seed}"] = functools.partial(random_table, seed=seed)
     report.run_all(tests, lambda: contextlib.nullcontext(
-        World(pathlib.Path(runner.scratch("tarn-rows-")))))
+        Folder(pathlib.Path(runner.scratch("tarn-rows-")))))
     return report.end()
 
 

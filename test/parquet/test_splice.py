@@ -24,7 +24,7 @@ ROW_ID, UPDATED = "_row_id", "_last_updated_sequence_number"
 WITH_IDS = ", FIELD_IDS 'auto'"
 
 
-class World:
+class Splicer:
     def __init__(self, program: str, folder: pathlib.Path):
         self.program, self.folder = program, folder
 
@@ -87,17 +87,17 @@ def check_same(out: str, paths) -> None:
         assert [row[0] for row in found] == wanted_ids
 
 
-def test_pyarrow(world: World) -> None:
-    paths = world.pyarrow_files("plain")
-    out, first_rows = world.splice("plain.parquet", *paths)
+def test_pyarrow(splicer: Splicer) -> None:
+    paths = splicer.pyarrow_files("plain")
+    out, first_rows = splicer.splice("plain.parquet", *paths)
     check_same(out, paths)
     assert first_rows == [0, ROWS, 2 * ROWS + 1, 3 * ROWS + 3], first_rows
 
 
-def test_page_index_and_new_pages(world: World) -> None:
+def test_page_index_and_new_pages(splicer: Splicer) -> None:
     options = {"write_page_index": True, "data_page_size": 2000, "data_page_version": "2.0"}
-    paths = world.pyarrow_files("index", compression="zstd", **options)
-    out, _ = world.splice("index.parquet", *paths)
+    paths = splicer.pyarrow_files("index", compression="zstd", **options)
+    out, _ = splicer.splice("index.parquet", *paths)
     check_same(out, paths)
     footer = pq.read_metadata(out)
     for i in range(footer.num_row_groups):
@@ -105,39 +105,39 @@ def test_page_index_and_new_pages(world: World) -> None:
         assert footer.row_group(i).column(0).has_column_index
 
 
-def test_different_codecs(world: World) -> None:
-    paths = [world.pyarrow_files(codec, compression=codec)[i]
+def test_different_codecs(splicer: Splicer) -> None:
+    paths = [splicer.pyarrow_files(codec, compression=codec)[i]
              for i, codec in enumerate(("none", "snappy", "zstd", "gzip"))]
-    out, _ = world.splice("codecs.parquet", *paths)
+    out, _ = splicer.splice("codecs.parquet", *paths)
     check_same(out, paths)
 
 
-def test_duckdb(world: World) -> None:
-    paths = world.duckdb_files("duckdb")
-    out, _ = world.splice("duckdb.parquet", *paths)
+def test_duckdb(splicer: Splicer) -> None:
+    paths = splicer.duckdb_files("duckdb")
+    out, _ = splicer.splice("duckdb.parquet", *paths)
     check_same(out, paths)
 
 
-def test_iceberg_java(world: World) -> None:
+def test_iceberg_java(splicer: Splicer) -> None:
     """What Spark, Flink and Trino write."""
     fixtures = pathlib.Path(__file__).parents[1] / "fixtures" / "parquet"
     paths = [fixtures / "iceberg-1.parquet", fixtures / "iceberg-2.parquet"]
-    out, _ = world.splice("iceberg.parquet", *paths)
+    out, _ = splicer.splice("iceberg.parquet", *paths)
     assert str(pq.read_table(out).to_pylist()) == str(rows_of(paths).to_pylist())  # NaN is not NaN
     read = duckdb.sql(f"SELECT name, tags, counts, place FROM '{out}' WHERE id = 8").fetchall()
     place = {"city": "Köln", "zip": 50675}
     assert read == [("row 8 of a table, longer than its bound", ["t", "u"], {}, place)], read
 
 
-def test_bloom_filters(world: World) -> None:
+def test_bloom_filters(splicer: Splicer) -> None:
     """DuckDB says which row groups a filter excludes: the same as in the inputs."""
 
     def excluded(path, value) -> list[bool]:
         probe = f"SELECT bloom_filter_excludes FROM parquet_bloom_probe('{path}', 'key', '{value}')"
         return [row[0] for row in duckdb.sql(probe).fetchall()]
 
-    paths = world.pyarrow_files("bloom", bloom_filter_options={"key": {"ndv": 1500, "fpp": 0.01}})
-    out, _ = world.splice("bloom.parquet", *paths)
+    paths = splicer.pyarrow_files("bloom", bloom_filter_options={"key": {"ndv": 1500, "fpp": 0.01}})
+    out, _ = splicer.splice("bloom.parquet", *paths)
     for number in (0, 1234, ROWS + 77, 4 * ROWS - 1):
         value = f"key-{number * 7919 % 100003}"
         wanted = [answer for path in paths for answer in excluded(path, value)]
@@ -147,19 +147,19 @@ def test_bloom_filters(world: World) -> None:
         assert (number,) in found
 
 
-def test_lineage(world: World) -> None:
+def test_lineage(splicer: Splicer) -> None:
     """Ids and sequence numbers as the specification has them for rows of files without the columns;
     kept when the output is an input again."""
-    paths = world.duckdb_files("lineage", WITH_IDS)
+    paths = splicer.duckdb_files("lineage", WITH_IDS)
     named = [f"{path},{i * 100000},{i + 3}" for i, path in enumerate(paths)]
-    out, first_rows = world.splice("lineage.parquet", *named)
+    out, first_rows = splicer.splice("lineage.parquet", *named)
     assert pq.read_table(out).drop([ROW_ID, UPDATED]).equals(rows_of(paths))
     wanted = [(i * 100000 + row, i + 3) for i in range(FILES) for row in range(ROWS + i)]
     check_lineage(out, wanted)
-    more = world.duckdb_files("more", WITH_IDS)[0]
-    again, _ = world.splice("again.parquet", f"{more},900000,9", f"{out},5000000,10")
+    more = splicer.duckdb_files("more", WITH_IDS)[0]
+    again, _ = splicer.splice("again.parquet", f"{more},900000,9", f"{out},5000000,10")
     check_lineage(again, [(900000 + row, 9) for row in range(ROWS)] + wanted)
-    upgraded, _ = world.splice("upgraded.parquet", f"{more},-1,1", f"{out},5000000,10")
+    upgraded, _ = splicer.splice("upgraded.parquet", f"{more},-1,1", f"{out},5000000,10")
     check_lineage(upgraded, [(None, 1)] * ROWS + wanted)  # ids come with the commit
     condition = f"{ROW_ID} = {200000 + 17}"
     place = duckdb.sql(f"SELECT file_row_number FROM read_parquet('{out}', file_row_number = true)"
@@ -173,37 +173,37 @@ def check_lineage(path: str, wanted: list[tuple[int, int]]) -> None:
     assert duckdb.sql(f"SELECT {ROW_ID}, {UPDATED} FROM '{path}'").fetchall() == wanted
 
 
-def test_a_file_left_out(world: World) -> None:
-    paths = world.duckdb_files("out")
-    out, first_rows = world.splice("out.parquet", paths[0], f"-{paths[1]}", paths[2])
+def test_a_file_left_out(splicer: Splicer) -> None:
+    paths = splicer.duckdb_files("out")
+    out, first_rows = splicer.splice("out.parquet", paths[0], f"-{paths[1]}", paths[2])
     assert first_rows == [0, -1, ROWS]
     assert pq.read_table(out).equals(rows_of([paths[0], paths[2]]))
 
 
-def check_refused(world: World, why: str, *files) -> None:
+def check_refused(splicer: Splicer, why: str, *files) -> None:
     try:
-        world.splice("never.parquet", *files)
+        splicer.splice("never.parquet", *files)
     except ValueError as error:
         assert why in str(error), error
     else:
         raise AssertionError(f"{files} were spliced")
 
 
-def test_strangers_are_refused(world: World) -> None:
-    one, other = world.duckdb_files("one")[0], world.pyarrow_files("other")[0]
-    check_refused(world, "different columns", one, other)
+def test_strangers_are_refused(splicer: Splicer) -> None:
+    one, other = splicer.duckdb_files("one")[0], splicer.pyarrow_files("other")[0]
+    check_refused(splicer, "different columns", one, other)
 
 
-def test_no_lineage_without_field_ids(world: World) -> None:
+def test_no_lineage_without_field_ids(splicer: Splicer) -> None:
     """The ids of the lineage columns would hide the others, which are known by their names."""
-    one, other = world.duckdb_files("bare")[:2]
-    check_refused(world, "without field-ids", f"{one},0,1", f"{other},{ROWS},2")
+    one, other = splicer.duckdb_files("bare")[:2]
+    check_refused(splicer, "without field-ids", f"{one},0,1", f"{other},{ROWS},2")
 
 
 def main() -> int:
     report = runner.Report()
     report.run_all(runner.functions(sys.modules[__name__]), lambda: contextlib.nullcontext(
-        World(sys.argv[1], pathlib.Path(runner.scratch("tarn-splice-")))))
+        Splicer(sys.argv[1], pathlib.Path(runner.scratch("tarn-splice-")))))
     return report.end()
 
 

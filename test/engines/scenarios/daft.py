@@ -4,7 +4,7 @@
 import os
 import sys
 
-import lake as lakes
+import stage
 
 
 class Engine:
@@ -13,10 +13,10 @@ class Engine:
     @staticmethod
     def missing():
         """Why it cannot run here, or None."""
-        return lakes.missing("daft")
+        return stage.missing("daft")
 
     def __init__(self, lake):
-        sys.path.append(os.path.join(lakes.HOME, "daft"))
+        sys.path.append(os.path.join(stage.HOME, "daft"))
         import daft  # pylint: disable=import-outside-toplevel,import-error
         self.lake, self.daft, self.version = lake, daft, daft.__version__
         self.name = f"{lake.namespace('daft')}.t"

@@ -5,10 +5,10 @@ import json
 import os
 import shutil
 
-import lake as lakes
+import stage
 import pyarrow as pa
 
-HOME = os.path.join(lakes.HOME, "iceberg_js")
+HOME = os.path.join(stage.HOME, "iceberg_js")
 
 
 class Engine:
@@ -17,7 +17,7 @@ class Engine:
     @staticmethod
     def missing():
         """Why it cannot run here, or None."""
-        return lakes.missing("iceberg_js") or \
+        return stage.missing("iceberg_js") or \
             (None if shutil.which("node") else "there is no Node.js here")
 
     def __init__(self, lake):

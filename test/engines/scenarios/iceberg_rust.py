@@ -8,7 +8,7 @@ of iceberg-rust is not in that package.
 import os
 import sys
 
-import lake as lakes
+import stage
 
 
 class Engine:
@@ -17,11 +17,11 @@ class Engine:
     @staticmethod
     def missing():
         """Why it cannot run here, or None."""
-        return lakes.missing("iceberg_rust")
+        return stage.missing("iceberg_rust")
 
     def __init__(self, lake):
         # First, since the tests have a newer pyiceberg-core, which crashes with this DataFusion.
-        sys.path.insert(0, os.path.join(lakes.HOME, "iceberg_rust"))
+        sys.path.insert(0, os.path.join(stage.HOME, "iceberg_rust"))
         from importlib import metadata  # pylint: disable=import-outside-toplevel
         self.lake, self.version = lake, metadata.version("pyiceberg-core")
         self.name = f"{lake.namespace('rust')}.t"

@@ -4,7 +4,7 @@
 import os
 import sys
 
-import lake as lakes
+import stage
 
 
 class Engine:
@@ -13,10 +13,10 @@ class Engine:
     @staticmethod
     def missing():
         """Why it cannot run here, or None."""
-        return lakes.missing("polars")
+        return stage.missing("polars")
 
     def __init__(self, lake):
-        sys.path.append(os.path.join(lakes.HOME, "polars"))
+        sys.path.append(os.path.join(stage.HOME, "polars"))
         import polars  # pylint: disable=import-outside-toplevel,import-error
         self.lake, self.polars, self.version = lake, polars, polars.__version__
         self.name = f"{lake.namespace('polars')}.t"

@@ -12,9 +12,9 @@ import pyarrow as pa
 from pyiceberg.exceptions import CommitFailedException
 
 from equality import delete_by_key
-from handed import Worker
+from handed import Handover
 from interposed import Proxy
-from lake import Lake
+from stage import Stage
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
 HOME = os.path.join(ROOT, ".cache", "engines", "spark")
@@ -55,8 +55,8 @@ def worker(lake):
     settings = {**QUICK, "spark.jars": ",".join(glob.glob(f"{HOME}/jars/*.jar")),
                 "spark.local.dir": lake.file("spark-local")}
     flags = " ".join(f'--conf "{key}={value}"' for key, value in settings.items())
-    return Worker(lake, "compact-with-spark.py", PYTHONPATH=f"{HOME}/python",
-                  PYSPARK_SUBMIT_ARGS=f"--master local[1] {flags} pyspark-shell")
+    return Handover(lake, "compact-with-spark.py", PYTHONPATH=f"{HOME}/python",
+                    PYSPARK_SUBMIT_ARGS=f"--master local[1] {flags} pyspark-shell")
 
 
 class Engine:
@@ -252,7 +252,7 @@ class Engine:
     def step_equality_deletes_during_a_task(self):
         """Two come just before the commit. Iceberg would drop the first one."""
         proxy, rows = Proxy(self.lake.uri), pa.table({"id": [1, 2, 3]})
-        with worker(Lake(proxy.uri, self.lake.store, self.lake.folder)) as handed:
+        with worker(Stage(proxy.uri, self.lake.store, self.lake.folder)) as handed:
             for name, options in ("planned", {"limits": {}}), ("whole", {}):
                 name = f"{self.namespace}.keyed_{name}"
                 table = self.lake.pyiceberg().create_table(

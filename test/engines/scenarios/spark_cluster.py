@@ -11,7 +11,7 @@ import signal
 import subprocess
 from collections.abc import Iterator
 
-from lake import HOME, Lake, missing
+from stage import HOME, Stage, missing
 from node import free_ports
 from routed import Routed
 from waiting import until
@@ -52,7 +52,7 @@ class Engine:
         """Why it cannot run here, or None."""
         return missing("spark") or (None if shutil.which("java") else "there is no Java 17 here")
 
-    def __init__(self, lake: Lake) -> None:
+    def __init__(self, lake: Stage) -> None:
         self.folder = pathlib.Path(lake.folder)
         port, master_ui, worker_ui = map(str, free_ports(3))
         master = f"spark://127.0.0.1:{port}"
@@ -76,7 +76,7 @@ class Engine:
             self.start("master.Master", environment, "--port", port, "--webui-port", master_ui)]
         until(lambda: "elected leader" in (self.folder / "master.Master").read_text(), seconds=240)
         self.daemons.append(
-            self.start("worker.Worker", environment, "--webui-port", worker_ui, "--cores", "2",
+            self.start("worker.Handover", environment, "--webui-port", worker_ui, "--cores", "2",
                        "--memory", "2g", "--work-dir", lake.file("work"), master))
         self.routed, self.environment = Routed(lake, "spark", **environment), environment
         self.killed = 0

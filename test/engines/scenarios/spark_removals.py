@@ -11,12 +11,12 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 from pyiceberg.table import Table
 
-from lake import Lake, engines
+from stage import Stage, engines
 from node import TARN, Node
 from routed import Routed
 from scenarios import spark_cluster
 from waiting import until
-from world import ROLE, World
+from s3_servers import ROLE, Warehouses
 
 TO_SPARK = {"engine-queue": "spark", "engine-above-files": 0}
 PATIENCE_S = 400
@@ -48,15 +48,15 @@ def put(table: Table, location: str, content: bytes = b"lost") -> str:
 class Engine(spark_cluster.Engine):
     """The same cluster, with a node for which each table is large."""
 
-    def __init__(self, lake: Lake) -> None:
+    def __init__(self, lake: Stage) -> None:
         signal.signal(signal.SIGTERM, signal.default_int_handler)  # so the node is stopped
         self.node = Node(TARN, lake.file("node"), arguments=[
             "--warehouse", f"local={lake.file('lake')}", "--leader-files-max", "1",
             "--worker", "off"])
         self.node.start()
-        World(self.node.uri, lake.store).warehouse(
-            Lake.vended, credentials="sts", **{"role-arn": ROLE, "sts-endpoint": lake.store})
-        super().__init__(Lake(self.node.uri, lake.store, lake.folder))
+        Warehouses(self.node.uri, lake.store).warehouse(
+            Stage.vended, credentials="sts", **{"role-arn": ROLE, "sts-endpoint": lake.store})
+        super().__init__(Stage(self.node.uri, lake.store, lake.folder))
         until(lambda: json.loads(self.routed.tarn("job", "workers", "-o", "json")))
 
     def close(self) -> None:
@@ -87,7 +87,7 @@ class Engine(spark_cluster.Engine):
     def leader(self, kind: str, table: Table, **options: Any) -> Any:
         """A task of the leader, when it has ended."""
         path = "/%d" % self.routed.ask("", {"kind": kind, "queue": "catalog", "input": {
-            "warehouse": Lake.vended, "namespace": table.name()[:-1], "table": table.name()[-1],
+            "warehouse": Stage.vended, "namespace": table.name()[:-1], "table": table.name()[-1],
             **options}})["id"]
         until(lambda: self.routed.ask(path)["state"] in ("done", "parked"), seconds=PATIENCE_S)
         return self.routed.ask(path)

@@ -10,7 +10,7 @@ import urllib.request
 import pyarrow as pa
 
 from equality import delete_by_key
-from handed import Worker
+from handed import Handover
 from node import free_ports
 from routed import Routed
 
@@ -187,8 +187,8 @@ class Engine(Server):
         for row in rows:
             self.sql(f"INSERT INTO handed VALUES {row}")
         name = f"{self.namespace}.handed"
-        with Worker(self.lake, "compact-with-trino.py", TRINO_URI=self.uri,
-                    TRINO_CATALOG="fenced") as handed:
+        with Handover(self.lake, "compact-with-trino.py", TRINO_URI=self.uri,
+                      TRINO_CATALOG="fenced") as handed:
             done = handed.compact(name, where="country = 'NO'")
             assert (done["before"]["data-files"], done["after"]["data-files"]) == (6, 4), done
             self.agree("handed", rows)
@@ -222,8 +222,8 @@ class Engine(Server):
             {"write.format.default": "ORC"}).commit_transaction()
         delete_by_key(made["keys"], "s.k", 1)
         before = [each.refresh().metadata_location for each in made.values()]
-        with Worker(self.lake, "compact-with-trino.py", TRINO_URI=self.uri,
-                    TRINO_CATALOG="fenced") as handed:
+        with Handover(self.lake, "compact-with-trino.py", TRINO_URI=self.uri,
+                      TRINO_CATALOG="fenced") as handed:
             for name, why, options in (("Twin", "cannot name", {}), ("floats", "type double", {}),
                                        ("keys", "inside of a struct", {}),
                                        ("orc", "ORC", {"limits": {}, "rewrite-all": True})):

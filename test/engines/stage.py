@@ -27,7 +27,7 @@ def missing(engine):
     return "not installed; ./dev setup engines installs it"
 
 
-class Lake:
+class Stage:
     """A running node with two warehouses on S3 servers, neither of which gives out its own keys.
 
     `vended`: the node asks STS for keys of one table, and the client gets those.

@@ -17,7 +17,7 @@ sys.path[:0] = [str(ROOT / "demo"), str(ROOT / "test" / "support")]
 import engines  # noqa: E402
 import node as nodes  # noqa: E402
 
-__all__ = ["ROOT", "TIMEOUT_S", "World", "assert_error", "engines", "nodes"]
+__all__ = ["ROOT", "TIMEOUT_S", "Guarded", "assert_error", "engines", "nodes"]
 
 TIMEOUT_S = 60
 
@@ -28,7 +28,7 @@ def assert_error(answer: requests.Response, status: int, text: str) -> None:
     assert text in answer.json()["error"]["message"], answer.text
 
 
-class World:
+class Guarded:
     """`at_end` stops what the case has started."""
 
     def __init__(self, folder: Path, at_end: contextlib.ExitStack) -> None:

@@ -18,7 +18,7 @@ from node import SANITIZERS, Node, stop_all  # noqa: E402
 TIMEOUT_S = 60
 
 
-class World:
+class Terminal:
     """Commands run in `folder`. `at_end` stops what the case has started."""
 
     def __init__(self, binary: Path, folder: Path, at_end: contextlib.ExitStack) -> None:
