@@ -22,7 +22,8 @@ sys.path += [os.path.join(ROOT, each)
 import door  # noqa: E402
 import java  # noqa: E402
 import runner  # noqa: E402
-from lake import rows  # noqa: E402
+from formats import rows  # noqa: E402
+import files  # noqa: E402
 
 SHOPS = 1000
 FILTERS = {"first key": ('day = "d1007" and shop < 100', 100),
@@ -59,7 +60,7 @@ class Committer:
         table = door.catalog(port).create_table("ns.t", rows().schema)
         table.append(rows(1))
         self.hive, self.location = door.client(port), table.metadata_location
-        with open(door.path(self.location), encoding="utf-8") as file:
+        with open(files.path(self.location), encoding="utf-8") as file:
             self.metadata = json.load(file)
 
     def __call__(self) -> float:
@@ -68,7 +69,7 @@ class Committer:
         self.metadata["properties"]["last"] = self.location
         self.metadata["metadata-log"] = [*self.metadata["metadata-log"][-99:], {
             "metadata-file": before, "timestamp-ms": self.metadata["last-updated-ms"]}]
-        with open(door.path(self.location), "w", encoding="utf-8") as file:
+        with open(files.path(self.location), "w", encoding="utf-8") as file:
             json.dump(self.metadata, file)
 
         def commit() -> None:
@@ -116,9 +117,9 @@ def fill_by_sql(server: Any, hive: Any, days: int) -> None:
 
 def measure_one(name: str, server: Any, fill: Callable[[Any, Any, int], None], days: int,
                 seconds: float) -> dict[str, float]:
-    hive = door.client(server.port)
+    hive = door.client(server.hive_port)
     hive.create_database(door.t.Database("ns", locationUri=f"file:{server.root}/ns"))
-    commit = Committer(server.port)
+    commit = Committer(server.hive_port)
     found = {"get_table": median_ms(seconds, lambda: timed(lambda: door.get(hive, "t"))),
              "commit": median_ms(seconds, commit)}
     print(f"{name}: making {days * SHOPS:,} partitions", file=sys.stderr)

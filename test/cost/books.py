@@ -1,29 +1,29 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A node whose days can pass, and a judge of who holds a table's bytes."""
+"""A lake whose days can pass, and a judge of who holds a table's bytes."""
 
 import collections
-import contextlib
+import functools
 import json
 import os
-import pathlib
 import struct
 import subprocess
 
-import door
+import files
 import runner
-from lake import Lake
-from node import TARN, Node, free_ports
+from formats import Formats
+from world import World
 
 DAY_NS = 86400 * 10**9
 GIB = 1 << 30
 
 
-class Books(Lake):
+class Books(Formats):
     def cost(self, *words):
         return json.loads(self.tarn("cost", *words, "-o", "json"))
 
     def measure(self, *words):
-        return self.cost("measure", *words)
+        """A whole warehouse needs `maintain` on the server."""
+        return (self if words else self.admin).cost("measure", *words)
 
     def holders(self, *words):
         found = self.cost("report", *words)["total"]["holders"]
@@ -32,51 +32,46 @@ class Books(Lake):
     def pass_days(self, days):
         """A node believes a jump of its clock at once only when it starts."""
         self.days += days
-        self.node.stop()
+        self.world.stop()
         with open(self.dial, "r+b") as file:
             file.write(struct.pack("=q", self.days * DAY_NS))
-        self.node.start()
+        self.world.start()
 
     def set_price(self, gib_month):
-        """Of folders. A high price gives small tables sums that can be compared."""
+        """A high price gives small tables sums that can be compared."""
         sheet = self.cost("prices")
-        sheet["stores"]["file"]["hot"]["gib-month"] = gib_month
-        self.call("PUT", "/management/v1/cost/prices", sheet)
+        sheet["stores"]["s3" if self.world.is_production else "file"]["hot"]["gib-month"] = \
+            gib_month
+        self.admin.call("PUT", "/management/v1/cost/prices", sheet)
 
-    def user(self, name, privilege, /, **on):
-        self.call("POST", "/management/v1/access/changes", {"changes": [
+    def granted(self, name, privilege, /, **on):
+        self.admin.call("POST", "/management/v1/access/changes", {"changes": [
             {"action": "grant", "subject": name, "privileges": [privilege], "on": on}]})
-        token = self.call("POST", "/management/v1/access/tokens", {"user": name})["token"]
-        return Books(self.uri, token=token)
+        return self.user(name)
 
 
-@contextlib.contextmanager
-def books(*flags):
-    folder, port = runner.scratch("tarn-cost-"), free_ports(1)[0]
-    os.mkdir(f"{folder}/lake")
-    pathlib.Path(f"{folder}/clock").write_bytes(bytes(8))
-    subprocess.run(["cc", "-shared", "-fPIC", "-o", f"{folder}/clock.so",
-                    runner.ROOT / "test/chaos/clock.c"], check=True)
-    node = Node(TARN, f"{folder}/data", arguments=[
-        "--hive", f"127.0.0.1:{port}", "--warehouse", f"lake={folder}/lake", "--maintenance", "off",
-        *flags])
-    node.environment = os.environ | {
-        "LD_PRELOAD": f"{folder}/clock.so", "CHAOS_CLOCK": f"{folder}/clock",
-        "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
-    node.start()
-    lake = Books(node.uri)
-    lake.node, lake.root, lake.port = node, f"{folder}/lake", port
-    lake.dial, lake.days = f"{folder}/clock", 0
+@functools.cache
+def _clock():
+    """A library that moves the clock of the process that loads it."""
+    library = runner.of_suite(lambda: runner.scratch("tarn-clock-")) + "/clock.so"
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, runner.ROOT / "test/chaos/clock.c"],
+                   check=True)
+    return library
+
+
+def books(*flags, **options):
+    """The arguments are those of World."""
+    dial = files.write(runner.scratch("tarn-cost-") + "/clock", bytes(8))
+    lake = Books(World("--maintenance", "off", *flags, has_hive=True, **options, environment={
+        "LD_PRELOAD": _clock(), "CHAOS_CLOCK": dial,
+        "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}))
+    lake.dial, lake.days = dial, 0
     lake.catalog.create_namespace("ns")
-    try:
-        yield lake
-    finally:
-        node.stop()
+    return lake
 
 
 def listing(folder):
-    return {str(each): each.stat().st_size for each in pathlib.Path(folder).rglob("*")
-            if "_tarn" not in each.parts and each.is_file()}
+    return {path: size for path, size in files.below(folder).items() if "/_tarn/" not in path}
 
 
 def listed_bytes(folder):
@@ -89,18 +84,18 @@ def judge(table):
 
     def hold(name, snapshots):
         for snapshot in snapshots:
-            holder[door.path(snapshot.manifest_list)] = "metadata"
+            holder[files.path(snapshot.manifest_list)] = "metadata"
             for manifest in snapshot.manifests(table.io):
-                holder[door.path(manifest.manifest_path)] = "metadata"
+                holder[files.path(manifest.manifest_path)] = "metadata"
                 for entry in manifest.fetch_manifest_entry(table.io):
-                    holder[door.path(entry.data_file.file_path)] = name
+                    holder[files.path(entry.data_file.file_path)] = name
 
     hold("history", table.snapshots())
     hold("branches-and-tags", [table.snapshot_by_id(ref.snapshot_id)
                                for ref in table.refs().values()])
     hold("live", [table.current_snapshot()] if table.current_snapshot() else [])
     sums = collections.Counter()
-    for path, size in listing(door.path(table.location())).items():
+    for path, size in listing(files.path(table.location())).items():
         is_metadata = path.endswith(".metadata.json") or "/_delta_log/" in path
         sums[holder.get(path, "metadata" if is_metadata else "orphans")] += size
     return {name: size for name, size in sums.items() if size}

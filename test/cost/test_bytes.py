@@ -2,19 +2,19 @@
 """Bytes by holder, against a listing of the store and against PyIceberg."""
 
 import os
-import pathlib
 import random
 import shutil
 import warnings
 
 import boto3
-import deltalake
 import door
+import files
 import runner
 import timeline
-import world
-from books import Books, books, judge, listed_bytes, listing
-from lake import ON, SHARED, ids, refused, rows
+import s3_servers
+from books import books, judge, listed_bytes, listing
+from formats import ON, SHARED, delta_at, ids, rows, write_at
+from lake import refused
 from waiting import until
 
 SEEDS = range(20 if runner.LONG else 2)
@@ -64,12 +64,12 @@ def test_random_histories_of_iceberg_tables():
                 assert [found.get(each) for each in DATA] == [wanted.get(each) for each in DATA], \
                     f"seed {seed}, step {step}: {found}, not {wanted}"
             assert followed >= 6, f"only {followed} measures followed the changes"
-            pathlib.Path(lake.folder(name), "data", "stray.parquet").write_bytes(bytes(777))
+            files.write(lake.folder(name) + "/data/stray.parquet", bytes(777))
             lake.measure(f"ns.{name}")
             assert lake.holders(f"ns.{name}") == judge(lake.table(name)), f"seed {seed}"
             assert lake.holders(f"ns.{name}")["orphans"] >= 777
         lake.measure()
-        assert lake.cost()["total"]["bytes"] == listed_bytes(lake.root)
+        assert lake.admin.cost()["total"]["bytes"] == listed_bytes(lake.root)
 
 
 def test_all_formats_add_up_to_the_store():
@@ -79,12 +79,12 @@ def test_all_formats_add_up_to_the_store():
 
 
 def all_formats(lake, chance):
-    hive, by_path = door.client(lake.port), f"{lake.root}/delta/ns/path"
+    hive, by_path = door.client(lake.hive_port), f"{lake.root}/delta/ns/path"
     hudi = timeline.Table(f"{lake.root}/hudi/ns/hudi", 8)
     hudi.commit(a=rows(1))
-    deltalake.write_deltalake(by_path, rows(1))
-    lake.tarn("import", "--from-folder", f"{lake.root}/delta")
-    lake.tarn("table", "register", "ns.hudi", f"file://{hudi.folder}/.hoodie")
+    write_at(by_path, rows(1))
+    lake.tarn("table", "register", "ns.path", files.url(f"{by_path}/_delta_log"))
+    lake.tarn("table", "register", "ns.hudi", files.url(f"{hudi.folder}/.hoodie"))
     hive.create_table(door.table("hive", "day string"))
     lake.create("shared", SHARED)
     for name in ("plain", "gone", "purged"):
@@ -92,28 +92,28 @@ def all_formats(lake, chance):
     for step in range(4):
         change(lake, "plain", chance)
         lake.table("shared").append(some_rows(chance))
-        deltalake.write_deltalake(by_path, some_rows(chance),
-                                  mode=chance.choice(["append", "overwrite"]))
+        write_at(by_path, some_rows(chance),
+                 mode=chance.choice(["append", "overwrite"]))
         hudi.commit(**{chance.choice("ab"): some_rows(chance)})
         partition = hive.add_partition(door.partition("hive", str(step)))
         door.put(partition.sd.location, some_rows(chance))
     lake.until_followed("path", 4)
     until(lambda: sorted(lake.as_iceberg("hudi")["id"].to_pylist()) == sorted(hudi.ids()),
           "Hudi")
-    lake.compact("shared")
+    lake.rewrite("shared")
     lake.tarn("table", "expire", "ns.plain", "--older-than", "1ms")
-    lake.tarn("warehouse", "update", "lake", "--undrop-seconds", "3600")
+    lake.admin.tarn("warehouse", "update", "lake", "--undrop-seconds", "3600")
     dropped = listed_bytes(lake.folder("gone")) + listed_bytes(lake.folder("purged"))
     lake.tarn("table", "drop", "ns.gone", "--yes")
     lake.tarn("table", "drop", "ns.purged", "--purge", "--yes")
-    pathlib.Path(lake.root, "nobodys.bin").write_bytes(bytes(4321))
+    files.write(f"{lake.root}/nobodys.bin", bytes(4321))
 
     seen = {}
 
     def is_still():  # tarn may still be writing a checkpoint, or deleting what has expired
         before = listing(lake.root)
         lake.measure()
-        seen.update(report=lake.cost(), files=listing(lake.root))
+        seen.update(report=lake.admin.cost(), files=listing(lake.root))
         return seen["files"] == before and seen["report"]["total"]["bytes"] == sum(before.values())
     until(is_still, "the holders add up to the listing", 20)
     report = seen["report"]
@@ -122,9 +122,9 @@ def all_formats(lake, chance):
     assert report["total"]["holders"]["dropped"] >= dropped, report["total"]
     assert groups["warehouse", ""]["holders"]["orphans"] == 4321, groups["warehouse", ""]
     assert groups["hive-table", "ns.hive"]["holders"]["live"] == \
-        listed_bytes(door.path(door.get(hive, "hive").sd.location))
+        listed_bytes(files.path(door.get(hive, "hive").sd.location))
     assert groups["table", "ns.path"]["holders"]["live"] == \
-        sum(map(os.path.getsize, deltalake.DeltaTable(by_path).file_uris()))
+        sum(map(files.size, delta_at(by_path).file_uris()))
     for name in ("hudi", "shared", "plain"):
         live = sum(task.file.file_size_in_bytes for task in lake.table(name).scan().plan_files())
         assert groups["table", f"ns.{name}"]["holders"]["live"] == live, name
@@ -143,7 +143,7 @@ def test_a_commit_is_metered_without_older_manifests():
         table.append(rows(9))
         wanted = judge(lake.table("t"))["live"]
         for each in older:
-            os.unlink(each)
+            files.remove(each)
         assert lake.measure("ns.t", "--changes-only")["followed"] == 1
         assert lake.holders("ns.t")["live"] == wanted
 
@@ -152,25 +152,26 @@ def test_it_measures_by_itself_and_keeps_the_days_over_a_kill():
     with books("--measure-every", "200ms") as lake:
         table = lake.create("t", {})
         table.append(rows(1))
-        first = until(lambda: lake.cost()["total"]["tables-not-measured"] == 0 and
+        first = until(lambda: lake.admin.cost()["total"]["tables-not-measured"] == 0 and
                       lake.holders().get("live"), "the first measure")
         lake.pass_days(2)
         table.append(rows(2))
         until(lambda: lake.holders()["live"] > first, "the second one")
-        before = [day["bytes"] for day in lake.cost()["days"][-4:-1]]
+        before = [day["bytes"] for day in lake.admin.cost()["days"][-4:-1]]
         assert before[0] == 0 and before[1] == before[2] > first, before
-        lake.node.kill()
-        lake.node.start()
-        assert [day["bytes"] for day in lake.cost()["days"][-4:-1]] == before
+        lake.world.kill()
+        lake.world.start()
+        assert [day["bytes"] for day in lake.admin.cost()["days"][-4:-1]] == before
         lake.pass_days(150)
         assert lake.cost("--days", "100")["days"][0]["bytes"] > before[1]
 
 
 def test_storage_classes_on_s3():
-    with books() as node, world.moto(world.moto_program(), runner.scratch("tarn-s3-")) as store:
-        world.World(node.uri, store).warehouse("cloud")
-        lake = Books(node.uri, "cloud")
-        lake.catalog = world.World(node.uri, store).catalog("cloud", "remote-signing")
+    with books(is_production=False) as node, \
+            s3_servers.moto(s3_servers.moto_program(), runner.scratch("tarn-s3-")) as store:
+        s3_servers.Warehouses(node.uri, store).warehouse("cloud")
+        lake = node.changed(warehouse="cloud")
+        lake.catalog = s3_servers.Warehouses(node.uri, store).catalog("cloud", "remote-signing")
         lake.catalog.create_namespace("ns")
         lake.create("t", {})
         s3 = boto3.client("s3", endpoint_url=store, region_name="us-east-1",
@@ -180,7 +181,7 @@ def test_storage_classes_on_s3():
             s3.put_object(Bucket="lake", Key=f"{folder}/data/{name}", Body=bytes(size),
                           StorageClass=name)
         lake.measure()
-        total = lake.cost()["total"]
+        total = lake.admin.cost()["total"]
         hot = sum(each["Size"] for each in s3.list_objects_v2(Bucket="lake")["Contents"]
                   if "_tarn/" not in each["Key"]) - 500000
         assert total["classes"] == {"hot": hot, "warm": 200000, "cold": 300000, "archive": 0}, total
@@ -190,37 +191,40 @@ def test_storage_classes_on_s3():
 
 
 def test_a_store_that_is_away_hides_no_other():
-    with books() as node:
-        with world.moto(world.moto_program(), runner.scratch("tarn-s3-")) as store:
-            world.World(node.uri, store).warehouse("away")
+    with books(is_production=False) as node:
+        with s3_servers.moto(s3_servers.moto_program(), runner.scratch("tarn-s3-")) as store:
+            s3_servers.Warehouses(node.uri, store).warehouse("away")
         node.create("t", {}).append(rows(1))
         with refused("1 warehouses could not be measured"):
-            Books(node.uri, "").measure()
+            node.changed(warehouse="").measure()
         assert node.holders("--warehouse", "lake")["live"] > 0
 
 
 def test_files_that_tables_share():
     with books() as lake:
+        def borrow(name, file):
+            lake.create(name, {})
+            lake.with_keys(name).add_files([files.url(file)])
         owner = lake.create("owner", {})
         owner.append(rows(1))
         lent = door.put(f"{lake.folder('owner')}/data", rows(2), "lent.parquet")
         outside = door.put(f"{lake.root}/ext/day=1", rows(3))
-        os.utime(lent, (1, 1))
-        lake.create("borrower", {}).add_files([f"file://{lent}"])
+        files.age(lent)
+        borrow("borrower", lent)
         for name in ("first", "second"):
-            lake.create(name, {}).add_files([f"file://{outside}"])
-        lake.create("far", {}).add_files(
-            [f"file://{door.put(runner.scratch('tarn-far-'), rows(4))}"])
+            borrow(name, outside)
+        borrow("far", door.put(runner.scratch("tarn-far-"), rows(4)))
         lake.measure()
-        assert lake.cost()["total"]["bytes"] == listed_bytes(lake.root)
+        assert lake.admin.cost()["total"]["bytes"] == listed_bytes(lake.root)
         assert "orphans" not in lake.holders("ns.owner") and not lake.cost("advise")["savings"]
         assert lake.cost("ns.far")["total"]["basis"]["storage"] == "lower-bound"
         lake.tarn("table", "orphans", "ns.owner", "--grace", "0s")
         for name in ("owner", "first"):
-            last = door.path(lake.table(name).metadata_location)
+            last = files.path(lake.table(name).metadata_location)
             lake.tarn("table", "drop", f"ns.{name}", "--purge", "--yes")
-            until(lambda last=last: not os.path.exists(last), f"{name} is purged")
-        assert [ids(lake.as_iceberg(name)) for name in ("borrower", "second")] == [[2], [3]]
+            until(lambda last=last: not files.exists(last), f"{name} is purged")
+        assert [ids(lake.with_keys(name).scan().to_arrow())
+                for name in ("borrower", "second")] == [[2], [3]]
 
 
 def test_a_drop_without_a_purge_saves_nothing():
@@ -231,7 +235,7 @@ def test_a_drop_without_a_purge_saves_nothing():
         lake.tarn("table", "drop", "ns.t", "--yes")
         for days in (0, 1):
             lake.measure()
-            total = lake.cost()["total"]
+            total = lake.admin.cost()["total"]
             assert (total["bytes"], total["deleted-bytes"]) == (listed_bytes(lake.root), 0), days
             lake.pass_days(1)
 
@@ -247,18 +251,23 @@ def test_lost_files_are_a_condition():
             lost += [each for each in listing(lake.folder(name)) if each.endswith(ending)]
         lake.measure()
         for each in lost:
-            os.rename(each, each + ".away")
+            files.move(each, each + ".away")
         lake.measure()
-        assert damaged() == {"lake/ns.a", "lake/ns.b"}
-        os.rename(lost[0] + ".away", lost[0])
+        until(lambda: damaged() == {"lake/ns.a", "lake/ns.b"}, "a follower hears of both, too")
+        files.move(lost[0] + ".away", lost[0])
         lake.tarn("table", "drop", "ns.b", "--yes")
         lake.measure()
-        assert not damaged()
+        until(lambda: not damaged(), "both end")
 
+
+def test_a_folder_that_is_gone_is_no_saving():
+    with books(is_production=False) as lake:
+        lake.create("a", {}).append(rows(1))
+        lake.measure()
         os.rename(lake.root, lake.root + ".away")
         with refused("is gone"):
             lake.measure("ns.a")
         shutil.copytree(lake.root + ".away", lake.root)
         lake.set("a", {"k": "v"})
-        assert os.path.exists(door.path(lake.table("a").metadata_location)), "it follows the name"
-        assert lake.cost()["total"]["deleted-bytes"] == 0
+        assert files.exists(files.path(lake.table("a").metadata_location)), "it follows the name"
+        assert lake.admin.cost()["total"]["deleted-bytes"] == 0

@@ -10,9 +10,11 @@ import re
 import shlex
 import subprocess
 
+import files
 import runner
 from books import GIB, books, listed_bytes
-from lake import refused, rows
+from formats import rows
+from lake import refused
 from waiting import until
 
 FORMULA = '=HYPERLINK("x"),1'
@@ -29,21 +31,21 @@ def test_sums_by_group_and_day():
         lake.create("a", {"owner": "ann"}).append(rows(1))
         lake.create("b", {"owner": "ann"}).append(rows(2, 3))
         lake.catalog.create_table(("ns", "eu", "c"), rows().schema).append(rows(4))
-        assert lake.cost()["total"]["basis"]["storage"] == "lower-bound"
+        assert lake.admin.cost()["total"]["basis"]["storage"] == "lower-bound"
         assert "Not measured yet: 3 of 3" in lake.tarn("cost")
         lake.measure()
         size, anns = listed_bytes(lake.root), sum(listed_bytes(lake.folder(each)) for each in "ab")
-        assert lake.cost()["total"]["basis"]["storage"] == "measured"
+        assert lake.admin.cost()["total"]["basis"]["storage"] == "measured"
         lake.pass_days(4)
-        assert near(lake.cost()["total"]["storage"], 5 * size)
-        assert near(lake.cost("--days", "2")["total"]["storage"], 2 * size)
+        assert near(lake.admin.cost()["total"]["storage"], 5 * size)
+        assert near(lake.admin.cost("--days", "2")["total"]["storage"], 2 * size)
         for by, name, wanted in (("property:owner", "ann", anns),
                                  ("namespace", "ns.eu", size - anns),
                                  ("warehouse", "lake", size), ("tenant", "", size)):
-            groups = {each["name"]: each for each in lake.cost("--by", by)["groups"]}
+            groups = {each["name"]: each for each in lake.admin.cost("--by", by)["groups"]}
             assert groups[name]["bytes"] == wanted and near(groups[name]["storage"], 5 * wanted), by
-        assert lake.cost("--in", "ns.eu")["total"]["bytes"] == size - anns
-        cut = lake.cost("--limit", "1")
+        assert lake.admin.cost("--in", "ns.eu")["total"]["bytes"] == size - anns
+        cut = lake.admin.cost("--limit", "1")
         assert cut["groups"][0]["bytes"] + cut["others"]["bytes"] == size
         assert len(lake.tarn("cost", "--by", "day", "--days",
                              "3").split("\n\n")[0].split("\n")) == 4
@@ -51,11 +53,11 @@ def test_sums_by_group_and_day():
         for words, why in ((["--days", "101"], "100 days"), (["--by", "x"], "property:NAME"),
                            (["ns.none"], "ns.none"), (["--until", "1999-01-01"], "last day")):
             with refused(why):
-                lake.cost(*words)
+                lake.admin.cost(*words)
         with refused("gib-month"):
             lake.set_price(-1)
-        lake.tarn("cost", "prices", "default")
-        assert lake.cost()["total"]["storage"] < 1
+        lake.admin.tarn("cost", "prices", "default")
+        assert lake.admin.cost()["total"]["storage"] < 1
 
 
 def test_work_and_reads():
@@ -63,7 +65,7 @@ def test_work_and_reads():
         table = lake.create("t", {})
         table.append(rows(1))
         table.append(rows(2))
-        lake.compact("t")
+        lake.rewrite("t")
         (task,) = lake.call("GET", "/management/v1/tasks")["tasks"]
         assert task["cpu-ms"] > 0 and task["store-reads"] > 0 and task["store-writes"] > 0, task
         assert lake.cost("ns.t")["total"]["cpu-ms"] >= task["cpu-ms"]
@@ -86,14 +88,16 @@ def test_advice_comes_true():
         tagged.manage_snapshots().create_tag(tagged.current_snapshot().snapshot_id, "-v 1").commit()
         for name in ("old", "tagged it's"):
             lake.table(name).overwrite(rows(1))
-        pathlib.Path(lake.folder("stray"), "data", "lost.parquet").write_bytes(bytes(50000))
+        files.write(lake.folder("stray") + "/data/lost.parquet", bytes(50000))
         lake.measure()
-        assert lake.cost("advise")["savings"] == [], "young things are no savings"
+        assert lake.admin.cost("advise")["savings"] == [], "young things are no savings"
         lake.pass_days(40)
+        # A measure stores the leader's loads at once. Those of other nodes follow within an hour.
+        at_leader = lake.changed(uri=lake.world.door(lake.world.leader())[0])
         for name in ("old", "tagged it's", "stray"):
-            lake.table(name)
+            at_leader.table(name)
         lake.measure()
-        savings = lake.cost("advise")["savings"]
+        savings = lake.admin.cost("advise")["savings"]
         by_kind = {each["kind"]: each for each in reversed(savings)}  # the largest of each
         assert {kind: each["table"] for kind, each in by_kind.items()} == {
             "orphans": "ns.stray", "unused-table": "ns.unused", "expire": "ns.old",
@@ -111,21 +115,21 @@ def test_advice_comes_true():
             assert dry[member] >= by_kind[kind]["bytes"] > 0, (kind, dry)
             assert re.search(r"frees .*B, which cost \d+\.\d\d USD a month", run(kind, "--dry-run"))
         freed = json.loads(run("expire", "--dry-run", "-o", "json"))["freed-bytes"]
-        old = {each for each in pathlib.Path(lake.folder("old")).rglob("*") if each.is_file()}
-        sizes = {each: each.stat().st_size for each in old}
+        sizes = files.below(lake.folder("old"))
         run("expire", "--grace", "1ms")
         run("orphans", "--grace", "0s")
         run("drop-ref", "--yes")
         run("unused-table", "--yes")
-        until(lambda: sum(sizes[each] for each in old if not each.exists()) == freed,
+        until(lambda: sum(sizes[each] for each in sizes if not files.exists(each)) == freed,
               "the expiry frees what its dry run has said")
         wanted = freed + 50000 + by_kind["unused-table"]["bytes"]
 
         def is_shown():
             lake.measure()
-            return lake.cost()["total"]["deleted-bytes"] >= wanted - 5000  # new metadata is less
+            deleted = lake.admin.cost()["total"]["deleted-bytes"]
+            return deleted >= wanted - 5000  # new metadata is less
         until(is_shown, "the saving is shown", 30)
-        total = lake.cost()["total"]
+        total = lake.admin.cost()["total"]
         assert near(total["saved-a-month"], total["deleted-bytes"]), total
         assert total["bytes"] == listed_bytes(lake.root)
         assert "Saved since" in lake.tarn("cost", "advise")
@@ -137,11 +141,13 @@ def test_within_the_grants():
             lake.create(name, {}).append(rows(1))
         lake.measure()
         size = listed_bytes(lake.folder("open"))
-        lake.token = pathlib.Path(lake.node.data, "bootstrap.token").read_text().strip()
-        lake.token = lake.call("POST", "/management/v1/access/init", {"name": "admin"})["token"]
-        ann = lake.user("ann", "describe", type="table", namespace=["ns"], name="open")
+        lake = lake.guarded()
+        ann = lake.granted("ann", "describe", type="table", namespace=["ns"], name="open")
         for route in ("cost?unused-ms=0", "cost?by=warehouse", "cost/focus"):
-            assert "secret" not in ann.send("GET", f"/management/v1/{route}").text
+            answers = [each.send("GET", f"/management/v1/{route}") for each in (ann, lake)]
+            assert all(each.ok for each in answers), route
+            assert "secret" not in answers[0].text and answers[0].text != answers[1].text, route
+            assert all(("ns.open" in each.text) == ("by=" not in route) for each in answers), route
         assert ann.cost()["total"]["bytes"] == size
         assert ann.call("GET", "/management/v1/cost")["total"]["nodes"] == 0
         assert lake.call("GET", "/management/v1/cost")["total"]["nodes"] > 0
@@ -149,8 +155,8 @@ def test_within_the_grants():
         assert ann.send("DELETE", "/management/v1/cost/prices").status_code == 403
         for words in ([], ["ns.open"], ["--in", "ns"]):
             with refused("maintain"):
-                ann.measure(*words)
-        assert lake.user("bob", "maintain", type="namespace", namespace=["ns"]).measure(
+                ann.cost("measure", *words)
+        assert lake.granted("bob", "maintain", type="namespace", namespace=["ns"]).measure(
             "ns.open")["tables"] == 1
         assert lake.measure("--in", "ns")["tables"] == 2
 
@@ -162,19 +168,16 @@ def exported(lake):
     lake.catalog.create_table(("007", "5"), rows().schema).append(rows(1))
     for each in range(2):
         (lake.table("t") if each else lake.create("t", {"owner": "-ann"})).append(rows(each))
-    lake.compact("t")
+    lake.rewrite("t")
     lake.measure()
     lake.pass_days(2)
-    lake.warehouse = ""  # with the cluster's nodes
-    text = lake.tarn("cost", "export")
-    lake.warehouse = "lake"
-    return text
+    return lake.admin.changed(warehouse="").tarn("cost", "export")  # with the cluster's nodes
 
 
 def test_export():
     with books() as lake:
         found = list(csv.DictReader(io.StringIO(exported(lake))))
-        report = lake.call("GET", "/management/v1/cost")
+        report = lake.admin.call("GET", "/management/v1/cost")
         assert near(sum(float(row["EffectiveCost"]) for row in found), report["total"]["cost"])
         assert not [cell for row in found for cell in row.values()
                     if cell.startswith(tuple("=+-@"))]
@@ -183,18 +186,18 @@ def test_export():
                 if row["ResourceName"] == "ns.t"} == {'{"owner":"-ann"}'}
         today = max(row["ChargePeriodStart"] for row in found)
         finished = [row for row in found if row["ChargePeriodStart"] < today]
-        assert lake.cost("export", "ns.costs") == {"days": 2, "rows": len(finished)}
-        assert lake.cost("export", "ns.costs") == {"days": 0, "rows": 0}
+        assert lake.admin.cost("export", "ns.costs") == {"days": 2, "rows": len(finished)}
+        assert lake.admin.cost("export", "ns.costs") == {"days": 0, "rows": 0}
         first = lake.table("costs").snapshots()[0].snapshot_id
         lake.commit("costs", {"action": "set-snapshot-ref", "snapshot-id": first,
                               "ref-name": "main", "type": "branch"})
-        assert lake.cost("export", "ns.costs")["days"] == 1, "it follows a rollback"
+        assert lake.admin.cost("export", "ns.costs")["days"] == 1, "it follows a rollback"
         table = lake.as_iceberg("costs")
         assert table.num_rows == len(finished) and "007.5" in table["ResourceName"].to_pylist()
         assert near(sum(table["EffectiveCost"].to_pylist()),
                     sum(float(row["EffectiveCost"]) for row in finished))
         with refused("new table"):
-            lake.cost("export", "ns.t")
+            lake.admin.cost("export", "ns.t")
 
 
 def test_the_official_validator():

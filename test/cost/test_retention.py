@@ -3,16 +3,16 @@
 
 import json
 import os
-import pathlib
 import pty
 import re
 import subprocess
 import time
 
-import deltalake
+import files
 import runner
 from books import books
-from lake import ids, query, refused, rows
+from formats import delta_at, ids, query, rows, write_at
+from lake import refused
 from node import TARN
 from waiting import until
 
@@ -38,6 +38,7 @@ def snapshots(lake, *names):
 
 def run_job(lake, kind, **members):
     """The results of a job over the warehouse, by table."""
+    lake = lake.admin  # a job needs `maintain` on the server
     lake.tarn("job", "create", "all", kind, "--overwrite", "--input",
               json.dumps({"warehouse": "lake", **members}))
     first = lake.call("POST", f"{API}/jobs/all/run")["id"]
@@ -53,7 +54,7 @@ def on_terminal(lake, answer, *words):
     ours, theirs = pty.openpty()
     os.write(ours, answer.encode() + b"\n")
     try:
-        return subprocess.run([TARN, *words, "--uri", lake.uri, "--warehouse", "lake"], timeout=60,
+        return subprocess.run([TARN, *words], env=lake.variables(), timeout=60,
                               stdin=theirs, stdout=theirs, stderr=theirs, check=False).returncode
     finally:
         os.close(ours)
@@ -96,7 +97,7 @@ def test_an_expiry_keeps_what_the_retention_keeps():
             with refused(words):
                 lake.tarn("table", "expire", f"ns.{name}", *flags.split())
         with refused("below-policy"):
-            lake.submit("expire-snapshots", "year", "catalog", **now)
+            lake.submit("year", "expire-snapshots", "catalog", **now)
         words = ("table", "expire", "ns.year", "--older-than", "0s")
         assert on_terminal(lake, "no", *words) != 0
         assert snapshots(lake, "year", "never", "three") == [3, 3, 3]
@@ -107,6 +108,7 @@ def test_an_expiry_keeps_what_the_retention_keeps():
         run_job(lake, "expire-snapshots", **now, **{"below-policy": True})
         assert snapshots(lake, "never", "three") == [1, 1]
 
+        lake = lake.admin
         lake.tarn("job", "create", "each", "expire-snapshots", "--on", "update-table", "--input",
                   json.dumps(now))
         lake.table("year").append(rows(9))
@@ -123,9 +125,7 @@ def test_a_task_that_waits_follows_the_present_policy():
                            {"name": "w", "queues": ["q"], "lease-ms": 60000})
         assert lake.call("POST", f"{API}/workers/w/claim", {"session": holder["session"]})["tasks"]
         history(lake, "t")
-        stray = pathlib.Path(lake.folder("t"), "data", "stray.parquet")
-        stray.write_bytes(b"x")
-        os.utime(stray, (1, 1))
+        stray = files.write(lake.folder("t") + "/data/stray.parquet", b"x", modified_s=1)
         tasks = [lake.call("POST", f"{API}/tasks", {
             "kind": kind, "queue": "catalog", "unique": unique, "pools": {"gate": 1},
             "input": {"namespace": ["ns"], "table": "t", "older-than-ms": 2**50}})["id"]
@@ -133,10 +133,10 @@ def test_a_task_that_waits_follows_the_present_policy():
                                  ("remove-orphans", "remove-orphans:1:1"),
                                  ("expire-snapshots", "of-a-person"))]
         policy(lake, "t", "snapshot-expiry", "max_snapshot_age_days=365")
-        lake.call("POST", f"{API}/pools/gate", {"capacity": 4})
+        lake.admin.call("POST", f"{API}/pools/gate", {"capacity": 4})
         until(lambda: [lake.call("GET", f"{API}/tasks/{each}")["state"] for each in tasks]
               == ["done", "done", "parked"], "the tasks end")
-        assert snapshots(lake, "t") == [3] and stray.exists()
+        assert snapshots(lake, "t") == [3] and files.exists(stray)
 
 
 def test_orphans_and_advice_follow_the_retention():
@@ -152,8 +152,7 @@ def test_orphans_and_advice_follow_the_retention():
                 **({"max-ref-age-ms": 2555 * DAY_MS} if name == "month" else {})})
             for each in (range(500, 999), [1]):
                 lake.table(name).overwrite(rows(*each))
-            strays[name] = pathlib.Path(lake.folder(name), "data", "stray.parquet")
-            strays[name].write_bytes(bytes(50000))
+            strays[name] = files.write(lake.folder(name) + "/data/stray.parquet", bytes(50000))
         policy(lake, "month", "orphan-file-removal", "max_orphan_file_age_in_days=30")
         policy(lake, "never", "orphan-file-removal", "enable=false")
         lake.pass_days(10)
@@ -172,36 +171,36 @@ def test_orphans_and_advice_follow_the_retention():
         assert found == {("plain", "unused-table")}, found
 
         results = run_job(lake, "remove-orphans", **{"older-than-ms": 2**50, "grace-ms": 0})
-        assert [strays[name].exists() for name in names] == [True, True, False], results
+        assert [files.exists(strays[name]) for name in names] == [True, True, False], results
         assert "keeps everything" in lake.tarn("table", "orphans", "ns.never")
         with refused("month keeps orphan files for 30 days"):
             lake.tarn("table", "orphans", "ns.month", "--older-than", "2d")
         lake.task("remove-orphans", "month",
                   **{"older-than-ms": 2**50, "below-policy": True, "grace-ms": 0})
-        assert not strays["month"].exists()
+        assert not files.exists(strays["month"])
 
 
 def test_delta_keeps_its_versions_after_expiry_and_adoption():
     with books() as lake:
         folder = f"{lake.root}/theirs"
-        deltalake.write_deltalake(folder, rows(1))
-        deltalake.write_deltalake(folder, rows(2), mode="overwrite")
-        lake.tarn("table", "register", "ns.theirs", f"file://{folder}/_delta_log")
+        write_at(folder, rows(1))
+        write_at(folder, rows(2), mode="overwrite")
+        lake.tarn("table", "register", "ns.theirs", files.url(f"{folder}/_delta_log"))
         until(lambda: snapshots(lake, "theirs") == [2], "both versions are followed")
-        first = list(pathlib.Path(folder).glob("*.parquet"))
+        first = files.matching(f"{folder}/*.parquet")
         for each in first:
-            os.utime(each, (time.time() - 4 * 86400,) * 2)
+            files.age(each, time.time() - 4 * 86400)
         assert lake.task("expire-snapshots", "theirs",
                          **{"older-than-ms": 2**50})["removed-snapshots"] == 1
         lake.tarn("table", "adopt", "ns.theirs")
         assert "Delta's readers may need" in lake.tarn("table", "orphans", "ns.theirs")
-        assert ids(query(deltalake.DeltaTable(folder, version=0))) == [1]
+        assert ids(query(delta_at(folder, version=0))) == [1]
         lake.pass_days(8)
-        at = "/management/v1/warehouse/lake"
-        until(lambda: not lake.call("GET", f"{at}/deleted-tabulars")["tabulars"]
-              and not lake.call("GET", f"{at}/purges")["purges"], "the grace time has ended")
+        at, admin = "/management/v1/warehouse/lake", lake.admin
+        until(lambda: not admin.call("GET", f"{at}/deleted-tabulars")["tabulars"]
+              and not admin.call("GET", f"{at}/purges")["purges"], "the grace time has ended")
         lake.task("remove-orphans", "theirs", **{"max-share": 100, "grace-ms": 0})
-        assert sum(each.exists() for each in first) == 1
+        assert sum(files.exists(each) for each in first) == 1
 
 
 def test_an_input_has_only_the_fields_of_its_kind():
@@ -221,10 +220,10 @@ def test_an_input_has_only_the_fields_of_its_kind():
                 ("expire-snapshots", {"warehouse": ["other"]}, "must be a string"),
                 ("expire-snapshots", json.dumps(table), "must be a JSON object"),
                 ("expire-rows", table | {"data-expire.retention-time": 90}, "must be a string"),
-                ("compact", table | {"table": None}, "not empty")):
+                ("compact", table | {"table": None}, "a string")):
             for route, more in (("tasks", {}), ("jobs", {"name": "j"})):
-                answer = lake.send("POST", f"{API}/{route}",
-                                   {"kind": kind, "queue": "q", "input": given, **more})
+                answer = lake.admin.send("POST", f"{API}/{route}",
+                                         {"kind": kind, "queue": "q", "input": given, **more})
                 assert answer.status_code == 400, (given, answer.text)
                 assert words in answer.json()["error"]["message"], answer.text
         for words, command in (
@@ -239,15 +238,11 @@ def test_an_input_has_only_the_fields_of_its_kind():
         with refused("NoSuchPolicy"):
             lake.call("GET", "/polaris/v1/lake/namespaces/ns/policies/p")
 
-        lake.submit("report", "t", "etl", anything=1)
-        task = lake.submit("compact", "t", "theirs", **{"option-of-an-engine": 1})["id"]
-        with subprocess.Popen([TARN, "worker", "--uri", lake.uri, "--queue", "theirs", "--scratch",
-                               runner.scratch("tarn-scratch-")], stderr=subprocess.DEVNULL) as own:
-            try:
-                error = until(lambda: lake.call("GET", f"{API}/tasks/{task}").get("error"),
-                              "a worker without a program refuses the option")
-            finally:
-                own.terminate()
+        lake.submit("t", "report", "etl", anything=1)
+        task = lake.submit("t", "compact", "theirs", **{"option-of-an-engine": 1})
+        lake.world.worker("--queue", "theirs")
+        error = until(lambda: lake.call("GET", f"{API}/tasks/{task}").get("error"),
+                      "a worker without a program refuses the option")
         assert "option-of-an-engine" in error and snapshots(lake, "t") == [3]
 
 

@@ -2,14 +2,13 @@
 """Delta commits through Unity Catalog's API, beside those of Iceberg's writers."""
 
 import concurrent.futures
-import glob
 import json
-import os
 import time
 
-import deltalake
+import files
 import pyarrow as pa
-from lake import SHARED, UNITY, Lake, actions, ids, refused, rows, shared, start
+from formats import SHARED, UNITY, actions, ids, rows, shared, start, write_at, write_log
+from lake import refused
 from pyiceberg.transforms import BucketTransform
 from waiting import until
 
@@ -31,9 +30,9 @@ def test_four_writers_of_one_table():
     lake.table("four").delete("id = 3")
     assert ids(lake.agree("four")) == [2, 4, 5, 6]
     with refused("only some readers would apply them"):
-        lake.iceberg_sql("DELETE FROM lake.ns.four WHERE id = 6")
+        lake.sql("DELETE FROM lake.ns.four WHERE id = 6")
     lake.table("four").append(rows(7, 8, 9))
-    lake.iceberg_sql("DELETE FROM lake.ns.four WHERE id = 7")
+    lake.sql("DELETE FROM lake.ns.four WHERE id = 7")
     assert ids(lake.agree("four")) == [2, 4, 5, 6, 8, 9]
 
 
@@ -42,7 +41,7 @@ def test_racing_writers_lose_nothing():
     lake.create("race", {**SHARED, "commit.retry.num-retries": "50"})
 
     def write(writer):
-        own = Lake(lake.uri)
+        own = lake.changed()
         for each in range(writer * 10, writer * 10 + 5):
             if writer % 2:
                 own.append("race", rows(each))
@@ -67,8 +66,8 @@ def test_a_commit_is_checked_and_happens_once():
     other["requirements"][0]["uuid"] = "00000000-0000-4000-8000-000000000000"
     assert failure(lake.send("POST", route, other))[1] == "UpdateRequirementConflictException"
     unwritten = lake.stage("checks")
-    os.remove(glob.glob(f"{lake.folder('checks')}/_delta_log/_staged_commits/"
-                        + unwritten["updates"][0]["commit"]["file-name"])[0])
+    files.remove(f"{lake.folder('checks')}/_delta_log/_staged_commits/"
+                 + unwritten["updates"][0]["commit"]["file-name"])
     fresh = lake.add_action("checks", rows(2))["add"]
     for request, words in (
             (lake.stage("checks", ahead=2), "The next version is 2"), (unwritten, "Failed to open"),
@@ -110,21 +109,19 @@ def test_a_client_creates_renames_and_drops():
     lake.call("POST", f"{UNITY}/schemas", {"name": "made", "catalog_name": "lake", "comment": "c"})
     schema = f"{UNITY}/delta/v1/catalogs/lake/schemas/made"
     staged = lake.call("POST", f"{schema}/staging-tables", {"name": "t"})
-    folder, protocol = staged["location"].removeprefix("file://"), staged["required-protocol"]
+    folder, protocol = staged["location"], staged["required-protocol"]
     columns = {"type": "struct", "fields": [
         {"name": "id", "type": "decimal(9,2)", "nullable": True, "metadata": {}},
         {"name": "tags", "nullable": True, "metadata": {},
          "type": {"type": "array", "elementType": "long", "containsNull": True}}]}
-    os.makedirs(f"{folder}/_delta_log")
-    with open(f"{folder}/_delta_log/{0:020}.json", "w", encoding="utf-8") as log:
-        log.writelines(json.dumps(each) + "\n" for each in (
-            {"commitInfo": {"inCommitTimestamp": int(time.time() * 1000)}},
-            {"protocol": {"minReaderVersion": 3, "minWriterVersion": 7,
-                          "readerFeatures": protocol["reader-features"],
-                          "writerFeatures": protocol["writer-features"]}},
-            {"metaData": {"id": "x", "format": {"provider": "parquet"}, "partitionColumns": [],
-                          "schemaString": json.dumps(columns),
-                          "configuration": staged["required-properties"]}}))
+    write_log(f"{folder}/_delta_log/{0:020}.json",
+              {"commitInfo": {"inCommitTimestamp": int(time.time() * 1000)}},
+              {"protocol": {"minReaderVersion": 3, "minWriterVersion": 7,
+                            "readerFeatures": protocol["reader-features"],
+                            "writerFeatures": protocol["writer-features"]}},
+              {"metaData": {"id": "x", "format": {"provider": "parquet"}, "partitionColumns": [],
+                            "schemaString": json.dumps(columns),
+                            "configuration": staged["required-properties"]}})
     request = {"name": "t", "location": staged["location"], "table-type": "MANAGED",
                "properties": staged["required-properties"]}
     for _ in range(2):
@@ -146,16 +143,17 @@ def test_a_client_creates_renames_and_drops():
     lake.call("DELETE", f"{UNITY}/tables/lake.made.u")
     assert lake.send("POST", f"{UNITY}/temporary-table-credentials",
                      keys).json()["error_code"] == "TABLE_NOT_FOUND"
-    until(lambda: not any(files for _, _, files in os.walk(folder)), "its files are deleted")
+    until(lambda: not files.below(folder), "its files are deleted")
 
 
 def test_an_external_table_is_followed():
     lake = shared()
     folder = f"{lake.root}/external"
-    deltalake.write_deltalake(folder, rows(1))
+    write_at(folder, rows(1))
     made = lake.call("POST", f"{UNITY}/tables", {
         "name": "external", "catalog_name": "lake", "schema_name": "ns", "table_type": "EXTERNAL",
-        "data_source_format": "DELTA", "columns": [], "storage_location": f"file:{folder}"})
+        "data_source_format": "DELTA", "columns": [],
+        "storage_location": folder if files.is_s3(folder) else f"file:{folder}"})
     assert [each["name"] for each in made["columns"]] == ["id", "name"]
     assert ids(lake.agree("external")) == [1]
 
@@ -167,7 +165,7 @@ def test_maintenance_keeps_what_delta_needs():
     for each in range(3):
         lake.append("kept", rows(each))
     lost = f"{folder}/{lake.add_action('kept', rows(9))['add']['path']}"
-    lake.compact("kept")
+    lake.rewrite("kept")
     assert {each[kind]["dataChange"] for each in actions(folder, 4)
             for kind in ("add", "remove") if kind in each} == {False}
     at_once = {"older-than-ms": 2**60, "grace-ms": 1}
@@ -175,32 +173,27 @@ def test_maintenance_keeps_what_delta_needs():
     table = lake.table("kept")
     with refused("Delta's readers may still need"):
         table.maintenance.expire_snapshots().by_id(table.snapshots()[0].snapshot_id).commit()
-    os.utime(lost, (1, 1))
-    assert lake.task("remove-orphans", "kept", **{"grace-ms": 0})["examples"] == [f"file://{lost}"]
+    files.age(lost)
+    assert lake.task("remove-orphans", "kept", **{"grace-ms": 0})["examples"] == [files.url(lost)]
     lake.task("compute-statistics", "kept", "tables")
     assert ids(lake.as_delta("kept", 2)) == [0, 1]
     lake.set("kept", {"delta.deletedFileRetentionDuration": "interval 0 seconds"})
     assert lake.task("expire-snapshots", "kept", **at_once)["removed-snapshots"] == 3
-    until(lambda: not glob.glob(f"{folder}/part-*"), "the compacted files are deleted")
+    until(lambda: not files.matching(f"{folder}/part-*"), "the compacted files are deleted")
     assert ids(lake.agree("kept")) == [0, 1, 2]
 
 
 def test_grants_fences_audit_and_events():
-    open_lake = start("--worker", "off")
-    try:
-        open_lake.catalog.create_namespace("ns")
-        open_lake.create("t", SHARED).append(rows(1))
-        open_lake.create("hidden", SHARED)
-        hidden = open_lake.table("hidden").metadata.table_uuid
-        admin = Lake(open_lake.uri, token=json.loads(open_lake.tarn(
-            "auth", "init", "--data", open_lake.node.data, "-o", "json"))["token"])
-        users = {}
+    with start("--worker", "off") as lake:
+        lake.create("t", SHARED).append(rows(1))
+        lake.create("hidden", SHARED)
+        hidden = lake.table("hidden").metadata.table_uuid
+        admin, users = lake.guarded(), {}
         for privilege in ("read", "append", "write"):
-            token = admin.tarn("token", "create", privilege).strip()
+            users[privilege] = lake.user(privilege)
             admin.tarn("grant", privilege, "on", "table", "ns.t", "to", privilege)
-            users[privilege] = Lake(admin.uri, token=token)
         reader = users["read"]
-        assert open_lake.send("GET", f"{UNITY}/catalogs").status_code == 401
+        assert lake.changed(token="none").send("GET", f"{UNITY}/catalogs").status_code == 401
         listed = reader.call("GET", f"{UNITY}/tables?catalog_name=lake&schema_name=ns")
         assert [each["name"] for each in listed["tables"]] == ["t"]
         answer = reader.send("POST", f"{UNITY}/temporary-table-credentials",
@@ -227,5 +220,3 @@ def test_grants_fences_audit_and_events():
         admin.set("t", {"commit.fence.lock": "writer"})
         code, _, message = failure(admin.send("POST", admin.route("t"), admin.stage("t")))
         assert code == 400 and "writer" in message, message
-    finally:
-        open_lake.node.stop()

@@ -1,23 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Lost files: how they are found, the condition that tells of them, and the repair."""
 
-import contextlib
-import glob
 import json
-import os
-import pathlib
-import shutil
 
-import pyarrow.parquet as pq
-from harness import fresh_group
-from lake import ON, Lake, ids, refused, rows, shared, start
-from node import Process, stop_all
+import files
+from formats import ON, ids, rows, shared, start
+from lake import refused
 from waiting import until
-from world import ROLE, World, moto, moto_program
-
-
-def path(location):
-    return location.removeprefix("file://")
 
 
 def filled(lake, name, *batches, properties=None):
@@ -28,7 +17,7 @@ def filled(lake, name, *batches, properties=None):
 
 
 def file_with(table, wanted):
-    return path(next(iter(table.scan(f"id = {wanted}").plan_files())).file.file_path)
+    return files.path(next(iter(table.scan(f"id = {wanted}").plan_files())).file.file_path)
 
 
 def damage(lake, name):
@@ -51,9 +40,7 @@ def repair(lake, name, *flags):
 
 
 def test_tags_and_old_snapshots_are_verified():
-    lake = start("--maintenance", "off")
-    try:
-        lake.catalog.create_namespace("ns")
+    with start() as lake:
         table = filled(lake, "t", [1])
         tagged = file_with(table, 1)
         table.manage_snapshots().create_tag(table.current_snapshot().snapshot_id, "end").commit()
@@ -61,23 +48,20 @@ def test_tags_and_old_snapshots_are_verified():
         old = file_with(table, 2)
         table.overwrite(rows(3))
         assert "3 files" in lake.tarn("table", "verify", "ns.t", "--all")
-        os.remove(old)
+        files.remove(old)
         assert "2 files" in lake.tarn("table", "verify", "ns.t")
         with refused(f"{old}: it is missing; needed by the snapshot"):
             lake.tarn("table", "verify", "ns.t", "--all")
-        os.rename(tagged, tagged + ".away")
+        files.move(tagged, tagged + ".away")
         with refused(f"{tagged}: it is missing; needed by the tag end"):
             lake.tarn("table", "verify", "ns.t")
         assert "nothing to repair" in lake.tarn("table", "repair", "ns.t")
-        lake.node.stop()
-        lake.node.start()
-        lake.uri = lake.node.uri
+        lake.world.stop()
+        lake.world.start()
         assert "the tag end" in until_damaged(lake, "t")
-        os.rename(tagged + ".away", tagged)
+        files.move(tagged + ".away", tagged)
         lake.tarn("table", "verify", "ns.t")
         until_whole(lake, "t")
-    finally:
-        stop_all([lake.node])
 
 
 def test_each_part_that_meets_a_lost_file_tells():
@@ -85,14 +69,14 @@ def test_each_part_that_meets_a_lost_file_tells():
     names = ("compacted", "analyzed", "previewed", "measured", "planned", "merged")
     tables = {name: filled(lake, name, [1], [2], [3]) for name in names}
     for name in names[:4]:
-        os.truncate(file_with(tables[name], 2), 100)
+        files.truncate(file_with(tables[name], 2), 100)
     for name in names[4:]:
         manifest = tables[name].current_snapshot().manifests(tables[name].io)[0]
-        os.truncate(path(manifest.manifest_path), manifest.manifest_length - 20)
+        files.truncate(files.path(manifest.manifest_path), manifest.manifest_length - 20)
     assert not any(damage(lake, name) for name in names)
-    lake.submit("compact", "compacted", "tables", **{"rewrite-all": True})
-    lake.submit("compute-statistics", "analyzed", "tables")
-    lake.submit("rewrite-manifests", "merged", "tables")
+    lake.submit("compacted", "compact", "tables", **{"rewrite-all": True})
+    lake.submit("analyzed", "compute-statistics", "tables")
+    lake.submit("merged", "rewrite-manifests", "tables")
     with refused(""):
         lake.tarn("table", "preview", "ns.previewed")
     lake.task("measure-bytes", "measured")
@@ -112,13 +96,13 @@ def test_a_lost_delta_log_is_told():
     log = f"{lake.folder('logless')}/_delta_log"
     lake.agree("logless")
     lake.tarn("table", "verify", "ns.logless", "--all")
-    os.truncate(f"{log}/{1:020}.json", 0)
+    files.truncate(f"{log}/{1:020}.json", 0)
     with refused("1.json: it is empty; needed by Delta's readers"):
         lake.tarn("table", "verify", "ns.logless")
 
     table = filled(lake, "lone", [1], properties=ON)
     lake.agree("lone")
-    shutil.rmtree(f"{lake.folder('lone')}/_delta_log")
+    files.remove_all(f"{lake.folder('lone')}/_delta_log")
     table.append(rows(2))
     assert "Delta log lacks" in until_damaged(lake, "lone")
     with refused("lacks commits before version 2"):
@@ -130,7 +114,7 @@ def test_a_repair_shows_the_lost_rows_and_asks():
     table = lake.create("repaired", ON)
     table.update_spec().add_identity("name").commit()
     table.append(rows(1, 4, 7, 2, 3))
-    os.remove(file_with(table, 4))
+    files.remove(file_with(table, 4))
     found = repair(lake, "repaired", "--dry-run")
     lost, = found["lost"]
     assert (lost["rows"], lost["partition"], lost["bounds"]["id"]) == (3, {"name": "n1"}, [1, 7])
@@ -140,11 +124,11 @@ def test_a_repair_shows_the_lost_rows_and_asks():
         lake.task("repair-table", "repaired", "tables")
     with refused("no longer those that were confirmed"):
         lake.task("repair-table", "repaired", "tables", **{"snapshot-id": 1})
-    other, = glob.glob(f"{lake.folder('repaired')}/data/name=n2/*")
-    os.rename(other, other + ".away")
+    other, = files.matching(f"{lake.folder('repaired')}/data/name=n2/*")
+    files.move(other, other + ".away")
     with refused("no longer those that were confirmed"):
         lake.task("repair-table", "repaired", "tables", losses=found["losses"])
-    os.rename(other + ".away", other)
+    files.move(other + ".away", other)
     assert table.refresh().current_snapshot().snapshot_id == found["snapshot-id"]
     until_damaged(lake, "repaired")
     assert "id from 1 to 7" in lake.tarn("table", "repair", "ns.repaired", "--yes")
@@ -156,18 +140,18 @@ def test_lost_manifests_and_lists_are_repaired():
     lake = shared()
     table = filled(lake, "listless", [1], [2, 3], [4], [5])
     oldest = table.snapshots()[0].manifests(table.io)[0]
-    os.truncate(path(oldest.manifest_path), 0)
-    os.remove(path(table.current_snapshot().manifest_list))
+    files.truncate(files.path(oldest.manifest_path), 0)
+    files.remove(files.path(table.current_snapshot().manifest_list))
     made = repair(lake, "listless", "--yes")
     assert [(each["kind"], each["rows"]) for each in made["lost"]] == [("manifest-list", 1),
                                                                        ("manifest", 1)]
     assert ids(lake.as_iceberg("listless")) == [2, 3, 4]
     assert table.refresh().current_snapshot().summary["total-records"] == "3"
     table.append(rows(6))
-    assert ids(lake.iceberg_sql("FROM lake.ns.listless")) == [2, 3, 4, 6]
+    assert ids(lake.sql("FROM lake.ns.listless")) == [2, 3, 4, 6]
     lake.task("expire-snapshots", "listless", **{"older-than-ms": 2**50, "keep": 1})
     lake.tarn("table", "verify", "ns.listless", "--all")
-    os.remove(path(table.refresh().current_snapshot().manifest_list))
+    files.remove(files.path(table.refresh().current_snapshot().manifest_list))
     with refused("no snapshot of the branch main has a manifest list"):
         repair(lake, "listless", "--yes")
 
@@ -175,10 +159,10 @@ def test_lost_manifests_and_lists_are_repaired():
 def test_deleted_rows_come_back_only_on_request():
     lake = shared()
     filled(lake, "revived", [1, 2, 3])
-    before = set(glob.glob(f"{lake.folder('revived')}/data/*"))
-    lake.iceberg_sql("DELETE FROM lake.ns.revived WHERE id = 2")
-    deletes, = set(glob.glob(f"{lake.folder('revived')}/data/*")) - before
-    os.remove(deletes)
+    before = set(files.matching(f"{lake.folder('revived')}/data/*"))
+    lake.sql("DELETE FROM lake.ns.revived WHERE id = 2")
+    deletes, = set(files.matching(f"{lake.folder('revived')}/data/*")) - before
+    files.remove(deletes)
     with refused("deleted rows would come back"):
         repair(lake, "revived", "--yes")
     losses = repair(lake, "revived", "--dry-run")["losses"]
@@ -191,23 +175,18 @@ def test_deleted_rows_come_back_only_on_request():
 def test_files_that_tarn_may_not_see_are_not_lost():
     lake = shared()
     table = filled(lake, "outside", [1])
-    file = os.path.join(os.path.dirname(lake.node.data), "outside.parquet")
-    pq.write_table(rows(2), file)
-    table.add_files([f"file://{file}"])
+    outside = files.write_parquet(f"{lake.world.folder}/outside.parquet", rows(2))
+    table.add_files([files.url(outside)])
     assert lake.task("verify-table", "outside", "tables")["damaged"] == 0
-    os.remove(file_with(table, 1))
+    files.remove(file_with(table, 1))
     assert repair(lake, "outside", "--yes")["unchecked-files"] == 1
     assert ids(lake.as_iceberg("outside")) == [2]
 
 
 def test_a_repair_needs_write():
-    lake = start("--maintenance", "off")
-    try:
-        lake.catalog.create_namespace("ns")
-        os.remove(file_with(filled(lake, "t", [1], [2]), 1))
-        admin = Lake(lake.uri, token=json.loads(lake.tarn(
-            "auth", "init", "--data", lake.node.data, "-o", "json"))["token"])
-        keeper = Lake(lake.uri, token=admin.tarn("token", "create", "keeper").strip())
+    with start() as lake:
+        files.remove(file_with(filled(lake, "t", [1], [2]), 1))
+        admin, keeper = lake.guarded(), lake.user("keeper")
         admin.tarn("grant", "maintain", "on", "table", "ns.t", "to", "keeper")
         assert repair(keeper, "t", "--dry-run")["lost-rows"] == 1
         until_damaged(admin, "t")
@@ -217,32 +196,19 @@ def test_a_repair_needs_write():
         repair(keeper, "t", "--yes")
         assert ids(admin.as_iceberg("t")) == [2]
         until_whole(admin, "t")
-    finally:
-        stop_all([lake.node])
 
 
-def test_on_s3_the_condition_outlives_the_leader():
-    with (fresh_group() as group, moto(moto_program(), group.folder) as store,
-          contextlib.ExitStack() as stack):
-        key = pathlib.Path(group.folder, "secrets.key")
-        key.touch(0o600)
-        key.write_text(os.urandom(32).hex(), encoding="ascii")
-        group.three(("--maintenance", "off", "--secrets-key-file", str(key)))
-        leader, door = group.leader(), group.followers()[0]
-        World(door.uri, store).warehouse("cloud", credentials="sts",
-                                         **{"role-arn": ROLE, "sts-endpoint": store})
-        worker = Process([group.binary, "worker", "--uri", door.uri, "--scratch",
-                          f"{group.folder}/scratch"], f"{group.folder}/worker.log")
-        worker.launch()
-        stack.callback(stop_all, [worker])
-        lake = Lake(door.uri, "cloud")
-        lake.catalog.create_namespace("ns")
-        table = filled(lake, "t", [1], [2], properties=ON)
-        table.io.delete(file_with(table, 1))
+def test_the_condition_outlives_the_leader():
+    with start(is_cluster=True) as lake:
+        leader = lake.world.leader()
+        lake = lake.changed(uri=lake.world.door(lake.world.follower())[0])
+        if not lake.world.is_production:  # only a single node starts a worker
+            lake.world.worker(uri=lake.uri)
+        files.remove(file_with(filled(lake, "t", [1], [2], properties=ON), 1))
         assert lake.task("verify-table", "t", "tables", all=True)["damaged"] == 1
         until_damaged(lake, "t")
         leader.kill()
-        group.leader([each for each in group.nodes if each is not leader])
+        lake.world.leader()
         until(lambda: leader.name not in until_damaged(lake, "t"), "the new leader's condition")
         repair(lake, "t", "--yes")
         assert ids(lake.as_iceberg("t")) == [2]

@@ -8,21 +8,16 @@ import contextlib
 import itertools
 import json
 import os
-import pathlib
 import random
 import re
 import threading
 import time
 
-import deltalake
 import pyarrow as pa
 import runner
 import spark
-from harness import fresh_group
-from lake import SHARED, Lake, ids
-from node import Process
+from formats import SHARED, ids, start
 from waiting import until
-from world import ROLE, World, moto, moto_program
 
 SEED = int(os.environ.get("SEED", "1"))
 STEPS = int(os.environ.get("STEPS", "60" if runner.ALL else "14"))
@@ -42,41 +37,28 @@ def in_sql(run, table, deletes=True):
     return append, (lambda one: run(f"DELETE FROM {table} WHERE id = {one}")) if deletes else None
 
 
-def python_writers(lake):
+def writers_of(lake):
     return {"deltalake": (lambda *new: lake.append("t", rows(*new)),
                           lambda one: lake.delta("t").delete(f"id = {one}")),
             "PyIceberg": (lambda *new: lake.table("t").append(rows(*new)),
-                          lambda one: lake.table("t").delete(f"id = {one}"))}
-
-
-def local_writers(lake):
-    return {**python_writers(lake), "DuckDB": in_sql(lake.delta_sql, "unity.ns.t", False),
-            "DuckDB as Iceberg": in_sql(lake.iceberg_sql, "lake.ns.t", False)}
+                          lambda one: lake.table("t").delete(f"id = {one}")),
+            "DuckDB": in_sql(lake.delta_sql, "unity.ns.t", False),
+            "DuckDB as Iceberg": in_sql(lake.sql, "lake.ns.t", False)}
 
 
 class History:
     """Clients use the node `door`, which is never killed and does not lead."""
 
-    def __init__(self, group):
-        self.group, self.random = group, random.Random(SEED)
-        key = pathlib.Path(group.folder, "secrets.key")
-        key.touch(0o600)
-        key.write_text(os.urandom(32).hex(), encoding="ascii")
-        self.door = group.three(("--maintenance", "off", "--worker", "off",
-                                 "--secrets-key-file", str(key)))[0]
-        self.uri = f"http://127.0.0.1:{self.door.api}"
-        self.worker = Process(
-            [group.binary, "worker", "--uri", self.uri, "--name", "w", "--scratch",
-             f"{group.folder}/scratch", "--queue", "tables", "--queue", "streams"],
-            f"{group.folder}/worker.log")
+    def __init__(self, lake):
+        self.world, self.door, self.random = lake.world, lake.world.nodes[0], random.Random(SEED)
+        self.lake = lake.changed(uri=self.world.door(self.door)[0])
+        self.lake.create("t", {**SHARED, "delta.checkpointInterval": "5"}, rows().schema)
+        self.worker = self.world.worker("--queue", "tables", "--queue", "streams",
+                                        uri=self.door.uri)
         self.states, self.numbers = [[]], itertools.count()
 
     def victim(self):
-        if self.random.random() < 0.3:
-            return self.worker
-        while (leader := self.group.leader()) is self.door:
-            self.group.tarn("cluster", "transfer-leader", self.group.nodes[1].name, node=self.door)
-        return leader
+        return self.worker if self.random.random() < 0.3 else self.world.leader_but(self.door)
 
     @contextlib.contextmanager
     def a_kill(self):
@@ -88,7 +70,7 @@ class History:
             yield
         finally:
             killer.join()
-        self.group.whole()
+        self.world.start()
 
     def write(self, lake, name, append, delete, rows_each=3):
         now = self.states[-1]
@@ -110,11 +92,10 @@ class History:
                     raise
 
     def run(self, lake, writers):
-        self.worker.launch()
         try:
             for step in range(STEPS):
                 if step % 4 == 3:
-                    lake.submit("compact", "t", "tables", **{"rewrite-all": True})
+                    lake.submit("t", "compact", "tables", **{"rewrite-all": True})
                 name = self.random.choice(sorted(writers))
                 with contextlib.nullcontext() if (step + 1) % KILL_EACH else self.a_kill():
                     try:
@@ -137,46 +118,14 @@ class History:
         as_iceberg = [ids(lake.as_iceberg("t", each.snapshot_id)) for each in table.history()]
         assert changes(as_delta) == self.states, (as_delta, self.states)
         assert changes([[], *as_iceberg]) == self.states, (as_iceberg, self.states)
-        self.group.same_state()
+        self.world.until_same_state()
         return f"{newest} versions"
 
 
-def with_table(lake):
-    lake.catalog.create_namespace("ns")
-    lake.create("t", {**SHARED, "delta.checkpointInterval": "5"}, rows().schema)
-    return lake
-
-
-def test_in_a_folder():
-    with fresh_group() as group:
-        history = History(group)
-        lake = with_table(Lake(history.uri))
-        return history.run(lake, local_writers(lake))
-
-
-def comes_in(lake):
-    """A table that is written by path is followed and adopted."""
-    def append(one):
-        deltalake.write_deltalake("s3://lake/cloud/old", rows(one), mode="append", storage_options={
-            **lake.options, "aws_access_key_id": "any", "aws_secret_access_key": "any"})
-    append(1)
-    lake.tarn("table", "register", "ns.old", "s3://lake/cloud/old/_delta_log")
-    append(2)
-    lake.tarn("table", "adopt", "ns.old")
-    assert ids(lake.as_iceberg("old")) == ids(lake.as_delta("old")) == [1, 2]
-
-
-def test_on_s3_with_vended_credentials():
-    with fresh_group() as group, moto(moto_program(), group.folder) as store:
-        history = History(group)
-        World(history.uri, store).warehouse("cloud", credentials="sts",
-                                            **{"role-arn": ROLE, "sts-endpoint": store})
-        # Unity Catalog's API has keys, but no address. So DuckDB cannot take part.
-        lake = with_table(Lake(history.uri, "cloud", options={
-            "aws_endpoint_url": store, "aws_allow_http": "true", "aws_region": "us-east-1"}))
-        versions = history.run(lake, python_writers(lake))
-        comes_in(lake)
-        return versions
+def test_python_and_duckdb():
+    with start("--worker", "off", is_cluster=True) as lake:
+        history = History(lake)
+        return history.run(history.lake, writers_of(history.lake))
 
 
 @contextlib.contextmanager
@@ -200,11 +149,11 @@ def pipeline(lake):
 
 def test_with_spark_and_a_pipeline():
     spark.require()
-    with fresh_group() as group:
-        history = History(group)
-        lake = with_table(Lake(history.uri))
+    with start("--worker", "off", is_cluster=True, is_production=False) as whole:
+        history = History(whole)
+        lake = history.lake
         session = spark.Spark(lake)
         with pipeline(lake) as piped:
             return history.run(lake, {
-                **local_writers(lake), "pipeline": piped, "Spark": in_sql(session.sql, "lake.ns.t"),
+                **writers_of(lake), "pipeline": piped, "Spark": in_sql(session.sql, "lake.ns.t"),
                 "Spark as Iceberg": in_sql(session.sql, "ice.ns.t")})

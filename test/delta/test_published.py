@@ -3,18 +3,16 @@
 
 import datetime
 import decimal
-import glob
 import math
-import os
 import re
-import shutil
 
-import deltalake
+import files
 import polars
 import pyarrow as pa
-import requests
 from checksum import lines
-from lake import ON, actions, delta_duckdb, ids, query, refused, rows, shared
+from formats import (ON, actions, delta_at, delta_duckdb, ids, keys_for, query, rows, shared, start,
+                     write_at)
+from lake import refused
 from pyiceberg.transforms import BucketTransform, IdentityTransform
 from pyiceberg.types import LongType, StringType
 from waiting import until
@@ -22,8 +20,8 @@ from waiting import until
 
 def by_path(folder, where="true"):
     """The rows on which deltalake and DuckDB agree, without a catalog."""
-    found = query(deltalake.DeltaTable(folder), where)
-    with delta_duckdb() as connection:
+    found = query(delta_at(folder), where)
+    with delta_duckdb(folder) as connection:
         other = connection.execute(f"FROM delta_scan('{folder}') WHERE {where}").to_arrow_table()
     assert lines(other) == lines(found), (other, found)
     return found
@@ -39,13 +37,15 @@ def test_each_commit_is_a_version():
     table.append(rows(4))
     table.delete("id = 2")
     assert ids(by_path(folder)) == ids(lake.agree("each")) == [1, 3, 4]
-    assert sorted(polars.read_delta(folder)["id"]) == [1, 3, 4]
-    catalog = polars.Catalog(lake.uri, bearer_token="none", require_https=False)
-    assert sorted(catalog.scan_table("lake", "ns", "each").collect()["id"]) == [1, 3, 4]
+    assert sorted(polars.read_delta(folder, storage_options=keys_for(folder))["id"]) == [1, 3, 4]
+    catalog = polars.Catalog(lake.uri, bearer_token=lake.token or "none", require_https=False)
+    address = {key: value for key, value in (keys_for(folder) or {}).items() if "KEY" not in key}
+    assert sorted(catalog.scan_table("lake", "ns", "each", storage_options=address or None)
+                  .collect()["id"]) == [1, 3, 4]
     table.manage_snapshots().create_tag(first, "first").commit()
-    assert deltalake.DeltaTable(folder).version() == 3
+    assert delta_at(folder).version() == 3
     table.manage_snapshots().rollback_to_snapshot(first).commit()
-    assert [ids(query(deltalake.DeltaTable(folder, version=each))) for each in range(1, 5)] == [
+    assert [ids(query(delta_at(folder, version=each))) for each in range(1, 5)] == [
         [1, 2, 3], [1, 2, 3, 4], [1, 3, 4], [1, 2, 3]]
 
 
@@ -78,14 +78,14 @@ def test_deletes_become_vectors():
         name = f"vectors{version}"
         lake.create(name, {}).append(rows(*range(100)))
         lake.commit(name, {"action": "upgrade-format-version", "format-version": int(version)})
-        lake.iceberg_sql(f"DELETE FROM lake.ns.{name} WHERE id < 10")
+        lake.sql(f"DELETE FROM lake.ns.{name} WHERE id < 10")
         lake.set(name, ON)
         for bound in (20, 30):
-            lake.iceberg_sql(f"DELETE FROM lake.ns.{name} WHERE id < {bound}")
+            lake.sql(f"DELETE FROM lake.ns.{name} WHERE id < {bound}")
             assert ids(lake.agree(name)) == list(range(bound, 100))
         added = [each["add"] for each in actions(lake.folder(name), 2) if "add" in each]
         assert [each["deletionVector"]["cardinality"] for each in added] == [30]
-        lake.compact(name)
+        lake.rewrite(name)
         assert ids(lake.agree(name)) == list(range(30, 100))
 
 
@@ -94,10 +94,10 @@ def test_writers_and_vacuum_are_shut_out():
     lake.create("closed").append(rows(1))
     folder = lake.folder("closed")
     with refused("tarnReadOnly"):
-        deltalake.write_deltalake(folder, rows(2), mode="append")
+        write_at(folder, rows(2), mode="append")
     with refused("tarnReadOnly"):
-        deltalake.DeltaTable(folder).vacuum(0, dry_run=False, enforce_retention_duration=False,
-                                            full=True)
+        delta_at(folder).vacuum(0, dry_run=False, enforce_retention_duration=False,
+                                full=True)
     assert ids(lake.agree("closed")) == [1]
 
 
@@ -140,8 +140,8 @@ def test_turning_it_on_says_what_is_in_the_way():
     table.update_schema().rename_column("name", "label").commit()
     with refused("has another name in the table"):
         lake.set("renamed", ON)
-    assert not glob.glob(f"{lake.folder('renamed')}/_delta_log/**/*.json", recursive=True)
-    lake.compact("renamed")
+    assert not files.matching(f"{lake.folder('renamed')}/_delta_log/**/*.json")
+    lake.rewrite("renamed")
     lake.set("renamed", ON)
     assert lake.agree("renamed").to_pylist() == [{"id": 1, "label": "n1"}]
 
@@ -153,21 +153,20 @@ def test_a_log_ends_and_goes_on():
     lake.set("paused", {"delta-log.enabled": "false"})
     lake.table("paused").overwrite(rows(4), "id = 3")
     with refused("tarnLogEnded"):
-        query(deltalake.DeltaTable(lake.folder("paused")))
+        query(delta_at(lake.folder("paused")))
     lake.set("paused", ON)
     assert ids(lake.agree("paused")) == [1, 2, 4]
 
 
 def test_default_of_a_warehouse():
     lake = shared()
-    lake.tarn("warehouse", "create", "both", "--delta-log", "on", "--publish", "async")
-    other = type(lake)(lake.uri, "both")
+    other = lake.new_warehouse("both", "--delta-log", "on", "--publish", "async")
     other.catalog.create_namespace("ns")
     other.create("t", {}).append(rows(1))
-    other.iceberg_sql("CREATE TABLE lake.ns.staged AS SELECT 2::BIGINT AS id")
+    other.sql("CREATE TABLE lake.ns.staged AS SELECT 2::BIGINT AS id")
     other.create("without", {"delta-log.enabled": "false"})
     assert [ids(by_path(other.folder(each))) for each in ("t", "staged")] == [[1], [2]]
-    assert not os.path.exists(f"{other.folder('without')}/_delta_log")
+    assert not files.exists(f"{other.folder('without')}/_delta_log")
 
 
 def test_checkpoints_and_cleanup():
@@ -177,43 +176,43 @@ def test_checkpoints_and_cleanup():
     log = f"{lake.folder('long')}/_delta_log"
     for each in range(4):
         table.append(rows(each, each + 100))
-    until(lambda: os.path.exists(f"{log}/_last_checkpoint"), "a checkpoint")
-    for file in glob.glob(f"{log}/**/*.*", recursive=True):
-        os.utime(file, (1, 1))
-    lake.iceberg_sql("DELETE FROM lake.ns.long WHERE id = 100")
+    until(lambda: files.exists(f"{log}/_last_checkpoint"), "a checkpoint")
+    for file in files.matching(f"{log}/**/*.*"):
+        files.age(file)
+    lake.sql("DELETE FROM lake.ns.long WHERE id = 100")
     table.refresh().delete("id = 1 or id = 101")
     assert lake.task("tidy-delta-log", "long")["removed-files"] == 8
-    assert min(os.listdir(log)) == f"{4:020}.checkpoint.parquet"
+    assert min(files.below(log)) == f"{log}/{4:020}.checkpoint.parquet"
     assert ids(lake.agree("long")) == [0, 2, 3, 102, 103]
 
 
 def test_printed_settings_work():
-    lake = shared()
-    lake.create("printed").append(rows(1, 2))
+    with start(is_production=False) as lake:  # they have no address of an S3 server
+        lake.create("printed").append(rows(1, 2))
 
-    def printed(client):
-        return lake.tarn("connect", client).replace("NAMESPACE", "ns")
-    found = {}
-    for client in ("deltalake", "polars-delta"):
-        exec(printed(client).replace("TABLE", "printed"), found)
-    assert ids(query(found["table"])) == sorted(found["frame"]["id"]) == [1, 2]
-    with delta_duckdb() as connection:
-        connection.execute(re.sub(r"INSTALL .*", "", printed("duckdb-delta")))
-        assert ids(connection.execute("FROM unity.ns.printed").to_arrow_table()) == [1, 2]
+        def printed(client):
+            return lake.tarn("connect", client).replace("NAMESPACE", "ns")
+        found = {}
+        for client in ("deltalake", "polars-delta"):
+            exec(printed(client).replace("TABLE", "printed"), found)
+        assert ids(query(found["table"])) == sorted(found["frame"]["id"]) == [1, 2]
+        with delta_duckdb() as connection:
+            connection.execute(re.sub(r"INSTALL .*", "", printed("duckdb-delta")))
+            assert ids(connection.execute("FROM unity.ns.printed").to_arrow_table()) == [1, 2]
 
 
 def test_a_damaged_log_is_reported_and_made_anew():
     lake = shared()
     table = lake.create("damaged")
     log = f"{lake.folder('damaged')}/_delta_log"
-    shutil.copy(f"{log}/{0:020}.json", f"{log}/{1:020}.json")
+    files.write(f"{log}/{1:020}.json", files.read(f"{log}/{0:020}.json"))
     table.append(rows(1))
-    until(lambda: "delta.damaged" in lake.node.said(), "the log's thread has written it")
+    until(lambda: "delta.damaged" in lake.world.said(), "the log's thread has written it")
     # Alone in a round of the publisher, the ending commit is flushed by its name, which is gone.
-    until(lambda: "\ntarn_publish_pending 0" in requests.get(
-        f"{lake.node.admin_uri}/metrics", timeout=60).text, "an empty outbox")
+    until(lambda: "\ntarn_publish_pending 0" in lake.world.look(lake.world.leader(), "/metrics"),
+          "an empty outbox")
     lake.set("damaged", {"delta-log.enabled": "false"})
-    shutil.rmtree(log)
+    files.remove_all(log)
     # The outbox keeps the ending commit for a moment, and a new log would begin with it.
     until(lambda: lake.send("POST", "/v1/lake/namespaces/ns/tables/damaged", {
         "updates": [{"action": "set-properties", "updates": ON}]}).ok, "a new log")

@@ -2,14 +2,15 @@
 """What only Spark does: it creates tables, and has vectors, column mapping and row ids."""
 
 from checksum import lines
-from lake import SHARED, ids, refused, rows, shared
+from formats import SHARED, ids, rows, shared
+from lake import refused
 from spark import Spark
 
 
 def agree(lake, spark, name):
     """Spark reads the same in both formats, and so do two other readers; these rows."""
     found = spark.sql(f"FROM lake.ns.{name}")
-    for other in (spark.sql(f"FROM ice.ns.{name}"), lake.iceberg_sql(f"FROM lake.ns.{name}"),
+    for other in (spark.sql(f"FROM ice.ns.{name}"), lake.sql(f"FROM lake.ns.{name}"),
                   lake.as_delta(name)):
         assert lines(other) == lines(found), (lines(other), lines(found))
     return found
@@ -57,7 +58,7 @@ def test_compaction_keeps_row_ids_and_physical_names():
     for gone in (2, 3):
         spark.sql(f"DELETE FROM lake.ns.tracked WHERE id = {gone}")
         before = lines(spark.sql(tracked))
-        assert lake.compact("tracked")["added-data-files"] == 1
+        assert lake.rewrite("tracked")["added-data-files"] == 1
         assert lines(spark.sql(tracked)) == before
     assert len(agree(lake, spark, "tracked")) == 13
     with refused("Delta"):
@@ -75,7 +76,7 @@ def test_a_stream_passes_over_a_compaction():
     try:
         stream.processAllAvailable()
         table.append(rows(2))
-        lake.compact("streamed")
+        lake.rewrite("streamed")
         lake.append("streamed", rows(3))
         stream.processAllAvailable()
     finally:
@@ -93,5 +94,5 @@ def test_lists_with_column_mapping_need_a_compaction():
         spark.sql(insert)
     spark.sql("ALTER TABLE lake.ns.lists SET TBLPROPERTIES (tarn.allowMissingFieldIds = true)")
     spark.sql(insert)
-    lake.compact("lists")
+    lake.rewrite("lists")
     assert agree(lake, spark, "lists")["items"].to_pylist() == [[1, 2]]

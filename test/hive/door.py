@@ -1,20 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A node with the Metastore's API and the database `ns`, and the structs of that API."""
+"""A lake with the Metastore's API, its clients, and the structs of that API."""
 
-import atexit
-import contextlib
-import functools
-import os
 
-import pyarrow.parquet as pq
-import runner
+import files
+import formats
+import minio
 from hive_metastore import ThriftHiveMetastore
 from hive_metastore import ttypes as t
-from lake import Lake
-from node import TARN, Node, free_ports, stop_all
 from pyiceberg.catalog.hive import HiveCatalog
 from thrift.protocol import TBinaryProtocol
 from thrift.transport import THttpClient, TSocket, TTransport
+from world import PRODUCTION, World
 
 PARQUET = "org.apache.hadoop.hive.ql.io.parquet."
 
@@ -36,7 +32,9 @@ def over_http(uri, token=None, path=""):
 
 
 def catalog(port):
-    return HiveCatalog("hive", uri=f"thrift://127.0.0.1:{port}")
+    """The Metastore's API gives out no keys, so its clients have their own."""
+    keys = minio.server().iceberg_properties() if PRODUCTION else {}
+    return HiveCatalog("hive", uri=f"thrift://127.0.0.1:{port}", **keys)
 
 
 def columns(text):
@@ -69,55 +67,16 @@ def lock(hive, name):
                                                     name)], user="etl", hostname="here"))
 
 
-def path(location):
-    return "/" + location.removeprefix("file:").lstrip("/")
-
-
 def put(location, rows, name="part-0.parquet", **options):
-    os.makedirs(os.path.dirname(f"{path(location)}/{name}"), exist_ok=True)
-    pq.write_table(rows, f"{path(location)}/{name}", **options)
-    return f"{path(location)}/{name}"
+    return files.write_parquet(f"{location}/{name}", rows, **options)
 
 
-def launch(*flags, root=None):
-    folder, port = runner.scratch("tarn-hive-"), free_ports(1)[0]
-    root = root or f"{folder}/lake"
-    os.makedirs(root, exist_ok=True)
-    node = Node(TARN, f"{folder}/data", arguments=[
-        "--hive", f"127.0.0.1:{port}", "--warehouse", f"lake={root}", "--maintenance", "off",
-        *flags])
-    node.start()
-    lake = Lake(node.uri)
-    lake.node, lake.root, lake.port = node, root, port
-    return lake
-
-
-class Started(contextlib.AbstractContextManager):
-    """No generator: contextlib cannot pass Thrift's exceptions through one."""
-
-    def __init__(self, lake):
-        self.lake = lake
-
-    def __enter__(self):
-        return self.lake
-
-    def __exit__(self, *_):
-        self.lake.node.stop()
-
-
-def started(*flags, root=None):
-    return Started(launch(*flags, root=root))
-
-
-@functools.cache
-def _shared():
-    lake = launch()
-    atexit.register(stop_all, [lake.node])
-    lake.catalog.create_namespace("ns")
-    return lake
+def started(*flags, **options):
+    """Without a database. The arguments are those of World."""
+    return formats.Formats(World("--maintenance", "off", *flags, has_hive=True, **options))
 
 
 def shared():
-    """The node of all tests that need none of their own, and a client of it."""
-    lake = runner.of_suite(_shared)
-    return lake, client(lake.port)
+    """The lake of all tests that need none of their own, and a client of it."""
+    lake = formats.shared()
+    return lake, client(lake.hive_port)

@@ -52,7 +52,7 @@ def listens(port):
 
 @contextlib.contextmanager
 def metastore(flags=QUICK):
-    """Hive's own, with `port` and `root`."""
+    """Hive's own, with `hive_port` and `root`."""
     folder, port, home = runner.scratch("tarn-hms-"), free_ports(1)[0], ENGINES / "metastore"
     database = "jdbc:derby:memory:hms;create=true"
     site(folder, {
@@ -66,7 +66,7 @@ def metastore(flags=QUICK):
             "org.apache.hadoop.hive.metastore.events.EventCleanerTask"})
     with running(["java", *flags, *OPENS, "-cp", f".:{home}/lib/*", HERE / "peer/Metastore.java",
                   database, home / "schema.sql"], folder, lambda: listens(port)) as server:
-        server.port, server.root = port, f"{folder}/lake"
+        server.hive_port, server.root = port, f"{folder}/lake"
         yield server
 
 

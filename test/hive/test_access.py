@@ -9,38 +9,31 @@ import subprocess
 import door
 import runner
 from door import t
-from lake import Lake, ids, refused, rows, start
+from formats import ids, rows, start
+from lake import refused
 from thrift.transport import TSSLSocket
 
 
-def controlled(lake):
-    return Lake(lake.uri, token=json.loads(lake.tarn(
-        "auth", "init", "--data", lake.node.data, "-o", "json"))["token"])
-
-
 def test_it_is_off_unless_asked_for():
-    lake = start()
-    try:
+    with start() as lake:
         assert lake.send("POST", "/metastore").status_code == 404
-    finally:
-        lake.node.stop()
 
 
 def test_grants_audit_and_events():
-    with door.started("--hive.user", "etl") as lake:
-        hive = door.client(lake.port)
+    with door.started("--hive.user", "etl", is_production=False) as lake:
+        hive = door.client(lake.hive_port)
         hive.create_database(t.Database("ns"))
         lake.create("t", {}).append(rows(1))
         lake.create("hidden", {})
         hive.create_table(door.table("h", "y int", **{"gc.enabled": "false"}))
-        admin = controlled(lake)
+        admin = lake.guarded()
         admin.tarn("grant", "append", "on", "table", "ns.t", "to", "etl")
         admin.tarn("grant", "append", "on", "table", "ns.h", "to", "etl")
         hive.set_ugi("admin", ["admin"])
         assert hive.get_all_tables("ns") == ["h", "t"]
         with refused("NoSuchObject"):
             door.get(hive, "hidden")
-        catalog = door.catalog(lake.port)
+        catalog = door.catalog(lake.hive_port)
         catalog.load_table("ns.t").append(rows(2))
         hive.add_partition(door.partition("h", "1"))
         for forbidden in (lambda: catalog.load_table("ns.t").delete("id = 1"),
@@ -60,7 +53,7 @@ def test_grants_audit_and_events():
         assert [each.tablename for each in hive.show_locks(t.ShowLocksRequest()).locks] == ["h"]
         assert "hidden" in door.over_http(lake.uri, admin.token).get_all_tables("ns")
         assert lake.send("POST", "/metastore").status_code == 401
-        etl = Lake(lake.uri, token=admin.tarn("token", "create", "etl").strip())
+        etl = lake.changed(token=admin.tarn("token", "create", "etl").strip())
         with refused("privilege"):
             etl.tarn("table", "adopt", "ns.h")
         admin.tarn("table", "adopt", "ns.h")
@@ -82,29 +75,30 @@ def certificates():
 
 def test_a_certificate_is_the_user():
     folder = certificates()
-    with door.started() as lake:
+    with door.started(is_production=False) as lake:
         lake.catalog.create_namespace("ns")
         lake.create("t", {})
         lake.create("hidden", {})
-        controlled(lake).tarn("grant", "read", "on", "table", "ns.t", "to", "user:cert~etl")
+        lake.guarded().tarn("grant", "read", "on", "table", "ns.t", "to", "user:cert~etl")
         with refused("AccessControlException"):
-            door.client(lake.port).get_all_tables("ns")
-        lake.node.stop()
-        lake.node.extra += ["--tls.cert", f"{folder}/node.pem", "--tls.key", f"{folder}/node.key",
-                            "--tls.client-ca", f"{folder}/ca.pem"]
-        lake.node.launch()
-        lake.node.wait_until(lake.node.listens)
+            door.client(lake.hive_port).get_all_tables("ns")
+        (node,) = lake.world.nodes
+        node.stop()
+        node.extra += ["--tls.cert", f"{folder}/node.pem", "--tls.key", f"{folder}/node.key",
+                       "--tls.client-ca", f"{folder}/ca.pem"]
+        node.launch()
+        node.wait_until(node.listens)
 
         def tables(name):
             context = ssl.create_default_context(cafile=f"{folder}/ca.pem")
             if name:
                 context.load_cert_chain(f"{folder}/{name}.pem", f"{folder}/{name}.key")
             return door.client_on(TSSLSocket.TSSLSocket(
-                "127.0.0.1", lake.port, ssl_context=context,
+                "127.0.0.1", lake.hive_port, ssl_context=context,
                 validate_callback=lambda *_: None)).get_all_tables("ns")
         assert tables("etl") == ["t"]
         with refused("certificate"):
             tables(None)
-        with socket.create_connection(("127.0.0.1", lake.port), timeout=20) as plain:
+        with socket.create_connection(("127.0.0.1", lake.hive_port), timeout=20) as plain:
             plain.sendall(b"\x80\x01\x00\x01\x00\x00\x00\x11get_all_databases\0\0\0\1\0")
             assert plain.recv(1 << 16).startswith(b"HTTP/1.1 400")  # it says to use TLS

@@ -5,14 +5,16 @@ import os
 import re
 
 import door
+import files
 import java
-from lake import ON, ids, refused, rows
+from formats import ON, ids, rows
+from lake import refused
 from timeline import Table
 
 
 def test_spark():
     java.require("spark", "spark_delta")
-    with door.started() as lake, java.spark(
+    with door.started(is_production=False) as lake, java.spark(
             lake, "spark", ["spark/jars/iceberg-spark-*", "spark_delta/*.jar"], {
                 "spark.sql.extensions": "io.delta.sql.DeltaSparkSessionExtension,"
                 "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions",
@@ -77,7 +79,7 @@ def spark_on_hive(lake, sql):
     sql("INSERT INTO ns.h VALUES (array(1, 2), map('k', 3))")
     lake.tarn("table", "adopt", "ns.h")
     assert sql("SELECT * FROM ice.ns.h") == [[[1, 2], {"k": 3}]]
-    for found in (lake.as_iceberg("h"), lake.iceberg_sql("FROM lake.ns.h")):
+    for found in (lake.as_iceberg("h"), lake.sql("FROM lake.ns.h")):
         assert found.to_pylist() == [{"a": [1, 2], "m": [("k", 3)]}]
     sql("CREATE TABLE ns.text (id INT)")
     sql("INSERT INTO ns.text VALUES (1)")
@@ -87,7 +89,7 @@ def spark_on_hive(lake, sql):
 
 def hudi_entry(lake):
     """As Hudi's sync makes it."""
-    table, hive = Table(f"{lake.root}/hudi", 6), door.client(lake.port)
+    table, hive = Table(f"{lake.root}/hudi", 6), door.client(lake.hive_port)
     table.commit(a=rows(1), b=rows(2))
     table.commit(a=rows(3))
     entry = door.table("hudi", "part string", f"file:{table.folder}", text="id bigint, name string",
@@ -122,7 +124,7 @@ def each_kind(lake, sql):
     assert sql("SHOW TABLES FROM hive.ns") == [[each] for each in ("d", "hudi", "i", "p", "q", "v")]
     lake.tarn("table", "adopt", "ns.q")
     assert sql("SELECT * FROM iceberg.ns.q") == [[1, 2024], [2, 2025]]
-    folder = door.path(door.get(door.client(lake.port), "p").sd.location)
+    folder = files.path(door.get(door.client(lake.hive_port), "p").sd.location)
     for statement in ("VIEW hive.ns.v", "TABLE hive.ns.p", "TABLE iceberg.ns.i"):
         sql(f"DROP {statement}")
     assert not os.path.exists(folder)
@@ -130,7 +132,7 @@ def each_kind(lake, sql):
 
 def test_presto():
     java.require("presto")
-    with door.started() as lake:
+    with door.started(is_production=False) as lake:
         catalogs = dict(re.findall(r"^# (\w+)\.properties\n([^#]+)", lake.tarn("connect", "presto"),
                                    re.M))
         catalogs["hive"] += "hive.allow-drop-table=true\n"
@@ -140,9 +142,9 @@ def test_presto():
 
 def test_trino():
     java.require("trino_hive")
-    with door.started() as lake, java.query_engine("trino", {
+    with door.started(is_production=False) as lake, java.query_engine("trino", {
             name.split("_")[0]: f"connector.name={name}\n"
-            f"hive.metastore.uri=thrift://127.0.0.1:{lake.port}\n"
+            f"hive.metastore.uri=thrift://127.0.0.1:{lake.hive_port}\n"
             + "hive.allow-drop-table=true\n" * (name == "hive")
             for name in ("hive", "iceberg", "delta_lake", "hudi")}) as sql:
         each_kind(lake, sql)

@@ -4,38 +4,38 @@
 import contextlib
 import json
 import os
-import signal
 import threading
 import time
 
-import boto3
 import door
+import files
 import runner
 from door import t
-from harness import fresh_group
-from lake import Lake, refused, rows
-from test_access import controlled
+from formats import rows
+from lake import refused
 from thrift.Thrift import TException
 from waiting import until
-from world import World, moto, moto_program
 
 KEEP = {"gc.enabled": "false"}
 
 
 def folder(hive, name):
-    return door.path(door.get(hive, name).sd.location)
+    return files.path(door.get(hive, name).sd.location)
 
 
 def below(top):
-    return sorted(os.path.relpath(f"{root}/{name}", top) for root, _, names in os.walk(top)
-                  for name in names if not name.startswith(".tarn-"))
+    return sorted(each.removeprefix(f"{top}/") for each in files.below(top)
+                  if "/.tarn-" not in each)
 
 
 def fill(top, count):
-    os.makedirs(top, exist_ok=True)
     for i in range(count):
-        with open(f"{top}/{i:06}_0", "w") as file:
-            file.write("rows")
+        files.write(f"{top}/{i:06}_0", "rows")
+
+
+def respelled(path):
+    """Another spelling than tarn's."""
+    return path.replace("s3://", "s3a://") if files.is_s3(path) else f"FILE:{path}"
 
 
 def rename(hive, old, new):
@@ -62,11 +62,11 @@ def test_gc_enabled_false_keeps_files():
     hive.create_table(door.table("precious", "y int", **KEEP))
     home = folder(hive, "precious")
     for y in "12":
-        fill(door.path(hive.add_partition(door.partition("precious", y)).sd.location), 1)
+        fill(files.path(hive.add_partition(door.partition("precious", y)).sd.location), 1)
     hive.drop_partition("ns", "precious", ["1"], True)
     hive.rename_partition("ns", "precious", ["2"], door.partition("precious", "3"))
     rename(hive, "precious", "dear")
-    assert door.path(hive.get_partition("ns", "dear", ["3"]).sd.location) == f"{home}/y=2"
+    assert files.path(hive.get_partition("ns", "dear", ["3"]).sd.location) == f"{home}/y=2"
     hive.drop_table("ns", "dear", True)
     for location in (None, home):  # the next tables get another folder, or keep the files too
         hive.create_table(door.table("precious", location=location))
@@ -80,9 +80,10 @@ def test_a_partition_keeps_what_another_one_uses():
     hive.create_table(door.table("twins", "y int"))
     home = folder(hive, "twins")
     hive.add_partitions([door.partition("twins", y) for y in "135"] + [
-        door.partition("twins", "2", location=f"file://{home}//y=1/"),
+        door.partition("twins", "2",
+                       location=files.url(home) + ("/y=1/" if files.is_s3(home) else "//y=1/")),
         door.partition("twins", "4", location=f"{home}/y=3/part"),
-        door.partition("twins", "6", location=f"file://{home}/y=5")])
+        door.partition("twins", "6", location=files.url(f"{home}/y=5"))])
     for each in ("y=1", "y=3", "y=3/part", "y=5"):
         fill(f"{home}/{each}", 1)
     hive.drop_partitions_req(t.DropPartitionsRequest(
@@ -95,14 +96,14 @@ def test_all_spellings_are_one_location():
     _, hive = door.shared()
     hive.create_table(door.table("spelled", "y int"))
     home = folder(hive, "spelled")
-    for y, location in enumerate((f"FILE:{home}/y=0/", f"FILE://{home}/odd", f"FILE:{home}/y=2")):
+    for y, location in enumerate((f"{respelled(home)}/y=0/", f"{files.url(home)}/odd",
+                                  f"{respelled(home)}/y=2")):
         hive.add_partition(door.partition("spelled", str(y), location=location))
-        fill(location.removeprefix("FILE:"), 1)
+        fill(location.rstrip("/"), 1)
     hive.drop_partition("ns", "spelled", ["2"], True)
     rename(hive, "spelled", "respelled")
-    new = folder(hive, "respelled")
-    assert [door.path(each.sd.location) for each in hive.get_partitions("ns", "respelled", -1)] == [
-        f"{new}/y=0", f"{new}/odd"]
+    new, moved = folder(hive, "respelled"), hive.get_partitions("ns", "respelled", -1)
+    assert [files.path(each.sd.location) for each in moved] == [f"{new}/y=0", f"{new}/odd"]
     assert (below(home), below(new)) == ([], ["odd/000000_0", "y=0/000000_0"])
 
 
@@ -122,14 +123,14 @@ def test_a_new_table_inherits_only_its_own_files():
     hive.create_table(door.table("selected"))
     assert folder(hive, "selected") == f"{lake.root}/ns/selected"
     hive.drop_table("ns", "selected", True)
-    assert not os.path.exists(f"{lake.root}/ns/selected")
+    assert not files.exists(f"{lake.root}/ns/selected")
 
 
 def test_a_cascade_that_fails_deletes_nothing():
     lake, hive = door.shared()
     lake.catalog.create_namespace("whole")
     hive.create_table(door.table("a", database="whole"))
-    home = door.path(door.get(hive, "a", "whole").sd.location)
+    home = files.path(door.get(hive, "a", "whole").sd.location)
     fill(home, 1)
     for name in ("b", "z"):
         lake.catalog.create_table(f"whole.{name}", rows().schema)
@@ -143,57 +144,60 @@ def test_a_cascade_that_fails_deletes_nothing():
     assert (hive.get_all_tables("whole"), below(home)) == (["a", "b", "z"], ["000000_0"])
     lake.catalog.drop_namespace("whole.nested")
     hive.drop_database("whole", True, True)
-    assert not os.path.exists(home)
+    assert not files.exists(home)
 
 
 def test_a_rename_loses_no_file_of_a_writer():
-    _, hive = door.shared()
+    lake, hive = door.shared()
     hive.create_table(door.table("busy"))
     home = folder(hive, "busy")
-    fill(home, 1500)
+    count = 150 if lake.world.is_production else 1500
+    fill(home, count)
     interrupt(lambda: rename(hive, "busy", "idle"),
-              lambda: os.path.exists(f"{home}/../idle/000000_0"), lambda: fill(f"{home}/0", 1))
+              lambda: files.exists(f"{os.path.dirname(home)}/idle/000000_0"),
+              lambda: fill(f"{home}/0", 1))
     # The rename is refused. On a busy machine it may have ended before the file was written.
-    assert len(below(home) + below(os.path.dirname(home) + "/idle")) == 1501
+    assert len(below(home) + below(os.path.dirname(home) + "/idle")) == count + 1
 
 
 def test_drops_and_renames_are_finished_after_a_kill():
     with door.started() as lake:
-        hive = door.client(lake.port)
+        count = 200 if lake.world.is_production else 3000  # enough for a kill in the middle
+        hive = door.client(lake.hive_port)
         hive.create_database(t.Database("ns"))
 
         def killed(call, has_begun):
-            interrupt(call, has_begun, lake.node.kill)
-            lake.node.start()
-            return door.client(lake.port)
+            interrupt(call, has_begun, lake.world.kill)
+            lake.world.start()
+            return door.client(lake.hive_port)
 
         hive.create_table(door.table("a", "y int"))
         old, new = f"{lake.root}/ns/a", f"{lake.root}/ns/b"
         for y in "12":
-            fill(door.path(hive.add_partition(door.partition("a", y)).sd.location), 3000)
+            fill(files.path(hive.add_partition(door.partition("a", y)).sd.location), count)
         hive = killed(lambda: hive.drop_partition("ns", "a", ["1"], True),
-                      lambda: not os.path.exists(f"{old}/y=1/000000_0"))
+                      lambda: not files.exists(f"{old}/y=1/000000_0"))
         door.put(f"{old}/y=1", rows(1))  # an engine writes first, and then adds the partition
         hive.add_partition(door.partition("a", "1"))
         assert below(f"{old}/y=1") == ["part-0.parquet"]
-        hive = killed(lambda: rename(hive, "a", "b"), lambda: os.path.exists(f"{new}/y=2/000001_0"))
+        hive = killed(lambda: rename(hive, "a", "b"), lambda: files.exists(f"{new}/y=2/000001_0"))
         if hive.get_all_tables("ns") == ["b"]:  # on a busy machine the kill may come late
             rename(hive, "b", "a")
-        assert (folder(hive, "a"), len(below(old))) == (old, 3001)
+        assert (folder(hive, "a"), len(below(old))) == (old, count + 1)
         hive = killed(lambda: rename(hive, "a", "b"),
-                      lambda: not os.path.exists(f"{old}/y=2/000000_0"))
+                      lambda: not files.exists(f"{old}/y=2/000000_0"))
         assert folder(hive, "b") == new
-        until(lambda: not os.path.exists(old), "the leader deletes the old files")
-        assert len(below(new)) == 3001
+        until(lambda: not files.exists(old), "the leader deletes the old files")
+        assert len(below(new)) == count + 1
         hive = killed(lambda: hive.drop_table("ns", "b", True),
-                      lambda: not os.path.exists(f"{new}/y=2/000000_0"))
+                      lambda: not files.exists(f"{new}/y=2/000000_0"))
         hive.create_table(door.table("b"))
         assert (folder(hive, "b"), below(new)) == (new, [])
 
 
 def test_an_older_cluster_drops_and_renames():
     with door.started("--hold-version", "10") as lake:
-        hive = door.client(lake.port)
+        hive = door.client(lake.hive_port)
         hive.create_database(t.Database("ns"))
         hive.create_table(door.table("a"))
         fill(folder(hive, "a"), 1)
@@ -203,59 +207,59 @@ def test_an_older_cluster_drops_and_renames():
         assert below(f"{lake.root}/ns") == []
 
 
-def test_the_next_leader_finishes_on_s3():
-    with fresh_group() as group, moto(moto_program(), runner.scratch("tarn-moto-")) as store:
-        secrets = runner.scratch("tarn-keys-") + "/keys"
-        with open(secrets, "w") as file:
-            file.write("07" * 32 + "\n")
-        group.three(["--hive.http", "--secrets-key-file", secrets])
-        World(f"http://127.0.0.1:{group.leader().api}", store).warehouse("cloud")
-        s3 = boto3.client("s3", endpoint_url=store, region_name="us-east-1",
-                          aws_access_key_id="any", aws_secret_access_key="any")
-        leader, other = group.leader(), group.followers()[0]
-        lake = Lake(f"http://127.0.0.1:{leader.api}")
-        lake.node = leader
-        token = controlled(lake).token
+def test_the_next_leader_finishes():
+    with door.started(is_cluster=True) as lake:
+        world, leader = lake.world, lake.world.leader()
+        hive, other = (door.client(world.door(node)[1]) for node in (leader, world.follower()))
+        home, count = f"{lake.root}/ns", 200 if world.is_production else 3000
 
-        def client(node):
-            return door.over_http(f"http://127.0.0.1:{node.api}", token, "/cloud")
+        def copies():
+            return len(below(f"{home}/b"))
 
-        def keys(name):
-            return s3.list_objects_v2(Bucket="lake", Prefix=f"cloud/ns/{name}/")["KeyCount"]
-
-        hive = client(leader)
-        hive.create_database(t.Database("ns", locationUri="s3a://lake/cloud/ns"))
+        hive.create_database(t.Database("ns", locationUri=respelled(home)))
         hive.create_table(door.table("a", "y int"))
-        hive.add_partition(door.partition("a", "1", location="s3://lake/cloud/ns/a/y=1"))
-        for i in range(80):
-            s3.put_object(Bucket="lake", Key=f"cloud/ns/a/y=1/{i}", Body=b"rows")
+        hive.add_partition(door.partition("a", "1", location=files.url(f"{home}/a/y=1")))
+        fill(f"{home}/a/y=1", count)
 
         def depose():
-            leader.process.send_signal(signal.SIGSTOP)
+            leader.pause()
             try:
-                assert 0 < keys("b") < 80
-                until(lambda: keys("b") == 0, "the next leader deletes the copies")
+                assert 0 < copies() < count
+                until(lambda: copies() == 0, "the next leader deletes the copies")
             finally:
                 leader.kill()
-        interrupt(lambda: rename(hive, "a", "b"), lambda: keys("b") > 3, depose)
-        hive = client(other)
-        assert (hive.get_all_tables("ns"), keys("a")) == (["a"], 80)
-        rename(hive, "a", "b")
-        assert hive.get_partition("ns", "b", ["1"]).sd.location == "s3a://lake/cloud/ns/b/y=1"
-        assert (keys("a"), keys("b")) == (0, 80)
-        hive.drop_table("ns", "b", True)
-        assert keys("b") == 0
+        interrupt(lambda: rename(hive, "a", "b"), lambda: files.exists(f"{home}/b/y=1/000003_0"),
+                  depose)
+        assert (other.get_all_tables("ns"), len(below(f"{home}/a"))) == (["a"], count)
+        rename(other, "a", "b")
+        assert files.path(other.get_partition("ns", "b", ["1"]).sd.location) == f"{home}/b/y=1"
+        assert (below(f"{home}/a"), copies()) == ([], count)
+        other.drop_table("ns", "b", True)
+        assert copies() == 0
+
+
+def test_each_node_sees_its_own_rename():
+    """A rename is several writes, and each one reads what the one before has written."""
+    with door.started(is_cluster=True) as lake:
+        clients = [door.client(lake.world.door(node)[1]) for node in lake.world.nodes]
+        clients[0].create_database(t.Database("ns"))
+        clients[0].create_table(door.table("t0", "y int"))
+        fill(clients[0].add_partition(door.partition("t0", "1")).sd.location, 1)
+        for turn in range(30):
+            rename(clients[turn % 3], f"t{turn}", f"t{turn + 1}")
+            assert below(f"{lake.root}/ns") == [f"t{turn + 1}/y=1/000000_0"], turn
 
 
 def test_locations_need_the_same_rights_as_by_rest():
     other = runner.scratch("tarn-other-")
-    with door.started("--hive.user", "etl", "--warehouse", f"other={other}") as lake:
-        hive = door.client(lake.port)
+    with door.started("--hive.user", "etl", "--warehouse", f"other={other}",
+                      is_production=False) as lake:
+        hive = door.client(lake.hive_port)
         hive.create_database(t.Database("ns"))
         hive.create_table(door.table("payroll", "y int", EXTERNAL="TRUE"))
         payroll = folder(hive, "payroll")
         secret = lake.create("secret", {}).metadata_location
-        admin = controlled(lake)
+        admin = lake.guarded()
         admin.tarn("grant", "create", "on", "namespace", "ns", "to", "etl")
         admin.tarn("grant", "read", "on", "table", "ns.payroll", "to", "etl")
         for location in (payroll, f"file://{payroll}/y=1/"):
@@ -270,7 +274,7 @@ def test_locations_need_the_same_rights_as_by_rest():
             hive.alter_table("ns", "hudi_ro", moved)
 
         def create_iceberg(**more):
-            with open(door.path(secret)) as file:
+            with open(files.path(secret)) as file:
                 metadata = json.load(file) | {"location": f"file://{lake.root}/ns/mine", **more,
                                               "table-uuid": "0" * 8 + "-0000" * 3 + "-" + "0" * 12}
             os.makedirs(f"{lake.root}/ns/mine", exist_ok=True)
@@ -294,10 +298,10 @@ def test_locations_need_the_same_rights_as_by_rest():
 
 
 def test_a_partition_outside_its_table_opens_to_nobody_else():
-    with door.started("--hive.user", "etl") as lake:
-        hive, loose = door.client(lake.port), f"file://{lake.root}/ns/loose"
+    with door.started("--hive.user", "etl", is_production=False) as lake:
+        hive, loose = door.client(lake.hive_port), f"file://{lake.root}/ns/loose"
         hive.create_database(t.Database("ns"))
-        admin = controlled(lake)
+        admin = lake.guarded()
         admin.tarn("grant", "create", "on", "namespace", "ns", "to", "etl")
         owner = door.over_http(lake.uri, admin.token)
         owner.create_table(door.table("payroll", "y int", EXTERNAL="TRUE"))
@@ -307,7 +311,7 @@ def test_a_partition_outside_its_table_opens_to_nobody_else():
         left = door.get(owner, "left").sd.location
         owner.drop_table("ns", "left", False)
         hive.create_table(door.table("mine", "y int", EXTERNAL="TRUE"))
-        etl = Lake(lake.uri, token=admin.tarn("token", "create", "etl").strip())
+        etl = lake.changed(token=admin.tarn("token", "create", "etl").strip())
         for location in (loose, f"{loose}/7", f"{loose}/7/below"):
             with refused("partition of another Hive table"):
                 hive.create_table(door.table("copy", location=location, EXTERNAL="TRUE"))

@@ -5,22 +5,22 @@ import base64
 import contextlib
 import datetime
 import decimal
-import glob
 import json
 import os
-import shutil
 import zipfile
 
 import door
+import files
 import pyarrow as pa
 import runner
-from lake import ids, refused, rows
+from formats import ids, rows, start
+from lake import refused
 from timeline import Table
 from waiting import until
 
 
 def registered(lake, name, table):
-    lake.tarn("table", "register", f"ns.{name}", f"file://{table.folder}/.hoodie")
+    lake.tarn("table", "register", f"ns.{name}", files.url(f"{table.folder}/.hoodie"))
 
 
 def until_rows(lake, name, wanted):
@@ -29,7 +29,7 @@ def until_rows(lake, name, wanted):
             return ids(lake.as_iceberg(name)) == wanted
         return False
     until(has_them, f"{name} has {wanted}")
-    assert ids(lake.iceberg_sql(f"FROM lake.ns.{name}")) == wanted
+    assert ids(lake.sql(f"FROM lake.ns.{name}")) == wanted
 
 
 def follow(version):
@@ -72,10 +72,9 @@ def test_an_archived_timeline():
     old = [table.commit(a=rows(1), b=rows(2)), table.commit(a=rows(3))]
     newest = table.commit(c=rows(4))
     table.archive(*old)
-    copy = next(table.folder.glob(f"p/*_{newest}.parquet"))
-    shutil.copy(copy, table.folder / f"p/second-try-0_0-1-1_{newest}.parquet")
-    os.mkdir(table.folder / "backup")
-    shutil.copy(copy, table.folder / f"backup/a-0_0-1-1_{old[0]}.parquet")
+    copy = files.read(*files.matching(f"{table.folder}/p/*_{newest}.parquet"))
+    files.write(f"{table.folder}/p/second-try-0_0-1-1_{newest}.parquet", copy)
+    files.write(f"{table.folder}/backup/a-0_0-1-1_{old[0]}.parquet", copy)
     registered(lake, "archived", table)
     until_rows(lake, "archived", [2, 3, 4])
     failed()
@@ -96,9 +95,9 @@ def test_what_is_refused():
         with refused(words):
             registered(lake, "refused", table)
     table.configure()
-    log = table.folder / f"p/.a-0_{table.commit(b=rows(2))}.log.1_0-1-1"
-    log.touch()
-    with refused(log.name):
+    log = f".a-0_{table.commit(b=rows(2))}.log.1_0-1-1"
+    files.write(f"{table.folder}/p/{log}", b"")
+    with refused(log):
         registered(lake, "refused", table)
     table.commit(a=rows(3))  # as a compaction does
     texts = table.commit(c=pa.table({"id": ["4"]}))
@@ -109,7 +108,7 @@ def test_what_is_refused():
     registered(lake, "refused", table)
     until_rows(lake, "refused", [2, 3])
     table.commit(d=pa.table({"id": ["4"]}))
-    until(lambda: "has a type" in json.dumps(lake.call("GET", "/management/v1/tasks")),
+    until(lambda: "has a type" in json.dumps(lake.admin.call("GET", "/management/v1/tasks")),
           "the task is parked")
     until_rows(lake, "refused", [2, 3])
     table.commit(d=rows(4))
@@ -117,15 +116,22 @@ def test_what_is_refused():
 
 
 def files_of(table):
-    return {each for each in table.folder.rglob("*") if "_iceberg" not in str(each)}
+    return {each for each in files.below(table.folder) if "_iceberg" not in each}
+
+
+def test_an_import_finds_it_in_a_folder():
+    with start(is_production=False) as lake:
+        Table(f"{lake.root}/tree/ns.db/found", 9).commit(a=rows(1))
+        assert "1 registered" in lake.tarn("import", "--from-folder", f"{lake.root}/tree")
+        assert "1 same" in lake.tarn("import", "--from-folder", f"{lake.root}/tree")
+        until_rows(lake, "found", [1])
 
 
 def test_read_only_until_it_is_adopted():
     lake, _ = door.shared()
     table = Table(f"{lake.root}/tree/ns.db/adopted", 9)
     table.commit(a=rows(1))
-    assert "1 registered" in lake.tarn("import", "--from-folder", f"{lake.root}/tree")
-    assert "1 same" in lake.tarn("import", "--from-folder", f"{lake.root}/tree")
+    registered(lake, "adopted", table)
     table.commit(a=rows(1, 2))
     until_rows(lake, "adopted", [1, 2])
     before = files_of(table)
@@ -150,14 +156,23 @@ def test_read_only_until_it_is_adopted():
     lake.tarn("table", "adopt", "ns.adopted")
     assert "gc.enabled" not in lake.table("adopted").properties
     lake.table("adopted").append(rows(3))
-    lake.compact("adopted")
+    lake.rewrite("adopted")
     until_rows(lake, "adopted", [1, 2, 3, 4, 5])
-    assert files_of(table) > before and list(table.timeline.glob("*.restore.inflight"))
+    assert files_of(table) > before and files.matching(f"{table.timeline}/*.restore.inflight")
     with refused("it was adopted"):
         registered(lake, "again", table)
 
 
 # --- public tables ---
+
+# The tables that tarn refuses, with words of the refusal.
+REFUSED = {
+    # Their newest rows are in log files, which only Hudi's readers can merge.
+    "mor_v6_trips_8i3d": "has the log", "mor_v6_nonpartitioned_rollback": "has the log",
+    "mor_v8_trips_8i3u1d": "has the log",
+    # Its schema says that ts_millis is a string, and one of its files has numbers there.
+    "cow_v9_timebasedkeygen_epochmillis": "the column ts_millis"}
+
 
 def as_json(value):
     """As Spark writes it."""
@@ -186,20 +201,17 @@ def test_public_tables():
         raise runner.Skip("TARN_HUDI_TABLES names no folder of tables with expected.json")
     with open(f"{folder}/expected.json", encoding="utf-8") as file:
         expected = json.load(file)
-    lake, said = door.shared()[0], []
+    lake = door.shared()[0]
     for name, wanted in expected.items():
         with zipfile.ZipFile(f"{folder}/{name}.zip") as archive:
-            archive.extractall(f"{lake.root}/public")
-        try:
-            lake.tarn("table", "register", f"ns.{name}",
-                      *glob.glob(f"{lake.root}/public/{name}/.hoodie"))
-        except AssertionError as error:
-            assert ("has the log" if wanted["file-groups-with-logs"]
-                    else "has a type") in str(error), error
-            said.append(f"{name}: {str(error)[:250]}")
+            for member in archive.infolist():
+                if not member.is_dir():
+                    files.write(f"{lake.root}/public/{member.filename}", archive.read(member))
+        with refused(REFUSED[name]) if name in REFUSED else contextlib.nullcontext():
+            lake.tarn("table", "register", f"ns.{name}", f"{lake.root}/public/{name}/.hoodie")
+        if name in REFUSED:
             continue
-        for found in (lake.as_iceberg(name), lake.iceberg_sql(f"FROM lake.ns.{name}")):
+        for found in (lake.as_iceberg(name), lake.sql(f"FROM lake.ns.{name}")):
             assert as_lines(found.to_pylist()) == as_lines(wanted["rows"]), (name,
                                                                              found.to_pylist()[:1])
-    assert len(said) <= 1 + sum(each["file-groups-with-logs"] > 0 for each in expected.values())
-    return "\n".join([f"{len(expected) - len(said)} of {len(expected)} are right", *said])
+    return f"DuckDB and PyIceberg both read {len(expected.keys() - REFUSED)} of {len(expected)}"

@@ -37,7 +37,7 @@ def follows(lake, sql, name):
             return False
         return sorted(list(each.values()) for each in found.to_pylist()) == wanted
     until(is_equal, f"Iceberg has {wanted}")
-    assert sorted(list(each.values()) for each in lake.iceberg_sql(
+    assert sorted(list(each.values()) for each in lake.sql(
         f"FROM lake.ns.{name}_ice").to_pylist()) == wanted
     return wanted
 
@@ -48,7 +48,7 @@ def register(lake, name, *flags):
 
 def test_two_writers_in_conflict():
     java.require("spark_hudi")
-    with door.started() as lake, writer(lake) as one, writer(lake) as two:
+    with door.started(is_production=False) as lake, writer(lake) as one, writer(lake) as two:
         one("CREATE DATABASE ns")
         create(lake, one, "t", **{
             "hoodie.write.concurrency.mode": "optimistic_concurrency_control",
@@ -60,10 +60,10 @@ def test_two_writers_in_conflict():
             "hoodie.write.lock.wait_time_ms_between_retry": 200,
             "hoodie.write.lock.client.wait_time_ms_between_retry": 200,
             "hoodie.datasource.meta.sync.enable": "true", "hoodie.datasource.hive_sync.mode": "hms",
-            "hoodie.datasource.hive_sync.metastore.uris": f"thrift://127.0.0.1:{lake.port}"})
+            "hoodie.datasource.hive_sync.metastore.uris": f"thrift://127.0.0.1:{lake.hive_port}"})
         one("INSERT INTO ns.t VALUES (1, 0, array(1, 2), 'a')")
         register(lake, "t")
-        assert door.client(lake.port).get_partition_names("ns", "t", -1) == ["p=a"]
+        assert door.client(lake.hive_port).get_partition_names("ns", "t", -1) == ["p=a"]
 
         def insert(sql, first):
             done = []
@@ -77,7 +77,7 @@ def test_two_writers_in_conflict():
             return done
 
         two("SELECT * FROM ns.t")
-        hive = door.client(lake.port)
+        hive = door.client(lake.hive_port)
         before = door.lock(hive, "probe").lockid
         with concurrent.futures.ThreadPoolExecutor() as pool:
             done = [each for part in pool.map(insert, (one, two), (10, 20)) for each in part]
@@ -90,7 +90,7 @@ def test_two_writers_in_conflict():
 
 def test_archive_compaction_and_adoption():
     java.require("spark_hudi")
-    with door.started() as lake, writer(lake) as sql:
+    with door.started(is_production=False) as lake, writer(lake) as sql:
         sql("CREATE DATABASE ns")
         for name, version in (("six", 6), ("nine", 9)):
             create(lake, sql, name, **{
@@ -111,7 +111,7 @@ def test_archive_compaction_and_adoption():
             assert len(follows(lake, sql, name)) == 3
             with refused("Another table"):
                 lake.tarn("table", "adopt", f"ns.{name}_ice")
-            door.client(lake.port).drop_table("ns", name, False)
+            door.client(lake.hive_port).drop_table("ns", name, False)
             lake.tarn("table", "adopt", f"ns.{name}_ice")
             with refused("pending restore"):
                 sql(["SELECT 9L id, 0 n, array(1) tags, 'a' p", f"file://{lake.root}/{name}"])
@@ -127,6 +127,6 @@ def test_archive_compaction_and_adoption():
             lake.tarn("table", "adopt", "ns.mor")
         assert not glob.glob(f"{lake.root}/mor/.hoodie/timeline/*.restore.inflight")
         for name in ("mor_ro", "mor_rt"):
-            door.client(lake.port).drop_table("ns", name, False)
+            door.client(lake.hive_port).drop_table("ns", name, False)
         lake.tarn("table", "adopt", "ns.mor")
         assert lake.as_iceberg("mor").to_pylist() == [{"id": 1, "n": 1, "tags": [1], "p": "a"}]

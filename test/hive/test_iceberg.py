@@ -10,17 +10,17 @@ import threading
 import time
 
 import door
+import files
 import runner
 from door import t
-from harness import fresh_group
-from lake import SHARED, Lake, ids, refused, rows
-from node import free_ports
+from formats import SHARED, ids, rows
+from lake import refused
 from waiting import until
 
 
 def test_one_table_through_both_doors():
     lake, hive = door.shared()
-    catalog = door.catalog(lake.port)
+    catalog = door.catalog(lake.hive_port)
     catalog.create_table("ns.both", rows().schema).append(rows(1))
     lake.table("both").append(rows(2))
     table = catalog.load_table("ns.both")
@@ -31,7 +31,7 @@ def test_one_table_through_both_doors():
     assert lake.as_iceberg("renamed").to_pylist() == [{"id": 2, "label": "n2"}]
     assert lake.table("renamed").metadata_location == table.metadata_location
     assert [each.name for each in door.get(hive, "renamed").sd.cols] == ["id", "label"]
-    lake.compact("renamed")
+    lake.rewrite("renamed")
     assert ids(catalog.load_table("ns.renamed").scan().to_arrow()) == [2]
     catalog.drop_table("ns.renamed")
     assert not lake.catalog.table_exists("ns.renamed")
@@ -41,14 +41,13 @@ def staged(lake, hive, name, change):
     """The table as a Hive client would commit it, after `change` to its metadata."""
     entry = door.get(hive, name)
     before = entry.parameters["metadata_location"]
-    with open(door.path(before), encoding="utf-8") as file:
-        metadata = json.load(file)
+    metadata = json.loads(files.read(before))
     metadata.setdefault("metadata-log", []).append(
         {"metadata-file": before, "timestamp-ms": metadata["last-updated-ms"]})
     change(metadata)
-    after = f"file://{lake.folder(name)}/metadata/00009-{random.getrandbits(64):x}.metadata.json"
-    with open(door.path(after), "w", encoding="utf-8") as file:
-        json.dump(metadata, file)
+    after = files.url(files.write(
+        f"{lake.folder(name)}/metadata/00009-{random.getrandbits(64):x}.metadata.json",
+        json.dumps(metadata)))
     entry.parameters.update(metadata_location=after, previous_metadata_location=before)
     return entry
 
@@ -76,14 +75,14 @@ def test_a_delta_table_has_its_provider_and_path():
     lake.create("delta", SHARED).append(rows(1))
     entry = door.get(hive, "delta")
     assert entry.parameters["spark.sql.sources.provider"] == "delta"
-    assert door.path(entry.sd.serdeInfo.parameters["path"]) == lake.folder("delta")
-    door.catalog(lake.port).load_table("ns.delta").append(rows(2))
+    assert files.path(entry.sd.serdeInfo.parameters["path"]) == lake.folder("delta")
+    door.catalog(lake.hive_port).load_table("ns.delta").append(rows(2))
     assert ids(lake.as_delta("delta")) == [1, 2]
 
 
 def test_a_lock_ends_without_heartbeats():
     with door.started("--hive.lock-timeout", "2s") as lake:
-        hive = door.client(lake.port)
+        hive = door.client(lake.hive_port)
         first, second = door.lock(hive, "t"), door.lock(hive, "t")
         assert (first.state, second.state) == (t.LockState.ACQUIRED, t.LockState.WAITING)
         until(lambda: hive.check_lock(t.CheckLockRequest(second.lockid)).state ==
@@ -92,32 +91,13 @@ def test_a_lock_ends_without_heartbeats():
             hive.heartbeat(t.HeartbeatRequest(first.lockid))
 
 
-def cluster(group):
-    nodes = group.listed(3)
-    for node in nodes:
-        node.hive = free_ports(1)[0]
-        node.extra = ["--hive", f"127.0.0.1:{node.hive}", "--hive.lock-timeout", "20s"]
-        node.start()
-    group.whole()
-    lake = Lake(f"http://127.0.0.1:{nodes[0].api}")
-    lake.catalog.create_namespace("ns")
-    return nodes[0], lake
-
-
-def kill_leader(group, spared):
-    while (leader := group.leader()) is spared:
-        group.tarn("cluster", "transfer-leader", group.nodes[1].name, node=spared)
-    leader.kill()
-    time.sleep(0.3)
-    leader.launch()
-    group.whole()
-
-
 def test_both_doors_while_leaders_are_killed():
     logging.getLogger("pyiceberg").setLevel(logging.ERROR)  # it tells of each conflict
-    with fresh_group() as group:
-        node, lake = cluster(group)
-        hive = door.client(node.hive)
+    with door.started("--hive.lock-timeout", "20s", is_cluster=True) as whole:
+        world, node = whole.world, whole.world.nodes[0]
+        uri, port = world.door(node)
+        lake, hive = whole.changed(uri=uri), door.client(port)
+        lake.catalog.create_namespace("ns")
         held = door.lock(hive, "other")
         lake.create("t", {})
         numbers, stop = itertools.count(), threading.Event()
@@ -140,13 +120,15 @@ def test_both_doors_while_leaders_are_killed():
                   "both commit")
 
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            pool.submit(write, "hive", door.catalog(node.hive))
+            pool.submit(write, "hive", door.catalog(port))
             pool.submit(write, "rest", lake.catalog)
             try:
                 for _ in range(20 if runner.ALL else 3):
                     hive.heartbeat(t.HeartbeatRequest(held.lockid))
                     progress()
-                    kill_leader(group, node)
+                    world.leader_but(node).kill()
+                    time.sleep(0.3)  # so that another node takes over
+                    world.start()
                 progress()
             finally:
                 stop.set()
@@ -155,5 +137,5 @@ def test_both_doors_while_leaders_are_killed():
                 if each not in doubted] == sorted(done["hive"] + done["rest"])
         assert len(set(found)) == len(found)
         assert door.lock(hive, "other").state == t.LockState.WAITING
-        group.same_state()
+        world.until_same_state()
         return f"{len(done['hive'])} and {len(done['rest'])} commits, {len(doubted)} in doubt"

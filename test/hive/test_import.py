@@ -2,12 +2,13 @@
 """tarn import --from-hive. Here another tarn is the Metastore; test_peer.py has Hive's own."""
 
 import json
-import os
 
 import door
+import files
 import runner
 from door import t
-from lake import ids, refused, rows
+from formats import ids, rows
+from lake import refused
 
 
 def outcomes(lake, port, *flags):
@@ -23,7 +24,7 @@ def outcomes(lake, port, *flags):
 def migrate(port, root):
     """Fills the Metastore on this port, and takes it over."""
     old, far = door.client(port), runner.scratch("tarn-far-")
-    old.create_database(t.Database("ns", "about", f"file:{root}/ns.db", {"team": "shop"}))
+    old.create_database(t.Database("ns", "about", files.url(f"{root}/ns.db"), {"team": "shop"}))
     door.catalog(port).create_table("ns.ice", rows().schema).append(rows(1))
     old.create_table(door.table("parts", "y int, c string", comment="kept"))
     old.add_partitions([door.partition("parts", str(y), "a/b") for y in range(1100)])
@@ -32,22 +33,22 @@ def migrate(port, root):
     old.create_table(t.Table("view", "ns", sd=door.storage(), viewOriginalText="SELECT 1",
                              tableType="VIRTUAL_VIEW"))
     names = ("ice", "parts", "far", "view")
-    with door.started(root=root) as lake:
-        new = door.client(lake.port)
+    with door.started(root=root, is_production=files.is_s3(root)) as lake:
+        new = door.client(lake.hive_port)
         assert outcomes(lake, port, "--dry-run") == dict.fromkeys(names, "registered")
         assert new.get_all_databases() == ["default"]
         assert outcomes(lake, port) == dict.fromkeys(names, "registered")
         assert outcomes(lake, port) == dict.fromkeys(names, "same")
         database = new.get_database("ns")
         assert (database.description, database.parameters) == ("about", {"team": "shop"})
-        assert door.path(database.locationUri) == f"{root}/ns.db"
+        assert files.path(database.locationUri) == f"{root}/ns.db"
         assert ids(lake.as_iceberg("ice")) == [1]
         assert door.get(new, "parts").parameters == door.get(old, "parts").parameters
         assert sorted(new.get_partition_names("ns", "parts", -1)) == sorted(
             old.get_partition_names("ns", "parts", -1))
 
         # A tarn that serves as the old Metastore owns the folder. The tables stay imported.
-        lake.call("POST", "/management/v1/warehouse/lake/take-over", {"warehouse": True})
+        lake.admin.call("POST", "/management/v1/warehouse/lake/take-over", {"warehouse": True})
         with refused("was imported"):
             new.drop_table("ns", "parts", True)
         with refused("was imported"):
@@ -59,7 +60,7 @@ def migrate(port, root):
         assert outcomes(lake, port) == same | {"ice": "different", "parts": "different"}
         assert outcomes(lake, port, "--overwrite") == same | {"ice": "replaced",
                                                               "parts": "replaced"}
-        assert outcomes(lake, port) == same and os.path.exists(file)
+        assert outcomes(lake, port) == same and files.exists(file)
         assert ids(lake.as_iceberg("ice")) == [1, 2]
 
         entry = door.get(new, "parts")  # as a run leaves it that was killed
@@ -74,18 +75,19 @@ def migrate(port, root):
 
 def test_from_a_metastore():
     with door.started() as source:
-        migrate(source.port, source.root)
+        migrate(source.hive_port, source.root)
 
 
 def test_tables_outside_the_warehouse():
     with door.started() as source, door.started() as lake:
-        old = door.client(source.port)
+        old = door.client(source.hive_port)
         old.create_database(t.Database("ns"))
         old.create_table(door.table("managed"))
         source.create("ice", {})
-        assert outcomes(lake, source.port) == {"managed": "registered", "ice": "failed"}
-        assert door.get(door.client(lake.port), "managed").tableType == "EXTERNAL_TABLE"
-        assert outcomes(lake, source.port, "--only", "ns.m*") == {"managed": "same"}
+        assert outcomes(lake, source.hive_port) == {"managed": "registered", "ice": "failed"}
+        assert door.get(door.client(lake.hive_port), "managed").tableType == "EXTERNAL_TABLE"
+        assert outcomes(lake, source.hive_port, "--only", "ns.m*") == {"managed": "same"}
         with refused("gave no answer"):
-            lake.tarn("import", "--from-hive", f"127.0.0.1:{source.node.port}")
-        assert f"thrift://127.0.0.1:{lake.port}<" in lake.tarn("connect", "hive")
+            lake.tarn("import", "--from-hive", f"127.0.0.1:{source.world.port}")
+        printed = lake.tarn("connect", "hive")
+        assert any(f"thrift://127.0.0.1:{port}<" in printed for port in lake.world.hive_ports)

@@ -16,16 +16,16 @@ CLASSES = ["TestDatabases", "TestTablesCreateDropAlterTruncate", "TestTablesGetE
 def test_import():
     java.require("metastore")
     with java.metastore() as server:
-        migrate(server.port, server.root)
+        migrate(server.hive_port, server.root)
 
 
 def test_client_tests_of_hive():
     java.require("metastore")
     with java.metastore() as server:
-        count, theirs = java.client_tests(server.port, server.root, CLASSES)
-    with door.started() as lake:
+        count, theirs = java.client_tests(server.hive_port, server.root, CLASSES)
+    with door.started(is_production=False) as lake:
         lake.catalog.create_namespace("default", {"location": f"file://{lake.root}/w"})
-        _, ours = java.client_tests(lake.port, lake.root, CLASSES)
+        _, ours = java.client_tests(lake.hive_port, lake.root, CLASSES)
     ours = {name: why for name, why in ours.items() if name not in theirs}
     groups = tomllib.loads((java.HERE / "peer/exceptions.toml").read_text())["exception"]
     patterns = [each for group in groups for each in group["tests"]]

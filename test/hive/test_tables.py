@@ -9,13 +9,15 @@ import socket
 
 import boto3
 import door
+import files
 import pyarrow as pa
 import runner
 from checksum import lines
 from door import t
-from lake import ids, refused, rows
+from formats import ids, rows
+from lake import refused
 from timeline import Table
-from world import World, moto, moto_program
+from s3_servers import Warehouses, moto, moto_program
 
 
 def test_filters_agree_with_a_model():
@@ -56,15 +58,15 @@ def test_only_a_managed_table_loses_its_files():
     one, two = (door.put(hive.get_partition("ns", "managed", [y]).sd.location, rows(1))
                 for y in "12")
     hive.drop_partition("ns", "managed", ["1"], True)
-    assert (os.path.exists(one), os.path.exists(two)) == (False, True)
+    assert (files.exists(one), files.exists(two)) == (False, True)
     entry = door.get(hive, "managed")
     entry.tableName = "moved"
     hive.alter_table("ns", "managed", entry)
-    moved = door.path(hive.get_partition("ns", "moved", ["2"]).sd.location) + "/part-0.parquet"
-    assert (os.path.exists(two), os.path.exists(moved)) == (False, True)
+    moved = files.path(hive.get_partition("ns", "moved", ["2"]).sd.location) + "/part-0.parquet"
+    assert (files.exists(two), files.exists(moved)) == (False, True)
     hive.drop_table("ns", "moved", True)
     hive.drop_table("ns", "external", True)
-    assert (os.path.exists(moved), os.path.exists(kept)) == (False, True)
+    assert (files.exists(moved), files.exists(kept)) == (False, True)
     lake.create("neighbour", {})
     with refused("is taken"):
         hive.create_table(door.table("thief", location=lake.folder("neighbour")))
@@ -85,12 +87,13 @@ def test_files_that_others_use_stay():
     with refused("Another table"):
         lake.tarn("table", "adopt", "ns.owner")
     hive.drop_table("ns", "owner", True)
-    assert os.path.exists(file)
+    assert files.exists(file)
 
 
 def test_on_s3_with_the_markers_of_hadoop():
-    with door.started() as lake, moto(moto_program(), runner.scratch("tarn-moto-")) as store:
-        World(lake.uri, store).warehouse("cloud")
+    with door.started(is_production=False) as lake, \
+            moto(moto_program(), runner.scratch("tarn-moto-")) as store:
+        Warehouses(lake.uri, store).warehouse("cloud")
         s3 = boto3.client("s3", endpoint_url=store, region_name="us-east-1",
                           aws_access_key_id="any", aws_secret_access_key="any")
         hive = door.over_http(lake.uri, path="/cloud")
@@ -117,7 +120,7 @@ def test_damaged_and_large_messages():
     head = b"\x80\x01\x00\x01\x00\x00\x00\x09get_table\x00\x00\x00\x01"
     for message in (b"GET / HTTP/1.1\r\n\r\n", head + b"\x0b\x00\x01\x7f\xff\xff\xff",
                     head + b"\x0c\x00\x01" * 100, head + b"\x63\x00\x01"):
-        with socket.create_connection(("127.0.0.1", lake.port), timeout=20) as connection:
+        with socket.create_connection(("127.0.0.1", lake.hive_port), timeout=20) as connection:
             connection.sendall(message)
             while connection.recv(1 << 16):
                 pass
@@ -132,28 +135,27 @@ def test_adopt():
                                  text="id bigint, name string, tags array<int>"))
     given = [("2024-02-29", "x/y"), ("2024-02-29", "__HIVE_DEFAULT_PARTITION__")]
     hive.add_partitions([door.partition("old", *each) for each in given])
-    files = [door.put(hive.get_partition("ns", "old", list(each)).sd.location,
-                      rows(at).append_column("tags", pa.array([[at, 7]], pa.list_(pa.int32()))),
-                      use_compliant_nested_type=at == 0)
-             for at, each in enumerate(given)]
-    folder = os.path.dirname(os.path.dirname(files[0]))
+    written = [door.put(hive.get_partition("ns", "old", list(each)).sd.location,
+                        rows(at).append_column("tags", pa.array([[at, 7]], pa.list_(pa.int32()))),
+                        use_compliant_nested_type=at == 0)
+               for at, each in enumerate(given)]
+    folder = os.path.dirname(os.path.dirname(written[0]))
     door.put(f"{folder}/kind=dropped", rows(9))
-    door.put(os.path.dirname(files[0]), rows(9), "_temporary/part-0.parquet")
+    door.put(os.path.dirname(written[0]), rows(9), "_temporary/part-0.parquet")
     lake.tarn("table", "adopt", "ns.old", "--dry-run")
     assert not lake.catalog.table_exists("ns.old")
     for _ in range(2):
         lake.tarn("table", "adopt", "ns.old")
     table, day = lake.table("old"), datetime.date(2024, 2, 29)
-    assert sorted(door.path(each.file.file_path)
-                  for each in table.scan().plan_files()) == sorted(files)
+    assert sorted(lake.data_files("old")) == sorted(written)
     assert table.properties["comment"] == "kept" and "delta-log.enabled" not in table.properties
     for _ in range(2):
         found = lake.as_iceberg("old")
         assert found.sort_by("id").to_pylist() == [
             {"id": 0, "name": "n0", "tags": [0, 7], "day": day, "kind": "x/y"},
             {"id": 1, "name": "n1", "tags": [1, 7], "day": day, "kind": None}]
-        assert lines(lake.iceberg_sql("FROM lake.ns.old")) == lines(found)
-        lake.compact("old")
+        assert lines(lake.sql("FROM lake.ns.old")) == lines(found)
+        lake.rewrite("old")
     with refused("Iceberg"):
         hive.add_partition(door.partition("old", "2025-01-01", "late"))
 
@@ -190,15 +192,15 @@ def test_what_adopt_refuses():
 
 def test_all_survives_a_kill():
     with door.started() as lake:
-        hive = door.client(lake.port)
+        hive = door.client(lake.hive_port)
         hive.create_database(t.Database("ns", "about", parameters={"a": "b"}))
         hive.create_table(door.table("t", "y int"))
         hive.add_partition(door.partition("t", "1"))
         door.put(hive.get_partition("ns", "t", ["1"]).sd.location, rows(4))
         before = hive.get_database("ns"), door.get(hive, "t"), hive.get_partitions("ns", "t", -1)
-        lake.node.kill()
-        lake.node.start()
-        hive = door.client(lake.port)
+        lake.world.kill()
+        lake.world.start()
+        hive = door.client(lake.hive_port)
         assert (hive.get_database("ns"), door.get(hive, "t"),
                 hive.get_partitions("ns", "t", -1)) == before
         lake.tarn("table", "adopt", "ns.t")
@@ -206,9 +208,9 @@ def test_all_survives_a_kill():
 
 
 def test_an_older_cluster_stores_nothing_new():
-    with door.started("--hold-version", "7") as lake:
+    with door.started("--hold-version", "7", is_production=False) as lake:
         lake.catalog.create_namespace("ns")
-        hive, hudi = door.client(lake.port), Table(f"{lake.root}/hudi", 9)
+        hive, hudi = door.client(lake.hive_port), Table(f"{lake.root}/hudi", 9)
         hudi.commit(a=rows(1))
         for new in (lambda: hive.create_table(door.table("t")), lambda: door.lock(hive, "t"),
                     lambda: lake.tarn("table", "register", "ns.t", f"{hudi.folder}/.hoodie")):

@@ -4,13 +4,12 @@
 import io
 import itertools
 import json
-import os
-import pathlib
 import uuid
 
 import fastavro
+import files
 import pyarrow as pa
-import pyarrow.parquet as pq
+from formats import keys_for
 from hudi import HudiTableBuilder
 
 TEXT = ["null", "string"]
@@ -31,11 +30,9 @@ class Table:
     """Each file group is named by the caller, and lies in the partition `p`."""
 
     def __init__(self, folder, version):
-        self.folder, self.version = pathlib.Path(folder), version
-        self.timeline = self.folder / (".hoodie" if version == 6 else ".hoodie/timeline")
-        self.timeline.mkdir(parents=True)
-        (self.folder / "p").mkdir()
-        (self.folder / "p/.hoodie_partition_metadata").write_text("partitionDepth=1\n")
+        self.folder, self.version = files.path(folder), version
+        self.timeline = f"{self.folder}/.hoodie{'' if version == 6 else '/timeline'}"
+        files.write(f"{self.folder}/p/.hoodie_partition_metadata", "partitionDepth=1\n")
         self.settings = {
             "hoodie.table.name": "t", "hoodie.table.type": "COPY_ON_WRITE",
             "hoodie.table.version": version, "hoodie.timeline.layout.version": min(version - 5, 2),
@@ -45,26 +42,22 @@ class Table:
         self.groups = {}
 
     def configure(self, **more):
-        self.put(self.folder / ".hoodie/hoodie.properties", "".join(
+        files.write(f"{self.folder}/.hoodie/hoodie.properties", "".join(
             f"{key}={value}\n" for key, value in (self.settings | more).items()).encode())
-
-    def put(self, file, content):
-        (self.folder / "new").write_bytes(content)
-        os.rename(self.folder / "new", file)
 
     def begin(self, replaces=(), **groups):
         """Writes the files of a commit; the function that completes it."""
         instant, writes, extra = str(next(CLOCK)), [], {"schema": ""}
         action = "replacecommit" if replaces else "commit"
-        (self.timeline / f"{instant}.{action}.requested").touch()
+        files.write(f"{self.timeline}/{instant}.{action}.requested", b"")
         for name, rows in groups.items():
             path = f"p/{name}-0_0-{uuid.uuid4().int % 99}-1_{instant}.parquet"
-            pq.write_table(pa.table({**{f"_hoodie_{each}": [instant] * len(rows) for each in OWN},
-                                     **dict(zip(rows.column_names, rows.columns, strict=True))}),
-                           self.folder / path)
+            files.write_parquet(f"{self.folder}/{path}", pa.table({
+                **{f"_hoodie_{each}": [instant] * len(rows) for each in OWN},
+                **dict(zip(rows.column_names, rows.columns, strict=True))}))
             writes.append({"fileId": f"{name}-0", "path": path, "partitionPath": "p",
                            "prevCommit": self.groups.get(name, "null"),
-                           "fileSizeInBytes": (self.folder / path).stat().st_size})
+                           "fileSizeInBytes": files.size(f"{self.folder}/{path}")})
             self.groups[name] = instant
             extra["schema"] = json.dumps({"type": "record", "name": "r", "fields": [
                 {"name": each.name, "type": ["null", TYPES[str(each.type)]]}
@@ -77,9 +70,10 @@ class Table:
             content = io.BytesIO()
             fastavro.writer(content, COMMIT, [commit])
             if self.version == 6:
-                self.put(self.timeline / f"{instant}.{action}", json.dumps(commit).encode())
+                files.write(f"{self.timeline}/{instant}.{action}", json.dumps(commit))
             else:
-                self.put(self.timeline / f"{instant}_{next(CLOCK)}.{action}", content.getvalue())
+                files.write(f"{self.timeline}/{instant}_{next(CLOCK)}.{action}",
+                            content.getvalue())
             return instant
         return complete
 
@@ -87,14 +81,16 @@ class Table:
         return self.begin(replaces, **groups)()
 
     def archive(self, *instants):
-        for file in itertools.chain(*(self.timeline.glob(f"{each}*") for each in instants)):
-            file.unlink()
+        for instant in instants:
+            for file in files.matching(f"{self.timeline}/{instant}*"):
+                files.remove(file)
 
     def roll_back(self, instant):
         self.archive(instant)
-        for file in self.folder.glob(f"p/*_{instant}.parquet"):
-            file.unlink()
+        for file in files.matching(f"{self.folder}/p/*_{instant}.parquet"):
+            files.remove(file)
 
     def ids(self):
-        table = HudiTableBuilder.from_base_uri(str(self.folder)).build()
+        keys = {name.lower(): value for name, value in (keys_for(self.folder) or {}).items()}
+        table = HudiTableBuilder.from_base_uri(self.folder).with_options(keys).build()
         return sorted(each for batch in table.read() for each in batch["id"].to_pylist())

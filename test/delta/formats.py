@@ -1,0 +1,172 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A lake with the clients of both formats."""
+
+import atexit
+import functools
+import json
+import os
+import re
+import time
+import uuid
+
+import deltalake
+import engines
+import files
+import minio
+import pyarrow as pa
+import runner
+from checksum import lines
+from lake import Lake
+from waiting import until
+from world import World
+
+UNITY = "/api/2.1/unity-catalog"
+ON = {"delta-log.enabled": "true"}
+SHARED = {**ON, "delta-log.writers": "catalog"}
+
+
+def rows(*ids):
+    return pa.table({"id": pa.array(ids, pa.int64()),
+                     "name": pa.array([f"n{each % 3}" for each in ids], pa.string())})
+
+
+def ids(table):
+    return sorted(table["id"].to_pylist())
+
+
+def query(table, where="true"):
+    return pa.table(deltalake.QueryBuilder().register("t", table)
+                    .execute(f"SELECT * FROM t WHERE {where}").read_all())
+
+
+def keys_for(folder):
+    """A client that goes by path has keys of its own."""
+    return minio.server().environment() if files.is_s3(folder) else None
+
+
+def delta_at(folder, version=None):
+    return deltalake.DeltaTable(folder, version=version, storage_options=keys_for(folder))
+
+
+def write_at(folder, table, **options):
+    deltalake.write_deltalake(folder, table, storage_options=keys_for(folder), **options)
+
+
+def delta_duckdb(*folders):
+    """With keys for the tables in these folders.
+
+    Unity Catalog's API tells no address of a store, and DuckDB would ask Amazon. Of two secrets for
+    one folder it takes the one whose name sorts first."""
+    connection = engines.duckdb_with(("httpfs", "delta", "unity_catalog"), threads=1)
+    connection.execute("SET TimeZone = 'UTC'")
+    for number, folder in enumerate(filter(files.is_s3, folders)):
+        connection.execute(f"SET s3_endpoint = '{minio.server().address}'")
+        connection.execute(
+            f"CREATE SECRET \"{number}\" (TYPE s3, KEY_ID '{minio.KEY}', SECRET '{minio.SECRET}', "
+            f"ENDPOINT '{minio.server().address}', USE_SSL false, URL_STYLE 'path', "
+            f"REGION '{minio.REGION}', SCOPE '{folder}')")
+    return connection
+
+
+class Formats(Lake):
+    def rewrite(self, name):
+        return self.compact(name, **{"rewrite-all": True})
+
+    # --- as Iceberg ---
+
+    def create(self, name, properties=ON, schema=None, **more):
+        return self.catalog.create_table(("ns", name), schema or rows().schema,
+                                         properties=properties, **more)
+
+    def as_iceberg(self, name, snapshot=None):
+        """to_arrow() fails on files that deltalake has rewritten: docs/compatibility.md."""
+        return self.table(name).scan(snapshot_id=snapshot).to_arrow_batch_reader().read_all()
+
+    # --- as Delta ---
+
+    def route(self, name):
+        return f"{UNITY}/delta/v1/catalogs/{self.warehouse}/schemas/ns/tables/{name}"
+
+    def delta(self, name, version=None):
+        address = {"aws_endpoint_url": minio.server().uri, "aws_allow_http": "true",
+                   "aws_region": minio.REGION} if self.world.is_production else {}
+        return deltalake.DeltaTable(
+            f"uc://{self.warehouse}.ns.{name}", version=version,
+            storage_options={"unity_workspace_url": self.uri, "unity_allow_http_url": "true",
+                             "unity_access_token": self.token or "none", **address})
+
+    def as_delta(self, name, version=None):
+        return query(self.delta(name, version))
+
+    def append(self, name, table):
+        deltalake.write_deltalake(self.delta(name), table, mode="append")
+
+    def delta_sql(self, text):
+        names = re.findall(r'unity\.ns\."?(\w+)', text) if self.world.is_production else []
+        with delta_duckdb(*map(self.folder, names)) as connection:
+            connection.execute(f"CREATE SECRET (TYPE unity_catalog, TOKEN '{self.token or 'none'}',"
+                               f" ENDPOINT '{self.uri}', AWS_REGION 'us-east-1')")
+            connection.execute(f"ATTACH '{self.warehouse}' AS unity "
+                               "(TYPE unity_catalog, DEFAULT_SCHEMA 'ns')")
+            return connection.execute(text).to_arrow_table()
+
+    def agree(self, name):
+        """Two readers of each format have the same rows; these."""
+        found = self.as_iceberg(name)
+        for reader, other in (("deltalake", self.as_delta(name)),
+                              ("DuckDB", self.delta_sql(f'FROM unity.ns."{name}"')),
+                              ("Iceberg in DuckDB", self.sql(f'FROM lake.ns."{name}"'))):
+            assert lines(other) == lines(found), f"{reader}: {lines(other)}, not {lines(found)}"
+        return found
+
+    def until_followed(self, name, version):
+        until(lambda: json.loads(self.table(name).properties["delta-log.state"]).get(
+            "version", 0) == version, f"{name} follows version {version}")
+
+    def stage(self, name, *actions, ahead=1, info=None):
+        """Writes a commit as a Delta client does; the request that asks to ratify it."""
+        loaded = self.call("GET", self.route(name))
+        version = loaded["latest-table-version"] + ahead
+        file = f"{version:020}.{uuid.uuid4()}.json"
+        folder = loaded["metadata"]["location"]
+        info = {"inCommitTimestamp": int(time.time() * 1000) + 1, "txnId": file, **(info or {})}
+        write_log(f"{folder}/_delta_log/_staged_commits/{file}", {"commitInfo": info}, *actions)
+        return {"requirements": [{"type": "assert-table-uuid",
+                                  "uuid": loaded["metadata"]["table-uuid"]}],
+                "updates": [{"action": "add-commit", "commit": {
+                    "version": version, "timestamp": info["inCommitTimestamp"], "file-name": file,
+                    "file-size": 1, "file-modification-timestamp": 1}}]}
+
+    def add_action(self, name, table, **options):
+        """Writes a data file; its add action."""
+        path = files.write_parquet(f"{self.folder(name)}/part-{uuid.uuid4()}.parquet", table,
+                                   **options)
+        return {"add": {"path": os.path.basename(path), "partitionValues": {}, "dataChange": True,
+                        "size": files.size(path), "modificationTime": int(time.time() * 1000)}}
+
+
+def actions(folder, version):
+    return list(map(json.loads, files.read(f"{folder}/_delta_log/{version:020}.json").splitlines()))
+
+
+def write_log(location, *actions):
+    files.write(location, "".join(json.dumps(each) + "\n" for each in actions))
+
+
+def start(*flags, **options):
+    """With the namespace `ns`. The arguments are those of World."""
+    lake = Formats(World("--maintenance", "off", *flags, **options))
+    lake.catalog.create_namespace("ns")
+    return lake
+
+
+@functools.cache
+def _shared():
+    lake = start(has_hive=True)
+    atexit.register(lake.world.close)
+    return lake
+
+
+def shared():
+    """The lake of all tests that need none of their own."""
+    return runner.of_suite(_shared)
