@@ -24,7 +24,7 @@ sys.path.insert(0, os.path.join(ROOT, "test", "compact"))
 
 import duckdb  # noqa: E402
 import spark  # noqa: E402
-import world as worlds  # noqa: E402
+from compactions import Compactions  # noqa: E402
 from pyiceberg.table.sorting import SortField, SortOrder  # noqa: E402
 from pyiceberg.transforms import IdentityTransform  # noqa: E402
 
@@ -66,10 +66,10 @@ class Cpu:
 
 
 class Bench:
-    """The world, the files, and what was measured."""
+    """The lake, the files, and what was measured."""
 
-    def __init__(self, options, world):
-        self.options, self.world = options, world
+    def __init__(self, options, lake):
+        self.options, self.lake = options, lake
         self.columns = COLUMNS[options.shape]
         self.rows = options.mib * MIB // BYTES_A_ROW[options.shape]
         self.clones = 0
@@ -92,7 +92,7 @@ class Bench:
             data = duckdb.sql(f"SELECT {columns.format(s=part)} FROM range({first}, {last}) r(i)")
             data = data.to_arrow_table()
             if table is None:
-                table = self.world.catalog.create_table(("ns", name), schema=data.schema)
+                table = self.lake.catalog.create_table(("ns", name), schema=data.schema)
             table.append(data)
         return table
 
@@ -102,11 +102,11 @@ class Bench:
         name = f"clone_{self.clones}"
         order = SortOrder(*(SortField(source.schema().find_field(column).field_id,
                                       IdentityTransform()) for column in ("user_id", "id")))
-        table = self.world.catalog.create_table(("ns", name), schema=source.schema(),
-                                                sort_order=order)
+        table = self.lake.catalog.create_table(("ns", name), schema=source.schema(),
+                                               sort_order=order)
         snapshot = json.loads(source.current_snapshot().model_dump_json())
         snapshot.pop("parent-snapshot-id", None)
-        self.world.call("POST", f"/v1/namespaces/ns/tables/{name}", {
+        self.lake.call("POST", f"/v1/namespaces/ns/tables/{name}", {
             "requirements": [], "updates": [
                 {"action": "add-snapshot", "snapshot": snapshot},
                 {"action": "set-snapshot-ref", "ref-name": "main", "type": "branch",
@@ -137,13 +137,13 @@ class Bench:
 
     def tarn(self, source, case, **options):
         """A task for a worker, from its submission until it has ended."""
-        worker = self.world.start_worker()
+        worker = self.lake.world.worker()
         time.sleep(1)
-        self.world.compact(self.clone(source).name()[1], **{"dry-run": True})
+        self.lake.compact(self.clone(source).name()[1], **{"dry-run": True})
         table = self.clone(source)
-        cpu = Cpu(worker.process.pid, self.world.node.process.pid)
+        cpu = Cpu(worker.process.pid, self.lake.world.nodes[0].process.pid)
         figures = self.measure(f"tarn-{case}", cpu, table,
-                               lambda: self.world.compact(table.name()[1], **options))
+                               lambda: self.lake.compact(table.name()[1], **options))
         worker.stop()
         return figures
 
@@ -156,12 +156,12 @@ class Bench:
     def small(self):
         """Five files of 60 KiB: from the task to its end."""
         source = self.write("small", SMALL_FILES * SMALL_ROWS, SMALL_FILES, COLUMNS["narrow"])
-        worker = self.world.start_worker()
+        worker = self.lake.world.worker()
         times = []
         for _ in range(SMALL_ROUNDS):
             name = self.clone(source).name()[1]
             begin = time.monotonic()
-            done = self.world.compact(name)
+            done = self.lake.compact(name)
             times.append((time.monotonic() - begin) * 1000)
             assert done["added-data-files"] == 1, done
         worker.stop()
@@ -214,11 +214,10 @@ def main():
     if options.quick:
         options.mib = 64
     folder = tempfile.mkdtemp(prefix="tarn-bench-compact-", dir=options.data)
-    world = worlds.World(worlds.nodes.TARN, folder)
     try:
-        Bench(options, world).run()
+        with Compactions(folder=folder) as lake:
+            Bench(options, lake).run()
     finally:
-        world.close()
         shutil.rmtree(folder, ignore_errors=True)
 
 

@@ -19,7 +19,7 @@ sys.path += [os.path.join(ROOT, each) for each in ("test/gpu", "test/compact", "
 import duckdb  # noqa: E402
 import fleet  # noqa: E402
 import pages  # noqa: E402
-from site_ import Site, site  # noqa: E402
+from machines import Site, site  # noqa: E402
 
 # Events with keys, numbers, few and many texts.
 EVENTS = """SELECT i AS id, TIMESTAMP '2026-01-01' + INTERVAL (i * 37) MILLISECOND AS seen,
@@ -52,7 +52,7 @@ def compacted(lake: Site, name: str, rows: int, layout: str, queue: str) -> list
     begin = time.monotonic()
     lake.compact(name, queue=queue, **{"rewrite-all": True, "min-row-group-size-bytes": 1 << 40})
     report(name, "compaction_seconds", time.monotonic() - begin, "s")
-    files = lake.files(name)
+    files = lake.data_files(name)
     assert layout != "gpu" or not any(map(pages.broken_rules, files)), name
     return files
 

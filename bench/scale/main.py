@@ -33,7 +33,7 @@ import many  # noqa: E402
 import pyarrow as pa  # noqa: E402
 import pyarrow.compute as pc  # noqa: E402
 from figures import planned, say  # noqa: E402
-from large import worlds  # noqa: E402
+from compactions import Compactions  # noqa: E402
 
 Figures = dict[str, float]
 READ_ALL = ("plan all", "plan one value", "compact --dry-run", "expire a compaction",
@@ -77,18 +77,17 @@ def measure_both(node: Any, worker: Any, work: Callable[[], object]) -> tuple[Fi
 
 
 @contextlib.contextmanager
-def new_world(folder: str) -> Iterator[Any]:
+def new_lake(folder: str) -> Iterator[Any]:
     """A node that deletes as fast as it can, and has a worker read tables of either size."""
     with tempfile.TemporaryDirectory(prefix="tarn-scale-", dir=folder) as own, \
-            contextlib.closing(worlds.World(worlds.nodes.TARN, own, "--purge-rate", "0",
-                                            "--leader-files-max", "1000",
-                                            "--measure-every", "1d")) as world:
-        yield world
+            Compactions("--purge-rate", "0", "--leader-files-max", "1000", "--measure-every", "1d",
+                        folder=own) as lake:
+        yield lake
 
 
-def plan(world: Any, request: dict[str, Any]) -> int:
+def plan(lake: Any, request: dict[str, Any]) -> int:
     """Fetches all pages, and returns their number of files."""
-    route = f"{world.node.uri}/v1/{worlds.WAREHOUSE}/namespaces/ns/tables/t"
+    route = f"{lake.uri}/v1/lake/namespaces/ns/tables/t"
     waiting, files = [("plan", request)], 0
     while waiting:
         path, body = waiting.pop()
@@ -102,20 +101,20 @@ def plan(world: Any, request: dict[str, Any]) -> int:
     return files
 
 
-def purge(world: Any, table: Any) -> None:
+def purge(lake: Any, table: Any) -> None:
     """Drops the table, and waits until its files are gone."""
     last = table.refresh().metadata_location.removeprefix("file://")
-    subprocess.run([world.binary, "table", "drop", "ns.t", "--purge", "--yes", "--uri",
-                    world.node.uri], check=True, stdout=subprocess.DEVNULL)
+    subprocess.run([lake.world.binary, "table", "drop", "ns.t", "--purge", "--yes", "--uri",
+                    lake.uri], check=True, stdout=subprocess.DEVNULL)
     while os.path.exists(last):
         time.sleep(0.05)
 
 
-def with_java(world: Any, table: Any, files: int) -> Figures:
+def with_java(lake: Any, table: Any, files: int) -> Figures:
     """The CPU seconds of Iceberg's library for the same plans and expiries."""
     def run(work: str) -> tuple[float, int]:
         seconds, found = java.run(os.path.join(ROOT, "bench", "scale", "JavaScale.java"),
-                                  world.node.uri, worlds.WAREHOUSE, work)
+                                  lake.uri, "lake", work)
         return float(seconds), int(found)
     plans = {name: run(name) for name in PLANS}
     assert plans["plan all"][1] == files + 1, plans
@@ -123,7 +122,7 @@ def with_java(world: Any, table: Any, files: int) -> Figures:
     since = table.refresh().current_snapshot().sequence_number
     small = large.add_small_files(table, 6, large.DAYS + 1)
     found["expire appends"], _ = run("expire")
-    world.compact("t", limits={"since-sequence-number": since})
+    lake.compact("t", limits={"since-sequence-number": since})
     large.add_small_files(table, 1, large.DAYS + 2)  # Java deletes with the compaction's snapshot
     found["expire a compaction"], _ = run("expire")
     assert not any(map(os.path.exists, small))
@@ -132,21 +131,21 @@ def with_java(world: Any, table: Any, files: int) -> Figures:
     return found
 
 
-def one_size(world: Any, files: int, listed: float,
+def one_size(lake: Any, files: int, listed: float,
              only: tuple[str, ...] = ()) -> tuple[dict[str, Figures], float]:
     """The figures of each operation, and the megabytes of the table's manifests."""
-    table = large.make(world, "t", files, int(files * listed))
-    since, node = table.current_snapshot().sequence_number, world.node
+    table = large.make(lake, "t", files, int(files * listed))
+    since, node = table.current_snapshot().sequence_number, lake.world.nodes[0]
     size = large.manifest_bytes(table) / 1e6
     small = large.add_small_files(table, 6)
-    worker = world.start_worker()
-    world.compact("t", where="day = -1")
+    worker = lake.world.worker()
+    lake.compact("t", where="day = -1")
 
     def task(kind: str, queue: str = "tables", **options: Any) -> Any:
-        return world.wait(world.submit("t", kind, queue, **options), 7200)
+        return lake.wait(lake.submit("t", kind, queue, **options), 7200)
 
     def plan_all() -> None:
-        assert plan(world, {}) == files + len(small)
+        assert plan(lake, {}) == files + len(small)
 
     def care() -> None:
         done = task("compact", limits={"since-sequence-number": since})
@@ -161,21 +160,21 @@ def one_size(world: Any, files: int, listed: float,
 
     both = (node, worker)  # the worker reads, and the leader deletes
     operations: dict[str, tuple[Any, Callable[[], object]]] = {
-        "plan one day": (node, lambda: plan(world, equal("day", 500))),
-        "plan one value": (node, lambda: plan(world, equal("c3", 100))),
+        "plan one day": (node, lambda: plan(lake, equal("day", 500))),
+        "plan one value": (node, lambda: plan(lake, equal("c3", 100))),
         "plan all": (node, plan_all),
         "compact --dry-run": (worker, dry_run),
-        "expire appends": (both, lambda: large.expire(world, table, [])),
+        "expire appends": (both, lambda: large.expire(lake, table, [])),
         "compact one changed partition": (worker, care),
-        "expire a compaction": (both, lambda: large.expire(world, table, small)),
+        "expire a compaction": (both, lambda: large.expire(lake, table, small)),
         "orphans --dry-run": (both, lambda: task("remove-orphans", "catalog", **{"dry-run": True})),
-        "purge": (both, lambda: purge(world, table))}
+        "purge": (both, lambda: purge(lake, table))}
     found: dict[str, Figures] = {}
     for name, (process, work) in operations.items():
         if only and name not in only:
             continue
         if name == "purge":
-            for other, seconds in with_java(world, table, files).items():
+            for other, seconds in with_java(lake, table, files).items():
                 found[other]["java_ratio"] = seconds / max(found[other]["cpu_seconds"], 0.01)
         found[name], leader = measure_both(node, worker, work) if process is both else \
             (measure(process, work), {})
@@ -187,28 +186,28 @@ def one_size(world: Any, files: int, listed: float,
     return found, size
 
 
-def seconds_with(world: Any, workers: int, rows: int) -> float:
+def seconds_with(lake: Any, workers: int, rows: int) -> float:
     """A compaction that decodes 16 partitions of 8 files each."""
     number = pa.array(range(rows), pa.int64())
     noise = pc.multiply(number, 6364136223846793005)
     batch = pa.table({"id": number, "shard": pc.bit_wise_and(number, 15), "noise": noise,
                       "note": pc.cast(pc.shift_right(noise, 20), pa.string())})
-    table = world.catalog.create_table(("ns", "t"), batch.schema,
-                                       properties={"maintenance.enabled": "false"})
+    table = lake.catalog.create_table(("ns", "t"), batch.schema,
+                                      properties={"maintenance.enabled": "false"})
     table.update_spec().add_identity("shard").commit()
     for _ in range(8):
         table.append(batch)
     cores = os.sched_getaffinity(0)
     for core in sorted(cores)[:workers]:
         os.sched_setaffinity(0, {core})  # the worker inherits it
-        world.start_worker(None, "--parallel", "1")
+        lake.world.worker("--parallel", "1")
     os.sched_setaffinity(0, cores)
     began = time.monotonic()
-    done = world.compact("t", **{"part-size-bytes": 1, "min-row-group-size-bytes": 1 << 30})
+    done = lake.compact("t", **{"part-size-bytes": 1, "min-row-group-size-bytes": 1 << 30})
     assert done["rewritten-data-files"] == 16 * 8, done
     seconds = time.monotonic() - began
     say(f"compact with {workers} workers", "over_formula",
-        sum(each.cpu_seconds() for each in world.workers)
+        sum(each.cpu_seconds() for each in lake.world.workers)
         / (planned("decode") * done["rewritten-bytes"] / 1e9), "ratio")
     return seconds
 
@@ -217,8 +216,8 @@ def large_tables(options: argparse.Namespace) -> None:
     """Both sizes, and the figures of the goals."""
     sizes = []
     for files in options.files // 10, options.files:
-        with new_world(options.data) as world:
-            sizes.append(one_size(world, files, options.listed))
+        with new_lake(options.data) as lake:
+            sizes.append(one_size(lake, files, options.listed))
     (tenth, _), (whole, size) = sizes
     say("goals", "peak_mib", max(each["peak_mib"] for each in whole.values()), "MiB")
     say("goals", "growth_10x",
@@ -231,17 +230,17 @@ def large_tables(options: argparse.Namespace) -> None:
         say("goals", f"expiry_cpu_ratio_java{suffix}", whole[name]["java_ratio"], "ratio")
 
 
-def meter(world: Any, files: int) -> None:
+def meter(lake: Any, files: int) -> None:
     """A listing of a table whose files all exist, and then the difference of one commit."""
-    table = large.make(world, "t", files, files)
+    table = large.make(lake, "t", files, files)
     size = large.manifest_bytes(table) / 1e6
 
     def run(how: str, **options: Any) -> None:
-        done = world.wait(world.submit("t", "measure-bytes", "catalog", **options), 7200)
+        done = lake.wait(lake.submit("t", "measure-bytes", "catalog", **options), 7200)
         assert done[how] == 1, done
-    found = {"measure all": measure(world.node, lambda: run("listed"))}
+    found = {"measure all": measure(lake.world.nodes[0], lambda: run("listed"))}
     large.add_small_files(table, 1)
-    found["measure a commit"] = measure(world.node,
+    found["measure a commit"] = measure(lake.world.nodes[0],
                                         lambda: run("followed", **{"changes-only": True}))
     for name, figures in found.items():
         for (metric, value), unit in zip(figures.items(), ("s", "MiB", "MB")):
@@ -265,18 +264,18 @@ def main() -> None:
     warnings.filterwarnings("ignore")
     parts = [options.only] if options.only else PARTS
     if "removals" in parts:
-        with new_world(options.data) as world:
-            one_size(world, options.files, options.listed, REMOVALS)
+        with new_lake(options.data) as lake:
+            one_size(lake, options.files, options.listed, REMOVALS)
     if "large" in parts:
         large_tables(options)
     if "meter" in parts:
-        with new_world(options.data) as world:
-            meter(world, options.files // 10)
+        with new_lake(options.data) as lake:
+            meter(lake, options.files // 10)
     if "workers" in parts:
         seconds = []
         for workers in 1, 2:
-            with new_world(options.data) as world:
-                seconds.append(seconds_with(world, workers, options.rows))
+            with new_lake(options.data) as lake:
+                seconds.append(seconds_with(lake, workers, options.rows))
         say("goals", "workers_speedup_2", seconds[0] / seconds[1], "ratio")
     if "tables" in parts:
         many.measure(options.data, options.table_files or options.data, options.tables)

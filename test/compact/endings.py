@@ -6,6 +6,7 @@ import os
 import sys
 import time
 
+import files
 import pyarrow.parquet as pq
 from others import ID, LONG_AGO_MS, numbers
 from pyiceberg.partitioning import PartitionField, PartitionSpec
@@ -31,8 +32,8 @@ class Road(proxy.Proxy):
     `on_checkpoint(asked, ask)` the checkpoints, `on_look(asked, ask)` the questions for a table
     with its whole history, and tables are loaded after `load_s`."""
 
-    def __init__(self, world):
-        super().__init__(world.node.uri)
+    def __init__(self, lake):
+        super().__init__(lake.uri)
         self.on_end, self.ends = None, 0
         self.on_checkpoint, self.load_s = None, 0
         self.on_look = lambda _asked, ask: ask()
@@ -51,41 +52,41 @@ class Road(proxy.Proxy):
         return self.on_end(asked, ask)
 
 
-def make_table(world, name, kind):
+def make_table(lake, name, kind):
     """A table with some small files, one row in each."""
     by_id = PartitionSpec(PartitionField(1, 1000, IdentityTransform(), "id"))
-    table = world.catalog.create_table(
+    table = lake.catalog.create_table(
         ("ns", name), ID, partition_spec=by_id if kind == "expire-rows" else PartitionSpec())
     for number in range(FILES):
         table.append(numbers(number + (LONG_AGO_MS if kind == "expire-rows" else 0)))
     return table
 
 
-def check_end(world, task, kind):
+def check_end(lake, task, kind):
     """The task is done by its first attempt, with its result."""
-    found = world.call("GET", f"/management/v1/tasks/{task}")
+    found = lake.call("GET", f"/management/v1/tasks/{task}")
     assert (found["state"], found["attempt"]) == ("done", 1), found
     wanted = TASKS[kind][1]
     assert {key: found["result"][key] for key in wanted} == wanted, found
 
 
-def check_table(world, table, kind):
+def check_table(lake, table, kind):
     """The rows are there once, and the work was committed once."""
     rows = [] if kind == "expire-rows" else list(range(FILES))
     assert sorted(table.refresh().scan().to_arrow()["id"].to_pylist()) == rows
-    found = world.sql(f"SELECT id FROM lake.ns.{table.name()[1]}")["id"].to_pylist()
+    found = lake.sql(f"SELECT id FROM lake.ns.{table.name()[1]}")["id"].to_pylist()
     assert sorted(found) == rows, found
     changed = kind != "compute-statistics"
     assert len(table.metadata.snapshots) == FILES + changed, table.metadata.snapshots
     assert len(table.metadata.statistics) == 1 - changed, table.metadata.statistics
 
 
-def case_killed_at_the_end(world, _options):
+def case_killed_at_the_end(lake, _options):
     """Workers die between their last commit and its answer: the tasks are done all the same."""
-    road, done = Road(world), []
+    road, done = Road(lake), []
     for number, (kind, (options, _)) in enumerate(TASKS.items()):
-        table = make_table(world, f"killed_{number}", kind)
-        worker = world.start_worker(road.uri, "--queue", kind)
+        table = make_table(lake, f"killed_{number}", kind)
+        worker = lake.world.worker("--queue", kind, uri=road.uri)
 
         def kill(_asked, ask, worker=worker):
             answered = ask()
@@ -93,49 +94,49 @@ def case_killed_at_the_end(world, _options):
             worker.kill()
 
         road.on_end, road.ends = kill, 0
-        done.append((world.submit(f"killed_{number}", kind, queue=kind, **options), kind, table))
+        done.append((lake.submit(f"killed_{number}", kind, queue=kind, **options), kind, table))
         worker.until_ended()
         assert road.ends == 1, f"{road.ends} commits were to end the task"
-    heir = world.start_worker(None, *(flag for kind in TASKS for flag in ("--queue", kind)))
+    heir = lake.world.worker(*(flag for kind in TASKS for flag in ("--queue", kind)))
     deadline = time.monotonic() + 90
-    while len(world.call("GET", "/management/v1/workers")["workers"]) > 1:  # their leases end
+    while len(lake.call("GET", "/management/v1/workers")["workers"]) > 1:  # their leases end
         assert time.monotonic() < deadline, "dead workers are still there"
         time.sleep(0.2)
     heir.terminate()
     assert heir.until_ended() == 0
     for task, kind, table in done:
-        check_end(world, task, kind)
-        check_table(world, table, kind)
+        check_end(lake, task, kind)
+        check_table(lake, table, kind)
     road.stop()
 
 
-def check_lost_answers(world, name):
+def check_lost_answers(lake, name):
     """The answer to a last commit does not arrive: the worker finds out what has become of it."""
-    road = Road(world)
+    road = Road(lake)
     road.on_end = lambda _asked, ask: (ask(), None)[1] if road.ends == 1 else ask()
-    worker = world.start_worker(road.uri)
+    worker = lake.world.worker(uri=road.uri)
     for number, (kind, (options, _)) in enumerate(TASKS.items()):
         road.ends = 0
-        table = make_table(world, f"{name}_{number}", kind)
-        task = world.submit(f"{name}_{number}", kind, **options)
-        world.wait(task)
-        while not (log := world.call("GET", f"/management/v1/tasks/{task}/logs")["lines"]):
+        table = make_table(lake, f"{name}_{number}", kind)
+        task = lake.submit(f"{name}_{number}", kind, **options)
+        lake.wait(task)
+        while not (log := lake.call("GET", f"/management/v1/tasks/{task}/logs")["lines"]):
             time.sleep(0.02)
         assert road.ends == 2, f"the commit was sent {road.ends} times"
         assert not [line for line in log if line["severity"] != "INFO"], log
-        check_end(world, task, kind)
-        check_table(world, table, kind)
+        check_end(lake, task, kind)
+        check_table(lake, table, kind)
     assert worker.stop() == 0
     road.stop()
 
 
-def case_lost_answer(world, _options):
+def case_lost_answer(lake, _options):
     """With a catalog that keeps answers for repeated requests, and with one that does not."""
-    check_lost_answers(world, "kept")
-    world.node.kill()
-    world.node.extra += ["--idempotency-lifetime", "0s"]
-    world.node.start()
-    check_lost_answers(world, "unkept")
+    check_lost_answers(lake, "kept")
+    lake.world.kill()
+    lake.world.flags += ["--idempotency-lifetime", "0s"]
+    lake.world.start()
+    check_lost_answers(lake, "unkept")
 
 
 def refuse(asked, status):
@@ -144,15 +145,15 @@ def refuse(asked, status):
                                headers={"Content-Type": "application/json"})
 
 
-def case_lost_race(world, _options):
+def case_lost_race(lake, _options):
     """A commit that was sent twice is refused, since somebody else was first: it is made again.
     When nobody can say whether it was made, the whole task is tried again."""
-    road = Road(world)
-    worker = world.start_worker(road.uri)
+    road = Road(lake)
+    worker = lake.world.worker(uri=road.uri)
     for number, (kind, look_fails) in enumerate(
             (("compact", False), ("rewrite-manifests", False), ("compact", True))):
         name = f"race_{number}"
-        table, looks = make_table(world, name, kind), []
+        table, looks = make_table(lake, name, kind), []
 
         def lose(asked, ask, table=table):
             if road.ends == 1:
@@ -166,9 +167,9 @@ def case_lost_race(world, _options):
             return refuse(asked, 500) if look_fails and looks == [2] else ask()
 
         road.on_end, road.on_look, road.ends = lose, look, 0
-        task = world.submit(name, kind)
-        world.wait(task)
-        found = world.call("GET", f"/management/v1/tasks/{task}")
+        task = lake.submit(name, kind)
+        lake.wait(task)
+        found = lake.call("GET", f"/management/v1/tasks/{task}")
         assert found["attempt"] == 1 + look_fails and 2 in looks, (found, looks)
         rows = sorted(table.refresh().scan().to_arrow()["id"].to_pylist())
         assert rows == list(range(FILES + 1)), rows
@@ -176,10 +177,10 @@ def case_lost_race(world, _options):
     road.stop()
 
 
-def case_one_result(world, _options):
+def case_one_result(lake, _options):
     """Rows are to expire no more when the commit has lost its race: the task says that alone."""
-    road = Road(world)
-    table = make_table(world, "spared", "expire-rows")
+    road = Road(lake)
+    table = make_table(lake, "spared", "expire-rows")
     with table.transaction() as change:
         change.set_properties(EXPIRY)
 
@@ -191,37 +192,38 @@ def case_one_result(world, _options):
 
     road.on_end = lose
     # Automatic maintenance may add a task for this table to the usual queue.
-    worker = world.start_worker(road.uri, "--queue", "apart")
-    task = world.submit("spared", "expire-rows", queue="apart")
-    world.wait(task)
+    worker = lake.world.worker("--queue", "apart", uri=road.uri)
+    task = lake.submit("spared", "expire-rows", queue="apart")
+    lake.wait(task)
     assert worker.stop() == 0 and road.ends == 1, road.ends
-    found = world.call("GET", f"/management/v1/tasks/{task}")
+    found = lake.call("GET", f"/management/v1/tasks/{task}")
     assert (found["attempt"], list(found["result"])) == (1, ["skipped"]), found
     road.stop()
 
 
-def case_plain_end(world, _options):
+def case_plain_end(lake, _options):
     """A catalog that takes no result with a commit gets it behind the commit."""
-    road = Road(world)
+    road = Road(lake)
     road.on_end = lambda asked, _ask: refuse(asked, 400)
-    table = make_table(world, "plain", "compact")
-    worker = world.start_worker(road.uri)
-    task = world.submit("plain")
-    world.wait(task)
+    table = make_table(lake, "plain", "compact")
+    worker = lake.world.worker(uri=road.uri)
+    task = lake.submit("plain")
+    lake.wait(task)
     assert worker.stop() == 0 and road.ends == 1, road.ends
-    check_end(world, task, "compact")
-    check_table(world, table, "compact")
+    check_end(lake, task, "compact")
+    check_table(lake, table, "compact")
     road.stop()
 
 
-def case_checkpoint(world, _options):
+def case_checkpoint(lake, _options):
     """A worker dies in the middle of a long walk; the next one goes on behind the checkpoint."""
-    road = Road(world)
-    table = make_table(world, "long", "verify-table")
-    paths = [task.file.file_path.removeprefix("file://") for task in table.scan().plan_files()]
-    first, last = (next(path for path in paths if pq.read_table(path)["id"].to_pylist() == [number])
+    road = Road(lake)
+    table = make_table(lake, "long", "verify-table")
+    paths = [task.file.file_path for task in table.scan().plan_files()]
+    first, last = (next(path for path in paths
+                        if pq.read_table(files.opened(path))["id"].to_pylist() == [number])
                    for number in (0, FILES - 1))
-    worker = world.start_worker(road.uri)
+    worker = lake.world.worker(uri=road.uri)
 
     def kill(_asked, ask):
         answered = ask()
@@ -229,50 +231,50 @@ def case_checkpoint(world, _options):
         worker.kill()
 
     road.on_checkpoint, road.load_s = kill, 5.5  # a checkpoint is due when so much time has passed
-    task = world.submit("long", "verify-table")
+    task = lake.submit("long", "verify-table")
     worker.until_ended()
-    saved = world.call("GET", f"/management/v1/tasks/{task}")["checkpoint"]
+    saved = lake.call("GET", f"/management/v1/tasks/{task}")["checkpoint"]
     assert saved["state"]["files"] == 1, saved
-    os.remove(first)  # it was there when its turn came
-    os.remove(last)
+    files.remove(first)  # it was there when its turn came
+    files.remove(last)
     table.append(numbers(FILES))
-    heir = world.start_worker()
-    found = world.wait(task)
+    heir = lake.world.worker()
+    found = lake.wait(task)
     heir.terminate()
     assert (found["files"], found["manifests"], found["problems"]) == (FILES, FILES + 1, 1), found
     assert found["examples"][0]["file"].endswith(os.path.basename(last)), found
-    assert world.call("GET", f"/management/v1/tasks/{task}")["attempt"] == 2
-    anew = world.start_worker()
-    assert world.compact("long", kind="verify-table")["problems"] == 2
+    assert lake.call("GET", f"/management/v1/tasks/{task}")["attempt"] == 2
+    anew = lake.world.worker()
+    assert lake.compact("long", kind="verify-table")["problems"] == 2
     anew.terminate()
     road.stop()
 
 
-def set_back(world, table, before):
+def set_back(lake, table, before):
     """The table goes on from an earlier snapshot."""
-    world.set_main(table.name()[1], before)
+    lake.set_main(table.name()[1], before)
     table.refresh().append(numbers(FILES))
 
 
-def make_again(world, table, _before):
+def make_again(lake, table, _before):
     """Another table of the same name has more commits than the first one had."""
-    world.catalog.drop_table(table.name())
-    table = world.catalog.create_table(table.name(), ID)
+    lake.catalog.drop_table(table.name())
+    table = lake.catalog.create_table(table.name(), ID)
     for number in range(FILES + 3):
         table.append(numbers(number))
 
 
-def case_other_checkpoint(world, _options):
+def case_other_checkpoint(lake, _options):
     """A checkpoint says nothing about a table that has another history since."""
-    road, found = Road(world), {}
+    road, found = Road(lake), {}
     wanted = {set_back: FILES + 1, make_again: FILES + 3}
     tasks = {}
     for change in wanted:
         name = change.__name__
-        table = make_table(world, name, "verify-table")
+        table = make_table(lake, name, "verify-table")
         before = table.current_snapshot().snapshot_id
         table.overwrite(numbers(0))  # the files before are in none of its manifests
-        worker = world.start_worker(road.uri, "--queue", name)
+        worker = lake.world.worker("--queue", name, uri=road.uri)
 
         def kill(_asked, ask, worker=worker):
             answered = ask()
@@ -280,13 +282,13 @@ def case_other_checkpoint(world, _options):
             worker.kill()
 
         road.on_checkpoint, road.load_s = kill, 5.5
-        tasks[change] = world.submit(name, "verify-table", queue=name)
+        tasks[change] = lake.submit(name, "verify-table", queue=name)
         worker.until_ended()
-        change(world, table, before)
-    heir = world.start_worker(None, *(flag for change in wanted
-                                      for flag in ("--queue", change.__name__)))
+        change(lake, table, before)
+    heir = lake.world.worker(*(flag for change in wanted
+                               for flag in ("--queue", change.__name__)))
     for change, task in tasks.items():
-        found[change] = world.wait(task)["files"]
+        found[change] = lake.wait(task)["files"]
     assert found == wanted, found
     heir.terminate()
     road.stop()

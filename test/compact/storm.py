@@ -37,17 +37,17 @@ class Weather:
 class Writer(threading.Thread):
     """One client; `rows` is what its keys must be."""
 
-    def __init__(self, world, table, number, weather, version):
+    def __init__(self, lake, table, number, weather, version):
         super().__init__(name=f"writer-{number}", daemon=True)
-        self.world, self.table, self.number, self.weather = world, table, number, weather
+        self.lake, self.table, self.number, self.weather = lake, table, number, weather
         self.dice, self.version = random.Random(number), version
         self.rows, self.next_key = {}, number * 10 ** 9
         self.done, self.refused, self.error = 0, 0, None
 
     def run(self):
         try:
-            with self.world.duckdb() as engine:
-                self._work(engine, self.world.pyiceberg())
+            with self.lake.duckdb() as engine:
+                self._work(engine, self.lake.pyiceberg())
         except Exception as error:  # told by who waits for this thread
             self.error = error
 
@@ -115,21 +115,21 @@ class Nemesis(threading.Thread):
     """Kills workers with signal 9, and pauses others for longer than their lease; but not the
     last one."""
 
-    def __init__(self, world, weather, seed):
+    def __init__(self, lake, weather, seed):
         super().__init__(name="nemesis", daemon=True)
-        self.world, self.weather, self.dice = world, weather, random.Random(seed)
+        self.lake, self.weather, self.dice = lake, weather, random.Random(seed)
         self.kills = self.pauses = 0
 
     def run(self):
         while self.weather.is_stormy():
-            worker = self.world.start_worker()
+            worker = self.lake.world.worker()
             time.sleep(self.dice.uniform(1, 3))
             if self.dice.random() < 0.5:
                 worker.kill()
                 self.kills += 1
-            else:  # it wakes up beside its successors; World.close ends it
+            else:  # it wakes up beside its successors; the end of the test ends it
                 worker.pause()
                 threading.Timer(self.dice.uniform(1, 15), worker.signal,
                                 [signal.SIGCONT]).start()
                 self.pauses += 1
-        self.world.start_worker()  # for what is still to be done
+        self.lake.world.worker()  # for what is still to be done

@@ -108,19 +108,19 @@ def random_value(dice, kind):
 class RandomTable:
     """A table of its own in the catalog, changed step by step."""
 
-    def __init__(self, seed, world, version):
+    def __init__(self, seed, lake, version):
         self.dice = random.Random(seed)
-        self.world, self.version = world, version
+        self.lake, self.version = lake, version
         self.name = f"random_{version}_{seed}"
         self.next_id = 0
         self.added = 0
-        world.catalog.create_table(("ns", self.name), random_schema(self.dice),
-                                   properties={"format-version": str(version)})
+        lake.catalog.create_table(("ns", self.name), random_schema(self.dice),
+                                  properties={"format-version": str(version)})
 
     @property
     def table(self):
         """As the catalog has it now."""
-        return self.world.catalog.load_table(("ns", self.name))
+        return self.lake.catalog.load_table(("ns", self.name))
 
     def rows(self, count):
         """Random rows for the current schema; ids go on, parts are few."""
@@ -141,14 +141,14 @@ class RandomTable:
         if self.version < 3:
             self.table.append(rows)
         else:
-            self.world.insert(self.name, rows)
+            self.lake.insert(self.name, rows)
 
     def delete_positions(self):
         """DuckDB deletes some rows without touching data files."""
         divisor = self.dice.randint(3, 9)
         with contextlib.suppress(duckdb.Error):  # there are specs that it cannot write for
-            self.world.sql(f"DELETE FROM lake.ns.{self.name} "
-                           f"WHERE id % {divisor} = {self.dice.randrange(divisor)}")
+            self.lake.sql(f"DELETE FROM lake.ns.{self.name} "
+                          f"WHERE id % {divisor} = {self.dice.randrange(divisor)}")
 
     def delete_equal(self):
         """Rows with certain ids go by an equality delete file; unpartitioned tables only."""

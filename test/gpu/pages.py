@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Judges a file's layout by walking all its page headers, with none of tarn's code."""
 
-import pathlib
 from typing import Any
 
+import files
 import pyarrow.parquet as pq
 
 
@@ -36,7 +36,7 @@ class Thrift:
 
 
 def broken_rules(path: str) -> list[str]:
-    data, footer = pathlib.Path(path).read_bytes(), pq.read_metadata(path)
+    data, footer = files.read(path), pq.read_metadata(files.opened(path))
     groups = [footer.row_group(at) for at in range(footer.num_row_groups)]
     chunks = [group.column(at) for group in groups for at in range(group.num_columns)]
     pages = []

@@ -12,7 +12,7 @@ import random
 import fleet
 import runner
 from fleet import POINTS, Rules, topology
-from site_ import site
+from machines import site
 
 
 def judge(machine, free, size):
@@ -69,7 +69,7 @@ def test_public_machines():
                     for gpu in read["gpus"]] == wanted["gpus"], file
             assert len({gpu["id"] for gpu in read["gpus"]}) == len(read["gpus"]), read
             check_choices(rules, read, dice, 20)
-        assert len(lake.workers) == 6
+        assert len(lake.world.workers) == 6
         check_choices(rules, fleet.public("dgx1-volta"), dice, 20)
         for answer in json.loads((folder / "dgx1-volta.json").read_text())["answers"][:4]:
             assert rules.choose(fleet.public("dgx1-volta"), answer["free"], answer["size"])[0] \

@@ -2,17 +2,17 @@
 """Advice about the layout, and the writers that follow write.layout=gpu."""
 
 import json
-import os
 import pathlib
 import subprocess
 
 import duckdb
+import files
 import pyarrow.parquet as pq
 import runner
 from node import TARN
 from pages import broken_rules
 from pyiceberg.types import FixedType
-from site_ import site
+from machines import site
 from waiting import until
 
 
@@ -24,14 +24,15 @@ def rows(count, first=0):
 def add(lake, name, count, by_duckdb=False, **options):
     """A file of another writer, with rows that the table does not have yet."""
     table = lake.catalog.create_table_if_not_exists(("ns", name), rows(0).schema)
-    path = f"{table.location().removeprefix('file://')}/data/{len(table.snapshots())}.parquet"
-    os.makedirs(os.path.dirname(path), exist_ok=True)
+    path = f"{lake.world.folder}/added.parquet"
     given = rows(count, len(table.snapshots()) * 10**7)
     if by_duckdb:  # its footers do not count pages
         duckdb.from_arrow(given).write_parquet(path, row_group_size=10**6)
     else:
         pq.write_table(given, path, **options)
-    table.add_files([f"file://{path}"])
+    path = files.write(f"{table.location()}/data/{len(table.snapshots())}.parquet",
+                       files.read(path))
+    table.add_files([files.url(path)])
     return path
 
 
@@ -55,7 +56,7 @@ def test_advice_agrees_with_the_pages():
             advice = lake.json("table", "advise", f"ns.t{at}", "--for", "gpu")
             assert [rule["rule"] for rule in advice["rules"] if rule["files"]] == wanted \
                 == broken_rules(path), (options, advice)
-            assert advice["rewrite"]["bytes"] == os.path.getsize(path) * bool(wanted)
+            assert advice["rewrite"]["bytes"] == files.size(path) * bool(wanted)
             assert (advice["rewrite"]["cost"] > 0) == bool(wanted)
         assert "write.layout=gpu" in lake.tarn("table", "advise", "ns.t1", "--for", "gpu")
         with lake.catalog.load_table("ns.t1").update_schema() as update:
@@ -73,12 +74,12 @@ def test_compactions_write_the_layout():
             before = total(lake, queue)
             lay_out(lake, queue, **{"write.parquet.compression-codec": "gzip"})
             lake.sort_by(queue, "kind")
-            for options, files in (({}, 1), ({"rewrite-all": True, "strategy": "sort",
+            for options, count in (({}, 1), ({"rewrite-all": True, "strategy": "sort",
                                               "target-file-size-bytes": 700_000}, 3)):
                 done = lake.compact(queue, queue=queue, **options)
-                assert done["added-data-files"] >= files and not done["unfit-data-files"], done
+                assert done["added-data-files"] >= count and not done["unfit-data-files"], done
                 assert not done["encoded-again-groups"], done
-                assert [broken_rules(path) for path in lake.files(queue)
+                assert [broken_rules(path) for path in lake.data_files(queue)
                         if broken_rules(path)] == []
                 assert lake.compact(queue, queue=queue, **{"min-file-size-bytes": 0})["groups"] == 0
             assert total(lake, queue) == before
@@ -89,15 +90,16 @@ def test_maintenance_rewrites_within_its_budget():
         lake.worker()
         good = add(lake, "all", 100_000)
         for name in "all", "some":
-            sizes = [os.path.getsize(add(lake, name, 100_000, compression="gzip"))
+            sizes = [files.size(add(lake, name, 100_000, compression="gzip"))
                      for _ in range(3)]
-        lay_out(lake, "all", **{"write.target-file-size-bytes": str(os.path.getsize(good))})
+        lay_out(lake, "all", **{"write.target-file-size-bytes": str(files.size(good))})
         lay_out(lake, "some", **{"maintenance.max-bytes-per-day": str(sum(sizes) - 1)})
         done = until(lambda: len(found := {
             task["input"]["table"]: task["result"]
             for task in lake.call("GET", "/management/v1/tasks")["tasks"]
             if task["kind"] == "compact" and task["state"] == "done"}) == 2 and found)
-        assert good in lake.files("all") and not any(map(broken_rules, lake.files("all"))), done
+        stored = lake.data_files("all")
+        assert good in stored and not any(map(broken_rules, stored)), done
         assert (done["some"]["rewritten-data-files"], done["some"]["left"]["over-limit"]) == (2, 1)
         assert not lake.json("table", "advise", "ns.all")[0]["due"]
 

@@ -6,11 +6,13 @@ import os
 import pathlib
 import subprocess
 
+import files
 import pyarrow as pa
 import pyarrow.parquet as pq
 import runner
-from site_ import POLARS, machine_file, site
-from world import Parked
+from machines import POLARS, machine_file, site
+from waiting import until
+from lake import Parked
 
 GATED = f"""
 import os, pathlib, sys, time
@@ -35,7 +37,7 @@ def fill(lake, name, version=2):
 def test_deletes_that_come_meanwhile():
     with site() as lake:
         lake.worker("--rewriter", lake.program("gated", GATED))
-        gate = pathlib.Path(lake.folder, "gate")
+        gate = pathlib.Path(lake.world.folder, "gate")
         for version, strategy in (2, "sort"), (2, "binpack"), (3, "sort"):
             name = f"{strategy}{version}"
             fill(lake, name, version)
@@ -53,7 +55,7 @@ def test_deletes_that_come_meanwhile():
             assert lake.sql(query) == before and len(before) == 14700
             table = lake.catalog.load_table(("ns", name))
             assert len(table.scan(row_filter="id < 100 and value >= 0").to_arrow()) == 98
-            assert b"Polars" in pq.read_metadata(lake.files(name)[0]).created_by.encode()
+            assert "Polars" in pq.read_metadata(files.opened(lake.data_files(name)[0])).created_by
         assert "Polars takes its CPU engine: the task has no GPU" in lake.tarn("job", "logs", task)
 
 
@@ -61,10 +63,9 @@ def test_a_wrong_result_leaves_the_table_alone():
     """Also when the program overwrites its inputs, or cannot use its GPU."""
     with site() as lake:
         fill(lake, "t")
-        before = lake.sql("FROM lake.ns.t ORDER BY id"), lake.files("t")
+        before = lake.sql("FROM lake.ns.t ORDER BY id"), lake.data_files("t")
         lake.worker("--queue", "wild", "--rewriter", lake.program("wild", """
 import json, sys
-from waiting import until
 for each in json.load(sys.stdin)["inputs"]:
     open(each["path"], "w").close()
 print('{"files": []}')
@@ -74,10 +75,10 @@ print('{"files": []}')
         except Parked as parked:
             assert "have 0 rows instead of 14850" in str(parked), parked
         lake.worker("--queue", "gpu", "--rewriter", "polars",
-                    "--topology", machine_file(lake.folder, [0, 1]))
+                    "--topology", machine_file(lake.world.folder, [0, 1]))
         assert "no cudf-polars" in lake.tarn("table", "compact", "ns.t", "--queue", "gpu",
                                              "--need", "gpu=1", code=1)
-        assert (lake.sql("FROM lake.ns.t ORDER BY id"), lake.files("t")) == before
+        assert (lake.sql("FROM lake.ns.t ORDER BY id"), lake.data_files("t")) == before
 
 
 def test_cudf_translates_the_plan():

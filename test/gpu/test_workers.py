@@ -8,7 +8,8 @@ import time
 import harness
 import runner
 from fleet import topology
-from site_ import machine_file, site
+from machines import machine_file, site
+from waiting import until
 
 CPUS = (sorted(os.sched_getaffinity(0)) + [1023])[:2]
 # It notes who has which device, ignores SIGTERM, and ends when its file is there.
@@ -34,7 +35,7 @@ print(json.dumps({"devices": os.environ["CUDA_VISIBLE_DEVICES"],
 
 def offer(lake, *flags):
     return lake.worker("--queue", "default", "--run", f"hold={lake.program('hold', HOLDER)}",
-                       "--topology", machine_file(lake.folder, CPUS), *flags)[0]
+                       "--topology", machine_file(lake.world.folder, CPUS), *flags)[0]
 
 
 def submit(lake, gpus, end, **more):
@@ -43,7 +44,7 @@ def submit(lake, gpus, end, **more):
 
 
 def begun(lake, task, attempt=1):
-    until(pathlib.Path(lake.folder, f"begun-{task}-{attempt}").exists)
+    until(pathlib.Path(lake.world.folder, f"begun-{task}-{attempt}").exists)
 
 
 def test_a_program_gets_its_devices_and_their_hours_are_counted():
@@ -62,24 +63,24 @@ def test_a_program_gets_its_devices_and_their_hours_are_counted():
                 (["--need", "gpu=1", "--require", "zone=b"], "has the label zone=b")):
             lake.tarn("job", "create", "j", "hold", "--overwrite", *need)
             task = lake.json("job", "run", "j")["id"]
-            assert lake.task(task)["waiting"] == f"no worker of its queue {why}"
+            assert lake.state(task)["waiting"] == f"no worker of its queue {why}"
             assert why in lake.tarn("job", "tasks")
             lake.tarn("job", "cancel", task)
-        pathlib.Path(lake.folder, "end").touch()
+        pathlib.Path(lake.world.folder, "end").touch()
         allowed = os.sched_getaffinity(0)
         assert [lake.wait(task) for task in tasks] == [
             {"devices": "GPU-0a", "cpus": CPUS[:1]},
             {"devices": "GPU-2a,GPU-3a", "cpus": sorted({CPUS[1]} & allowed or allowed)},
             {"devices": "", "cpus": sorted(allowed)}]
-        policies = [pathlib.Path(lake.folder, f"memory-{task}").read_text() for task in tasks]
+        policies = [pathlib.Path(lake.world.folder, f"memory-{task}").read_text() for task in tasks]
         if policies[0] and "memory near" not in lake.tarn("job", "logs", tasks[0]):
             assert ["prefer" in each for each in policies] == [True, True, False], policies
         else:
             runner.leave_out("the binding of memory", "the kernel allows no NUMA policy here")
         held = sum(gpus * (task["ended-ms"] - task["started-ms"])
-                   for gpus, task in zip((1, 2), map(lake.task, tasks)))
-        assert lake.json("cost", "report")["total"]["gpu-ms"] == held > 0
-        assert "GPU-Hours" in lake.tarn("cost", "export")
+                   for gpus, task in zip((1, 2), map(lake.state, tasks)))
+        assert lake.admin.json("cost", "report")["total"]["gpu-ms"] == held > 0
+        assert "GPU-Hours" in lake.admin.tarn("cost", "export")
 
 
 def test_no_device_is_given_twice():
@@ -88,11 +89,11 @@ def test_no_device_is_given_twice():
         worker = offer(lake, "--name", "w0")
         first = submit(lake, 2, "end")
         begun(lake, first)
-        lake.node.kill()
-        lake.node.start()
+        lake.world.kill()
+        lake.world.start()
         second = submit(lake, 2, "end")
         begun(lake, second)
-        assert [lake.task(task)["gpus"] for task in (first, second)] == [[0, 1], [2, 3]]
+        assert [lake.state(task)["gpus"] for task in (first, second)] == [[0, 1], [2, 3]]
         worker.kill()
         worker.launch()
         for task in first, second:
@@ -100,9 +101,9 @@ def test_no_device_is_given_twice():
         assert "another process has the GPU" in until(
             lambda: time.sleep(0.2) or "it waits" in (said := lake.tarn("job", "logs", first))
             and said)
-        pathlib.Path(lake.folder, "end").touch()
+        pathlib.Path(lake.world.folder, "end").touch()
         lake.wait(first)
-        assert not pathlib.Path(lake.folder, "twice").exists()
+        assert not pathlib.Path(lake.world.folder, "twice").exists()
 
 
 def test_a_new_leader_gives_no_device_twice():
@@ -131,7 +132,6 @@ def test_processes_of_another_session_end_with_their_task():
         lake.worker("--queue", "default", "--gpus", "1", "--run",
                     "hold=" + str(lake.program("p", """
 import json, subprocess
-from waiting import until
 shell = subprocess.Popen("sleep 60 & echo $!; wait", shell=True, start_new_session=True,
                          stdout=subprocess.PIPE)
 print(json.dumps({"pid": int(shell.stdout.readline())}))
@@ -143,16 +143,17 @@ def test_a_number_and_a_uuid_are_one_device():
     with site() as lake:
         offer(lake, "--gpus", "1")
         begun(lake, submit(lake, 1, "end"))
-        lake.worker("--queue", "default", "--gpus", "device=0", "--run", f"hold={lake.folder}/hold")
+        lake.worker("--queue", "default", "--gpus", "device=0",
+                    "--run", f"hold={lake.world.folder}/hold")
         second = submit(lake, 1, "end")
-        until(lambda: "waits until" in lake.task(second).get("progress", {}).get("phase", ""))
-        pathlib.Path(lake.folder, "end").touch()
+        until(lambda: "waits until" in lake.state(second).get("progress", {}).get("phase", ""))
+        pathlib.Path(lake.world.folder, "end").touch()
         assert lake.wait(second)["devices"] == "0"
 
 
 def test_which_gpus_are_offered():
     with site() as lake:
-        file = machine_file(lake.folder, CPUS)
+        file = machine_file(lake.world.folder, CPUS)
 
         def ids(*flags):
             return [gpu["id"] for gpu in lake.worker(*flags)[1]["topology"]["gpus"]]

@@ -13,9 +13,10 @@ import pyarrow as pa
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))),
                                 "compact"))
 
-import world as worlds  # noqa: E402
+import compactions  # noqa: E402, F401 (it puts test/support on the path)
+from node import TARN  # noqa: E402
 
-MAKER = os.path.join(os.path.dirname(worlds.nodes.TARN), "test", "scale", "make-manifests")
+MAKER = os.path.join(os.path.dirname(TARN), "test", "scale", "make-manifests")
 DAYS = 1000
 DELETE_EVERY = 20
 COLUMNS = [("day", "int"), ("shard", "int"), *((f"c{i}", "long") for i in range(3, 21))]
@@ -35,9 +36,9 @@ def metadata(location):
             "properties": {"maintenance.enabled": "false"}}
 
 
-def make(world, name, files, touched=0):
+def make(lake, name, files, touched=0):
     """Registers ns.NAME. The first `touched` data files exist, empty; the others do not."""
-    root = world.call("GET", f"/management/v1/warehouse/{worlds.WAREHOUSE}")["location"]
+    root = lake.call("GET", "/management/v1/warehouse/lake")["location"]
     table = metadata(f"{root}/{name}")
     folder = table["location"].removeprefix("file://")
     os.makedirs(f"{folder}/metadata")
@@ -53,7 +54,7 @@ def make(world, name, files, touched=0):
                              "summary": {"operation": "append"}}]}
     with open(f"{folder}/metadata/00000-large.metadata.json", "w", encoding="utf-8") as out:
         json.dump(table, out)
-    return world.catalog.register_table(("ns", name), f"file://{out.name}")
+    return lake.catalog.register_table(("ns", name), f"file://{out.name}")
 
 
 def manifest_bytes(table):
@@ -74,12 +75,12 @@ def paths_of_day(table, day):
             for task in table.refresh().scan(row_filter=f"day = {day}").plan_files()]
 
 
-def expire(world, table, gone):
+def expire(lake, table, gone):
     """Keeps only the snapshots of branches and tags, and waits until these files are deleted."""
     lists = [each.manifest_list.removeprefix("file://") for each in table.refresh().snapshots()
              if all(each.snapshot_id != ref.snapshot_id for ref in table.refs().values())]
-    world.compact(table.name()[-1], kind="expire-snapshots", queue="catalog", keep=1,
-                  **{"older-than-ms": int(time.time() * 1000) + 60000, "grace-ms": 1})
+    lake.compact(table.name()[-1], kind="expire-snapshots", queue="catalog", keep=1,
+                 **{"older-than-ms": int(time.time() * 1000) + 60000, "grace-ms": 1})
     deadline = time.monotonic() + 3600
     while any(map(os.path.exists, [*gone, *lists])):
         assert time.monotonic() < deadline, "expired files stay"

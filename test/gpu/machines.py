@@ -1,61 +1,41 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A node with workers that offer GPUs which do not exist."""
+"""A lake with workers that offer GPUs which do not exist."""
 
-import contextlib
-import json
 import os
 import pathlib
-import subprocess
 import sys
-from collections.abc import Iterator
 from typing import Any
 
 import runner
-from node import TARN, Process
+from compactions import Compactions
 from waiting import until
-from world import World
+from world import Worker
 
 POLARS = runner.ROOT / "contrib/rewrite-with-polars.py"
 # Programs of workers begin with `#!/usr/bin/env python3`.
 os.environ["PATH"] = f"{os.path.dirname(sys.executable)}:{os.environ['PATH']}"
 
 
-class Site(World):
-    def tarn(self, *words: object, code: int = 0) -> str:
-        done = subprocess.run([TARN, *map(str, words), "--uri", self.node.uri],
-                              capture_output=True, text=True, timeout=240, check=False)
-        assert done.returncode == code, done
-        return done.stderr if code else done.stdout
-
-    def json(self, *words: object) -> Any:
-        return json.loads(self.tarn(*words, "-o", "json"))
-
-    def worker(self, *flags: object) -> tuple[Process, Any]:
+class Site(Compactions):
+    def worker(self, *flags: object) -> tuple[Worker, Any]:
         """The process, and its row once it has registered."""
-        worker = self.start_worker(None, *map(str, flags))
+        worker = self.world.worker(*flags)
         return worker, until(lambda: [
             each for each in self.call("GET", "/management/v1/workers")["workers"]
             if each["name"] == worker.name])[0]
 
-    def task(self, number: int) -> Any:
-        return self.call("GET", f"/management/v1/tasks/{number}")
+    def state(self, task: int) -> Any:
+        return self.call("GET", f"/management/v1/tasks/{task}")
 
     def program(self, name: str, text: str) -> pathlib.Path:
-        path = pathlib.Path(self.folder, name)
+        path = pathlib.Path(self.world.folder, name)
         path.write_text(f"#!{sys.executable}\n{text}")
         path.chmod(0o755)
         return path
 
-    def files(self, name: str) -> list[str]:
-        return [task.file.file_path.removeprefix("file://")
-                for task in self.catalog.load_table(("ns", name)).scan().plan_files()]
 
-
-@contextlib.contextmanager
-def site(*flags: str) -> Iterator[Site]:
-    with contextlib.closing(Site(TARN, runner.scratch("tarn-gpu-"),
-                                 *(flags or ("--maintenance", "off")))) as made:
-        yield made
+def site(*flags: str) -> Site:
+    return Site(*(flags or ("--maintenance", "off")))
 
 
 def machine_file(folder: str, cpus: list[int]) -> pathlib.Path:
