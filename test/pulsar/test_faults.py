@@ -18,10 +18,11 @@ import time
 import pulsar
 from harness import expect
 from pulsar_broker import TOPICS, BrokerError, Pulsar
-from pulsar_world import Lake
-from faults import Faults  # isort: skip (pulsar_world makes it importable)
-from world import PATIENCE_S  # isort: skip
+from pulsar_streams import PulsarStreams
+from faults import Faults  # isort: skip (pulsar_streams makes it importable)
+from streams import PATIENCE_S  # isort: skip
 from waiting import until
+from world import World
 
 PARTITIONS = 3
 TOPIC = "flow"
@@ -167,17 +168,15 @@ def run(here):
 
 
 def test_each_message_once_or_a_question(group):
-    broker, here = Pulsar(os.path.join(group.folder, "pulsar")), None
+    broker = Pulsar(os.path.join(group.folder, "pulsar"))
     broker.settings += SETTINGS
     try:
         broker.start()
         broker.create_topic(TOPIC, PARTITIONS)
-        here = Lake(group, group.three(), broker)
-        here.worker(node=here.nodes[0])
-        here.worker(node=here.nodes[1])
-        here.worker(node=here.nodes[2], queue="tables")  # compacts in long runs
-        run(here)
+        with World("--worker", "off", is_cluster=True, for_admin=True) as world:
+            here = PulsarStreams(world, broker)
+            for queue in "streams", "streams", "tables":  # the last one compacts in long runs
+                here.worker(queue=queue)
+            run(here)
     finally:
         broker.kill()
-        if here is not None:
-            here.close()

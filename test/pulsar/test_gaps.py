@@ -17,9 +17,9 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
 from harness import expect
 from pulsar_broker import TOPICS
-from pulsar_world import ids, lake, numbered
+from pulsar_streams import ids, lake, numbered
 from waiting import until
-from world import PATIENCE_S
+from streams import PATIENCE_S
 
 
 def until_trimmed(here, topic, ledger):

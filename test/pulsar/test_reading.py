@@ -11,9 +11,9 @@ from pathlib import Path
 import pulsar
 from harness import expect, request
 from pulsar_broker import TOPICS
-from pulsar_world import ids, lake, numbered
+from pulsar_streams import ids, lake, numbered
 from waiting import until
-from world import PATIENCE_S, PIPELINES
+from streams import PATIENCE_S, PIPELINES
 
 
 def backlog(here, topic, subscription="tarn.lake.t"):
@@ -48,7 +48,7 @@ def test_partitions_batches_and_columns(group):
         expect((rows[100]["_kafka_key"], rows[100]["_kafka_topic"]) == (b"k", topic), rows[100])
         until(lambda: backlog(here, f"{topic}-partition-3") == 1,
               "the subscription keeps only the last entry", PATIENCE_S)
-        said = here.tarn("pipeline", "rm", "t", "--yes")
+        said = here.tarn("pipeline", "rm", "t", "--yes", with_notes=True)
         expect(f"unsubscribe -s tarn.lake.t public/default/{topic}" in said, said)
 
 
@@ -188,7 +188,7 @@ def test_mistakes_are_named(group):
                 ({"topics": ["persistent://a/b/c"]}, "pulsar-namespace"),
                 ({"brokers": here.broker.tls_address, "pulsar-admin": here.broker.admin_url},
                  "https://")):
-            code, answer = request(here.node.api, "POST", PIPELINES, {**good, **members})
+            code, answer = request(here.world.port, "POST", PIPELINES, {**good, **members})
             expect(code == 400 and words in json.dumps(answer), (members, answer))
         said = here.tarn("pipeline", "create", "p", "--brokers", here.broker.address, "--table",
                          "db.p", "--topic", "non-persistent://a/b/c", code=2)
@@ -204,7 +204,7 @@ def test_mistakes_are_named(group):
                "no topic is made")
         definition = here.until("t", lambda seen: seen["partitions"], "it knows")["definition"]
         del definition["pulsar-admin"]
-        code, answer = request(here.node.api, "PUT", PIPELINES + "/t",
+        code, answer = request(here.world.port, "PUT", PIPELINES + "/t",
                                {**definition, "brokers": "localhost:9092"})
         expect(code == 400 and "another kind of broker" in json.dumps(answer), answer)
         expect("from Kafka" in here.tarn("pipeline", "handover", "t", code=2), "no handover")

@@ -7,7 +7,7 @@ import json
 
 from harness import expect
 from pulsar import schema
-from pulsar_world import lake
+from pulsar_streams import lake
 
 ORDER = {"id": 1, "weight": 2.0, "note": None, "code": b"\x01\x02\xff", "parts": [1, 7],
          "at": datetime.datetime(2026, 1, 31, 12, 0, 0, 123000, datetime.UTC),

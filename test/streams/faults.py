@@ -1,17 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """What can fail around the pipeline `t`, whatever its broker is."""
 
-import glob
-import os
 import shutil
 import subprocess
 import time
 from collections.abc import Callable
 from typing import Any
 
+from files import matching
 from harness import expect
 from waiting import until
-from world import PATIENCE_S, Lake, Worker
+from streams import PATIENCE_S, Streams
+from world import Worker
 
 DISK_SIZE = "size=4g"
 
@@ -19,8 +19,8 @@ DISK_SIZE = "size=4g"
 class Faults:
     """Each fault returns when what it has broken works again."""
 
-    def __init__(self, here: Lake, has_own_disk: bool) -> None:
-        self.here, self.disk = here, os.path.join(here.node.folder, "warehouse")
+    def __init__(self, here: Streams, has_own_disk: bool) -> None:
+        self.here, self.disk = here, here.root
         self.gaps: list[float] = []
         self.kinds: list[Callable[[], None]] = [
             self.kill_worker, self.pause_worker, self.kill_leader, self.kill_broker,
@@ -67,7 +67,7 @@ class Faults:
     def kill_worker_in_commit(self) -> None:
         """As soon as a new data file is there."""
         def files() -> set[str]:
-            return set(glob.glob(f"{self.disk}/db/*/data/*"))
+            return set(matching(f"{self.here.root}/db/*/data/*"))
         before, end = files(), time.monotonic() + PATIENCE_S
         while files() <= before:
             expect(time.monotonic() < end, lambda: f"no file is written: {self.state()}")
@@ -85,10 +85,7 @@ class Faults:
         worker.resume()
 
     def kill_leader(self) -> None:
-        leader = self.here.group.leader()
-        leader.kill()
-        leader.start()
-        self.here.group.whole()
+        self.here.world.kill_leader()
 
     def kill_broker(self) -> None:
         self.here.broker.kill()

@@ -18,7 +18,7 @@ from harness import Skip, expect
 from node import free_ports
 from runner import ALL
 from waiting import until
-from world import PATIENCE_S, Lake, ids, lake, numbered
+from streams import PATIENCE_S, Streams, ids, lake, numbered
 
 
 class Gate:
@@ -156,7 +156,7 @@ def until_partition(broker: Broker, topic: str, what: str, **wanted: Any) -> Non
     until(is_so, what, PATIENCE_S)
 
 
-def it_reads_in_its_zone(here: Lake, gates: list[Gate]) -> None:
+def it_reads_in_its_zone(here: Streams, gates: list[Gate]) -> None:
     admin = here.broker.admin()
     near = NewTopic("near", 1, replica_assignment=[[2, 3]])
     admin.create_topics([near])["near"].result(PATIENCE_S)
@@ -168,7 +168,7 @@ def it_reads_in_its_zone(here: Lake, gates: list[Gate]) -> None:
     here.manage("DELETE", "/near")
 
 
-def leaders_are_killed(here: Lake, brokers: list[Broker], address: str) -> None:
+def leaders_are_killed(here: Streams, brokers: list[Broker], address: str) -> None:
     admin = here.broker.admin()
     spread = NewTopic("spread", 3, replica_assignment=[[2, 3, 1], [3, 2, 1], [1, 2, 3]])
     admin.create_topics([spread])["spread"].result(PATIENCE_S)
@@ -184,7 +184,7 @@ def leaders_are_killed(here: Lake, brokers: list[Broker], address: str) -> None:
     here.manage("DELETE", "/spread")
 
 
-def an_election_is_unclean(here: Lake, brokers: list[Broker], gates: list[Gate]) -> None:
+def an_election_is_unclean(here: Streams, brokers: list[Broker], gates: list[Gate]) -> None:
     """Offsets 5 to 9 are read but not committed. Then a leader has others there, and more."""
     admin = here.broker.admin()
     lost = NewTopic("lost", 1, replica_assignment=[[2, 3]],

@@ -12,7 +12,7 @@ import debezium
 from confluent_kafka import Consumer, TopicPartition
 from harness import Skip, expect
 from waiting import until
-from world import PATIENCE_S, Lake, lake
+from streams import PATIENCE_S, Streams, lake
 
 SEED = int(os.environ.get("SEED", "1"))
 KEYS, ROUNDS = 40, 6
@@ -108,7 +108,7 @@ class Table:
         return {key: columns for key, columns in found.items() if columns}
 
 
-def until_commit(here: Lake, before: int) -> None:
+def until_commit(here: Streams, before: int) -> None:
     seen = here.until("db", lambda seen: seen["commits"] > before or seen["state"] == "blocked",
                       "it commits")
     if seen["state"] == "blocked":
@@ -116,7 +116,7 @@ def until_commit(here: Lake, before: int) -> None:
         here.manage("POST", "/db/resume", {"from": "same"})
 
 
-def until_read(here: Lake, source: debezium.Database, prefix: str) -> Any:
+def until_read(here: Streams, source: debezium.Database, prefix: str) -> Any:
     """Follows each change of a key. The last change of the database is a row of `done`."""
     source.sql("INSERT INTO done VALUES (1)")
     consumer = Consumer({"bootstrap.servers": here.broker.address, "group.id": "ends"})
@@ -142,7 +142,7 @@ def until_read(here: Lake, source: debezium.Database, prefix: str) -> Any:
     return here.manage("GET", "/db")
 
 
-def check(here: Lake, source: debezium.Database, table: Table, state: Any, prefix: str) -> None:
+def check(here: Streams, source: debezium.Database, table: Table, state: Any, prefix: str) -> None:
     name, stored = table.name, f"{prefix}_public_{table.name}"
     rejected = here.rows("db_rejected") if state["rejected"] else []
     expect(len(rejected) == state["missing-changes"], state)
@@ -185,9 +185,8 @@ def follow(group: Any, kind: type[debezium.Database], prefix: str) -> None:
                 here.workers[0].kill()
                 here.workers[0].launch()
             elif kill == "node":
-                here.node.kill()
-                here.node.start()
-                here.node.until_ready()
+                here.world.kill()
+                here.world.start()
             elif kill == "connect":
                 source.kill_connect()
         state = until_read(here, source, prefix)

@@ -20,7 +20,8 @@ from broker import Broker
 from faults import DISK_SIZE, Faults
 from harness import expect
 from runner import leave_out
-from world import PATIENCE_S, Lake, ids, lake, numbered
+from streams import PATIENCE_S, Streams, ids, lake, numbered
+from world import World
 
 PARTITIONS = 4
 TOPIC = "flow"
@@ -49,7 +50,7 @@ class Flow(threading.Thread):
         return self.count
 
 
-def check(here: Lake) -> int:
+def check(here: Streams) -> int:
     """Each partition has all offsets from 0 on, once, with the right ids. Returns their number."""
     # Both tables change in one entry, but they are loaded one after the other.
     here.manage("POST", "/t/pause", {})
@@ -58,8 +59,8 @@ def check(here: Lake) -> int:
     if state["rejected"]:
         both += (" UNION ALL SELECT _kafka_offset * 4 + _kafka_partition, _kafka_partition,"
                  " _kafka_offset FROM lake.db.t_rejected")
-    found = here.sql(f"SELECT p, count(*), count(DISTINCT o), min(o), max(o), sum(id) FROM ({both})"
-                     " GROUP BY p ORDER BY p")
+    found = here.tuples(f"SELECT p, count(*), count(DISTINCT o), min(o), max(o), sum(id)"
+                        f" FROM ({both}) GROUP BY p ORDER BY p")
     wanted = [(p, n, n, 0, n - 1, 2 * n * (n - 1) + p * n) for p, n in sorted(
         (each["partition"], each["next"]) for each in state["partitions"]) if n > 0]
     expect(found == wanted, f"the tables have {found}, the offsets say {wanted}")
@@ -67,7 +68,7 @@ def check(here: Lake) -> int:
     return sum(each[1] for each in wanted)
 
 
-def run(here: Lake, has_own_disk: bool) -> None:
+def run(here: Streams, has_own_disk: bool) -> None:
     seed = int(os.environ.get("TARN_STREAM_SEED", "1"))
     chance, faults, flow = random.Random(seed), Faults(here, has_own_disk), Flow(here.broker)
     rounds = 10 if os.environ.get("TARN_LONG") else 1
@@ -105,21 +106,19 @@ def test_each_message_once_whatever_fails(group: Any) -> None:
     if not has_own_disk:
         leave_out("faults of the store", "this user may not mount a small file system")
     broker = Broker(os.path.join(group.folder, "kafka"))
-    here = None
     try:
         broker.start()
         broker.create_topic(TOPIC, PARTITIONS)
-        here = Lake(group, group.three(), broker)
-        here.worker(node=here.nodes[0])
-        here.worker(node=here.nodes[1])
-        here.worker(node=here.nodes[2], queue="tables")  # compacts in long runs
-        run(here, has_own_disk)
+        # In a folder, which can be filled. The same test with Pulsar also runs on S3.
+        with World(is_production=False, is_cluster=True, root=disk) as world:
+            here = Streams(world, broker)
+            for node, queue in zip(world.nodes, ("streams", "streams", "tables")):
+                here.worker(queue=queue, uri=node.uri)
+            run(here, has_own_disk)
     finally:
         broker.kill()
         if has_own_disk:
             subprocess.run(["umount", "--lazy", disk], check=False)
-        if here is not None:
-            here.close()
 
 
 def test_another_cluster_of_kafka_stops_it(group: Any) -> None:

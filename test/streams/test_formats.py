@@ -21,7 +21,7 @@ import pyarrow
 from confluent_kafka import Consumer, TopicPartition
 from harness import Skip, expect
 from schema_registry import Registry, Serializers, error
-from world import PASSWORD, PATIENCE_S, USER, Lake, ids, lake, pem
+from streams import PASSWORD, PATIENCE_S, USER, Streams, ids, lake, pem
 
 REAL_REGISTRY = os.environ.get("TARN_REGISTRY", "")
 EVENTS = pathlib.Path(__file__).parents[1] / "fixtures" / "formats" / "debezium.jsonl"
@@ -41,13 +41,13 @@ def record(name: str, /, **fields: Any) -> dict[str, Any]:
             "fields": [{"name": field, "type": kind} for field, kind in fields.items()]}
 
 
-def expect_types(here: Lake, table: str, **wanted: str) -> None:
+def expect_types(here: Streams, table: str, **wanted: str) -> None:
     schema = here.table(table).schema()
     found = {name: str(schema.find_type(name)) for name in wanted}
     expect(found == wanted, found)
 
 
-def expect_reasons(here: Lake, table: str, *words: str) -> None:
+def expect_reasons(here: Streams, table: str, *words: str) -> None:
     found = [row["reason"] for row in here.rows(f"{table}_rejected", "_kafka_offset")]
     expect(len(found) == len(words) and all(w in text for w, text in zip(words, found)), found)
 
@@ -124,7 +124,7 @@ def test_protobuf_with_a_key_and_a_schema_that_changes(group: Any) -> None:
              "at": NOON_UTC, "took": Decimal("1.5"), "extra": '{"a":[1]}', "new": 0.0}], rows)
 
 
-def expect_problem(here: Lake, words: str) -> None:
+def expect_problem(here: Streams, words: str) -> None:
     state = here.until("t", lambda seen: words in seen.get("problem", ""), words)
     expect(state["rejected"] == 0, state)
 
@@ -159,7 +159,7 @@ def test_csv_into_typed_columns_and_raw_bytes(group: Any) -> None:
         columns = {"id": pyarrow.int64(), "yes": pyarrow.bool_(), "size": pyarrow.float64(),
                    "price": pyarrow.decimal128(9, 2), "day": pyarrow.date32(),
                    "note": pyarrow.string()}
-        here.catalog().create_table("db.t", pyarrow.schema(columns))
+        here.catalog.create_table("db.t", pyarrow.schema(columns))
         lines = [b'1,true,2.5,9.90,2026-03-01,"a,""b"""\r\n', b'2,,,,,""', b"3,4", b"x,,,,,"]
         here.broker.produce(topic, lines)
         here.pipeline("t", topic, format="csv", csv_columns=list(columns))
@@ -191,7 +191,7 @@ UPDATE sales SET id = 3 WHERE id = 1; -- a delete, a tombstone and an insert
 EVENT_COUNT = 7
 
 
-def expect_sales(here: Lake, table: str, has_types: bool) -> None:
+def expect_sales(here: Streams, table: str, has_types: bool) -> None:
     expect(here.committed(table, EVENT_COUNT)["rejected"] == 0, "no event is rejected")
     second, third = here.rows(table, "id")
     expect((second["id"], second["new"], second["big"]) == (2, 7, "x" * 2100), second)
@@ -216,7 +216,7 @@ def test_captured_change_events(group: Any) -> None:
         expect_sales(here, "plain", False)
 
 
-def capture(here: Lake, topic: str) -> None:
+def capture(here: Streams, topic: str) -> None:
     consumer = Consumer({"bootstrap.servers": here.broker.address, "group.id": "capture"})
     consumer.assign([TopicPartition(topic, 0, 0)])
     events = [{"key": json.loads(each.key()), "value": json.loads(each.value() or "null")}

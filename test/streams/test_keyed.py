@@ -3,7 +3,6 @@
 
 import json
 import subprocess
-import urllib.request
 from typing import Any
 
 import pyarrow
@@ -11,7 +10,7 @@ from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import NewTopic
 from harness import expect, request
 from waiting import until
-from world import PATIENCE_S, PIPELINES, Lake, ids, lake
+from streams import PATIENCE_S, PIPELINES, Streams, ids, lake
 
 LACKS = "__debezium_unavailable_value"
 PLANS = pyarrow.schema([("id", pyarrow.int64()), ("plan", pyarrow.string())])
@@ -27,36 +26,35 @@ def event(op: str, key: int = 0, by: tuple[str, ...] = ("id",), **row: Any) -> d
             "value": json.dumps({"op": op, "after": None if op in "dt" else row}), "partition": 0}
 
 
-def tarn(here: Lake, *words: str) -> str:
-    done = subprocess.run([here.group.binary, "pipeline", *words, "--uri", here.uri], check=False,
+def tarn(here: Streams, *words: str) -> str:
+    done = subprocess.run([here.world.binary, "pipeline", *words, "--uri", here.uri], check=False,
                           capture_output=True, text=True, timeout=PATIENCE_S)
     expect(done.returncode == 0, done.stderr)
     return done.stdout + done.stderr
 
 
-def metrics(here: Lake) -> str:
-    with urllib.request.urlopen(f"http://127.0.0.1:{here.node.admin}/metrics") as answer:
-        return str(answer.read().decode())
+def metrics(here: Streams) -> str:
+    return str(here.world.look(here.world.leader(), "/metrics"))
 
 
-def analysis(here: Lake) -> str:
-    return subprocess.run(
-        [here.group.binary, "debug", "analyze", f"http://127.0.0.1:{here.node.admin}"],
-        check=False, capture_output=True, text=True, timeout=PATIENCE_S).stdout
+def analysis(here: Streams) -> str:
+    return subprocess.run([here.world.binary, "debug", "analyze", here.world.leader().admin_uri],
+                          env=here.admin.variables(), check=False, capture_output=True, text=True,
+                          timeout=PATIENCE_S).stdout
 
 
-def asked(here: Lake, kind: str) -> Any:
+def asked(here: Streams, kind: str) -> Any:
     seen = here.until("t", lambda seen: seen["state"] == "blocked", "it asks")
     expect(seen["question"]["kind"] == kind, seen)
     return seen
 
 
-def replay(here: Lake) -> Any:
+def replay(here: Streams) -> Any:
     here.manage("POST", "/t/replay")
     return here.until("t", lambda seen: not seen["replay-wanted"], "the replay ends")
 
 
-def add_city(here: Lake) -> None:
+def add_city(here: Streams) -> None:
     with here.table("t").update_schema() as schema:
         schema.union_by_name(pyarrow.schema([("city", pyarrow.string())]))
 
@@ -64,7 +62,7 @@ def add_city(here: Lake) -> None:
 def test_rejected_changes_are_told_until_their_rows_are_right(group: Any) -> None:
     with lake(group) as here:
         topic = here.topic()
-        here.catalog().create_table("db.t", PLANS)
+        here.catalog.create_table("db.t", PLANS)
         here.broker.produce(topic, [*(put(key, plan="old", city="Oslo") for key in (1, 2, 3)),
                                     put(3, plan="newer", city="Bergen")])
         here.pipeline("t", topic, key=["id"], evolve_schema=False)
@@ -73,7 +71,7 @@ def test_rejected_changes_are_told_until_their_rows_are_right(group: Any) -> Non
         for said in (tarn(here, "ls"), tarn(here, "get", "t")):
             expect("city" in said and "differ from their source" in said, said)
         until(lambda: 'missing_changes{pipeline="lake/t"} 4' in metrics(here), "the metric")
-        until(lambda: "pipeline.rejected" in here.node.said(), "the log tells")
+        until(lambda: "pipeline.rejected" in here.world.said(), "the log tells")
         here.workers[0].kill()
         here.workers[0].launch()
         here.broker.produce(topic, [put(1), put(2, plan="paid")])
@@ -89,7 +87,7 @@ def test_rejected_changes_are_told_until_their_rows_are_right(group: Any) -> Non
 def test_the_advice_for_a_fraction_in_a_long_column_works(group: Any) -> None:
     with lake(group) as here:
         topic = here.topic()
-        here.catalog().create_table("db.t", PLANS.append(pyarrow.field("n", pyarrow.int64())))
+        here.catalog.create_table("db.t", PLANS.append(pyarrow.field("n", pyarrow.int64())))
         here.broker.produce(topic, [put(1, n=1.5)])
         here.pipeline("t", topic, key=["id"])
         expect("rename that column" in str(here.committed("t", 1)["reasons"]), "it advises")
@@ -103,7 +101,7 @@ def test_the_advice_for_a_fraction_in_a_long_column_works(group: Any) -> None:
 def test_on_reject_stop_asks_for_each_message(group: Any) -> None:
     with lake(group) as here:
         topic = here.topic()
-        here.catalog().create_table("db.t", PLANS)
+        here.catalog.create_table("db.t", PLANS)
         here.broker.produce(topic, [put(1, plan="a"), "junk", put(2, plan="b"),
                                     put(3, plan="c", city="Oslo"), put(4, plan="d")])
         here.pipeline("t", topic, key=["id"], evolve_schema=False, on_reject="stop")
@@ -112,7 +110,7 @@ def test_on_reject_stop_asks_for_each_message(group: Any) -> None:
                seen)
         until(lambda: all(words in analysis(here) for words in (
             "lake/t waits for an answer", "would be rejected")), "the analysis names it")
-        code, _ = request(here.node.api, "POST", PIPELINES + "/t/resume", {"from": "latest"})
+        code, _ = request(here.world.port, "POST", PIPELINES + "/t/resume", {"from": "latest"})
         expect(code == 400, code)
         tarn(here, "resume", "t", "--from", "reject")
         expect(asked(here, "rejected")["question"]["offset"] == 3, "it asks again")
@@ -143,7 +141,7 @@ def test_values_that_an_update_lacks_and_truncates(group: Any) -> None:
         here.broker.produce(topic, [event("c", 5, n=0, big="", tags=[]), event("t"),
                                     event("c", 2, n=9, big="", tags=[])])
         expect(here.committed("t", 12)["missing-changes"] == 0, "a truncate outdoes them")
-        expect(here.sql("SELECT id, n FROM lake.db.t") == [(2, 9)], here.rows("t"))
+        expect(here.tuples("SELECT id, n FROM lake.db.t") == [(2, 9)], here.rows("t"))
         here.broker.produce(topic, [event("t")])
         here.committed("t", 13)
         expect(here.rows("t") == [], here.rows("t"))
@@ -262,7 +260,7 @@ def test_a_key_in_several_partitions_is_told_and_its_later_message_wins(group: A
         here.manage("POST", "/t/resume", {"from": "filled"})
         here.broker.produce(topic, [{**put(3, plan="newer"), "partition": 1, "timestamp": 3000}])
         expect("unfilled" not in here.committed("t", len(old) + 3), "this move was in order")
-        rows = here.sql("SELECT id, plan FROM lake.db.t WHERE id < 10 ORDER BY id")
+        rows = here.tuples("SELECT id, plan FROM lake.db.t WHERE id < 10 ORDER BY id")
         expect(rows == [(1, "new"), (3, "newer")], rows)
 
 
@@ -368,7 +366,7 @@ def test_a_pause_longer_than_deletes_are_kept_is_asked_about(group: Any) -> None
 
 def test_an_unknown_lag_and_a_table_with_rows_are_told(group: Any) -> None:
     with lake(group, workers=0) as here:
-        here.catalog().create_table("db.t", PLANS).append(
+        here.catalog.create_table("db.t", PLANS).append(
             pyarrow.table({"id": [1], "plan": ["a"]}, PLANS))
         said = tarn(here, "create", "t", "--brokers", here.broker.address, "--topic", here.topic(),
                     "--table", "db.t")

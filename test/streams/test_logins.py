@@ -22,7 +22,7 @@ from broker import Broker
 from harness import ROOT, expect, request
 from node import Process, free_ports, http_status
 from waiting import until
-from world import PATIENCE_S, PIPELINES, Lake, ids, lake, numbered
+from streams import PATIENCE_S, PIPELINES, Streams, ids, lake, numbered
 
 SECRET = "a secret & more"
 TOKEN_S = 4
@@ -42,10 +42,11 @@ def running(command: list[str], log: str, environment: dict[str, str]) -> Iterat
         process.kill()
 
 
-def worker_with(here: Lake, **variables: str) -> None:
+def worker_with(here: Streams, **variables: str) -> None:
     """Takes the place of the first worker."""
     here.workers[0].kill()
-    here.workers[0].environment = {**os.environ, **variables}
+    here.workers[0].environment = (
+        os.environ | here.world.variables(here.world.worker_token) | variables)
     here.workers[0].launch()
 
 
@@ -126,7 +127,7 @@ principal="kafka/127.0.0.1@{REALM}";
     return broker
 
 
-def tokens_are_renewed(here: Lake, issuer: str) -> None:
+def tokens_are_renewed(here: Streams, issuer: str) -> None:
     topic = here.topic()
     login = {"brokers": here.broker.listeners["SASL"], "security": "sasl", "sasl_user": "etl",
              "sasl_mechanism": "OAUTHBEARER", "token_url": f"{issuer}/token",
@@ -141,13 +142,13 @@ def tokens_are_renewed(here: Lake, issuer: str) -> None:
         first_ms = first_ms or last_ms
     expect(ids(here.rows("oauth")) == list(range(count)), "each once")
     here.until_problem("guess", "the identity provider refuses a token (invalid_client)")
-    expect(SECRET not in here.workers[0].said() + here.node.said(), "a secret is logged")
+    expect(SECRET not in here.workers[0].said() + here.world.said(), "a secret is logged")
     for name in "oauth", "guess":
         here.manage("DELETE", f"/{name}")
 
 
-def the_worker_has_tickets(here: Lake, kerberos: str) -> None:
-    topic, address, folder = here.topic(), here.broker.listeners["SASL"], here.group.folder
+def the_worker_has_tickets(here: Streams, kerberos: str) -> None:
+    topic, address, folder = here.topic(), here.broker.listeners["SASL"], here.world.folder
     here.broker.produce(topic, numbered(0, 3))
     here.pipeline("kerberos", topic, brokers=address, security="sasl", sasl_mechanism="GSSAPI")
     here.until_problem("kerberos", "does not use its own identity for the broker")
@@ -235,7 +236,7 @@ def test_only_harmless_settings_are_taken(group: Any) -> None:
         for name, value in (("isolation.level", "read_uncommitted"), ("check.crcs", "false"),
                             ("auto.offset.reset", "latest"), ("sasl.kerberos.kinit.cmd", "true"),
                             ("fetch.wait.max.ms", "soon"), ("fetch.max.bytes", "1")):
-            code, answer = request(here.node.api, "POST", PIPELINES, {
+            code, answer = request(here.world.port, "POST", PIPELINES, {
                 "name": "t", "brokers": here.broker.address, "topics": ["t"], "namespace": ["db"],
                 "table": "t", "kafka-settings": {name: value}})
             expect(code == 400 and name in str(answer), f"{name}: {code} {answer}")

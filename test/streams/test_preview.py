@@ -6,18 +6,18 @@ import subprocess
 from typing import Any
 
 from harness import expect
-from world import Lake, lake, numbered
+from streams import Streams, lake, numbered
 
 
-def dry_run(here: Lake, topic: str, table: str, *flags: str) -> str:
-    done = subprocess.run([here.group.binary, "pipeline", "create", "p", "--dry-run", "--uri",
+def dry_run(here: Streams, topic: str, table: str, *flags: str) -> str:
+    done = subprocess.run([here.world.binary, "pipeline", "create", "p", "--dry-run", "--uri",
                            here.uri, "--brokers", here.broker.address, "--topic", topic, "--table",
                            f"db.{table}", *flags], capture_output=True, text=True, timeout=120,
                           check=True)
     return done.stdout + done.stderr
 
 
-def preview(here: Lake, topic: str, table: str, *flags: str) -> Any:
+def preview(here: Streams, topic: str, table: str, *flags: str) -> Any:
     return json.loads(dry_run(here, topic, table, "-o", "json", *flags))["preview"]
 
 
@@ -38,7 +38,7 @@ def test_it_shows_what_the_pipeline_makes(group: Any) -> None:
         said = dry_run(here, topic, "t", "--partition-by", "day(at)")
         expect(all(words in said for words in ("create the table t", "timestamptz", "reject 2")),
                said)
-        expect(here.catalog().list_tables("db") == [] and not here.manage("GET", "")["pipelines"],
+        expect(here.catalog.list_tables("db") == [] and not here.manage("GET", "")["pipelines"],
                "nothing has changed")
 
         here.pipeline("t", topic, partition_by=["day(at)"])

@@ -28,7 +28,7 @@ from harness import expect
 from schema_registry import Answer, Registry, Serializers, error
 from test_formats import expect_reasons, record
 from test_values import replay_with, roomy_lake, start
-from world import PASSWORD, PIPELINES, USER, Lake, ids, pem
+from streams import PASSWORD, PIPELINES, USER, Streams, ids, pem
 
 ORDER = record("Order", id="long")
 SCHEMA = {"schema": json.dumps(ORDER)}
@@ -111,7 +111,7 @@ def glue(request: Any, body: bytes) -> Answer:
     return 200, {"SchemaDefinition": json.dumps(ORDER), "DataFormat": "AVRO"}
 
 
-def expect_ids(here: Lake, table: str, messages: int, wanted: list[int]) -> None:
+def expect_ids(here: Streams, table: str, messages: int, wanted: list[int]) -> None:
     state = here.committed(table, messages)
     expect(state["rows"] > 0 and ids(here.rows(table)) == wanted, state)
 
@@ -159,7 +159,7 @@ def test_framings_and_contexts(group: Any) -> None:
 
         definition = here.manage("GET", "/glue")["definition"]
         for unused in ("registry-context", "registry-token-scope", "registry-token-url"):
-            code, answer = harness.request(here.node.api, "PUT", f"{PIPELINES}/glue",
+            code, answer = harness.request(here.world.port, "PUT", f"{PIPELINES}/glue",
                                            definition | {unused: glue_url})
             expect(code == 400, (unused, answer))
 

@@ -5,29 +5,19 @@ import importlib.util
 import json
 import os
 import subprocess
-from types import ModuleType
 from typing import Any
 
+import s3_servers
 from confluent_kafka import Consumer, TopicPartition
 from engines import pyiceberg_catalog
 from harness import ROOT, Skip, expect
 from node import SANITIZERS
 from waiting import until
-from world import PATIENCE_S, ids, lake, numbered, shared_broker
-
-
-def load(name: str, *path: str) -> ModuleType:
-    """A module of another suite."""
-    spec = importlib.util.spec_from_file_location(name, os.path.join(ROOT, "test", *path))
-    assert spec is not None and spec.loader is not None
-    module = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
-    return module
+from streams import PATIENCE_S, ids, lake, numbered, shared_broker
 
 
 def test_a_single_node_on_s3_with_access_control(group: Any) -> None:
     """The node starts the worker, which has only the keys that the catalog gives for each table."""
-    stores = load("stores", "credentials", "world.py")
     broker = shared_broker(group.binary)
     topic = broker.create_topic("guarded", 2)
     node = group.node("n1")
@@ -47,9 +37,9 @@ def test_a_single_node_on_s3_with_access_control(group: Any) -> None:
     def until_rows(count: int) -> None:
         until(lambda: tarn("pipeline", "get", "t", "--warehouse", "s3")["messages"] == count,
               f"{count} messages are committed", PATIENCE_S)
-    with stores.moto(stores.moto_program(), group.folder) as store:
-        stores.World(uri, store).warehouse("s3", credentials="sts",
-                                           **{"role-arn": stores.ROLE, "sts-endpoint": store})
+    with s3_servers.moto(s3_servers.moto_program(), group.folder) as store:
+        s3_servers.Warehouses(uri, store).warehouse(
+            "s3", credentials="sts", **{"role-arn": s3_servers.ROLE, "sts-endpoint": store})
         token = tarn("auth", "init", "--data", node.data)["token"]
         broker.produce(topic, [*numbered(0, 6, 2), "no JSON"])
         tarn("pipeline", "create", "t", "--warehouse", "s3", "--brokers", broker.address,
@@ -67,7 +57,10 @@ def test_a_single_node_on_s3_with_access_control(group: Any) -> None:
 def test_flink_takes_the_stream_and_gives_it_back(group: Any) -> None:
     if not os.path.isdir(os.path.join(ROOT, ".cache", "engines", "flink")):
         raise Skip("Flink is not installed; test/engines/setup flink installs it")
-    flink = load("flink", "engines", "scenarios", "flink.py")
+    spec = importlib.util.spec_from_file_location(
+        "flink", f"{ROOT}/test/engines/scenarios/flink.py")
+    assert spec is not None and spec.loader is not None
+    spec.loader.exec_module(flink := importlib.util.module_from_spec(spec))
     with lake(group) as here:
         topic = here.topic(2)
         fields = {"at": "2026-01-31T12:00:00Z", "user": {"tags": ["a"]}}
@@ -98,8 +91,7 @@ def test_flink_takes_the_stream_and_gives_it_back(group: Any) -> None:
                 job.kill()
         consumer.close()
         here.broker.produce(topic, numbered(30, 40, 2, **fields))
-        group.tarn("pipeline", "resume", "t", "--offsets", f"{topic}:0=15,{topic}:1=15",
-                   node=here.node)
+        here.tarn("pipeline", "resume", "t", "--offsets", f"{topic}:0=15,{topic}:1=15")
         here.committed("t", 40)
         rows = here.rows("t")
         expect(ids(rows) == list(range(40)), "each once")

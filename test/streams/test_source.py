@@ -8,10 +8,10 @@ from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import NewPartitions
 from harness import expect, request
 from waiting import until
-from world import PASSWORD, PIPELINES, USER, Lake, ids, lake, numbered, pem
+from streams import PASSWORD, PIPELINES, USER, Streams, ids, lake, numbered, pem
 
 
-def blocked(here: Lake, kind: str) -> Any:
+def blocked(here: Streams, kind: str) -> Any:
     state = here.until("t", lambda seen: seen["state"] == "blocked", "it stops with a question")
     expect(state["question"]["kind"] == kind, state)
     return state
@@ -46,7 +46,7 @@ def test_compressed_and_large_messages(group: Any) -> None:
                             compression_type="zstd", message_max_bytes=30_000_000)
         here.pipeline("t", topic)
         here.committed("t", 201)
-        seen = here.sql("SELECT count(DISTINCT id), count(*), max(length(text)) FROM lake.db.t")
+        seen = here.tuples("SELECT count(DISTINCT id), count(*), max(length(text)) FROM lake.db.t")
         expect(seen == [(201, 201, 20_000_000)], seen)
 
 
@@ -104,7 +104,7 @@ def test_a_truncated_topic_stops_it(group: Any) -> None:
             done.result(120)
         here.manage("POST", "/t/resume", {})
         blocked(here, "truncated")
-        code, answer = request(here.node.api, "POST", PIPELINES + "/t/resume", {})
+        code, answer = request(here.world.port, "POST", PIPELINES + "/t/resume", {})
         expect(code // 100 == 4, f"the question needs an answer: {code} {answer}")
         expect(ids(here.rows("t")) == list(range(5)), "nothing behind the gap")
         here.manage("POST", "/t/resume", {"from": "earliest"})
@@ -112,14 +112,14 @@ def test_a_truncated_topic_stops_it(group: Any) -> None:
         expect(ids(here.rows("t")) == [*range(5), 8, 9], "it goes on")
 
 
-def make_anew(here: Lake, topic: str) -> None:
+def make_anew(here: Streams, topic: str) -> None:
     """With more messages than before, so that the old offset is a valid one."""
     here.broker.delete_topic(topic)
     here.broker.create_topic(topic)
     here.broker.produce(topic, numbered(100, 120))
 
 
-def goes_on_from_the_start(here: Lake) -> None:
+def goes_on_from_the_start(here: Streams) -> None:
     blocked(here, "topic-changed")
     expect(ids(here.rows("t")) == list(range(5)), "nothing of the new topic")
     here.manage("POST", "/t/resume", {"from": "earliest"})
@@ -229,4 +229,4 @@ def test_tls_and_sasl(group: Any) -> None:
         for at, (words, _) in enumerate(wrong):
             here.until_problem(f"wrong{at}", words)
             here.manage("DELETE", f"/wrong{at}")
-        expect(PASSWORD not in here.workers[0].said() + here.node.said(), "a secret is logged")
+        expect(PASSWORD not in here.workers[0].said() + here.world.said(), "a secret is logged")

@@ -5,12 +5,13 @@ import datetime
 import json
 from typing import Any
 
+import files
 import pyarrow
 import pyarrow.parquet
 from harness import expect
 from pyiceberg.types import StringType
 from waiting import until
-from world import ids, lake, numbered
+from streams import ids, lake, numbered
 
 NOON = datetime.datetime(2026, 1, 31, 12, tzinfo=datetime.timezone.utc)
 
@@ -37,14 +38,14 @@ def test_a_table_is_made_with_the_parts_of_messages(group: Any) -> None:
                            {"key": "raw", "value-base64": "/w=="}], headers)
         expect([second[name] for name in ("user", "_kafka_key", "_kafka_headers")] == [None] * 3,
                second)
-        seen = here.sql('SELECT "user".name, tags[2], price FROM lake.db.t WHERE id = 1')
+        seen = here.tuples('SELECT "user".name, tags[2], price FROM lake.db.t WHERE id = 1')
         expect(seen == [("Åse", "b", 2.5)], seen)
 
 
 def test_the_schema_grows_in_the_commit_that_needs_it(group: Any) -> None:
     with lake(group) as here:
         topic = here.topic()
-        here.catalog().create_table("db.t", pyarrow.schema([("id", pyarrow.int32())]))
+        here.catalog.create_table("db.t", pyarrow.schema([("id", pyarrow.int32())]))
         here.pipeline("t", topic)
         here.broker.produce(topic, numbered(0, 3))
         here.committed("t", 3)
@@ -60,7 +61,7 @@ def test_the_schema_grows_in_the_commit_that_needs_it(group: Any) -> None:
 def test_tasks_that_find_different_columns_agree(group: Any) -> None:
     with lake(group) as here:
         topic = here.topic(2)
-        here.catalog().create_table("db.t", pyarrow.schema([("id", pyarrow.int64())]))
+        here.catalog.create_table("db.t", pyarrow.schema([("id", pyarrow.int64())]))
         here.broker.produce(topic, [{"value": json.dumps({"id": n, "ab"[n % 2]: n}),
                                      "partition": n % 2} for n in range(100)])
         here.pipeline("t", topic, tasks=2)
@@ -72,7 +73,7 @@ def test_tasks_that_find_different_columns_agree(group: Any) -> None:
 def test_rejected_messages_are_kept_and_replayed(group: Any) -> None:
     with lake(group) as here:
         topic = here.topic()
-        here.catalog().create_table("db.t", pyarrow.schema([("id", pyarrow.int64())]))
+        here.catalog.create_table("db.t", pyarrow.schema([("id", pyarrow.int64())]))
         here.broker.produce(topic, ['{"id": 1}', b'{"id": \xff', '{"id": 3, "note": "new"}',
                                     {"value": None, "key": "gone"}, '{"id": 4.5}', '{"id": 6}'])
         here.pipeline("t", topic, evolve_schema=False)
@@ -91,7 +92,7 @@ def test_rejected_messages_are_kept_and_replayed(group: Any) -> None:
             here.until("t", lambda seen: not seen["replay-wanted"], "the replay has ended")
             expect(here.rows("t", "id")[1] == {"id": 3, "note": "new"}, "the mended one")
             expect(ids(here.rows("t")) == [1, 3, 6], "each once")
-            left = here.sql("SELECT _kafka_offset FROM lake.db.t_rejected ORDER BY 1")
+            left = here.tuples("SELECT _kafka_offset FROM lake.db.t_rejected ORDER BY 1")
             expect(left == [(1,), (4,)], left)
 
 
@@ -107,7 +108,7 @@ def test_partitioned_and_sorted(group: Any) -> None:
         tasks = list(table.scan(row_filter="at >= '2026-01-03T00:00:00+00:00'").plan_files())
         expect(sum(task.file.record_count for task in tasks) == 100, "one day is read alone")
         for task in table.scan().plan_files():
-            found = pyarrow.parquet.read_table(task.file.file_path.removeprefix("file://"))
+            found = pyarrow.parquet.read_table(files.opened(task.file.file_path))
             column = found["id"].to_pylist()
             expect(column == sorted(column, reverse=True), column)
         expect(ids(here.rows("t")) == list(range(300)), "each once")
@@ -136,7 +137,7 @@ def test_each_topic_of_a_pattern_has_its_table(group: Any) -> None:
         here.committed("p", 5)
         names = ["of_" + each.replace(".", "_").replace("-", "_") for each in (first, second)]
         expect([ids(here.rows(name)) for name in names] == [[0, 1], [2, 3, 4]], "rows by topic")
-        expect(len(here.catalog().list_tables("db")) == 2, "no other table")
+        expect(len(here.catalog.list_tables("db")) == 2, "no other table")
 
 
 def test_a_field_chooses_among_more_tables_than_one_commit_has(group: Any) -> None:
@@ -157,7 +158,7 @@ def test_a_missing_table_is_waited_for(group: Any) -> None:
         here.broker.produce(topic, numbered(0, 3))
         here.pipeline("t", topic, create_tables=False)
         here.until_problem("t", "no table t")
-        here.catalog().create_table("db.t", pyarrow.schema([("id", pyarrow.int64())]))
+        here.catalog.create_table("db.t", pyarrow.schema([("id", pyarrow.int64())]))
         here.committed("t", 3)
         here.until("t", lambda seen: not seen.get("problem"), "the problem is gone")
 
@@ -175,7 +176,7 @@ def test_rows_stay_whole_while_the_table_is_compacted(group: Any) -> None:
             count += 10
             here.committed("t", count)
             if count >= 50:
-                here.group.tarn("table", "compact", "db.t", node=here.node)
+                here.tarn("table", "compact", "db.t")
             return any(each.summary.operation.value == "replace"
                        for each in here.table("t").snapshots())
         until(is_compacted, "a compaction has committed", 120)

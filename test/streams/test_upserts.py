@@ -5,14 +5,12 @@ import collections
 import contextlib
 import datetime
 import decimal
-import glob
 import json
 import os
 import random
 import socket
 import sys
 import threading
-import types
 import uuid
 from collections.abc import Iterable, Iterator
 from typing import Any
@@ -20,9 +18,10 @@ from typing import Any
 import pyarrow
 from harness import ROOT, expect, request
 from pyiceberg.transforms import BucketTransform
-from world import PATIENCE_S, Lake, lake
+from streams import PATIENCE_S, Streams, lake
 
 sys.path.append(os.path.join(ROOT, "test", "compact"))
+from files import matching
 from tables import write_equality_delete
 from waiting import until
 
@@ -38,7 +37,7 @@ DECODE = {"min-row-group-size-bytes": 1 << 40}
 class Stream:
     """A topic that goes into one table for each of some format versions, and the rows they owe."""
 
-    def __init__(self, here: Lake, versions: Iterable[int] = (2, 3), **members: Any) -> None:
+    def __init__(self, here: Streams, versions: Iterable[int] = (2, 3), **members: Any) -> None:
         self.here, self.topic, self.sent = here, here.topic(), 0
         self.names = [f"v{version}" for version in versions]
         self.rows: dict[int, list[tuple[Any, ...]]] = {}
@@ -75,31 +74,31 @@ class Stream:
             for reader, rows in (
                     ("PyIceberg", [tuple(row[each] for each in COLUMNS.names)
                                    for row in self.here.rows(name)]),
-                    ("DuckDB", self.here.sql(f"SELECT id, region, n FROM lake.db.{name}"))):
+                    ("DuckDB", self.here.tuples(f"SELECT id, region, n FROM lake.db.{name}"))):
                 read = collections.Counter(rows)
                 expect(read == owed, f"{when}, seed {SEED}: in {name} {reader} lacks "
                                      f"{list(owed - read)[:5]} and has {list(read - owed)[:5]}")
 
 
-def call(here: Lake, method: str, path: str, body: Any = None) -> Any:
-    code, answer = request(here.node.api, method, path, body)
+def call(here: Streams, method: str, path: str, body: Any = None) -> Any:
+    code, answer = request(here.world.port, method, path, body)
     expect(code // 100 == 2, f"{method} {path}: {code} {answer}")
     return answer
 
 
-def update(here: Lake, name: str, change: dict[str, Any]) -> None:
+def update(here: Streams, name: str, change: dict[str, Any]) -> None:
     call(here, "POST", f"/v1/namespaces/db/tables/{name}",
          {"requirements": [], "updates": [change]})
 
 
-def begin_compaction(here: Lake, name: str, options: dict[str, Any]) -> Any:
+def begin_compaction(here: Streams, name: str, options: dict[str, Any]) -> Any:
     return call(here, "POST", "/management/v1/tasks", {
         "kind": "compact", "queue": "tables", "band": "interactive",
         "input": {"warehouse": "lake", "namespace": ["db"], "table": name, "rewrite-all": True,
                   **options}})["id"]
 
 
-def result_of(here: Lake, task: Any) -> Any:
+def result_of(here: Streams, task: Any) -> Any:
     path = f"/management/v1/tasks/{task}"
     until(lambda: call(here, "GET", path)["state"] in ("done", "parked"), "a compaction ends",
           PATIENCE_S)
@@ -113,16 +112,16 @@ def delete_files(table: Any, snapshot: Any) -> list[Any]:
             for entry in manifest.fetch_manifest_entry(table.io)]
 
 
-def task_path(here: Lake, name: str) -> str:
+def task_path(here: Streams, name: str) -> str:
     return f"/management/v1/tasks/{here.manage('GET', f'/{name}')['tasks'][0]['task']}"
 
 
-def was_restarted(here: Lake, name: str) -> bool:
+def was_restarted(here: Streams, name: str) -> bool:
     """On a busy machine a task may lose its lease. It then leaves files, and reads all keys."""
     return bool(call(here, "GET", task_path(here, name))["attempt"] > 1)
 
 
-def check_files(here: Lake, name: str) -> None:
+def check_files(here: Streams, name: str) -> None:
     """Deletes are few, of the version's kind, and counted; each stored one is in a snapshot."""
     table = here.table(name)
     snapshot, has_vectors = table.current_snapshot(), table.format_version == 3
@@ -144,12 +143,12 @@ def check_files(here: Lake, name: str) -> None:
     expect(sum(each.content for each in snapshot.manifests(table.io)) <= 9, "delete manifests")
     named = {os.path.basename(each.file_path) for snapshot in table.snapshots()
              for each in delete_files(table, snapshot)}
-    stored = glob.glob("*-deletes.*", root_dir=table.location().removeprefix("file://") + "/data")
+    stored = list(map(os.path.basename, matching(f"{table.location()}/data/*-deletes.*")))
     expect(stored and (set(stored) <= named or was_restarted(here, name)),
            f"in no snapshot: {set(stored) - named}")
 
 
-def check_indexed(here: Lake, name: str, keys: int) -> None:
+def check_indexed(here: Streams, name: str, keys: int) -> None:
     """The pipeline's task has read keys from the table once, and so many."""
     def counts() -> list[int]:
         lines = call(here, "GET", task_path(here, name) + "/logs")["lines"]
@@ -161,11 +160,9 @@ def check_indexed(here: Lake, name: str, keys: int) -> None:
 class Gate:
     """Stands between a worker and its node. While it is shut, commits wait in it."""
 
-    def __init__(self, node: Any) -> None:
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.port = node.api
-        self.node = types.SimpleNamespace(command=node.command, folder=node.folder,
-                                          api=self.listener.getsockname()[1])
+    def __init__(self, port: int) -> None:
+        self.listener, self.port = socket.create_server(("127.0.0.1", 0)), port
+        self.uri = f"http://127.0.0.1:{self.listener.getsockname()[1]}"
         self.is_open, self.waiting = threading.Event(), threading.Semaphore(0)
         self.is_open.set()
         threading.Thread(target=self._accept, daemon=True).start()
@@ -234,8 +231,8 @@ def test_random_changes_with_kills_and_compactions(group: Any) -> None:
 
 def test_a_compaction_commits_on_top_of_many_upserts(group: Any) -> None:
     with lake(group) as here:
-        gate = Gate(here.node)
-        here.worker(queue="tables", node=gate.node)
+        gate = Gate(here.world.port)
+        here.worker(queue="tables", uri=gate.uri)
         stream = Stream(here)
         stream.apply(range(1000))
         for first in range(POSITION_FILES_MAX - 2):
@@ -259,17 +256,17 @@ def test_a_compaction_commits_on_top_of_many_upserts(group: Any) -> None:
 
 def test_other_writers_are_followed(group: Any) -> None:
     with lake(group, workers=0) as here:
-        gate = Gate(here.node)
-        here.worker(node=gate.node)
+        gate = Gate(here.world.port)
+        here.worker(uri=gate.uri)
         stream = Stream(here)
         stream.apply([*range(100), 0, 0])
         with gate.shut():  # the pipeline loses the race
             stream.send([1, 2, 3], deletes=[4])
             gate.until_waiting(2)
             for name in stream.names:
-                here.sql(f"INSERT INTO lake.db.{name} (id, region, n) VALUES (1, 'twice', 0), "
-                         "(5, 'twice', 0), (5, 'thrice', 0), (200, 'new', 0); "
-                         f"DELETE FROM lake.db.{name} WHERE id IN (2, 6); SELECT 1")
+                here.tuples(f"INSERT INTO lake.db.{name} (id, region, n) VALUES (1, 'twice', 0), "
+                            "(5, 'twice', 0), (5, 'thrice', 0), (200, 'new', 0); "
+                            f"DELETE FROM lake.db.{name} WHERE id IN (2, 6); SELECT 1")
         stream.rows.update({5: [*stream.rows[5], (5, "twice", 0), (5, "thrice", 0)], 6: [],
                             200: [(200, "new", 0)]})
         stream.wait()
@@ -279,7 +276,7 @@ def test_other_writers_are_followed(group: Any) -> None:
         marks = {name: here.table(name).current_snapshot().snapshot_id for name in stream.names}
         for name in stream.names:
             check_files(here, name)
-            here.sql(f"UPDATE lake.db.{name} SET n = -1 WHERE id IN (5, 8, 9); SELECT 1")
+            here.tuples(f"UPDATE lake.db.{name} SET n = -1 WHERE id IN (5, 8, 9); SELECT 1")
         with gate.shut():  # the index has followed that update when it is undone
             stream.send([5, 8])
             gate.until_waiting(2)
@@ -307,20 +304,20 @@ def test_keys_of_all_types_are_found_in_the_table(group: Any) -> None:
                              ("n", pyarrow.int64())])
     with lake(group) as here:
         topic = here.topic()
-        here.catalog().create_table("db.t", schema).append(pyarrow.table(
+        here.catalog.create_table("db.t", schema).append(pyarrow.table(
             {**{name: [each[1]] * 3 for name, each in key.items()}, "small": [-7, 8, None],
              "n": [1, 2, 3]}, schema))
         here.broker.produce(topic, [json.dumps({**{name: each[2] for name, each in key.items()},
                                                 "n": 4})])
         here.pipeline("t", topic, key=list(key))
         expect(here.committed("t", 1)["rows"] == 1, "the message is rejected")
-        seen = here.sql("SELECT n FROM lake.db.t ORDER BY n")
+        seen = here.tuples("SELECT n FROM lake.db.t ORDER BY n")
         expect(seen == [(2,), (3,), (4,)], seen)
 
 
 def test_tables_that_cannot_take_upserts_say_why(group: Any) -> None:
     with lake(group) as here:
-        topic, catalog = here.topic(), here.catalog()
+        topic, catalog = here.topic(), here.catalog
         catalog.create_table("db.old", COLUMNS, properties={"format-version": "1"})
         table = catalog.create_table("db.equal", COLUMNS)
         table.append(pyarrow.table({"id": [1, 2], "region": ["a", "b"], "n": [0, 0]}, COLUMNS))

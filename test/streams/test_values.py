@@ -19,31 +19,31 @@ from confluent_kafka.serialization import DoubleSerializer, IntegerSerializer
 from harness import expect
 from schema_registry import Serializers
 from test_formats import expect_reasons, expect_types, record, registry_url
-from world import Lake, lake
+from streams import Streams, lake
 
 TEN = dt.datetime(2024, 1, 1, 10, tzinfo=dt.timezone.utc)
 TEN_S = int(TEN.timestamp())
 
 
 @contextlib.contextmanager
-def roomy_lake(group: Any) -> Iterator[Lake]:
+def roomy_lake(group: Any) -> Iterator[Streams]:
     with lake(group, workers=0) as here:
         here.worker("--parallel", "16")
         yield here
 
 
-def start(here: Lake, name: str, messages: list[Any], **members: Any) -> str:
+def start(here: Streams, name: str, messages: list[Any], **members: Any) -> str:
     topic = here.topic()
     here.broker.produce(topic, messages, enable_idempotence=False)  # which saves half a second
     here.pipeline(name, topic, **members)
     return topic
 
 
-def column(here: Lake, table: str, name: str) -> list[Any]:
+def column(here: Streams, table: str, name: str) -> list[Any]:
     return [row[name] for row in here.rows(table, "id")]
 
 
-def replay_with(here: Lake, name: str, members: dict[str, Any]) -> None:
+def replay_with(here: Streams, name: str, members: dict[str, Any]) -> None:
     here.manage("PUT", f"/{name}", here.manage("GET", f"/{name}")["definition"] | members)
     here.manage("POST", f"/{name}/replay", {})
     here.until(name, lambda seen: not seen["replay-wanted"], "the replay has ended")
@@ -73,7 +73,7 @@ def test_times_and_json_as_people_send_them(group: Any) -> None:
         for unit, number in units.items():
             start(here, unit, [json.dumps({"id": n, "a": 0, "at": number}) for n in range(3)],
                   partition_by=["day(at)"], **({} if unit == "s" else {"time_unit": unit}))
-        here.catalog().create_table("db.forms", pyarrow.schema({
+        here.catalog.create_table("db.forms", pyarrow.schema({
             "id": pyarrow.int64(), "at": pyarrow.timestamp("us", "UTC"), "ok": pyarrow.bool_(),
             "x": pyarrow.float64()}))
         start(here, "forms", forms)
@@ -85,7 +85,7 @@ def test_times_and_json_as_people_send_them(group: Any) -> None:
                 (1, "infinity", -2147472692, 9223372036825200000, 86400 * 10**6))],
               format="debezium")
         start(here, "names", [json.dumps({"id": n, "seen": {f"user{n}": n}}) for n in range(1100)])
-        here.catalog().create_table("db.late", pyarrow.schema({
+        here.catalog.create_table("db.late", pyarrow.schema({
             "id": pyarrow.int64(), "seen": pyarrow.struct({"user0": pyarrow.int64()})}))
         start(here, "late", [json.dumps({"id": n, "seen": {f"user{n}": n}}) for n in range(1100)])
 
@@ -127,13 +127,13 @@ def test_keys_in_binary_forms_and_keys_that_differ(group: Any) -> None:
         "double": (DoubleSerializer(), [0.5, 0.1])}
     with roomy_lake(group) as here:
         # Iceberg allows no double as an identifier field, so a pipeline does not make this table.
-        here.catalog().create_table("db.double", pyarrow.schema({"id": pyarrow.float64()}))
+        here.catalog.create_table("db.double", pyarrow.schema({"id": pyarrow.float64()}))
         for form, (write, keys) in forms.items():
             start(here, form, [*({"key": write(n), "value": json.dumps({"id": n})} for n in keys),
                                {"key": write(keys[1]), "value": None}],
                   key=["id"], **({} if form == "long" else {"key_format": form}))
         start(here, "mixed", ['{"id": 1}', '{"id": 2}', '{"id": "1"}'], key=["id"])
-        here.catalog().create_table("db.declared", pyarrow.schema({"id": pyarrow.int64()}))
+        here.catalog.create_table("db.declared", pyarrow.schema({"id": pyarrow.int64()}))
         start(here, "declared", ['{"id": "1"}', '{"id": 1}', '{"id": "1e0"}'], key=["id"])
         times = ["2024-01-01T10:00:00+00:00", "2024-01-01T10:00:00Z"]
         start(here, "times", [json.dumps({"id": each}) for each in times], key=["id"])

@@ -18,7 +18,7 @@ from pulsar_broker import HERE, LIBRARY, ROOT, Pulsar
 sys.path.append(os.path.join(ROOT, "test", "streams"))
 os.environ.setdefault("TARN_PULSAR", LIBRARY)
 
-import world  # noqa: E402
+import streams  # noqa: E402
 
 _lock, _java_lock = threading.Lock(), threading.Lock()
 _shared, _produced = [], []
@@ -44,7 +44,7 @@ def shared_broker(binary):
         return _shared[0]
 
 
-class Lake(world.Lake):
+class PulsarStreams(streams.Streams):
     """Its broker is Pulsar."""
 
     def topic(self, partitions=0, name="events"):
@@ -72,13 +72,6 @@ class Lake(world.Lake):
     def resume(self, name, answer=None):
         self.manage("POST", f"/{name}/resume", {"from": answer} if answer else {})
 
-    def tarn(self, *words, code=0):
-        """What the command prints."""
-        done = subprocess.run([self.group.binary, *words, "--uri", self.uri], capture_output=True,
-                              text=True, timeout=world.PATIENCE_S, check=False)
-        expect(done.returncode == code, done)
-        return done.stdout + done.stderr
-
     def from_java(self):
         """Fills the topics of Produce.java, once."""
         with _java_lock:
@@ -93,7 +86,7 @@ class Lake(world.Lake):
 @contextlib.contextmanager
 def lake(group):
     """One node and one worker."""
-    with world.lake(group, shared_broker(group.binary), kind=Lake) as here:
+    with streams.lake(group, shared_broker(group.binary), kind=PulsarStreams) as here:
         yield here
 
 
@@ -102,4 +95,4 @@ def numbered(first, end, **fields):
     return [json.dumps({"id": n, **fields}).encode() for n in range(first, end)]
 
 
-ids = world.ids
+ids = streams.ids

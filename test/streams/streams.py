@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the tests of pipelines stand on: a broker that all share, and a node with its workers."""
+"""What the tests of pipelines stand on: a broker that all share, and a lake with workers."""
 
 import atexit
 import contextlib
@@ -15,10 +15,11 @@ from typing import Any
 
 import harness
 from broker import Broker
-from engines import duckdb_connection, pyiceberg_catalog
 from harness import expect
-from node import Process, free_ports, stop_all
+from lake import Lake
+from node import free_ports
 from waiting import until
+from world import Worker, World
 
 PIPELINES = "/management/v1/warehouse/lake/pipelines"
 PATIENCE_S = 120
@@ -77,31 +78,25 @@ def shared_broker(binary: str) -> Broker:
         return _shared[0]
 
 
-class Worker(Process):
-    """One `tarn worker`, started."""
+class Streams(Lake):
+    """A lake with a broker. Tables are in the namespace `db`.
 
-    may_end = (0,)
+    Only an administrator may name a broker with a private address, so the administrator defines the
+    pipelines. The ordinary user reads their tables with PyIceberg."""
 
-    def __init__(self, node: Any, name: str, flags: tuple[str, ...]) -> None:
-        super().__init__([node.command[0], "worker", "--uri", f"http://127.0.0.1:{node.api}",
-                          "--name", name, "--scratch", f"{node.folder}/scratch", *flags],
-                         f"{node.folder}/{name}.log")
-        self.launch()
+    namespace = "db"
 
+    def __init__(self, world: World, broker: Broker) -> None:
+        super().__init__(world)
+        self.broker, self.workers = broker, world.workers
+        self.token = world.admin_token
+        self.call("POST", "/v1/lake/namespaces", {"namespace": ["db"]})
 
-class Lake:
-    """Nodes, workers and a broker. Tables are in the namespace `db`."""
+    def pyiceberg(self) -> Any:
+        return Lake(self.world).pyiceberg()
 
-    def __init__(self, group: Any, nodes: list[Any], broker: Broker) -> None:
-        self.group, self.nodes, self.node, self.broker = group, nodes, nodes[0], broker
-        self.uri = f"http://127.0.0.1:{self.node.api}"
-        self.workers: list[Worker] = []
-        harness.make_namespace(self.node, "db")
-
-    def worker(self, *flags: str, queue: str = "streams", node: Any = None) -> Worker:
-        made = Worker(node or self.node, f"w{len(self.workers) + 1}", ("--queue", queue, *flags))
-        self.workers.append(made)
-        return made
+    def worker(self, *flags: str, queue: str = "streams", uri: str | None = None) -> Worker:
+        return self.world.worker("--queue", queue, *flags, uri=uri)
 
     def topic(self, partitions: int = 1, name: str = "events") -> str:
         """A new topic, whose name begins with `name`."""
@@ -109,7 +104,7 @@ class Lake:
 
     def manage(self, method: str, path: str, body: Any = None) -> Any:
         """A request below /pipelines that must succeed."""
-        code, answer = harness.request(self.node.api, method, PIPELINES + path, body)
+        code, answer = harness.request(self.world.port, method, PIPELINES + path, body)
         expect(code // 100 == 2, f"{method} {path}: {code} {answer}")
         return answer
 
@@ -144,45 +139,28 @@ class Lake:
             name, lambda seen: sum(max(each["next"], 0) for each in seen["partitions"]) == offsets,
             f"{offsets} offsets are committed")
 
-    def catalog(self) -> Any:
-        return pyiceberg_catalog(self.uri, "lake")
-
-    def table(self, name: str) -> Any:
-        return self.catalog().load_table(("db", name))
-
     def rows(self, name: str, order: str | None = None) -> list[dict[str, Any]]:
         """The table as PyIceberg reads it."""
         found = self.table(name).scan().to_arrow()
         return list((found.sort_by(order) if order else found).to_pylist())
 
-    def sql(self, query: str) -> list[tuple[Any, ...]]:
+    def tuples(self, query: str) -> list[tuple[Any, ...]]:
         """DuckDB's answer; the tables are lake.db.NAME."""
-        with contextlib.closing(duckdb_connection(self.uri, "lake")) as connection:
+        with self.duckdb() as connection:
             return list(connection.sql(query).fetchall())
-
-    def close(self) -> None:
-        """Ends the workers."""
-        stop_all(self.workers)
 
 
 @contextlib.contextmanager
 def lake(group: Any, broker: Broker | None = None, workers: int = 1,
          flags: tuple[str, ...] = ("--maintenance", "off"),
-         kind: type[Lake] = Lake) -> Iterator[Lake]:
-    """One node, and workers of the queue `streams`."""
-    node = group.node("n1")
-    node.drop("--node-name")
-    node.drop("--peer-listen")
-    node.extra = ["--worker", "off", *flags]
-    node.start()
-    node.until_ready()
-    made = kind(group, [node], broker or shared_broker(group.binary))
-    try:
+         kind: type[Streams] = Streams) -> Iterator[Streams]:
+    """With workers of the queue `streams`."""
+    broker = broker or shared_broker(group.binary)
+    with World("--worker", "off", *flags, for_admin=True) as world:
+        made = kind(world, broker)
         for _ in range(workers):
             made.worker()
         yield made
-    finally:
-        made.close()
 
 
 def numbered(first: int, end: int, partitions: int = 1, **fields: Any) -> list[dict[str, Any]]:
