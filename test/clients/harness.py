@@ -49,6 +49,18 @@ def needs_node(function):
     return function
 
 
+def single_node(function):
+    """Marks a test that is about one node or its local folder, so it has one in every setup."""
+    function.single_node = True
+    return needs_node(function)
+
+
+def as_admin(function):
+    """Marks a test that needs more privileges than the ordinary user of the production setup."""
+    function.as_admin = True
+    return needs_node(function)
+
+
 def needs_engine(function):
     """Marks a test whose workers rewrite data files, with DuckDB's library."""
     function.needs_engine = True
@@ -96,6 +108,7 @@ class Target:
     """The server under test."""
 
     _numbers = itertools.count(1)
+    worker_variables = None
 
     def __init__(self, uri, warehouse=None, reference=False, node=None):
         self.uri = uri.rstrip("/")
@@ -168,6 +181,25 @@ class Target:
     def duckdb(self, alias="lake"):
         """A DuckDB connection with this server attached."""
         return engines.duckdb_connection(self.uri, self.warehouse, alias)
+
+
+class Production(Target):
+    """The production setup. Its `node` stands for all three."""
+
+    def __init__(self, world, token):
+        super().__init__(world.door(token=token)[0], "lake", node=world)
+        self.token = token
+        self.worker_variables = world.variables(world.worker_token)
+
+    def catalog(self, **properties):
+        return super().catalog(**{"token": self.token, **properties})
+
+    def restart(self, kill=False):
+        if kill:
+            self.node.kill()
+        else:
+            self.node.stop()
+        self.node.start()
 
 
 SCHEMA = {"type": "struct", "schema-id": 0, "fields": [

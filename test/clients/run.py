@@ -5,8 +5,11 @@
 The server is the one at TARN_URI (with TARN_WAREHOUSE), or the reference server with --reference,
 or a node of TARN started here in a temporary directory. Against the reference server, a failure of
 a test that is marked as a known difference is a skip.
+
+With TARN_SETUP=production the tests run in that setup, except those that are about a single node.
 """
 
+import contextlib
 import functools
 import logging
 import os
@@ -15,8 +18,12 @@ import warnings
 
 import harness
 import runner
+from world import PRODUCTION, World
 
 TEST_TIMEOUT_S = 300
+# These files are about the settings, the limits or the ports of one node.
+SINGLE_NODE = ("etcd", "etcd_move", "etcd_operations", "fences", "https", "judges", "manage",
+               "memory", "pipelines")
 
 
 def run_one(function, target):
@@ -36,11 +43,18 @@ def run_one(function, target):
         raise runner.Skip(f"differs: {differs} ({type(error).__name__}: {error!s:.160})") from None
 
 
-def run_all(report, patterns, target):
+def run_all(report, patterns, target, world=None):
     """The tests whose name holds one of the patterns; all without any."""
+    user, admin = ((harness.Production(world, token) for token in (world.token, world.admin_token))
+                   if world else (target, target))
+
+    def target_of(name, test):
+        if name.split(".")[0] in SINGLE_NODE or hasattr(test, "single_node"):
+            return target
+        return admin if hasattr(test, "as_admin") else user
     tests = runner.chosen(runner.discover(harness.HERE), patterns)
-    report.run_all({name: functools.partial(run_one, test, target) for name, test in tests.items()},
-                   limit_s=TEST_TIMEOUT_S)
+    report.run_all({name: functools.partial(run_one, test, target_of(name, test))
+                    for name, test in tests.items()}, limit_s=TEST_TIMEOUT_S)
 
 
 def start_server(options):
@@ -68,7 +82,8 @@ def main():
         return runner.main(runner.discover(harness.HERE), options)
     report, (server, target) = runner.Report(), start_server(options)
     try:
-        run_all(report, options.patterns, target)
+        with World() if PRODUCTION and target.node else contextlib.nullcontext() as world:
+            run_all(report, options.patterns, target, world)
     finally:
         if server:
             server.stop()

@@ -7,8 +7,9 @@ import os
 import subprocess
 import tempfile
 
-from harness import SCHEMA, needs_node, snapshot
-from test_protocol_tables import append, commit, local_path, tables
+import files
+from harness import SCHEMA, single_node, snapshot
+from test_protocol_tables import append, commit, tables
 
 SNAPSHOTS = 400
 
@@ -71,8 +72,8 @@ def test_a_commit_answers_with_its_own_state(target):
         coding = ("gzip", "identity")[number % 2]
         answer = commit(target, name, "t", updates, headers={"Accept-Encoding": coding})
         assert answer.status == 200, answer
-        file = local_path(json.loads(form(answer))["metadata-location"])
-        assert os.path.exists(file), "the answer was there before the metadata file"
+        file = files.path(json.loads(form(answer))["metadata-location"])
+        assert files.exists(file), "the answer was there before the metadata file"
         loaded = target.v1("GET", tables(name, "t"))
         metadata = json.loads(form(answer))["metadata"]
         assert metadata["current-snapshot-id"] == number
@@ -98,7 +99,7 @@ def test_long_lists(target):
     assert gzip.decompress(packed.body) == plain.body
 
 
-@needs_node
+@single_node
 def test_http2(target):
     name = history(target, 200)
     plain = target.v1("GET", tables(name, "t"))

@@ -9,16 +9,15 @@ import ssl
 import sys
 import time
 
-import duckdb
 import grpc
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from harness import Skip, Target, assert_error, engines, needs_engine, needs_node, nodes
 from secured import CLIENT, MUTUAL, SERVER, TRUST, Site, ask, site_of
+from waiting import until
 
 APPENDS = """
 import pyarrow
-from waiting import until
 catalog.create_namespace("shop")
 table = catalog.create_table("shop.orders", schema=pyarrow.schema([("id", pyarrow.int64())]))
 for number in range(6):
@@ -58,8 +57,7 @@ def test_pyiceberg_writes_and_the_own_worker_compacts(target: Target) -> None:
 def test_duckdb_with_the_lines_of_tarn_connect(target: Target) -> None:
     with site_of(target) as site:
         site.serve(*SERVER)
-        connection = duckdb.connect(config={"autoinstall_known_extensions": False})
-        engines.load_extensions(connection)
+        connection = engines.duckdb_with()
         connection.execute(re.sub("INSTALL.*", "", site.tarn("connect", "duckdb", *TRUST)))
         connection.execute("CREATE SCHEMA lake.shop")
         connection.execute("CREATE TABLE lake.shop.orders AS SELECT 7 AS id")

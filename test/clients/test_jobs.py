@@ -2,14 +2,14 @@
 """Jobs over HTTP: workers and fences, commits that end a task, schedules, expiry of snapshots."""
 
 import json
-import os
-import pathlib
 import threading
 import time
 
 import pyarrow as pa
 
-from harness import SCHEMA, assert_error, exchange, needs_node, set_properties
+import files
+from harness import (SCHEMA, as_admin, assert_error, exchange, needs_node, set_properties,
+                     single_node)
 from test_manage import manage
 from waiting import until
 
@@ -127,7 +127,7 @@ def test_many_in_one_request(target):
     assert [state(target, task["id"])["state"] for task in first] == ["cancelled", "done"]
 
 
-@needs_node
+@single_node
 def test_a_commit_ends_its_task(target):
     """The change of a table, and the end of the task that made it: one log entry, or nothing."""
     namespace, queue = target.namespace(), target.name("queue")
@@ -203,9 +203,13 @@ def test_schedules_fire(target):
 
     until(lambda: count() >= 2)
     assert "next-ms" not in ask(target, "POST", f"/jobs/{name}/pause")
-    before = count()
-    time.sleep(1.2)
+    before, witness = count(), target.name("job")
+    ask(target, "POST", "/jobs", {"name": witness, "kind": "x", "queue": queue,
+                                  "schedule": "@every 1s", "overlap": "queue"})
+    until(lambda: len(ask(target, "GET", f"/tasks?job={witness}")["tasks"]) >= 2,
+          "a job that began after the pause has fired twice")
     assert count() == before
+    ask(target, "DELETE", f"/jobs/{witness}", status=204)
     ask(target, "DELETE", f"/jobs/{name}", status=204)
     assert_error(manage(target, "GET", f"/jobs/{name}"), 404)
     wrong = {"name": name, "kind": "x", "schedule": "61 * * * *"}
@@ -240,7 +244,7 @@ def test_a_commit_makes_a_task(target):
     ask(target, "DELETE", f"/jobs/{queue}", status=204)
 
 
-@needs_node
+@single_node
 def test_what_fails_half_way_changes_nothing(target):
     """Two restorations, of which the second is not possible."""
     warehouse = target.name("wh")
@@ -304,9 +308,8 @@ def numbers(first, count=10):
     return pa.table({"id": pa.array(range(first, first + count), pa.int64())})
 
 
-def files(table):
-    folder = pathlib.Path(table.location().removeprefix("file://"))
-    return {str(path) for path in folder.rglob("*") if path.is_file()}
+def stored(table):
+    return set(files.below(table.location()))
 
 
 def expire(target, namespace, **more):
@@ -327,7 +330,7 @@ def test_expired_snapshots_and_their_files_go(target):
     table.delete("id < 20")  # two data files are of no more use to the newest snapshot
     tagged = table.metadata.snapshots[3].snapshot_id
     table.manage_snapshots().create_tag(tagged, "kept").commit()
-    before, rows = files(table), table.scan().to_arrow().sort_by("id")
+    before, rows = stored(table), table.scan().to_arrow().sort_by("id")
     ended = expire(target, namespace, **{"older-than-ms": int(time.time() * 1000) + 1000,
                                          "keep": 1, "grace-ms": 1})
     assert ended["state"] == "done", ended
@@ -335,8 +338,8 @@ def test_expired_snapshots_and_their_files_go(target):
     kept = {snapshot.snapshot_id for snapshot in table.metadata.snapshots}
     assert kept == {tagged, table.current_snapshot().snapshot_id}, kept
     assert ended["result"]["removed-snapshots"] == len(before_snapshots(before)) - 2, ended
-    until(lambda: len(before_snapshots(files(table))) == 2)
-    after = files(table)
+    until(lambda: len(before_snapshots(stored(table))) == 2)
+    after = stored(table)
     assert table.scan().to_arrow().sort_by("id").equals(rows)
     assert table.scan(snapshot_id=tagged).to_arrow().num_rows == 40
     gone = {path for path in before - after if path.endswith(".parquet")}
@@ -345,10 +348,10 @@ def test_expired_snapshots_and_their_files_go(target):
     ended = expire(target, namespace, **{"older-than-ms": int(time.time() * 1000) + 1000,
                                          "grace-ms": 1})
     assert ended["result"]["removed-snapshots"] == 1, ended
-    until(lambda: len(before_snapshots(files(table))) == 1)
+    until(lambda: len(before_snapshots(stored(table))) == 1)
     table = catalog.load_table((namespace, "t"))
-    reached = {task.file.file_path.removeprefix("file://") for task in table.scan().plan_files()}
-    until(lambda: {path for path in files(table) if path.endswith(".parquet")} == reached)
+    reached = {files.path(task.file.file_path) for task in table.scan().plan_files()}
+    until(lambda: {path for path in stored(table) if path.endswith(".parquet")} == reached)
     assert table.scan().to_arrow().sort_by("id").equals(rows)
 
 
@@ -357,7 +360,7 @@ def before_snapshots(paths):
     return {path for path in paths if "/snap-" in path}
 
 
-@needs_node
+@as_admin
 def test_whole_warehouse_by_its_properties(target):
     """Tables say for themselves what they keep; one that shares its files keeps all."""
     namespace, catalog = target.namespace(), target.catalog()
@@ -378,7 +381,7 @@ def test_whole_warehouse_by_its_properties(target):
     assert (count("b"), count("c")) == (4, 4)
 
 
-@needs_node
+@as_admin
 def test_all_tables_of_a_namespace(target):
     """Each table of the namespace and below it gets a task, and no other table."""
     namespace, catalog = target.namespace(), target.catalog()
@@ -397,7 +400,7 @@ def test_all_tables_of_a_namespace(target):
                       for name in ((namespace,), inner)], inputs
 
 
-@needs_node
+@as_admin
 def test_more_snapshots_than_one_task_removes(target):
     """All go, also when the task has a unique name, as those have that nobody asks for."""
     changes = [{"action": "add-snapshot", "snapshot": {
@@ -424,7 +427,7 @@ def test_commits_go_on_while_files_are_deleted(target):
     namespace, catalog = target.namespace(), target.catalog()
     table = catalog.create_table((namespace, "t"), schema=numbers(0).schema)
     table.append(numbers(0))
-    folder = pathlib.Path(table.location().removeprefix("file://"))
+    folder = files.path(table.location())
     failures = []
 
     def write():
@@ -438,8 +441,7 @@ def test_commits_go_on_while_files_are_deleted(target):
     while writer.is_alive():
         soon = int(time.time() * 1000) + 1000
         for i in range(50):
-            (folder / "metadata" / f"left-{i}.avro").write_bytes(b"x")
-            os.utime(folder / "metadata" / f"left-{i}.avro", (1, 1))
+            files.write(f"{folder}/metadata/left-{i}.avro", b"x", modified_s=1)
         ended = sweep(target, namespace, **{"older-than-ms": 100000, "max-share": 100})
         assert ended["result"]["removed-files"] == 50, ended
         expire(target, namespace, **{"older-than-ms": soon, "grace-ms": 1})
@@ -466,22 +468,21 @@ def test_orphans_go_and_nothing_else(target):
     for i in range(5):
         table.append(numbers(i * 10))
     table.delete("id < 10")  # its file belongs to older snapshots still
-    folder = pathlib.Path(table.location().removeprefix("file://"))
-    left = [folder / "data" / "left.parquet", folder / "metadata" / "left-m0.avro"]
-    other = folder / "notes.txt"
-    for path in [*left, other]:
-        path.write_bytes(b"x" * 10)
-    before, soon = files(table), int(time.time() * 1000) + 5000
+    folder = files.path(table.location())
+    left = [f"{folder}/data/left.parquet", f"{folder}/metadata/left-m0.avro"]
+    for path in [*left, f"{folder}/notes.txt"]:
+        files.write(path, b"x" * 10)
+    before, soon = stored(table), int(time.time() * 1000) + 5000
     ended = sweep(target, namespace)
     assert ended["result"]["orphan-files"] == 0, ended  # too young to be judged
     assert ended["result"]["young-files"] == 3, ended
     ended = sweep(target, namespace, **{"older-than-ms": soon, "dry-run": True})
     assert (ended["result"]["orphan-files"], ended["result"]["orphan-bytes"]) == (2, 20), ended
-    assert sorted(ended["result"]["examples"]) == sorted(f"file://{path}" for path in left)
-    assert files(table) == before
+    assert sorted(ended["result"]["examples"]) == sorted(map(files.url, left))
+    assert stored(table) == before
     ended = sweep(target, namespace, **{"older-than-ms": soon})
     assert ended["result"]["removed-files"] == 2, ended
-    assert before - files(table) == {str(path) for path in left}
+    assert before - stored(table) == set(left)
     assert table.scan().to_arrow().num_rows == 40
     first = table.metadata.snapshots[4].snapshot_id
     assert table.scan(snapshot_id=first).to_arrow().num_rows == 50
@@ -493,24 +494,22 @@ def test_nothing_is_removed_in_doubt(target):
     namespace, catalog = target.namespace(), target.catalog()
     table = catalog.create_table((namespace, "t"), schema=numbers(0).schema)
     table.append(numbers(0))
-    folder = pathlib.Path(table.location().removeprefix("file://"))
+    folder = files.path(table.location())
     soon = int(time.time() * 1000) + 5000
     for i in range(30):
-        (folder / "data" / f"left-{i}.parquet").write_bytes(b"x")
-    before = files(table)
+        files.write(f"{folder}/data/left-{i}.parquet", b"x")
+    before = stored(table)
 
     def refused(text):
         ended = sweep(target, namespace, **{"older-than-ms": soon})
         assert ended["state"] == "parked" and text in ended["error"], ended
-        assert files(table) == before
+        assert stored(table) == before
 
     refused("more than the 20 percent")
-    data = next(folder.joinpath("data").glob("0*.parquet"))
-    data.rename(folder / "data" / "moved")
-    before = files(table)
+    files.move(*files.matching(f"{folder}/data/0*.parquet"), f"{folder}/data/moved")
+    before = stored(table)
     refused("are in the listing")
-    manifest = next(folder.joinpath("metadata").glob("*-m0.avro"))
-    manifest.write_bytes(b"no manifest")
+    files.write(*files.matching(f"{folder}/metadata/*-m0.avro"), b"no manifest")
     refused("not all files that the tables there need are known")
 
 
@@ -524,9 +523,9 @@ def test_a_dropped_table_keeps_its_files(target):
     catalog.drop_table((namespace, "t"))
     again = catalog.create_table((namespace, "t"), numbers(0).schema, location=table.location())
     again.append(numbers(0))
-    before = files(table)
+    before = stored(table)
     ended = sweep(target, namespace, **{"older-than-ms": soon, "max-share": 100})
     assert ended["state"] == "parked" and "files of another table" in ended["error"], ended
-    assert files(table) == before
+    assert stored(table) == before
     catalog.drop_table((namespace, "t"))
     assert catalog.register_table((namespace, "t"), old).scan().to_arrow().num_rows == 10

@@ -44,7 +44,7 @@ def alone(test: Callable[[Target], None]) -> Callable[[Target], None]:
     return needs_node(run)
 
 
-class Worker:
+class Reader:
     """Has one task of the queue streams."""
 
     def __init__(self, target: Target, lease_ms: int = 600000) -> None:
@@ -126,9 +126,9 @@ def offsets(target: Target) -> list[int]:
     return [partition["next"] for partition in shown(target)["partitions"]]
 
 
-def running(target: Target, **more: Any) -> Worker:
+def running(target: Target, **more: Any) -> Reader:
     ask(target, "POST", P, CLICKS | more, status=201)
-    worker = Worker(target)
+    worker = Reader(target)
     assert worker.report((5, 100), (0, 0), cluster_id="one").status == 200
     assert worker.create().status == 200
     return worker
@@ -176,14 +176,14 @@ def test_only_the_task_gets_the_secrets(target: Target) -> None:
     assert secret not in json.dumps([ask(target, "GET", P), ask(target, "GET", "/tasks")])
     ask(target, "PUT", P + "/clicks", CLICKS | {"freshness-ms": 2000})
     assert_error(worker.report(wants_definition=True), *FENCED)
-    worker = Worker(target)
+    worker = Reader(target)
     told = worker.report(wants_definition=True).json["definition"]
     assert told == CLICKS | {"freshness-ms": 2000, "secrets": {"sasl-password": secret}}
     assert "definition" not in worker.report().json
     work = {name: worker.task[name] for name in ("kind", "queue", "input")}
     assert_error(manage(target, "POST", "/tasks", work | {"endless": True}), 400)
     ask(target, "POST", "/tasks", work)
-    thief = Worker(target)
+    thief = Reader(target)
     assert_error(thief.report(wants_definition=True), *FENCED)
     assert_error(thief.send(thief.body(5, 6)), *FENCED)
     assert not files_with(os.path.dirname(target.node.log), secret)
@@ -211,7 +211,7 @@ def test_a_question_stops_it(target: Target) -> None:
     assert_error(manage(target, "POST", P + "/clicks/resume"), 400, text='needs "from"')
     ask(target, "POST", P + "/clicks/resume", {"from": "earliest"})
     assert offsets(target) == [-2, 0]
-    worker = Worker(target)
+    worker = Reader(target)
     assert worker.report((26, 100)).json["partitions"][0] == {
         "topic": "c", "partition": 0, "next": 26}
     worker.report(cluster_id="two")
@@ -221,7 +221,7 @@ def test_a_question_stops_it(target: Target) -> None:
 @alone
 def test_an_answer_accepts_only_the_loss_that_the_question_names(target: Target) -> None:
     def report(first):
-        assert Worker(target).report(partitions=[
+        assert Reader(target).report(partitions=[
             {"topic": topic, "partition": number, "first": first, "end": 100}
             for topic in "cd" for number in (0, 1)]).status == 200
     ask(target, "POST", P, CLICKS | {"topics": ["c", "d"]}, status=201)
@@ -255,12 +255,12 @@ def test_rewind(target: Target) -> None:
     ask(target, "POST", P + "/clicks/rewind", {"to-snapshot": second})
     assert (head(target), offsets(target), shown(target)["rows"]) == (second, [20, 0], 15)
     assert_error(worker.send(worker.body(20, 30)), *FENCED)
-    worker = Worker(target)
+    worker = Reader(target)
     by_another(target, {"requirements": [], "updates": [set_main(first)]})
     assert_error(worker.send(worker.body(20, 30)), *FENCED, "rolled back")
     assert shown(target)["question"]["kind"] == "table-changed"
     assert ask(target, "POST", P + "/clicks/rewind", {"to-snapshot": first})["state"] == "running"
-    assert Worker(target).report().json["partitions"][0]["mark"] == "m10"
+    assert Reader(target).report().json["partitions"][0]["mark"] == "m10"
     by_another(target, append(target))
     assert_error(manage(target, "POST", P + "/clicks/rewind", {"to-start": True}), 409,
                  text="another writer")
@@ -273,9 +273,9 @@ def test_its_tasks_end_only_with_it(target: Target) -> None:
     ask(target, "POST", P, CLICKS, status=201)
     assert "no worker" in shown(target)["problem"]
     assert_error(manage(target, "POST", P, CLICKS), 409)
-    dead = Worker(target, lease_ms=0)
+    dead = Reader(target, lease_ms=0)
     assert dead.made["lease-ms"] == 3000
-    heir = Worker(target)
+    heir = Reader(target)
     assert heir.task["id"] == dead.task["id"]
     assert_error(dead.report(), *FENCED)
     assert_error(manage(target, "POST", f"/tasks/{heir.task['id']}/cancel"), 409, text="pause")
@@ -343,7 +343,7 @@ def test_the_command_line(target: Target) -> None:
     assert "--replace" in tarn(*create, status=4)
     tarn(*create, "--replace")
     assert "tarn worker --queue streams" in tarn("ls")
-    worker = Worker(target)
+    worker = Reader(target)
     assert worker.report((5, 100), wants_definition=True).json["definition"] == CLICKS | {
         "columns": ["partition", "offset"], "freshness-ms": 2000, "security": "sasl",
         "partition-by": ["day(ts)", "bucket(4, id)"], "sasl-user": "u",
@@ -361,7 +361,7 @@ def test_the_command_line(target: Target) -> None:
     assert json.loads(tarn("get", "clicks", "-o", "json"))["state"] == "paused"
     assert "TOPIC:PARTITION=" in tarn("resume", "clicks", "--offsets", "c=1", status=2)
     tarn("resume", "clicks", "--offsets", "c:0=50")
-    Worker(target).report((60, 100))
+    Reader(target).report((60, 100))
     assert "tarn pipeline resume clicks --from earliest" in tarn("get", "clicks")
     tarn("resume", "clicks", "--from", "latest")
     tarn("pause", "clicks")

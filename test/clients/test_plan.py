@@ -14,7 +14,7 @@ import uuid
 import engines
 import pyarrow as pa
 import runner
-from harness import assert_error, exchange, needs_node, reference_differs
+from harness import assert_error, exchange, reference_differs, single_node
 from pyiceberg.expressions import (AlwaysTrue, And, EqualTo, GreaterThan, GreaterThanOrEqual, In,
                                    IsNaN, IsNull, LessThan, LessThanOrEqual, Not, NotEqualTo, NotIn,
                                    NotNaN, NotNull, NotStartsWith, Or, StartsWith)
@@ -443,7 +443,7 @@ def looks(target, kept, result):
     return next((int(float(line.split()[1])) for line in lines if line.startswith(wanted)), 0)
 
 
-@needs_node
+@single_node
 def test_answers_from_memory(target):
     _, local, remote = make(target, [], nulls=0, writes=2)
     first = plan(target, remote, {})
@@ -456,7 +456,7 @@ def test_answers_from_memory(target):
     assert looks(target, "manifest", "hit") >= found + 2, "and its old manifests are there"
 
 
-@needs_node
+@single_node
 def test_the_operator_chooses_who_plans(target):
     name = target.name("wh")
     path = "/management/v1/warehouse"

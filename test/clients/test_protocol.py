@@ -12,7 +12,7 @@ import socket
 import urllib.parse
 
 from harness import (OwnNode, Skip, announced, assert_error, exchange, needs_node,
-                     reference_differs)
+                     reference_differs, single_node)
 
 MIB = 1024 * 1024
 
@@ -486,6 +486,7 @@ def test_conflicting_lengths_are_refused(target):
 
 
 @reference_differs("answers everybody")
+@single_node
 def test_web_pages_are_refused(target):
     """What a browser on this machine sends for a page from elsewhere, or for one whose name has
     been made to point here."""
@@ -501,7 +502,7 @@ def test_web_pages_are_refused(target):
     assert target.v1("POST", "/namespaces", body, own).status == 200
 
 
-@needs_node
+@single_node
 def test_web_pages_are_refused_on_the_admin_port(target):
     admin = target.node.admin_uri.split("//")[-1]
     for headers in ({"Origin": "https://evil.example"}, {"Host": "evil.example"}):
@@ -512,7 +513,7 @@ def test_web_pages_are_refused_on_the_admin_port(target):
     assert exchange(admin, "GET", "/v1/cluster").status == 200
 
 
-@needs_node
+@single_node
 def test_a_proxy_passes_on_its_name(_):
     own = OwnNode(arguments=("--allowed-hosts", "catalog.example,*.internal.example"))
     for uri, path in ((own.uri, "/v1/config"), (own.node.admin_uri, "/v1/cluster")):

@@ -4,10 +4,10 @@
 import os
 import tempfile
 import threading
-import urllib.parse
 
+import files
 from harness import (SCHEMA, Skip, announced, assert_error, needs_node, reference_differs,
-                     set_properties, snapshot, uuid7)
+                     set_properties, single_node, snapshot, uuid7)
 
 APPEND = {"action": "set-snapshot-ref", "ref-name": "main", "type": "branch"}
 
@@ -32,11 +32,6 @@ def load(target, namespace, table="t", query=""):
     answer = target.v1("GET", tables(namespace, table, query))
     assert answer.status == 200, answer
     return answer.json
-
-
-def local_path(location):
-    """The path of a file: location."""
-    return urllib.parse.urlsplit(location).path
 
 
 # --- create, load, exists, drop ---
@@ -71,9 +66,9 @@ def test_table_life(target):
 def test_metadata_files_are_written_and_kept_after_a_drop(target):
     name = target.namespace()
     location = target.table(name)["metadata-location"]
-    assert os.path.exists(local_path(location)), location
+    assert files.exists(files.path(location)), location
     assert target.v1("DELETE", tables(name, "t")).status == 204
-    assert os.path.exists(local_path(location)), "a drop without purge removed the metadata"
+    assert files.exists(files.path(location)), "a drop without purge removed the metadata"
 
 
 def test_create_assigns_fresh_field_ids(target):
@@ -170,7 +165,7 @@ def test_locations_outside_the_warehouse_are_refused(target):
     folder = tempfile.mkdtemp(prefix="tarn-outside-")
     outside = [f"file://{folder}/t", home + "/.." * 30 + folder + "/t", f"file:{folder}/t",
                f"{folder}/t", "s3://bucket/x", home + "/%2e%2e/%2e%2e/x", home + "/.." * 4 + "/x",
-               "file://elsewhere" + local_path(home)]
+               "file://elsewhere" + files.path(home)]
     for number, location in enumerate(outside):
         answer = target.v1("POST", tables(name), {"name": f"o{number}", "schema": SCHEMA,
                                                   "location": location})
@@ -182,17 +177,18 @@ def test_locations_outside_the_warehouse_are_refused(target):
     os.rmdir(folder)
 
 
+@single_node
 def test_names_that_look_like_paths_stay_in_the_warehouse(target):
     if target.reference:
         raise Skip("the reference server writes wherever a name leads it")
     name = target.namespace()
-    home = os.path.dirname(local_path(target.table(name)["metadata"]["location"]))
+    home = os.path.dirname(files.path(target.table(name)["metadata"]["location"]))
     for odd in ("..", ".", "../../escape", "a/../../../b"):
         answer = target.v1("POST", tables(name), {"name": odd, "schema": SCHEMA})
         if answer.status == 400:
             continue
         assert answer.status == 200, answer
-        location = local_path(answer.json["metadata"]["location"])
+        location = files.path(answer.json["metadata"]["location"])
         assert os.path.realpath(location).startswith(home + "/"), location
 
 
@@ -337,10 +333,8 @@ def test_register_of_bad_files(target):
         answer = target.v1("POST", where, {"name": "r", "metadata-location": location})
         assert answer.status in (400, 403), (location, answer)
         assert "root:" not in answer.json["error"]["message"]
-    broken = local_path(folder) + "/00007-broken.metadata.json"
-    with open(broken, "w", encoding="ascii") as text:
-        text.write('{"format-version": 2, "table-uuid"')
-    assert_error(target.v1("POST", where, {"name": "r", "metadata-location": "file://" + broken}),
+    broken = files.write(f"{folder}/00007-broken.metadata.json", '{"format-version": 2, "table-uu')
+    assert_error(target.v1("POST", where, {"name": "r", "metadata-location": files.url(broken)}),
                  400)
 
 
@@ -353,7 +347,7 @@ def test_unregister(target):
     assert answer.status == 200, answer
     assert answer.json["metadata"]["properties"]["a"] == "1", answer
     assert answer.json["metadata-location"] != made["metadata-location"]
-    assert os.path.exists(local_path(answer.json["metadata-location"]))
+    assert files.exists(files.path(answer.json["metadata-location"]))
     assert_error(commit(target, name, "t", [set_properties(b="1")]), 404, "NoSuchTableException")
     assert_error(target.v1("POST", tables(name, "t", "/unregister")), 404, "NoSuchTableException")
 
@@ -426,7 +420,7 @@ def test_commit(target):
     assert answer.json["metadata-location"] != made["metadata-location"]
     log = answer.json["metadata"]["metadata-log"]
     assert log[-1]["metadata-file"] == made["metadata-location"], log
-    assert os.path.exists(local_path(answer.json["metadata-location"]))
+    assert files.exists(files.path(answer.json["metadata-location"]))
     removed = commit(target, name, "t", [{"action": "remove-properties", "removals": ["a", "zz"]}])
     assert "a" not in removed.json["metadata"]["properties"], removed
 
@@ -825,7 +819,7 @@ def test_view_life(target):
     assert made.status == 200, made
     metadata = made.json["metadata"]
     assert metadata["format-version"] == 1 and metadata["current-version-id"] == 1, metadata
-    assert os.path.exists(local_path(made.json["metadata-location"]))
+    assert files.exists(files.path(made.json["metadata-location"]))
     assert target.v1("HEAD", views(name, "v")).status == 204
     assert target.v1("GET", views(name, "v")).json["metadata"] == metadata
     listed = target.v1("GET", f"/namespaces/{name}/views").json["identifiers"]

@@ -1,10 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """PyIceberg as its users use it: namespaces, tables, schemas, partitions, snapshots, views."""
 
-import os
 import threading
 import time
-import urllib.parse
 
 import pyarrow as pa
 from pyiceberg.exceptions import (CommitFailedException, NamespaceAlreadyExistsError,
@@ -20,6 +18,7 @@ from pyiceberg.types import (DoubleType, IntegerType, ListType, LongType, MapTyp
                              StringType, StructType, TimestamptzType)
 from pyiceberg.view.metadata import SQLViewRepresentation, ViewVersion
 
+import files
 from harness import Skip, reference_differs
 
 SIMPLE = pa.schema([pa.field("id", pa.int64(), nullable=False), ("name", pa.string()),
@@ -52,10 +51,6 @@ def raises(kinds, function, *arguments, **more):
     except kinds as error:
         return error
     raise AssertionError(f"{kinds} was not raised")
-
-
-def path_of(location):
-    return urllib.parse.urlsplit(location).path
 
 
 # --- namespaces ---
@@ -244,14 +239,14 @@ def test_drop_and_register(target):
 def test_purge_removes_the_files(target):
     catalog, table = make(target)
     table.append(rows(1, 2))
-    data = [path_of(task.file.file_path) for task in table.scan().plan_files()]
-    assert data and all(os.path.exists(path) for path in data)
+    data = [files.path(task.file.file_path) for task in table.scan().plan_files()]
+    assert data and all(files.exists(path) for path in data)
     catalog.purge_table(table.name())
     assert not catalog.table_exists(table.name())
     deadline = time.monotonic() + 60  # a catalog may remove the files after it has answered
-    while any(os.path.exists(path) for path in data) and time.monotonic() < deadline:
+    while any(files.exists(path) for path in data) and time.monotonic() < deadline:
         time.sleep(0.02)
-    assert not any(os.path.exists(path) for path in data), data
+    assert not any(files.exists(path) for path in data), data
 
 
 def test_purge_leaves_a_renamed_neighbour_alone(target):
@@ -560,6 +555,6 @@ def test_everything_survives_kill_and_restart(target):
         target.restart(kill=kill)
         again = target.catalog().load_table(table.name())
         assert again.metadata == before and ids(again) == [0, 1, 2, 3, 4]
-        assert os.path.exists(path_of(again.metadata_location))
+        assert files.exists(files.path(again.metadata_location))
     again.append(rows(9))
     assert ids(catalog.load_table(table.name())) == [0, 1, 2, 3, 4, 9]

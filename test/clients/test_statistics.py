@@ -7,7 +7,6 @@ import mmh3
 import pyarrow as pa
 from pyiceberg.avro.file import AvroFile
 from pyiceberg.conversions import to_bytes
-from pyiceberg.io.pyarrow import PyArrowFileIO
 from pyiceberg.partitioning import PartitionField, PartitionSpec
 from pyiceberg.schema import Schema
 from pyiceberg.table.puffin import PuffinFile
@@ -72,7 +71,7 @@ def partitions(table):
     snapshot = table.current_snapshot().snapshot_id
     file = next(one for one in table.metadata.partition_statistics if one.snapshot_id == snapshot)
     assert len(content(table, file.statistics_path)) == file.file_size_in_bytes
-    with AvroFile(PyArrowFileIO().new_input(file.statistics_path)) as records:
+    with AvroFile(table.io.new_input(file.statistics_path)) as records:
         return [(record[0][0], record[2], record[3]) for record in records]
 
 

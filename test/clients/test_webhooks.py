@@ -2,9 +2,8 @@
 """Webhooks: a real receiver that checks signatures, refuses, hangs; a node that is killed."""
 
 import json
-import time
 
-from harness import SCHEMA, assert_error, exchange, needs_node
+from harness import SCHEMA, as_admin, assert_error, exchange
 from waiting import until
 from webhook_receiver import SECRET, receiver
 
@@ -24,7 +23,7 @@ def make_tables(target, namespace, names):
         assert answer.status == 200, answer
 
 
-@needs_node
+@as_admin
 def test_changes_are_told_in_order_and_signed(target):
     name, space = target.name("hook"), target.namespace()
     with receiver() as server:
@@ -42,15 +41,22 @@ def test_changes_are_told_in_order_and_signed(target):
         # Paused, it is told nothing; resumed, it goes on where it was.
         assert hooks(target, "POST", f"/{name}/pause").status == 204
         make_tables(target, space, ["later"])
-        time.sleep(0.6)
+        with receiver() as witness:
+            assert hooks(target, "POST", body={
+                "name": f"{name}-witness", "url": witness.url, "secret": SECRET,
+                "allow-private-endpoint": True}).status == 201
+            for count in 1, 2:  # the second one is sent in a later round
+                make_tables(target, space, [f"seen{count}"])
+                until(lambda count=count: f"seen{count}" in witness.tables(), "the witness")
+            assert hooks(target, "DELETE", f"/{name}-witness").status == 204
         assert server.tables() == names
         assert hooks(target, "POST", f"/{name}/resume").status == 204
-        until(lambda: server.tables() == names + ["later"])
+        until(lambda: server.tables() == names + ["later", "seen1", "seen2"])
         assert hooks(target, "DELETE", f"/{name}").status == 204
         assert_error(hooks(target, "GET", f"/{name}"), 404)
 
 
-@needs_node
+@as_admin
 def test_a_receiver_that_fails_gets_everything_later(target):
     name, space = target.name("hook"), target.namespace()
     with receiver() as server:
@@ -70,7 +76,7 @@ def test_a_receiver_that_fails_gets_everything_later(target):
     assert hooks(target, "DELETE", f"/{name}").status == 204
 
 
-@needs_node
+@as_admin
 def test_a_killed_node_misses_nothing(target):
     """kill -9 in the middle: each message at least once, the first time of each in order."""
     name, space = target.name("hook"), target.namespace()
@@ -90,7 +96,7 @@ def test_a_killed_node_misses_nothing(target):
         assert hooks(target, "DELETE", f"/{name}").status == 204
 
 
-@needs_node
+@as_admin
 def test_what_is_no_webhook(target):
     good = {"name": target.name("hook"), "url": "https://example.com/x"}
     for change in ({"url": "http://example.com/"}, {"url": "ftp://example.com/"},

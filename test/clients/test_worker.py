@@ -10,23 +10,14 @@ import subprocess
 import tempfile
 import time
 
-from harness import OwnNode, Target, needs_node
-from node import TARN, Process, stop_all
+import files
+from harness import OwnNode, Target, as_admin, needs_node, single_node
+from node import TARN, stop_all
 from test_jobs import ask, numbers, state, submitted
+from waiting import until
+from world import Worker
 
 LEASE_S = 10
-
-
-class Worker(Process):
-    """A process of `tarn worker`, with a scratch folder that others may share."""
-
-    def __init__(self, target, queue, scratch, *flags):
-        name = target.name("worker")
-        super().__init__([TARN, "worker", "--uri", f"http://{target.address}", "--name", name,
-                          "--queue", queue, "--scratch", f"{scratch}/files", *flags],
-                         f"{scratch}/{name}.log")
-        self.launch()
-        self.wait_until(lambda: "worker.registered" in self.said())
 
 
 @contextlib.contextmanager
@@ -35,9 +26,10 @@ def workers():
     started = []
     with tempfile.TemporaryDirectory() as scratch:
         def start(target, queue, *flags):
-            started.append(Worker(target, queue, scratch, *flags))
-            return started[-1]
-        start.scratch = pathlib.Path(scratch) / "files"
+            started.append(Worker(target.uri, scratch, target.name("worker"),
+                                  ("--queue", queue, *flags), target.worker_variables))
+            return started[-1].until_registered()
+        start.scratch = pathlib.Path(scratch) / "scratch"
         try:
             yield start
         finally:
@@ -76,7 +68,7 @@ def verify(target, queue, namespace):
 
 
 def ended(target, task, timeout_s=60):
-    until(lambda: state(target, task)["state"] in ("done", "parked"), "the end of the task", timeout_s)
+    until(lambda: state(target, task)["state"] in ("done", "parked"), seconds=timeout_s)
     return state(target, task)
 
 
@@ -93,7 +85,7 @@ def test_a_worker_verifies_a_table(target):
         line, = said(target, task["id"])
         assert line["text"] == "looked at 3 files of 3 manifests: 0 problems", line
         lost = next(iter(table.inspect.files()["file_path"].to_pylist()))
-        pathlib.Path(lost.removeprefix("file://")).unlink()
+        files.remove(lost)
         found = ended(target, verify(target, queue, namespace))["result"]
         assert (found["problems"], found["examples"][0]["file"]) == (1, lost), found
         begin = time.monotonic()
@@ -101,7 +93,7 @@ def test_a_worker_verifies_a_table(target):
         assert time.monotonic() - begin < 8, "it waited for the answer to its last claim"
 
 
-@needs_node
+@as_admin
 def test_a_task_for_all_tables(target):
     """In nested namespaces, with names that need care."""
     queue, top = target.name("queue"), target.namespace()
@@ -128,7 +120,7 @@ def verified(target, queue):
             if task["queue"] == queue and task["state"] == "done" and "table" in task["input"]]
 
 
-@needs_node
+@single_node
 def test_a_worker_tells_why_it_cannot(target):
     queue = target.name("queue")
     with workers() as start:
@@ -209,7 +201,7 @@ def is_alive(pid):
     return bool(stat) and stat.rsplit(")", 1)[1].split()[0] not in "ZX"
 
 
-@needs_node
+@single_node
 def test_a_node_starts_its_worker_when_there_is_work(target):
     """None before, one when a task waits; it ends with the node, also when that is killed."""
     server = OwnNode()
@@ -250,7 +242,6 @@ sys.exit(what.get("code", 0))
 
 TALKER = """#!/usr/bin/env python3
 import json, pathlib, sys, time
-from waiting import until
 what = json.load(sys.stdin)["input"]
 sys.stdout.buffer.write(b"\\x1b[31mbegins\\x1b[0m \\xff\\x07\\n" + b"long" * 100000)
 sys.stdout.buffer.write(b"\\n10%\\r20%\\r\\n")

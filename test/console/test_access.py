@@ -7,11 +7,11 @@ import os
 import pathlib
 import time
 
-import lake
+import showcase
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from harness import Group, expect
-from lake import MANAGE
+from showcase import MANAGE
 from visitor import Visitor, address
 from waiting import until
 
@@ -20,8 +20,8 @@ SERVER = {"type": "server"}
 
 
 def test_each_page_answers_as_the_api(group: Group) -> None:
-    admin = lake.administrator(lake.single(group))
-    pages = lake.fill(admin)
+    admin = showcase.guarded(group)
+    pages = showcase.fill(admin)
     pages["hidden"] = address("table", warehouse="lake", name="shop.salaries")
     orders = "/v1/lake/namespaces/shop/tables/orders"
     routes = dict.fromkeys(("table", "schema", "history", "refs", "files"), orders) | {
@@ -38,12 +38,13 @@ def test_each_page_answers_as_the_api(group: Group) -> None:
     for user in users.values():
         visitor = user.visitor()
         for name, route in routes.items():
-            code, _ = user.send("GET", route, port=user.node.admin if name == "cluster" else 0)
+            code = (user.status_at_admin_port(route) if name == "cluster"
+                    else user.send("GET", route)[0])
             visitor.get(pages[name], code)
             seen.add(code)
     expect(seen == {200, 403, 404}, seen)
     for path in pages.values():
-        expect("orders" not in Visitor(admin.node.admin).get(path, 401).text, "without a login")
+        expect("orders" not in admin.stranger().get(path, 401).text, "without a login")
 
     reader = users["reader"].visitor()
     expect("secret" not in reader.get("/console/").shows("shop.orders").source, "first page")
@@ -64,10 +65,10 @@ def test_each_page_answers_as_the_api(group: Group) -> None:
 
 
 def test_the_session(group: Group) -> None:
-    admin = lake.administrator(lake.single(group))
+    admin = showcase.administrator(showcase.single(group))
     user = admin.user("ann", ("operate", SERVER))
-    visitor, cluster = Visitor(admin.node.admin), address("cluster")
-    for wrong in ("tarn_" + "0" * 64, user.token[:-1], "a.b.c", lake.MARKUP):
+    visitor, cluster = admin.stranger(), address("cluster")
+    for wrong in ("tarn_" + "0" * 64, user.token[:-1], "a.b.c", showcase.MARKUP):
         page = visitor.send("POST", "/console/login", {"token": wrong})
         expect(page.status == 401 and not visitor.cookie and wrong not in page.source, wrong)
     for wanted, given in (("/console/jobs?kind=a", "/console/jobs?kind=a"),
@@ -81,8 +82,8 @@ def test_the_session(group: Group) -> None:
     expect("default-src 'none'" in policy and "frame-ancestors 'none'" in policy
            and "unsafe" not in policy, policy)
 
-    proxied = Visitor(admin.node.admin).send("GET", cluster, None,
-                                             {"authorization": f"Bearer {user.token}"})
+    proxied = admin.stranger().send("GET", cluster, None,
+                                    {"authorization": f"Bearer {user.token}"})
     expect(proxied.status == 200, "a header needs no session")
 
     # The cookie opens nothing else, neither as a cookie nor as a token.
@@ -90,8 +91,8 @@ def test_the_session(group: Group) -> None:
     at_api = Visitor(admin.node.api)
     at_api.cookie = visitor.cookie
     at_api.get(MANAGE + "/info", 401)
-    expect(lake.Client(admin.node, visitor.cookie.split("=")[1]).send("GET", MANAGE + "/info")[0]
-           == 401, "the cookie is no token")
+    as_token = showcase.Client(admin.node, visitor.cookie.split("=")[1])
+    expect(as_token.send("GET", MANAGE + "/info")[0] == 401, "the cookie is no token")
     for path, headers in (("/console/logout", {"origin": "http://127.0.0.1:1"}),
                           ("/console/login", {"sec-fetch-site": "cross-site"})):
         expect(visitor.send("POST", path, {"token": admin.token}, headers).status == 403, headers)
@@ -133,9 +134,9 @@ def test_a_providers_token_under_tls(group: Group) -> None:
                         for each in ({"alg": "RS256", "kid": "k"}, claims))
         return f"{text}.{encoded(key.sign(text.encode(), padding.PKCS1v15(), hashes.SHA256()))}"
 
-    node = lake.single(group, "--oidc",
-                       f"corp=http://127.0.0.1:1,audience=tarn,leeway=0,jwks={keys}")
-    lake.administrator(node)
+    node = showcase.single(group, "--oidc",
+                           f"corp=http://127.0.0.1:1,audience=tarn,leeway=0,jwks={keys}")
+    showcase.administrator(node)
     node.stop()
     group.tarn("cert", "ca", "--out", tls)
     group.tarn("cert", "node", "--out", tls, "--name", "n1", "--host", "127.0.0.1")

@@ -7,10 +7,10 @@ import re
 import urllib.request
 from typing import Any
 
-import lake
+import showcase
 import pyarrow
 from harness import Group, expect
-from lake import MANAGE
+from showcase import MANAGE
 from pyiceberg.catalog.rest import RestCatalog
 from visitor import Visitor, address
 from waiting import until
@@ -22,8 +22,8 @@ CLICKS = MANAGE + "/warehouse/lake/pipelines/clicks"
 
 
 def test_each_action_works_and_is_recorded(group: Group) -> None:
-    admin = lake.administrator(lake.single(group))
-    pages = lake.fill(admin)
+    admin = showcase.guarded(group)
+    pages = showcase.fill(admin)
     visitor = admin.user("owner", ("own", {"type": "server"})).visitor()
     access = address("grants", **ORDERS)
 
@@ -32,11 +32,11 @@ def test_each_action_works_and_is_recorded(group: Group) -> None:
 
     def state(path: str) -> str:
         return str(admin.send("GET", path)[1]["state"])
-    visitor.get(address("act", kind="grant", subject="etl", value="read", **ORDERS))
-    expect("etl" not in visitor.get(access).text.split("Grant")[-1], "a link has changed something")
-    visitor.act(address("act", kind="grant", subject="etl", value="read", **ORDERS))
-    visitor.get(access).shows("user:etl")
-    expect(press(access, "Revoke") == access and "user:etl" not in visitor.get(access).text,
+    visitor.get(address("act", kind="grant", subject="loader", value="read", **ORDERS))
+    expect("loader" not in visitor.get(access).text.split("Grant")[-1], "a link has granted it")
+    visitor.act(address("act", kind="grant", subject="loader", value="read", **ORDERS))
+    visitor.get(access).shows("user:loader")
+    expect(press(access, "Revoke") == access and "user:loader" not in visitor.get(access).text,
            "revoke")
 
     task = press(pages["files"], "Compact")
@@ -49,7 +49,7 @@ def test_each_action_works_and_is_recorded(group: Group) -> None:
     expect(state(CLICKS) == "paused", "pause")
     press(pages["pipeline"], "Resume")
 
-    task = lake.claim(admin, "streams")
+    task = showcase.claim(admin, "streams")
     admin.post(CLICKS + "/report", {
         "task": task["id"], "fence": task["fence"], "question": {
             "kind": "truncated", "topic": "clicks", "partitions": [0],
@@ -64,7 +64,7 @@ def test_each_action_works_and_is_recorded(group: Group) -> None:
     expect(visitor.send("POST", "/console/act", form).status == 409, "an answer to no question")
 
     group.tarn("warehouse", "update", "lake", "--undrop-seconds", "600", "--token", admin.token,
-               node=admin.node)
+               "--uri", f"http://127.0.0.1:{admin.node.api}")
     admin.send("DELETE", "/v1/lake/namespaces/shop/tables/orders")
     press(pages["warehouse"], "Restore")
     visitor.get(pages["table"])
@@ -77,7 +77,7 @@ def test_each_action_works_and_is_recorded(group: Group) -> None:
 
 def test_forged_requests_on_a_follower(group: Group) -> None:
     group.three(["--worker", "off"])
-    admin = lake.Client(group.followers()[0], lake.administrator(group.leader()).token)
+    admin = showcase.Client(group.followers()[0], showcase.administrator(group.leader()).token)
     admin.post("/v1/lake/namespaces", {"namespace": ["shop"]})
     visitor, other, reader = admin.visitor(), admin.visitor(), admin.user("reader").visitor()
     link = address("act", kind="grant", type="namespace", warehouse="lake", name="shop",
@@ -90,15 +90,15 @@ def test_forged_requests_on_a_follower(group: Group) -> None:
             (reader, reader.get(link).fields, {})):
         code = sender.send("POST", "/console/act", fields, headers).status
         expect(code in (403, 404), f"{fields} {headers}: {code}")
-    expect(Visitor(admin.node.admin).send("POST", "/console/act", form).status == 401, "no login")
+    expect(admin.stranger().send("POST", "/console/act", form).status == 401, "no login")
     expect("thief" not in str(admin.post(MANAGE + "/access/grants", {})), "it was granted")
     expect(visitor.act(link).headers["location"] == "/console/", "it leads to another site")
     visitor.get(address("grants", subject="thief")).shows("user:thief")
 
 
 def test_no_link_is_refused(group: Group) -> None:
-    admin = lake.administrator(lake.single(group))
-    lake.fill(admin)
+    admin = showcase.guarded(group)
+    showcase.fill(admin)
     server: dict[str, Any] = {"type": "server"}
     warehouse: dict[str, Any] = {"type": "warehouse", "warehouse": "lake"}
     for number, grant in enumerate([("describe", ON_ORDERS), ("read", ON_SHOP),
@@ -119,8 +119,8 @@ def test_no_link_is_refused(group: Group) -> None:
 
 
 def test_readers_rows_and_filters(group: Group) -> None:
-    admin = lake.administrator(lake.single(group, "--worker", "auto"))
-    lake.make_tables(admin)
+    admin = showcase.guarded(group, "--worker", "auto")
+    showcase.make_tables(admin)
     admin.post(MANAGE + "/access/changes", {"changes": [
         {"action": "create-role", "role": "all"}, {"action": "create-role", "role": "eu"},
         {"action": "add-member", "role": "all", "subject": "role:eu"},
@@ -153,18 +153,18 @@ def test_readers_rows_and_filters(group: Group) -> None:
 
 def test_logins_at_a_provider_that_must_fail(group: Group) -> None:
     with contextlib.ExitStack() as at_end:
-        admin, provider = lake.with_provider(group, at_end)
+        admin, provider = showcase.with_provider(group, at_end)
         origin = f"http://127.0.0.1:{admin.node.admin}"
         provider.redirects.append(origin + "/console/login/end")
 
         def begin() -> tuple[Visitor, str]:
-            visitor = Visitor(admin.node.admin)
+            visitor = admin.stranger()
             left = visitor.get(visitor.get("/console/", 401).links["Log in at corp"], 303)
             with urllib.request.urlopen(left.headers["location"]) as page:
                 return visitor, page.read().decode().split('"')[1].removeprefix(origin)
         (ann, anns), (thief, thiefs) = begin(), begin()
         ann.get(thiefs, 401).shows("another login")
-        Visitor(admin.node.admin).get(anns, 401).shows("no login")
+        admin.stranger().get(anns, 401).shows("no login")
         thief.get(anns.split("&")[0] + "&" + thiefs.split("&")[1], 401).shows("invalid_grant")
         thief.get(re.sub("code=[^&]*", "error=access_denied", thiefs), 401).shows("access_denied")
         provider.audience = "another"

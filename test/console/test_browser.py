@@ -8,7 +8,7 @@ import json
 import os
 import time
 
-import lake
+import showcase
 from browser import FOCUS, Browser
 from harness import Group, expect
 from runner import ALL
@@ -30,7 +30,7 @@ def check(browser: Browser, origin: str, name: str) -> None:
     expect(not browser.run("return document.querySelector('main img, b, script, style, [style]')"),
            f"{name} has an element from a user's text, or inline code")
     if name in WITH_MARKUP:
-        expect(lake.TAGS in browser.run("return document.querySelector('main').textContent"),
+        expect(showcase.TAGS in browser.run("return document.querySelector('main').textContent"),
                f"{name} does not show the markup as text")
     expect(not (found := browser.violations(ALL_RULES)), f"{name}, light: {found}")
     light = browser.run("return getComputedStyle(document.body).backgroundColor")
@@ -116,12 +116,13 @@ def see_a_cluster_without_quorum(browser: Browser, group: Group) -> None:
 
 
 def test_every_page(group: Group) -> None:
-    admin = lake.administrator(lake.single(group))
-    pages = lake.fill(admin)
+    admin = showcase.administrator(showcase.single(group))
+    pages = showcase.fill(admin)
     admin.user("analyst", ("read", {"type": "table", "warehouse": "lake",
-                                    "namespace": [lake.ODD_SPACE], "name": lake.ODD_TABLE}))
-    pages["missing"] = address("table", warehouse="lake", name=lake.dotted("shop", lake.MARKUP))
-    pages["confirmation"] = address("act", kind="retry", name=lake.MARKUP)
+                                    "namespace": [showcase.ODD_SPACE], "name": showcase.ODD_TABLE}))
+    pages["missing"] = address("table", warehouse="lake",
+                               name=showcase.dotted("shop", showcase.MARKUP))
+    pages["confirmation"] = address("act", kind="retry", name=showcase.MARKUP)
     del pages["odd-namespace"], pages["schema"], pages["rows"]  # others are of their kind
     origin = f"http://127.0.0.1:{admin.node.admin}"
     with Browser(group.folder) as browser:
@@ -135,13 +136,13 @@ def test_every_page(group: Group) -> None:
         see_a_cluster_without_quorum(browser, group)
 
 
-def make_many_tables(admin: lake.Client, count: int) -> None:
+def make_many_tables(admin: showcase.Client, count: int) -> None:
     def make(space: str) -> None:
         admin.post("/v1/lake/namespaces", {"namespace": ["shop", space]})
         connection = http.client.HTTPConnection("127.0.0.1", admin.node.api)
         for number in range(count // 20):
             connection.request("POST", f"/v1/lake/namespaces/shop%1F{space}/tables",
-                               json.dumps({"name": f"t{number:05}", "schema": lake.SCHEMA}),
+                               json.dumps({"name": f"t{number:05}", "schema": showcase.SCHEMA}),
                                {"authorization": f"Bearer {admin.token}"})
             answer = connection.getresponse()
             expect(answer.read() and answer.status == 200, answer.status)
@@ -153,8 +154,8 @@ def test_an_owner_over_tls(group: Group) -> None:
     """Logs in at the provider, which is another site, finds a table, and grants."""
     tables, tls = 100_000 if ALL else 100, os.path.join(group.folder, "tls")
     with contextlib.ExitStack() as at_end:
-        admin, provider = lake.with_provider(group, at_end)
-        lake.make_tables(admin)
+        admin, provider = showcase.with_provider(group, at_end)
+        showcase.make_tables(admin)
         make_many_tables(admin, tables)
         node = admin.node
         node.stop()

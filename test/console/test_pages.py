@@ -8,26 +8,25 @@ import time
 import urllib.parse
 from typing import Any
 
-import lake
+import showcase
 from harness import PATIENCE_S, Group, Skip, expect
 from node import SANITIZERS
 from runner import ALL, LONG
-from lake import MANAGE, Client
+from showcase import MANAGE, Client
 from pyiceberg.catalog.rest import RestCatalog
 from pyiceberg.manifest import DataFile, DataFileContent, FileFormat
 from pyiceberg.typedef import Record
 from visitor import Visitor, address
+from world import PRODUCTION
 
 
 
 def run(group: Group, client: Client, command: str) -> str:
-    node = client.node
     done = subprocess.run(
         ["sh", "-c", command], capture_output=True, text=True, timeout=PATIENCE_S, check=False,
         stdin=subprocess.DEVNULL, cwd=group.folder,
         env={"PATH": os.path.dirname(group.binary) + ":/usr/bin:/bin", "HOME": group.folder,
-             "TARN_URI": f"http://127.0.0.1:{node.api}", "TARN_TOKEN": client.token,
-             "TARN_ADMIN_URI": f"http://127.0.0.1:{node.admin}", **SANITIZERS})
+             **client.variables(), **SANITIZERS})
     # The lake's pipeline is stalled, which becomes a condition after some seconds.
     has_conditions = command.startswith("tarn conditions") and done.stdout and not done.stderr
     expect(done.returncode in ((0, 1) if has_conditions else (0,)),
@@ -36,18 +35,21 @@ def run(group: Group, client: Client, command: str) -> str:
 
 
 def test_figures_and_commands(group: Group) -> None:
-    admin = lake.administrator(lake.single(group))
-    addresses = lake.fill(admin)
+    admin = showcase.guarded(group)
+    addresses = showcase.fill(admin)
     visitor = admin.visitor()
     pages = {name: visitor.get(path) for name, path in addresses.items()}
-    pages["cluster"].shows("takes writes", "6 since this node's start")  # five appends, the refs
+    if PRODUCTION:
+        pages["cluster"].shows("writes work, and 1 more voter may fail", "(this node)")
+    else:
+        pages["cluster"].shows("takes writes", "6 since this node's start")  # 5 appends, the refs
     pages["table"].shows("Growth over 5 snapshots", "Rows: 100 at", "5,500 at", "From 1 to 5.")
     pages["schema"].shows("buyer.tags.element")
     pages["odd-schema"].shows("bucket[4]")
     expect([row[6] for row in pages["history"].rows] == ["5,500", "3,000", "1,400", "500", "100"],
            pages["history"].rows)
     expect({row[0]: row[2] for row in pages["refs"].rows}
-           == {"main": "branch", "v1": "tag", lake.MARKUP: "branch"}, pages["refs"].rows)
+           == {"main": "branch", "v1": "tag", showcase.MARKUP: "branch"}, pages["refs"].rows)
     pages["files"].shows("Small files: 5 of 5.", "compact")
     pages["view"].shows("WHERE price > 100")
     pages["task"].shows("parked", "no input", "begins")
@@ -57,7 +59,8 @@ def test_figures_and_commands(group: Group) -> None:
     expect(len(visitor.get(address("tasks", kind="parked")).rows) == 1, "tasks by their state")
 
     # The first command of a page prints what the page shows.
-    same = {"warehouses": "lake", "namespace": "salaries", "odd-namespace": lake.ODD_TABLE[-12:],
+    same = {"warehouses": "lake", "namespace": "salaries",
+            "odd-namespace": showcase.ODD_TABLE[-12:],
             "odd-schema": "bucket[4]", "refs": "v1", "view": "price > 100", "task": "no input",
             "search": "onerror", "pipeline": "no broker", "audit": "TABLE_COMMIT",
             "history": pages["history"].rows[0][2], "jobs": "nightly", "table-grants": "onerror"}
@@ -105,12 +108,12 @@ def add_files(client: Client, sizes: list[int]) -> None:
 
 def test_large_lists_have_pages(group: Group) -> None:
     tables, snapshots, files = (2000, 10000, 60000) if LONG else (110, 1000, 10200)
-    client = Client(lake.single(group))
+    client = Client(showcase.single(group))
     visitor = client.visitor()
     names = [f"t{i:06}" for i in range(tables)]
     client.post("/v1/lake/namespaces", {"namespace": ["big"]})
     for name in names:
-        client.post("/v1/lake/namespaces/big/tables", {"name": name, "schema": lake.SCHEMA})
+        client.post("/v1/lake/namespaces/big/tables", {"name": name, "schema": showcase.SCHEMA})
     now = int(time.time() * 1000)
     add_snapshots(client, names[0], [(now + i, i + 1) for i in range(snapshots)])
     add_files(client, [5000 + i if i % 2 else 300 << 20 for i in range(files)])
@@ -138,7 +141,7 @@ def test_large_lists_have_pages(group: Group) -> None:
     if not LONG:
         listed = visitor.all_rows(address("namespace", warehouse="lake", name="big"), "More tables")
         expect([row[0] for row in listed] == names, "all tables, each once")
-    admin = lake.administrator(client.node)
+    admin = showcase.administrator(client.node)
     for i in range(60):
         admin.user(f"u{i}", ("read", {"type": "server"}))
     last = admin.send("GET", MANAGE + "/audit")[1]["last"]
@@ -151,9 +154,9 @@ def test_large_lists_have_pages(group: Group) -> None:
 def test_a_history_too_long_to_load(group: Group) -> None:
     if not ALL:
         raise Skip("needs TARN_ALL=1")
-    client = Client(lake.single(group))
+    client = Client(showcase.single(group))
     client.post("/v1/lake/namespaces", {"namespace": ["big"]})
-    client.post("/v1/lake/namespaces/big/tables", {"name": "t", "schema": lake.SCHEMA})
+    client.post("/v1/lake/namespaces/big/tables", {"name": "t", "schema": showcase.SCHEMA})
     now = int(time.time() * 1000)
     add_snapshots(client, "t", [(now + i, i) for i in range(4500)], "x" * 8000)
     page = client.visitor().get(address("table/history", warehouse="lake", name="big.t"))
@@ -161,10 +164,10 @@ def test_a_history_too_long_to_load(group: Group) -> None:
 
 
 def test_bad_addresses_and_figures(group: Group) -> None:
-    client = Client(lake.single(group))
+    client = Client(showcase.single(group))
     visitor = Visitor(client.node.admin)
     client.post("/v1/lake/namespaces", {"namespace": ["big"]})
-    client.post("/v1/lake/namespaces/big/tables", {"name": "t", "schema": lake.SCHEMA})
+    client.post("/v1/lake/namespaces/big/tables", {"name": "t", "schema": showcase.SCHEMA})
     now = int(time.time() * 1000)
     add_snapshots(client, "t", [(now, -2**63), (now, 2**63 - 1), (now - 5, 10**30), (now, 0)])
     visitor.get(address("table", warehouse="lake", name="big.t")).shows("8.0 EiB")

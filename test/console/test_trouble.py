@@ -6,9 +6,9 @@ import contextlib
 import socket
 import time
 
-import lake
+import showcase
 from harness import PATIENCE_S, Group, expect
-from lake import MANAGE, Client
+from showcase import MANAGE, Client
 from visitor import Visitor, address
 from waiting import until
 
@@ -16,7 +16,7 @@ from waiting import until
 def test_without_a_quorum(group: Group) -> None:
     nodes = group.three(["--worker", "off", "--maintenance", "off"])
     leader = group.leader()
-    admin = lake.administrator(leader)
+    admin = showcase.administrator(leader)
     stays, dies = (each for each in nodes if each is not leader)
     visitor = until(lambda: Client(stays, admin.token).send("GET", MANAGE + "/info")[0] == 200
                     and Client(stays, admin.token).visitor(), "a login at a follower")
@@ -25,7 +25,7 @@ def test_without_a_quorum(group: Group) -> None:
         return text in visitor.get(address("cluster")).text
 
     until(lambda: says("Healthy: writes work, and 1 more voter may fail"), "health")
-    pages = lake.fill(admin)  # its pipeline is stalled, which becomes a condition after 10 s
+    pages = showcase.fill(admin)  # its pipeline is stalled, which becomes a condition after 10 s
     until(lambda: not says("may be old"), "a confirmed page")
     until(lambda: any("Lag of followers" in picture for each in nodes for picture in Client(
         each, admin.token).visitor().get(pages["cluster"]).pictures), "the leader shows the lags")
@@ -51,7 +51,7 @@ def test_a_node_that_waits_for_its_cluster(group: Group) -> None:
 
 def test_a_store_that_hangs(group: Group) -> None:
     """The store takes connections, and never answers."""
-    client = Client(lake.single(group))
+    client = Client(showcase.single(group))
     with socket.create_server(("127.0.0.1", 0)) as store, \
             concurrent.futures.ThreadPoolExecutor(12) as pool:
         client.post(MANAGE + "/warehouse", {
@@ -59,7 +59,7 @@ def test_a_store_that_hangs(group: Group) -> None:
                 "endpoint": f"http://127.0.0.1:{store.getsockname()[1]}", "region": "us-east-1",
                 "allow-private-endpoint": True, "access-key-id": "a", "secret-access-key": "b"}})
         client.post("/v1/far/namespaces", {"namespace": ["a"]})
-        table = client.post("/v1/far/namespaces/a/tables", {"name": "t", "schema": lake.SCHEMA})
+        table = client.post("/v1/far/namespaces/a/tables", {"name": "t", "schema": showcase.SCHEMA})
         client.post("/v1/far/namespaces/a/tables/t", {"requirements": [], "updates": [
             {"action": "add-snapshot", "snapshot": {
                 "snapshot-id": 1, "sequence-number": 1, "timestamp-ms": int(time.time() * 1000),
@@ -81,7 +81,7 @@ def test_a_store_that_hangs(group: Group) -> None:
 
 
 def test_browsers_leave_room_for_probes(group: Group) -> None:
-    node = lake.single(group)
+    node = showcase.single(group)
     expect(Visitor(node.admin).get(address("cluster")).headers["connection"] == "close",
            "a browser is told to close its connection")
     with contextlib.ExitStack() as stack:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the tests of import and export share: nodes over one lake, the program, and PyIceberg."""
+"""What the tests of import and export share: catalogs over one lake, the program, and PyIceberg."""
 
 import contextlib
 import json
@@ -11,10 +11,12 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 sys.path.insert(0, os.path.join(ROOT, "test", "support"))
 
+import minio  # noqa: E402
 import node as nodes  # noqa: E402
 import pyarrow as pa  # noqa: E402
 from pyiceberg.catalog.rest import RestCatalog  # noqa: E402
-from runner import Skip  # noqa: E402
+import runner  # noqa: E402
+from world import World  # noqa: E402
 
 SCHEMA = pa.schema([pa.field("id", pa.int64(), nullable=False), ("name", pa.string())])
 
@@ -29,26 +31,26 @@ def ids(table):
     return sorted(table.scan().to_arrow()["id"].to_pylist())
 
 
-class World:
-    """A folder with a lake in it, and the nodes that share the lake."""
+class Catalogs:
+    """Several catalogs whose warehouse is one place, `lake`."""
 
-    def __init__(self, binary, folder):
-        self.binary, self.folder = os.path.abspath(binary), os.path.realpath(folder)
-        self.lake = os.path.join(self.folder, "lake")
-        self.nodes, self.servers = [], []
-        os.mkdir(self.lake)
+    def __init__(self, is_production):
+        self.is_production, self.binary = is_production, nodes.TARN
+        self.folder = os.path.realpath(runner.scratch("tarn-import-"))
+        self.lake = f"{minio.server().new_bucket() if is_production else self.folder}/lake"
+        self.worlds, self.servers = [], []
 
-    def node(self, name, *arguments):
-        """A running node whose warehouse is the shared lake."""
-        node = nodes.Node(self.binary, os.path.join(self.folder, name),
-                          arguments=["--warehouse", f"lake={self.lake}", *arguments])
-        node.start()
-        self.nodes.append(node)
-        return node
+    def start(self, name, *flags):
+        """A further tarn."""
+        os.makedirs(folder := f"{self.folder}/{name}", exist_ok=True)
+        self.worlds.append(World("--worker", "off" if self.is_production else "auto", *flags,
+                                 is_production=self.is_production, root=self.lake, folder=folder))
+        return self.worlds[-1]
 
     def catalog(self, uri, name="it"):
         """PyIceberg over a REST catalog."""
-        return RestCatalog(name, uri=uri)
+        tokens = [{"token": each.token} for each in self.worlds if each.uri == uri and each.token]
+        return RestCatalog(name, uri=uri, **(tokens[0] if tokens else {}))
 
     def tarn(self, *words, uri=None, code=0):
         """Runs the program with --json and returns what it says."""
@@ -72,7 +74,7 @@ class World:
         self.servers.append(server)
         line = server.stdout.readline()
         if not line.startswith("ready "):
-            raise Skip("the reference server does not run here: " + nodes.tail(log))
+            raise runner.Skip("the reference server does not run here: " + nodes.tail(log))
         return line.split()[1]
 
     def close(self):
@@ -81,7 +83,14 @@ class World:
             server.terminate()
             with contextlib.suppress(subprocess.TimeoutExpired):
                 server.wait(30)
-        nodes.stop_all(self.nodes)
+        for world in self.worlds:
+            world.close()
+
+
+def in_a_folder(test):
+    """Marks a test that needs local files, or the data folder of a single node."""
+    test.in_a_folder = True
+    return test
 
 
 def outcomes(report):

@@ -8,7 +8,7 @@ import subprocess
 import threading
 import time
 
-from harness import SCHEMA, rows
+from harness import SCHEMA, in_a_folder, rows
 
 
 class Feed:
@@ -59,9 +59,9 @@ def send(node, method, path, body=None):
         connection.close()
 
 
-def test_a_client_reads_what_another_did(world):
-    node = world.node("a")
-    catalog = world.catalog(node.uri)
+def test_a_client_reads_what_another_did(catalogs):
+    node = catalogs.start("a")
+    catalog = catalogs.catalog(node.uri)
     catalog.create_namespace("sales", {"owner": "ann"})
     table = catalog.create_table(("sales", "orders"), SCHEMA)
     table.append(rows(1))
@@ -80,8 +80,8 @@ def test_a_client_reads_what_another_did(world):
     assert stamps == sorted(stamps) and abs(stamps[-1] / 1000 - time.time()) < 60
 
 
-def test_a_reader_waits_for_news(world):
-    node = world.node("a")
+def test_a_reader_waits_for_news(catalogs):
+    node = catalogs.start("a")
     feed = Feed(node)
     assert feed.rest() == []
     begin = time.monotonic()
@@ -97,14 +97,14 @@ def test_a_reader_waits_for_news(world):
     reader.start()
     time.sleep(0.3)
     begin = time.monotonic()
-    assert node.stop() == 0
+    node.stop()
     assert time.monotonic() - begin < 20
     reader.join()
 
 
-def test_none_is_lost_and_none_comes_twice(world):
+def test_none_is_lost_and_none_comes_twice(catalogs):
     """Writers, a reader and kill -9: each acknowledged change has one event, in order."""
-    node = world.node("a")
+    node = catalogs.start("a")
     assert send(node, "POST", "/namespaces", {"namespace": ["n"]})[0] == 200
     for number in range(4):
         body = {"name": f"t{number}", "schema": {"type": "struct", "schema-id": 0, "fields": []}}
@@ -120,7 +120,7 @@ def test_none_is_lost_and_none_comes_twice(world):
                 {"action": "set-properties", "updates": {"mark": mark}}]}
             status, _ = send(node, "POST", f"/namespaces/n/tables/t{number}", body)
             (acknowledged if status == 200 else in_doubt).append(mark)
-            if status is None:
+            if status != 200:
                 time.sleep(0.02)
 
     writers = [threading.Thread(target=write, args=(number,)) for number in range(4)]
@@ -134,8 +134,7 @@ def test_none_is_lost_and_none_comes_twice(world):
                 status, answer = feed.ask(**{"page-size": 7, "wait-ms": 100})
                 assert status == 200, answer
                 events += answer["events"]
-            node.kill()
-            node.start()
+            node.kill_leader()
     finally:
         stop.set()
         for writer in writers:
@@ -152,21 +151,23 @@ def test_none_is_lost_and_none_comes_twice(world):
         assert own == sorted(own), "not in the order of the commits"
 
 
-def test_a_restored_catalog_refuses_tokens_of_what_it_has_lost(world):
-    node = world.node("a")
+@in_a_folder
+def test_a_restored_catalog_refuses_tokens_of_what_it_has_lost(catalogs):
+    node = catalogs.start("a")
     send(node, "POST", "/namespaces", {"namespace": ["kept"]})
     feed, early = Feed(node), Feed(node)
     early.rest()
-    saved = os.path.join(world.folder, "saved")
-    world.tarn("snapshot", "save", "--admin-uri", node.admin_uri, "--out", saved)
+    saved = os.path.join(catalogs.folder, "saved")
+    catalogs.tarn("snapshot", "save", "--admin-uri", node.nodes[0].admin_uri, "--out", saved)
     send(node, "POST", "/namespaces", {"namespace": ["lost"]})
     feed.rest()
-    assert node.stop() == 0
-    copy = os.path.join(world.folder, "b")
-    subprocess.run([world.binary, "snapshot", "restore",
+    node.stop()
+    copy = os.path.join(catalogs.folder, "b", "data")
+    os.mkdir(os.path.dirname(copy))
+    subprocess.run([catalogs.binary, "snapshot", "restore",
                     os.path.join(saved, os.listdir(saved)[0]), "--data", copy],
                    check=True, capture_output=True)
-    restored = world.node("b")
+    restored = catalogs.start("b")
     feed.node = early.node = restored
     assert early.rest() == [], "what was kept went on"
     status, answer = feed.ask()
@@ -177,8 +178,8 @@ def test_a_restored_catalog_refuses_tokens_of_what_it_has_lost(world):
     assert [each["operation"]["namespace"] for each in early.rest()] == [["other"]]
 
 
-def test_what_is_kept_is_a_setting(world):
-    node = world.node("a", "--events.keep", "64")
+def test_what_is_kept_is_a_setting(catalogs):
+    node = catalogs.start("a", "--events.keep", "64")
     feed = Feed(node)
     feed.rest()
     for number in range(200):

@@ -12,6 +12,7 @@ import pyarrow
 from harness import Group, Node, expect, request
 from pyiceberg.catalog.rest import RestCatalog
 from visitor import Visitor, address
+from world import PRODUCTION, World, secrets
 
 sys.path.append(str(pathlib.Path(__file__).parents[1] / "login"))
 from provider import Provider
@@ -32,16 +33,32 @@ def dotted(*levels: str) -> str:
                     for each in levels)
 
 
+class Follower:
+    """The production setup, in the place of a node. Requests to the API go to all nodes in turn. A
+    session holds only at the node where it began, so visitors stay with one follower."""
+
+    def __init__(self, world: World) -> None:
+        self.world, self.node = world, world.follower()
+        self.api, self.admin, self.admin_uri = world.port, self.node.admin_port, self.node.admin_uri
+
+    def said(self) -> str:
+        return self.world.said()
+
+
 class Client:
     """Of the API."""
 
-    def __init__(self, node: Node, token: str = "") -> None:
+    def __init__(self, node: Any, token: str = "") -> None:
         self.node, self.token = node, token
 
-    def send(self, method: str, path: str, body: Any = None, port: int = 0) -> tuple[int, Any]:
+    def send(self, method: str, path: str, body: Any = None) -> tuple[int, Any]:
         headers = {"authorization": f"Bearer {self.token}"} if self.token else {}
-        answer: tuple[int, Any] = request(port or self.node.api, method, path, body, headers)
+        answer: tuple[int, Any] = request(self.node.api, method, path, body, headers)
         return answer
+
+    def status_at_admin_port(self, path: str) -> int:
+        bearer = {"authorization": f"Bearer {self.token}"}
+        return self.stranger().send("GET", path, None, bearer).status
 
     def post(self, path: str, body: Any) -> Any:
         code, answer = self.send("POST", path, body)
@@ -54,9 +71,19 @@ class Client:
                 {"action": "grant", "subject": name, "privileges": [privilege], "on": on}]})
         return Client(self.node, self.post(MANAGE + "/access/tokens", {"user": name})["token"])
 
+    def stranger(self) -> Visitor:
+        """A visitor that has not logged in."""
+        return Visitor(self.node.admin,
+                       f"{secrets()}/ca.crt" if isinstance(self.node, Follower) else None)
+
     def visitor(self) -> Visitor:
-        visitor = Visitor(self.node.admin)
-        return visitor.login(self.token) if self.token else visitor
+        return self.stranger().login(self.token) if self.token else self.stranger()
+
+    def variables(self) -> dict[str, str]:
+        """For the command line."""
+        told = self.node.world.variables() if isinstance(self.node, Follower) else {
+            "TARN_URI": self.node.uri}
+        return told | {"TARN_ADMIN_URI": self.node.admin_uri, "TARN_TOKEN": self.token}
 
 
 def single(group: Group, *flags: str) -> Node:
@@ -73,6 +100,14 @@ def administrator(node: Node) -> Client:
     """Turns access control on."""
     first = Client(node, pathlib.Path(node.data, "bootstrap.token").read_text().strip())
     return Client(node, first.post(MANAGE + "/access/init", {"name": "admin"})["token"])
+
+
+def guarded(group: Group, *flags: str) -> Client:
+    """The administrator of a catalog with access control, in the setup of this run."""
+    if not PRODUCTION:
+        return administrator(single(group, *flags))
+    world = group.at_end.enter_context(World("--worker", "off", "--maintenance", "off", *flags))
+    return Client(Follower(world), world.admin_token)
 
 
 def make_tables(admin: Client) -> None:
