@@ -117,6 +117,7 @@ class Group:
         self.binary, self.folder = binary, folder
         self.nodes = []
         self.namespace_made = False
+        self.at_end = contextlib.ExitStack()
 
     def node(self, name, peers=None, ports=None):
         made = Node(self.binary, self.folder, name, ports or demo.free_ports(3), peers)
@@ -187,6 +188,7 @@ class Group:
         return json.loads(done.stdout) if parse else text
 
     def close(self):
+        self.at_end.close()
         stop_all(self.nodes)
 
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Clients that keep their connections while nodes end: every request that was taken is answered."""
 
-import errno
+import concurrent.futures
 import http.client
 import json
 import socket
@@ -19,12 +19,13 @@ class Balancer(threading.Thread):
     def __init__(self, nodes):
         super().__init__(daemon=True)
         self.nodes, self.refusals = nodes, {each.name: 2 for each in nodes}
-        self.stop = threading.Event()
+        self.stop, self.rounds = threading.Event(), 0
 
     def run(self):
         while not self.stop.wait(0.2):
             for each in self.nodes:
                 self.refusals[each.name] = 0 if each.is_ready() else self.refusals[each.name] + 1
+            self.rounds += 1
 
     def ready(self):
         return [each for each in self.nodes if self.refusals[each.name] < 2]
@@ -77,12 +78,20 @@ def test_no_request_fails_while_nodes_end(group):
     clients = [KeptClient(i, balancer, stop, (0, 0, 0.003, 0.02, 0.3)[i % 5]) for i in range(10)]
     for each in clients:
         each.start()
+
+    def until_all_write():
+        wanted = [each.answered + 3 for each in clients]
+        until(lambda: all(each.answered >= count for each, count in zip(clients, wanted)),
+              "each client writes")
     for each in nodes:
-        time.sleep(2.5)
+        until_all_write()
+        since = balancer.rounds  # a node waits only for a balancer that has asked regularly
+        until(lambda since=since: balancer.rounds >= since + 12, "the balancer has asked")
         expect(each.stop() == 0, f"{each.name} ends well")
         each.start()
         group.whole()
         until(lambda: len(balancer.ready()) == 3, "the balancer knows all nodes")
+    until_all_write()
     stop.set()
     for each in clients:
         each.join(demo.GIVE_UP_S)
@@ -93,61 +102,39 @@ def test_no_request_fails_while_nodes_end(group):
     print(f"      kept connections: {answered} writes, none failed", flush=True)
 
 
-class Caller(threading.Thread):
-    """Reads from one node, over a new connection each time or over one that it keeps. While nobody
-    listens it tries again; whoever let it in must answer."""
+def ask(node):
+    """A new connection, with a request on its way."""
+    connection = http.client.HTTPConnection("127.0.0.1", node.api, timeout=60)
+    connection.request("GET", "/v1/config")
+    return connection
 
-    def __init__(self, node, stop, keeps):
-        super().__init__(daemon=True)
-        self.node, self.stop, self.keeps = node, stop, keeps
-        self.answered, self.failed, self.reset = 0, [], 0
 
-    def call(self, connection):
-        """Whether the connection can be used again."""
+def ask_until_told(connection):
+    """Goes on over one connection until an answer says that it ends."""
+    while (answer := connection.getresponse()).read() and not answer.will_close:
         connection.request("GET", "/v1/config")
-        answer = connection.getresponse()
-        answer.read()
-        self.answered += 1
-        return self.keeps and not answer.will_close
-
-    def run(self):
-        while not self.stop.is_set():
-            connection = http.client.HTTPConnection("127.0.0.1", self.node.api, timeout=60)
-            try:
-                connection.connect()
-            except OSError:
-                time.sleep(0.002)
-                continue
-            before = self.answered
-            try:
-                while self.call(connection):
-                    pass
-            except (OSError, http.client.HTTPException) as problem:
-                if self.answered == before and getattr(problem, "errno", None) == errno.ECONNRESET:
-                    self.reset += 1
-                else:
-                    self.failed.append(repr(problem))
-            connection.close()
+    connection.close()
+    return answer.status
 
 
 def test_who_is_let_in_is_answered(group):
-    node, stop = group.listed(1)[0], threading.Event()
-    callers = [Caller(node, stop, number % 2 == 0) for number in range(8)]
-    for each in callers:
-        each.start()
-    for _ in range(12):
+    """Also a client that the kernel has connected, and that the node has not yet accepted."""
+    node = group.listed(1)[0]
+    for _ in range(6):
         node.start()
-        time.sleep(0.5)
-        expect(node.stop() == 0, "it ends well")
-    stop.set()
-    for each in callers:
-        each.join(demo.GIVE_UP_S)
-    failed = [problem for each in callers for problem in each.failed]
-    expect(all(each.answered for each in callers), "all were served")
-    expect(not failed, f"{len(failed)} got no answer: {failed[:4]}")
-    # A client is connected one packet before the node can accept it, and the port may close between
-    # the two. That is rare. A port that closed with its queue unread resets more.
-    expect(sum(each.reset for each in callers) <= 1, "new connections are reset")
+        node.until_ready()
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            busy = [pool.submit(ask_until_told, ask(node)) for _ in range(4)]
+            node.pause()
+            queued = [ask(node) for _ in range(40)]
+            node.terminate()
+            node.resume()
+            statuses = [each.getresponse().status for each in queued]
+            statuses += [each.result() for each in busy]
+        expect(statuses == [200] * 44, statuses)
+        for each in queued:
+            each.close()
+        expect(node.until_ended() == 0, "it ends well")
 
 
 def test_a_stop_is_quick_when_nobody_asks(group):
