@@ -20,6 +20,7 @@ import sys
 import textwrap
 import threading
 import time
+from collections.abc import Callable
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "support"))
 
@@ -50,12 +51,14 @@ class Run:
         self.everything = options.all or options.long
         self.variables: dict[str, dict[str, str]] = {}  # what each installed need has said
         self.queue: list[Suite] = []
+        self.built = {"gcc"}
         self.lock = threading.Lock()
         self.processes: set[subprocess.Popen[bytes]] = set()
 
     def needs_of(self, suite: Suite) -> list[str]:
         extras = [need for need in suite.extras if self.everything]
-        return ["build", *(["clang"] if suite.build != "gcc" else []), *suite.needs, *extras]
+        return ["build", *["clang"] * (suite.build != "gcc"),
+                *["production"] * (suite.setup == "production"), *suite.needs, *extras]
 
     def install(self, needs: list[str]) -> None:
         """A need that cannot be installed fails its own suites, and the others run."""
@@ -85,10 +88,10 @@ class Run:
             "TARN_WAREHOUSES", "TARN_TOKEN", "TARN_PROFILE", "TARN_BINARY")}
         made |= {"TARN": str(ROOT / folder / "tarn"), "PYTHON": str(ROOT / ".venv/bin/python"),
                  "XDG_CONFIG_HOME": str(reports.with_suffix(".config")),  # has the profiles
-                 "PATH": f"{made['PATH']}:/usr/sbin:/sbin"}
+                 "PATH": f"{made['PATH']}:/usr/sbin:/sbin", "TARN_SETUP": suite.setup}
         for need in self.needs_of(suite):
             made |= self.variables[need]
-        if self.everything:
+        if self.everything and suite.has_extras:
             made["TARN_ALL"] = "1"
         if self.options.long:
             made["TARN_LONG"] = "1"
@@ -120,7 +123,7 @@ class Run:
             shutil.rmtree(folder, ignore_errors=True)
         variables = self.environment(suite, reports)
         # Elections and leases are by the clock, so a suite that waits for them goes first.
-        nice = ["nice", "-n", "10"] if len(self.suites) > 1 else []
+        nice = ["nice", "-n", "19" if suite.computes else "10"] if len(self.suites) > 1 else []
         limit_s = float(os.environ.get("TARN_SUITE_SECONDS") or
                         max(1200, suite.minutes * 600) * (10 if self.everything else 1))
         if suite.build != "gcc":
@@ -132,7 +135,7 @@ class Run:
             reports.mkdir()
             command.insert(0, "test/support/sanitized")
         status = self.call(command if suite.waits else [*nice, *command], log, variables, limit_s)
-        present = {*self.needs_of(suite), *(["all"] if self.everything else []),
+        present = {*self.needs_of(suite), *["all"] * (self.everything and suite.has_extras),
                    *(["root"] if is_privileged() else []),
                    *([] if suite.build in SANITIZERS else ["plain"])}
         outcome = suite_table.judge(suite, log.read_text(errors="replace"), status, present)
@@ -150,25 +153,41 @@ class Run:
         say(describe(suite, outcome, log))
         log.with_suffix(".json").write_text(json.dumps(dataclasses.asdict(outcome)))
 
-    def lane(self, end: int) -> None:
-        """Takes suites from one end of the queue until it is empty."""
-        while True:
-            with self.lock:
-                if not self.queue:
-                    return
-                suite = self.queue.pop(end)
+    def take(self, fits: Callable[[Suite], bool], waits: bool) -> Suite | None:
+        """The longest suite goes first, so that the lanes end at about the same time. A suite whose
+        build is not ready, or that the spare lane can run, is left for later."""
+        with self.lock:
+            found = min(filter(fits, self.queue), default=None, key=lambda suite: (
+                suite.computes, suite.build not in self.built, suite.waits != waits,
+                -suite.minutes))
+            if found:
+                self.queue.remove(found)
+            return found
+
+    def lane(self, waits: bool) -> None:
+        """One lane prefers the suites that wait, and the other lane those that work."""
+        while suite := self.take(lambda _: True, waits):
+            self.run_suite(suite)
+
+    def spare_lane(self) -> None:
+        """Uses the time in which the other lanes leave a core idle, at the lowest priority: for the
+        other builds, and then for the suites that no clock can disturb."""
+        for build in dict.fromkeys(each.build for each in self.suites if each.build != "gcc"):
+            if self.queue and "clang" in self.variables:
+                is_whole = any((each.build, each.script) == (build, "unit")
+                               for each in self.suites)
+                self.call(["nice", "-n", "19", "tools/build", build, *["tarn"] * (not is_whole)],
+                          LOGS / "builds.log", dict(os.environ), 7200)
+                self.built.add(build)
+        while suite := self.take(lambda suite: suite.computes, False):
             self.run_suite(suite)
 
     def run(self) -> None:
-        """One lane begins with the suites that compute, the other with those that wait. Each takes
-        the longest first, so that both end at about the same time. The second lane leaves other
-        builds than gcc's for later: meanwhile the first lane makes them."""
-        self.queue = sorted(self.suites, key=lambda suite: (
-            suite.waits, suite.waits and suite.build == "gcc",
-            suite.minutes if suite.waits else -suite.minutes))
-        with concurrent.futures.ThreadPoolExecutor(2) as pool:
+        self.queue = list(self.suites)
+        with concurrent.futures.ThreadPoolExecutor(3) as pool:
             try:
-                for lane in [pool.submit(self.lane, end) for end in (0, -1)]:
+                for lane in [pool.submit(self.lane, False), pool.submit(self.lane, True),
+                             pool.submit(self.spare_lane)]:
                     lane.result()
             finally:
                 self.queue = []
@@ -212,16 +231,29 @@ def last_outcome(suite: Suite) -> Outcome:
 
 def parse(table: dict[str, Suite]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="./dev test", description=__doc__)
-    parser.add_argument("--ci", action="store_true", help="the suites of the tiers quick and ci")
+    parser.add_argument("--ci", action="store_true",
+                        help="each suite of the tiers quick and ci once")
     parser.add_argument("--all", action="store_true", help="all suites, with all their extras")
     parser.add_argument("--long", action="store_true",
-                        help="as --all, with ten times the seeds and faults")
+                        help="for a release: as --all, with ten times the seeds and faults")
     parser.add_argument("--suite", action="append", choices=table, metavar="NAME",
                         help="only this suite; may be repeated")
+    parser.add_argument("--setup", choices=suite_table.SETUPS,
+                        help="run the suites in this setup, whatever their rows say")
+    parser.add_argument("--build", choices=suite_table.BUILDS, help="the same for the build")
     parser.add_argument("--resume", action="store_true",
                         help="count the suites that passed in the last run, and run the others")
     parser.add_argument("--list", action="store_true", help="print the table of suites")
     return parser.parse_args()
+
+
+def choose(table: dict[str, Suite], options: argparse.Namespace) -> list[Suite]:
+    tiers = suite_table.TIERS[:4 if options.long else 3 if options.all else 2 if options.ci else 1]
+    replaced = {suite.replaces for suite in table.values() if suite.tier in tiers}
+    return [dataclasses.replace(suite, setup=options.setup or suite.setup,
+                                build=options.build or suite.build) for suite in table.values()
+            if (suite.name in options.suite if options.suite
+                else suite.tier in tiers and suite.name not in replaced)]
 
 
 def main() -> int:
@@ -233,9 +265,7 @@ def main() -> int:
     if options.list:
         say(suite_table.listing(table))
         return 0
-    tiers = suite_table.TIERS[:3 if options.all or options.long else 2 if options.ci else 1]
-    suites = [suite for suite in table.values()
-              if (suite.name in options.suite if options.suite else suite.tier in tiers)]
+    suites = choose(table, options)
     LOGS.mkdir(exist_ok=True)
     if not options.resume:
         for suite in table.values() if not options.suite else suites:
@@ -252,8 +282,10 @@ def main() -> int:
     outcomes = {suite.name: last_outcome(suite) for suite in suites}
     say(f"== {(built - begin) / 60:.1f} minutes to install and build, "
         f"{(time.monotonic() - built) / 60:.1f} minutes of tests")
-    if not options.suite and len(suites) < len(table):
-        say(f"== {len(table) - len(suites)} more suites are in higher tiers: ./dev test --list")
+    highest = max(suite_table.TIERS.index(suite.tier) for suite in suites)
+    more = sum(suite_table.TIERS.index(suite.tier) > highest for suite in table.values())
+    if more and not options.suite:
+        say(f"== {more} more suites are in higher tiers: ./dev test --list")
     if failed := [name for name, outcome in outcomes.items() if outcome.failures]:
         say(f"== failed: {' '.join(failed)}")
     say(f"{sum(each.passed for each in outcomes.values())} passed, "

@@ -181,7 +181,8 @@ def test_peers_with_tls_and_a_name_that_is_taken(group: Group) -> None:
         each.command += ["--listen-peer-urls", own, "--peer-trusted-ca-file", authority.ca,
                          "--peer-cert-file", cert, "--peer-key-file", key]
     one.start()
-    until_says(one, "added to cluster|already exists", "member", "add", "two", "--peer-urls", urls[1])
+    until_says(one, "added to cluster|already exists", "member", "add", "two",
+               "--peer-urls", urls[1])
     two.extra = ["--initial-cluster-state=existing", "--name=one"]
     two.start()
     until(lambda: "cluster.name.taken" in one.said(), "the leader says why it waits")

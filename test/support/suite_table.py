@@ -7,7 +7,8 @@ import pathlib
 import re
 import tomllib
 
-TIERS = ["quick", "ci", "all"]
+TIERS = ["quick", "ci", "all", "long"]
+SETUPS = ["simple", "production"]
 BUILDS = ["gcc", "clang", "asan", "tsan"]
 # What a test may lack and no installer brings; test/suites.toml explains them.
 CIRCUMSTANCES = {"root", "plain", "all", "always"}
@@ -27,13 +28,18 @@ class Suite:
     needs: list[str] = dataclasses.field(default_factory=list)
     build: str = "gcc"
     arguments: list[str] = dataclasses.field(default_factory=list)
+    setup: str = "simple"
     waits: bool = False
+    computes: bool = False
+    replaces: str = ""
+    has_extras: bool = True
     skips: dict[str, list[str]] = dataclasses.field(default_factory=dict)
 
     @property
     def extras(self) -> list[str]:
         """The needs that only --all installs."""
-        return [need for need in self.skips if need not in CIRCUMSTANCES and need not in self.needs]
+        return [need for need in self.skips
+                if self.has_extras and need not in CIRCUMSTANCES and need not in self.needs]
 
     def may_skip(self, test: str, present: set[str]) -> bool:
         return any(fnmatch.fnmatchcase(test, pattern) for need, patterns in self.skips.items()
@@ -63,11 +69,12 @@ def read(path: pathlib.Path) -> dict[str, Suite]:
         while "like" in row:
             other = row["like"]
             row = rows[other]
-            fields = row | fields | {"script": row.get("script", other)}
+            fields = row | {"replaces": ""} | fields | {"script": row.get("script", other)}
         fields.pop("like", None)
         suite = table[name] = Suite(name=name, **fields)
-        if suite.tier not in TIERS or suite.build not in BUILDS:
-            raise SystemExit(f"{path}: {name}: the tiers are {TIERS}, and the builds {BUILDS}")
+        if suite.tier not in TIERS or suite.build not in BUILDS or suite.setup not in SETUPS:
+            raise SystemExit(f"{path}: {name}: the tiers are {TIERS}, the builds {BUILDS}, and the "
+                             f"setups {SETUPS}")
     scripts = {script.stem for script in path.with_suffix("").glob("*.sh")}
     if odd := scripts ^ {suite.script for suite in table.values()}:
         raise SystemExit(f"{path}: each suite needs both a row and a script in suites/; these "
@@ -76,11 +83,12 @@ def read(path: pathlib.Path) -> dict[str, Suite]:
 
 
 def listing(table: dict[str, Suite]) -> str:
-    lines = [f"{'suite':14}{'tier':7}{'minutes':9}needs (and with --all)"]
+    lines = [f"{'suite':20}{'tier':7}{'build':7}{'setup':12}{'minutes':9}needs (and with --all)"]
     for suite in sorted(table.values(), key=lambda suite: TIERS.index(suite.tier)):
         extras = [f"({' '.join(suite.extras)})"] if suite.extras else []
-        needs = ([] if suite.build == "gcc" else ["clang"]) + suite.needs + extras
-        lines.append(f"{suite.name:14}{suite.tier:7}{suite.minutes:7.1f}  {' '.join(needs)}")
+        needs = suite.needs + extras
+        lines.append(f"{suite.name:20}{suite.tier:7}{suite.build:7}{suite.setup:12}"
+                     f"{suite.minutes:7.1f}  {' '.join(needs)}")
     return "\n".join(line.rstrip() for line in lines)
 
 

@@ -52,6 +52,19 @@ class Run(unittest.TestCase):
         self.expect(0, "2 passed", "--ci")
         self.expect(0, "3 passed", "--all")
 
+    def test_a_twin_replaces_its_quick_suite(self):
+        self.suite("s", 'echo "ok $TARN_SETUP"; echo "1 passed, 0 failed, 0 skipped"')
+        self.table += '[twin]\nlike = "s"\ntier = "ci"\nreplaces = "s"\nsetup = "production"\n'
+        self.assertNotIn("== s ", self.expect(0, "1 passed", "--ci"))
+        self.assertIn("ok production", (self.tree / "build-logs/twin.log").read_text())
+        self.expect(0, "1 passed", "--setup", "production")
+        self.assertIn("ok production", (self.tree / "build-logs/s.log").read_text())
+
+    def test_only_one_build_gets_the_extras(self):
+        self.suite("s", f'[ -z "$TARN_ALL$TARN_java" ] || exit 3; {SKIPS}',
+                   'has_extras = false\nskips.java = ["big.*"]')
+        self.expect(0, "1 passed, 0 failed, 1 skipped", "--all")
+
     def test_resume_counts_the_last_run(self):
         self.suite("first", GOOD)
         self.suite("second", GOOD, tier="ci")
