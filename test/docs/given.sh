@@ -8,7 +8,7 @@ given_node_at() {
     shift 2
     tarn serve --data "$folder" --listen "127.0.0.1:$port" --admin "127.0.0.1:$((port + 1))" "$@" \
         2>>"$HOME/nodes.log" &
-    until curl -s "http://127.0.0.1:$((port + 1))/readyz" >/dev/null 2>&1; do
+    until curl -sf "http://127.0.0.1:$((port + 1))/readyz" >/dev/null 2>&1; do
         kill -0 $! || { cat "$HOME/nodes.log" && exit 1; }
         sleep 0.1
     done

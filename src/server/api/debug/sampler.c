@@ -13,6 +13,7 @@
 #include "server/recorder/sample.h"
 
 #include <inttypes.h>
+#include <stdatomic.h>
 #include <stdio.h>
 
 enum { TEXT_BYTES_MAX = 8 << 20, PAUSE_PER_COST = 500 };
@@ -24,6 +25,7 @@ struct sampler {
     const struct admin *admin;
     struct recorder *recorder;
     struct background background;
+    atomic_bool has_taken;
     pthread_mutex_t lock; /* for the members below */
     uint64_t taken_ns;
     struct arena arena;
@@ -146,13 +148,18 @@ static void take(struct sampler *sampler, uint64_t now_ns)
 void sampler_take(struct sampler *sampler)
 {
     struct env *env = sampler->admin->api->env;
-    if ((sampler->recorder != NULL && !recorder_is_serving(sampler->recorder)) ||
-        pthread_mutex_trylock(&sampler->lock) != 0)
+    if (sampler->recorder != NULL && !recorder_is_serving(sampler->recorder))
+        return;
+    /* A caller needs some sample, so it waits while another thread takes the first one. */
+    if (!atomic_load(&sampler->has_taken))
+        pthread_mutex_lock(&sampler->lock);
+    else if (pthread_mutex_trylock(&sampler->lock) != 0)
         return;
     uint64_t now_ns = env->ops->monotonic_ns(env);
     if (now_ns - sampler->taken_ns >= GAP_MIN_NS) {
         sampler->taken_ns = now_ns;
         take(sampler, now_ns);
+        atomic_store(&sampler->has_taken, true);
     }
     pthread_mutex_unlock(&sampler->lock);
 }
