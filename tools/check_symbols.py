@@ -42,8 +42,9 @@ def read_rules(path):
 
 def read_object(path):
     """Returns (undefined, defined global, [(mutable variable, section)]) of an object file."""
-    listing = subprocess.run(["nm", "--format=sysv", path], capture_output=True, text=True,
-                             check=True)
+    # Without a target nm loads the plugins of all compilers, which takes 30 ms for each file.
+    listing = subprocess.run(["nm", "--target=elf64-little", "--format=sysv", path],
+                             capture_output=True, text=True, check=True)
     undefined, defined, mutable = set(), set(), []
     for line in listing.stdout.splitlines():
         fields = [field.strip() for field in line.split("|")]
