@@ -26,11 +26,12 @@ class Clock:
             subprocess.run([compiler, "-shared", "-fPIC", "-O1", "-o", library, source],
                            check=True)
         self.path = os.path.join(group.folder, f"{node.name}.clock")
-        self.move(0)
+        with open(self.path, "wb") as file:
+            file.write(bytes(8))
         node.command = ["env", f"LD_PRELOAD={library}", f"CHAOS_CLOCK={self.path}", *node.command]
 
     def move(self, ahead_ns):
-        with open(self.path, "wb") as file:
+        with open(self.path, "r+b") as file:  # the node has it mapped, so it may not get shorter
             file.write(struct.pack("=q", ahead_ns))
 
 
