@@ -21,7 +21,7 @@ sys.path += [os.path.join(ROOT, each)
              for each in ("test/delta", "test/support", "test/cluster", "demo")]
 
 import deltalake  # noqa: E402
-import formats  # noqa: E402
+import both  # noqa: E402
 import pyarrow.parquet as pq  # noqa: E402
 import runner  # noqa: E402
 
@@ -44,7 +44,7 @@ def add_files(folder: str, count: int) -> list[dict[str, Any]]:
     part = f"{uuid.uuid4().hex[:2]}/part-{uuid.uuid4()}"
     os.makedirs(os.path.dirname(f"{folder}/{part}"), exist_ok=True)
     names = [f"{part}-{each}.snappy.parquet" for each in range(count)]
-    pq.write_table(formats.rows(1, 2, 3), f"{folder}/{names[0]}")
+    pq.write_table(both.rows(1, 2, 3), f"{folder}/{names[0]}")
     for name in names[1:]:
         os.link(f"{folder}/{names[0]}", f"{folder}/{name}")
     size = os.path.getsize(f"{folder}/{names[0]}")
@@ -57,7 +57,7 @@ def add_files(folder: str, count: int) -> list[dict[str, Any]]:
 
 def make_table(folder: str, files: int) -> None:
     print(f"making a table of {files:,} files", file=sys.stderr)
-    deltalake.DeltaTable.create(folder, formats.rows().schema)
+    deltalake.DeltaTable.create(folder, both.rows().schema)
     for version, first in enumerate(range(0, files, PER_COMMIT), 1):
         with open(f"{folder}/_delta_log/{version:020}.json", "w", encoding="utf-8") as log:
             log.writelines(json.dumps(each) + "\n"
@@ -122,7 +122,7 @@ class Table:
 
     def iceberg_append(self) -> Callable[[], Any]:
         change = self.lake.table(self.name).transaction()
-        change.append(formats.rows(4))
+        change.append(both.rows(4))
         return change.commit_transaction
 
     def iceberg_sees(self) -> float:
@@ -137,7 +137,7 @@ class Table:
         self.iceberg_append()()
         answered = time.monotonic()
         assert self.lake.call("GET", self.lake.route(self.name))["latest-table-version"] == version
-        assert formats.actions(self.folder, version)
+        assert both.actions(self.folder, version)
         return (time.monotonic() - answered) * 1000
 
 
@@ -164,7 +164,7 @@ def commits(lake: Any, name: str, case: str, count: int) -> tuple[float, float]:
 
 
 def measure(files: int, count: int) -> None:
-    lake = formats.start()
+    lake = both.start()
     try:
         make_table(f"{lake.root}/small/ns/small", 1000)
         make_table(folder := f"{lake.root}/large/ns/large", files)

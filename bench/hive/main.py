@@ -22,7 +22,7 @@ sys.path += [os.path.join(ROOT, each)
 import door  # noqa: E402
 import java  # noqa: E402
 import runner  # noqa: E402
-from formats import rows  # noqa: E402
+from both import rows  # noqa: E402
 import files  # noqa: E402
 
 SHOPS = 1000

@@ -10,7 +10,7 @@ import subprocess
 
 import files
 import runner
-from formats import Formats
+from both import Formats
 from world import World
 
 DAY_NS = 86400 * 10**9

@@ -13,7 +13,7 @@ import runner
 import timeline
 import s3_servers
 from books import books, judge, listed_bytes, listing
-from formats import ON, SHARED, delta_at, ids, rows, write_at
+from both import ON, SHARED, delta_at, ids, rows, write_at
 from lake import refused
 from waiting import until
 

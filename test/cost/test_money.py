@@ -13,7 +13,7 @@ import subprocess
 import files
 import runner
 from books import GIB, books, listed_bytes
-from formats import rows
+from both import rows
 from lake import refused
 from waiting import until
 

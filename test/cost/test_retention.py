@@ -11,7 +11,7 @@ import time
 import files
 import runner
 from books import books
-from formats import delta_at, ids, query, rows, write_at
+from both import delta_at, ids, query, rows, write_at
 from lake import refused
 from node import TARN
 from waiting import until

@@ -7,7 +7,7 @@ import time
 
 import files
 import pyarrow as pa
-from formats import SHARED, UNITY, actions, ids, rows, shared, start, write_at, write_log
+from both import SHARED, UNITY, actions, ids, rows, shared, start, write_at, write_log
 from lake import refused
 from pyiceberg.transforms import BucketTransform
 from waiting import until

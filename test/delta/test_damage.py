@@ -4,7 +4,7 @@
 import json
 
 import files
-from formats import ON, ids, rows, shared, start
+from both import ON, ids, rows, shared, start
 from lake import refused
 from waiting import until
 

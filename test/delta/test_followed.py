@@ -8,7 +8,7 @@ import json
 import deltalake
 import files
 import pyarrow as pa
-from formats import SHARED, actions, delta_at, ids, query, rows, shared, start, write_at, write_log
+from both import SHARED, actions, delta_at, ids, query, rows, shared, start, write_at, write_log
 from lake import refused
 from pyiceberg.types import StringType
 from waiting import until

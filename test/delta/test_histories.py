@@ -16,7 +16,7 @@ import time
 import pyarrow as pa
 import runner
 import spark
-from formats import SHARED, ids, start
+from both import SHARED, ids, start
 from waiting import until
 
 SEED = int(os.environ.get("SEED", "1"))

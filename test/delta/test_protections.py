@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Properties such as gc.enabled=false outlive the operations that do not name them."""
 
-from formats import SHARED, rows, shared
+from both import SHARED, rows, shared
 from test_followed import imported
 
 NO_GC = {"gc.enabled": "false"}

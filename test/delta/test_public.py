@@ -12,7 +12,7 @@ import tomllib
 import files
 import runner
 from checksum import checksum, lines
-from formats import start
+from both import start
 from test_followed import bring_in
 
 with open(os.path.join(os.path.dirname(__file__), "public_exceptions.toml"), "rb") as _file:

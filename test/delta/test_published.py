@@ -10,8 +10,8 @@ import files
 import polars
 import pyarrow as pa
 from checksum import lines
-from formats import (ON, actions, delta_at, delta_duckdb, ids, keys_for, query, rows, shared, start,
-                     write_at)
+from both import (ON, actions, delta_at, delta_duckdb, ids, keys_for, query, rows, shared, start,
+                  write_at)
 from lake import refused
 from pyiceberg.transforms import BucketTransform, IdentityTransform
 from pyiceberg.types import LongType, StringType

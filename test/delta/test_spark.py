@@ -2,7 +2,7 @@
 """What only Spark does: it creates tables, and has vectors, column mapping and row ids."""
 
 from checksum import lines
-from formats import SHARED, ids, rows, shared
+from both import SHARED, ids, rows, shared
 from lake import refused
 from spark import Spark
 

@@ -79,8 +79,9 @@ def test_a_program_gets_its_devices_and_their_hours_are_counted():
             runner.leave_out("the binding of memory", "the kernel allows no NUMA policy here")
         held = sum(gpus * (task["ended-ms"] - task["started-ms"])
                    for gpus, task in zip((1, 2), map(lake.state, tasks)))
-        assert lake.admin.json("cost", "report")["total"]["gpu-ms"] == held > 0
-        assert "GPU-Hours" in lake.admin.tarn("cost", "export")
+        whole = lake.admin.changed(warehouse="")  # the tasks belong to no warehouse
+        assert whole.json("cost", "report")["total"]["gpu-ms"] == held > 0
+        assert "GPU-Hours" in whole.tarn("cost", "export")
 
 
 def test_no_device_is_given_twice():

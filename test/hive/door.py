@@ -3,7 +3,7 @@
 
 
 import files
-import formats
+import both
 import minio
 from hive_metastore import ThriftHiveMetastore
 from hive_metastore import ttypes as t
@@ -73,10 +73,10 @@ def put(location, rows, name="part-0.parquet", **options):
 
 def started(*flags, **options):
     """Without a database. The arguments are those of World."""
-    return formats.Formats(World("--maintenance", "off", *flags, has_hive=True, **options))
+    return both.Formats(World("--maintenance", "off", *flags, has_hive=True, **options))
 
 
 def shared():
     """The lake of all tests that need none of their own, and a client of it."""
-    lake = formats.shared()
+    lake = both.shared()
     return lake, client(lake.hive_port)

@@ -9,7 +9,7 @@ import subprocess
 import door
 import runner
 from door import t
-from formats import ids, rows, start
+from both import ids, rows, start
 from lake import refused
 from thrift.transport import TSSLSocket
 

@@ -7,7 +7,7 @@ import re
 import door
 import files
 import java
-from formats import ON, ids, rows
+from both import ON, ids, rows
 from lake import refused
 from timeline import Table
 

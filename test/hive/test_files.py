@@ -11,7 +11,7 @@ import door
 import files
 import runner
 from door import t
-from formats import rows
+from both import rows
 from lake import refused
 from thrift.Thrift import TException
 from waiting import until

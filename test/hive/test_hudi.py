@@ -13,7 +13,7 @@ import door
 import files
 import pyarrow as pa
 import runner
-from formats import ids, rows, start
+from both import ids, rows, start
 from lake import refused
 from timeline import Table
 from waiting import until

@@ -13,7 +13,7 @@ import door
 import files
 import runner
 from door import t
-from formats import SHARED, ids, rows
+from both import SHARED, ids, rows
 from lake import refused
 from waiting import until
 

@@ -7,7 +7,7 @@ import door
 import files
 import runner
 from door import t
-from formats import ids, rows
+from both import ids, rows
 from lake import refused
 
 

@@ -14,7 +14,7 @@ import pyarrow as pa
 import runner
 from checksum import lines
 from door import t
-from formats import ids, rows
+from both import ids, rows
 from lake import refused
 from timeline import Table
 from s3_servers import Warehouses, moto, moto_program

@@ -9,7 +9,7 @@ import uuid
 import fastavro
 import files
 import pyarrow as pa
-from formats import keys_for
+from both import keys_for
 from hudi import HudiTableBuilder
 
 TEXT = ["null", "string"]

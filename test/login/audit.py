@@ -4,8 +4,8 @@
 import hashlib
 import json
 
-from waiting import until
 from terminal import Terminal
+from waiting import until
 
 
 def sequences(text: str) -> list[int]:
