@@ -148,7 +148,8 @@ def tokens_are_renewed(here: Streams, issuer: str) -> None:
 
 
 def the_worker_has_tickets(here: Streams, kerberos: str) -> None:
-    topic, address, folder = here.topic(), here.broker.listeners["SASL"], here.world.folder
+    topic, address = here.topic(), here.broker.listeners["SASL"]
+    folder = os.path.dirname(kerberos)
     here.broker.produce(topic, numbered(0, 3))
     here.pipeline("kerberos", topic, brokers=address, security="sasl", sasl_mechanism="GSSAPI")
     here.until_problem("kerberos", "does not use its own identity for the broker")
