@@ -52,6 +52,9 @@ class Run:
         self.variables: dict[str, dict[str, str]] = {}  # what each installed need has said
         self.queue: list[Suite] = []
         self.built = {"gcc"}
+        # Where a sanitizer's build compiles and runs the unit tests, gcc need not compile them too.
+        unit_builds = {suite.build for suite in suites if suite.script == "unit"}
+        self.targets = ["programs"] if unit_builds and "gcc" not in unit_builds else []
         self.lock = threading.Lock()
         self.processes: set[subprocess.Popen[bytes]] = set()
 
@@ -76,7 +79,7 @@ class Run:
             return False
         # lint would change the options of the build while other suites use it.
         variant = "strict" if any(suite.name == "lint" for suite in self.suites) else "any"
-        with subprocess.Popen(["tools/build", variant]) as compiler:
+        with subprocess.Popen(["tools/build", variant, *self.targets]) as compiler:
             self.install([need for suite in self.suites for need in self.needs_of(suite)[1:]])
         return compiler.returncode == 0
 
@@ -88,7 +91,8 @@ class Run:
             "TARN_WAREHOUSES", "TARN_TOKEN", "TARN_PROFILE", "TARN_BINARY")}
         made |= {"TARN": str(ROOT / folder / "tarn"), "PYTHON": str(ROOT / ".venv/bin/python"),
                  "XDG_CONFIG_HOME": str(reports.with_suffix(".config")),  # has the profiles
-                 "PATH": f"{made['PATH']}:/usr/sbin:/sbin", "TARN_SETUP": suite.setup}
+                 "PATH": f"{made['PATH']}:/usr/sbin:/sbin", "TARN_SETUP": suite.setup,
+                 "TARN_TARGETS": " ".join(self.targets)}
         for need in self.needs_of(suite):
             made |= self.variables[need]
         if self.everything and suite.has_extras:
@@ -134,7 +138,8 @@ class Run:
         if suite.build in SANITIZERS:
             reports.mkdir()
             command.insert(0, "test/support/sanitized")
-        status = self.call(command if suite.waits else [*nice, *command], log, variables, limit_s)
+        has_elections = suite.waits or suite.setup == "production"
+        status = self.call(command if has_elections else [*nice, *command], log, variables, limit_s)
         present = {*self.needs_of(suite), *["all"] * (self.everything and suite.has_extras),
                    *(["root"] if is_privileged() else []),
                    *([] if suite.build in SANITIZERS else ["plain"])}

@@ -83,7 +83,8 @@ one format check_format
 one shell check_shell
 one python .cache/lint/bin/ruff check --quiet --output-format concise .
 one types check_types
-one compile tools/build strict
+# shellcheck disable=SC2086 # test/run.py names one target or none
+one compile tools/build strict ${TARN_TARGETS:-}
 one symbols python3 tools/check_symbols.py build
 one circles python3 tools/check_circles.py build
 [ "${1:-}" != --deep ] || one clang-tidy check_deep
