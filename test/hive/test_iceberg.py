@@ -116,19 +116,22 @@ def test_both_doors_while_leaders_are_killed():
 
         def progress():
             before = {name: len(each) for name, each in done.items()}
-            until(lambda: all(len(done[name]) > before[name] + 1 for name in done),
-                  "both commit")
+
+            def have_committed():
+                hive.heartbeat(t.HeartbeatRequest(held.lockid))  # however slow the writers are
+                return all(len(done[name]) > before[name] + 1 for name in done)
+            until(have_committed, "both commit")
 
         with concurrent.futures.ThreadPoolExecutor() as pool:
             pool.submit(write, "hive", door.catalog(port))
             pool.submit(write, "rest", lake.catalog)
             try:
                 for _ in range(20 if runner.ALL else 3):
-                    hive.heartbeat(t.HeartbeatRequest(held.lockid))
                     progress()
                     world.leader_but(node).kill()
                     time.sleep(0.3)  # so that another node takes over
                     world.start()
+                    until(lambda: lake.send("GET", "/v1/lake/namespaces").ok, "a leader answers")
                 progress()
             finally:
                 stop.set()

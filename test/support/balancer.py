@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """HAProxy in front of the nodes of the production setup. It gives each request to the next node."""
 
+import functools
 import pathlib
 import socket
 
@@ -64,8 +65,10 @@ class Balancer(Process):
         super().__init__([PROGRAM, "-db", "-f", f"{folder}/haproxy.cfg"], f"{folder}/haproxy.log")
         self.environment = {}
         self.launch()
-        self.wait_until(self._listens)
+        for port in (self.plain_port, self.tls_port, *[self.hive_port] * bool(hive_ports)):
+            self.wait_until(functools.partial(_listens, port))
 
-    def _listens(self) -> bool:
-        with socket.socket() as probe:
-            return probe.connect_ex(("127.0.0.1", self.plain_port)) == 0
+
+def _listens(port: int) -> bool:
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
