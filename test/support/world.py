@@ -29,7 +29,7 @@ from waiting import until
 
 PRODUCTION = {"simple": False, "production": True}[os.environ.get("TARN_SETUP", "simple")]
 USER = "etl"
-# The user owns neither the server nor the warehouse, and may not grant.
+# The user owns only what it creates, and neither the server nor the warehouse.
 ON_WAREHOUSE = ["create", "write", "alter", "drop", "maintain", "locate", "audit"]
 _lock = threading.Lock()
 
@@ -253,10 +253,13 @@ class World:
 
     def leader_but(self, spared: Node) -> Node:
         """The leader, after the leadership has left this node."""
-        while (leader := self.leader()) is spared:
+        def has_left() -> Node | None:
+            if (leader := self.leader()) is not spared:
+                return leader
             subprocess.run([TARN, "cluster", "transfer-leader", self.follower().name], check=False,
                            env=os.environ | self.variables(self.admin_token), capture_output=True)
-        return leader
+            return None
+        return until(has_left, f"a leader other than {spared.name}")
 
     def until_same_state(self) -> None:
         def agree() -> bool:
