@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the tests of Pulsar stand on: a broker that all share, and a node with its workers."""
+"""What the tests of Pulsar stand on: a broker that all share, and tarn with its workers."""
 
 import atexit
 import contextlib
