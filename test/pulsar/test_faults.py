@@ -26,6 +26,7 @@ from world import World
 
 PARTITIONS = 3
 TOPIC = "flow"
+UNANSWERED_MAX = 1000  # or a slow restart of the broker would make the test larger
 NAMES = [f"{TOPIC}-partition-{n}" for n in range(PARTITIONS)]
 # Ledgers are short and are trimmed at once. A producer's second try is dropped by the broker.
 SETTINGS = """
@@ -48,22 +49,30 @@ class Flow(threading.Thread):
             block_if_queue_full=True, max_pending_messages=100000,
             max_pending_messages_across_partitions=300000)
         self.first, self.count, self.results, self.ends = first, first, [], threading.Event()
+        self.turn = threading.Lock()  # who holds it stops the flow
         self.start()
 
     def run(self):
         while not self.ends.wait(0.02):
-            for _ in range(10):
-                self.producer.send_async(json.dumps({"id": self.count}).encode(),
-                                         lambda result, _: self.results.append(result),
-                                         partition_key=str(self.count))
-                self.count += 1
+            with self.turn:
+                for _ in range(10 if self.unanswered() < UNANSWERED_MAX else 0):
+                    self.producer.send_async(json.dumps({"id": self.count}).encode(),
+                                             lambda result, _: self.results.append(result),
+                                             partition_key=str(self.count))
+                    self.count += 1
+
+    def unanswered(self):
+        return self.count - self.first - len(self.results)
+
+    def until_sent(self):
+        until(lambda: self.unanswered() == 0, "all is sent", PATIENCE_S)
+        expect(set(self.results) <= {pulsar.Result.Ok}, set(self.results))
 
     def end(self):
         """Returns the next id."""
         self.ends.set()
         self.join()
-        until(lambda: len(self.results) == self.count - self.first, "all is sent", PATIENCE_S)
-        expect(set(self.results) <= {pulsar.Result.Ok}, set(self.results))
+        self.until_sent()
         self.producer.close()
         return self.count
 
@@ -122,28 +131,31 @@ class PulsarFaults(Faults):
             if self.state()["state"] == "blocked":
                 self.questions += 1
                 self.here.resume("t", "earliest")
-            return last <= self.taken().keys()
+            return last <= self.taken(f"id >= {sent}").keys()
         until(has_last, "it reads on", PATIENCE_S)
         if self.questions > asked:
             self.forgiven |= set(range(self.flow.first, sent)) - self.taken().keys()
         self.flow = Flow(self.here.broker, sent + PARTITIONS)
 
-    def taken(self):
-        return collections.Counter(self.here.table("t").scan(selected_fields=("id",))
-                                   .to_arrow()["id"].to_pylist())
+    def taken(self, where="true"):
+        return collections.Counter(
+            self.here.table("t").scan(where, ("id",)).to_arrow()["id"].to_pylist())
 
     def check(self):
-        """Waits for all that was sent until now."""
-        wanted = set(range(self.flow.count)) - self.forgiven
+        """The table must come to have exactly what was sent.
 
-        def has_all():
-            state = self.state()
+        The flow waits meanwhile. On a busy machine it would outrun the pipeline, and each check
+        would leave more messages and files for the next one."""
+        with self.flow.turn:
+            self.flow.until_sent()
+            wanted = collections.Counter(set(range(self.flow.count)) - self.forgiven)
+            state = self.here.until(
+                "t", lambda seen: seen["messages"] >= len(wanted) or seen["state"] != "running",
+                f"{len(wanted)} messages are committed")
             expect(state["state"] == "running", f"it asks without a cause: {state}")
             taken = self.taken()
-            expect(max(taken.values()) == 1, f"twice: {taken.most_common(3)}")
-            time.sleep(0.2)
-            return wanted <= taken.keys()
-        until(has_all, "the table has each message", PATIENCE_S)
+        expect(taken == wanted, lambda: f"missing: {sorted(wanted - taken)[:10]}, "
+                                        f"too many: {sorted(taken - wanted)[:10]}")
         return len(wanted)
 
 
