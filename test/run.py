@@ -89,6 +89,8 @@ class Run:
         made = {name: value for name, value in os.environ.items() if name not in (
             "TARN_URI", "TARN_ADMIN_URI", "TARN_DATA", "TARN_CONFIG", "TARN_WAREHOUSE",
             "TARN_WAREHOUSES", "TARN_TOKEN", "TARN_PROFILE", "TARN_BINARY")}
+        # Without compiled modules, each process that imports PyIceberg needs four seconds more.
+        made.pop("PYTHONDONTWRITEBYTECODE", None)
         made |= {"TARN": str(ROOT / folder / "tarn"), "PYTHON": str(ROOT / ".venv/bin/python"),
                  "XDG_CONFIG_HOME": str(reports.with_suffix(".config")),  # has the profiles
                  "PATH": f"{made['PATH']}:/usr/sbin:/sbin", "TARN_SETUP": suite.setup,

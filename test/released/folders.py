@@ -187,7 +187,7 @@ class Folder:
     def rows(self, node: Node, *more: str) -> dict[str, Any]:
         """Rows and checksums as PyIceberg reads them now."""
         now = self.clock.at(self.facts["made-ms"] + 1000)
-        done = subprocess.run([sys.executable, "-B", str(HERE / "rows.py"), node.address, *more],
+        done = subprocess.run([sys.executable, str(HERE / "rows.py"), node.address, *more],
                               capture_output=True, text=True, check=False,
                               env={**os.environ, **now})
         if done.returncode != 0:

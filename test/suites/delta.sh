@@ -3,4 +3,4 @@
 # Tables in both formats, with the real clients of each: see test/delta/README.md.
 set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
-exec "${PYTHON:-$root/.venv/bin/python}" -B "$root/test/delta/main.py" "$@"
+exec "${PYTHON:-$root/.venv/bin/python}" "$root/test/delta/main.py" "$@"

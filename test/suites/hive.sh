@@ -7,4 +7,4 @@ root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
 if [ -n "${TARN_ALL:-}" ] && [ -z "${TARN_OWN_NETWORK:-}" ] && unshare -rn true 2>/dev/null; then
     TARN_OWN_NETWORK=1 exec unshare -rn sh -c 'ip link set lo up && exec "$@"' sh "$0" "$@"
 fi
-exec "${PYTHON:-$root/.venv/bin/python}" -B "$root/test/hive/main.py" "$@"
+exec "${PYTHON:-$root/.venv/bin/python}" "$root/test/hive/main.py" "$@"

@@ -3,4 +3,4 @@
 # What released versions left opens whole, and their interfaces work: see test/released/README.md.
 set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
-exec "${PYTHON:-$root/.venv/bin/python}" -B "$root/test/released/main.py" "$@"
+exec "${PYTHON:-$root/.venv/bin/python}" "$root/test/released/main.py" "$@"

@@ -3,4 +3,4 @@
 # The production setup itself: see test/world/README.md.
 set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
-exec "${PYTHON:-$root/.venv/bin/python}" -B "$root/test/world/main.py" "$@"
+exec "${PYTHON:-$root/.venv/bin/python}" "$root/test/world/main.py" "$@"
