@@ -6,7 +6,8 @@
  *     characters. A server that does not know this spelling matches fewer names with it, never
  *     more.
  * A2  A pattern ends in "/" and one wildcard, so it does not match a sibling folder whose name
- *     begins with the same letters.
+ *     begins with the same letters. Only a read may name the folder without the "/"; a listing with
+ *     that prefix would show the siblings' files.
  * A3  The text is ASCII without control characters: all other characters are \u-escaped or refused.
  *     So STS accepts the text, and all parsers read it in the same way.
  * A4  Each Allow names its resources. There is no policy without a prefix.
@@ -139,6 +140,16 @@ static void append_objects(struct buf *buf, const struct access_scope *scope)
     buf_str(buf, STR("/*\"}"));
 }
 
+/* Hadoop's client asks whether the folder's name is a file before it uses the folder. */
+static void append_name(struct buf *buf, const struct access_scope *scope)
+{
+    buf_str(buf, STR(",{\"Effect\":\"Allow\",\"Action\":\"s3:GetObject\",\"Resource\":"));
+    append_bucket_arn(buf, scope);
+    buf_byte(buf, '/');
+    append_literal(buf, scope->prefix);
+    buf_str(buf, STR("\"}"));
+}
+
 static void append_bucket(struct buf *buf, const struct access_scope *scope)
 {
     buf_str(buf, STR(",{\"Effect\":\"Allow\",\"Action\":\"s3:ListBucket\",\"Resource\":"));
@@ -161,6 +172,19 @@ static void append_key(struct buf *buf, const struct access_scope *scope)
     buf_printf(buf, "],\"Resource\":\"%.*s\"}", STR_ARG(scope->kms_key));
 }
 
+static void write_statements(struct buf *buf, struct arena *arena, const struct access_scope *scope,
+                             bool with_name)
+{
+    buf_init(buf, arena, ACCESS_POLICY_MAX);
+    buf_str(buf, STR("{\"Version\":\"2012-10-17\",\"Statement\":["));
+    append_objects(buf, scope);
+    if (with_name)
+        append_name(buf, scope);
+    append_bucket(buf, scope);
+    append_key(buf, scope);
+    buf_str(buf, STR("]}"));
+}
+
 status access_policy_write(const struct access_scope *scope, struct arena *arena, struct diag *diag,
                            struct str *out)
 {
@@ -169,12 +193,9 @@ status access_policy_write(const struct access_scope *scope, struct arena *arena
         return FAIL(diag, DENIED, "no credentials can be bound to this table's location");
     if (!is_partition(scope->partition) || !is_arn_text(scope->kms_key))
         return FAIL(diag, DENIED, "the role or the key of this warehouse is not an ARN");
-    buf_init(&buf, arena, ACCESS_POLICY_MAX);
-    buf_str(&buf, STR("{\"Version\":\"2012-10-17\",\"Statement\":["));
-    append_objects(&buf, scope);
-    append_bucket(&buf, scope);
-    append_key(&buf, scope);
-    buf_str(&buf, STR("]}"));
+    write_statements(&buf, arena, scope, true);
+    if (buf.failed == STATUS_TOO_LARGE) /* Iceberg's clients do not need the name */
+        write_statements(&buf, arena, scope, false);
     if (buf.failed == STATUS_TOO_LARGE)
         return FAIL(diag, TOO_LARGE,
                     "the table's location is too long for a session policy of %d characters",

@@ -169,6 +169,9 @@ static void the_scope_is_the_table(void **state)
     assert_true(writes(f, policy, table, "/data/1.parquet"));
     assert_true(lists(f, policy, table, "/"));
     assert_true(lists(f, policy, table, "/data"));
+    assert_true(reads(f, policy, table, "")); /* Hadoop asks whether this is a file */
+    assert_false(writes(f, policy, table, ""));
+    assert_false(reads(f, policy, table, "2"));
     assert_false(reads(f, policy, table, "2/data/1.parquet"));
     assert_false(writes(f, policy, table, "2/x"));
     assert_false(writes(f, policy, STR("db/"), "other/x"));
@@ -178,6 +181,16 @@ static void the_scope_is_the_table(void **state)
     assert_false(allows(f, policy, "s3:GetObject", STR("arn:aws:s3:::other/db/tbl/x"), STR("")));
     assert_false(allows(f, policy, "s3:PutBucketPolicy", STR("arn:aws:s3:::lake"), STR("")));
     assert_false(allows(f, policy, "s3:DeleteObjectVersion", object(f, table, "/x"), STR("")));
+}
+
+static void a_long_location_does_without_its_name(void **state)
+{
+    struct fixture *f = *state;
+    struct str policy;
+    struct str table = arena_printf(&f->arena, "db/%0700d", 0);
+    assert_true(is_ok(write(f, table, ACCESS_WRITE, &policy)));
+    assert_true(writes(f, policy, table, "/x"));
+    assert_false(reads(f, policy, table, ""));
 }
 
 static void readers_cannot_write(void **state)
@@ -306,6 +319,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(the_scope_is_the_table, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_long_location_does_without_its_name, setup, teardown),
         cmocka_unit_test_setup_teardown(readers_cannot_write, setup, teardown),
         cmocka_unit_test_setup_teardown(no_byte_widens_a_policy, setup, teardown),
         cmocka_unit_test_setup_teardown(hostile_names, setup, teardown),
