@@ -146,6 +146,35 @@ def test_a_client_creates_renames_and_drops():
     until(lambda: not files.below(folder), "its files are deleted")
 
 
+def test_keys_of_a_staged_table():
+    """Spark asks for them by the id alone, at any node."""
+    with start() as lake:
+        admin = lake.guarded()
+        for user in "ada", "bob":
+            admin.tarn("grant", "create", "on", "namespace", "ns", "to", user)
+        ada, bob = lake.user("ada"), lake.user("bob")
+
+        def staged(name):
+            made = ada.call("POST", f"{UNITY}/delta/v1/catalogs/lake/schemas/ns/staging-tables",
+                            {"name": name})
+            return made, f"{UNITY}/delta/v1/staging-tables/{made['table-id']}/credentials"
+
+        for layout in "unique", "plain":
+            admin.tarn("warehouse", "update", "lake", "--layout", layout)
+            made, route = staged(layout)
+            for _ in lake.world.nodes:
+                (given,) = ada.call("GET", route)["storage-credentials"]
+                assert (given["prefix"], given["operation"]) == (made["location"], "READ_WRITE")
+                assert ("s3.session-token" in given["config"]) == lake.world.is_production
+            assert bob.send("GET", route).status_code in (400, 404)
+        admin.tarn("revoke", "create", "on", "namespace", "ns", "from", "ada")
+        assert ada.send("GET", route).status_code in (403, 404)
+        admin.tarn("grant", "create", "on", "namespace", "ns", "to", "ada")
+        ada.call("GET", route)
+        lake.world.kill_leader()
+        until(lambda: "create the table again" in ada.send("GET", route).text, "it is forgotten")
+
+
 def test_an_external_table_is_followed():
     lake = shared()
     folder = f"{lake.root}/external"

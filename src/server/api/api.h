@@ -23,6 +23,7 @@
 struct debug;
 struct vend;
 struct rebases;
+struct stagings;
 
 struct api {
     struct node *node;
@@ -39,6 +40,7 @@ struct api {
     struct loads *loads;             /* for the meters */
     struct inboxes *inboxes;         /* for workers that find unneeded files */
     struct rebases *rebases;         /* appends that lost a race */
+    struct stagings *stagings;       /* Delta tables that Spark is about to create */
     struct event_waits *held;        /* commits to tables whose old files are being deleted */
     const struct catalog_options *options;
     struct env *env;

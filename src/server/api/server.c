@@ -20,6 +20,7 @@
 #include "server/api/rest/rebase.h"
 #include "server/api/rest/vend.h"
 #include "server/api/server_internal.h"
+#include "server/api/unity/stagings.h"
 #include "server/background/delta/watch.h"
 #include "server/background/maintenance.h"
 #include "server/background/meter/meter.h"
@@ -502,6 +503,7 @@ static status open_parts(struct server *server, struct diag *diag)
     TRY(open_background(server, diag));
     TRY(fill_api(server, diag));
     TRY(rebases_open(&server->api, diag, &server->api.rebases));
+    TRY(stagings_open(diag, &server->api.stagings));
     TRY(open_checking(server, diag));
     TRY(open_scheduler(server, diag));
     TRY(etcd_open(&server->api.etcd, &server->api.checking, &config->etcd, diag));
@@ -718,6 +720,7 @@ void server_close(struct server *server)
     drop_queue_close(server->drop_queue);
     publisher_close(server->publisher);
     pool_close(server->pool);
+    stagings_close(server->api.stagings);
     gate_close(server->gate);
     body_cache_destroy(server->bodies);
     vend_close(server->api.vend);

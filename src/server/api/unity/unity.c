@@ -31,6 +31,8 @@ static const struct route {
     {"POST", TABLE "/rename", CATALOG_TABLE_RENAME, unity__parse_rename, answer_nothing},
     {"POST", SCHEMA "/staging-tables", CATALOG_TABLE_CREATE, unity__parse_staging, unity__staging,
      true},
+    {"GET", "delta/v1/staging-tables/{id}/credentials", CATALOG_TABLE_CREATE,
+     unity__parse_staged_credentials, unity__staged_credentials, true},
     {"POST", SCHEMA "/tables", CATALOG_TABLE_COMMIT, unity__parse_create, unity__table},
     {"GET", "delta/v1/config", CATALOG_CONFIG, NULL, answer_config},
     {"GET", "delta/v1/temporary-path-credentials", CATALOG_CONFIG, NULL, unity__no_credentials},
@@ -181,6 +183,7 @@ static status take_names(struct unity_call *self, struct str slots, struct str r
         request->ident.level_count |= str_is(slot, "schema");
         *(str_is(slot, "catalog")  ? &request->warehouse
           : str_is(slot, "schema") ? &self->schema
+          : str_is(slot, "id")     ? &self->staged.id
                                    : &request->ident.name) = name;
     }
     return OK;

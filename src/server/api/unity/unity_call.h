@@ -7,6 +7,7 @@
  * Spec: https://github.com/unitycatalog/unitycatalog (api/all.yaml, api/delta.yaml)
  */
 #include "server/api/rest/call.h"
+#include "server/api/unity/stagings.h"
 
 struct unity_call {
     struct api_call call;
@@ -15,7 +16,8 @@ struct unity_call {
     struct str schema; /* the one level of the request's namespace */
     const struct json *sent;
     struct str table_id;
-    bool only_reads; /* the credentials that it asks for */
+    struct staging staged; /* the table that it stages, or whose keys it wants */
+    bool only_reads;       /* the credentials that it asks for */
 
     struct buf text; /* of the answer */
     struct json_writer w;
@@ -51,8 +53,8 @@ unity_answer unity__catalogs, unity__catalog, unity__schemas, unity__schema, uni
 
 /* --- unity_requests.c: changes of tables --- */
 
-unity_parse unity__parse_staging, unity__parse_create, unity__parse_external, unity__parse_commit,
-    unity__parse_rename, unity__parse_drop;
+unity_parse unity__parse_staging, unity__parse_staged_credentials, unity__parse_create,
+    unity__parse_external, unity__parse_commit, unity__parse_rename, unity__parse_drop;
 
 /* --- unity_table.c: a table in the two forms --- */
 
@@ -63,4 +65,4 @@ status unity__write_info(struct unity_call *self, struct str name,
 /* --- unity_credentials.c --- */
 
 unity_parse unity__parse_credentials;
-unity_answer unity__credentials, unity__staging, unity__no_credentials;
+unity_answer unity__credentials, unity__staging, unity__staged_credentials, unity__no_credentials;

@@ -144,6 +144,26 @@ status unity__no_credentials(struct api_call *call)
     return answer(self, location, &(struct keys){.kind = STORAGE_FILE});
 }
 
+status unity__staged_credentials(struct api_call *call)
+{
+    if (!str_eq(unity_of(call)->staged.user, call->request.user))
+        return FAIL(&call->diag, NO_SUCH_TABLE, "Another user has staged the table with this id");
+    return unity__credentials(call);
+}
+
+static status remember_staging(struct unity_call *self)
+{
+    struct api_call *call = &self->call;
+    const struct staging staged = {.id = call->delta.uuid,
+                                   .warehouse = call->request.warehouse,
+                                   .schema = self->schema,
+                                   .name = self->staged.name,
+                                   .location = call->response.table_location,
+                                   .user = call->request.user};
+
+    return stagings_add(call->api->stagings, &staged, &call->diag);
+}
+
 /* It asks for few features, since each one shuts out some client. Without the suggestions Spark
  * turns on row tracking, which stops deltalake's writes, and vectors, which stop PyIceberg's. */
 status unity__staging(struct api_call *call)
@@ -153,6 +173,7 @@ status unity__staging(struct api_call *call)
     struct keys keys;
 
     TRY(get_keys(self, &keys));
+    TRY(remember_staging(self));
     jw_object(unity__begin(self));
     unity__put(w, "table-id", call->delta.uuid);
     unity__put(w, "table-type", STR("MANAGED"));

@@ -6,6 +6,7 @@
  * that clients send beside it are not needed. Until then the request has a body without changes.
  */
 #include "base/property.h"
+#include "server/api/forward.h"
 #include "server/api/unity/unity_call.h"
 #include "table/delta/settings.h"
 
@@ -14,20 +15,45 @@
     "\"fields\":[{\"id\":1,\"name\":\"c\",\"type\":\"int\",\"required\":false}]}"
 
 /* Staging only chooses the uuid and the location. */
-status unity__parse_staging(struct unity_call *self)
+static status stage(struct unity_call *self)
 {
     struct json_writer *w = unity__begin(self);
-    struct str name;
 
-    TRY(json_need_str(self->sent, "name", "the request", &self->call.diag, &name));
     jw_object(w);
-    unity__put(w, "name", name);
+    unity__put(w, "name", self->staged.name);
+    if (self->staged.location.size > 0)
+        unity__put(w, "location", self->staged.location);
     jw_key(w, "stage-create");
     jw_bool(w, true);
     jw_key(w, "schema");
     jw_raw(w, STR(ONE_COLUMN));
     jw_end(w);
     return unity__send(self);
+}
+
+status unity__parse_staging(struct unity_call *self)
+{
+    TRY(json_need_str(self->sent, "name", "the request", &self->call.diag, &self->staged.name));
+    return stage(self);
+}
+
+/* The table is staged again in the same place. So the caller gets keys only if it may still create
+ * the table, and no other table has taken the place. */
+status unity__parse_staged_credentials(struct unity_call *self)
+{
+    struct api_call *call = &self->call;
+
+    if (!node_is_leader(call->api->node)) /* the request goes on to the leader */
+        return forward_may(call->exchange)
+                   ? OK
+                   : FAIL(&call->diag, NOT_LEADER, "only the leader knows staged tables");
+    TRY(stagings_find(call->api->stagings, self->staged.id, call->exchange->arena, &call->diag,
+                      &self->staged));
+    call->request.warehouse = self->staged.warehouse;
+    call->request.ident.level_count = 1;
+    self->schema = self->staged.schema;
+    call->delta.uuid = self->staged.id;
+    return stage(self);
 }
 
 static status register_folder(struct unity_call *self, struct str folder)
