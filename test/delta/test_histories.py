@@ -15,8 +15,8 @@ import time
 
 import pyarrow as pa
 import runner
-import spark
 from both import SHARED, ids, start
+from session import Spark
 from waiting import until
 
 SEED = int(os.environ.get("SEED", "1"))
@@ -148,11 +148,12 @@ def pipeline(lake):
 
 
 def test_with_spark_and_a_pipeline():
-    spark.require()
+    if not runner.ALL:
+        raise runner.Skip("it takes minutes, and runs with --all")
     with start("--worker", "off", is_cluster=True, is_production=False) as whole:
         history = History(whole)
         lake = history.lake
-        session = spark.Spark(lake)
+        session = Spark(lake)
         with pipeline(lake) as piped:
             return history.run(lake, {
                 **writers_of(lake), "pipeline": piped, "Spark": in_sql(session.sql, "lake.ns.t"),

@@ -1,59 +1,100 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One Spark with the clients of both formats."""
+"""One Spark with the clients of Iceberg, Delta and the Metastore."""
 
 import functools
 import glob
 import os
+import pathlib
 import re
 import sys
 
+import minio
 import runner
 
-ENGINES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", ".cache", "engines")
+ENGINES = runner.ROOT / ".cache/engines"
+# There is little data, so what counts is how soon Java is awake.
 QUICK = {
-    "spark.driver.extraJavaOptions": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC "
-                                     "-XX:ReservedCodeCacheSize=256m",
+    "spark.driver.extraJavaOptions": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xms1g "
+                                     "-XX:ReservedCodeCacheSize=256m -XX:-BytecodeVerificationRemote",
     "spark.driver.memory": "1500m", "spark.driver.bindAddress": "127.0.0.1",
     "spark.driver.host": "127.0.0.1", "spark.ui.enabled": "false",
     "spark.ui.showConsoleProgress": "false", "spark.log.level": "OFF",
     "spark.sql.codegen.wholeStage": "false", "spark.sql.shuffle.partitions": "1",
-    "spark.sql.session.timeZone": "UTC", "spark.databricks.delta.snapshotPartitions": "1",
+    "spark.sql.adaptive.enabled": "false", "spark.databricks.delta.snapshotPartitions": "1"}
+FORMATS = {
+    "spark.sql.session.timeZone": "UTC",
     "spark.sql.catalog.spark_catalog": "org.apache.spark.sql.delta.catalog.DeltaCatalog",
     "spark.sql.extensions": "io.delta.sql.DeltaSparkSessionExtension,"
-                            "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions",
-}
+                            "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions"}
+METASTORE = {
+    "spark.sql.catalogImplementation": "hive",
+    "spark.sql.catalog.hms": "org.apache.iceberg.spark.SparkCatalog",
+    "spark.sql.catalog.hms.type": "hive", "spark.sql.catalog.hms.cache-enabled": "false"}
+
+
+def _hadoop_on_s3():
+    """The address alone. Only a session of the Metastore's API gets keys of its own."""
+    return {f"spark.hadoop.fs.{name}": value for name, value in {
+        "s3.impl": "org.apache.hadoop.fs.s3a.S3AFileSystem", "s3a.endpoint": minio.server().uri,
+        "s3a.endpoint.region": minio.REGION, "s3a.path.style.access": "true",
+        "s3a.retry.limit": "1", "s3a.aws.credentials.provider":
+            "org.apache.hadoop.fs.s3a.SimpleAWSCredentialsProvider"}.items()}
 
 
 @functools.cache
-def _started():
+def _started(lake):
+    """A Java process has one Metastore, so all sessions have that of the first lake."""
+    if not (ENGINES / "spark_delta").is_dir():
+        raise runner.Failure("there is no Spark; ./dev setup spark installs it")
     sys.path.append(f"{ENGINES}/spark/python")
-    os.environ.update(SPARK_HOME=f"{ENGINES}/spark/python/pyspark", SPARK_LOCAL_IP="127.0.0.1")
-    from pyspark.sql import SparkSession
     folder = runner.scratch("tarn-spark-")
-    jars = [*glob.glob(f"{ENGINES}/spark/jars/iceberg-spark-*.jar"),
-            *glob.glob(f"{ENGINES}/spark_delta/*")]
-    return SparkSession.builder.master("local[1]").config(map={
-        **QUICK, "spark.driver.extraClassPath": ":".join(jars), "spark.local.dir": folder,
-        "spark.sql.warehouse.dir": folder}).getOrCreate()
-
-
-def require():
-    if not runner.ALL or not os.path.isdir(f"{ENGINES}/spark_delta"):
-        raise runner.Skip("Spark runs with --all, after `./dev setup engines`")
+    os.environ.update(SPARK_HOME=f"{ENGINES}/spark/python/pyspark", SPARK_LOCAL_IP="127.0.0.1",
+                      SPARK_CONF_DIR=folder)
+    from pyspark.sql import SparkSession
+    jars = [each for name in ("spark/jars", "spark_s3a", "spark_delta")
+            for each in glob.glob(f"{ENGINES}/{name}/*")]
+    settings = {**QUICK, **FORMATS, "spark.driver.extraClassPath": ":".join(jars),
+                "spark.local.dir": folder, "spark.hadoop.hadoop.tmp.dir": folder,
+                "spark.hadoop.hive.exec.scratchdir": folder, "spark.sql.warehouse.dir": lake.root}
+    if lake.world.is_production:
+        settings |= _hadoop_on_s3()
+    if lake.hive_port:
+        pathlib.Path(folder, "hive-site.xml").write_text(re.sub(
+            r"thrift://[\w.:]*", f"thrift://127.0.0.1:{lake.hive_port}",
+            lake.tarn("connect", "hive")))
+        settings |= METASTORE
+    return SparkSession.builder.master("local[1]").config(map=settings).getOrCreate()
 
 
 class Spark:
-    """A session with what `tarn connect` prints: Delta's tables are lake.ns.NAME, and Iceberg's
-    are ice.ns.NAME."""
+    """A session with what `tarn connect` prints. A table is
 
-    def __init__(self, lake):
-        require()
-        self.session = runner.of_suite(_started).newSession()
+    lake.ns.NAME   as Delta, by Unity Catalog's API
+    ice.ns.NAME    as Iceberg, by the REST API at `uri`
+    hms.ns.NAME    as Iceberg, by the Metastore's API
+    ns.NAME        any other kind of table, by the Metastore's API
+    """
+
+    def __init__(self, lake, uri=None):
+        self.session = runner.of_suite(lambda: _started(lake)).newSession()
         for engine, catalog in (("spark-delta", "lake"), ("spark", "ice")):
             for key, value in re.findall(r"^  --conf spark\.sql\.catalog\.lake(\S*?)=(\S+)",
                                          lake.tarn("connect", engine), re.M):
+                value = {".uri": uri or lake.uri, ".token": lake.token or value}.get(key, value)
                 self.session.conf.set(f"spark.sql.catalog.{catalog}{key}", value)
         self.session.conf.set("spark.sql.catalog.ice.cache-enabled", "false")
 
+    def with_own_keys(self):
+        """The Metastore's API gives out no keys."""
+        self.session.conf.set("fs.s3a.access.key", minio.KEY)
+        self.session.conf.set("fs.s3a.secret.key", minio.SECRET)
+        self.session._jvm.org.apache.hadoop.fs.FileSystem.closeAll()  # those that have no keys
+        return self
+
     def sql(self, text):
+        """An Arrow table."""
         return self.session.sql(text).toArrow()
+
+    def rows(self, text):
+        """Sorted lists."""
+        return sorted(map(list, self.session.sql(text).collect()))

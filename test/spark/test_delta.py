@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """What only Spark does: it creates tables, and has vectors, column mapping and row ids."""
 
-from checksum import lines
+import runner
 from both import SHARED, ids, rows, shared
+from checksum import lines
 from lake import refused
-from spark import Spark
+from session import Spark
 
 
 def agree(lake, spark, name):
@@ -16,7 +17,12 @@ def agree(lake, spark, name):
     return found
 
 
-def test_spark_creates_and_changes():
+def only_with_all():
+    if not runner.ALL:
+        raise runner.Skip("it takes long, and runs with --all")
+
+
+def test_creates_and_changes():
     lake = shared()
     spark = Spark(lake)
     spark.sql("CREATE TABLE lake.ns.made (id BIGINT, name STRING) USING delta "
@@ -36,6 +42,7 @@ def test_spark_creates_and_changes():
 
 
 def test_vectors_of_both_formats():
+    only_with_all()
     lake = shared()
     spark = Spark(lake)
     spark.sql("CREATE TABLE lake.ns.holes USING delta "
@@ -46,6 +53,7 @@ def test_vectors_of_both_formats():
 
 
 def test_compaction_keeps_row_ids_and_physical_names():
+    only_with_all()
     lake = shared()
     spark = Spark(lake)
     spark.sql("CREATE TABLE lake.ns.tracked (id BIGINT, name STRING) USING delta TBLPROPERTIES ("

@@ -1,42 +1,73 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A proxy in front of the node, so that a test can act between a client's look and its commit."""
+"""A proxy in front of tarn, so that a test can act at a client's commit."""
 
+import contextlib
+import dataclasses
 import http.client
 import http.server
 import threading
 from collections.abc import Callable
 
 
+@dataclasses.dataclass
+class Answer:
+    status: int
+    headers: dict[str, str] = dataclasses.field(default_factory=lambda: {"content-length": "0"})
+    content: bytes = b""
+
+
 class Proxy:
-    """Passes everything on. `before_commit` is called once, and then cleared."""
+    """Passes everything on. Each hook is called for the next request that adds a snapshot, and is
+    then cleared.
+
+    before_commit   runs before the request is sent
+    around_commit   gets the function that sends the request, and returns the client's answer
+    commits         the Idempotency-Key and the client's answer of each such request
+    """
 
     def __init__(self, uri: str) -> None:
         self.before_commit: Callable[[], None] | None = None
+        self.around_commit: Callable[[Callable[[], Answer]], Answer] | None = None
+        self.commits: list[tuple[str | None, Answer]] = []
         proxy = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
             """One connection."""
 
-            def relay(self) -> None:
-                """One request."""
-                body = self.rfile.read(int(self.headers.get("content-length", 0)))
-                if b'"add-snapshot"' in body and proxy.before_commit is not None:
-                    act, proxy.before_commit = proxy.before_commit, None
-                    act()
-                node = http.client.HTTPConnection(uri.removeprefix("http://"), timeout=60)
+            def send(self, body: bytes) -> Answer:
+                node = http.client.HTTPConnection(uri.removeprefix("http://"), timeout=120)
                 node.request(self.command, self.path, body, dict(self.headers))
                 answer = node.getresponse()
                 content = answer.read()
                 node.close()
+                return Answer(answer.status, {name.lower(): value
+                                              for name, value in answer.getheaders()}, content)
+
+            def relay(self) -> None:
+                """One request."""
+                body = self.rfile.read(int(self.headers.get("content-length", 0)))
+                if b'"add-snapshot"' in body:
+                    answer = proxy.commit(lambda: self.send(body))
+                    proxy.commits.append((self.headers["idempotency-key"], answer))
+                else:
+                    answer = self.send(body)
                 self.send_response_only(answer.status)
-                for name, value in answer.getheaders():
-                    if name.lower() != "transfer-encoding":
+                for name, value in answer.headers.items():
+                    if name != "transfer-encoding":
                         self.send_header(name, value)
                 self.end_headers()
-                self.wfile.write(content)
+                with contextlib.suppress(ConnectionError):  # Java does not read what it retries
+                    self.wfile.write(answer.content)
 
-            do_GET = do_HEAD = do_POST = relay
+            do_GET = do_HEAD = do_POST = do_DELETE = relay
 
         self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
         self.uri = f"http://127.0.0.1:{self.server.server_port}"
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
+
+    def commit(self, send: Callable[[], Answer]) -> Answer:
+        before, around = self.before_commit, self.around_commit
+        self.before_commit = self.around_commit = None
+        if before:
+            before()
+        return around(send) if around else send()

@@ -3,7 +3,7 @@
 <!--
   The class path of Iceberg's REST Compatibility Kit: the Java client with its own catalog tests.
   The kit's artifacts carry no dependencies, so they are listed with the versions of the Iceberg
-  1.11.0 build. Nothing is compiled: ./run copies the jars into .cache/rck and starts JUnit.
+  1.12.0 build. Nothing is compiled: ./run copies the jars into .cache/rck and starts JUnit.
 -->
 <project xmlns="http://maven.apache.org/POM/4.0.0"
          xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
