@@ -35,6 +35,8 @@ TRIES = 10
 # Trino may turn a list of more than 1,000 values into a range, and takes 1,000,000 characters.
 FILES_MAX, PATH_CHARACTERS_MAX = 900, 400000
 ANY_SIZE = 2 ** 50
+TARGET_SIZE = "write.target-file-size-bytes"
+DEFAULT_SIZE = str(512 << 20)  # Trino's own default is twice that, and tarn leaves such files alone
 # A partition by a column of another type loses values: Trino 476 makes 0.0 of infinity.
 PARTITION_TYPES = ("boolean", "int", "long", "decimal", "date", "time", "string", "uuid", "fixed",
                    "binary")
@@ -58,15 +60,13 @@ def identifier(value: str) -> str:
 class Trino:
     """A session. https://trino.io/docs/current/develop/client-protocol.html"""
 
-    def __init__(self, wanted: Json, target_bytes: int | None) -> None:
+    def __init__(self, wanted: Json) -> None:
         self.catalog = os.environ.get("TRINO_CATALOG") or wanted["warehouse"]
         self.schema, self.name = ".".join(wanted["namespace"]), wanted["table"]
         user, password, token = (secret(f"TRINO_{each}") for each in ("USER", "PASSWORD", "TOKEN"))
         user = user or "tarn"
         self.uri = os.environ.get("TRINO_URI", "http://127.0.0.1:8080").rstrip("/")
         self.headers = {"X-Trino-User": user}
-        if target_bytes is not None:
-            self.headers["X-Trino-Session"] = f"{self.catalog}.target_max_file_size={target_bytes}B"
         if password:
             pair = base64.b64encode(f"{user}:{password}".encode()).decode()
             self.headers["Authorization"] = f"Basic {pair}"
@@ -143,6 +143,16 @@ class Trino:
                            f"WHERE element_at(summary, 'trino_query_id') = {literal(query)}")
         return made[0] if made else []
 
+    def aim_at(self, size: int, table: Json) -> None:
+        """Sets the size of new files. Trino 483 has no setting of the session for that any more."""
+        setting = f"{self.catalog}.target_max_file_size"
+        if any(row[0] == setting for row in self.run("SHOW SESSION")[1]):
+            self.headers["X-Trino-Session"] = f"{setting}={size}B"
+        elif table.get("properties", {}).get(TARGET_SIZE, DEFAULT_SIZE) != str(size):
+            raise Stop(f"This version of Trino takes the size of new files only from the table, "
+                       f"and the task wants {size} bytes. Set the table's property "
+                       f"{TARGET_SIZE}={size}, and retry the task")
+
     def engine(self) -> str:
         """For the result."""
         return f"trino {self.run('SELECT version()')[1][0][0]}"
@@ -172,8 +182,8 @@ def changes_rows(trino: Trino, table: Json, is_planned: bool) -> str:
     return "it has keys or equality deletes inside of a struct" if keys - columns.keys() else ""
 
 
-def check_table(trino: Trino, wanted: Json, is_planned: bool) -> None:
-    """Refuses a table that Trino mistakes for another one, or would damage."""
+def check_table(trino: Trino, wanted: Json, is_planned: bool) -> Json:
+    """Refuses a table that Trino mistakes for another one, or would damage. Else its metadata."""
     other = "Leave the table to tarn's workers or to Spark"
     if (name := f"{trino.schema}.{trino.name}") != name.lower() or "$" in trino.name or any(
             "." in level for level in wanted["namespace"]):
@@ -187,6 +197,9 @@ def check_table(trino: Trino, wanted: Json, is_planned: bool) -> None:
                    "Check that TRINO_CATALOG is for this warehouse", AGAIN)
     if why := changes_rows(trino, table, is_planned):
         raise Stop(f"Trino would change rows of this table, because {why}. {other}")
+    if table["format-version"] > 2:
+        raise Stop(f"tarn gives Trino only tables of format version 1 and 2. {other}")
+    return table
 
 
 def sizes(wanted: Json) -> tuple[int | None, int | None]:
@@ -214,8 +227,10 @@ def changes(snapshot: int | None, summary: Json) -> Json:
 def compact_table(wanted: Json) -> Json:
     """Trino chooses the files."""
     small, target = sizes(wanted)
-    trino = Trino(wanted, target)
-    check_table(trino, wanted, False)
+    trino = Trino(wanted)
+    table = check_table(trino, wanted, False)
+    if target is not None:
+        trino.aim_at(target, table)
     made = trino.optimize(small, wanted.get("where"), lambda done, total: tarn_task.progress(
         "rewriting", done, total, "splits"))
     if not made:
@@ -236,8 +251,8 @@ def slices(group: Group) -> list[Group]:
 
 def compact_plan(wanted: Json, plan: Plan) -> Json:
     """Each statement names its files, and makes a commit."""
-    trino = Trino(wanted, plan.target_bytes)
-    check_table(trino, wanted, True)
+    trino = Trino(wanted)
+    trino.aim_at(plan.target_bytes, check_table(trino, wanted, True))
 
     def fits(groups: list[Group]) -> bool:
         paths = [path for group in groups for path in group.files]
