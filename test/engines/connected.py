@@ -115,9 +115,9 @@ class Trino(Engine):
     def __init__(self, printed: str, logins: list[Login], folder: Path,
                  at_end: contextlib.ExitStack) -> None:
         self.server = trino.Server(str(folder), {
-            login.catalog: {"fs.hadoop.enabled": "true", **login.settings(
+            login.catalog: {**login.settings(
                 printed, r"^([\w.-]+)=(\S+)$", r"^#   ([\w.-]+)=(\S+)$",
-                "iceberg.rest-catalog.oauth2.token")}
+                "iceberg.rest-catalog.oauth2.token"), **trino.LOCAL_FOLDERS}
             for login in logins})
         at_end.callback(self.server.close)
 

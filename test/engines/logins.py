@@ -40,10 +40,7 @@ class Case:
         self.guarded, self.engine, self.login, self.namespace = guarded, engine, login, namespace
         self.sql = engine.sql
         self.administrator = guarded.catalog(token=guarded.administrator)
-        # Trino 476 creates tables only in a namespace that has a location of its own.
-        location = f"file://{guarded.node.data}/warehouse/lake/{namespace}"
-        self.administrator.create_namespace(
-            namespace, {"location": location} if isinstance(engine, Trino) else {})
+        self.administrator.create_namespace(namespace)
 
     def table(self, name: str) -> str:
         """What the engine calls a table of the namespace."""

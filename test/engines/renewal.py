@@ -29,7 +29,7 @@ def with_spark(folder: Path, uri: str, token: str, at_end: contextlib.ExitStack)
 def with_trino(folder: Path, uri: str, token: str, at_end: contextlib.ExitStack) -> dict[str, str]:
     """Trino's own token only gets it the catalog's configuration."""
     server = trino.Server(str(folder), {"lake": {
-        "connector.name": "iceberg", "iceberg.catalog.type": "rest", "fs.hadoop.enabled": "true",
+        "connector.name": "iceberg", "iceberg.catalog.type": "rest", **trino.LOCAL_FOLDERS,
         "iceberg.rest-catalog.uri": uri, "iceberg.rest-catalog.warehouse": "lake",
         "iceberg.rest-catalog.security": "OAUTH2", "iceberg.rest-catalog.oauth2.token": token,
         "iceberg.rest-catalog.session": "USER"}})

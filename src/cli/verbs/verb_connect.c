@@ -120,8 +120,8 @@ static const struct engine engines[] = {
      "  --conf spark.sql.defaultCatalog=lake\n",
      JAVA_TLS("#")},
     {"trino",
-     "# Trino 476: etc/catalog/lake.properties\n"
-     "# Trino creates tables only in a schema with its own location:\n"
+     "# Trino 483: etc/catalog/lake.properties\n"
+     "# Older versions, such as 476, create tables only in a schema with its own location:\n"
      "#   CREATE SCHEMA lake.x WITH (location = 's3://BUCKET/PREFIX/x')\n"
      "connector.name=iceberg\n"
      "iceberg.catalog.type=rest\n"
@@ -141,7 +141,8 @@ static const struct engine engines[] = {
      "iceberg.rest-catalog.vended-credentials-enabled=true\n"
      "fs.native-s3.enabled=true\n"
      "s3.region=us-east-1\n"
-     "# tables in a local folder, which every Trino node must see: fs.hadoop.enabled=true\n",
+     "# Tables in a local folder, which every Trino node must see, need fs.local.enabled=true,\n"
+     "# local.location=/ and vended-credentials-enabled=false.\n",
      JAVA_TLS("#")},
     {"presto",
      "# Presto 0.284: one file in etc/catalog for each kind of table\n"
@@ -174,7 +175,7 @@ static const struct engine engines[] = {
      ""},
     {"flink",
      "-- Flink SQL 2.1, with these on the class path: iceberg-flink-runtime-2.1 and\n"
-     "-- iceberg-aws-bundle 1.11.0, hadoop-client-api and hadoop-client-runtime 3.4.3\n"
+     "-- iceberg-aws-bundle 1.12.0, hadoop-client-api and hadoop-client-runtime 3.4.3\n"
      "@IF_TOKEN@-- Replace YOUR-TOKEN by a token from `tarn token create USER`.\n"
      "@IF_TOKEN@-- With an identity provider, instead of the token:"
      " 'credential' = 'CLIENT-ID:SECRET',\n"
