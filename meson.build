@@ -100,6 +100,11 @@ endif
 # --- outside libraries, declared once; the folder that owns each is named in its README ---
 
 libuv_dep = dependency('libuv', version: '>=1.44')
+if get_option('b_sanitize') == 'thread'
+  libuv_dep = declare_dependency(dependencies: libuv_dep,
+    link_with: static_library('tsan_close', 'test/support/tsan_close.c'),
+    link_args: '-Wl,--undefined=syscall')
+endif
 nghttp2_dep = dependency('libnghttp2', version: '>=1.52')
 curl_dep = dependency('libcurl', version: '>=7.88')
 openssl_dep = dependency('openssl', version: '>=3.0')
