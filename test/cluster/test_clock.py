@@ -58,7 +58,7 @@ def test_one_clock_moves_no_date(group):
     group.tarn("cluster", "transfer-leader", "n3", node=nodes[0])
     until(lambda: group.leader() is nodes[2], "the third leads")
     clocks["n3"].move(DAY_NS)
-    time.sleep(1)
+    until(lambda: nodes[2].events("clock.differs"), "it has seen its clock")
     expect(abs(written_at(nodes[2], "b") - time.time()) < 600, "the date is not today's")
 
 

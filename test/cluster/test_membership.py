@@ -3,7 +3,6 @@
 
 import shutil
 import threading
-import time
 
 from harness import demo, expect, fill, make_namespace, namespaces
 from waiting import until
@@ -13,8 +12,7 @@ def test_forms_in_any_order(group):
     nodes = group.listed(3)
     for each in (nodes[2], nodes[1]):
         each.start()
-    until(nodes[2].status, "it answers")
-    time.sleep(1)
+    until(lambda: all(each.events("peer.connected") for each in nodes[1:]), "the two have met")
     seen = until(nodes[2].status, "it answers")
     expect(seen["waiting"] and not seen["members"], f"two of three made a cluster: {seen}")
     nodes[0].start()

@@ -27,7 +27,8 @@ def test_the_dead_are_removed_while_one_more_may_fail(group):
     expect(time.monotonic() - begin > DEAD_AFTER_S / 2, "removed before its time")
     until(lambda: leader.status()["failure-tolerance"] == 1, "one more may fail")
     second.kill()
-    time.sleep(DEAD_AFTER_S + 2)
+    until(lambda: leader.member(second.name)["silent-ms"] > (DEAD_AFTER_S + 2) * 1000,
+          "the leader has missed it for long enough")
     expect(leader.member(second.name)["role"] == "voter", "the dead one of three is removed")
     expect(len(leader.status()["members"]) == 3, "it goes on")
     make_namespace(third)

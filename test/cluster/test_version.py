@@ -4,7 +4,6 @@ programs."""
 
 import json
 import pathlib
-import time
 import urllib.request
 
 from harness import NEWEST, expect, make_namespace, namespaces
@@ -60,8 +59,9 @@ def test_one_hold_and_an_absent_learner_keep_the_version(group):
                              node=nodes[0], code=None)[0] in (0, 4), "the learner is added")
     learner.until_ready()
     group.tarn("cluster", "transfer-leader", "n2", node=nodes[0])
+    until(lambda: "n1 holds it back" in (nodes[1].status()["version-waits-for"] or ""),
+          "the leader knows that only the hold is left")
     make_namespace(nodes[1])
-    time.sleep(0.6)  # in which it would rise
     text = group.tarn("cluster", "status", node=nodes[1])
     expect(f"version  2, not {NEWEST} yet: n1 holds it back" in text, text)
     expect([format_of(node) for node in group.nodes] == [1] * 3, "folders are not marked")

@@ -29,6 +29,16 @@ def deletes_nothing(copy, name):
     assert copy.store.below(f"{copy.store.root}/lake/shop") == before
 
 
+def purges_a_later_table(copy):
+    """In a warehouse that it does own. Its queue has then come to the earlier purges, too."""
+    copy.tarn("warehouse create own")  # in a local folder
+    copy.tarn("ns create shop --warehouse own")
+    (file,) = data_files(copy.filled("later", 1, warehouse="own"))
+    assert os.path.exists(file.removeprefix("file://"))
+    copy.tarn("table drop shop.later --purge --yes --warehouse own")
+    until(lambda: not os.path.exists(file.removeprefix("file://")), "the later table is purged")
+
+
 def test_a_restored_backup():
     with started() as site:
         orders, undone = site.filled("orders", 1, 2), site.filled("undone", 1)
@@ -53,7 +63,7 @@ def test_a_restored_backup():
         except Exception as refusal:
             assert "take-over" in str(refusal), refusal
         copy.tarn(f"undrop expire {dropped['id']} --yes")
-        time.sleep(2.5)  # two rounds of the drop queue
+        purges_a_later_table(copy)
         assert site.ids("undone") == [1] and not is_doubtful(site)
 
         site.kill_leader()  # production goes on deleting

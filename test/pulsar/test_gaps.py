@@ -72,7 +72,7 @@ def test_without_the_admin_api_a_commit_waits_and_asks_seldom(group):
         here.broker.produce(topic, numbered(5, 10))
         here.until_problem("t", "admin api")
         began, before = time.monotonic(), way.turned_away
-        time.sleep(3)
+        until(lambda: way.turned_away >= before + 6, "it asks again")
         expect((way.turned_away - before) / (time.monotonic() - began) < 10, way.turned_away)
         expect(ids(here.rows("t")) == list(range(5)), "nothing is committed unchecked")
         way.is_shut = False

@@ -3,7 +3,6 @@
 
 import contextlib
 import threading
-import time
 
 from careful import CarefulClient, table_of
 from harness import NEWEST, TARN, demo, expect, make_namespace
@@ -94,7 +93,9 @@ def test_a_held_cluster_goes_back_whole(group):
     nodes = three(group, WITH_ACCESS)
     with load(group) as go_on:
         roll_under_load(group, go_on, TARN, HOLD)
-        time.sleep(1)  # in which it would rise
+        until(lambda: "holds it back" in (group.leader().status()["version-waits-for"] or ""),
+              "the leader knows that only the hold is left")
+        go_on()
         expect(nodes[0].status()["cluster-version"] == 2, nodes[0].status())
         roll_under_load(group, go_on, WITH_ACCESS)
         roll_under_load(group, go_on, TARN, HOLD)
