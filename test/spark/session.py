@@ -15,7 +15,7 @@ ENGINES = runner.ROOT / ".cache/engines"
 # There is little data, so what counts is how soon Java is awake.
 QUICK = {
     "spark.driver.extraJavaOptions": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xms1g "
-                                     "-XX:ReservedCodeCacheSize=256m -XX:-BytecodeVerificationRemote",
+                                     "-XX:ReservedCodeCacheSize=256m",
     "spark.driver.memory": "1500m", "spark.driver.bindAddress": "127.0.0.1",
     "spark.driver.host": "127.0.0.1", "spark.ui.enabled": "false",
     "spark.ui.showConsoleProgress": "false", "spark.log.level": "OFF",

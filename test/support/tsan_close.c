@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * tsan_close.c - lets ThreadSanitizer see the descriptors that libuv closes. Only that build has it.
+ * tsan_close.c - lets ThreadSanitizer see the descriptors that libuv closes.
  *
  * libuv closes by syscall(2), which the sanitizer does not intercept. A number that is used again
  * would then look like a race between its two lives. A suppression would also hide tarn's own races
