@@ -27,6 +27,9 @@ from waiting import until  # noqa: E402
 
 ENGINE_S = 900
 LOGINS = "logins"  # no scenario: logins.py starts a node of its own, with access control
+# The suite spark installs Spark in CI, where these would take more than 20 minutes.
+LONG = {"spark": "spark", "spark_cluster": "spark_cluster", "spark_removals": "spark_removals",
+        LOGINS: "logins of the engines"}
 WITH_OWN_NODE = (LOGINS, "spark_removals")  # a node or a provider is outside the process group
 
 
@@ -63,6 +66,9 @@ def run_scenario(name, *place):
 
 def run_engine(report, name, uri, store, folder):
     """One engine in a process of its own."""
+    if name in LONG and not runner.ALL and name not in sys.argv[1:]:
+        report.skip(LONG[name], "it takes long, and runs with --all or by its name")
+        return
     own = os.path.join(folder, name)
     os.mkdir(own)
     command = [sys.executable, os.path.abspath(__file__), "--scenario", name, uri, store, own]
