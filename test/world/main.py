@@ -12,6 +12,7 @@ import sys
 sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "support"))
 
 import boto3  # noqa: E402
+import files  # noqa: E402
 import minio  # noqa: E402
 import pyarrow as pa  # noqa: E402
 import runner  # noqa: E402
@@ -37,22 +38,33 @@ def test_the_user_is_no_administrator(lake):
                            {"user": f"not-{USER}"}).status_code == 403
 
 
-def test_the_keys_of_a_table_open_no_other(lake):
-    own, other = (lake.catalog.create_table(f"ns.{name}", pa.schema({"id": pa.int64()}))
-                  for name in ("own", "other"))
-    keys = own.io.properties
+def read_with(keys, location):
     store = boto3.client(
         "s3", endpoint_url=minio.server().uri, region_name=minio.REGION,
         aws_access_key_id=keys["s3.access-key-id"],
         aws_secret_access_key=keys["s3.secret-access-key"],
         aws_session_token=keys.get("s3.session-token"))
+    bucket, key = location.removeprefix("s3://").split("/", 1)
+    return store.get_object(Bucket=bucket, Key=key)["Body"].read()
 
-    def read_metadata(table):
-        bucket, key = table.metadata_location.removeprefix("s3://").split("/", 1)
-        return store.get_object(Bucket=bucket, Key=key)["Body"].read()
-    assert b"table-uuid" in read_metadata(own)
+
+def test_the_keys_of_a_table_open_no_other(lake):
+    own, other = (lake.catalog.create_table(f"ns.{name}", pa.schema({"id": pa.int64()}))
+                  for name in ("own", "other"))
+    assert b"table-uuid" in read_with(own.io.properties, own.metadata_location)
     with refused("AccessDenied"):
-        read_metadata(other)
+        read_with(own.io.properties, other.metadata_location)
+
+
+def test_a_table_at_the_path_of_a_file_does_not_open_it(lake):
+    file = files.write(f"{lake.root}/ns/export.csv", "secret")
+    staged = lake.send(
+        "POST", "/v1/lake/namespaces/ns/tables",
+        {"name": "t", "location": file, "stage-create": True,
+         "schema": {"type": "struct", "fields": []}},
+        {"X-Iceberg-Access-Delegation": "vended-credentials"})
+    with refused("AccessDenied"):
+        read_with(staged.json()["config"], file)
 
 
 def main():

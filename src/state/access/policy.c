@@ -6,8 +6,9 @@
  *     characters. A server that does not know this spelling matches fewer names with it, never
  *     more.
  * A2  A pattern ends in "/" and one wildcard, so it does not match a sibling folder whose name
- *     begins with the same letters. Only a read may name the folder without the "/"; a listing with
- *     that prefix would show the siblings' files.
+ *     begins with the same letters. Only a read may name the folder without the "/", since a
+ *     listing with that prefix would show the siblings' files. The name must also end in a UUID,
+ *     or a user could read a file by creating a table at the file's path.
  * A3  The text is ASCII without control characters: all other characters are \u-escaped or refused.
  *     So STS accepts the text, and all parsers read it in the same way.
  * A4  Each Allow names its resources. There is no policy without a prefix.
@@ -15,6 +16,8 @@
  *     backslashes are escaped; no other character has a special meaning there.
  */
 #include "state/access/policy.h"
+
+#include "base/uuid.h"
 
 enum { KEY_SIZE_MAX = 1024, BOUNDARY_MAX = 16 << 10 };
 
@@ -95,6 +98,13 @@ static bool is_prefix(struct str prefix)
         rest = str_from_pos(rest, more ? (size_t)slash + 1 : rest.size);
     }
     return true;
+}
+
+static bool ends_in_uuid(struct str prefix)
+{
+    struct uuid ignored;
+    return prefix.size >= UUID_TEXT_SIZE &&
+           uuid_parse(str_from_pos(prefix, prefix.size - UUID_TEXT_SIZE), &ignored);
 }
 
 static bool is_arn_text(struct str text)
@@ -193,7 +203,7 @@ status access_policy_write(const struct access_scope *scope, struct arena *arena
         return FAIL(diag, DENIED, "no credentials can be bound to this table's location");
     if (!is_partition(scope->partition) || !is_arn_text(scope->kms_key))
         return FAIL(diag, DENIED, "the role or the key of this warehouse is not an ARN");
-    write_statements(&buf, arena, scope, true);
+    write_statements(&buf, arena, scope, ends_in_uuid(scope->prefix)); /* A2 */
     if (buf.failed == STATUS_TOO_LARGE) /* Iceberg's clients do not need the name */
         write_statements(&buf, arena, scope, false);
     if (buf.failed == STATUS_TOO_LARGE)

@@ -169,9 +169,7 @@ static void the_scope_is_the_table(void **state)
     assert_true(writes(f, policy, table, "/data/1.parquet"));
     assert_true(lists(f, policy, table, "/"));
     assert_true(lists(f, policy, table, "/data"));
-    assert_true(reads(f, policy, table, "")); /* Hadoop asks whether this is a file */
-    assert_false(writes(f, policy, table, ""));
-    assert_false(reads(f, policy, table, "2"));
+    assert_false(reads(f, policy, table, "")); /* it may be somebody's file */
     assert_false(reads(f, policy, table, "2/data/1.parquet"));
     assert_false(writes(f, policy, table, "2/x"));
     assert_false(writes(f, policy, STR("db/"), "other/x"));
@@ -183,11 +181,20 @@ static void the_scope_is_the_table(void **state)
     assert_false(allows(f, policy, "s3:DeleteObjectVersion", object(f, table, "/x"), STR("")));
 }
 
-static void a_long_location_does_without_its_name(void **state)
+/* Hadoop's client asks whether the folder's name is a file. */
+static void a_name_with_a_uuid_may_be_read(void **state)
 {
     struct fixture *f = *state;
     struct str policy;
-    struct str table = arena_printf(&f->arena, "db/%0700d", 0);
+    struct str table = STR("db/tbl-528b1d23-a414-47a0-91bf-cffe6303685f");
+    assert_true(is_ok(write(f, table, ACCESS_WRITE, &policy)));
+    assert_true(reads(f, policy, table, ""));
+    assert_false(reads(f, policy, table, ".parquet"));
+    assert_false(writes(f, policy, table, ""));
+    assert_false(lists(f, policy, table, ""));
+
+    /* A long location has no room for that rule, and still gets its policy. */
+    table = arena_printf(&f->arena, "%0650d/%.*s", 0, STR_ARG(table));
     assert_true(is_ok(write(f, table, ACCESS_WRITE, &policy)));
     assert_true(writes(f, policy, table, "/x"));
     assert_false(reads(f, policy, table, ""));
@@ -319,7 +326,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(the_scope_is_the_table, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_long_location_does_without_its_name, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_name_with_a_uuid_may_be_read, setup, teardown),
         cmocka_unit_test_setup_teardown(readers_cannot_write, setup, teardown),
         cmocka_unit_test_setup_teardown(no_byte_widens_a_policy, setup, teardown),
         cmocka_unit_test_setup_teardown(hostile_names, setup, teardown),
