@@ -146,7 +146,7 @@ class Trino:
     def aim_at(self, size: int, table: Json) -> None:
         """Sets the size of new files. Trino 483 has no setting of the session for that any more."""
         setting = f"{self.catalog}.target_max_file_size"
-        if any(row[0] == setting for row in self.run("SHOW SESSION")[1]):
+        if any(row[0] == setting.lower() for row in self.run("SHOW SESSION")[1]):
             self.headers["X-Trino-Session"] = f"{setting}={size}B"
         elif table.get("properties", {}).get(TARGET_SIZE, DEFAULT_SIZE) != str(size):
             raise Stop(f"This version of Trino takes the size of new files only from the table, "
