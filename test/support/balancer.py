@@ -63,7 +63,7 @@ class Balancer(Process):
                             nodes=servers(ports))
             + (HIVE.format(port=self.hive_port, nodes=servers(hive_ports)) if hive_ports else ""))
         super().__init__([PROGRAM, "-db", "-f", f"{folder}/haproxy.cfg"], f"{folder}/haproxy.log")
-        self.environment = {}
+        self.environment = {"OPENSSL_CONF": f"{pki}/openssl.cnf"}
         self.launch()
         for port in (self.plain_port, self.tls_port, *[self.hive_port] * bool(hive_ports)):
             self.wait_until(functools.partial(_listens, port))

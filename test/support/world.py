@@ -31,6 +31,16 @@ PRODUCTION = {"simple": False, "production": True}[os.environ.get("TARN_SETUP", 
 USER = "etl"
 # The user owns only what it creates, and neither the server nor the warehouse.
 ON_WAREHOUSE = ["create", "write", "alter", "drop", "maintain", "locate", "audit"]
+# A machine's settings may put P-384 first. In OpenSSL 3.0 that curve needs thirty times the time,
+# which is a third of the start of a cluster.
+QUICK_HANDSHAKES = """openssl_conf = start
+[start]
+ssl_conf = ssl
+[ssl]
+system_default = defaults
+[defaults]
+Groups = X25519:P-256:P-384
+"""
 _lock = threading.Lock()
 
 
@@ -42,6 +52,7 @@ def _made_secrets() -> str:
         subprocess.run([TARN, "cert", *words, "--out", folder], check=True, capture_output=True)
     (folder / "balancer.pem").write_text(
         (folder / "balancer.crt").read_text() + (folder / "balancer.key").read_text())
+    (folder / "openssl.cnf").write_text(QUICK_HANDSHAKES)
     (folder / "secrets.key").touch(0o600)
     (folder / "secrets.key").write_text(os.urandom(32).hex())
     return str(folder)
@@ -55,7 +66,9 @@ def secrets() -> str:
 
 @functools.cache
 def _trust() -> ssl.SSLContext:
-    return ssl.create_default_context(cafile=f"{secrets()}/ca.crt")
+    context = ssl.create_default_context(cafile=f"{secrets()}/ca.crt")
+    context.set_ecdh_curve("prime256v1")  # as in QUICK_HANDSHAKES
+    return context
 
 
 class Member(Node):
@@ -141,7 +154,8 @@ class World:
         self.hive_ports = hive_ports = free_ports(len(self.nodes)) if has_hive else []
         for node, port in zip(self.nodes, hive_ports):
             node.command += ["--hive", f"127.0.0.1:{port}"] + ["--hive.user", USER] * is_production
-        keys = minio.server().environment() if is_production else {}
+        keys = {**minio.server().environment(),
+                "OPENSSL_CONF": f"{secrets()}/openssl.cnf"} if is_production else {}
         for node in self.nodes:
             node.command += ["--warehouse", f"lake={self.root}"]
             node.own_session, node.environment = False, os.environ | keys | (environment or {})
@@ -224,7 +238,10 @@ class World:
         """What tells the command line where the catalog is, and who calls."""
         told = {"TARN_URI": self.own_uri, "TARN_ADMIN_URI": self.nodes[0].admin_uri,
                 "TARN_TOKEN": token or self.token, "XDG_CONFIG_HOME": f"{self.folder}/config"}
-        return told | ({"TARN_CA_CERT": f"{secrets()}/ca.crt"} if self.is_production else {})
+        if self.is_production:
+            told |= {"TARN_CA_CERT": f"{secrets()}/ca.crt",
+                     "OPENSSL_CONF": f"{secrets()}/openssl.cnf"}
+        return told
 
     def look(self, node: Node, path: str) -> Any:
         """What the admin port of a node answers; None unless that is 200."""
