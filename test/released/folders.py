@@ -137,6 +137,7 @@ class Folder:
             self.facts, *self.expected = map(json.loads, file)
         self.place: str = self.facts["place"]
         self.nodes: list[Node] = []
+        self.reader: subprocess.Popen[str] | None = None
         self.compared = 0
         self.kept: dict[str, Any] = {}  # parts of answers, for later steps
         os.environ[TOKEN] = self.facts.get("token", "")
@@ -186,13 +187,11 @@ class Folder:
 
     def rows(self, node: Node, *more: str) -> dict[str, Any]:
         """Rows and checksums as PyIceberg reads them now."""
-        now = self.clock.at(self.facts["made-ms"] + 1000)
-        done = subprocess.run([sys.executable, str(HERE / "rows.py"), node.address, *more],
-                              capture_output=True, text=True, check=False,
-                              env={**os.environ, **now})
-        if done.returncode != 0:
-            raise RuntimeError(f"PyIceberg: {done.stderr.strip()[-500:]}")
-        found: dict[str, Any] = json.loads(done.stdout)
+        assert self.reader and self.reader.stdin and self.reader.stdout
+        print(node.address, *more, file=self.reader.stdin, flush=True)
+        if not (line := self.reader.stdout.readline()):
+            raise RuntimeError(f"PyIceberg: {nodes.tail(f'{self.place}/reader.log', 8)}")
+        found: dict[str, Any] = json.loads(line)
         return found
 
     def run(self, address: str, expected: dict[str, Any]) -> list[str]:
@@ -309,6 +308,11 @@ class Folder:
     def check(self) -> list[str]:
         """All of it; what is wrong. A folder in which something is stays where it is."""
         self.unpack()
+        with open(f"{self.place}/reader.log", "wb") as log:
+            self.reader = subprocess.Popen(
+                [sys.executable, str(HERE / "rows.py")], text=True, stderr=log,
+                stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                env=os.environ | self.clock.at(self.facts["made-ms"] + 1000))
         try:
             wrong = self.steps("stopped")
             self.start()
@@ -319,6 +323,8 @@ class Folder:
                       for text in self.compare(self.nodes[-1])]
             wrong += self.deliver(self.nodes[0]) + self.steps("last") + self.stop()
         finally:
+            self.reader.kill()
+            self.reader.communicate()
             for node in self.nodes:
                 node.kill()
         if not wrong:

@@ -142,7 +142,7 @@ def keys(address: str) -> list[Expectation]:
 
 def table_rows(m: Maker) -> Expectation:
     """Rows and checksums of every table, as PyIceberg reads them."""
-    done = subprocess.run([sys.executable, str(HERE / "rows.py"), m.node.address, "lake"],
+    done = subprocess.run([sys.executable, str(HERE / "rows.py")], input=f"{m.node.address} lake",
                           capture_output=True, text=True, check=True)
     for line in done.stderr.splitlines():
         say(f"not read: {line}")

@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Reads every table of a warehouse with PyIceberg: how many rows, and a checksum of them.
 
-usage: rows.py ADDRESS WAREHOUSE [APPEND-TO]
+Each line of standard input is a question: ADDRESS WAREHOUSE [APPEND-TO]. One process answers many,
+because the start of PyIceberg takes longer than an answer.
 
-Prints one JSON object {"namespace.table@reference": [rows, checksum]}; what PyIceberg cannot read
-is left out and told on standard error. With APPEND-TO a row is appended to that table first, and
-only that table is read.
+An answer is a line of JSON, {"namespace.table@reference": [rows, checksum]}; what PyIceberg cannot
+read is left out and told on standard error. With APPEND-TO a row is appended to that table first,
+and only that table is read.
 """
 
 import hashlib
@@ -16,6 +17,7 @@ from typing import Any
 import pyarrow as pa
 from expected import namespaces
 from pyiceberg.catalog.rest import RestCatalog
+from pyiceberg.manifest import clear_manifest_cache
 from pyiceberg.table import Table
 from wire import token
 
@@ -53,8 +55,9 @@ def append(catalog: RestCatalog, name: str) -> Table:
     return table
 
 
-def main(address: str, warehouse: str, append_to: str = "") -> None:
-    """See above."""
+def answer(address: str, warehouse: str, append_to: str = "") -> None:
+    """Reads all files again, so that a manifest that was lost since the last answer is missed."""
+    clear_manifest_cache()
     catalog = RestCatalog("tarn", uri=f"http://{address}", warehouse=warehouse,
                           **({"token": token()} if token() else {}))
     found: dict[str, tuple[int, str]] = {}
@@ -68,8 +71,9 @@ def main(address: str, warehouse: str, append_to: str = "") -> None:
             except Exception as failure:  # told, and left out
                 print(f"{'.'.join(name)}: {type(failure).__name__}: {failure}"[:300],
                       file=sys.stderr)
-    print(json.dumps(found, ensure_ascii=False, sort_keys=True))
+    print(json.dumps(found, ensure_ascii=False, sort_keys=True), flush=True)
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    for question in sys.stdin:
+        answer(*question.split())
