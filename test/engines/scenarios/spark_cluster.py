@@ -76,7 +76,7 @@ class Engine:
             self.start("master.Master", environment, "--port", port, "--webui-port", master_ui)]
         until(lambda: "elected leader" in (self.folder / "master.Master").read_text(), seconds=240)
         self.daemons.append(
-            self.start("worker.Handover", environment, "--webui-port", worker_ui, "--cores", "2",
+            self.start("worker.Worker", environment, "--webui-port", worker_ui, "--cores", "2",
                        "--memory", "2g", "--work-dir", lake.file("work"), master))
         self.routed, self.environment = Routed(lake, "spark", **environment), environment
         self.killed = 0
