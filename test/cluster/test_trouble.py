@@ -143,3 +143,20 @@ def test_a_follower_without_a_byte_comes_back_by_itself(group):
     finally:
         group.close()
         disk.remove()
+
+
+def test_tables_in_the_folder_of_one_node_are_a_condition(group):
+    nodes = group.listed(3)
+    for each in nodes:
+        each.drop("--warehouse")
+        each.start()
+    group.whole()
+
+    def is_told():
+        return "warehouse-on-one-node" in group.tarn("conditions", node=nodes[1], code=None)[1]
+    make_namespace(nodes[0], "shop")
+    expect(not is_told(), "a warehouse without tables is no fault")
+    code, answer = demo.request(nodes[0].api, "POST", "/v1/lake/namespaces/shop/tables",
+                                {"name": "t", "schema": {"type": "struct", "fields": []}})
+    expect(code == 200, f"{code} {answer}")
+    until(is_told, "the condition shows")

@@ -509,6 +509,9 @@ static status open_parts(struct server *server, struct diag *diag)
     TRY(etcd_open(&server->api.etcd, &server->api.checking, &config->etcd, diag));
     TRY(hive_open(&server->api.hive, &config->hive, diag));
     server->api.verify_metadata_files = config->verify_metadata_files;
+    for (size_t i = 0; i < config->warehouse_count; i++)
+        if (config->warehouses[i].location == NULL && server_peer_listen(config) != NULL)
+            server->api.unplaced = str_from(config->warehouses[i].name);
     TRY(init_guards(server, diag));
     TRY(open_tls(server, diag));
     TRY(open_admin(server, diag));
