@@ -2,6 +2,8 @@
 """Spark on Iceberg tables, by the REST API and with keys for one table at a time."""
 
 import concurrent.futures
+import gzip
+import re
 import time
 
 import files
@@ -49,6 +51,29 @@ def test_a_purge_is_left_to_tarn():
     lake.admin.tarn("undrop", "restore", entry.split()[0])
     assert set(files.below(lake.folder("purged"))) >= before
     assert agree(lake, spark, "purged") == [0, 1, 2]
+
+
+def test_keys_are_renewed_before_the_table_exists():
+    """A CREATE TABLE AS SELECT may outlive its keys. Here the first keys have ended at once."""
+    lake = shared()
+    if not lake.world.is_production:
+        raise runner.Skip("a local folder needs no keys")
+    proxy, renewals = Proxy(lake.uri), []
+
+    def end_the_first_keys(path, answer):
+        if "/credentials" in path:
+            renewals.append(answer.status)
+        elif path.endswith("/tables"):
+            if answer.headers.pop("content-encoding", None):
+                answer.content = gzip.decompress(answer.content)
+            answer.content = re.sub(rb'(-at-ms":")\d+', rb"\g<1>1", answer.content)
+            answer.headers["content-length"] = str(len(answer.content))
+
+    proxy.other_answers = end_the_first_keys
+    spark = Spark(lake, proxy.uri)
+    spark.sql("CREATE TABLE ice.ns.slow USING iceberg AS FROM range(3)")
+    assert set(renewals) == {200}, renewals
+    assert agree(lake, spark, "slow") == [0, 1, 2]
 
 
 def test_commits_are_repeated_while_leaders_die():

@@ -23,12 +23,14 @@ class Proxy:
     before_commit   runs before the request is sent
     around_commit   gets the function that sends the request, and returns the client's answer
     commits         the Idempotency-Key and the client's answer of each such request
+    other_answers   gets the path and the answer of every other request, and may change the answer
     """
 
     def __init__(self, uri: str) -> None:
         self.before_commit: Callable[[], None] | None = None
         self.around_commit: Callable[[Callable[[], Answer]], Answer] | None = None
         self.commits: list[tuple[str | None, Answer]] = []
+        self.other_answers: Callable[[str, Answer], None] = lambda path, answer: None
         proxy = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
@@ -51,6 +53,7 @@ class Proxy:
                     proxy.commits.append((self.headers["idempotency-key"], answer))
                 else:
                     answer = self.send(body)
+                    proxy.other_answers(self.path, answer)
                 self.send_response_only(answer.status)
                 for name, value in answer.headers.items():
                     if name != "transfer-encoding":

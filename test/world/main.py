@@ -56,15 +56,40 @@ def test_the_keys_of_a_table_open_no_other(lake):
         read_with(own.io.properties, other.metadata_location)
 
 
+def stage(lake, name, **members):
+    return lake.send(
+        "POST", "/v1/lake/namespaces/ns/tables",
+        {"name": name, "stage-create": True, "schema": {"type": "struct", "fields": []}, **members},
+        {"X-Iceberg-Access-Delegation": "vended-credentials"}).json()
+
+
 def test_a_table_at_the_path_of_a_file_does_not_open_it(lake):
     file = files.write(f"{lake.root}/ns/export.csv", "secret")
-    staged = lake.send(
-        "POST", "/v1/lake/namespaces/ns/tables",
-        {"name": "t", "location": file, "stage-create": True,
-         "schema": {"type": "struct", "fields": []}},
-        {"X-Iceberg-Access-Delegation": "vended-credentials"})
     with refused("AccessDenied"):
-        read_with(staged.json()["config"], file)
+        read_with(stage(lake, "t", location=file)["config"], file)
+
+
+def test_the_keys_of_a_staged_table_are_renewed_only_for_its_creator(lake):
+    creator, rival, reader = (lake.user(name) for name in ("creator", "rival", "reader"))
+    for name, privilege in ("creator", "create"), ("rival", "create"), ("reader", "read"):
+        lake.admin.tarn("grant", privilege, "on", "namespace", "ns", "to", name)
+    staged = stage(creator, "slow")
+    file = files.write(staged["metadata"]["location"] + "/data/first", "rows")
+    address = "/" + staged["config"]["client.refresh-credentials-endpoint"]
+    lake.world.kill_leader()
+    for _ in lake.world.nodes:
+        (keys,) = creator.call("GET", address)["storage-credentials"]
+        assert read_with(keys["config"], file) == b"rows"
+        assert "/" + keys["config"]["client.refresh-credentials-endpoint"] == address
+    assert not lake.catalog.table_exists("ns.slow")
+    with refused("create"):
+        reader.call("GET", address)
+    with refused("is taken"):
+        rival.call("GET", address)
+    other = lake.catalog.create_table("ns.closed", pa.schema({"id": pa.int64()})).location()
+    for place, why in (other, "is taken"), (f"{other}/data", "is taken"), (lake.root, "locate"):
+        with refused(why):
+            creator.call("GET", f"{address.split('=')[0]}={place}")
 
 
 def main():

@@ -68,6 +68,7 @@ struct catalog_request {
     bool refs_only;              /* snapshots=refs */
     bool purge;                  /* purgeRequested=true */
     bool force;                  /* force=true: drops at once, also a protected object */
+    struct str staged_location;  /* of a table that does not exist yet; the catalog ignores it */
     struct str if_none_match;    /* header value, empty when absent */
     /* referenced-by: the views through which an engine loads the object, the outermost first. */
     const struct catalog_ident *views;

@@ -376,8 +376,8 @@ class Engine:
         """Spark holds no keys at all."""
         self.sql(f"CREATE NAMESPACE IF NOT EXISTS signed.{self.namespace}")
         name = f"{self.namespace}.t"
-        self.sql(f"CREATE TABLE signed.{name} (id BIGINT) USING iceberg")
-        self.sql(f"INSERT INTO signed.{name} VALUES (1), (2), (3)")
+        self.sql(f"CREATE TABLE signed.{name} USING iceberg AS SELECT 1L AS id")
+        self.sql(f"INSERT INTO signed.{name} VALUES (2), (3)")
         self.sql(f"DELETE FROM signed.{name} WHERE id = 2")
         assert self.sql(f"SELECT * FROM signed.{name}") == [(1,), (3,)]
         assert self.lake.rows(name, self.lake.signed) == [(1,), (3,)]

@@ -40,6 +40,13 @@ struct call_door {
     void (*ended)(struct api_call *call);
 };
 
+/* What a client has asked for, while its table is staged again (staged.c). */
+struct call_staged {
+    bool is_set;
+    enum catalog_op op;
+    struct catalog_ident ident;
+};
+
 struct api_call {
     const struct call_door *door; /* NULL: Iceberg's protocol */
     struct api *api;
@@ -53,6 +60,7 @@ struct api_call {
     struct catalog_delta delta;
     unsigned delta_tries;
     struct catalog_screen screen;
+    struct call_staged staged;
     struct str new_location; /* of the table that a Delta client creates */
     int32_t new_format_version;
     bool lacks_file; /* a registration whose file was not read, since the request was refused */
@@ -104,6 +112,12 @@ void call__count(const struct api_call *call);
 /* answer.c: sends call->result and call->response. Loop thread; the call has been freed
  * afterwards. */
 void call__answer(struct http_exchange *exchange);
+
+/* staged.c: turns a request for access to a staged table, which has found no table, into a write
+ * that stages it again. If it cannot, the call ends with call->result. */
+bool call__stages_again(struct api_call *call);
+/* Gives the call its own request back, after that write. Other calls stay as they are. */
+void call__after_staging(struct api_call *call);
 
 /* own_file.c: DENIED: access control holds, and the canonical file lies outside the folders that
  * belong to the table alone. */

@@ -99,7 +99,7 @@ status call__open_table_place(struct api_call *call, struct table_place *out)
 
 /* --- text --- */
 
-/* v1/<warehouse>/namespaces/<levels>/tables/<name>/<last> (K4) */
+/* v1/<warehouse>/namespaces/<levels>/tables/<name>/<last> (K4), with a query for staged.c */
 static struct str endpoint_of(struct api_call *call, const struct table_place *place,
                               const char *last)
 {
@@ -118,6 +118,10 @@ static struct str endpoint_of(struct api_call *call, const struct table_place *p
     buf_str(&buf, STR("/tables/"));
     percent_encode(&buf, name, false);
     buf_printf(&buf, "/%s", last);
+    if (is_staged(call) || call->staged.is_set) {
+        buf_str(&buf, STR("?staged-location="));
+        percent_encode(&buf, call->response.table_location, false);
+    }
     return buf.failed == STATUS_OK ? buf_view(&buf) : STR("");
 }
 

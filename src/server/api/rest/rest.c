@@ -109,6 +109,7 @@ static void finish_at_door(struct api_call *call)
 static void finish(struct http_exchange *exchange)
 {
     struct api_call *call = exchange->user;
+    call__after_staging(call);
     if (call->door != NULL)
         finish_at_door(call);
     else if (call__wants_access(call))
@@ -129,6 +130,7 @@ static void finish_later(struct api_call *call)
 
 /* --- reads: on the loop thread, over a snapshot --- */
 
+static void start(struct api_call *call);
 static void start_read(struct api_call *call);
 
 static void read_again(struct http_exchange *exchange)
@@ -209,6 +211,10 @@ static void read_ready(struct http_exchange *exchange)
     }
     if (waits_for_news(call))
         return;
+    if (call__stages_again(call)) {
+        start(call);
+        return;
+    }
     bool loads = call->request.op == CATALOG_TABLE_LOAD || call->request.op == CATALOG_VIEW_LOAD;
     bool plans = call->request.op == CATALOG_TABLE_PLAN || call->request.op == CATALOG_TABLE_TASKS;
     if (call->api->verify_metadata_files && loads && is_ok(call->result) &&

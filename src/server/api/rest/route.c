@@ -233,6 +233,8 @@ static status read_parameter(struct arena *arena, struct str name, struct str va
                         STR_ARG(value));
     } else if (str_is(name, "warehouse")) {
         request->warehouse = value;
+    } else if (str_is(name, "staged-location")) {
+        request->staged_location = value;
     }
     return OK; /* unknown parameters are ignored */
 }
