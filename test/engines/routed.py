@@ -7,6 +7,7 @@ import json
 import os
 import subprocess
 import time
+import urllib.error
 import urllib.request
 from collections.abc import Callable
 from typing import Any
@@ -59,8 +60,11 @@ class Routed:
         """A request about tasks."""
         request = urllib.request.Request(f"{self.lake.uri}/management/v1/tasks{path}",
                                          body and json.dumps(body).encode())
-        with urllib.request.urlopen(request, timeout=30) as reply:
-            return json.load(reply)
+        try:
+            with urllib.request.urlopen(request, timeout=30) as reply:
+                return json.load(reply)
+        except urllib.error.HTTPError as refusal:
+            raise AssertionError(refusal.read().decode()) from None
 
     def tasks(self, name: str) -> list[Json]:
         """The compactions of a table, the whole first."""

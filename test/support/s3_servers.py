@@ -98,7 +98,7 @@ class Warehouses:
         self.uri, self.store, self.name = uri, store, name
 
     def warehouse(self, name: str, bucket: str = "lake", **storage: Any) -> None:
-        """A new warehouse below a bucket."""
+        """A new warehouse in a bucket, or in a folder of one."""
         profile = {"endpoint": self.store, "region": "us-east-1", "path-style": True,
                    "allow-private-endpoint": True, **KEYS, **storage}
         code, _, answer = call(f"{self.uri}/management/v1/warehouse", "POST",

@@ -54,8 +54,10 @@ class Engine(spark_cluster.Engine):
             "--warehouse", f"local={lake.file('lake')}", "--leader-files-max", "1",
             "--worker", "off"])
         self.node.start()
+        # In a folder of its own, because the other node owns the warehouse of the same name.
         Warehouses(self.node.uri, lake.store).warehouse(
-            Stage.vended, credentials="sts", **{"role-arn": ROLE, "sts-endpoint": lake.store})
+            Stage.vended, "lake/removals", credentials="sts",
+            **{"role-arn": ROLE, "sts-endpoint": lake.store})
         super().__init__(Stage(self.node.uri, lake.store, lake.folder))
         until(lambda: json.loads(self.routed.tarn("job", "workers", "-o", "json")))
 
