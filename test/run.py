@@ -143,7 +143,7 @@ class Run:
         has_elections = suite.waits or suite.setup == "production"
         status = self.call(command if has_elections else [*nice, *command], log, variables, limit_s)
         present = {*self.needs_of(suite), *["all"] * (self.everything and suite.has_extras),
-                   *(["root"] if is_privileged() else []),
+                   *["long"] * self.options.long, *(["root"] if is_privileged() else []),
                    *([] if suite.build in SANITIZERS else ["plain"])}
         outcome = suite_table.judge(suite, log.read_text(errors="replace"), status, present)
         for report in sorted(reports.glob("*")):

@@ -10,5 +10,5 @@ foreach name : ['wal_power_cut', 'wal_damage', 'wal_salvage', 'snapshot_power_cu
 endforeach
 
 power_cut_fs = executable('power_cut_fs', 'power_cut_fs.c', dependencies: storage_dep)
-test('crash-power-cut-fs', find_program('power_cut_fs.sh'), args: power_cut_fs, suite: 'crash',
+test('crash-power-cut-fs', find_program('power_cut_fs.sh'), args: power_cut_fs, suite: 'disk',
   timeout: 60, is_parallel: false)

@@ -218,7 +218,7 @@ def main() -> int:
             checks.story("image", functools.partial(Image, folder / "image"),
                          functools.partial(run_image, now))
         else:
-            checks.skip("image", "needs TARN_ALL=1")
+            checks.skip("image", "it runs with --long")
     return checks.end()
 
 

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Installs the packages as their users do, uses, upgrades and removes them: see
-# test/packages/README.md. TARN_ALL=1 also takes the image, each Debian that tarn supports,
+# test/packages/README.md. TARN_LONG=1 also takes the image, each Debian that tarn supports,
 # and for the upgrade the packages of the commit before.
 
 set -eu
@@ -26,9 +26,9 @@ package() {
 }
 
 releases=bullseye
-if [ -z "${TARN_ALL:-}${TARN_LONG:-}" ]; then
+if [ -z "${TARN_LONG:-}" ]; then
     for name in bookworm trixie "the upgrade from the commit before"; do
-        skip "$name" "needs TARN_ALL=1"
+        skip "$name" "it runs with --long"
     done
     package now wheel deb
     package before --version 0.1.99 wheel deb

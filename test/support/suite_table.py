@@ -11,7 +11,7 @@ TIERS = ["quick", "ci", "all", "long"]
 SETUPS = ["simple", "production"]
 BUILDS = ["gcc", "clang", "asan", "tsan"]
 # What a test may lack and no installer brings; test/suites.toml explains them.
-CIRCUMSTANCES = {"root", "plain", "all", "always"}
+CIRCUMSTANCES = {"root", "plain", "all", "long", "always"}
 COUNT = re.compile(r"^(\d+) passed, (\d+) failed, (\d+) skipped$", re.MULTILINE)
 SKIP = re.compile(r"^skip (.*)$", re.MULTILINE)
 FAILURE = re.compile(r"^not ok .*\n(?:(?:    .*)?\n)*", re.MULTILINE)
