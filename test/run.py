@@ -51,11 +51,12 @@ class Run:
         self.everything = options.all or options.long
         self.variables: dict[str, dict[str, str]] = {}  # what each installed need has said
         self.queue: list[Suite] = []
-        self.built = {"gcc"}
+        self.built, self.built_at = {"gcc"}, 0.0
         # Where a sanitizer's build compiles and runs the unit tests, gcc need not compile them too.
         unit_builds = {suite.build for suite in suites if suite.script == "unit"}
         self.targets = ["programs"] if unit_builds and "gcc" not in unit_builds else []
-        self.lock = threading.Lock()
+        self.tried: set[str] = set()  # the needs whose installation has ended
+        self.changed, self.is_over = threading.Condition(), False
         self.processes: set[subprocess.Popen[bytes]] = set()
 
     def needs_of(self, suite: Suite) -> list[str]:
@@ -66,22 +67,31 @@ class Run:
     def install(self, needs: list[str]) -> None:
         """A need that cannot be installed fails its own suites, and the others run."""
         for need in dict.fromkeys(needs):
+            if self.is_over:
+                return
             done = subprocess.run(["tools/setup/needs", need], stdout=subprocess.PIPE, text=True)
             if done.returncode == 0:
                 pairs = (line.partition("=") for line in done.stdout.splitlines())
                 self.variables[need] = {name: value for name, _, value in pairs
                                         if name.startswith("TARN_")}
+            with self.changed:
+                self.tried.add(need)
+                self.changed.notify_all()
 
-    def prepare(self) -> bool:
-        """Installs and builds. Downloads mostly wait, so the compiler works meanwhile."""
-        self.install(["build"])
-        if "build" not in self.variables:
-            return False
+    def install_all(self) -> None:
+        """Downloads mostly wait, so the compiler and the first suites work meanwhile."""
+        longest_first = sorted(self.suites, key=lambda suite: -suite.minutes)
+        try:
+            self.install([need for suite in longest_first for need in self.needs_of(suite)[1:]])
+        finally:
+            with self.changed:
+                self.tried |= {need for suite in self.suites for need in self.needs_of(suite)}
+                self.changed.notify_all()
+
+    def build(self) -> bool:
         # lint would change the options of the build while other suites use it.
         variant = "strict" if any(suite.name == "lint" for suite in self.suites) else "any"
-        with subprocess.Popen(["tools/build", variant, *self.targets]) as compiler:
-            self.install([need for suite in self.suites for need in self.needs_of(suite)[1:]])
-        return compiler.returncode == 0
+        return subprocess.run(["tools/build", variant, *self.targets]).returncode == 0
 
     def environment(self, suite: Suite, reports: pathlib.Path) -> dict[str, str]:
         folder = "build" if suite.build == "gcc" else f"build-{suite.build}"
@@ -163,13 +173,15 @@ class Run:
     def take(self, fits: Callable[[Suite], bool], waits: bool) -> Suite | None:
         """The longest suite goes first, so that the lanes end at about the same time. A suite whose
         build is not ready, or that the spare lane can run, is left for later."""
-        with self.lock:
-            found = min(filter(fits, self.queue), default=None, key=lambda suite: (
-                suite.computes, suite.build not in self.built, suite.waits != waits,
-                -suite.minutes))
-            if found:
-                self.queue.remove(found)
-            return found
+        with self.changed:
+            while left := list(filter(fits, self.queue)):
+                if ready := [suite for suite in left if self.tried >= {*self.needs_of(suite)}]:
+                    self.queue.remove(found := min(ready, key=lambda suite: (
+                        suite.computes, suite.build not in self.built, suite.waits != waits,
+                        -suite.minutes)))
+                    return found
+                self.changed.wait()
+            return None
 
     def lane(self, waits: bool) -> None:
         """One lane prefers the suites that wait, and the other lane those that work."""
@@ -180,6 +192,8 @@ class Run:
         """Uses the time in which the other lanes leave a core idle, at the lowest priority: for the
         other builds, and then for the suites that no clock can disturb."""
         for build in dict.fromkeys(each.build for each in self.suites if each.build != "gcc"):
+            with self.changed:
+                self.changed.wait_for(lambda: "clang" in self.tried)
             if self.queue and "clang" in self.variables:
                 is_whole = any((each.build, each.script) == (build, "unit")
                                for each in self.suites)
@@ -189,15 +203,24 @@ class Run:
         while suite := self.take(lambda suite: suite.computes, False):
             self.run_suite(suite)
 
-    def run(self) -> None:
+    def run(self) -> bool:
+        """False if the program cannot be built."""
+        self.install(["build"])
+        if "build" not in self.variables:
+            return False
         self.queue = list(self.suites)
-        with concurrent.futures.ThreadPoolExecutor(3) as pool:
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
             try:
+                installer = pool.submit(self.install_all)
+                if not self.build():
+                    return False
+                self.built_at = time.monotonic()
                 for lane in [pool.submit(self.lane, False), pool.submit(self.lane, True),
-                             pool.submit(self.spare_lane)]:
+                             pool.submit(self.spare_lane), installer]:
                     lane.result()
+                return True
             finally:
-                self.queue = []
+                self.queue, self.is_over = [], True
                 for process in list(self.processes):
                     end_group(process)
 
@@ -281,14 +304,12 @@ def main() -> int:
     run = Run([suite for suite in suites if last_outcome(suite).failures], options)
     if kept := [suite.name for suite in suites if suite not in run.suites]:
         say(f"== counted from the last run, and not run again: {' '.join(kept)}")
-    if not run.prepare():
+    if not run.run():
         say("0 passed, 1 failed, 0 skipped")
         return 1
-    built = time.monotonic()
-    run.run()
     outcomes = {suite.name: last_outcome(suite) for suite in suites}
-    say(f"== {(built - begin) / 60:.1f} minutes to install and build, "
-        f"{(time.monotonic() - built) / 60:.1f} minutes of tests")
+    say(f"== {(run.built_at - begin) / 60:.1f} minutes to build, "
+        f"{(time.monotonic() - run.built_at) / 60:.1f} minutes of tests")
     highest = max(suite_table.TIERS.index(suite.tier) for suite in suites)
     more = sum(suite_table.TIERS.index(suite.tier) > highest for suite in table.values())
     if more and not options.suite:
