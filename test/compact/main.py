@@ -436,11 +436,11 @@ def check_new_ids(lake, worker, name):
     stop_in_rewrite(lake, worker, task)
     try:
         lake.sql(f"INSERT INTO lake.ns.{name} VALUES (-1)")
-        before = multiset(lake.sql(f"SELECT id, _row_id FROM lake.ns.{name}"))
+        before = lake.sql(f"SELECT id, _row_id FROM lake.ns.{name} ORDER BY id")
     finally:
         worker.resume()
     done = lake.wait(task)
-    assert multiset(lake.sql(f"SELECT id, _row_id FROM lake.ns.{name}")) == before, done
+    assert lake.sql(f"SELECT id, _row_id FROM lake.ns.{name} ORDER BY id").equals(before), done
     return done["lost-groups"] == 1
 
 
