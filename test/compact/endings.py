@@ -11,6 +11,7 @@ import pyarrow.parquet as pq
 from others import ID, LONG_AGO_MS, numbers
 from pyiceberg.partitioning import PartitionField, PartitionSpec
 from pyiceberg.transforms import IdentityTransform
+from waiting import until
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))),
                                 "openapi"))
@@ -120,6 +121,9 @@ def check_lost_answers(lake, name):
         table = make_table(lake, f"{name}_{number}", kind)
         task = lake.submit(f"{name}_{number}", kind, **options)
         lake.wait(task)
+        # The first commit has ended the task, but the worker does not know that yet.
+        until(lambda task=task: any(each["task"] == task for each in worker.events("task.done")),
+              "the worker knows the outcome")
         while not (log := lake.call("GET", f"/management/v1/tasks/{task}/logs")["lines"]):
             time.sleep(0.02)
         assert road.ends == 2, f"the commit was sent {road.ends} times"
