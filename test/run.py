@@ -6,6 +6,7 @@ Without an option these are the quick suites. The last line is `N passed, N fail
 """
 
 import argparse
+import collections
 import concurrent.futures
 import contextlib
 import dataclasses
@@ -58,6 +59,7 @@ class Run:
         self.tried: set[str] = set()  # the needs whose installation has ended
         self.changed, self.is_over = threading.Condition(), False
         self.processes: set[subprocess.Popen[bytes]] = set()
+        self.cpu_seconds: dict[pathlib.Path, float] = collections.defaultdict(float)  # by log
 
     def needs_of(self, suite: Suite) -> list[str]:
         extras = [need for need in suite.extras if self.everything]
@@ -124,9 +126,17 @@ class Run:
                                        stderr=output, env=variables, process_group=0)
         self.processes.add(process)
         try:
-            return process.wait(limit_s)
-        except subprocess.TimeoutExpired:
+            deadline = time.monotonic() + limit_s
+            while time.monotonic() < deadline:
+                ended, status, usage = os.wait4(process.pid, os.WNOHANG)
+                if ended:
+                    self.cpu_seconds[log] += usage.ru_utime + usage.ru_stime
+                    process.returncode = os.waitstatus_to_exitcode(status)
+                    return process.returncode
+                time.sleep(0.1)
             return None
+        except ChildProcessError:  # an interrupt has ended it from the main thread
+            return process.returncode
         finally:
             end_group(process)
             self.processes.discard(process)
@@ -167,6 +177,7 @@ class Run:
         log.write_text("")
         outcome = self.attempt(suite, log)
         outcome.seconds = round(time.monotonic() - begin)
+        outcome.cpu_seconds = round(self.cpu_seconds[log])
         say(describe(suite, outcome, log))
         log.with_suffix(".json").write_text(json.dumps(dataclasses.asdict(outcome)))
 
@@ -248,7 +259,7 @@ def describe(suite: Suite, outcome: Outcome, log: pathlib.Path) -> str:
                                subsequent_indent="    ", break_on_hyphens=False)
     return "".join(f"   | {line}\n" for line in lines) + (
         f"== {suite.name}: {outcome.passed} ok, {outcome.failures} failed, "
-        f"{len(outcome.skips)} skipped, {outcome.seconds} s"
+        f"{len(outcome.skips)} skipped, {outcome.seconds} s ({outcome.cpu_seconds} s of CPU)"
         + (f"; all of it: {log.relative_to(ROOT)}" if outcome.failures else ""))
 
 

@@ -54,6 +54,7 @@ class Outcome:
     skips: list[str] = dataclasses.field(default_factory=list)
     problems: list[str] = dataclasses.field(default_factory=list)
     seconds: int = 0
+    cpu_seconds: int = 0
 
     @property
     def failures(self) -> int:
