@@ -77,6 +77,11 @@ def test_the_keys_of_a_staged_table_are_renewed_at_every_node(lake):
     file = files.write(staged["metadata"]["location"] + "/data/first", "rows")
     address = "/" + staged["config"]["client.refresh-credentials-endpoint"]
     lake.world.kill_leader()
+    with refused("is taken"):
+        rival.call("GET", address)
+    for place in staged["metadata"]["location"], staged["metadata"]["location"] + "/data":
+        why = stage(rival, "rivals", location=place)["error"]["message"]
+        assert "is taken" in why, why
     for _ in lake.world.nodes:
         (keys,) = creator.call("GET", address)["storage-credentials"]
         assert read_with(keys["config"], file) == b"rows"
@@ -84,8 +89,6 @@ def test_the_keys_of_a_staged_table_are_renewed_at_every_node(lake):
     assert not lake.catalog.table_exists("ns.slow")
     with refused("create"):
         reader.call("GET", address)
-    with refused("is taken"):  # the first renewal has reserved the location
-        rival.call("GET", address)
     other = lake.catalog.create_table("ns.closed", pa.schema({"id": pa.int64()})).location()
     for place, why in (other, "is taken"), (f"{other}/data", "is taken"), (lake.root, "locate"):
         with refused(why):

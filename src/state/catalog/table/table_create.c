@@ -222,8 +222,7 @@ static status stage(struct catalog_context *context, const struct catalog__place
         .body = CATALOG_BODY_TABLE, .warehouse = place->warehouse.id, .with_config = true};
     TRY(collect_document(&scratch, &response, &out->json));
     TRY(table__metadata_folder(edit, &out->metadata_folder));
-    if (!str_ends(edit->now.location, edit->now.uuid)) /* else no other client can name it */
-        TRY(claims__reserve(context, &place->warehouse, edit->now.location));
+    TRY(claims__reserve(context, &place->warehouse, edit->now.location));
     out->table_location = edit->now.location;
     out->http = 200;
     out->body = CATALOG_BODY_JSON;
