@@ -160,3 +160,12 @@ def test_tables_in_the_folder_of_one_node_are_a_condition(group):
                                 {"name": "t", "schema": {"type": "struct", "fields": []}})
     expect(code == 200, f"{code} {answer}")
     until(is_told, "the condition shows")
+    for each in nodes:
+        each.kill()
+    for each in nodes:
+        each.start()
+    group.whole()
+    until(is_told, "it is found again after a restart")
+    code, answer = demo.request(nodes[0].api, "DELETE", "/v1/lake/namespaces/shop/tables/t")
+    expect(code == 204, f"{code} {answer}")
+    until(lambda: not is_told(), "it ends with the last table")

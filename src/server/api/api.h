@@ -47,7 +47,6 @@ struct api {
     struct str data_dir;
     const struct seal_keys *keys; /* for the secrets of warehouses */
     struct str warehouse_root;    /* file:// warehouses that are made over HTTP must be below it */
-    struct str unplaced;          /* the warehouse to which a node of a cluster gives no location */
     struct log *log;
     struct metrics *metrics;
     const atomic_bool *started;   /* the configured warehouses exist, as far as this node knows */

@@ -364,9 +364,14 @@ static status open_keys(struct server *server, struct diag *diag)
 /* After open_checking, which sets the options of the audit log. */
 static status open_scheduler(struct server *server, struct diag *diag)
 {
+    const struct server_config *config = server->config;
+    struct str unplaced = STR("");
+    for (size_t i = 0; i < config->warehouse_count; i++)
+        if (config->warehouses[i].location == NULL && server_peer_listen(config) != NULL)
+            unplaced = str_from(config->warehouses[i].name);
     return scheduler_open(server->env, server->node, server->stores, server->gate, &server->inboxes,
-                          server->loads, &server->catalog, &server->api.checking.audit, server->log,
-                          server->metrics, diag, &server->scheduler);
+                          server->loads, &server->catalog, &server->api.checking.audit, unplaced,
+                          server->log, server->metrics, diag, &server->scheduler);
 }
 
 /* A full disk must not keep the node from starting: `tarn auth init` can write the token too. */
@@ -509,9 +514,6 @@ static status open_parts(struct server *server, struct diag *diag)
     TRY(etcd_open(&server->api.etcd, &server->api.checking, &config->etcd, diag));
     TRY(hive_open(&server->api.hive, &config->hive, diag));
     server->api.verify_metadata_files = config->verify_metadata_files;
-    for (size_t i = 0; i < config->warehouse_count; i++)
-        if (config->warehouses[i].location == NULL && server_peer_listen(config) != NULL)
-            server->api.unplaced = str_from(config->warehouses[i].name);
     TRY(init_guards(server, diag));
     TRY(open_tls(server, diag));
     TRY(open_admin(server, diag));

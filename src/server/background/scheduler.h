@@ -13,10 +13,11 @@ struct gate;
 struct inboxes;
 struct loads;
 struct scheduler;
-/* Starts the threads. The arguments must stay valid until scheduler_close. */
+/* Starts the threads. The arguments must stay valid until scheduler_close. `unplaced` names the
+ * warehouse to which this node of a cluster gives no location; it may be empty. */
 status scheduler_open(struct env *env, struct node *node, struct stores *stores, struct gate *gate,
                       struct inboxes *inboxes, struct loads *loads,
                       const struct catalog_options *options, const struct audit_options *audit,
-                      struct log *log, struct metrics *metrics, struct diag *diag,
-                      struct scheduler **out);
+                      struct str unplaced, struct log *log, struct metrics *metrics,
+                      struct diag *diag, struct scheduler **out);
 void scheduler_close(struct scheduler *scheduler);

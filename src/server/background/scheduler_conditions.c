@@ -21,9 +21,9 @@
 
 enum { ENDED_AT_ONCE = 2000, DELAYED_AT_ONCE = 256, ATTEMPTS_MIN = 3, SUBJECT_BYTES_MAX = 4096 };
 static const uint64_t every_ns = UINT64_C(2000000000);
-static const enum condition_kind kinds[] = {CONDITION_CARE_FAILS, CONDITION_JOB_FAILS,
-                                            CONDITION_PARKED,     CONDITION_WEBHOOK,
-                                            CONDITION_WAREHOUSE,  CONDITION_ALARM};
+static const enum condition_kind kinds[] = {
+    CONDITION_CARE_FAILS, CONDITION_JOB_FAILS,  CONDITION_PARKED, CONDITION_WEBHOOK,
+    CONDITION_WAREHOUSE,  CONDITION_NOT_SHARED, CONDITION_ALARM};
 
 /* --- tasks --- */
 
@@ -185,6 +185,23 @@ static status look_at_webhooks(struct scheduler *scheduler, struct jobs_context 
     return OK;
 }
 
+/* The first leader has put such a warehouse into its own data folder. That is no fault while it has
+ * no tables: a cluster may serve only etcd's API, or other warehouses. */
+static status look_at_unplaced(struct scheduler *scheduler, struct jobs_context *context,
+                               const struct catalog_warehouse *warehouse)
+{
+    const struct condition_note note = {.kind = CONDITION_NOT_SHARED, .subject = warehouse->name};
+    struct str end = arena_printf(context->arena, "/warehouse/%.*s", STR_ARG(warehouse->name));
+    bool has_tables = false;
+    if (end.data != NULL && str_starts(warehouse->location, STR("file:")) &&
+        str_ends(warehouse->location, end))
+        TRY(catalog_warehouse_has_tables(context->view, context->arena, warehouse->id,
+                                         context->diag, &has_tables));
+    if (has_tables)
+        condition_raise(scheduler->log, note, "its location is %.*s", STR_ARG(warehouse->location));
+    return OK;
+}
+
 static status look_at_warehouses(struct scheduler *scheduler, struct jobs_context *context)
 {
     struct catalog_warehouse *all;
@@ -193,6 +210,8 @@ static status look_at_warehouses(struct scheduler *scheduler, struct jobs_contex
     for (size_t i = 0; i < count; i++) {
         struct storage_profile profile;
         struct diag why = {.count = 0};
+        if (str_eq(all[i].name, scheduler->unplaced))
+            TRY(look_at_unplaced(scheduler, context, &all[i]));
         if (all[i].secret.size == 0)
             continue;
         status read = stores_profile(scheduler->stores, &all[i], context->arena, &why, &profile);

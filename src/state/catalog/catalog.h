@@ -288,6 +288,9 @@ status catalog_warehouse_put(struct catalog_context *context, struct str name, s
 /* All warehouses, ordered by name, in the arena. */
 status catalog_warehouse_list(struct kv_reader *view, struct arena *arena, struct diag *diag,
                               struct catalog_warehouse **out, size_t *out_count);
+/* Whether a table of any format has a name in the warehouse. */
+status catalog_warehouse_has_tables(struct kv_reader *view, struct arena *arena, uint32_t id,
+                                    struct diag *diag, bool *out);
 
 /* NO_SUCH_WAREHOUSE. It reads the rows of all warehouses. */
 status catalog_warehouse_by_id(struct catalog_context *context, uint32_t id,

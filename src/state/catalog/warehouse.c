@@ -231,6 +231,16 @@ status warehouse__holds(struct catalog_context *context, uint32_t id, const char
     return OK;
 }
 
+status catalog_warehouse_has_tables(struct kv_reader *view, struct arena *arena, uint32_t id,
+                                    struct diag *diag, bool *out)
+{
+    struct catalog_context context = {.view = view, .arena = arena, .diag = diag};
+    struct key tables = key_in(id, KEY_TABLE_NAME);
+    struct key hive_tables = key_in(id, KEY_HIVE_NAME);
+    TRY(rows__any(&context, &tables, out));
+    return *out ? OK : rows__any(&context, &hive_tables, out);
+}
+
 status warehouse__check_name(struct catalog_context *context, struct str name)
 {
     if (name_is_valid(name))

@@ -81,8 +81,9 @@ static void a_stored_job_with_an_unknown_field_does_nothing(void **state)
     (void)worker_table(f, "");
     propose(f, &define);
     f->log.note = note;
-    assert_true(is_ok(scheduler_open(env_linux(), f->node, f->stores, f->gate, NULL, NULL,
-                                     &f->options, NULL, &f->log, NULL, &f->diag, &scheduler)));
+    assert_true(
+        is_ok(scheduler_open(env_linux(), f->node, f->stores, f->gate, NULL, NULL, &f->options,
+                             NULL, STR(""), &f->log, NULL, &f->diag, &scheduler)));
     bool was_raised = worker_until(f, has_condition);
     propose(f, &run);
     (void)worker_until(f, has_ended);

@@ -3,24 +3,7 @@
  * table_folder.c - makes the folder of a new table. The table exists without it, so a failure is
  * only logged.
  */
-#include "base/condition.h"
 #include "server/api/rest/call.h"
-
-/* The first leader has put such a warehouse into its own data folder. That is no fault while it has
- * no tables: a cluster may serve only etcd's API, or other warehouses. */
-static void warn_of_one_node(struct api_call *call, const struct catalog_warehouse *warehouse)
-{
-    enum { WEEK_S = 7 * 24 * 3600 };
-    const struct condition_note note = {
-        .kind = CONDITION_NOT_SHARED, .subject = warehouse->name, .lapse_s = WEEK_S};
-    if (call->api->unplaced.size == 0 || !str_eq(warehouse->name, call->api->unplaced))
-        return;
-    struct str end =
-        arena_printf(call->exchange->arena, "/warehouse/%.*s", STR_ARG(warehouse->name));
-    if (end.data != NULL && str_starts(warehouse->location, STR("file:")) &&
-        str_ends(warehouse->location, end))
-        condition_raise(call->api->log, note, "its location is %.*s", STR_ARG(warehouse->location));
-}
 
 void call__make_folder(struct api_call *call)
 {
@@ -34,8 +17,6 @@ void call__make_folder(struct api_call *call)
     if (is_ok(result))
         result = catalog_warehouse_get(&snapshot->reader, arena, call->request.warehouse,
                                        call->api->options, &diag, &warehouse);
-    if (is_ok(result))
-        warn_of_one_node(call, &warehouse);
     if (is_ok(result))
         result = stores_get(call->api->stores, &warehouse, &diag, &store);
     if (is_ok(result))
