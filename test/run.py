@@ -291,8 +291,11 @@ def parse(table: dict[str, Suite]) -> argparse.Namespace:
 def choose(table: dict[str, Suite], options: argparse.Namespace) -> list[Suite]:
     tiers = suite_table.TIERS[:4 if options.long else 3 if options.all else 2 if options.ci else 1]
     replaced = {suite.replaces for suite in table.values() if suite.tier in tiers}
-    return [dataclasses.replace(suite, setup=options.setup or suite.setup,
-                                build=options.build or suite.build) for suite in table.values()
+
+    def build_of(suite: Suite) -> str:
+        return options.build or ("all" in tiers and suite.build_with_all) or suite.build
+    return [dataclasses.replace(suite, setup=options.setup or suite.setup, build=build_of(suite))
+            for suite in table.values()
             if (suite.name in options.suite if options.suite
                 else suite.tier in tiers and suite.name not in replaced)]
 

@@ -27,6 +27,7 @@ class Suite:
     script: str
     needs: list[str] = dataclasses.field(default_factory=list)
     build: str = "gcc"
+    build_with_all: str = ""
     arguments: list[str] = dataclasses.field(default_factory=list)
     setup: str = "simple"
     waits: bool = False
@@ -70,10 +71,12 @@ def read(path: pathlib.Path) -> dict[str, Suite]:
         while "like" in row:
             other = row["like"]
             row = rows[other]
-            fields = row | {"replaces": ""} | fields | {"script": row.get("script", other)}
+            fields = (row | {"replaces": "", "build_with_all": ""} | fields
+                      | {"script": row.get("script", other)})
         fields.pop("like", None)
         suite = table[name] = Suite(name=name, **fields)
-        if suite.tier not in TIERS or suite.build not in BUILDS or suite.setup not in SETUPS:
+        builds = {suite.build, suite.build_with_all or suite.build}
+        if suite.tier not in TIERS or not builds <= {*BUILDS} or suite.setup not in SETUPS:
             raise SystemExit(f"{path}: {name}: the tiers are {TIERS}, the builds {BUILDS}, and the "
                              f"setups {SETUPS}")
     scripts = {script.stem for script in path.with_suffix("").glob("*.sh")}
@@ -84,11 +87,12 @@ def read(path: pathlib.Path) -> dict[str, Suite]:
 
 
 def listing(table: dict[str, Suite]) -> str:
-    lines = [f"{'suite':20}{'tier':7}{'build':7}{'setup':12}{'minutes':9}needs (and with --all)"]
+    lines = [f"{'suite':20}{'tier':7}{'build':12}{'setup':12}{'minutes':9}needs (and with --all)"]
     for suite in sorted(table.values(), key=lambda suite: TIERS.index(suite.tier)):
         extras = [f"({' '.join(suite.extras)})"] if suite.extras else []
         needs = suite.needs + extras
-        lines.append(f"{suite.name:20}{suite.tier:7}{suite.build:7}{suite.setup:12}"
+        build = suite.build + (f" ({suite.build_with_all})" if suite.build_with_all else "")
+        lines.append(f"{suite.name:20}{suite.tier:7}{build:12}{suite.setup:12}"
                      f"{suite.minutes:7.1f}  {' '.join(needs)}")
     return "\n".join(line.rstrip() for line in lines)
 

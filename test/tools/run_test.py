@@ -60,6 +60,13 @@ class Run(unittest.TestCase):
         self.expect(0, "1 passed", "--setup", "production")
         self.assertIn("ok production", (self.tree / "build-logs/s.log").read_text())
 
+    def test_a_suite_may_have_another_build_with_all(self):
+        self.suite("s", 'echo "ok $TARN"; echo "1 passed, 0 failed, 0 skipped"',
+                   'build_with_all = "clang"')
+        for option, folder in ("--ci", "build"), ("--all", "build-clang"):
+            self.expect(0, "1 passed", option)
+            self.assertIn(f"/{folder}/tarn", (self.tree / "build-logs/s.log").read_text())
+
     def test_only_one_build_gets_the_extras(self):
         self.suite("s", f'[ -z "$TARN_ALL$TARN_java" ] || exit 3; {SKIPS}',
                    'has_extras = false\nskips.java = ["big.*"]')
