@@ -9,7 +9,7 @@ import tempfile
 
 import files
 from harness import SCHEMA, single_node, snapshot
-from test_protocol_tables import append, commit, tables
+from test_protocol_tables import APPEND, append, commit, tables
 
 SNAPSHOTS = 400
 
@@ -18,10 +18,11 @@ def history(target, count=SNAPSHOTS):
     """A table with a history of some runs (src/state/catalog/table/table_stream.c) and a rest."""
     name = target.namespace()
     target.table(name)
-    parent = None
-    for number in range(1, count + 1):
-        assert append(target, name, "t", number, number, parent).status == 200
-        parent = number
+    for first in range(1, count + 1, 10):  # each commit writes the whole history to the store
+        updates = [update for number in range(first, first + 10) for update in (
+            {"action": "add-snapshot", "snapshot": snapshot(number, number, number - 1 or None)},
+            {**APPEND, "snapshot-id": number})]
+        assert commit(target, name, "t", updates).status == 200
     return name
 
 

@@ -2,8 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # kill -9, power cuts, full disks and limits of a whole server: see docs/durability.md.
-# `./dev test --long` makes ten times as many rounds and cuts.
+# `./dev test --all` makes twice as many rounds, and `--long` ten times the rounds and cuts of that.
 
 set -eu
-exec test/crash/run --rounds "200${TARN_LONG:+0}" \
-    --cuts "20${TARN_LONG:+0}"
+rounds=100
+[ -z "${TARN_ALL:-}" ] || rounds=200
+exec test/crash/run --rounds "$rounds${TARN_LONG:+0}" --cuts "20${TARN_LONG:+0}"

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # The simulators: seeds that once found something, and a fixed set, so that a commit passes or fails
-# wherever it is tried: two minutes on two cores, half an hour by `./dev test --long`.
+# wherever it is tried: one minute on two cores, half an hour by `./dev test --long`.
 # `./dev sim` hunts with fresh seeds for as long as you like. Every run is single-threaded; all
 # cores run seeds.
 set -eu
@@ -11,7 +11,8 @@ set -eu
 cd "$root"
 sim=$(dirname "$TARN")/sim/tarn-sim
 commit=$(git rev-parse HEAD 2>/dev/null || echo unknown)
-core=12000 world=1600
+core=6000 world=800
+[ -z "${TARN_ALL:-}" ] || core=12000 world=1600
 [ -z "${TARN_LONG:-}" ] || core=300000 world=40000
 set -- "$sim" --commit "$commit" --seed 1 --seeds sim/seeds.txt --require-rare
 one core "$@" --core --runs "$core"
