@@ -16,6 +16,12 @@
 
 static atomic_bool is_raised;
 
+static void ignore(struct log *log, const struct log_event *event)
+{
+    (void)log;
+    (void)event;
+}
+
 static void note(struct log *log, const struct condition_note *said)
 {
     (void)log;
@@ -77,13 +83,13 @@ static void a_stored_job_with_an_unknown_field_does_nothing(void **state)
     static const struct command_operation define = {"DEFINE", apply_define};
     static const struct command_operation run = {"RUN", apply_run};
     struct fixture *f = *state;
+    struct log log = {.emit = ignore, .note = note}; /* other threads already read f->log */
     struct scheduler *scheduler;
     (void)worker_table(f, "");
     propose(f, &define);
-    f->log.note = note;
     assert_true(
         is_ok(scheduler_open(env_linux(), f->node, f->stores, f->gate, NULL, NULL, &f->options,
-                             NULL, STR(""), &f->log, NULL, &f->diag, &scheduler)));
+                             NULL, STR(""), &log, NULL, &f->diag, &scheduler)));
     bool was_raised = worker_until(f, has_condition);
     propose(f, &run);
     (void)worker_until(f, has_ended);
