@@ -10,14 +10,14 @@ import socket
 import subprocess
 import sys
 
+import jvm
 import requests
 import runner
 from node import Process, free_ports
 
 HERE = pathlib.Path(__file__).resolve().parent
 ENGINES = HERE.parents[1] / ".cache" / "engines"
-QUICK = ["-XX:TieredStopAtLevel=1", "-XX:ReservedCodeCacheSize=256m",
-         "-Djdk.attach.allowAttachSelf=true"]
+QUICK = [*jvm.SHORT_LIVED, "-XX:ReservedCodeCacheSize=256m", "-Djdk.attach.allowAttachSelf=true"]
 OPENS = ["--add-opens", "java.base/java.net=ALL-UNNAMED"]
 
 

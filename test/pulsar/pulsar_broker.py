@@ -20,6 +20,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 sys.path.append(os.path.join(ROOT, "test", "support"))
 
+import jvm  # noqa: E402
 from node import free_ports, tail  # noqa: E402
 
 JARS = os.environ.get("TARN_PULSAR_JARS", os.path.join(ROOT, "build", "pulsar"))
@@ -28,7 +29,6 @@ LIBRARY = glob.glob(os.path.join(os.path.dirname(os.path.dirname(pulsar.__file__
                                  "pulsar_client.libs", "libpulsar*"))[0]
 TOPICS = "persistent/public/default"
 PATIENCE_S = 180
-QUICK_START = ("-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
 OPENED = ["java.base/" + name for name in ("java.io", "java.lang", "java.nio", "sun.net",
                                            "sun.nio.ch", "jdk.internal.misc", "java.util.zip")]
 SETTINGS = """
@@ -59,7 +59,7 @@ def _encoded(data: bytes) -> str:
 class Pulsar:
     """Broker, bookie and metadata in one process; it may be killed and started again."""
 
-    def __init__(self, folder: str, java: Sequence[str] = QUICK_START) -> None:
+    def __init__(self, folder: str, java: Sequence[str] = jvm.QUICK) -> None:
         self.folder, self.java = folder, list(java)
         self.ports = free_ports(5)
         self.address = f"pulsar://127.0.0.1:{self.ports[0]}"

@@ -9,6 +9,8 @@ import pyarrow as pa
 from pyiceberg.schema import Schema
 from pyiceberg.types import LongType, NestedField
 
+import jvm
+
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
 HOME = os.path.join(ROOT, ".cache", "engines", "flink")
 RUN_S = 420
@@ -31,8 +33,7 @@ def java(*words):
     """The command that runs one of Flink's classes."""
     opened = [f"--add-opens=java.base/java.{package}=ALL-UNNAMED" for package in OPEN]
     jars = ":".join(f"{HOME}/{part}/*" for part in ("lib", "opt", "jars"))
-    return ["java", "-Xmx1g", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", *opened, "-cp", jars,
-            *words]
+    return ["java", "-Xmx1g", *jvm.QUICK, *opened, "-cp", jars, *words]
 
 
 class Engine:

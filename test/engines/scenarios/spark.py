@@ -11,6 +11,7 @@ import threading
 import pyarrow as pa
 from pyiceberg.exceptions import CommitFailedException
 
+import jvm
 from equality import delete_by_key
 from handed import Handover
 from interposed import Proxy
@@ -21,7 +22,7 @@ HOME = os.path.join(ROOT, ".cache", "engines", "spark")
 EXTENSIONS = "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions"
 # Little data: what counts is how soon Java is awake.
 QUICK = {
-    "spark.driver.extraJavaOptions": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC",
+    "spark.driver.extraJavaOptions": " ".join(jvm.QUICK),
     "spark.driver.memory": "1g",
     "spark.driver.bindAddress": "127.0.0.1", "spark.driver.host": "127.0.0.1",
     "spark.sql.codegen.wholeStage": "false", "spark.sql.codegen.factoryMode": "NO_CODEGEN",

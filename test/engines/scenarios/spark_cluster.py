@@ -11,13 +11,14 @@ import signal
 import subprocess
 from collections.abc import Iterator
 
+import jvm
 from stage import HOME, Stage, missing
 from node import free_ports
 from routed import Routed
 from waiting import until
 
 SPARK = f"{HOME}/spark/python/pyspark"
-QUICK = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Djava.net.preferIPv4Stack=true"
+QUICK = " ".join([*jvm.QUICK, "-Djava.net.preferIPv4Stack=true"])
 LOOPBACK, LISTENS = "0100007F", "0A"  # as /proc/net/tcp writes them
 
 
@@ -52,10 +53,10 @@ class Engine:
         """Why it cannot run here, or None."""
         return missing("spark") or (None if shutil.which("java") else "there is no Java 17 here")
 
-    def __init__(self, lake: Stage) -> None:
+    def __init__(self, lake: Stage, has_executors: bool = True) -> None:
         self.folder = pathlib.Path(lake.folder)
         port, master_ui, worker_ui = map(str, free_ports(3))
-        master = f"spark://127.0.0.1:{port}"
+        master = f"spark://127.0.0.1:{port}" if has_executors else "local[2]"
         jars = ":".join(glob.glob(f"{HOME}/spark/jars/*.jar"))
         settings = {
             "spark.master": master, "spark.cores.max": 2, "spark.executor.cores": 1,
@@ -72,12 +73,15 @@ class Engine:
                        "SPARK_LOCAL_IP": "127.0.0.1", "SPARK_DAEMON_JAVA_OPTS": QUICK,
                        "SPARK_SCALA_VERSION": "2.13", "PYTHONPATH": f"{HOME}/spark/python",
                        "AWS_EC2_METADATA_DISABLED": "true"}
-        self.daemons = [
-            self.start("master.Master", environment, "--port", port, "--webui-port", master_ui)]
-        until(lambda: "elected leader" in (self.folder / "master.Master").read_text(), seconds=240)
-        self.daemons.append(
-            self.start("worker.Worker", environment, "--webui-port", worker_ui, "--cores", "2",
-                       "--memory", "2g", "--work-dir", lake.file("work"), master))
+        self.daemons: list[subprocess.Popen[bytes]] = []
+        if has_executors:
+            self.daemons.append(
+                self.start("master.Master", environment, "--port", port, "--webui-port", master_ui))
+            until(lambda: "elected leader" in (self.folder / "master.Master").read_text(),
+                  seconds=240)
+            self.daemons.append(
+                self.start("worker.Worker", environment, "--webui-port", worker_ui, "--cores", "2",
+                           "--memory", "2g", "--work-dir", lake.file("work"), master))
         self.routed, self.environment = Routed(lake, "spark", **environment), environment
         self.killed = 0
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A cluster of Spark finds the files of expiries, purges and orphans. The leader deletes them."""
+"""Spark finds the files of expiries, purges and orphans. The leader deletes them."""
 
 import json
 import os
@@ -11,6 +11,7 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 from pyiceberg.table import Table
 
+import runner
 from stage import Stage, engines
 from node import TARN, Node
 from routed import Routed
@@ -46,7 +47,7 @@ def put(table: Table, location: str, content: bytes = b"lost") -> str:
 
 
 class Engine(spark_cluster.Engine):
-    """The same cluster, with a node for which each table is large."""
+    """Spark with a node for which each table is large."""
 
     def __init__(self, lake: Stage) -> None:
         signal.signal(signal.SIGTERM, signal.default_int_handler)  # so the node is stopped
@@ -58,7 +59,8 @@ class Engine(spark_cluster.Engine):
         Warehouses(self.node.uri, lake.store).warehouse(
             Stage.vended, "lake/removals", credentials="sts",
             **{"role-arn": ROLE, "sts-endpoint": lake.store})
-        super().__init__(Stage(self.node.uri, lake.store, lake.folder))
+        # The start of the executors takes most of a search's time.
+        super().__init__(Stage(self.node.uri, lake.store, lake.folder), has_executors=runner.LONG)
         until(lambda: json.loads(self.routed.tarn("job", "workers", "-o", "json")))
 
     def close(self) -> None:
@@ -175,7 +177,6 @@ class Engine(spark_cluster.Engine):
         table = self.table("purged", "local")
         files = needed(table)
         last = max((each["id"] for each in self.routed.ask("")["tasks"]), default=0)
-        # Without executors, whose start takes most of a search's time.
         with Routed(self.routed.lake, "spark", "--queue", "tables", **self.environment,
                     PYSPARK_SUBMIT_ARGS="--master local[1] pyspark-shell") as routed:
             until(lambda: len(json.loads(routed.tarn("job", "workers", "-o", "json"))) == 2)

@@ -9,6 +9,7 @@ import urllib.request
 
 import pyarrow as pa
 
+import jvm
 from equality import delete_by_key
 from handed import Handover
 from node import free_ports
@@ -53,7 +54,7 @@ class Server:
 
     def command(self):
         """What Trino's launcher would run, with little memory and quick to start."""
-        return [JAVA, "-Xmx1g", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+        return [JAVA, "-Xmx1g", *jvm.QUICK,
                 "-Djdk.attach.allowAttachSelf=true", "--enable-native-access=ALL-UNNAMED",
                 "--sun-misc-unsafe-memory-access=allow", "--add-modules=jdk.incubator.vector",
                 "-cp", f"{HOME}/launcher:{HOME}/lib/*",
