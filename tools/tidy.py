@@ -63,7 +63,7 @@ BANNED = [
     ("threads", re.compile(r"(?<![\w.>])(pthread_\w+|thrd_create|uv_thread_create)\s*\("),
      "io/env/", ["io/env", "io/net", "io/object_store", "replica/storage", "replica/node", "worker",
                  "server/background", "server/auth", "server/api", "server/recorder",
-                 "server/conditions", "cli"]),
+                 "server/conditions", "cli", "io/kafka/cyrus.c"]),
     # Beside the gate and the stores: probes, and writers that take back their uncommitted files.
     ("deleting files", re.compile(r"\bops\s*->\s*(remove|remove_many)\b"),
      "server/background/removal/gate.h",
@@ -181,7 +181,7 @@ def check_file(path, text):
     if path.startswith("src/"):
         code = blank_noise(text)
         yield from check_banned(code, path[len("src/"):])
-        if path != "src/base/alloc.c":  # its one table is argued for in tools/symbols.txt
+        if path not in ("src/base/alloc.c", "src/io/kafka/cyrus.c"):  # tools/symbols.txt says why
             yield from check_static(code)
 
 

@@ -5,10 +5,11 @@
  * Kerberos itself belong to the system, and cannot be linked in.
  */
 #include <dlfcn.h>
+#include <pthread.h>
 #include <sasl/sasl.h>
 #include <stddef.h>
 
-/* librdkafka holds one lock around sasl_client_new, and calls the others only after it. */
+/* librdkafka calls the other functions only after sasl_client_new. */
 static void *library(void)
 {
     void *found = dlopen("libsasl2.so.2", RTLD_NOW | RTLD_NODELETE);
@@ -22,16 +23,22 @@ int sasl_client_init(const sasl_callback_t *callbacks)
     return SASL_OK;
 }
 
+/* After a failure, the real sasl_client_new answers SASL_NOTINIT. */
+static void load_modules(void)
+{
+    (void)REAL(sasl_client_init)(NULL);
+}
+
 int sasl_client_new(const char *service, const char *host, const char *local, const char *remote,
                     const sasl_callback_t *callbacks, unsigned flags, sasl_conn_t **out)
 {
+    /* librdkafka has a lock for each client, but the modules belong to the process. A login that
+     * begins while another thread loads them frees their list when it ends. */
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
     if (library() == NULL)
         return SASL_NOTINIT;
-    /* Only the first call does more than count. */
-    int result = REAL(sasl_client_init)(NULL);
-    return result != SASL_OK
-               ? result
-               : REAL(sasl_client_new)(service, host, local, remote, callbacks, flags, out);
+    pthread_once(&once, load_modules);
+    return REAL(sasl_client_new)(service, host, local, remote, callbacks, flags, out);
 }
 
 int sasl_client_start(sasl_conn_t *connection, const char *mechanisms, sasl_interact_t **prompts,
