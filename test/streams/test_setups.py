@@ -68,12 +68,12 @@ def test_flink_takes_the_stream_and_gives_it_back(group: Any) -> None:
         here.broker.produce(topic, numbered(0, 10, 2, **fields))
         here.committed("t", 10)
         script, conf = (os.path.join(group.folder, name) for name in ("handover.sql", "conf"))
+        printed = subprocess.check_output(
+            [group.binary, "pipeline", "handover", "t", "--uri", here.uri], text=True)
         with open(script, "w", encoding="utf-8") as file:
             file.write("SET 'execution.runtime-mode' = 'streaming';\n"
-                       "SET 'table.dml-sync' = 'true';\n")
-            file.flush()
-            subprocess.run([group.binary, "pipeline", "handover", "t", "--uri", here.uri],
-                           stdout=file, check=True)
+                       "SET 'table.dml-sync' = 'true';\n"
+                       + printed.replace("YOUR-TOKEN", here.world.token))
         here.broker.produce(topic, numbered(10, 30, 2, **fields))
         flink.configure(conf, group.folder)
         consumer = Consumer({"bootstrap.servers": here.broker.address, "group.id": "flink-t"})
