@@ -157,33 +157,26 @@ if not llhttp_dep.found()
     include_directories: llhttp_include)
 endif
 
-# tools/librdkafka unpacks this one. The files that no fetched message passes through would need
-# a third of its time in the compiler, so they are not optimized. With a sanitizer no file is.
+# tools/librdkafka unpacks this one. With a sanitizer it is not optimized, which saves a minute.
 rdkafka_root = unpacked / 'librdkafka'
 rdkafka_is_own = fs.exists(rdkafka_root / 'sources.txt')
 if rdkafka_is_own
-  rdkafka_sources = {'hot': ['src/io/kafka/cyrus.c'], 'cold': []}
+  rdkafka_sources = ['src/io/kafka/cyrus.c']
   foreach file : fs.read(rdkafka_root / 'sources.txt').split()
-    kind = 'hot'
-    foreach word : ['_admin', '_mock', '_txnmgr', '_assignor', '_telemetry']
-      kind = file.contains(word) ? 'cold' : kind
-    endforeach
-    rdkafka_sources += {kind: rdkafka_sources[kind] + [rdkafka_root / file]}
+    rdkafka_sources += rdkafka_root / file
   endforeach
-  rdkafka_args = ['-w', '-std=gnu11', '-fno-sanitize=undefined', '-fno-strict-aliasing', '-g0',
-                  '-DXXH_NAMESPACE=rd_'] # it has a copy of xxHash
-  rdkafka_args += cc.get_supported_arguments('-ftrivial-auto-var-init=uninitialized',
-    '-fzero-call-used-regs=skip', '-fstrict-flex-arrays=0', '-Wno-jump-misses-init')
-  rdkafka_settings = {
-    'include_directories': include_directories(rdkafka_root / 'src'),
-    'dependencies': [openssl_dep, zlib_dep, zstd_dep, lz4_dep, threads_dep, dl_dep,
-                     cc.find_library('m')],
-    'override_options': ['warning_level=0']}
-  rdkafka_cold = static_library('rdkafka_cold', rdkafka_sources['cold'],
-    c_args: rdkafka_args + ['-O0'], kwargs: rdkafka_settings)
   rdkafka_dep = declare_dependency(
-    link_with: static_library('rdkafka', rdkafka_sources['hot'], link_whole: rdkafka_cold,
-      c_args: rdkafka_args + (sanitized ? ['-O0'] : []), kwargs: rdkafka_settings),
+    link_with: static_library('rdkafka', rdkafka_sources,
+      c_args: ['-w', '-std=gnu11', '-fno-sanitize=undefined', '-fno-strict-aliasing', '-g0',
+               '-DXXH_NAMESPACE=rd_']  # it has a copy of xxHash
+        + cc.get_supported_arguments('-ftrivial-auto-var-init=uninitialized',
+                                     '-fzero-call-used-regs=skip', '-fstrict-flex-arrays=0',
+                                     '-Wno-jump-misses-init')
+        + (sanitized ? ['-O0'] : []),
+      include_directories: include_directories(rdkafka_root / 'src'),
+      dependencies: [openssl_dep, zlib_dep, zstd_dep, lz4_dep, threads_dep, dl_dep,
+                     cc.find_library('m')],
+      override_options: ['warning_level=0']),
     include_directories: include_directories(rdkafka_root / 'include', is_system: true))
 else
   rdkafka_dep = dependency('rdkafka', version: '>=2.8')
