@@ -55,7 +55,7 @@ class Outcome:
     skips: list[str] = dataclasses.field(default_factory=list)
     problems: list[str] = dataclasses.field(default_factory=list)
     seconds: int = 0
-    cpu_seconds: int = 0
+    cpu_seconds: int = 0  # without processes that the suite did not wait for, such as Spark
 
     @property
     def failures(self) -> int:

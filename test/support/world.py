@@ -177,6 +177,7 @@ class World:
                 "--node-name", node.name, "--peer-listen", f"127.0.0.1:{ports[node.name]}",
                 "--peers", ",".join(f"{name}=127.0.0.1:{port}" for name, port in ports.items()),
                 # On two busy cores the default would now and then change the leader in a test.
+                # Heartbeats at the default rate are much of the CPU time of an idle cluster.
                 "--election-timeout", "2s", "--heartbeat", "200ms", "--drain-wait", "1ms"]
         return nodes
 

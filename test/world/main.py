@@ -69,7 +69,7 @@ def test_a_table_at_the_path_of_a_file_does_not_open_it(lake):
         read_with(stage(lake, "t", location=file)["config"], file)
 
 
-def test_the_keys_of_a_staged_table_are_renewed_at_every_node(lake):
+def test_the_keys_of_a_staged_table_are_renewed_only_for_its_creator(lake):
     creator, rival, reader = (lake.user(name) for name in ("creator", "rival", "reader"))
     for name, privilege in ("creator", "create"), ("rival", "create"), ("reader", "read"):
         lake.admin.tarn("grant", privilege, "on", "namespace", "ns", "to", name)
