@@ -9,6 +9,7 @@ of several objects.
 import atexit
 import functools
 import itertools
+import json
 import os
 import shutil
 import tempfile
@@ -20,6 +21,10 @@ from node import Process, free_ports, http_status
 
 PROGRAM = runner.ROOT / "build/minio/bin/minio"
 KEY, SECRET, REGION = "owner", "secret-of-the-store", "us-east-1"
+ROLE = "arn:aws:iam::123456789012:role/lake"
+# It has a list and a single text, for MinIO has a decoder for each.
+FIRST_POLICY = {"Version": "2012-10-17", "Statement": [
+    {"Effect": "Allow", "Action": ["s3:GetObject"], "Resource": "arn:aws:s3:::none/*"}]}
 _lock = threading.Lock()
 
 
@@ -45,10 +50,13 @@ class Server:
         self.process.launch()
         atexit.register(self.process.kill)
         self.process.wait_until(lambda: http_status(port, "/minio/health/cluster") == 200)
-        self.client = boto3.session.Session().client(
-            "s3", endpoint_url=self.uri, region_name=REGION, aws_access_key_id=KEY,
-            aws_secret_access_key=SECRET, config=Config(
-                parameter_validation=False, request_checksum_calculation="when_required"))
+        session = boto3.session.Session(KEY, SECRET, region_name=REGION)
+        self.client = session.client("s3", endpoint_url=self.uri, config=Config(
+            parameter_validation=False, request_checksum_calculation="when_required"))
+        # MinIO can panic if two requests bring its first session policies at the same time:
+        # goccy/go-json, issue 495.
+        session.client("sts", endpoint_url=self.uri).assume_role(
+            RoleArn=ROLE, RoleSessionName="first", Policy=json.dumps(FIRST_POLICY))
         self._numbers = itertools.count(1)
 
     def new_bucket(self) -> str:
@@ -62,7 +70,7 @@ class Server:
         return {"endpoint": self.uri, "sts-endpoint": self.uri, "region": REGION,
                 "path-style": True, "allow-private-endpoint": True, "access-key-id": KEY,
                 "secret-access-key": SECRET, "credentials": "sts",
-                "role-arn": "arn:aws:iam::123456789012:role/lake"}
+                "role-arn": ROLE}
 
     def environment(self) -> dict[str, str]:
         """For a program that has keys of its own."""
