@@ -25,7 +25,10 @@ def main() -> int:
     tests = sorted(runner.discover(pathlib.Path(__file__).resolve().parent).items(),
                    key=lambda test: not test[0].startswith(SLOW_FIRST))
     with tempfile.TemporaryDirectory(prefix="tarn-grants-") as settings:
-        os.environ.update(XDG_CONFIG_HOME=settings, AWS_EC2_METADATA_DISABLED="true")
+        # Remote signing needs a single thread: see test/credentials/main.py. PyIceberg reads this
+        # setting once in a process, and the tests share their processes.
+        os.environ.update(XDG_CONFIG_HOME=settings, AWS_EC2_METADATA_DISABLED="true",
+                          PYICEBERG_MAX_WORKERS="1")
         return runner.main(dict(tests), options, lab.opened, TEST_TIMEOUT_S, processes=True)
 
 

@@ -7,6 +7,7 @@ from typing import Any
 import grpc
 from gateway import DENIED, Gateway, keys
 from lab import Lab
+from waiting import until
 
 CHANGES: list[tuple[str, dict[str, Any]]] = [
     ("maintenance/alarm", {"action": "ACTIVATE", "alarm": "NOSPACE"}),
@@ -25,7 +26,7 @@ def test_changes_need_operate(lab: Lab) -> None:
         assert Gateway(admin.port).call(path, **request).get("code") in (3, 16), path
         assert operator.error(path, **request) != DENIED, path
     assert "alarms" not in writer.ok("maintenance/alarm")
-    assert "/etcdserverpb.Cluster/MemberRemove" in lab.log()
+    until(lambda: "/etcdserverpb.Cluster/MemberRemove" in lab.log())
 
 
 def test_probes_need_nothing(lab: Lab) -> None:

@@ -6,7 +6,6 @@ moto enforces no policy. So the tests read the session policy that each set of k
 
 import hashlib
 import json
-import os
 import re
 import urllib.error
 import urllib.parse
@@ -164,8 +163,6 @@ def test_signatures(lab: Lab) -> None:
     admin.revoke("write", "write", on("table", "ns.t", "cloud"))
     assert sign(users["write"], *requests[0][1:]) == 404
 
-    os.environ["PYICEBERG_MAX_WORKERS"] = "1"  # see test/credentials/main.py
-
     signing_catalog(lab, admin).create_table("ns.rows", ROWS.schema)
     rows = on("table", "ns.rows", "cloud")
     signing_catalog(lab, admin.user("etl", "append", rows)).load_table("ns.rows").append(ROWS)
@@ -215,7 +212,6 @@ def test_an_append_replaces_no_file(lab: Lab) -> None:
     assert send(admin, "PUT", body=b"third")[0] == upload_in_parts(admin)[0] == 200
     assert send(admin, "DELETE")[0] == 204 and upload_in_parts(eve)[0] == 200
 
-    os.environ["PYICEBERG_MAX_WORKERS"] = "1"
     signing_catalog(lab, admin).create_table("ns.rows", ROWS.schema)
     table = signing_catalog(lab, eve).load_table("ns.rows")
     table.append(ROWS)

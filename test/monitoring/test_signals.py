@@ -38,7 +38,8 @@ def test_catalog_disk_and_backup(group: Group) -> None:
         expect(hot_tables(node) == {}, "nine conflicts make no series")
         conflict(node, "steady", 3)
         expect(hot_tables(node) == {"lake/demo.steady": 12}, hot_tables(node))
-        expect([each["table"] for each in node.events("table.hot")] == ["lake/demo.steady"], "log")
+        logged = until(lambda: node.events("table.hot"))
+        expect([each["table"] for each in logged] == ["lake/demo.steady"], logged)
 
         # Its label is cut inside a character. With the others there are more tables than labels.
         odd = 'a"\\' + "é" * 100

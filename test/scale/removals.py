@@ -12,6 +12,7 @@ import shutil
 import sys
 import urllib.request
 import warnings
+from unittest import mock
 
 import fastavro
 import large  # it puts test/support on the path
@@ -264,9 +265,12 @@ def test_credentials_for_a_bucket(lake):
         # Hadoop and PyArrow leave such markers of folders.
         marker = f"{store}/{table.location().removeprefix('s3://')}/metadata/"
         urllib.request.urlopen(urllib.request.Request(marker, b"", method="PUT")).close()
-        os.environ |= {"AWS_ACCESS_KEY_ID": "a", "AWS_SECRET_ACCESS_KEY": "b",
-                       "AWS_REGION": "us-east-1", "AWS_ENDPOINT_URL_S3": "http://127.0.0.1:9"}
-        worker = real_worker(lake)
+
+        def worker_with_keys_for(endpoint):
+            with mock.patch.dict(os.environ, AWS_ACCESS_KEY_ID="a", AWS_SECRET_ACCESS_KEY="b",
+                                 AWS_REGION="us-east-1", AWS_ENDPOINT_URL_S3=endpoint):
+                return real_worker(lake)
+        worker = worker_with_keys_for("http://127.0.0.1:9")
         done = lake.wait(orphans(lake, "u", warehouse="w", **{"older-than-ms": 1 << 50}))
         assert done["examples"][0] == f"{table.location()}/data/lost", done
         assert "removal.taken_back" not in lake.world.said()
@@ -275,8 +279,7 @@ def test_credentials_for_a_bucket(lake):
         assert "has no credentials for" in lake.world.said()
         assert searches(lake) == [("orphans", "done")]
         worker.stop()
-        os.environ["AWS_ENDPOINT_URL_S3"] = store
-        real_worker(lake)
+        worker_with_keys_for(store)
         purge(lake, "u", "w")
         until_purged(lake, 2)
         assert searches(lake)[1:] == [("data-files", "done"), ("manifests", "done")]
@@ -477,11 +480,12 @@ def test_a_long_purge_gives_its_worker_to_other_tasks(lake):
     purge(lake)
     until(lambda: searches(lake) == [("data-files", "running")])
     lake.wait(lake.submit("small", "verify-table"), 60)
-    assert "waited for its idle worker" in lake.world.said()
+    until(lambda: "waited for its idle worker" in lake.world.said())
 
 
-@node_flags("--leader-files-max", "1", "--purge-rate", "8000", in_a_folder=True)
+@node_flags("--leader-files-max", "1", "--purge-rate", "1500", in_a_folder=True)
 def test_a_worker_is_killed_in_a_purge(lake):
+    """The rate leaves several seconds for the kill."""
     table = large.make(lake, "t", 15000, 15000)
     worker, count = real_worker(lake), len(stored(table))
     purge(lake)
@@ -591,8 +595,8 @@ def test_tasks_of_the_catalog_run_side_by_side(lake):
     program.post("checkpoint", progress={"done": 7})
     expire(lake, "quick")
     assert len(quick.refresh().snapshots()) == 1
-    waiting = lake.call("GET", f"{M}/tasks/{slow}")
-    assert (waiting["state"], waiting["progress"]) == ("running", {"done": 7})
+    until(lambda: lake.call("GET", f"{M}/tasks/{slow}").get("progress") == {"done": 7})
+    assert lake.call("GET", f"{M}/tasks/{slow}")["state"] == "running"
 
 
 @node_flags(*ALL_LARGE)
