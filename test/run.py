@@ -292,10 +292,12 @@ def choose(table: dict[str, Suite], options: argparse.Namespace) -> list[Suite]:
     tiers = suite_table.TIERS[:4 if options.long else 3 if options.all else 2 if options.ci else 1]
     replaced = {suite.replaces for suite in table.values() if suite.tier in tiers}
 
-    def build_of(suite: Suite) -> str:
-        return options.build or ("all" in tiers and suite.build_with_all) or suite.build
-    return [dataclasses.replace(suite, setup=options.setup or suite.setup, build=build_of(suite))
-            for suite in table.values()
+    def as_it_runs(suite: Suite) -> Suite:
+        return dataclasses.replace(
+            suite, setup=options.setup or suite.setup,
+            build=options.build or ("all" in tiers and suite.build_with_all) or suite.build,
+            minutes=("all" in tiers and suite.minutes_with_all) or suite.minutes)
+    return [as_it_runs(suite) for suite in table.values()
             if (suite.name in options.suite if options.suite
                 else suite.tier in tiers and suite.name not in replaced)]
 
@@ -329,6 +331,11 @@ def main() -> int:
     if more and not options.suite:
         say(f"== {more} more suites are in higher tiers: ./dev test --list")
     if failed := [name for name, outcome in outcomes.items() if outcome.failures]:
+        # A CI server may keep only the end of the output.
+        for name in failed:
+            lines = suite_table.first_failure(
+                (LOGS / f"{name}.log").read_text(errors="replace"), outcomes[name].problems)
+            say(f"== the first failure of {name}:" + "".join(f"\n   | {each}" for each in lines))
         say(f"== failed: {' '.join(failed)}")
     say(f"{sum(each.passed for each in outcomes.values())} passed, "
         f"{sum(each.failures for each in outcomes.values())} failed, "

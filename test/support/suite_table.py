@@ -16,6 +16,7 @@ COUNT = re.compile(r"^(\d+) passed, (\d+) failed, (\d+) skipped$", re.MULTILINE)
 SKIP = re.compile(r"^skip (.*)$", re.MULTILINE)
 FAILURE = re.compile(r"^not ok .*\n(?:(?:    .*)?\n)*", re.MULTILINE)
 LINES_SHOWN = 80
+LINES_REPEATED = 12
 
 
 @dataclasses.dataclass
@@ -28,6 +29,7 @@ class Suite:
     needs: list[str] = dataclasses.field(default_factory=list)
     build: str = "gcc"
     build_with_all: str = ""
+    minutes_with_all: float = 0
     arguments: list[str] = dataclasses.field(default_factory=list)
     setup: str = "simple"
     waits: bool = False
@@ -71,7 +73,7 @@ def read(path: pathlib.Path) -> dict[str, Suite]:
         while "like" in row:
             other = row["like"]
             row = rows[other]
-            fields = (row | {"replaces": "", "build_with_all": ""} | fields
+            fields = (row | {"replaces": "", "build_with_all": "", "minutes_with_all": 0} | fields
                       | {"script": row.get("script", other)})
         fields.pop("like", None)
         suite = table[name] = Suite(name=name, **fields)
@@ -124,3 +126,11 @@ def failed_lines(log: str) -> list[str]:
     lines = "".join(FAILURE.findall(log)).splitlines()
     return lines[:2 * LINES_SHOWN] or [
         line for line in log.splitlines() if not line.startswith(("ok ", "skip "))][-LINES_SHOWN:]
+
+
+def first_failure(log: str, problems: list[str]) -> list[str]:
+    """A few lines that say which test failed, where and why."""
+    found = FAILURE.search(log)
+    name, *details = (found[0] if found else "\n".join(problems)).splitlines() or [""]
+    frames = [at for at, line in enumerate(details) if line.lstrip().startswith('File "')]
+    return [name, *details[min(frames[-2:], default=0):][:LINES_REPEATED]]

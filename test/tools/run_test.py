@@ -105,6 +105,16 @@ class Run(unittest.TestCase):
         for text in ("printed no count", "ended with status 3", "ran too long"):
             self.assertIn(text, said)
 
+    def test_the_end_repeats_the_first_failure_of_each_suite(self):
+        self.suite("s", """echo 'not ok a'; printf '      File "%s.py"\\n' outer test inner
+                           echo '    wrong sum'; seq -f '    %g' 999
+                           echo '0 passed, 1 failed, 0 skipped'""")
+        self.suite("silent", "true")
+        end = self.expect(1, "2 failed").partition("minutes of tests")[2]
+        for text in ("not ok a", "test.py", "wrong sum", "printed no count"):
+            self.assertIn(text, end)
+        self.assertLess(end.count("\n"), 25)
+
     def test_a_report_of_a_sanitizer(self):
         self.suite("s", f'echo "heap-use-after-free" >"${{ASAN_OPTIONS##*log_path=}}.7"; {GOOD}',
                    'build = "asan"')
