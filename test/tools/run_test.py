@@ -67,6 +67,16 @@ class Run(unittest.TestCase):
             self.expect(0, "1 passed", option)
             self.assertIn(f"/{folder}/tarn", (self.tree / "build-logs/s.log").read_text())
 
+    def test_a_suite_may_take_longer_with_all(self):
+        """The longest suite is the first whose needs are installed."""
+        self.script("tools/setup/needs", 'echo "$1" >>installed')
+        self.suite("usual", GOOD, 'needs = ["python"]')
+        self.suite("grows", GOOD, 'needs = ["java"]\nminutes_with_all = 30')
+        for option, order in ("--ci", "build python java"), ("--all", "build java python"):
+            (self.tree / "installed").write_text("")
+            self.expect(0, "2 passed", option)
+            self.assertEqual((self.tree / "installed").read_text().split(), order.split())
+
     def test_only_one_build_gets_the_extras(self):
         self.suite("s", f'[ -z "$TARN_ALL$TARN_java" ] || exit 3; {SKIPS}',
                    'has_extras = false\nskips.java = ["big.*"]')
