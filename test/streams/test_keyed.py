@@ -203,15 +203,18 @@ def test_each_change_of_columns_that_may_hide_values_is_named(group: Any) -> Non
             here.manage("POST", "/t/resume", {"from": "filled"})
 
 
+def change(op: str, key: int, code: int = 0, moves: bool = False, by: tuple[str, ...] = ("id",),
+           tx: int = 1) -> dict[str, Any]:
+    """An event of PostgreSQL in the transaction `tx`."""
+    row = {"id": key, "part": 1, "code": code}
+    value = {"op": op, "before" if op == "d" else "after": row if len(by) > 1 else
+             {"id": key, "code": code},
+             "source": {"connector": "postgresql", "txId": tx, "lsn": code}}
+    return {"key": json.dumps({name: row[name] for name in by}), "value": json.dumps(value),
+            "headers": [("__debezium.oldkey", b"{}")] if moves else []}
+
+
 def test_keys_that_may_not_name_their_row_are_told(group: Any) -> None:
-    def change(op: str, key: int, code: int = 0, moves: bool = False, by: tuple[str, ...] = ("id",),
-               tx: int = 1) -> dict[str, Any]:
-        row = {"id": key, "part": 1, "code": code}
-        value = {"op": op, "before" if op == "d" else "after": row if len(by) > 1 else
-                 {"id": key, "code": code},
-                 "source": {"connector": "postgresql", "txId": tx, "lsn": code}}
-        return {"key": json.dumps({name: row[name] for name in by}), "value": json.dumps(value),
-                "headers": [("__debezium.oldkey", b"{}")] if moves else []}
     both = ("id", "part")
     cases = {  # the events of two commits, and the reason
         "shift": ([change("r", 2)], [change("c", 2, 7, True)], "DEFERRABLE"),
@@ -243,6 +246,43 @@ def test_keys_that_may_not_name_their_row_are_told(group: Any) -> None:
         expect("NOT DEFERRABLE" in tarn(here, "get", "shift"), "the command tells why")
         tarn(here, "resume", "shift", "--from", "filled")
         expect("unfilled" not in here.manage("GET", "/shift"), "it says no more")
+
+
+def test_a_shared_key_is_told_wherever_commits_fall(group: Any) -> None:
+    """The keys 0 to 39 exist. One commit has the creates, and a later one has the delete."""
+    many = [change("c", key, 7, tx=2) for key in range(40)]
+    cases = {  # the creates, the delete, and whether a row is lost
+        "same_task": ([change("c", 2, 7, tx=2)], change("d", 2, tx=2), True),
+        "new_task": ([change("c", 2, 7, tx=2)], change("d", 2, tx=2), True),
+        "both_new": ([change("c", 50, tx=2), change("c", 50, 7, tx=2)], change("d", 50, tx=2), True),
+        "many": (many, change("d", 2, tx=2), True),
+        "outbox": ([change("c", 50, 7, tx=2)], change("d", 50, tx=2), False),
+        "other_key": ([change("c", 2, 7, tx=2)], change("d", 3, tx=2), False),
+        "sent_again": (many, change("d", 2, tx=3), False)}
+    with lake(group, workers=0) as here:
+        here.worker("--parallel", str(len(cases)))
+        topics = {name: here.topic() for name in cases}
+        sent = dict.fromkeys(cases, 0)
+
+        def commit(events: dict[str, list[Any]]) -> dict[str, Any]:
+            for name in events:
+                here.broker.produce(topics[name], events[name])
+                sent[name] += len(events[name])
+            return {name: here.committed(name, sent[name]).get("unfilled") for name in events}
+
+        for name in cases:
+            here.pipeline(name, topics[name], format="debezium")
+        commit({name: [change("r", key) for key in range(40)] for name in cases})
+        told = commit({name: creates for name, (creates, _, _) in cases.items()})
+        expect(not any(told.values()), f"a create alone proves nothing: {told}")
+        # The snapshot with the creates is no longer the current one when a new task begins.
+        commit({"new_task": [change("u", 9, 7, tx=2)]})
+        here.manage("POST", "/new_task/pause")
+        here.manage("POST", "/new_task/resume")
+        told = commit({name: [delete] for name, (_, delete, _) in cases.items()})
+        for name, (_, _, is_lost) in cases.items():
+            expect("DEFERRABLE" in str(told[name]) if is_lost else not told[name],
+                   f"{name}: {told[name]}")
 
 
 def test_a_key_in_several_partitions_is_told_and_its_later_message_wins(group: Any) -> None:

@@ -3,7 +3,8 @@
  * ingest_ambiguous.c - notices change events of PostgreSQL whose key may not name their row.
  *
  * A1  With a DEFERRABLE primary key, two rows have one key within a transaction. The second one is
- *     created, and the delete of the first then removes it.
+ *     created, and the delete of the first then removes it. ingest_shared_keys.c covers a commit
+ *     between the two events.
  * A2  If the replica identity is not the key, a delete has zeros in the place of its key.
  *
  * Events that Debezium sends twice, or a real key of 0, can look the same. So the event is applied,
@@ -127,8 +128,13 @@ status ingest__watch_key(struct ingest *ingest, struct ingest_sink *sink,
     (void)json_as_u64(json_get(source, "txId"), &transaction);
     TRY(ingest__carry_recent(ingest, message, &row->id, diag, &recent));
     if (str_is(op, "d")) {
+        bool was_shared = false;
         if (transaction != 0 && recent->created_in == transaction)
             TRY(tell_if(sink, recent->before_created, shared, diag));
+        if (transaction != 0)
+            TRY(ingest__shared_has(ingest, sink, key, transaction, diag, &was_shared));
+        if (was_shared)
+            ingest__doubt(sink, shared_key);
         recent->created_in = 0;
         return watch_delete(sink, row->record.row, key, recent->state, diag);
     }
@@ -143,7 +149,8 @@ status ingest__watch_key(struct ingest *ingest, struct ingest_sink *sink,
     recent->created_in = transaction;
     recent->before_created = recent->state;
     /* One statement can move more keys than a commit takes, so its deletes are not waited for. */
-    return moves ? tell_if(sink, recent->state, shared, diag) : OK;
+    return moves ? tell_if(sink, recent->state, shared, diag)
+                 : ingest__shared_note_create(sink, message, key, recent, diag);
 }
 
 static status run_checks(struct ingest *ingest, struct ingest_sink *sink, struct arena *arena,
@@ -167,12 +174,13 @@ static status run_checks(struct ingest *ingest, struct ingest_sink *sink, struct
 status ingest__check_keys(struct ingest *ingest, struct diag *diag)
 {
     for (size_t i = 0; i < ingest->sink_count; i++) {
+        struct ingest_sink *sink = ingest->sinks[i];
         struct remote_table table = {.store = NULL};
         struct arena arena;
-        if (ingest->sinks[i]->checks.size == 0)
-            continue;
         arena_init(&arena, allocator_heap(), ingest->task->memory_bytes);
-        status result = run_checks(ingest, ingest->sinks[i], &arena, &table, diag);
+        status result = ingest__shared_settle(ingest, sink, &arena, diag);
+        if (is_ok(result) && sink->checks.size > 0)
+            result = run_checks(ingest, sink, &arena, &table, diag);
         remote_table_close(&table);
         arena_deinit(&arena);
         TRY(result);

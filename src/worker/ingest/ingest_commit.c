@@ -32,7 +32,7 @@ struct attempt {
     struct diag *diag;
     struct change *changes;
     size_t count;
-    struct snapshot_property properties[2];
+    struct snapshot_property properties[3]; /* the place behind the count is for one table's own */
     size_t property_count;
 };
 
@@ -271,8 +271,10 @@ static status make_append(struct attempt *a, struct change *change)
     const char *operation = deleted == 0 && !sink->empties ? "append"
                             : sink->made.file_count        ? "overwrite"
                                                            : "delete";
-    return snapshot_writer_finish(&writer, operation, a->properties, a->property_count, a->diag,
-                                  &change->made);
+    struct str shared = buf_view(&sink->shared.summary);
+    a->properties[a->property_count] = (struct snapshot_property){STR(INGEST_SHARED_KEYS), shared};
+    return snapshot_writer_finish(&writer, operation, a->properties,
+                                  a->property_count + (shared.size > 0), a->diag, &change->made);
 }
 
 /* The rejected table in a replay. */

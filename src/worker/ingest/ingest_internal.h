@@ -41,6 +41,7 @@ struct ingest_partition {
     bool is_started; /* its messages are being fetched */
     bool has_leader;
     bool is_past_snapshot; /* its last event was a change, or ended a snapshot */
+    uint64_t transaction;  /* of the source, by the last event that named one; 0: none */
     struct source_position first, end, at_time; /* the broker's last answers; may be none */
     struct source_position committed;           /* the catalog's next position; may be none */
     struct source_position position;            /* the next one behind what was read */
@@ -118,6 +119,16 @@ struct ingest_key_sample {
     bool is_of_batch, is_untested, differs;
 };
 
+/* ingest_shared_keys.c */
+#define INGEST_SHARED_KEYS "tarn.shared-keys"
+struct ingest_shared {
+    struct buf creates;    /* of the batch, which may replace a row */
+    struct buf summary;    /* the value of INGEST_SHARED_KEYS in the next snapshot; empty: none */
+    uint64_t hashes[1024]; /* of earlier commits, the newest first */
+    size_t count;
+    bool is_recalled; /* `hashes` has those of earlier tasks */
+};
+
 /* A table, and the rows for it that are not committed. */
 struct ingest_sink {
     struct arena names; /* lives as long as the sink */
@@ -128,6 +139,7 @@ struct ingest_sink {
     const struct json *told_key; /* of its change events, which may be []; NULL: not known */
     struct ingest_columns columns;
     struct ingest_key_sample key_sample;
+    struct ingest_shared shared;
     struct upsert *upsert;
     uint32_t text_misses, text_pause; /* of rows_add_text: in a row, and messages to leave out */
     struct str uuid;                  /* of the table that `upsert` belongs to */
@@ -507,6 +519,21 @@ status ingest__watch_key(struct ingest *ingest, struct ingest_sink *sink,
                          struct str key, struct diag *diag);
 /* Before a commit: asks the tables what the batch could not tell. */
 status ingest__check_keys(struct ingest *ingest, struct diag *diag);
+
+/* --- ingest_shared_keys.c: only for change events --- */
+
+/* For each event, in the order of its partition. */
+void ingest__shared_note_event(struct ingest_partition *partition, const struct json *event);
+/* `recent` has the create's transaction, and what was known of its row before. */
+status ingest__shared_note_create(struct ingest_sink *sink, const struct ingest_message *message,
+                                  struct str key, const struct ingest_recent *recent,
+                                  struct diag *diag);
+/* Before a commit: sets `sink->shared.summary`. */
+status ingest__shared_settle(struct ingest *ingest, struct ingest_sink *sink, struct arena *arena,
+                             struct diag *diag);
+/* Whether a create of this transaction has replaced the key's row in an earlier commit. */
+status ingest__shared_has(struct ingest *ingest, struct ingest_sink *sink, struct str key,
+                          uint64_t transaction, struct diag *diag, bool *out);
 
 /* --- ingest_order.c, ingest_tombstones.c: for each change of a table with a key --- */
 

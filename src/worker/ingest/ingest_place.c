@@ -294,8 +294,10 @@ static status place(struct ingest *ingest, const struct ingest_message *message,
         TRY(ingest__row_id(ingest, message, &row, &ingest->scrap, diag, &row.id));
     if (sink->batch == NULL && !sink->is_missing)
         TRY(ingest__not_the_message(ingest__begin_batch(ingest, sink, diag)));
-    if (ingest__reads_events(ingest) && message->live != NULL)
+    if (ingest__reads_events(ingest) && message->live != NULL) {
         ingest__watch_snapshots(sink, ingest__partition_of(message), row.record.event);
+        ingest__shared_note_event(ingest__partition_of(message), row.record.event);
+    }
     if (ingest__reads_events(ingest) && message->live != NULL && row.record.action == FORMAT_ROW)
         TRY(ingest__watch_columns(ingest, sink, &row.record, diag));
     if (ingest__carry_holds(ingest, &row.id))

@@ -23,6 +23,14 @@ static bool has_no_room(const struct ingest *ingest)
     return count + 1 >= COUNTOF(ingest->sinks);
 }
 
+static void init_batch_buffers(struct ingest_sink *sink)
+{
+    buf_init(&sink->samples, &sink->arena, SIZE_MAX);
+    buf_init(&sink->checks, &sink->arena, SIZE_MAX);
+    buf_init(&sink->shared.creates, &sink->arena, SIZE_MAX);
+    buf_init(&sink->shared.summary, &sink->arena, SIZE_MAX);
+}
+
 static status open_sink(struct ingest *ingest, struct str name, struct diag *diag,
                         struct ingest_sink **out)
 {
@@ -37,8 +45,7 @@ static status open_sink(struct ingest *ingest, struct str name, struct diag *dia
     ingest->sinks[ingest->sink_count++] = sink;
     arena_init(&sink->names, allocator_heap(), NAMES_BYTES);
     arena_init(&sink->arena, allocator_heap(), ingest->task->memory_bytes);
-    buf_init(&sink->samples, &sink->arena, SIZE_MAX);
-    buf_init(&sink->checks, &sink->arena, SIZE_MAX);
+    init_batch_buffers(sink);
     buf_init(&sink->columns.known, &sink->names, SIZE_MAX);
     buf_init(&sink->columns.unfilled, &sink->names, SIZE_MAX);
     sink->name = arena_copy(&sink->names, name);
@@ -68,8 +75,7 @@ void ingest__clear_sinks(struct ingest *ingest, bool closes)
         rows_destroy(sink->batch);
         remote_table_close(&sink->table);
         arena_reset(&sink->arena);
-        buf_init(&sink->samples, &sink->arena, SIZE_MAX);
-        buf_init(&sink->checks, &sink->arena, SIZE_MAX);
+        init_batch_buffers(sink);
         sink->batch = NULL;
         sink->is_missing = sink->empties = false;
         sink->truncated_in = NULL;
