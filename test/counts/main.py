@@ -10,6 +10,7 @@ import json
 import pathlib
 import platform
 import re
+import socket
 import subprocess
 import sys
 import time
@@ -30,7 +31,7 @@ TOLERANCE = 0.05
 ROUNDS = 2  # the lesser one counts, since timers only ever add
 # How often a thread waits or looks at the clock depends on the machine's speed.
 WAITS = re.compile(r"futex|epoll_p?wait|poll|clock_|nanosleep|sched_yield|gettimeofday|sys_time")
-CALL = re.compile(r"^SYSCALL\[[\d,]+\]\(\d+\) (?!\.\.\.)(\w+)", re.MULTILINE)
+CALL = re.compile(r"^SYSCALL\[([\d,]+)\]\(\d+\) (?!\.\.\.)(\w+)(.*)", re.MULTILINE)
 
 
 def valgrind(folder):
@@ -44,7 +45,15 @@ def instructions_in(file):
 
 
 def calls_in(text):
-    return sum(not WAITS.search(name) for name in CALL.findall(text))
+    """Without the node's looks at its own memory, which it repeats by the clock."""
+    count, looking = 0, set()
+    for thread, name, arguments in CALL.findall(text):
+        if "/proc/self/statm" in arguments:
+            looking.add(thread)
+        count += thread not in looking and not WAITS.search(name)
+        if name == "sys_close":
+            looking.discard(thread)
+    return count
 
 
 class Counted:
@@ -77,11 +86,15 @@ class Counted:
 
     def connect(self):
         self.connection = http.client.HTTPConnection("127.0.0.1", self.node.port, timeout=600)
+        self.connection.connect()
 
     def ask(self, method, path, body=None):
+        # Python sends the head and the body apart, so a node would need one read or two by chance.
+        self.connection.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 1)
         self.connection.request(method, f"/v1/lake/namespaces/ns/tables/{path}",
                                 body and json.dumps(body).encode(),
                                 {"Content-Type": "application/json"})
+        self.connection.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 0)
         answer = self.connection.getresponse()
         content = answer.read()
         assert answer.status == 200, content
