@@ -78,8 +78,8 @@ def run_sql(server, statements):
     server.wait_until(lambda: not more.exists(), 3600)
 
 
-def client_tests(port, root, classes):
-    """Runs Hive's tests; their number, and the reason of each that fails."""
+def client_tests(port, root, tests):
+    """Runs Hive's tests, each CLASS or CLASS.METHOD; their number, and why each failed."""
     folder, jars = runner.scratch("tarn-judge-"), f"{ENGINES}/metastore/lib/*"
     site(folder, {"metastore.thrift.uris": f"thrift://127.0.0.1:{port}",
                   "metastore.warehouse.dir": f"file://{root}/w",
@@ -88,7 +88,7 @@ def client_tests(port, root, classes):
                     HERE / "peer/MetaStoreFactoryForTests.java"], check=True)
     said = subprocess.run(
         ["java", *QUICK, *OPENS, f"-Duser.home={folder}", "-cp", f".:{jars}",
-         "org.apache.hadoop.hive.metastore.client.MetaStoreFactoryForTests", *classes],
+         "org.apache.hadoop.hive.metastore.client.MetaStoreFactoryForTests", *tests],
         cwd=folder, check=True, capture_output=True, text=True).stdout
     words = [line.split(" ", 2) for line in said.splitlines()]
     return (sum(int(each[1]) for each in words if each[0] == "ran"),

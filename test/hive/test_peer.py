@@ -20,17 +20,18 @@ def test_import():
 
 
 def test_client_tests_of_hive():
+    """Each test that tarn fails is an exception with a reason, or Hive's own Metastore fails it too.
+    That Metastore gets only the tests in question, because it needs over ten minutes for all."""
     java.require("metastore")
-    with java.metastore() as server:
-        count, theirs = java.client_tests(server.hive_port, server.root, CLASSES)
     with door.started(is_production=False) as lake:
         lake.catalog.create_namespace("default", {"location": f"file://{lake.root}/w"})
-        _, ours = java.client_tests(lake.hive_port, lake.root, CLASSES)
-    ours = {name: why for name, why in ours.items() if name not in theirs}
+        count, ours = java.client_tests(lake.hive_port, lake.root, CLASSES)
     groups = tomllib.loads((java.HERE / "peer/exceptions.toml").read_text())["exception"]
     patterns = [each for group in groups for each in group["tests"]]
-    unknown = [f"{name}: {why[:170]}" for name, why in ours.items()
-               if not any(fnmatch.fnmatch(name, each) for each in patterns)]
-    assert not unknown, "\n".join(unknown)
     assert not [each for each in patterns if not fnmatch.filter(ours, each)], "an exception passes"
-    return f"of {count} tests, Hive fails {len(theirs)}, and tarn {len(ours)} others"
+    others = [name for name in ours if not any(fnmatch.fnmatch(name, each) for each in patterns)]
+    with java.metastore() as server:
+        _, theirs = java.client_tests(server.hive_port, server.root, others)
+    unknown = [f"{name}: {ours[name][:170]}" for name in others if name not in theirs]
+    assert not unknown, "\n".join(unknown)
+    return f"of {count} tests, tarn fails {len(ours)}; Hive fails {len(others)} of those too"

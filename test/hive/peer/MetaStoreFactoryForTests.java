@@ -4,7 +4,9 @@ package org.apache.hadoop.hive.metastore.client;
 import java.util.List;
 import org.apache.hadoop.hive.metastore.conf.MetastoreConf;
 import org.apache.hadoop.hive.metastore.minihms.MiniHMS;
+import org.junit.runner.Description;
 import org.junit.runner.JUnitCore;
+import org.junit.runner.Request;
 
 /** Hides Hive's class of this name, so that its client tests use the server of the settings. */
 public final class MetaStoreFactoryForTests {
@@ -14,10 +16,18 @@ public final class MetaStoreFactoryForTests {
         return List.<Object[]>of(new Object[] {"server", server});
     }
 
-    public static void main(String[] classes) throws Exception {
+    /** Each argument is CLASS or CLASS.METHOD. */
+    public static void main(String[] tests) throws Exception {
         String prefix = MetaStoreFactoryForTests.class.getPackageName() + ".";
-        for (String name : classes) {
-            var result = JUnitCore.runClasses(Class.forName(prefix + name));
+        for (String test : tests) {
+            String[] parts = test.split("\\.");
+            String name = parts[0];
+            Class<?> type = Class.forName(prefix + name);
+            Request request = Request.aClass(type);
+            if (parts.length > 1)
+                request = request.filterWith(
+                    Description.createTestDescription(type, parts[1] + "[server]"));
+            var result = new JUnitCore().run(request);
             System.out.println("ran " + result.getRunCount());
             for (var failure : result.getFailures())
                 System.out.println("failed " + name + "." +
