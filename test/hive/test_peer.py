@@ -20,7 +20,7 @@ def test_import():
 
 
 def test_client_tests_of_hive():
-    """Each test that tarn fails is an exception with a reason, or Hive's own Metastore fails it too.
+    """Each test that tarn fails is a listed exception, or Hive's own Metastore fails it too.
     That Metastore gets only the tests in question, because it needs over ten minutes for all."""
     java.require("metastore")
     with door.started(is_production=False) as lake:

@@ -254,7 +254,7 @@ def test_a_shared_key_is_told_wherever_commits_fall(group: Any) -> None:
     cases = {  # the creates, the delete, and whether a row is lost
         "same_task": ([change("c", 2, 7, tx=2)], change("d", 2, tx=2), True),
         "new_task": ([change("c", 2, 7, tx=2)], change("d", 2, tx=2), True),
-        "both_new": ([change("c", 50, tx=2), change("c", 50, 7, tx=2)], change("d", 50, tx=2), True),
+        "both_new": ([change("c", 50, code, tx=2) for code in (6, 7)], change("d", 50, tx=2), True),
         "many": (many, change("d", 2, tx=2), True),
         "outbox": ([change("c", 50, 7, tx=2)], change("d", 50, tx=2), False),
         "other_key": ([change("c", 2, 7, tx=2)], change("d", 3, tx=2), False),
