@@ -268,6 +268,8 @@ class Freezer(proxy.Proxy):
     def between(self, asked, ask):
         if self.victim and asked.method == "PUT" and "/_tarn/journal/" in asked.path:
             self.victim.process.send_signal(signal.SIGSTOP)
+            # On a busy machine, other threads go on for a while after the signal is sent.
+            os.waitid(os.P_PID, self.victim.process.pid, os.WSTOPPED | os.WNOWAIT)
             self.victim = None
         return ask()
 
