@@ -46,6 +46,17 @@ def test_a_worker_writes_only_its_tables(lab: Lab) -> None:
     worker.gets(403, "POST", COMMIT, body("orders"), fence)
     clerk.gets(404, "POST", COMMIT, {"table-changes": [], "pipeline": {"name": "p"}}, fence)
     worker.ok("POST", COMMIT, body("clicks", *EVOLVE), fence)
+    own = "tarn.shared-keys.1"
+    for action, member, alone, with_other in (
+            ("set-properties", "updates", {own: "2:3"}, {own: "2:3", "a": "b"}),
+            ("set-properties", "updated", None, {"a": "b"}),
+            ("remove-properties", "removals", [own], [own, "a"])):
+        worker.lacks("alter", "POST", TABLES + "/clicks",
+                     commit({"action": action, member: with_other}), fence)
+        if alone:
+            update = commit({"action": action, member: alone})
+            worker.lacks("alter", "POST", TABLES + "/clicks", update)
+            worker.ok("POST", TABLES + "/clicks", update, fence)
     admin.ok("POST", P + "/p/pause")
     assert_error(worker.send("POST", TABLES, table_body("p_rejected"), fence), 409,
                  "TaskFencedException")

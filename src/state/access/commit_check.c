@@ -317,6 +317,21 @@ bool access_is_of_pipeline(const struct access_context *access, const struct acc
            streams_writer_has_table(access->pipeline, table->warehouse->name, &table->ident);
 }
 
+/* Whether the update changes only properties in which a pipeline keeps its own state. */
+static bool keeps_pipeline_state(const struct json *update)
+{
+    bool sets = is_word(update, "action", "set-properties");
+    const struct json *names = json_get(update, sets ? "updates" : "removals"), *value;
+    struct str name = STR("");
+    if ((!sets && !is_word(update, "action", "remove-properties")) ||
+        !json_is(names, sets ? JSON_OBJECT : JSON_ARRAY))
+        return false;
+    for (struct json_iter iter = json_iter(names); json_next(&iter, &name, &value);)
+        if ((!sets && !json_as_str(value, &name)) || !str_starts(name, STR(STREAMS_SHARED_KEYS)))
+            return false;
+    return true;
+}
+
 static status check_update(struct commit *commit, const struct json *update)
 {
     static const struct {
@@ -339,6 +354,8 @@ static status check_update(struct commit *commit, const struct json *update)
     for (size_t i = 0; i < COUNTOF(plain); i++)
         if (is_word(update, "action", plain[i].action))
             return need(commit, plain[i].set);
+    if (access_is_of_pipeline(commit->access, commit->object) && keeps_pipeline_state(update))
+        return need(commit, PRIVILEGE_WRITE | PRIVILEGE_MAINTAIN);
     bool is_schema =
         is_word(update, "action", "add-schema") || is_word(update, "action", "set-current-schema");
     if (is_schema)

@@ -11,6 +11,8 @@
 #include "state/jobs/jobs.h"
 #include "state/pipelines/definition.h"
 
+/* Begins the table properties in which a pipeline keeps keys that two source rows share. */
+#define STREAMS_SHARED_KEYS "tarn.shared-keys."
 #define STREAMS_KIND "ingest" /* of a pipeline's tasks, which wait in JOBS_STREAMS_QUEUE */
 
 enum {
