@@ -204,12 +204,12 @@ def test_each_change_of_columns_that_may_hide_values_is_named(group: Any) -> Non
 
 
 def change(op: str, key: int, code: int = 0, moves: bool = False, by: tuple[str, ...] = ("id",),
-           tx: int = 1) -> dict[str, Any]:
-    """An event of PostgreSQL in the transaction `tx`."""
+           tx: int = 1, name: str = "shop") -> dict[str, Any]:
+    """An event of PostgreSQL in the transaction `tx`, from the connector `name`."""
     row = {"id": key, "part": 1, "code": code}
     value = {"op": op, "before" if op == "d" else "after": row if len(by) > 1 else
              {"id": key, "code": code},
-             "source": {"connector": "postgresql", "txId": tx, "lsn": code}}
+             "source": {"connector": "postgresql", "name": name, "txId": tx, "lsn": code}}
     return {"key": json.dumps({name: row[name] for name in by}), "value": json.dumps(value),
             "headers": [("__debezium.oldkey", b"{}")] if moves else []}
 
@@ -249,16 +249,22 @@ def test_keys_that_may_not_name_their_row_are_told(group: Any) -> None:
 
 
 def test_a_shared_key_is_told_wherever_commits_fall(group: Any) -> None:
-    """The keys 0 to 39 exist. One commit has the creates, and a later one has the delete."""
+    """The keys 0 to 39 exist. Two commits have the creates, and a later one has the delete."""
     many = [change("c", key, 7, tx=2) for key in range(40)]
-    cases = {  # the creates, the delete, and whether a row is lost
-        "same_task": ([change("c", 2, 7, tx=2)], change("d", 2, tx=2), True),
-        "new_task": ([change("c", 2, 7, tx=2)], change("d", 2, tx=2), True),
-        "both_new": ([change("c", 50, code, tx=2) for code in (6, 7)], change("d", 50, tx=2), True),
-        "many": (many, change("d", 2, tx=2), True),
-        "outbox": ([change("c", 50, 7, tx=2)], change("d", 50, tx=2), False),
-        "other_key": ([change("c", 2, 7, tx=2)], change("d", 3, tx=2), False),
-        "sent_again": (many, change("d", 2, tx=3), False)}
+    create, delete = many[2], change("d", 2, tx=2)
+    foreign = change("u", 9, 7, tx=8, name="other")
+    cases: dict[str, Any] = {  # the events of three commits, and whether a row is lost
+        "same_task": ([create], [many[3]], delete, True),
+        "expired": ([create], [change("u", 9, 7, tx=2)], delete, True),
+        "both_new": ([change("c", 50, tx=2), change("c", 50, 7, tx=2)], [],
+                     change("d", 50, tx=2), True),
+        "many": (many[:20], many[20:], delete, True),
+        "two_connectors": ([create, foreign], [foreign], delete, True),
+        "snapshot": ([create, change("r", 9, tx=8)], [], delete, True),
+        "upgraded": ([], [], delete, True),
+        "outbox": ([change("c", 50, 7, tx=2)], [], change("d", 50, tx=2), False),
+        "other_key": ([create], [many[4]], change("d", 3, tx=2), False),
+        "sent_again": (many, [], change("d", 2, tx=3), False)}
     with lake(group, workers=0) as here:
         here.worker("--parallel", str(len(cases)))
         topics = {name: here.topic() for name in cases}
@@ -270,19 +276,35 @@ def test_a_shared_key_is_told_wherever_commits_fall(group: Any) -> None:
                 sent[name] += len(events[name])
             return {name: here.committed(name, sent[name]).get("unfilled") for name in events}
 
+        def kept(name: str) -> list[str]:
+            return [value for key, value in here.table(name).properties.items()
+                    if key.startswith("tarn.shared-keys.")]
+
         for name in cases:
             here.pipeline(name, topics[name], format="debezium")
         commit({name: [change("r", key) for key in range(40)] for name in cases})
-        told = commit({name: creates for name, (creates, _, _) in cases.items()})
-        expect(not any(told.values()), f"a create alone proves nothing: {told}")
-        # The snapshot with the creates is no longer the current one when a new task begins.
-        commit({"new_task": [change("u", 9, 7, tx=2)]})
-        here.manage("POST", "/new_task/pause")
-        here.manage("POST", "/new_task/resume")
-        told = commit({name: [delete] for name, (_, delete, _) in cases.items()})
-        for name, (_, _, is_lost) in cases.items():
-            expect("DEFERRABLE" in str(told[name]) if is_lost else not told[name],
-                   f"{name}: {told[name]}")
+        for step in (0, 1):
+            told = commit({name: case[step] for name, case in cases.items() if case[step]})
+            expect(not any(told.values()), f"a create alone proves nothing: {told}")
+        for name in ("expired", "upgraded"):
+            here.manage("POST", f"/{name}/pause")
+        table = here.table("expired")
+        table.maintenance.expire_snapshots().by_ids(
+            [each.snapshot_id for each in table.snapshots() if each != table.current_snapshot()]
+        ).commit()
+        expect(len(here.table("expired").snapshots()) == 1, "the snapshot of the create is gone")
+        # The commit a62f92f7 wrote this summary for a create of the key 2 in the transaction 2.
+        table = here.table("upgraded")
+        for summary in ({"tarn.shared-keys": "4807373701005682023"}, {}):
+            table.append(table.schema().as_arrow().empty_table(), snapshot_properties=summary)
+        for name in ("expired", "upgraded"):
+            here.manage("POST", f"/{name}/resume")
+        told = commit({name: [case[2]] for name, case in cases.items()})
+        wrong = {name: told[name] for name, case in cases.items()
+                 if not ("DEFERRABLE" in str(told[name]) if case[3] else not told[name])}
+        expect(not wrong, str(wrong))
+        expect(len(kept("many")) == 1 and "," not in kept("many")[0], "one hash for many keys")
+        expect(not kept("sent_again"), "the property goes when its transaction has ended")
 
 
 def test_a_key_in_several_partitions_is_told_and_its_later_message_wins(group: Any) -> None:

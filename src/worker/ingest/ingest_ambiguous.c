@@ -131,8 +131,7 @@ status ingest__watch_key(struct ingest *ingest, struct ingest_sink *sink,
         bool was_shared = false;
         if (transaction != 0 && recent->created_in == transaction)
             TRY(tell_if(sink, recent->before_created, shared, diag));
-        if (transaction != 0)
-            TRY(ingest__shared_has(ingest, sink, key, transaction, diag, &was_shared));
+        TRY(ingest__shared_has(ingest, sink, message, source, key, diag, &was_shared));
         if (was_shared)
             ingest__doubt(sink, shared_key);
         recent->created_in = 0;
@@ -150,7 +149,7 @@ status ingest__watch_key(struct ingest *ingest, struct ingest_sink *sink,
     recent->before_created = recent->state;
     /* One statement can move more keys than a commit takes, so its deletes are not waited for. */
     return moves ? tell_if(sink, recent->state, shared, diag)
-                 : ingest__shared_note_create(sink, message, key, recent, diag);
+                 : ingest__shared_note_create(sink, message, source, key, recent, diag);
 }
 
 static status run_checks(struct ingest *ingest, struct ingest_sink *sink, struct arena *arena,

@@ -32,7 +32,7 @@ struct attempt {
     struct diag *diag;
     struct change *changes;
     size_t count;
-    struct snapshot_property properties[3]; /* the place behind the count is for one table's own */
+    struct snapshot_property properties[2];
     size_t property_count;
 };
 
@@ -271,10 +271,8 @@ static status make_append(struct attempt *a, struct change *change)
     const char *operation = deleted == 0 && !sink->empties ? "append"
                             : sink->made.file_count        ? "overwrite"
                                                            : "delete";
-    struct str shared = buf_view(&sink->shared.summary);
-    a->properties[a->property_count] = (struct snapshot_property){STR(INGEST_SHARED_KEYS), shared};
-    return snapshot_writer_finish(&writer, operation, a->properties,
-                                  a->property_count + (shared.size > 0), a->diag, &change->made);
+    return snapshot_writer_finish(&writer, operation, a->properties, a->property_count, a->diag,
+                                  &change->made);
 }
 
 /* The rejected table in a replay. */
@@ -396,6 +394,7 @@ static status write_change(struct attempt *a, const struct change *change, struc
         jw_raw(w, STR("{\"action\":\"set-current-schema\",\"schema-id\":-1}"));
     }
     write_items(w, json_get(plain, "updates"));
+    ingest__shared_write_updates(change->sink, w);
     jw_end(w);
     jw_end(w);
     return OK;

@@ -40,8 +40,9 @@ struct ingest_partition {
     bool is_own;     /* of this task */
     bool is_started; /* its messages are being fetched */
     bool has_leader;
-    bool is_past_snapshot; /* its last event was a change, or ended a snapshot */
-    uint64_t transaction;  /* of the source, by the last event that named one; 0: none */
+    bool is_past_snapshot;         /* its last event was a change, or ended a snapshot */
+    struct ingest_origin *origins; /* a list: ingest_shared_keys.c */
+    size_t origin_count;
     struct source_position first, end, at_time; /* the broker's last answers; may be none */
     struct source_position committed;           /* the catalog's next position; may be none */
     struct source_position position;            /* the next one behind what was read */
@@ -120,13 +121,11 @@ struct ingest_key_sample {
 };
 
 /* ingest_shared_keys.c */
-#define INGEST_SHARED_KEYS "tarn.shared-keys"
 struct ingest_shared {
-    struct buf creates;    /* of the batch, which may replace a row */
-    struct buf summary;    /* the value of INGEST_SHARED_KEYS in the next snapshot; empty: none */
-    uint64_t hashes[1024]; /* of earlier commits, the newest first */
-    size_t count;
-    bool is_recalled; /* `hashes` has those of earlier tasks */
+    struct buf creates;      /* of the batch, which may replace a row */
+    struct buf set, removed; /* struct snapshot_property[]: table properties, for the next commit */
+    struct buf of_summaries; /* hashes with commas between them; lives as long as the sink */
+    bool has_read_summaries;
 };
 
 /* A table, and the rows for it that are not committed. */
@@ -523,17 +522,21 @@ status ingest__check_keys(struct ingest *ingest, struct diag *diag);
 /* --- ingest_shared_keys.c: only for change events --- */
 
 /* For each event, in the order of its partition. */
-void ingest__shared_note_event(struct ingest_partition *partition, const struct json *event);
-/* `recent` has the create's transaction, and what was known of its row before. */
+status ingest__shared_note_event(struct ingest *ingest, struct ingest_partition *partition,
+                                 const struct json *event, struct diag *diag);
+/* `source` is the event's field. `recent` has its transaction, and what was known of its row. */
 status ingest__shared_note_create(struct ingest_sink *sink, const struct ingest_message *message,
-                                  struct str key, const struct ingest_recent *recent,
-                                  struct diag *diag);
-/* Before a commit: sets `sink->shared.summary`. */
+                                  const struct json *source, struct str key,
+                                  const struct ingest_recent *recent, struct diag *diag);
+/* Before a commit: decides which table properties it sets and removes. */
 status ingest__shared_settle(struct ingest *ingest, struct ingest_sink *sink, struct arena *arena,
                              struct diag *diag);
-/* Whether a create of this transaction has replaced the key's row in an earlier commit. */
-status ingest__shared_has(struct ingest *ingest, struct ingest_sink *sink, struct str key,
-                          uint64_t transaction, struct diag *diag, bool *out);
+/* Writes those decisions as items of a commit's `updates`. */
+void ingest__shared_write_updates(const struct ingest_sink *sink, struct json_writer *w);
+/* Whether a create of the delete's transaction has replaced the key's row in an earlier commit. */
+status ingest__shared_has(struct ingest *ingest, struct ingest_sink *sink,
+                          const struct ingest_message *message, const struct json *source,
+                          struct str key, struct diag *diag, bool *out);
 
 /* --- ingest_order.c, ingest_tombstones.c: for each change of a table with a key --- */
 

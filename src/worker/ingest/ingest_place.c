@@ -296,7 +296,8 @@ static status place(struct ingest *ingest, const struct ingest_message *message,
         TRY(ingest__not_the_message(ingest__begin_batch(ingest, sink, diag)));
     if (ingest__reads_events(ingest) && message->live != NULL) {
         ingest__watch_snapshots(sink, ingest__partition_of(message), row.record.event);
-        ingest__shared_note_event(ingest__partition_of(message), row.record.event);
+        TRY(ingest__shared_note_event(ingest, ingest__partition_of(message), row.record.event,
+                                      diag));
     }
     if (ingest__reads_events(ingest) && message->live != NULL && row.record.action == FORMAT_ROW)
         TRY(ingest__watch_columns(ingest, sink, &row.record, diag));

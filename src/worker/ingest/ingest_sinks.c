@@ -28,7 +28,8 @@ static void init_batch_buffers(struct ingest_sink *sink)
     buf_init(&sink->samples, &sink->arena, SIZE_MAX);
     buf_init(&sink->checks, &sink->arena, SIZE_MAX);
     buf_init(&sink->shared.creates, &sink->arena, SIZE_MAX);
-    buf_init(&sink->shared.summary, &sink->arena, SIZE_MAX);
+    buf_init(&sink->shared.set, &sink->arena, SIZE_MAX);
+    buf_init(&sink->shared.removed, &sink->arena, SIZE_MAX);
 }
 
 static status open_sink(struct ingest *ingest, struct str name, struct diag *diag,
@@ -48,6 +49,7 @@ static status open_sink(struct ingest *ingest, struct str name, struct diag *dia
     init_batch_buffers(sink);
     buf_init(&sink->columns.known, &sink->names, SIZE_MAX);
     buf_init(&sink->columns.unfilled, &sink->names, SIZE_MAX);
+    buf_init(&sink->shared.of_summaries, &sink->names, SIZE_MAX);
     sink->name = arena_copy(&sink->names, name);
     sink->is_rejected = is_rejected;
     ingest->is_full |= has_no_room(ingest);
