@@ -38,10 +38,11 @@ def fill(disk, free_megabytes):
     return path
 
 
-def wait_ready(server, ready):
+def wait_ready(server, ready, before_each_look=lambda: None):
     """/readyz has this answer in the end; returns its text."""
     until = time.monotonic() + SETTLE_S
     while True:
+        before_each_look()
         answer = server.admin("/readyz")
         if (answer.status == 200) == ready:
             return answer.body.decode()
@@ -93,7 +94,9 @@ def node_disk(binary, folder, seed):
         episode.open()
         work(episode, 0.5)
         ballast = fill(disk, 24)
-        require("[FAIL] disk" in wait_ready(server, False), "/readyz does not name the disk")
+        # The log removes a half-written segment when space runs out, which can free the reserve.
+        require("[FAIL] disk" in wait_ready(server, False, lambda: fill(disk, 24)),
+                "/readyz does not name the disk")
         require(server.admin("/livez").status == 200, "a full disk is no reason for a restart")
         expect_refusal(disk, server, warehouse)
         episode.picture()
