@@ -108,6 +108,23 @@ def test_clock_ahead(group: Group) -> None:
     expect(abs(int(found[0]["summary"].split()[-3]) - 3600) < 60, found)
 
 
+def test_a_wrong_clock_dates_no_condition_in_the_future(group: Group) -> None:
+    """The offset has a fraction of a second, which the metric of the offset leaves out."""
+    nodes = faults.listed(group, 3)
+    ahead_ns = faults.preload(group, nodes[-1], "chaos/clock.c", "CHAOS_CLOCK")
+
+    def dates() -> list[str]:
+        found = request(nodes[-1].api, "GET", "/management/v1/conditions")[1]["conditions"]
+        return [each["since"] for each in found if each["fault"] == "clock-ahead"]
+    with faults.running(group, nodes, None):
+        for _ in range(3):
+            ahead_ns(3_600_950_000_000)
+            since = datetime.datetime.fromisoformat(until(dates, "the condition begins")[0])
+            expect(since.timestamp() <= time.time(), f"{since} is later than {time.time()}")
+            ahead_ns(0)
+            until(lambda: not dates(), "the condition ends")
+
+
 def test_hot_table(group: Group) -> None:
     scene, found = named(group, "hot-table", 3)
     expect([each["subject"] for each in found if each["fault"] == "hot-table"]

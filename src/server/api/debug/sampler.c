@@ -108,7 +108,9 @@ static void judge(struct sampler *sampler, uint64_t now_ns, struct arena *arena)
     sample.readings = BUF_ITEMS(sampler->readings, struct reading);
     sample.count = BUF_COUNT(sampler->readings, struct reading);
     (void)is_ok(json_parse(arena, buf_view(&sampler->status), &limits, NULL, &sample.status));
-    board_set_clock_ahead(api->board, (int64_t)(sample.unix_ms - gauges_unix_ms(&sample)));
+    /* The metric has whole seconds, which would date a condition up to a second in the future. */
+    bool is_clock_wrong = gauges_unix_ms(&sample) != sample.unix_ms;
+    board_set_clock_ahead(api->board, is_clock_wrong ? sampler->node.clock_ahead_ms : 0);
     gauges_judge(&sampler->past, &sample, api->log);
 }
 
@@ -133,9 +135,10 @@ static void take(struct sampler *sampler, uint64_t now_ns)
     buf_clear(&sampler->metrics);
     buf_clear(&sampler->sample);
     arena_rewind(&sampler->scratch, 1 << 20);
+    admin_write_metrics(admin, METRICS_TEXT, &sampler->metrics);
+    /* The status is read second, so that it includes a jump of the clock that the metrics show. */
     node_status(admin->api->node, &sampler->node);
     write_status(&sampler->node, &sampler->status);
-    admin_write_metrics(admin, METRICS_TEXT, &sampler->metrics);
     sample_from_metrics(buf_view(&sampler->metrics), &sampler->sample);
     if (sampler->status.failed != STATUS_OK || sampler->metrics.failed != STATUS_OK)
         return;
