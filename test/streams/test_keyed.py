@@ -307,6 +307,23 @@ def test_a_shared_key_is_told_wherever_commits_fall(group: Any) -> None:
         expect(not kept("sent_again"), "the property goes when its transaction has ended")
 
 
+def test_the_events_of_too_many_connectors_are_rejected(group: Any) -> None:
+    """A task that forgot a connector instead could miss a shared key."""
+    limit = 4096
+    with lake(group) as here:
+        topic = here.topic()
+        here.pipeline("many", topic, format="debezium")
+        creates = [change("c", key, name=f"shop{key}") for key in range(limit + 1)]
+        here.broker.produce(topic, [*creates, change("u", 0, 7, name="shop0")])
+        seen = here.committed("many", limit + 2)
+        rows = here.rows("many", "id")
+        expect([row["id"] for row in rows] == list(range(limit)), f"{len(rows)} rows")
+        expect(rows[0]["code"] == 7, "a known connector goes on")
+        rejected = here.rows("many_rejected")
+        expect(len(rejected) == 1 and "more than 4096 connectors" in str(rejected), rejected)
+        expect(seen["missing-changes"] == 1, seen)
+
+
 def test_a_key_in_several_partitions_is_told_and_its_later_message_wins(group: Any) -> None:
     """The new partition is read first, since the old one begins with many other keys."""
     with lake(group) as here:
