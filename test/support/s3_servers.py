@@ -12,7 +12,6 @@ import shutil
 import socket
 import subprocess
 import sys
-import time
 import urllib.error
 import urllib.request
 from collections.abc import Iterator
@@ -20,6 +19,7 @@ from typing import Any
 
 from node import free_ports
 from pyiceberg.catalog.rest import RestCatalog
+from waiting import until
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 ROLE = "arn:aws:iam::123456789012:role/lake"
@@ -42,6 +42,15 @@ def call(uri: str, method: str = "GET", body: Any = None,
         return error.code, error.headers, json.loads(text) if text else None
 
 
+def until_it_listens(server: subprocess.Popen[bytes], port: int) -> None:
+    def listens() -> bool:
+        assert server.poll() is None, f"{server.args!r} ended with status {server.returncode}"
+        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port), 1):
+            return True
+        return False
+    until(listens, f"{server.args!r} listens")
+
+
 @contextlib.contextmanager
 def versitygw(folder: str) -> Iterator[str | None]:
     """An S3 server that checks every signature, with a bucket; its URL, or None."""
@@ -60,10 +69,7 @@ def versitygw(folder: str) -> Iterator[str | None]:
              KEYS["secret-access-key"], "--port", f"127.0.0.1:{port}", "posix", "--sidecar", side,
              files], stdout=log, stderr=log)
     try:
-        for _ in range(300):
-            with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port), 1):
-                break
-            time.sleep(0.1)
+        until_it_listens(server, port)
         yield f"http://127.0.0.1:{port}"
     finally:
         server.terminate()
@@ -79,10 +85,7 @@ def moto(program: Any, folder: str) -> Iterator[str]:
         server = subprocess.Popen([program, "-H", "127.0.0.1", "-p", str(port)], stdout=log,
                                   stderr=log)
     try:
-        for _ in range(300):
-            with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port), 1):
-                break
-            time.sleep(0.1)
+        until_it_listens(server, port)
         with urllib.request.urlopen(urllib.request.Request(f"{url}/lake", method="PUT")) as made:
             assert made.status == 200
         yield url
