@@ -492,7 +492,9 @@ def test_a_worker_is_killed_in_a_purge(lake):
     worker.wait_until(lambda: any(each["removed-files"] for each in lake.call(
         "GET", f"{M}/warehouse/lake/purges")["purges"]))
     worker.kill()
-    assert 0 < len(stored(table)) < count and searches(lake) == [("data-files", "running")]
+    # The task runs until the lease ends, and a listing of the files can take longer than that.
+    assert searches(lake) == [("data-files", "running")]
+    assert 0 < len(stored(table)) < count
     worker.launch()  # its name ends the old session
     until_purged(lake, 1)
     assert stored(table) == set()
