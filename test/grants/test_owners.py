@@ -347,9 +347,15 @@ def test_a_pipeline_has_an_owner(lab: Lab) -> None:
         return {"pipeline": {"name": "p"}, "table-changes": [
             made | {"identifier": {"namespace": ["shop"], "name": "orders"}}]}
 
-    for privilege, place in (("write", THE_ORDERS), ("alter", THE_ORDERS),
-                             ("create", on("namespace", "shop"))):
+    own = "tarn.shared-keys.1"
+    forbid(admin, "bob", "alter", THE_ORDERS)
+    for update in ({"action": "set-properties", "updates": {own: "2:3"}},
+                   {"action": "remove-properties", "removals": [own]}):
+        worker.client.ok("POST", COMMIT, body("append", update), fence(task))
+        bob.lacks("alter", "POST", ORDERS, commit(update))
+    for privilege, place in (("write", THE_ORDERS), ("create", on("namespace", "shop"))):
         forbid(admin, "bob", privilege, place)
+    worker.client.lacks("write", "POST", COMMIT, body("append", update), fence(task))
     worker.client.ok("POST", COMMIT, body("append"), fence(task))
     worker.client.lacks("write", "POST", COMMIT, body("overwrite"), fence(task))
     worker.client.lacks("alter", "POST", ORDERS, commit(*EVOLVE), fence(task))

@@ -22,6 +22,8 @@ struct access_context {
     const struct access_caller *caller;
     /* The request has the fence of this pipeline's task; it fails later if the fence is old. */
     const struct streams_writer *pipeline;
+    /* The check asks whether the owner of this pipeline could have sent its task's request. */
+    const struct streams_writer *owned_pipeline;
 
     /* Set by access_begin. */
     const struct access_rule *rule;

@@ -311,10 +311,15 @@ static status check_placement(struct commit *commit, const struct json *update)
 
 /* --- a commit --- */
 
+static bool writes_to(const struct streams_writer *pipeline, const struct access_object *table)
+{
+    return pipeline != NULL && table->kind == ACCESS_TABLE &&
+           streams_writer_has_table(pipeline, table->warehouse->name, &table->ident);
+}
+
 bool access_is_of_pipeline(const struct access_context *access, const struct access_object *table)
 {
-    return access->pipeline != NULL && table->kind == ACCESS_TABLE &&
-           streams_writer_has_table(access->pipeline, table->warehouse->name, &table->ident);
+    return writes_to(access->pipeline, table);
 }
 
 /* Whether the update changes only properties in which a pipeline keeps its own state. */
@@ -356,6 +361,8 @@ static status check_update(struct commit *commit, const struct json *update)
             return need(commit, plain[i].set);
     if (access_is_of_pipeline(commit->access, commit->object) && keeps_pipeline_state(update))
         return need(commit, PRIVILEGE_WRITE | PRIVILEGE_MAINTAIN);
+    if (writes_to(commit->access->owned_pipeline, commit->object) && keeps_pipeline_state(update))
+        return need(commit, PRIVILEGE_WRITE);
     bool is_schema =
         is_word(update, "action", "add-schema") || is_word(update, "action", "set-current-schema");
     if (is_schema)

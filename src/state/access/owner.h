@@ -27,5 +27,5 @@ status access_as_owner(const struct catalog_context *catalog, const struct jobs_
                        access_check *check, const void *user);
 
 /* A check for access_as_owner: `request` is a struct catalog_request. It gets none of the
- * exceptions that a task or a pipeline gets. */
+ * exceptions that a task or a pipeline gets, unless `access->owned_pipeline` is set. */
 status access_check_directly(struct access_context *access, const void *request);

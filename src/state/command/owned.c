@@ -2,7 +2,8 @@
 /*
  * owned.c - see owned.h.
  *
- * W1  A request under a task's fence is allowed only if the task's owner could have sent it.
+ * W1  A request under a task's fence is allowed only if the task's owner could have sent it. A
+ *     pipeline's own table properties are the exception: for them its owner needs only `write`.
  * W2  The fence of a built-in kind is for the task's table alone, and only those of expire-rows and
  *     repair-table let `maintain` remove rows. This also holds for tasks without an owner.
  * W3  A request that was answered before is not checked again: its change has happened.
@@ -166,6 +167,18 @@ static status was_answered(struct command_context *context, const struct catalog
     return catalog_was_answered(catalog, warehouse.id, request, out);
 }
 
+struct owned_request {
+    const struct catalog_request *request;
+    const struct streams_writer *pipeline; /* NULL: the task is no pipeline's */
+};
+
+static status check_for_owner(struct access_context *access, const void *user)
+{
+    const struct owned_request *owned = user;
+    access->owned_pipeline = owned->pipeline;
+    return access_check_directly(access, owned->request);
+}
+
 status owned__check_request(const struct command *command, struct command_context *context,
                             const struct catalog_request *request)
 {
@@ -185,9 +198,9 @@ status owned__check_request(const struct command *command, struct command_contex
         TRY(access_check_directly(access, request)); /* W2 */
     status result =
         task.is_endless ? OK : command_check_owner(&context->catalog, &context->jobs, &task);
+    const struct owned_request owned = {request, access->pipeline};
     if (is_ok(result)) /* W1 */
-        result =
-            access_as_owner(&context->catalog, &task.work.owner, access_check_directly, request);
+        result = access_as_owner(&context->catalog, &task.work.owner, check_for_owner, &owned);
     access->was_refused = access->is_enforced && result.code == STATUS_DENIED;
     return result;
 }
