@@ -248,6 +248,39 @@ def test_keys_that_may_not_name_their_row_are_told(group: Any) -> None:
         expect("unfilled" not in here.manage("GET", "/shift"), "it says no more")
 
 
+def test_a_plain_row_that_moves_to_a_taken_key_is_told(group: Any) -> None:
+    """The messages are what ExtractNewRecordState sends for an update of the primary key."""
+    def row(key: int, *headers: tuple[str, bytes]) -> dict[str, Any]:
+        return {"key": json.dumps({"id": key}), "value": json.dumps({"id": key}),
+                "headers": list(headers)}
+
+    def gone(key: int) -> dict[str, Any]:
+        return row(key) | {"value": None}
+
+    def move(old: int, new: int) -> list[dict[str, Any]]:
+        return [gone(old), row(new, ("__debezium.oldkey", json.dumps({"id": old}).encode()))]
+
+    cases = {  # the messages of two commits, and the rows; the source always ends with two rows
+        "up": ([row(1), row(2)], move(1, 2) + move(2, 3), [3]),
+        "at_once": ([row(1)], [row(2), *move(1, 2), *move(2, 3)], [3]),
+        "down": ([row(1), row(2)], move(1, 0) + move(2, 1), [0, 1]),
+        "freed": ([row(1), row(2), row(3)], [gone(2), *move(1, 2)], [2, 3])}
+    with lake(group, workers=0) as here:
+        here.worker("--parallel", str(len(cases)))
+        topics = {name: here.topic() for name in cases}
+        for name, (first, _, _) in cases.items():
+            here.broker.produce(topics[name], first)
+            here.pipeline(name, topics[name], key=["id"])
+        for name, (first, second, _) in cases.items():
+            here.committed(name, len(first))
+            here.broker.produce(topics[name], second)
+        for name, (first, second, keys) in cases.items():
+            seen = here.committed(name, len(first) + len(second))
+            expect([each["id"] for each in here.rows(name, "id")] == keys, name)
+            expect(("DEFERRABLE" in str(seen.get("unfilled"))) == (len(keys) < 2),
+                   f"{name}: {seen}")
+
+
 def test_a_shared_key_is_told_wherever_commits_fall(group: Any) -> None:
     """The keys 0 to 39 exist. Two commits have the creates, and a later one has the delete."""
     many = [change("c", key, 7, tx=2) for key in range(40)]

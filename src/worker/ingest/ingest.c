@@ -348,16 +348,16 @@ void ingest__deinit(struct ingest *ingest)
     arena_deinit(ingest->arena);
 }
 
-static status run_once(struct worker_task *task, bool *has_met_placeholder, struct diag *diag,
+static status run_once(struct worker_task *task, bool *follows_rows, struct diag *diag,
                        bool *out_starts_over)
 {
     struct arena arena;
     struct ingest ingest;
     struct remote remote = *task->remote;
     ingest__init(&ingest, task, &arena);
-    ingest.has_met_placeholder = *has_met_placeholder;
+    ingest.follows_rows = *follows_rows;
     status result = run(&ingest, diag);
-    *has_met_placeholder = ingest.has_met_placeholder;
+    *follows_rows = ingest.follows_rows;
     complain(&ingest, result, diag);
     ingest__deinit(&ingest);
     *task->remote = remote; /* its texts were in the arena */
@@ -369,10 +369,10 @@ status worker_ingest(struct worker_task *task, struct diag *diag)
 {
     enum { AGAIN_MAX = 20, CALM_MS = 60000 };
     uint64_t calm_ns = 0;
-    bool has_met_placeholder = false;
+    bool follows_rows = false;
     for (int again = 0;; again++) {
         bool starts_over = false;
-        status result = run_once(task, &has_met_placeholder, diag, &starts_over);
+        status result = run_once(task, &follows_rows, diag, &starts_over);
         uint64_t now_ns = task->env->ops->monotonic_ns(task->env);
         again = now_ns >= calm_ns ? 0 : again;
         calm_ns = now_ns + (uint64_t)CALM_MS * 1000000;

@@ -4,7 +4,8 @@
  *
  * A1  With a DEFERRABLE primary key, two rows have one key within a transaction. The second one is
  *     created, and the delete of the first then removes it. ingest_shared_keys.c covers a commit
- *     between the two events.
+ *     between the two events. Plain rows, as ExtractNewRecordState sends them, do not tell a
+ *     create from an update. But a header marks the rows whose key has changed.
  * A2  If the replica identity is not the key, a delete has zeros in the place of its key.
  *
  * Events that Debezium sends twice, or a real key of 0, can look the same. So the event is applied,
@@ -71,6 +72,23 @@ static bool was_sent_before(struct ingest *ingest, const struct ingest_id *id,
     return is_known;
 }
 
+static status watch_plain_row(struct ingest *ingest, struct ingest_sink *sink,
+                              const struct ingest_message *message,
+                              const struct ingest_decoded *row, struct str key, struct diag *diag)
+{
+    struct ingest_recent *recent;
+    if (row->record.action != FORMAT_ROW || ingest->replay.is_running || !moves_a_key(message))
+        return OK;
+    if (!ingest__carries(ingest)) {
+        ingest->follows_rows = true;
+        return ingest__start_over(ingest, "Debezium has changed the key of a row", diag);
+    }
+    if (!row->id.is_row)
+        return OK;
+    TRY(ingest__carry_recent(ingest, message, &row->id, diag, &recent));
+    return tell_if(sink, recent->state, (struct check){key, INGEST_HAS_ROW, shared_key}, diag);
+}
+
 /* --- A2 --- */
 
 /* Whether Debezium may have put the value in the place of one that it did not get. */
@@ -121,6 +139,8 @@ status ingest__watch_key(struct ingest *ingest, struct ingest_sink *sink,
     struct str connector = STR(""), op = STR("");
     struct ingest_recent *recent;
     uint64_t transaction = 0;
+    if (!ingest__reads_events(ingest))
+        return watch_plain_row(ingest, sink, message, row, key, diag);
     (void)json_as_str(json_get(source, "connector"), &connector);
     if (!str_is(connector, "postgresql") || !row->id.is_row || ingest->replay.is_running)
         return OK;

@@ -11,7 +11,7 @@
  *     rejected too, and a replay takes both in their order.
  *
  * Debezium can also send plain rows. V1 has a cost, so for them it holds only once a task has met a
- * placeholder, and has read its batch again.
+ * placeholder or a changed key (ingest_ambiguous.c), and has read its batch again.
  */
 #include "base/base64.h"
 #include "worker/decode/debezium.h"
@@ -228,7 +228,7 @@ status ingest__carry(struct ingest *ingest, struct ingest_sink *sink,
     if (!debezium_has_placeholder(row->input.row))
         return OK;
     if (!ingest__carries(ingest)) {
-        ingest->has_met_placeholder = true;
+        ingest->follows_rows = true;
         return ingest__start_over(ingest, "rows have Debezium's placeholder", diag);
     }
     if (row->id.is_row)

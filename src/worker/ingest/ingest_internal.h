@@ -246,7 +246,7 @@ struct ingest {
     uint64_t id_seed;
     struct ingest_missing missing;
     struct ingest_carry carry;
-    bool has_met_placeholder; /* in plain rows; stays when the task starts over */
+    bool follows_rows; /* of plain messages (ingest_carry.c); stays when the task starts over */
     struct ingest_order order;
     uint64_t *moves; /* hashes of recent events that changed a row's key; may be NULL */
     struct ingest_question question;
@@ -304,7 +304,7 @@ static inline bool ingest__reads_events(const struct ingest *ingest)
 }
 static inline bool ingest__carries(const struct ingest *ingest)
 {
-    return ingest__reads_events(ingest) || ingest->has_met_placeholder;
+    return ingest__reads_events(ingest) || ingest->follows_rows;
 }
 static inline bool ingest__has_keys(const struct ingest *ingest)
 {
@@ -510,7 +510,7 @@ void ingest__watch_snapshots(struct ingest_sink *sink, struct ingest_partition *
 status ingest__watch_columns(struct ingest *ingest, struct ingest_sink *sink,
                              const struct format_record *record, struct diag *diag);
 
-/* --- ingest_ambiguous.c: only for change events --- */
+/* --- ingest_ambiguous.c --- */
 
 /* For each change of a table with a key, before ingest__carry_note. `key` is from rows_key. */
 status ingest__watch_key(struct ingest *ingest, struct ingest_sink *sink,

@@ -147,7 +147,7 @@ static status add_row(struct ingest *ingest, struct ingest_sink *sink,
     if (sink->key != NULL)
         TRY(deletes ? upsert_delete(sink->upsert, buf_view(&key), diag)
                     : upsert_put(sink->upsert, buf_view(&key), number, diag));
-    if (sink->key != NULL && ingest__reads_events(ingest))
+    if (sink->key != NULL)
         TRY(ingest__watch_key(ingest, sink, message, row, buf_view(&key), diag));
     sink->changes++;
     ingest->counts.rows += deletes ? 0 : 1;
