@@ -7,6 +7,8 @@
  *     other files.
  * T2  A commit has an Idempotency-Key, so a repeated request is carried out once.
  * T3  Keys that expire are renewed inside the store, and its users do not notice.
+ * T4  If the environment has keys for S3 but names no endpoint, the warehouse's endpoint is used.
+ *     Otherwise requests would go to the cloud, where a stranger may have a bucket of that name.
  */
 #include "worker/remote_table.h"
 
@@ -91,8 +93,23 @@ static bool gcs_keys(const struct json *config, struct storage_profile *profile,
     return profile->access_token.size > 0;
 }
 
+static status keys_of_environment(enum storage_kind kind, const struct remote_endpoint *endpoint,
+                                  struct arena *arena, struct diag *diag,
+                                  struct storage_profile *out)
+{
+    TRY(storage_profile_from_environment(kind, from_environment, NULL, arena, diag, out));
+    if (kind != STORAGE_S3 || out->endpoint.size > 0 || endpoint->url.size == 0)
+        return OK;
+    out->endpoint = endpoint->url; /* T4 */
+    out->region = endpoint->region.size > 0 ? endpoint->region : out->region;
+    out->path_style = endpoint->path_style;
+    out->allow_private_endpoint = true;
+    return OK;
+}
+
 /* Takes the keys that the catalog gave, or else those of the environment. */
-static status find_keys(const struct json *answer, struct str location, struct arena *arena,
+static status find_keys(const struct json *answer, struct str location,
+                        const struct remote_endpoint *endpoint, struct arena *arena,
                         struct diag *diag, struct storage_profile *out, uint64_t *out_until_ms)
 {
     const struct json *first = json_at(json_get(answer, "storage-credentials"), 0);
@@ -110,7 +127,7 @@ static status find_keys(const struct json *answer, struct str location, struct a
     if (kind == STORAGE_GCS)
         found = gcs_keys(config, &profile, out_until_ms);
     if (!found && kind != STORAGE_FILE)
-        return storage_profile_from_environment(kind, from_environment, NULL, arena, diag, out);
+        return keys_of_environment(kind, endpoint, arena, diag, out);
     /* The catalog is trusted to tell where its files are. */
     profile.allow_private_endpoint = true;
     *out = profile;
@@ -124,6 +141,7 @@ struct newer_keys {
     struct remote remote;
     struct str path; /* of the table's credentials */
     struct str root, location;
+    struct remote_endpoint endpoint;
 };
 
 static status renew_keys(struct renewing_store_source *self, struct diag *diag,
@@ -138,7 +156,8 @@ static status renew_keys(struct renewing_store_source *self, struct diag *diag,
     if (is_ok(result) && reply.http != 200)
         result = remote_refused(&reply, "GET", keys->path, diag);
     if (is_ok(result))
-        result = find_keys(reply.json, keys->location, &arena, diag, &profile, out_until_ms);
+        result = find_keys(reply.json, keys->location, &keys->endpoint, &arena, diag, &profile,
+                           out_until_ms);
     if (*out_until_ms == 0) /* the new keys do not expire */
         *out_until_ms = UINT64_MAX;
     if (is_ok(result))
@@ -163,11 +182,12 @@ static status copy_texts(struct newer_keys *keys, const struct remote *remote,
     struct str *const texts[] = {
         &keys->remote.uri,       &keys->remote.management,    &keys->remote.prefix,
         &keys->remote.separator, &keys->remote.authorization, &keys->root,
-        &keys->location};
+        &keys->location,         &keys->endpoint.url,         &keys->endpoint.region};
     struct str path = remote_object_path(remote, &keys->arena, &table->name, "tables");
     keys->path = arena_printf(&keys->arena, "%.*s/credentials", STR_ARG(path));
     keys->root = table->root;
     keys->location = table->location;
+    keys->endpoint = table->endpoint;
     bool is_short = keys->path.data == NULL;
     for (size_t i = 0; i < COUNTOF(texts); i++) {
         *texts[i] = arena_copy(&keys->arena, *texts[i]);
@@ -207,6 +227,10 @@ static status find_root(struct remote *remote, struct arena *arena, struct diag 
     struct str path = arena_printf(arena, "/warehouse%.*s", STR_ARG(remote->prefix));
     TRY(remote_manage(remote, "GET", path, STR(""), arena, diag, &reply));
     (void)json_as_bool(json_get(reply.json, "access-control"), &table->is_confined);
+    const struct json *storage = json_get(reply.json, "storage");
+    table->endpoint =
+        (struct remote_endpoint){text(storage, "endpoint"), text(storage, "region"), false};
+    (void)json_as_bool(json_get(storage, "path-style"), &table->endpoint.path_style);
     return json_need_str(reply.json, "location", "the warehouse", diag, &table->root);
 }
 
@@ -265,7 +289,7 @@ status remote_table_load(struct remote *remote, struct arena *arena, struct diag
                     "read or write its files. Use an engine that has them");
     table->metadata_location = text(reply.json, "metadata-location");
     TRY(find_root(remote, arena, diag, table));
-    TRY(find_keys(reply.json, table->location, arena, diag, &profile, &until_ms));
+    TRY(find_keys(reply.json, table->location, &table->endpoint, arena, diag, &profile, &until_ms));
     TRY(object_store_open(table->root, &profile, diag, &table->store));
     object_store_measure(&table->store, &remote->measures);
     if (until_ms == 0)
@@ -287,7 +311,8 @@ status remote_table_of_dropped(struct remote *remote, struct str root, struct st
     struct storage_profile profile;
     uint64_t until_ms = 0;
     table->root = root;
-    TRY(find_keys(NULL, root, arena, diag, &profile, &until_ms));
+    TRY(find_keys(NULL, root, &(struct remote_endpoint){.path_style = false}, arena, diag, &profile,
+                  &until_ms));
     /* Else requests would go to the cloud, where a stranger may have a bucket of that name. */
     if (endpoint.size > 0 && !str_eq(without_slash(endpoint), without_slash(profile.endpoint)))
         return FAIL(diag, DENIED, "the environment of this worker has no credentials for %.*s",

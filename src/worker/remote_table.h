@@ -17,6 +17,11 @@ struct remote_table {
     struct str location;
     struct str root;  /* the warehouse's folder */
     bool is_confined; /* access control holds: only files in the table's own folders are used */
+    /* From the storage profile of the warehouse. The texts may be empty. */
+    struct remote_endpoint {
+        struct str url, region;
+        bool path_style;
+    } endpoint;
     /* Reads and writes the table's files, whatever storage they lie on, and renews its keys before
      * they end; any thread. */
     struct object_store *store;

@@ -276,6 +276,32 @@ def test_cooling_versions(world):
     assert moved["cost-dollars"] > 20e-6, moved  # the move, and a day of the old version
 
 
+def test_own_keys(world):
+    """The catalog gives no keys, and the worker's environment has keys but no endpoint."""
+    world.warehouse("own", **{"remote-signing": True})
+    catalog = world.catalog("own", "remote-signing")
+    catalog.properties["py-io-impl"] = "pyiceberg.io.fsspec.FsspecFileIO"
+    fill(catalog)
+    own = {name: value for name, value in os.environ.items() if not name.startswith("AWS_")}
+    # No host can have this region in its name, so a worker that goes to the cloud reaches nobody.
+    own |= {"AWS_REGION": "x" * 64, "AWS_ACCESS_KEY_ID": KEYS["access-key-id"],
+            "AWS_SECRET_ACCESS_KEY": KEYS["secret-access-key"]}
+    with tempfile.TemporaryDirectory() as folder, subprocess.Popen(
+            [nodes.TARN, "worker", "--uri", world.uri, "--queue", "own", "--scratch", folder],
+            stderr=subprocess.DEVNULL, env=own) as worker:
+        try:
+            _, _, task = call(f"{world.uri}/management/v1/tasks", "POST", {
+                "kind": "verify-table", "queue": "own",
+                "input": {"warehouse": "own", "namespace": ["ns"], "table": "t"}})
+            while task["state"] != "done":
+                assert not task.get("error"), task
+                time.sleep(0.1)
+                _, _, task = call(f"{world.uri}/management/v1/tasks/{task['id']}")
+        finally:
+            worker.kill()
+    assert (task["result"]["files"], task["result"]["problems"]) == (1, 0), task
+
+
 def test_none(world):
     """No credentials unless the operator says so."""
     world.warehouse("none")
@@ -374,8 +400,8 @@ def main():
         world, other = Warehouses(node.uri, store), Warehouses(node.uri, strict, "versitygw-")
         runs = [(test, world) for test in (test_vended, test_validated, test_staged, test_shared,
                                            test_static, test_cooling, test_cooling_goes_on,
-                                           test_cooling_versions, test_none, test_sas,
-                                           test_signed)]
+                                           test_cooling_versions, test_own_keys, test_none,
+                                           test_sas, test_signed)]
         if strict is None:
             report.skip("versitygw-signed", "there is no versitygw")
         else:
