@@ -152,20 +152,31 @@ def test_tables_in_the_folder_of_one_node_are_a_condition(group):
         each.start()
     group.whole()
 
-    def is_told():
-        return "warehouse-on-one-node" in group.tarn("conditions", node=nodes[1], code=None)[1]
-    make_namespace(nodes[0], "shop")
-    expect(not is_told(), "a warehouse without tables is no fault")
-    code, answer = demo.request(nodes[0].api, "POST", "/v1/lake/namespaces/shop/tables",
-                                {"name": "t", "schema": {"type": "struct", "fields": []}})
-    expect(code == 200, f"{code} {answer}")
-    until(is_told, "the condition shows")
+    def told():
+        found = demo.request(nodes[1].api, "GET", "/management/v1/conditions")[1]["conditions"]
+        return [each["subject"] for each in found if each["fault"] == "warehouse-on-one-node"]
+
+    def make_table(warehouse):
+        for path, body in (("", {"namespace": ["shop"]}), ("/shop/tables", {
+                "name": "t", "schema": {"type": "struct", "fields": []}})):
+            code, answer = demo.request(nodes[0].api, "POST", f"/v1/{warehouse}/namespaces{path}",
+                                        body)
+            expect(code == 200, f"{code} {answer}")
+    expect(not told(), "a warehouse without tables is no fault")
+    make_table("lake")
+    until(lambda: told() == ["lake"], "the condition shows")
     for each in nodes:
         each.kill()
     for each in nodes:
+        each.command += ["--warehouse", f"lake={group.folder}/shared", "--warehouse",
+                         f"given={group.folder}/warehouse/given/"]
         each.start()
     group.whole()
-    until(is_told, "it is found again after a restart")
+    until(lambda: told() == ["lake"], "it is found again, since --warehouse moves no tables")
+    group.tarn("warehouse", "create", "second", node=nodes[1])
+    make_table("given")
+    make_table("second")
+    until(lambda: "second" in told(), "a warehouse that was made without a location is named")
     code, answer = demo.request(nodes[0].api, "DELETE", "/v1/lake/namespaces/shop/tables/t")
     expect(code == 204, f"{code} {answer}")
-    until(lambda: not is_told(), "it ends with the last table")
+    until(lambda: told() == ["second"], "it ends with the last table, and spares a given folder")

@@ -365,12 +365,11 @@ static status open_keys(struct server *server, struct diag *diag)
 static status open_scheduler(struct server *server, struct diag *diag)
 {
     const struct server_config *config = server->config;
-    struct str unplaced = STR("");
-    for (size_t i = 0; i < config->warehouse_count; i++)
-        if (config->warehouses[i].location == NULL && server_peer_listen(config) != NULL)
-            unplaced = str_from(config->warehouses[i].name);
+    const struct scheduler_folders *shared = NULL;
+    if (server_peer_listen(config) != NULL)
+        TRY(server__shared_folders(server, diag, &shared));
     return scheduler_open(server->env, server->node, server->stores, server->gate, &server->inboxes,
-                          server->loads, &server->catalog, &server->api.checking.audit, unplaced,
+                          server->loads, &server->catalog, &server->api.checking.audit, shared,
                           server->log, server->metrics, diag, &server->scheduler);
 }
 

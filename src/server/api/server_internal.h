@@ -87,6 +87,10 @@ void server__fill_peers(const struct server_config *config, char api_address[SER
 
 /* A path as an absolute file:// location; data == NULL: it could not be made. */
 struct str server__location_of_path(const char *path, struct arena *arena);
+struct scheduler_folders;
+/* The locations of --warehouse and --warehouse-root. They live as long as the server. */
+status server__shared_folders(struct server *server, struct diag *diag,
+                              const struct scheduler_folders **out);
 /* For a single node: makes the configured warehouses, and opens the storage of all. */
 status server__open_warehouses(struct server *server, struct diag *diag);
 /* For a member: a thread that ends when they exist, and sets `started`. `argument` is the

@@ -5,6 +5,7 @@
 #include "io/env/wake.h"
 #include "replica/node/proposal.h"
 #include "server/api/server_internal.h"
+#include "server/background/scheduler.h"
 
 #include <limits.h>
 #include <stdlib.h>
@@ -62,6 +63,29 @@ static struct str warehouse_location(const struct server *server,
         location =
             arena_printf(arena, "%s/warehouse/%s", server->config->data_dir, warehouse->name).data;
     return server__location_of_path(location, arena);
+}
+
+status server__shared_folders(struct server *server, struct diag *diag,
+                              const struct scheduler_folders **out)
+{
+    const struct server_config *config = server->config;
+    const struct catalog_warehouse all = {.name = STR("(root)"), .location = STR("file://")};
+    struct scheduler_folders *folders = ARENA_NEW(&server->texts, struct scheduler_folders);
+    struct str *locations = ARENA_ARRAY(&server->texts, struct str, config->warehouse_count + 1);
+    size_t count = 0;
+    if (folders == NULL || locations == NULL)
+        return FAIL(diag, NOMEM, "could not list the locations of the warehouses");
+    if (config->warehouse_root != NULL)
+        locations[count++] = server->api.warehouse_root;
+    for (size_t i = 0; i < config->warehouse_count; i++) {
+        struct str given = warehouse_location(server, &config->warehouses[i], &server->texts);
+        if (config->warehouses[i].location != NULL && given.data != NULL &&
+            is_ok(catalog_location_check(&server->texts, &all, given, "", NULL, &locations[count])))
+            count++;
+    }
+    *folders = (struct scheduler_folders){locations, count};
+    *out = folders;
+    return OK;
 }
 
 /* Whether the state has exactly this warehouse. Then nothing is written, so this works on a full

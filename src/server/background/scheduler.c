@@ -170,8 +170,8 @@ static void *time_main(void *argument)
 status scheduler_open(struct env *env, struct node *node, struct stores *stores, struct gate *gate,
                       struct inboxes *inboxes, struct loads *loads,
                       const struct catalog_options *options, const struct audit_options *audit,
-                      struct str unplaced, struct log *log, struct metrics *metrics,
-                      struct diag *diag, struct scheduler **out)
+                      const struct scheduler_folders *shared, struct log *log,
+                      struct metrics *metrics, struct diag *diag, struct scheduler **out)
 {
     struct scheduler *scheduler = mem_zalloc(sizeof(*scheduler));
     if (scheduler == NULL)
@@ -184,7 +184,7 @@ status scheduler_open(struct env *env, struct node *node, struct stores *stores,
     scheduler->loads = loads;
     scheduler->options = options;
     scheduler->audit = audit;
-    scheduler->unplaced = unplaced;
+    scheduler->shared = shared;
     scheduler->log = log;
     scheduler->metrics = metrics;
     status result =

@@ -13,11 +13,16 @@ struct gate;
 struct inboxes;
 struct loads;
 struct scheduler;
-/* Starts the threads. The arguments must stay valid until scheduler_close. `unplaced` names the
- * warehouse to which this node of a cluster gives no location; it may be empty. */
+/* The folders that the settings of a cluster's node name for warehouses, as locations. */
+struct scheduler_folders {
+    const struct str *locations;
+    size_t count;
+};
+/* Starts the threads. The arguments must stay valid until scheduler_close. `shared` is NULL on a
+ * node that is in no cluster. */
 status scheduler_open(struct env *env, struct node *node, struct stores *stores, struct gate *gate,
                       struct inboxes *inboxes, struct loads *loads,
                       const struct catalog_options *options, const struct audit_options *audit,
-                      struct str unplaced, struct log *log, struct metrics *metrics,
-                      struct diag *diag, struct scheduler **out);
+                      const struct scheduler_folders *shared, struct log *log,
+                      struct metrics *metrics, struct diag *diag, struct scheduler **out);
 void scheduler_close(struct scheduler *scheduler);

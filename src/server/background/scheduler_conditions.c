@@ -185,7 +185,17 @@ static status look_at_webhooks(struct scheduler *scheduler, struct jobs_context 
     return OK;
 }
 
-/* The first leader has put such a warehouse into its own data folder. That is no fault while it has
+static bool is_in_shared_folder(const struct scheduler_folders *shared, struct str location)
+{
+    for (const struct str *at = shared->locations; at < shared->locations + shared->count; at++)
+        if (str_starts(location, *at) &&
+            (location.size == at->size || location.data[at->size] == '/'))
+            return true;
+    return false;
+}
+
+/* A warehouse that got no location lies in DATA/warehouse/NAME of the node that made it. No other
+ * node knows that DATA, so the form of the location tells. That is no fault while the warehouse has
  * no tables: a cluster may serve only etcd's API, or other warehouses. */
 static status look_at_unplaced(struct scheduler *scheduler, struct jobs_context *context,
                                const struct catalog_warehouse *warehouse)
@@ -194,7 +204,8 @@ static status look_at_unplaced(struct scheduler *scheduler, struct jobs_context 
     struct str end = arena_printf(context->arena, "/warehouse/%.*s", STR_ARG(warehouse->name));
     bool has_tables = false;
     if (end.data != NULL && str_starts(warehouse->location, STR("file:")) &&
-        str_ends(warehouse->location, end))
+        str_ends(warehouse->location, end) &&
+        !is_in_shared_folder(scheduler->shared, warehouse->location))
         TRY(catalog_warehouse_has_tables(context->view, context->arena, warehouse->id,
                                          context->diag, &has_tables));
     if (has_tables)
@@ -210,7 +221,7 @@ static status look_at_warehouses(struct scheduler *scheduler, struct jobs_contex
     for (size_t i = 0; i < count; i++) {
         struct storage_profile profile;
         struct diag why = {.count = 0};
-        if (str_eq(all[i].name, scheduler->unplaced))
+        if (scheduler->shared != NULL)
             TRY(look_at_unplaced(scheduler, context, &all[i]));
         if (all[i].secret.size == 0)
             continue;

@@ -50,7 +50,7 @@ struct scheduler {
     struct loads *loads;
     const struct catalog_options *options;
     const struct audit_options *audit;
-    struct str unplaced;
+    const struct scheduler_folders *shared;
     struct log *log;
     struct metrics *metrics;
     uint64_t unread_logged_ns;  /* when an unreadable row was last logged; 0: never */
