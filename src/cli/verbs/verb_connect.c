@@ -118,7 +118,7 @@ static const struct engine engines[] = {
      "@IF_TOKEN@  --conf spark.sql.catalog.lake.rest.auth.type=oauth2 \\\n"
      "@IF_TOKEN@  --conf spark.sql.catalog.lake.token=\"$TARN_TOKEN\" \\\n"
      "  --conf spark.sql.catalog.lake.header.X-Iceberg-Access-Delegation="
-     "vended-credentials \\\n"
+     "vended-credentials,remote-signing \\\n"
      "  --conf spark.sql.defaultCatalog=lake\n",
      JAVA_TLS("#")},
     {"trino",
