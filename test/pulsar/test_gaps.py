@@ -290,3 +290,28 @@ def test_chunked_and_delayed_messages_are_read(group):
         here.manage("POST", "/t/resume",
                     {"offsets": [{"topic": topic, "partition": 0, "position": position}]})
         expect("first chunks" in here.question("t", "rejected")["text"], "half a message is none")
+
+
+def test_a_new_task_knows_later_messages_of_a_key_or_says_that_they_are_gone(group):
+    """The topic with the older message joins the pipeline later, so a new task reads it."""
+    with lake(group) as here:
+        for name in ("kept", "gone"):
+            older, newer = here.topic(), here.topic()
+            here.broker.admin("PUT", f"{TOPICS}/{older}/subscription/keeper")
+            if name == "kept":
+                here.broker.admin("PUT", f"{TOPICS}/{newer}/subscription/keeper")
+            here.broker.produce(older, numbered(0, 3, plan="old"), batch=0)
+            here.pipeline(name, newer, key=["id"])
+            here.broker.produce(newer, numbered(1, 2, plan="new"))
+            here.took(name, 1)
+            ledger = open_ledger(here, newer)
+            here.broker.trim(newer)
+            here.broker.produce(newer, numbered(3, 4, plan="new"))  # its ledger is always kept
+            definition = here.took(name, 2)["definition"]
+            if name == "gone":
+                until_trimmed(here, newer, ledger)
+            here.manage("PUT", f"/{name}", definition | {"topics": [older, newer]})
+            why = str(here.took(name, 5).get("unfilled"))
+            plans = [row["plan"] for row in here.rows(name, "id")][:3]
+            expect("Pulsar had deleted" in why if name == "gone" else
+                   plans == ["old", "new", "old"] and "Pulsar" not in why, f"{name}: {why} {plans}")

@@ -3,6 +3,7 @@
 
 import json
 import subprocess
+import time
 from typing import Any
 
 import pyarrow
@@ -374,6 +375,45 @@ def test_a_key_in_several_partitions_is_told_and_its_later_message_wins(group: A
         expect("unfilled" not in here.committed("t", len(old) + 3), "this move was in order")
         rows = here.tuples("SELECT id, plan FROM lake.db.t WHERE id < 10 ORDER BY id")
         expect(rows == [(1, "new"), (3, "newer")], rows)
+
+
+def test_the_later_message_of_a_key_also_wins_in_a_new_task(group: Any) -> None:
+    """The older messages come after the restart, as those of a backlog do. Their times fall."""
+    def at(partition: int, second: int, key: int, **row: Any) -> dict[str, Any]:
+        return {"key": json.dumps({"id": key, "shop": "a"}), "partition": partition,
+                "value": json.dumps({"id": key, "shop": "a", **row}) if row else None,
+                "timestamp": start_ms + second * 1000}
+    start_ms = int(time.time() - 3600) * 1000
+    newer = [at(1, 100, 3, plan="new"), at(1, 900, 1, plan="new"), at(1, 901, 2)]
+    older = [at(0, 800, 1, plan="old"), at(0, 801, 2, plan="old"), at(0, 50, 3, plan="old"),
+             at(0, 51, 4, plan="only")]
+    with lake(group) as here:
+        topic, orderly, first, second = here.topic(2), here.topic(2), here.topic(), here.topic()
+        here.broker.produce(topic, newer)
+        here.broker.produce(orderly, newer)
+        here.broker.produce(first, [each | {"partition": 0} for each in newer])
+        here.pipeline("t", topic, key=["id"])
+        here.pipeline("routed", topic, key=["id", "shop"], route_by="shop", table="routed_{route}")
+        here.pipeline("merged", None, topics=[first, second], key=["id"])
+        here.pipeline("orderly", orderly, key=["id"])
+        names = ("t", "routed", "merged", "orderly")
+        for name in names:
+            here.committed(name, len(newer))
+            here.manage("POST", f"/{name}/pause")
+        here.broker.produce(topic, older)
+        here.broker.produce(second, older)
+        here.broker.produce(orderly, [at(0, 50 + key, key, plan="only") for key in range(4, 8)])
+        for name in names:
+            here.manage("POST", f"/{name}/resume")
+        for name in names:
+            seen = here.committed(name, len(newer) + len(older))
+            rows = [(row["id"], row["plan"])
+                    for row in here.rows("routed_a" if name == "routed" else name, "id")]
+            if name == "orderly":
+                expect(len(rows) == 6 and "unfilled" not in seen, f"{rows} {seen}")
+            else:
+                expect(rows == [(1, "new"), (3, "new"), (4, "only")] and
+                       "several partitions" in str(seen.get("unfilled")), f"{name}: {rows} {seen}")
 
 
 def test_plain_rows_with_placeholders_and_with_other_keys_in_kafka(group: Any) -> None:

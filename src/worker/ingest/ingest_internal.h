@@ -56,6 +56,12 @@ struct ingest_partition {
     uint64_t at_end_ms;     /* the same, as this task has seen it */
     uint64_t surveyed_ms;   /* the wall time of `end` */
     uint64_t bytes;         /* read since the commit */
+
+    /* ingest_recall.c: the committed messages that the task has not seen */
+    struct source_position unseen_end; /* none: there are none */
+    int64_t unseen_count;              /* only with Pulsar */
+    int64_t unseen_ms;                 /* none of them is later */
+    uint64_t recalled_bytes;
 };
 struct ingest_topic {
     struct str name;
@@ -68,6 +74,10 @@ struct ingest_topic {
     uint64_t asks_again_ms;    /* until this time */
     bool hides_settings;
     struct ingest_sink *sink; /* of its messages, if the table does not depend on them; or NULL */
+
+    bool has_recalled; /* the task has seen the committed messages from `recalled_ms` on */
+    int64_t recalled_ms, recall_margin_ms;
+    int64_t gone_ms; /* but the broker has deleted some from before this time */
 };
 
 /* A message from the source or from the rejected table. */
@@ -248,6 +258,7 @@ struct ingest {
     struct ingest_carry carry;
     bool follows_rows; /* of plain messages (ingest_carry.c); stays when the task starts over */
     struct ingest_order order;
+    struct source *recall_source; /* until the next commit; may be NULL */
     uint64_t *moves; /* hashes of recent events that changed a row's key; may be NULL */
     struct ingest_question question;
 
@@ -542,12 +553,25 @@ status ingest__shared_has(struct ingest *ingest, struct ingest_sink *sink,
 
 /* Sets `out_is_outdone` if a later message of the key was taken. `key` is from rows_key. */
 status ingest__check_order(struct ingest *ingest, struct ingest_sink *sink,
-                           const struct ingest_message *message, struct str key, bool deletes,
-                           struct diag *diag, bool *out_is_outdone);
+                           const struct ingest_message *message, const struct ingest_decoded *row,
+                           struct str key, struct diag *diag, bool *out_is_outdone);
+/* Only for ingest__recall: remembers the key of a committed message. INVALID: it has none. */
+status ingest__recall_order(struct ingest *ingest, struct ingest_sink *sink,
+                            const struct ingest_message *message, struct arena *arena,
+                            struct diag *diag);
 /* Not for change events. INVALID: the tombstone cannot be trusted. */
 status ingest__check_tombstone(struct ingest *ingest, struct ingest_sink *sink,
                                const struct ingest_message *message, struct str key, bool deletes,
                                struct diag *diag);
+
+/* --- ingest_recall.c --- */
+
+/* Reads the committed messages of the sink that are not older than this one, unless the task has
+ * seen them. */
+status ingest__recall(struct ingest *ingest, struct ingest_sink *sink,
+                      const struct ingest_message *message, struct diag *diag);
+/* Closes the connection that this has taken. */
+void ingest__end_recall(struct ingest *ingest);
 
 /* --- ingest_truncate.c --- */
 

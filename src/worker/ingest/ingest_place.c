@@ -135,7 +135,7 @@ static status add_row(struct ingest *ingest, struct ingest_sink *sink,
     if (sink->key != NULL && !ingest__reads_events(ingest))
         TRY(ingest__check_tombstone(ingest, sink, message, buf_view(&key), deletes, diag));
     if (sink->key != NULL)
-        TRY(ingest__check_order(ingest, sink, message, buf_view(&key), deletes, diag, &is_outdone));
+        TRY(ingest__check_order(ingest, sink, message, row, buf_view(&key), diag, &is_outdone));
     if (is_outdone)
         return OK;
     if (!deletes && ingest__has_keys(ingest))

@@ -257,6 +257,9 @@ static status take_own(struct ingest *ingest, const struct json *item, struct di
         (void)json_as_i64(json_get(item, "rejects-before"), &partition->rejects_before);
         partition->committed = partition->position = next;
         partition->anchor = read_mark(json_get(item, "mark"));
+        partition->unseen_end = next.offset > 0 ? next : source_at_offset(-1);
+        partition->unseen_count = next.offset;
+        (void)json_as_i64(json_get(item, "timestamp-ms"), &partition->unseen_ms);
     }
     return OK;
 }

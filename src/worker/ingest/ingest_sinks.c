@@ -99,6 +99,7 @@ void ingest__clear_sinks(struct ingest *ingest, bool closes)
         INGEST_TOPICS(ingest)[i]->sink = NULL;
     ingest->sink_count = closes ? 0 : ingest->sink_count;
     ingest->is_full = false;
+    ingest__end_recall(ingest);
     ingest->missing.is_checked = ingest->missing.is_followed = false;
     ingest->counts = (struct ingest_counts){.messages = 0};
     arena_reset(&ingest->batch);
