@@ -6,7 +6,8 @@ import os
 import subprocess
 import urllib.request
 
-from stage import ROOT, Stage, until
+from stage import PATIENCE_S, ROOT, Stage
+from waiting import until  # stage.py has put its folder on the path
 
 from node import free_ports  # isort: skip
 
@@ -73,4 +74,4 @@ class Connect:
         """Its coordinator has heard of the first files, and has not committed them yet."""
         with open(self.log, encoding="utf-8", errors="replace") as log:
             until(lambda: "Handled event of type: DATA_WRITTEN" in log.read(),
-                  "Connect writes files", pause=0.001)
+                  "Connect writes files", PATIENCE_S, pause=0.001)

@@ -19,14 +19,17 @@ from typing import Any
 
 import from_pulsar
 from connect import Connect
-from stage import PARTITIONS, ROOT, Stage, cpu_seconds, peak_mib, report, rows_of, say, stage, until
+from stage import (PARTITIONS, PATIENCE_S, ROOT, Stage, cpu_seconds, peak_mib, report, rows_of, say,
+                   stage)
+from waiting import until  # stage.py has put its folder on the path
 
 COMMIT_S = 10
 
 
 def until_more(table: Any, rows: int) -> int:
     """Waits until the table has more rows, and returns their number."""
-    return int(until(lambda: (now := rows_of(table)) > rows and now, "a commit comes"))
+    return int(until(lambda: (now := rows_of(table)) > rows and now, "a commit comes",
+                     PATIENCE_S, 0.1))
 
 
 # --- throughput ---
@@ -38,7 +41,7 @@ def tarn_throughput(here: Stage, name: str, count: int,
     node = here.node.process.pid
     worker, began, node_cpu = here.worker(), time.monotonic(), cpu_seconds(node)
     here.pipeline(name, "clicks", COMMIT_S, source=source)
-    until(lambda: rows_of(table) == count, "tarn has all rows", pause=0.25)
+    until(lambda: rows_of(table) == count, "tarn has all rows", PATIENCE_S, pause=0.25)
     figures = (cpu_seconds(worker.pid) + cpu_seconds(node) - node_cpu, time.monotonic() - began,
                peak_mib(worker.pid))
     here.tarn("pipeline", "pause", name)
@@ -117,7 +120,7 @@ def freshness_of(here: Stage, promised_s: int, seconds: float) -> None:
         watcher = pool.submit(watch, table.catalog.load_table(table.name()),
                               lambda: not has_ended.is_set())
         try:
-            until(lambda: rows_of(table) == count, "all rows are there", pause=1)
+            until(lambda: rows_of(table) == count, "all rows are there", PATIENCE_S, pause=1)
             time.sleep(1)
         finally:
             has_ended.set()
@@ -164,7 +167,7 @@ class TarnSide:
     def until_first_commit_begins(self) -> None:
         until(lambda: any(self.table in folder and any(".parquet" in name for name in names)
                           for folder, _, names in os.walk(self.here.node.data)),
-              "tarn writes a file", pause=0.001)
+              "tarn writes a file", PATIENCE_S, pause=0.001)
 
 
 def kills_of(here: Stage, name: str, make: Callable[..., Any], kills: int) -> None:

@@ -21,6 +21,7 @@ from engines import duckdb_connection, pyiceberg_catalog  # noqa: E402
 from node import Node  # noqa: E402
 
 PARTITIONS = 4
+PATIENCE_S = 900
 EVENTS = ("page_view", "add_to_cart", "purchase", "search", "log_in")
 COUNTRIES = ("NO", "SE", "DK", "DE", "FR", "US", "JP", "BR")
 SCHEMA = pyarrow.schema([
@@ -38,15 +39,6 @@ def report(case: str, metric: str, value: float, unit: str) -> None:
 
 def say(text: str) -> None:
     print(time.strftime("%H:%M:%S"), text, file=sys.stderr, flush=True)
-
-
-def until(condition: Callable[[], Any], what: str, seconds: float = 900, pause: float = 0.1) -> Any:
-    end = time.monotonic() + seconds
-    while not (result := condition()):
-        if time.monotonic() > end:
-            raise TimeoutError(f"{what}: not within {seconds:.0f} s")
-        time.sleep(pause)
-    return result
 
 
 def cpu_seconds(pid: int) -> float:
