@@ -15,6 +15,7 @@ from waiting import until
 from streams import PATIENCE_S, Streams, lake
 
 SEED = int(os.environ.get("SEED", "1"))
+MANUAL = os.path.join(os.path.dirname(__file__), "..", "..", "docs", "streams-changes.md")
 KEYS, ROUNDS = 40, 6
 # Besides changes of rows, each table gets these, one a round. `calm` must end equal.
 ALTERS = {"calm": ["add", "add", "drop", "widen"], "moved": ["add"],
@@ -231,6 +232,48 @@ def test_postgresql_keys_that_do_not_name_their_row(group: Any) -> None:
             rows = [f"{row['id']}|{row['code']}" for row in here.rows(f"keys_public_{name}", "id")]
             is_equal = rows == source.sql(f"SELECT * FROM {name} ORDER BY id").split()
             expect(why in str(told) if why else is_equal and not told, f"{name}: {told} {rows}")
+
+
+def test_postgresql_rows_without_their_events(group: Any) -> None:
+    """With ExtractNewRecordState both changes lose rows, and no message shows it. Older releases
+    of Debezium send no headers, as the connector `bare` does."""
+    if not debezium.JARS:
+        raise Skip("TARN_DEBEZIUM is not set")
+    flat = {"transforms": "flat",
+            "transforms.flat.type": "io.debezium.transforms.ExtractNewRecordState"}
+    connectors = {"flat": flat, "bare": flat | {"extended.headers.enabled": "false"}}
+    cases = {  # the key's kind, the replica identity, and a change
+        "doubled": ("INITIALLY DEFERRED", "FULL", "BEGIN; INSERT INTO doubled VALUES (2, 9);"
+                    "DELETE FROM doubled WHERE code = 20; COMMIT"),
+        "indexed": ("", "USING INDEX indexed_code_key", "DELETE FROM indexed WHERE id = 2")}
+    with lake(group) as here, debezium.source() as source:
+        for name, (kind, identity, _) in cases.items():
+            source.sql(f"CREATE TABLE {name} (id int PRIMARY KEY {kind}, code int NOT NULL UNIQUE);"
+                       f"ALTER TABLE {name} REPLICA IDENTITY {identity};"
+                       f"INSERT INTO {name} VALUES (1, 10), (2, 20)")
+        source.sql("CREATE TABLE plain (id int PRIMARY KEY);"
+                   "CREATE TABLE wider (id int PRIMARY KEY, n int NOT NULL, UNIQUE (n, id));"
+                   "ALTER TABLE wider REPLICA IDENTITY USING INDEX wider_n_id_key")
+        with open(MANUAL, encoding="utf-8") as manual:
+            listed = source.sql(manual.read().split("```sql")[1].split("```")[0]).split()
+        expect(sorted(listed) == sorted(cases), f"the manual's query lists {listed}")
+        for prefix in connectors:
+            for topic in (prefix, *(f"{prefix}.public.{name}" for name in cases)):
+                here.broker.create_topic(topic)
+        source.connect(here.broker, connectors)
+        here.pipeline("db", None, topic_pattern=r"(flat|bare)\.public\..*", table="{topic}",
+                      key=["id"])
+        tables = {f"{prefix}_public_{name}": name for prefix in connectors for name in cases}
+        told = {each["table"] for each in here.committed("db", 8).get("unfilled", [])
+                if "ExtractNewRecordState" in each["why"]}
+        expect(told == set(tables), f"it tells before any row is lost: {told}")
+        for _, _, change in cases.values():
+            source.sql(change)
+        expect(len(here.committed("db", 14)["unfilled"]) == len(tables), "it still tells")
+        for table, name in tables.items():
+            rows = [f"{row['id']}|{row['code']}" for row in here.rows(table, "id")]
+            expect(rows != source.sql(f"SELECT * FROM {name} ORDER BY id").split(),
+                   f"the warning is needed for {table}")
 
 
 def test_mariadb(group: Any) -> None:

@@ -55,6 +55,13 @@ def replay(here: Streams) -> Any:
     return here.until("t", lambda seen: not seen["replay-wanted"], "the replay ends")
 
 
+def restart(here: Streams, *names: str) -> None:
+    """Gives the pipelines new tasks, which remember nothing."""
+    for name in names:
+        here.manage("POST", f"/{name}/pause")
+        here.manage("POST", f"/{name}/resume")
+
+
 def add_city(here: Streams) -> None:
     with here.table("t").update_schema() as schema:
         schema.union_by_name(pyarrow.schema([("city", pyarrow.string())]))
@@ -399,12 +406,10 @@ def test_the_later_message_of_a_key_also_wins_in_a_new_task(group: Any) -> None:
         names = ("t", "routed", "merged", "orderly")
         for name in names:
             here.committed(name, len(newer))
-            here.manage("POST", f"/{name}/pause")
+        restart(here, *names)
         here.broker.produce(topic, older)
         here.broker.produce(second, older)
         here.broker.produce(orderly, [at(0, 50 + key, key, plan="only") for key in range(4, 8)])
-        for name in names:
-            here.manage("POST", f"/{name}/resume")
         for name in names:
             seen = here.committed(name, len(newer) + len(older))
             rows = [(row["id"], row["plan"])
@@ -433,6 +438,86 @@ def test_plain_rows_with_placeholders_and_with_other_keys_in_kafka(group: Any) -
         expect(rows == [(1, 1, "first", ["x"]), (2, 2, "new", None)], rows)
         seen = here.committed("other", 2)
         expect(seen["missing-changes"] == 1 and "another key" in str(seen["reasons"]), seen)
+
+
+def test_a_new_task_knows_that_kafka_has_other_keys(group: Any) -> None:
+    def user(key: str, **row: Any) -> dict[str, Any]:
+        return {"key": key, "value": json.dumps(row) if row else None}
+    with lake(group) as here:
+        topic, right, filled = here.topic(), here.topic(), here.topic()
+        here.broker.produce(topic, [user("2", id=1), user("1", id=2)])
+        here.broker.produce(right, [put(1, plan="a")])
+        here.pipeline("t", topic, key=["id"])
+        here.pipeline("right", right, key=["id"])
+        here.committed("t", 2)
+        here.committed("right", 1)
+        restart(here, "t", "right")
+        here.broker.produce(topic, [user("2"), user("9")])
+        here.broker.produce(right, [put(7)])
+        expect(here.committed("t", 4)["missing-changes"] == 2, "both tombstones are rejected")
+        seen = here.committed("right", 2)
+        expect(seen["rejected"] == 0 and "unfilled" not in seen, seen)
+        restart(here, "t")
+        expect(replay(here)["missing-changes"] == 2 and ids(here.rows("t")) == [1, 2], "they stay")
+        here.broker.produce(topic, [put(3, plan="the producer is corrected")])
+        here.committed("t", 5)
+        expect("found no row" in str(replay(here).get("unfilled")), "the replay is doubted")
+
+        here.manage("DELETE", "/right")
+        here.broker.produce(filled, [put(7)])
+        here.pipeline("later", filled, key=["id"], table="right")
+        expect("found no row" in str(here.committed("later", 1).get("unfilled")), "it has no row")
+
+
+def test_setups_that_cannot_be_checked_are_told_once(group: Any) -> None:
+    def flat(key: int, connector: str = "", schema: str = "") -> dict[str, Any]:
+        row = {"id": key, "shop": f"s{key}"}
+        fields = [{"field": "id", "type": "int64"}, {"field": "shop", "type": "string"}]
+        envelope = {"schema": {"type": "struct", "name": schema, "fields": fields}, "payload": row}
+        return {"key": str(key), "value": json.dumps(envelope if schema else row),
+                "headers": [("__debezium.context.connectorName", connector)] if connector else []}
+    routed = {"route_by": "shop", "table": "routed_{route}"}
+    cases: dict[str, tuple[dict[str, str], dict[str, Any], list[str]]] = {
+        # the messages, the definition, and the reasons
+        "postgres": ({"connector": "postgresql"}, {}, ["DEFERRABLE"]),
+        "named": ({"schema": "shop.public.users.Value"}, {}, ["DEFERRABLE"]),
+        "maria": ({"connector": "mariadb", "schema": "shop.public.users.Value"}, {}, []),
+        "own": ({"schema": "com.example.Value"}, {}, []),
+        "routed": ({}, routed, ["route-by"]),
+        "whole": ({}, routed | {"table": "whole_{route}", "key": ["id", "shop"]}, []),
+        "both": ({"connector": "postgresql"}, routed | {"table": "both_{route}"},
+                 ["route-by", "DEFERRABLE"])}
+    with lake(group, workers=0) as here:
+        here.worker("--parallel", str(2 * len(cases)))
+        topics = {name: here.topic() for name in cases}
+        for name, (kind, members, _) in cases.items():
+            here.broker.produce(topics[name], [flat(1, **kind)])
+            here.pipeline(name, topics[name], **{"key": ["id"]} | members)
+        for name, (_, _, whys) in cases.items():
+            told = here.committed(name, 1).get("unfilled", [])
+            expect(len(told) == bool(whys) and all(why in told[0]["why"] for why in whys),
+                   f"{name}: {told}")
+            here.manage("POST", f"/{name}/resume", {"from": "filled"})
+        restart(here, *cases)
+        for name, (kind, _, _) in cases.items():
+            here.broker.produce(topics[name], [flat(1, **kind), flat(2, **kind)])
+        for name in cases:
+            told = [each["table"] for each in here.committed(name, 3).get("unfilled", [])]
+            expect(told == (["both_s2"] if name == "both" else []), f"{name}: {told}")
+
+
+def test_a_later_reason_does_not_hide_an_earlier_one(group: Any) -> None:
+    commits = ([change("r", 0, 5), change("r", 2)], [change("d", 0, 7)], [change("c", 2, 7, True)],
+               [change("d", 0, 8)])
+    with lake(group) as here:
+        topic, count = here.topic(), 0
+        here.pipeline("t", topic, format="debezium")
+        for messages in commits:
+            here.broker.produce(topic, messages)
+            count += len(messages)
+            seen = here.committed("t", count)
+        why = seen["unfilled"][0]["why"]
+        expect(why.count("REPLICA IDENTITY") == 1 and why.count("NOT DEFERRABLE") == 1, why)
 
 
 def test_a_tombstone_for_a_key_with_its_topic(group: Any) -> None:

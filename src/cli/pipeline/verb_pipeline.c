@@ -188,7 +188,8 @@ static void explain_unfilled(struct cli *cli, FILE *file, const struct json *pip
         fputc('\n', file);
     }
     fprintf(file,
-            "Mend the rows, or empty the table and take a new snapshot of the source. Then run "
+            "If the rows differ, mend them, or empty the table and take a new snapshot of the "
+            "source. Then run "
             "`tarn pipeline resume %.*s --from filled%s`\n",
             STR_ARG(name), pipeline__warehouse_flag(cli));
 }

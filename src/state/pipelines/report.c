@@ -336,7 +336,9 @@ static status write_tables(const struct report *report, struct json_writer *w)
         const struct streams_change told = {.table = tables[i].table,
                                             .source = tables[i].source,
                                             .key = tables[i].key,
-                                            .event_shape = tables[i].event_shape};
+                                            .event_shape = tables[i].event_shape,
+                                            .warned = tables[i].warned,
+                                            .key_test = tables[i].key_test};
         fields_write(w, &tables__change_fields, &told);
     }
     jw_end(w);

@@ -79,6 +79,8 @@ struct streams_reasons {
 void streams_reasons_add(struct streams_reasons *reasons, struct streams_reason reason);
 /* Adds a name to a list as "a, b", unless it is there or the list is full. */
 void streams_names_add(struct buf *list, struct str name);
+/* The same for the reasons why a table may differ from its source. `whys` may be such a list. */
+void streams_whys_add(struct buf *list, struct str whys);
 
 /* Texts are in the arena. */
 struct streams_pipeline {

@@ -132,7 +132,10 @@ struct streams_change {
     struct str unfilled;    /* "a, b": columns whose values earlier rows may lack */
     struct str why;         /* the key's columns are among them */
     uint64_t event_shape;   /* a hash of its last change event's columns; 0: not known */
-    bool is_emptied;        /* by this commit; never stored */
+    /* The worker gives these two their meaning. They need CLUSTER_VERSION_0_4_1. */
+    uint64_t warned;   /* bits: the warnings that are given only once */
+    uint64_t key_test; /* whether the keys of messages are those of their rows; 0: not known */
+    bool is_emptied;   /* by this commit; never stored */
 };
 extern const struct fields tables__change_fields;
 /* Sets `id`, `snapshot` and `ordinal` to those of the table now. */

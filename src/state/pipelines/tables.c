@@ -12,6 +12,7 @@
  */
 #include "state/catalog/ident.h"
 #include "state/catalog/lookup.h"
+#include "state/kv/cluster_version.h"
 #include "state/pipelines/streams_internal.h"
 
 #include <inttypes.h>
@@ -25,7 +26,8 @@ static const struct field change_items[] = {
     CHANGE("parent", I64, parent),   CHANGE("snapshot", I64, snapshot),
     CHANGE("ordinal", U64, ordinal), CHANGE("source", TEXT, source),
     CHANGE("key", VALUE, key),       CHANGE("unfilled", TEXT, unfilled),
-    CHANGE("why", TEXT, why),        CHANGE("event-shape", U64, event_shape)};
+    CHANGE("why", TEXT, why),        CHANGE("event-shape", U64, event_shape),
+    CHANGE("warned", U64, warned),   CHANGE("key-test", U64, key_test)};
 const struct fields tables__change_fields = {change_items, COUNTOF(change_items),
                                              "a pipeline's table", .row_status = STATUS_CORRUPT};
 
@@ -73,15 +75,36 @@ void streams_names_add(struct buf *list, struct str name)
                    STR_ARG(str_cut(name, STREAMS_TEXT_MAX)));
 }
 
+void streams_whys_add(struct buf *list, struct str whys)
+{
+    enum { BYTES_MAX = 4 * STREAMS_TEXT_MAX };
+    const struct str joint = STR(". Also, ");
+    while (whys.size > 0) {
+        const char *end = memmem(whys.data, whys.size, joint.data, joint.size);
+        size_t size = end == NULL ? whys.size : (size_t)(end - whys.data);
+        struct str why = str_cut(str_slice(whys, 0, size), STREAMS_TEXT_MAX);
+        whys = str_from_pos(whys, u64_min(size + joint.size, whys.size));
+        if (list->size + joint.size + why.size > BYTES_MAX ||
+            (list->size > 0 && memmem(list->data, list->size, why.data, why.size) != NULL))
+            continue;
+        buf_str(list, list->size > 0 ? joint : STR(""));
+        buf_str(list, why);
+    }
+}
+
 static status join_unfilled(struct streams_context *context, struct streams_pipeline *pipeline,
                             struct streams_change before, struct streams_change *now)
 {
-    struct buf list;
+    struct buf list, whys;
     struct str name;
     pipeline->unfilled_tables -= before.unfilled.size > 0 ? 1 : 0;
     if (now->is_emptied || now->snapshot == CATALOG_NO_SNAPSHOT)
         before.unfilled = before.why = STR("");
-    now->why = str_cut(now->why.size > 0 ? now->why : before.why, STREAMS_TEXT_MAX);
+    buf_init(&whys, context->catalog->arena, SIZE_MAX);
+    streams_whys_add(&whys, before.why);
+    streams_whys_add(&whys, now->why);
+    TRY(buf_finish(&whys, "the unfilled columns", context->catalog->diag));
+    now->why = buf_view(&whys);
     if (now->unfilled.size > 0)
         pipeline->unfilled_ms = streams__now(context);
     buf_init(&list, context->catalog->arena, SIZE_MAX);
@@ -107,6 +130,8 @@ status tables__watch(struct streams_context *context, struct streams_pipeline *p
     now.source = now.source.size > 0 ? now.source : before.source;
     now.key = now.key != NULL ? now.key : before.key;
     now.event_shape = now.event_shape > 0 ? now.event_shape : before.event_shape;
+    now.warned |= before.warned;
+    now.key_test = now.key_test > 0 ? now.key_test : before.key_test;
     TRY(join_unfilled(context, pipeline, before, &now));
     if (change->snapshot == CATALOG_NO_SNAPSHOT) {
         pipeline->table_count -= found ? 1 : 0;
@@ -130,6 +155,21 @@ static bool is_key(const struct json *key)
     return json_is(key, JSON_ARRAY) && json_size(key) <= PIPELINE_KEY_MAX;
 }
 
+static status read_findings(const struct streams_context *context, const struct json *claim,
+                            struct streams_change *change)
+{
+    bool may_store = false;
+    TRY(cluster_version_reached(context->catalog->view, CLUSTER_VERSION_0_4_1,
+                                context->catalog->diag, &may_store));
+    if (!may_store)
+        return OK;
+    (void)json_as_u64(json_get(claim, "warned"), &change->warned);
+    (void)json_as_u64(json_get(claim, "key-test"), &change->key_test);
+    change->warned &= UINT32_MAX;
+    change->key_test &= UINT32_MAX;
+    return OK;
+}
+
 status tables__claim(struct streams_context *context, const struct streams_pipeline *pipeline,
                      const struct json *claims, struct streams_change *change)
 {
@@ -147,6 +187,7 @@ status tables__claim(struct streams_context *context, const struct streams_pipel
         TRY(json_opt_str(claim, "why", "a table", diag, &change->why, &found));
     (void)json_as_u64(json_get(claim, "event-shape"), &change->event_shape);
     change->event_shape = u64_min(change->event_shape, UINT32_MAX);
+    TRY(read_findings(context, claim, change));
     (void)json_as_bool(json_get(claim, "emptied"), &change->is_emptied);
     change->key = json_get(claim, "key");
     if (change->source.size > NAME_BYTES_MAX || (change->key != NULL && !is_key(change->key)))

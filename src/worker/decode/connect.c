@@ -135,6 +135,8 @@ status connect_shape(struct shape_maker *maker, const struct json *schema, struc
         TRY(json_need_array(schema, "fields", "a struct", maker->diag, &fields));
     for (struct json_iter iter = json_iter(fields); json_next(&iter, NULL, &field);)
         TRY(add_part(maker, *out, field));
+    if (kinds[i].kind == SHAPE_STRUCT)
+        (void)json_as_str(json_get(schema, "name"), &(*out)->name);
     connect_set_meaning(*out, json_get(schema, "name"), json_get(schema, "parameters"));
     return OK;
 }

@@ -70,6 +70,16 @@ status debezium_check_route(const struct debezium_change *change, struct str fie
                 STR_ARG(str_cut(field, 200)));
 }
 
+bool debezium_names_row(struct str schema_name)
+{
+    size_t dots = 0;
+    if (!str_ends(schema_name, STR(".Value")))
+        return false;
+    for (size_t i = 0; i < schema_name.size; i++)
+        dots += schema_name.data[i] == '.';
+    return dots >= 3;
+}
+
 static bool is_placeholder_text(const struct json *value)
 {
     struct str text;

@@ -25,3 +25,5 @@ status debezium_row(const struct debezium_change *change, struct row_text *text,
 /* Whether the value stands for one that the database did not send. */
 bool debezium_is_placeholder(const struct json *value);
 bool debezium_has_placeholder(const struct json *row);
+/* Whether a schema has a name as Debezium gives it to the rows of a table. */
+bool debezium_names_row(struct str schema_name);

@@ -441,6 +441,8 @@ static status decode(const struct call *c, struct str key, struct str value,
             return apply_event(c, key, &decoded, out);
         if (definition->key != NULL)
             watch_key(c->decoder, key, decoded.json);
+        out->has_name_of_debezium =
+            decoded.shape != NULL && debezium_names_row(decoded.shape->name);
         out->row = decoded.json;
         return type_of(c, &decoded, &out->type);
     }

@@ -27,10 +27,11 @@ enum format_action {
 };
 struct format_record {
     enum format_action action;
-    const struct json *row;   /* in the arena of format_decode */
-    const struct json *type;  /* as rows_input.type; lives as long as the decoder; may be NULL */
-    const struct json *key;   /* names of the key's columns, if the message tells them; or NULL */
-    const struct json *event; /* the whole change event, in the same arena; or NULL */
+    const struct json *row;    /* in the arena of format_decode */
+    const struct json *type;   /* as rows_input.type; lives as long as the decoder; may be NULL */
+    const struct json *key;    /* names of the key's columns, if the message tells them; or NULL */
+    const struct json *event;  /* the whole change event, in the same arena; or NULL */
+    bool has_name_of_debezium; /* a plain row's schema is PREFIX.SCHEMA.TABLE.Value */
 };
 
 struct format_decoder;

@@ -215,5 +215,7 @@ status json_schema_shape(struct shape_maker *maker, const struct str *texts,
     TRY(read_type(&r, (struct place){r.files[count - 1], r.files[count - 1]}, &shape));
     TRY(complete(&r, &shape));
     *out = shape != NULL && shape->kind == SHAPE_STRUCT ? shape : NULL;
+    if (*out != NULL)
+        (void)json_as_str(json_get(r.files[count - 1], "title"), &shape->name);
     return OK;
 }

@@ -47,17 +47,21 @@ static status tell_if(struct ingest_sink *sink, enum ingest_presence presence, s
     return buf_finish(&sink->checks, "the keys of events", diag);
 }
 
+status ingest__doubt_if_no_row(struct ingest_sink *sink, struct str key, const char *why,
+                               struct diag *diag)
+{
+    return tell_if(sink, INGEST_UNKNOWN, (struct check){key, INGEST_HAS_NO_ROW, why}, diag);
+}
+
 /* --- A1 --- */
 
-static bool moves_a_key(const struct ingest_message *message)
+static status moves_a_key(struct ingest *ingest, const struct ingest_message *message,
+                          struct diag *diag, bool *out)
 {
-    const struct source_message *live = message->live;
-    struct str name, value;
-    for (size_t i = 0; live != NULL && live->source->ops->header(live, i, &name, &value); i++)
-        if (str_is(name, MOVE_HEADER))
-            return true;
-    return message->headers.size > 0 && memmem(message->headers.data, message->headers.size,
-                                               MOVE_HEADER, strlen(MOVE_HEADER)) != NULL;
+    struct str old_key;
+    TRY(ingest__find_header(message, STR(MOVE_HEADER), &ingest->scrap, diag, &old_key));
+    *out = old_key.data != NULL;
+    return OK;
 }
 
 static bool was_sent_before(struct ingest *ingest, const struct ingest_id *id,
@@ -77,7 +81,10 @@ static status watch_plain_row(struct ingest *ingest, struct ingest_sink *sink,
                               const struct ingest_decoded *row, struct str key, struct diag *diag)
 {
     struct ingest_recent *recent;
-    if (row->record.action != FORMAT_ROW || ingest->replay.is_running || !moves_a_key(message))
+    bool moves = false;
+    if (row->record.action == FORMAT_ROW && !ingest->replay.is_running)
+        TRY(moves_a_key(ingest, message, diag, &moves));
+    if (!moves)
         return OK;
     if (!ingest__carries(ingest)) {
         ingest->follows_rows = true;
@@ -159,7 +166,8 @@ status ingest__watch_key(struct ingest *ingest, struct ingest_sink *sink,
     }
     if (!str_is(op, "c"))
         return OK;
-    bool moves = moves_a_key(message);
+    bool moves;
+    TRY(moves_a_key(ingest, message, diag, &moves));
     if (moves && ingest->moves == NULL &&
         (ingest->moves = ARENA_ARRAY(ingest->arena, uint64_t, MOVES_KEPT)) == NULL)
         return ingest__no_memory(diag);
@@ -187,7 +195,7 @@ static status run_checks(struct ingest *ingest, struct ingest_sink *sink, struct
     for (size_t i = 0; i < count; i++)
         if (checks[i].suspect == (wanted[i].file != NULL ? INGEST_HAS_ROW : INGEST_HAS_NO_ROW))
             ingest__doubt(sink, checks[i].why);
-    return buf_finish(&sink->columns.unfilled, "the columns of events", diag);
+    return OK;
 }
 
 status ingest__check_keys(struct ingest *ingest, struct diag *diag)
@@ -203,6 +211,8 @@ status ingest__check_keys(struct ingest *ingest, struct diag *diag)
         remote_table_close(&table);
         arena_deinit(&arena);
         TRY(result);
+        TRY(buf_finish(&sink->columns.unfilled, "the columns of events", diag));
+        TRY(buf_finish(&sink->columns.why, "the columns of events", diag));
     }
     return OK;
 }

@@ -38,10 +38,19 @@ status ingest__claims_read(struct ingest *ingest, const struct json *tables, str
         struct ingest_claim claim = {.key = json_get(item, "key")};
         (void)json_as_str(json_get(item, "source"), &claim.source);
         (void)json_as_u64(json_get(item, "event-shape"), &claim.event_shape);
+        (void)json_as_u64(json_get(item, "warned"), &claim.warned);
+        (void)json_as_u64(json_get(item, "key-test"), &claim.key_test);
         TRY(json_need_str(item, "table", "a table", diag, &claim.table));
         buf_append(&ingest->claims, &claim, sizeof claim);
     }
     return buf_finish(&ingest->claims, "the tables of a pipeline", diag);
+}
+
+void ingest__claims_restore(const struct ingest *ingest, struct str table, struct ingest_sink *sink)
+{
+    const struct ingest_claim *claim = claim_of(ingest, table);
+    sink->warned = claim != NULL ? claim->warned : 0;
+    sink->key_test = claim != NULL ? claim->key_test : 0;
 }
 
 uint64_t ingest__claimed_shape(const struct ingest *ingest, const struct ingest_sink *sink)
@@ -80,9 +89,17 @@ void ingest__claims_write(const struct ingest *ingest, struct json_writer *w)
             jw_key(w, "unfilled");
             jw_str(w, buf_view(&sink->columns.unfilled));
         }
-        if (sink->columns.why != NULL) {
+        if (sink->columns.why.size > 0) {
             jw_key(w, "why");
-            jw_cstr(w, sink->columns.why);
+            jw_str(w, buf_view(&sink->columns.why));
+        }
+        if (sink->warned != 0) {
+            jw_key(w, "warned");
+            jw_u64(w, sink->warned);
+        }
+        if (sink->key_test != 0) {
+            jw_key(w, "key-test");
+            jw_u64(w, sink->key_test);
         }
         jw_end(w);
     }
@@ -92,7 +109,8 @@ void ingest__claims_write(const struct ingest *ingest, struct json_writer *w)
 status ingest__claims_keep(struct ingest *ingest, const struct ingest_sink *sink, struct diag *diag)
 {
     struct ingest_claim fresh = {.key = NULL}, *claim = claim_of(ingest, sink->name);
-    if (sink->source.size == 0 && sink->told_key == NULL && sink->columns.shape == 0)
+    if (sink->source.size == 0 && sink->told_key == NULL && sink->columns.shape == 0 &&
+        sink->warned == 0 && sink->key_test == 0)
         return OK;
     if (claim == NULL && (fresh.table = arena_copy(ingest->arena, sink->name)).data == NULL)
         return ingest__no_memory(diag);
@@ -104,6 +122,8 @@ status ingest__claims_keep(struct ingest *ingest, const struct ingest_sink *sink
         TRY(copy_key(sink->told_key, ingest->arena, diag, &claim->key));
     if (sink->columns.shape != 0)
         claim->event_shape = sink->columns.shape;
+    claim->warned = sink->warned;
+    claim->key_test = sink->key_test;
     if (claim == &fresh)
         buf_append(&ingest->claims, &fresh, sizeof fresh);
     return buf_finish(&ingest->claims, "the tables of a pipeline", diag);

@@ -22,7 +22,6 @@ enum {
     INGEST_SAMPLES_MAX = 1000, /* messages that the schema of a new table is guessed from */
     INGEST_SAMPLE_BYTES_MAX = 8 << 20,
     INGEST_STORED_COLUMNS = 9,
-    INGEST_KEY_SAMPLE_MAX = 512,
     INGEST_RECOUNT_MS = 5000 /* of missing changes, which people may remove */
 };
 
@@ -117,17 +116,7 @@ struct ingest_columns {
     const struct json *type; /* of the last event, if it had one and the table has one topic */
     uint32_t shape;          /* a hash of that type; 0: none */
     struct buf unfilled;     /* "a, b": earlier rows may lack their values. Empty after a commit */
-    const char *why;         /* the key's columns are among them; or NULL */
-};
-
-/* ingest_tombstones.c: of an earlier message, its key in Kafka and what rows_key has made of its
- * row */
-struct ingest_key_sample {
-    char sent[INGEST_KEY_SAMPLE_MAX], key[INGEST_KEY_SAMPLE_MAX];
-    size_t sent_size, key_size;
-    const struct ingest_topic *topic; /* the key of a row may have these two as columns */
-    int32_t partition;
-    bool is_of_batch, is_untested, differs;
+    struct buf why;          /* the key's columns are among them; may be empty */
 };
 
 /* ingest_shared_keys.c */
@@ -147,7 +136,9 @@ struct ingest_sink {
     struct str source;           /* the topic or route that the table belongs to; empty: none */
     const struct json *told_key; /* of its change events, which may be []; NULL: not known */
     struct ingest_columns columns;
-    struct ingest_key_sample key_sample;
+    uint64_t warned;     /* ingest_unchecked.c */
+    uint64_t key_test;   /* ingest_tombstones.c */
+    bool has_tested_key; /* in this batch */
     struct ingest_shared shared;
     struct upsert *upsert;
     uint32_t text_misses, text_pause; /* of rows_add_text: in a row, and messages to leave out */
@@ -216,6 +207,7 @@ struct ingest_order {
 struct ingest_claim {
     struct str table, source;
     uint64_t event_shape; /* of its last committed event; 0: not known */
+    uint64_t warned, key_test;
     const struct json *key;
 };
 /* About one message. The failure that comes with it has its text. */
@@ -437,6 +429,9 @@ status ingest__identify(struct ingest *ingest, const struct ingest_message *mess
 
 /* `tables` of the first answer, which must live as long as `arena`. */
 status ingest__claims_read(struct ingest *ingest, const struct json *tables, struct diag *diag);
+/* Gives the new sink of this table what earlier commits have found out. */
+void ingest__claims_restore(const struct ingest *ingest, struct str table,
+                            struct ingest_sink *sink);
 uint64_t ingest__claimed_shape(const struct ingest *ingest, const struct ingest_sink *sink);
 /* Writes the member "tables" of a commit. */
 void ingest__claims_write(const struct ingest *ingest, struct json_writer *w);
@@ -511,7 +506,7 @@ status ingest__carry_release(struct ingest *ingest, struct diag *diag, struct bu
 
 /* --- ingest_unfilled.c --- */
 
-/* Names the key's columns as unfilled, or `*` if there are none. `why` is a constant. */
+/* Names the key's columns as unfilled, or `*` if there are none. */
 void ingest__doubt(struct ingest_sink *sink, const char *why);
 bool ingest__has_one_topic(const struct ingest *ingest, const struct ingest_sink *sink);
 /* For each new change event, after the sink's batch was begun. */
@@ -527,8 +522,18 @@ status ingest__watch_columns(struct ingest *ingest, struct ingest_sink *sink,
 status ingest__watch_key(struct ingest *ingest, struct ingest_sink *sink,
                          const struct ingest_message *message, const struct ingest_decoded *row,
                          struct str key, struct diag *diag);
+/* Doubts the table at the commit, unless it had a row with this key. `why` is a constant. */
+status ingest__doubt_if_no_row(struct ingest_sink *sink, struct str key, const char *why,
+                               struct diag *diag);
 /* Before a commit: asks the tables what the batch could not tell. */
 status ingest__check_keys(struct ingest *ingest, struct diag *diag);
+
+/* --- ingest_unchecked.c --- */
+
+/* For each change that a table with a key has taken. */
+status ingest__warn_of_unchecked(struct ingest *ingest, struct ingest_sink *sink,
+                                 const struct ingest_message *message,
+                                 const struct format_record *record, struct diag *diag);
 
 /* --- ingest_shared_keys.c: only for change events --- */
 
@@ -620,6 +625,9 @@ void ingest__clear_sinks(struct ingest *ingest, bool closes);
 /* The message with its headers as text, and with `copies` with all its bytes, in the arena. */
 status ingest__keep(const struct ingest_message *message, bool copies, struct arena *arena,
                     struct diag *diag, struct ingest_message *out);
+/* The value of the first header with this name. data == NULL: there is none. */
+status ingest__find_header(const struct ingest_message *message, struct str name,
+                           struct arena *arena, struct diag *diag, struct str *out);
 /* `parts` has a flag for each enum pipeline_part. The message must have its headers as text if they
  * are wanted. */
 void ingest__extras(const struct ingest_message *message, const bool *parts,

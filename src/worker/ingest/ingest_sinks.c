@@ -49,11 +49,13 @@ static status open_sink(struct ingest *ingest, struct str name, struct diag *dia
     init_batch_buffers(sink);
     buf_init(&sink->columns.known, &sink->names, SIZE_MAX);
     buf_init(&sink->columns.unfilled, &sink->names, SIZE_MAX);
+    buf_init(&sink->columns.why, &sink->names, SIZE_MAX);
     buf_init(&sink->shared.of_summaries, &sink->names, SIZE_MAX);
     sink->name = arena_copy(&sink->names, name);
     sink->is_rejected = is_rejected;
     ingest->is_full |= has_no_room(ingest);
     sink->key = sink->is_rejected ? NULL : ingest->definition.key;
+    ingest__claims_restore(ingest, name, sink);
     *out = sink;
     return sink->name.data == NULL ? ingest__no_memory(diag) : OK;
 }
@@ -81,10 +83,10 @@ void ingest__clear_sinks(struct ingest *ingest, bool closes)
         sink->batch = NULL;
         sink->is_missing = sink->empties = false;
         sink->truncated_in = NULL;
-        sink->key_sample.is_of_batch = false;
+        sink->has_tested_key = false;
         if (sink->changes > 0) {
             buf_clear(&sink->columns.unfilled);
-            sink->columns.why = NULL;
+            buf_clear(&sink->columns.why);
         }
         sink->changes = 0;
         sink->made = (struct rows_made){.files = NULL};

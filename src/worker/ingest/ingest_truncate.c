@@ -60,7 +60,7 @@ status ingest__truncate(struct ingest *ingest, struct ingest_sink *sink,
     sink->truncated_in = ingest__partition_of(message);
     buf_clear(&sink->columns.unfilled);
     buf_clear(&sink->checks);
-    sink->columns.why = NULL;
+    buf_clear(&sink->columns.why);
     sink->columns.has_rows = false;
     rows_destroy(sink->batch);
     sink->batch = NULL;

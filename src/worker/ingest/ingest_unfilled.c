@@ -26,7 +26,7 @@ void ingest__doubt(struct ingest_sink *sink, const char *why)
             streams_names_add(&sink->columns.unfilled, name);
     if (sink->key == NULL)
         streams_names_add(&sink->columns.unfilled, STR("*"));
-    sink->columns.why = why;
+    streams_whys_add(&sink->columns.why, str_from(why));
 }
 
 /* --- snapshots of the source --- */
