@@ -535,7 +535,8 @@ def costs(m: Maker) -> None:
 
 def pipelines(m: Maker) -> None:
     """One with rejections, a missing change, a table's key and unfilled columns; one that has
-    rejected a message when asked, and asks about the next."""
+    rejected a message when asked, and asks about the next; one that has warned of its route and has
+    tested its keys; and one whose table has the hash of a shared key."""
     def event(op: str, number: int, n: int | str) -> dict[str, str]:
         row = [{"field": "id", "type": "int32"},
                {"field": "n", "type": "int32" if isinstance(n, int) else "string"}]
@@ -550,13 +551,15 @@ def pipelines(m: Maker) -> None:
                 "value": json.dumps({"schema": schema, "payload": payload})}
 
     def has_ended() -> bool:
-        keyed, stops = (m.ask("GET", f"/management/v1/warehouse/lake/pipelines/{name}")
-                        for name in ("keyed", "stops"))
+        keyed, stops, routed, shares = (
+            m.ask("GET", f"/management/v1/warehouse/lake/pipelines/{name}")
+            for name in ("keyed", "stops", "routed", "shares"))
         if stops["state"] == "blocked" and stops["rejected"] == 0:
             m.cli("pipeline", "resume", "stops", "--from", "reject")
             return False
         return bool(keyed.get("missing-changes") == 2 and keyed["unfilled"][0]["why"] and
-                    stops["state"] == "blocked")
+                    stops["state"] == "blocked" and routed.get("unfilled") and
+                    shares["messages"] == 2)
 
     m.ask("POST", "/v1/lake/namespaces", {"namespace": ["fed"]})
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
@@ -570,12 +573,23 @@ def pipelines(m: Maker) -> None:
                       "stops --table fed.stops --on-reject stop"):
             m.cli("pipeline", "create", *words.split(), "--brokers", broker.address, "--topic",
                   "orders", "--format", "debezium", "--freshness", "1s")
+        broker.produce(broker.create_topic("users", 1),
+                       [{"key": "2", "value": '{"id": 1, "shop": "a"}'}])
+        broker.produce(broker.create_topic("seats", 1), [
+            {"key": '{"id": 1}', "value": json.dumps({
+                "op": "c", "after": {"id": 1, "n": n},
+                "source": {"connector": "postgresql", "name": "db", "txId": n}})} for n in (1, 2)])
+        for words in ("routed --table fed.shop_{route} --topic users --key id --route-by shop",
+                      "shares --table fed.seats --topic seats --format debezium"):
+            m.cli("pipeline", "create", *words.split(), "--brokers", broker.address,
+                  "--freshness", "1s")
         with subprocess.Popen([m.binary, "worker", "--uri", m.uri, "--queue", "streams"],
                               stderr=subprocess.DEVNULL) as worker:
             deadline = time.monotonic() + 120
             while not has_ended() and time.monotonic() < deadline:
                 time.sleep(0.5)
-            m.cli("pipeline", "pause", "keyed")
+            for name in ("keyed", "routed", "shares"):
+                m.cli("pipeline", "pause", name)
             worker.terminate()
     assert has_ended(), "the pipelines have not read the topic"
 
