@@ -35,20 +35,6 @@ struct loop {
 
 /* --- messages --- */
 
-struct ingest_message ingest__message_of(const struct ingest_partition *partition,
-                                         const struct source_message *from)
-{
-    return (struct ingest_message){.topic = partition->topic->name,
-                                   .partition = partition->number,
-                                   .offset = from->at.offset,
-                                   .time_ms = from->time_ms,
-                                   .key = from->key,
-                                   .value = from->value,
-                                   .label = from->label,
-                                   .source = partition->topic,
-                                   .live = from};
-}
-
 static status take_message(struct loop *loop, struct ingest_partition *partition,
                            const struct source_message *from)
 {
@@ -218,6 +204,7 @@ static status commit(struct loop *loop)
     TRY(ingest__truncate_confirm(ingest, loop->diag));
     TRY(commit_traced(ingest, loop->diag));
     ingest__advance(ingest);
+    ingest__end_recall(ingest);
     loop->idle_ms = began_ms;
     loop->commit_ms = ingest__now_ms(ingest) - began_ms;
     /* The commit may have given partitions to other tasks. */
@@ -336,6 +323,7 @@ void ingest__init(struct ingest *ingest, struct worker_task *task, struct arena 
 void ingest__deinit(struct ingest *ingest)
 {
     ingest__clear_sinks(ingest, true);
+    ingest__end_recall(ingest);
     if (ingest->source != NULL)
         ingest->source->ops->close(ingest->source);
     mem_free(ingest->order.slots);

@@ -46,11 +46,13 @@ status ingest__claims_read(struct ingest *ingest, const struct json *tables, str
     return buf_finish(&ingest->claims, "the tables of a pipeline", diag);
 }
 
-void ingest__claims_restore(const struct ingest *ingest, struct str table, struct ingest_sink *sink)
+void ingest__claims_restore(const struct ingest *ingest, struct ingest_sink *sink)
 {
-    const struct ingest_claim *claim = claim_of(ingest, table);
-    sink->warned = claim != NULL ? claim->warned : 0;
-    sink->key_test = claim != NULL ? claim->key_test : 0;
+    const struct ingest_claim *claim = claim_of(ingest, sink->name);
+    if (claim == NULL)
+        return;
+    sink->warned |= claim->warned;
+    sink->key_test = sink->key_test != 0 ? sink->key_test : claim->key_test;
 }
 
 uint64_t ingest__claimed_shape(const struct ingest *ingest, const struct ingest_sink *sink)

@@ -42,6 +42,20 @@ static status write_headers(const struct source_message *message, struct arena *
     return buf_finish(&text, "the headers of a message", diag);
 }
 
+struct ingest_message ingest__message_of(const struct ingest_partition *partition,
+                                         const struct source_message *from)
+{
+    return (struct ingest_message){.topic = partition->topic->name,
+                                   .partition = partition->number,
+                                   .offset = from->at.offset,
+                                   .time_ms = from->time_ms,
+                                   .key = from->key,
+                                   .value = from->value,
+                                   .label = from->label,
+                                   .source = partition->topic,
+                                   .live = from};
+}
+
 status ingest__keep(const struct ingest_message *message, bool copies, struct arena *arena,
                     struct diag *diag, struct ingest_message *out)
 {

@@ -341,9 +341,6 @@ static inline status ingest__not_the_message(status result)
 void ingest__init(struct ingest *ingest, struct worker_task *task, struct arena *arena);
 void ingest__deinit(struct ingest *ingest);
 status ingest__open_decoder(struct ingest *ingest, struct diag *diag);
-/* Borrows all. */
-struct ingest_message ingest__message_of(const struct ingest_partition *partition,
-                                         const struct source_message *from);
 
 /* --- ingest_source.c: partitions --- */
 
@@ -429,9 +426,8 @@ status ingest__identify(struct ingest *ingest, const struct ingest_message *mess
 
 /* `tables` of the first answer, which must live as long as `arena`. */
 status ingest__claims_read(struct ingest *ingest, const struct json *tables, struct diag *diag);
-/* Gives the new sink of this table what earlier commits have found out. */
-void ingest__claims_restore(const struct ingest *ingest, struct str table,
-                            struct ingest_sink *sink);
+/* Gives a sink what earlier commits have found out, unless it has findings already. */
+void ingest__claims_restore(const struct ingest *ingest, struct ingest_sink *sink);
 uint64_t ingest__claimed_shape(const struct ingest *ingest, const struct ingest_sink *sink);
 /* Writes the member "tables" of a commit. */
 void ingest__claims_write(const struct ingest *ingest, struct json_writer *w);
@@ -622,6 +618,9 @@ void ingest__clear_sinks(struct ingest *ingest, bool closes);
 
 /* --- ingest_columns.c: the parts of a message as columns --- */
 
+/* Borrows all. */
+struct ingest_message ingest__message_of(const struct ingest_partition *partition,
+                                         const struct source_message *from);
 /* The message with its headers as text, and with `copies` with all its bytes, in the arena. */
 status ingest__keep(const struct ingest_message *message, bool copies, struct arena *arena,
                     struct diag *diag, struct ingest_message *out);

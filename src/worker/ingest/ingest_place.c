@@ -296,8 +296,10 @@ static status place(struct ingest *ingest, const struct ingest_message *message,
     row.id.is_row = false;
     if (ingest__carries(ingest) || ingest->missing.is_followed)
         TRY(ingest__row_id(ingest, message, &row, &ingest->scrap, diag, &row.id));
-    if (sink->batch == NULL && !sink->is_missing)
+    if (sink->batch == NULL && !sink->is_missing) {
+        ingest__claims_restore(ingest, sink);
         TRY(ingest__not_the_message(ingest__begin_batch(ingest, sink, diag)));
+    }
     if (ingest__reads_events(ingest) && message->live != NULL) {
         ingest__watch_snapshots(sink, ingest__partition_of(message), row.record.event);
         TRY(ingest__shared_note_event(ingest, ingest__partition_of(message), row.record.event,

@@ -55,7 +55,6 @@ static status open_sink(struct ingest *ingest, struct str name, struct diag *dia
     sink->is_rejected = is_rejected;
     ingest->is_full |= has_no_room(ingest);
     sink->key = sink->is_rejected ? NULL : ingest->definition.key;
-    ingest__claims_restore(ingest, name, sink);
     *out = sink;
     return sink->name.data == NULL ? ingest__no_memory(diag) : OK;
 }
@@ -101,7 +100,6 @@ void ingest__clear_sinks(struct ingest *ingest, bool closes)
         INGEST_TOPICS(ingest)[i]->sink = NULL;
     ingest->sink_count = closes ? 0 : ingest->sink_count;
     ingest->is_full = false;
-    ingest__end_recall(ingest);
     ingest->missing.is_checked = ingest->missing.is_followed = false;
     ingest->counts = (struct ingest_counts){.messages = 0};
     arena_reset(&ingest->batch);
