@@ -251,12 +251,6 @@ def test_postgresql_rows_without_their_events(group: Any) -> None:
             source.sql(f"CREATE TABLE {name} (id int PRIMARY KEY {kind}, code int NOT NULL UNIQUE);"
                        f"ALTER TABLE {name} REPLICA IDENTITY {identity};"
                        f"INSERT INTO {name} VALUES (1, 10), (2, 20)")
-        source.sql("CREATE TABLE plain (id int PRIMARY KEY);"
-                   "CREATE TABLE wider (id int PRIMARY KEY, n int NOT NULL, UNIQUE (n, id));"
-                   "ALTER TABLE wider REPLICA IDENTITY USING INDEX wider_n_id_key")
-        with open(MANUAL, encoding="utf-8") as manual:
-            listed = source.sql(manual.read().split("```sql")[1].split("```")[0]).split()
-        expect(sorted(listed) == sorted(cases), f"the manual's query lists {listed}")
         for prefix in connectors:
             for topic in (prefix, *(f"{prefix}.public.{name}" for name in cases)):
                 here.broker.create_topic(topic)
@@ -274,6 +268,29 @@ def test_postgresql_rows_without_their_events(group: Any) -> None:
             rows = [f"{row['id']}|{row['code']}" for row in here.rows(table, "id")]
             expect(rows != source.sql(f"SELECT * FROM {name} ORDER BY id").split(),
                    f"the warning is needed for {table}")
+
+
+def test_the_manuals_query_lists_the_unsafe_tables_of_postgresql(_: Any) -> None:
+    if not debezium.JARS:
+        raise Skip("TARN_DEBEZIUM is not set")
+    tables = {  # the constraints, and the replica identity
+        "safe_plain": ("PRIMARY KEY (id)", "DEFAULT"), "safe_full": ("PRIMARY KEY (id)", "FULL"),
+        "safe_wider": ("PRIMARY KEY (id), CONSTRAINT {} UNIQUE (n, id)", "USING INDEX {}"),
+        "safe_covering": ("PRIMARY KEY (id) INCLUDE (n), CONSTRAINT {} UNIQUE (id)",
+                          "USING INDEX {}"),
+        "deferred": ("PRIMARY KEY (id) DEFERRABLE", "FULL"),
+        "other": ("PRIMARY KEY (id), CONSTRAINT {} UNIQUE (n)", "USING INDEX {}"),
+        "included": ("PRIMARY KEY (id), CONSTRAINT {} UNIQUE (n) INCLUDE (id)", "USING INDEX {}"),
+        "dropped": ("PRIMARY KEY (id), CONSTRAINT {} UNIQUE (n, id)", "USING INDEX {}"),
+        "without": ("PRIMARY KEY (id)", "NOTHING"), "keyless": ("UNIQUE (id)", "FULL")}
+    with debezium.source() as source, open(MANUAL, encoding="utf-8") as manual:
+        for name, (constraints, identity) in tables.items():
+            source.sql(f"CREATE TABLE {name} (id int NOT NULL, n int NOT NULL, big text, "
+                       f"{constraints}); ALTER TABLE {name} REPLICA IDENTITY {identity}"
+                       .replace("{}", f"{name}_index"))
+        source.sql("ALTER TABLE dropped DROP CONSTRAINT dropped_index")
+        listed = source.sql(manual.read().split("```sql")[1].split("```")[0]).split()
+        expect(set(listed) == {name for name in tables if not name.startswith("safe")}, listed)
 
 
 def test_mariadb(group: Any) -> None:

@@ -421,6 +421,44 @@ def test_the_later_message_of_a_key_also_wins_in_a_new_task(group: Any) -> None:
                        "several partitions" in str(seen.get("unfilled")), f"{name}: {rows} {seen}")
 
 
+def test_a_message_that_is_left_out_is_told_although_no_row_changes(group: Any) -> None:
+    now_ms = int(time.time() * 1000)
+    with lake(group) as here:
+        topic = here.topic(2)
+        here.broker.produce(topic, [put(1, plan="a") | {"partition": 1, "timestamp": now_ms}])
+        here.pipeline("t", topic, key=["id"])
+        here.committed("t", 1)
+        here.broker.produce(topic, [put(1, plan="b") | {"partition": 0, "timestamp": now_ms - 1}])
+        expect("several partitions" in str(here.committed("t", 2).get("unfilled")), "it is told")
+        expect(here.rows("t") == [{"id": 1, "plan": "a"}], here.rows("t"))
+
+
+def test_a_backlog_with_more_keys_than_a_task_remembers(group: Any) -> None:
+    """The task has room for 131,072 keys. The key 0 has moved to a partition that was added, or
+    not, and so many later keys push it out of the memory before its older message comes."""
+    many, start_ms = 300_000, int(time.time() - 3600) * 1000
+
+    def at(partition: int, ms: int, keys: range) -> list[dict[str, Any]]:
+        return [put(key, ms=ms) | {"partition": partition, "timestamp": start_ms + ms}
+                for key in keys]
+    with lake(group, workers=0) as here:
+        here.worker("--parallel", "2", "--memory", "128MiB")
+        later = at(1, 5000, range(1)) + at(1, 6000, range(2000, many))
+        cases = {"grown": (later, at(0, 1000, range(1999, -1, -1))),
+                 "even": (at(1, 0, range(many, many + 1)) + later[1:], at(0, 1000, range(2000)))}
+        topics = {name: here.topic(2) for name in cases}
+        for name, (first, _) in cases.items():
+            here.broker.produce(topics[name], first)
+            here.pipeline(name, topics[name], key=["id"])
+        for name, (first, backlog) in cases.items():
+            here.committed(name, len(first))
+            if name == "grown":
+                restart(here, name)
+            here.broker.produce(topics[name], backlog)
+            told = str(here.committed(name, len(first + backlog)).get("unfilled", ""))
+            expect("more keys than" in told if name == "grown" else not told, f"{name}: {told}")
+
+
 def test_plain_rows_with_placeholders_and_with_other_keys_in_kafka(group: Any) -> None:
     days = [f"1970-04-{byte - 94:02}" for byte in LACKS.encode()]  # as in a date[]
     with lake(group) as here:
@@ -444,7 +482,7 @@ def test_a_new_task_knows_that_kafka_has_other_keys(group: Any) -> None:
     def user(key: str, **row: Any) -> dict[str, Any]:
         return {"key": key, "value": json.dumps(row) if row else None}
     with lake(group) as here:
-        topic, right, filled = here.topic(), here.topic(), here.topic()
+        topic, right = here.topic(), here.topic()
         here.broker.produce(topic, [user("2", id=1), user("1", id=2)])
         here.broker.produce(right, [put(1, plan="a")])
         here.pipeline("t", topic, key=["id"])
@@ -461,12 +499,40 @@ def test_a_new_task_knows_that_kafka_has_other_keys(group: Any) -> None:
         expect(replay(here)["missing-changes"] == 2 and ids(here.rows("t")) == [1, 2], "they stay")
         here.broker.produce(topic, [put(3, plan="the producer is corrected")])
         here.committed("t", 5)
-        expect("found no row" in str(replay(here).get("unfilled")), "the replay is doubted")
+        expect("another key" in str(replay(here).get("unfilled")), "the replay is doubted")
 
-        here.manage("DELETE", "/right")
-        here.broker.produce(filled, [put(7)])
-        here.pipeline("later", filled, key=["id"], table="right")
-        expect("found no row" in str(here.committed("later", 1).get("unfilled")), "it has no row")
+
+def test_tombstones_are_told_if_only_some_rows_have_their_keys(group: Any) -> None:
+    def row(sent: str | None, key: int) -> dict[str, Any]:
+        return {"key": sent, "value": json.dumps({"id": key})}
+    cases = {  # the rows of two commits, and what a tombstone then leads to
+        "not_first": ([row("5", 5)], [row("1", 1), row("2", 3), row("4", 4)], "rejected"),
+        "corrected": ([row("7", 2), row("2", 3)], [row("5", 5)], "some messages had another"),
+        "structs": ([row('{"id": 1}', 1), row('{"id": 2}', 3)], [row('{"id": 5}', 5)],
+                    "some messages had another"),
+        "keyless": ([row(None, 2)], [row(None, 3)], "no row has had a key"),
+        "right": ([row("2", 2)], [row('{"id": 3}', 3), row(None, 4)], None)}
+    with lake(group, workers=0) as here:
+        here.worker("--parallel", str(2 * len(cases)))
+        topics = {name: here.topic() for name in cases}
+        for name, (first, _, _) in cases.items():
+            here.broker.produce(topics[name], first)
+            here.pipeline(name, topics[name], key=["id"])
+        for name, (first, second, _) in cases.items():
+            here.committed(name, len(first))
+            here.broker.produce(topics[name], second)
+        for name, (first, second, _) in cases.items():
+            expect("unfilled" not in here.committed(name, len(first + second)), name)
+            restart(here, name)
+            here.broker.produce(topics[name], [put(2)])
+        for name, (first, second, why) in cases.items():
+            seen = here.committed(name, len(first + second) + 1)
+            told = "rejected" if seen["rejected"] else str(seen.get("unfilled", ""))
+            expect(why in told if why else not told, f"{name}: {seen}")
+            here.manage("POST", f"/{name}/resume", {"from": "filled"})
+            here.broker.produce(topics[name], [put(5)])
+        for name, (first, second, _) in cases.items():
+            expect("unfilled" not in here.committed(name, len(first + second) + 2), name)
 
 
 def test_setups_that_cannot_be_checked_are_told_once(group: Any) -> None:
@@ -479,14 +545,13 @@ def test_setups_that_cannot_be_checked_are_told_once(group: Any) -> None:
     routed = {"route_by": "shop", "table": "routed_{route}"}
     cases: dict[str, tuple[dict[str, str], dict[str, Any], list[str]]] = {
         # the messages, the definition, and the reasons
-        "postgres": ({"connector": "postgresql"}, {}, ["DEFERRABLE"]),
-        "named": ({"schema": "shop.public.users.Value"}, {}, ["DEFERRABLE"]),
-        "maria": ({"connector": "mariadb", "schema": "shop.public.users.Value"}, {}, []),
+        "postgres": ({"connector": "postgresql"}, {}, ["ExtractNew"]),
+        "named": ({"schema": "shop.public.users.Value"}, {}, ["ExtractNew"]),
         "own": ({"schema": "com.example.Value"}, {}, []),
         "routed": ({}, routed, ["route-by"]),
         "whole": ({}, routed | {"table": "whole_{route}", "key": ["id", "shop"]}, []),
         "both": ({"connector": "postgresql"}, routed | {"table": "both_{route}"},
-                 ["route-by", "DEFERRABLE"])}
+                 ["route-by", "ExtractNew"])}
     with lake(group, workers=0) as here:
         here.worker("--parallel", str(2 * len(cases)))
         topics = {name: here.topic() for name in cases}
@@ -504,6 +569,19 @@ def test_setups_that_cannot_be_checked_are_told_once(group: Any) -> None:
         for name in cases:
             told = [each["table"] for each in here.committed(name, 3).get("unfilled", [])]
             expect(told == (["both_s2"] if name == "both" else []), f"{name}: {told}")
+
+
+def test_events_of_several_topics_in_one_table_are_told(group: Any) -> None:
+    with lake(group) as here:
+        topics = [here.topic(), here.topic()]
+        for topic in topics:
+            here.broker.produce(topic, [event("c", 1)])
+        here.pipeline("t", None, topics=topics, format="debezium")
+        here.pipeline("apart", None, topics=topics, format="debezium", columns=["topic"],
+                      key=["id", "_kafka_topic"])
+        expect("two source tables" in str(here.committed("t", 2).get("unfilled")), "it is told")
+        expect("unfilled" not in here.committed("apart", 2) and ids(here.rows("apart")) == [1, 1],
+               "the topic tells the rows apart")
 
 
 def test_a_later_reason_does_not_hide_an_earlier_one(group: Any) -> None:

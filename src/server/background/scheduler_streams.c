@@ -128,7 +128,7 @@ static void raise_conditions(struct pass *pass, struct str name,
     if (pipeline->missing_changes > 0 || pipeline->unfilled_tables > 0)
         condition_raise(log, (struct condition_note){.kind = CONDITION_DIFFERS, .subject = name},
                         "rejected changes that the tables lack: %" PRIu64
-                        "\ntables with columns that earlier rows may lack: %" PRIu64,
+                        "\ntables that need a check: %" PRIu64,
                         pipeline->missing_changes, pipeline->unfilled_tables);
 }
 

@@ -48,6 +48,8 @@ static status take_message(struct loop *loop, struct ingest_partition *partition
         return OK;
     }
     TRY(ingest__check_gap(ingest, partition, &from->at, loop->diag));
+    if (partition->position.offset == 0)
+        ingest__note_growth(ingest, partition->topic, from->time_ms);
     const struct ingest_message message = ingest__message_of(partition, from);
     TRY(ingest__take(ingest, &message, loop->diag));
     arena_rewind(&ingest->scrap, SCRAP_KEEP_BYTES);

@@ -59,8 +59,11 @@ status ingest__source_of(const struct ingest *ingest, const struct ingest_messag
     } else if (!json_as_str(value, out) || out->size == 0 || out->size > ROUTE_BYTES_MAX) {
         return FAIL(diag, INVALID,
                     "the field %.*s chooses the table, so it must be a whole number or a text of 1 "
-                    "to %d bytes",
-                    STR_ARG(field), ROUTE_BYTES_MAX);
+                    "to %d bytes%s",
+                    STR_ARG(field), ROUTE_BYTES_MAX,
+                    ingest__reads_events(ingest)
+                        ? "; a delete of PostgreSQL has it only with REPLICA IDENTITY FULL"
+                        : "");
     }
     return out->data == NULL ? ingest__no_memory(diag) : OK;
 }

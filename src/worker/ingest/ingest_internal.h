@@ -73,6 +73,7 @@ struct ingest_topic {
     uint64_t asks_again_ms;    /* until this time */
     bool hides_settings;
     struct ingest_sink *sink; /* of its messages, if the table does not depend on them; or NULL */
+    int64_t grown_ms;         /* the latest time at which a partition got its first message; or 0 */
 
     bool has_recalled; /* the task has seen the committed messages from `recalled_ms` on */
     int64_t recalled_ms, recall_margin_ms;
@@ -119,6 +120,13 @@ struct ingest_columns {
     struct buf why;          /* the key's columns are among them; may be empty */
 };
 
+/* ingest_tombstones.c: of one batch */
+struct ingest_tombstones {
+    bool has_begun;
+    bool is_settled; /* further rows need no test */
+    bool has_any;    /* the batch has taken one */
+};
+
 /* ingest_shared_keys.c */
 struct ingest_shared {
     struct buf creates;      /* of the batch, which may replace a row */
@@ -136,9 +144,9 @@ struct ingest_sink {
     struct str source;           /* the topic or route that the table belongs to; empty: none */
     const struct json *told_key; /* of its change events, which may be []; NULL: not known */
     struct ingest_columns columns;
-    uint64_t warned;     /* ingest_unchecked.c */
-    uint64_t key_test;   /* ingest_tombstones.c */
-    bool has_tested_key; /* in this batch */
+    uint64_t warned;   /* ingest_unchecked.c */
+    uint64_t key_test; /* ingest_tombstones.c */
+    struct ingest_tombstones tombstones;
     struct ingest_shared shared;
     struct upsert *upsert;
     uint32_t text_misses, text_pause; /* of rows_add_text: in a row, and messages to leave out */
@@ -202,6 +210,8 @@ struct ingest_carry {
 struct ingest_order {
     struct ingest_sighting *slots; /* from the heap; may be NULL */
     size_t set_count;
+    int64_t forgotten_ms; /* the time of the latest message that is not in the slots; or 0 */
+    int64_t grown_ms;     /* the latest of all topics */
 };
 /* What the catalog keeps of a table, as in struct ingest_sink. */
 struct ingest_claim {
@@ -317,6 +327,13 @@ static inline bool ingest__has_keys(const struct ingest *ingest)
 static inline struct ingest_partition *ingest__partition_of(const struct ingest_message *message)
 {
     return BUF_ITEMS(message->source->partitions, struct ingest_partition *)[message->partition];
+}
+/* For the first message that a partition has ever had. */
+static inline void ingest__note_growth(struct ingest *ingest, struct ingest_topic *topic,
+                                       int64_t time_ms)
+{
+    topic->grown_ms = i64_max(topic->grown_ms, time_ms);
+    ingest->order.grown_ms = i64_max(ingest->order.grown_ms, time_ms);
 }
 /* Whether the message has headers that are not JSON yet, and a column or the decoder reads them. */
 static inline bool ingest__needs_headers(const struct ingest *ingest,
@@ -562,8 +579,10 @@ status ingest__recall_order(struct ingest *ingest, struct ingest_sink *sink,
                             struct diag *diag);
 /* Not for change events. INVALID: the tombstone cannot be trusted. */
 status ingest__check_tombstone(struct ingest *ingest, struct ingest_sink *sink,
-                               const struct ingest_message *message, struct str key, bool deletes,
-                               struct diag *diag);
+                               const struct ingest_message *message,
+                               const struct ingest_decoded *row, struct str key, struct diag *diag);
+/* Before a commit. */
+void ingest__settle_tombstones(struct ingest_sink *sink);
 
 /* --- ingest_recall.c --- */
 

@@ -6,16 +6,28 @@
  * read with their new messages before their old ones. So the task remembers where and when each key
  * came last, and leaves out an older message from elsewhere.
  *
- * That memory is bounded, so the pipeline also says that rows may be old. Of too many keys it keeps
- * those with the smallest hashes, which is a sample of all. ingest_recall.c fills it in a new task.
+ * That memory is bounded. It forgets the oldest messages first, since they outdo the fewest others.
+ * ingest_recall.c fills it in a new task. The pipeline says that rows may be old if it meets a key
+ * in two places, or if it has forgotten messages while it reads a backlog from before a partition
+ * was added.
  */
 #include "worker/ingest/ingest_internal.h"
 
-enum { WAYS = 4, MEMORY_SHARE = 32, BYTES_MOST = 16 << 20, PLACE_BITS = 20 };
+enum {
+    WAYS = 16,
+    MEMORY_SHARE = 32,
+    BYTES_MOST = 16 << 20,
+    PLACE_BITS = 20,
+    EARLY_OFFSETS = 1000 /* in any topic, a partition has a few messages before the others begin */
+};
 
 static const char unordered[] =
     "messages of one key lie in several partitions or topics, as after partitions were added, so "
     "rows may be old; the later time has won wherever a task remembered both";
+
+static const char forgotten[] =
+    "partitions or topics were added, and the backlog from before has more keys than a task "
+    "remembers, so rows that were changed afterwards may be old";
 
 static const char unknown_order[] =
     "a task began with a backlog, and Pulsar had deleted later messages of other partitions; if "
@@ -27,16 +39,27 @@ struct ingest_sighting {
     uint64_t time_ms : 64 - PLACE_BITS; /* until the year 2527 */
 };
 
-/* NULL: the key is not in the sample. */
+/* The slot of the key, or else a free one, or else that of the oldest message. */
 static struct ingest_sighting *slot_of(const struct ingest_order *order, struct hash128 hash)
 {
-    struct ingest_sighting *set = &order->slots[hash.high % order->set_count * WAYS], *most = set;
+    struct ingest_sighting *set = &order->slots[hash.high % order->set_count * WAYS], *oldest = set;
     for (size_t i = 0; i < WAYS; i++) {
         if (set[i].key == hash.low || set[i].key == 0)
             return &set[i];
-        most = set[i].key > most->key ? &set[i] : most;
+        oldest = set[i].time_ms < oldest->time_ms ? &set[i] : oldest;
     }
-    return most->key > hash.low ? most : NULL;
+    return oldest;
+}
+
+static void remember(struct ingest_order *order, struct ingest_sighting *slot,
+                     struct ingest_sighting sighting)
+{
+    bool is_taken = slot->key != 0 && slot->key != sighting.key;
+    if (is_taken)
+        order->forgotten_ms =
+            i64_max(order->forgotten_ms, (int64_t)u64_min(slot->time_ms, sighting.time_ms));
+    if (!is_taken || slot->time_ms <= sighting.time_ms)
+        *slot = sighting;
 }
 
 static status make_slots(struct ingest *ingest, struct diag *diag)
@@ -86,9 +109,24 @@ status ingest__recall_order(struct ingest *ingest, struct ingest_sink *sink,
     TRY(hash_row(ingest, sink, message, &row, buf_view(&key), arena, diag, &hash));
     const struct ingest_sighting then = sighting_of(message, hash);
     struct ingest_sighting *last = slot_of(&ingest->order, hash);
-    if (last != NULL && (last->key != then.key || last->time_ms < then.time_ms))
-        *last = then;
+    if (last->key != then.key || last->time_ms < then.time_ms)
+        remember(&ingest->order, last, then);
     return OK;
+}
+
+/* A later message of this key may have been taken, although the memory does not have it. */
+static void doubt_memory(const struct ingest *ingest, struct ingest_sink *sink,
+                         const struct ingest_message *message)
+{
+    const struct ingest_topic *topic = message->source;
+    if (topic == NULL || message->time_ms < 0)
+        return;
+    if (message->time_ms < topic->gone_ms)
+        ingest__doubt(sink, unknown_order);
+    if (message->time_ms < ingest->order.forgotten_ms && message->offset >= EARLY_OFFSETS &&
+        message->time_ms <
+            (ingest__has_one_topic(ingest, sink) ? topic->grown_ms : ingest->order.grown_ms))
+        ingest__doubt(sink, forgotten);
 }
 
 status ingest__check_order(struct ingest *ingest, struct ingest_sink *sink,
@@ -103,20 +141,16 @@ status ingest__check_order(struct ingest *ingest, struct ingest_sink *sink,
     if (ingest->order.slots == NULL)
         TRY(make_slots(ingest, diag));
     TRY(ingest__recall(ingest, sink, message, diag));
-    if (message->source != NULL && message->time_ms >= 0 &&
-        message->time_ms < message->source->gone_ms)
-        ingest__doubt(sink, unknown_order);
+    doubt_memory(ingest, sink, message);
     TRY(hash_row(ingest, sink, message, row, key, &ingest->scrap, diag, &hash));
     const struct ingest_sighting now = sighting_of(message, hash);
     struct ingest_sighting *last = slot_of(&ingest->order, hash);
-    if (last == NULL)
-        return OK;
     if (last->key == now.key && last->place != now.place && last->time_ms >= now.time_ms) {
         ingest__doubt(sink, unordered);
         /* A row that moves to another topic is deleted and created in the same millisecond. */
         *out_is_outdone = last->time_ms > now.time_ms || (deletes && ingest__reads_events(ingest));
     }
     if (!*out_is_outdone)
-        *last = now;
+        remember(&ingest->order, last, now);
     return OK;
 }

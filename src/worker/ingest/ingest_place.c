@@ -133,11 +133,13 @@ static status add_row(struct ingest *ingest, struct ingest_sink *sink,
     if (key.failed != STATUS_OK)
         return FAIL(diag, INVALID, "the key has more than %d bytes", KEY_BYTES_MAX);
     if (sink->key != NULL && !ingest__reads_events(ingest))
-        TRY(ingest__check_tombstone(ingest, sink, message, buf_view(&key), deletes, diag));
+        TRY(ingest__check_tombstone(ingest, sink, message, row, buf_view(&key), diag));
     if (sink->key != NULL)
         TRY(ingest__check_order(ingest, sink, message, row, buf_view(&key), diag, &is_outdone));
-    if (is_outdone)
+    if (is_outdone) {
+        sink->changes++; /* only a commit to the table tells the catalog of the doubt */
         return OK;
+    }
     if (!deletes && ingest__has_keys(ingest))
         TRY(ingest__carry(ingest, sink, message, row, buf_view(&key), diag, &is_held));
     if (is_held)

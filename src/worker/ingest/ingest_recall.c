@@ -7,7 +7,7 @@
  * a message, it reads the committed messages from that time on, and notes only their keys.
  *
  * The cost follows the distance between the partitions, which is small unless there is a backlog.
- * It has a limit, beyond which the messages are a sample, as the memory is.
+ * It has a limit, beyond which the messages count as forgotten.
  */
 #include "worker/ingest/ingest_connect.h"
 #include "worker/ingest/ingest_internal.h"
@@ -25,7 +25,7 @@ enum {
 struct stretch {
     struct ingest_partition *partition;
     struct source_position first, end; /* `first` is the oldest one that the broker has */
-    bool is_open, has_oldest;
+    bool is_open, has_oldest, has_begun;
 };
 
 struct recall {
@@ -43,9 +43,13 @@ struct recall {
 
 /* --- reading --- */
 
-static status note_message(struct recall *r, struct ingest_partition *partition,
+static status note_message(struct recall *r, struct stretch *stretch,
                            const struct source_message *from)
 {
+    struct ingest_partition *partition = stretch->partition;
+    if (!stretch->has_begun && stretch->has_oldest && stretch->first.offset == 0)
+        ingest__note_growth(r->ingest, partition->topic, from->time_ms);
+    stretch->has_begun = true;
     const struct ingest_message message = ingest__message_of(partition, from);
     partition->recalled_bytes += from->key.size + from->value.size + MESSAGE_BYTES;
     partition->unseen_count--;
@@ -69,8 +73,11 @@ static bool visit(void *context, const struct source_message *message)
         r->result = FAIL(r->diag, UNAVAILABLE, "could not read the topic %s: %.*s",
                          partition->topic->name.data, STR_ARG(str_cut(message->value, 300)));
     if (message->event == SOURCE_MESSAGE && source_compare(&message->at, &stretch->end) < 0)
-        r->result = note_message(r, partition, message);
-    if (message->event == SOURCE_OUT_OF_RANGE || partition->recalled_bytes >= r->bytes_most ||
+        r->result = note_message(r, stretch, message);
+    bool is_too_much = partition->recalled_bytes >= r->bytes_most;
+    if (is_too_much)
+        r->ingest->order.forgotten_ms = INT64_MAX;
+    if (message->event == SOURCE_OUT_OF_RANGE || is_too_much ||
         source_compare(&message->next, &stretch->end) >= 0) {
         stretch->is_open = false;
         r->open_count--;
@@ -140,8 +147,8 @@ static status start_stretch(struct recall *r, struct source *source, size_t inde
                     "the leader of partition %d of %s does not answer",
                     from->partition, from->topic.data);
     stretch->has_oldest = source_compare(&from->position, &stretch->first) <= 0;
-    if (source_compare(&from->position, &stretch->end) >= 0 ||
-        stretch->partition->recalled_bytes >= r->bytes_most) {
+    /* Beyond the limit, one message is still read: it may be the partition's first. */
+    if (source_compare(&from->position, &stretch->end) >= 0) {
         from->position.kind = SOURCE_NOWHERE;
         return OK;
     }

@@ -82,7 +82,7 @@ void ingest__clear_sinks(struct ingest *ingest, bool closes)
         sink->batch = NULL;
         sink->is_missing = sink->empties = false;
         sink->truncated_in = NULL;
-        sink->has_tested_key = false;
+        sink->tombstones = (struct ingest_tombstones){.has_begun = false};
         if (sink->changes > 0) {
             buf_clear(&sink->columns.unfilled);
             buf_clear(&sink->columns.why);

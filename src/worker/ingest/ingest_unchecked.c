@@ -2,7 +2,7 @@
 /*
  * ingest_unchecked.c - warns of pipelines in which a wrong row would leave no sign.
  *
- * ingest_ambiguous.c looks for signs in the events. In two setups there are none to find, and only
+ * ingest_ambiguous.c looks for signs in the events. In some setups there are none to find, and only
  * the pipeline's owner can tell whether the source is safe. So the key is named as unfilled with
  * the first message. The catalog keeps that the warning was given, so the owner answers it once.
  */
@@ -11,30 +11,24 @@
 #define CONNECTOR_HEADER "__debezium.context.connectorName"
 
 /* The catalog stores these bits. */
-enum { WARNED_OF_FLAT_EVENTS = 1, WARNED_OF_ROUTES = 2 };
+enum { WARNED_OF_FLAT_EVENTS = 1, WARNED_OF_ROUTES = 2, WARNED_OF_TOPICS = 4 };
 
+#define ADVICE ". See \"Setups that you must check\" in docs/streams-changes.md"
 static const char flat_events[] =
-    "the rows come from Debezium without their events, as ExtractNewRecordState sends them, so "
-    "lost rows cannot be noticed. They are right unless the source is a table of PostgreSQL whose "
-    "primary key is DEFERRABLE, or whose replica identity lacks a column of the key. For such a "
-    "table, remove the transform and use the format debezium";
+    "the rows come from Debezium's ExtractNewRecordState, with which a missed delete or a lost row "
+    "cannot be noticed" ADVICE;
 static const char routes[] =
     "the field in route-by is not part of the key, so a row that changes its route would stay in "
-    "its old table, in any table of this pipeline. The tables are right if that field never "
-    "changes, and if each delete has it, which in PostgreSQL needs REPLICA IDENTITY FULL";
+    "its old table, in any table of this pipeline" ADVICE;
+static const char topics[] =
+    "the events of several topics share the table, so rows of two source tables with the same key "
+    "would replace each other" ADVICE;
 
-/* Without its headers, Debezium shows in the name of a schema, which does not tell the database. */
-static status warn_of_flat_events(struct ingest *ingest, struct ingest_sink *sink,
-                                  const struct ingest_message *message,
-                                  const struct format_record *record, struct diag *diag)
+static void warn(struct ingest_sink *sink, uint64_t bit, const char *why)
 {
-    struct str connector;
-    TRY(ingest__find_header(message, STR(CONNECTOR_HEADER), &ingest->scrap, diag, &connector));
-    if (connector.data != NULL ? !str_is(connector, "postgresql") : !record->has_name_of_debezium)
-        return OK;
-    ingest__doubt(sink, flat_events);
-    sink->warned |= WARNED_OF_FLAT_EVENTS;
-    return OK;
+    if (!(sink->warned & bit))
+        ingest__doubt(sink, why);
+    sink->warned |= bit;
 }
 
 /* All tables of a pipeline share the answer about routes, and a new route makes a new table. */
@@ -52,14 +46,22 @@ status ingest__warn_of_unchecked(struct ingest *ingest, struct ingest_sink *sink
                                  const struct ingest_message *message,
                                  const struct format_record *record, struct diag *diag)
 {
-    struct str route = ingest->definition.route_by;
-    if (!(sink->warned & WARNED_OF_ROUTES) && route.size > 0 &&
+    struct str route = ingest->definition.route_by, connector;
+    if (route.size > 0 && !(sink->warned & WARNED_OF_ROUTES) &&
         !ingest__key_has(sink->key, route)) {
-        if (!has_warned_of_routes(ingest))
-            ingest__doubt(sink, routes);
-        sink->warned |= WARNED_OF_ROUTES;
+        sink->warned |= has_warned_of_routes(ingest) ? WARNED_OF_ROUTES : 0;
+        warn(sink, WARNED_OF_ROUTES, routes);
     }
-    if (sink->warned & WARNED_OF_FLAT_EVENTS || ingest__reads_events(ingest))
+    if (ingest__reads_events(ingest)) {
+        if (!ingest__has_one_topic(ingest, sink) &&
+            !ingest__key_has(sink->key, STR("_kafka_topic")))
+            warn(sink, WARNED_OF_TOPICS, topics);
         return OK;
-    return warn_of_flat_events(ingest, sink, message, record, diag);
+    }
+    if (sink->warned & WARNED_OF_FLAT_EVENTS)
+        return OK;
+    TRY(ingest__find_header(message, STR(CONNECTOR_HEADER), &ingest->scrap, diag, &connector));
+    if (connector.data != NULL || record->has_name_of_debezium)
+        warn(sink, WARNED_OF_FLAT_EVENTS, flat_events);
+    return OK;
 }
