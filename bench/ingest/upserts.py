@@ -30,6 +30,7 @@ import pyarrow  # noqa: E402
 from broker import Broker  # noqa: E402
 from node import Node  # noqa: E402
 
+MESSAGE_KEYS = {"none": None, "text": "%d", "json": '{"id":%d}'}
 FILE_ROWS = 1_000_000
 PATIENCE_S = 3600
 PIPELINES = "/management/v1/warehouse/lake/pipelines"
@@ -77,7 +78,7 @@ class Bench:
 
     def produce(self) -> int:
         """Returns the sum of the keys' last versions."""
-        chance, last = random.Random(1), {}
+        chance, last, form = random.Random(1), {}, MESSAGE_KEYS[self.options.message_key]
         producer = self.broker.producer(linger_ms=100, compression_type="lz4")
         for version in range(1, self.options.rows + 1):
             key = chance.randrange(self.options.keys)
@@ -86,7 +87,7 @@ class Bench:
                      f'"note":"note {version % 1000}"}}')
             while len(producer) >= 50000:
                 producer.poll(0.01)
-            producer.produce("changes", value)
+            producer.produce("changes", value, None if form is None else form % key)
         assert producer.flush(PATIENCE_S) == 0
         return sum(last.values())
 
@@ -103,7 +104,7 @@ class Bench:
 
     def measure(self, worker: subprocess.Popen[bytes]) -> None:
         options = self.options
-        self.broker.produce("changes", ['{"id":0,"version":0}'])
+        self.broker.produce("changes", [{"value": '{"id":0,"version":0}', "timestamp": 1}])
         began = time.monotonic()
         self.call(PIPELINES, {"name": "t", "brokers": self.broker.address, "topics": ["changes"],
                               "namespace": ["db"], "table": "t", "key": ["id"],
@@ -140,7 +141,7 @@ def run(options: argparse.Namespace, folder: str, ending: contextlib.ExitStack) 
                 arguments=["--worker", "off", "--maintenance", "off"])
     ending.callback(broker.kill)
     broker.start()
-    broker.create_topic("changes")
+    broker.create_topic("changes", options.partitions)
     node.start()
     ending.callback(node.kill)
     bench = Bench(options, node, broker)
@@ -164,6 +165,10 @@ def main(arguments: list[str] | None = None) -> None:
     parser.add_argument("--keys", type=int, default=10_000_000, help="rows of the table")
     parser.add_argument("--rows", type=int, default=5_000_000, help="messages")
     parser.add_argument("--format-version", type=int, choices=(2, 3), default=3)
+    parser.add_argument("--message-key", choices=MESSAGE_KEYS, default="none",
+                        help="the worker compares a message's key with the key of its row")
+    parser.add_argument("--partitions", type=int, default=1,
+                        help="with several, the worker remembers the order of keys")
     parser.add_argument("--freshness-ms", type=int, default=10000)
     parser.add_argument("--memory", default="512MiB", help="of the worker")
     parser.add_argument("--data", default=os.environ.get("TMPDIR", "/var/tmp"),
