@@ -8,7 +8,7 @@ from typing import Any
 
 import pyarrow
 from confluent_kafka import Consumer, TopicPartition
-from confluent_kafka.admin import NewTopic
+from confluent_kafka.admin import AdminClient, NewTopic
 from harness import expect, request
 from waiting import until
 from streams import PATIENCE_S, PIPELINES, Streams, ids, lake
@@ -442,9 +442,10 @@ def test_a_backlog_with_more_keys_than_a_task_remembers(group: Any) -> None:
         return [put(key, ms=ms) | {"partition": partition, "timestamp": start_ms + ms}
                 for key in keys]
     with lake(group, workers=0) as here:
-        here.worker("--parallel", "2", "--memory", "128MiB")
+        here.worker("--parallel", "4", "--memory", "256MiB")
         later = at(1, 5000, range(1)) + at(1, 6000, range(2000, many))
         cases = {"grown": (later, at(0, 1000, range(1999, -1, -1))),
+                 "held_back": (later, at(0, 1000, range(1))),  # as by an open transaction
                  "even": (at(1, 0, range(many, many + 1)) + later[1:], at(0, 1000, range(2000)))}
         topics = {name: here.topic(2) for name in cases}
         for name, (first, _) in cases.items():
@@ -456,7 +457,23 @@ def test_a_backlog_with_more_keys_than_a_task_remembers(group: Any) -> None:
                 restart(here, name)
             here.broker.produce(topics[name], backlog)
             told = str(here.committed(name, len(first + backlog)).get("unfilled", ""))
-            expect("more keys than" in told if name == "grown" else not told, f"{name}: {told}")
+            expect(not told if name == "even" else "more keys than" in told, f"{name}: {told}")
+
+
+def test_a_later_message_that_kafka_has_deleted_is_told(group: Any) -> None:
+    now_ms = int(time.time() * 1000)
+    with lake(group) as here:
+        topic = here.topic(2)
+        here.broker.produce(topic, [put(1, plan="new") | {"partition": 1, "timestamp": now_ms}])
+        here.pipeline("t", topic, key=["id"])
+        here.committed("t", 1)
+        here.manage("POST", "/t/pause")
+        admin = AdminClient({"bootstrap.servers": here.broker.address})
+        for deleted in admin.delete_records([TopicPartition(topic, 1, 1)]).values():
+            deleted.result(PATIENCE_S)
+        here.broker.produce(topic, [put(1, plan="old") | {"partition": 0, "timestamp": now_ms - 1}])
+        here.manage("POST", "/t/resume")
+        expect("had deleted" in str(here.committed("t", 2).get("unfilled")), "it is told")
 
 
 def test_plain_rows_with_placeholders_and_with_other_keys_in_kafka(group: Any) -> None:

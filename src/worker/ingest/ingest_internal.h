@@ -50,6 +50,7 @@ struct ingest_partition {
     struct ingest_mark anchor;       /* of the last committed message; or of the first one read */
     struct ingest_mark last;         /* of the last message read */
     int64_t last_ms;
+    int64_t first_end;      /* the offset of `end` when the task began to read */
     int64_t rejects_before; /* a person has let the messages before this offset be rejected */
     uint64_t caught_up_ms;  /* the catalog's wall time at which it had nothing more; 0: unknown */
     uint64_t at_end_ms;     /* the same, as this task has seen it */
@@ -332,6 +333,7 @@ static inline struct ingest_partition *ingest__partition_of(const struct ingest_
 static inline void ingest__note_growth(struct ingest *ingest, struct ingest_topic *topic,
                                        int64_t time_ms)
 {
+    time_ms = i64_min(time_ms, (int64_t)ingest__wall_ms(ingest)); /* a producer chooses it */
     topic->grown_ms = i64_max(topic->grown_ms, time_ms);
     ingest->order.grown_ms = i64_max(ingest->order.grown_ms, time_ms);
 }

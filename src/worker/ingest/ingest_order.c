@@ -13,25 +13,20 @@
  */
 #include "worker/ingest/ingest_internal.h"
 
-enum {
-    WAYS = 16,
-    MEMORY_SHARE = 32,
-    BYTES_MOST = 16 << 20,
-    PLACE_BITS = 20,
-    EARLY_OFFSETS = 1000 /* in any topic, a partition has a few messages before the others begin */
-};
+enum { WAYS = 16, MEMORY_SHARE = 32, BYTES_MOST = 16 << 20, PLACE_BITS = 20, EARLY_OFFSETS = 100 };
 
 static const char unordered[] =
     "messages of one key lie in several partitions or topics, as after partitions were added, so "
     "rows may be old; the later time has won wherever a task remembered both";
 
 static const char forgotten[] =
-    "partitions or topics were added, and the backlog from before has more keys than a task "
-    "remembers, so rows that were changed afterwards may be old";
+    "messages are older than the first one of another partition, as after partitions were added, "
+    "and there are more keys than a task remembers; if a key has changed its partition, its row "
+    "may be old";
 
 static const char unknown_order[] =
-    "a task began with a backlog, and Pulsar had deleted later messages of other partitions; if "
-    "a key has changed its partition, its row may be old. Give the namespace a retention";
+    "a task began with a backlog, and the broker had deleted later messages of other partitions; "
+    "if a key has changed its partition, its row may be old";
 
 struct ingest_sighting {
     uint64_t key;                       /* a hash; 0: the slot is free */
@@ -114,6 +109,13 @@ status ingest__recall_order(struct ingest *ingest, struct ingest_sink *sink,
     return OK;
 }
 
+/* In any topic, a partition has a few messages before the others begin. But a message that the
+ * task did not find at its start was held back, as by an open transaction. */
+static bool is_early(const struct ingest_message *message)
+{
+    return message->offset < i64_min(EARLY_OFFSETS, ingest__partition_of(message)->first_end);
+}
+
 /* A later message of this key may have been taken, although the memory does not have it. */
 static void doubt_memory(const struct ingest *ingest, struct ingest_sink *sink,
                          const struct ingest_message *message)
@@ -123,7 +125,7 @@ static void doubt_memory(const struct ingest *ingest, struct ingest_sink *sink,
         return;
     if (message->time_ms < topic->gone_ms)
         ingest__doubt(sink, unknown_order);
-    if (message->time_ms < ingest->order.forgotten_ms && message->offset >= EARLY_OFFSETS &&
+    if (message->time_ms < ingest->order.forgotten_ms && !is_early(message) &&
         message->time_ms <
             (ingest__has_one_topic(ingest, sink) ? topic->grown_ms : ingest->order.grown_ms))
         ingest__doubt(sink, forgotten);

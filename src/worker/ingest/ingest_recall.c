@@ -179,13 +179,19 @@ static status recall_from(struct recall *r, int64_t from_ms)
     return read_stretches(r, source);
 }
 
-/* Kafka deletes the oldest messages first. Pulsar by default deletes whatever is committed. */
+/* Pulsar by default deletes whatever is committed. Kafka's offsets do not tell which of the deleted
+ * messages the pipeline has read, except for the last committed one. */
 static int64_t find_gone_ms(const struct recall *r)
 {
     int64_t gone_ms = 0;
-    for (size_t i = 0; i < r->count && r->ingest->definition.is_pulsar; i++)
-        if (r->stretches[i].has_oldest && r->stretches[i].partition->unseen_count > 0)
-            gone_ms = i64_max(gone_ms, r->stretches[i].partition->unseen_ms);
+    for (size_t i = 0; i < r->count; i++) {
+        const struct stretch *stretch = &r->stretches[i];
+        const struct ingest_partition *p = stretch->partition;
+        if (r->ingest->definition.is_pulsar
+                ? stretch->has_oldest && p->unseen_count > 0
+                : p->recalled_bytes == 0 && stretch->first.offset >= stretch->end.offset)
+            gone_ms = i64_max(gone_ms, p->unseen_ms);
+    }
     return gone_ms;
 }
 

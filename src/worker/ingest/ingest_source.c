@@ -305,6 +305,7 @@ status ingest__follow(struct ingest *ingest, struct diag *diag)
         p->is_started = true;
         p->position = p->committed;
         p->last = p->anchor;
+        p->first_end = p->end.offset;
     }
     return OK;
 }
