@@ -8,7 +8,7 @@ from typing import Any
 
 import pyarrow
 from confluent_kafka import Consumer, TopicPartition
-from confluent_kafka.admin import AdminClient, NewTopic
+from confluent_kafka.admin import AdminClient, NewPartitions, NewTopic
 from harness import expect, request
 from waiting import until
 from streams import PATIENCE_S, PIPELINES, Streams, ids, lake
@@ -442,11 +442,13 @@ def test_a_backlog_with_more_keys_than_a_task_remembers(group: Any) -> None:
         return [put(key, ms=ms) | {"partition": partition, "timestamp": start_ms + ms}
                 for key in keys]
     with lake(group, workers=0) as here:
-        here.worker("--parallel", "4", "--memory", "256MiB")
+        here.worker("--parallel", "5", "--memory", "320MiB")
         later = at(1, 5000, range(1)) + at(1, 6000, range(2000, many))
+        first_of_all = at(1, 0, range(many, many + 1))
         cases = {"grown": (later, at(0, 1000, range(1999, -1, -1))),
                  "held_back": (later, at(0, 1000, range(1))),  # as by an open transaction
-                 "even": (at(1, 0, range(many, many + 1)) + later[1:], at(0, 1000, range(2000)))}
+                 "even": (first_of_all + later[1:], at(0, 1000, range(2000))),
+                 "new_is_empty": (first_of_all + later, at(0, 1000, range(1999, -1, -1)))}
         topics = {name: here.topic(2) for name in cases}
         for name, (first, _) in cases.items():
             here.broker.produce(topics[name], first)
@@ -455,6 +457,10 @@ def test_a_backlog_with_more_keys_than_a_task_remembers(group: Any) -> None:
             here.committed(name, len(first))
             if name == "grown":
                 restart(here, name)
+            if name == "new_is_empty":
+                admin = AdminClient({"bootstrap.servers": here.broker.address})
+                admin.create_partitions([NewPartitions(topics[name], 3)])[topics[name]].result()
+                here.until(name, lambda seen: len(seen["partitions"]) == 3, "it finds the third")
             here.broker.produce(topics[name], backlog)
             told = str(here.committed(name, len(first + backlog)).get("unfilled", ""))
             expect(not told if name == "even" else "more keys than" in told, f"{name}: {told}")

@@ -74,7 +74,7 @@ struct ingest_topic {
     uint64_t asks_again_ms;    /* until this time */
     bool hides_settings;
     struct ingest_sink *sink; /* of its messages, if the table does not depend on them; or NULL */
-    int64_t grown_ms;         /* the latest time at which a partition got its first message; or 0 */
+    int64_t grown_ms;         /* the latest time at which a partition has begun; or 0 */
 
     bool has_recalled; /* the task has seen the committed messages from `recalled_ms` on */
     int64_t recalled_ms, recall_margin_ms;
@@ -329,7 +329,7 @@ static inline struct ingest_partition *ingest__partition_of(const struct ingest_
 {
     return BUF_ITEMS(message->source->partitions, struct ingest_partition *)[message->partition];
 }
-/* For the first message that a partition has ever had. */
+/* For a partition that was added, and for the first message that a partition has ever had. */
 static inline void ingest__note_growth(struct ingest *ingest, struct ingest_topic *topic,
                                        int64_t time_ms)
 {

@@ -20,7 +20,7 @@ static const char unordered[] =
     "rows may be old; the later time has won wherever a task remembered both";
 
 static const char forgotten[] =
-    "messages are older than the first one of another partition, as after partitions were added, "
+    "messages are older than the beginning of another partition, as after partitions were added, "
     "and there are more keys than a task remembers; if a key has changed its partition, its row "
     "may be old";
 
