@@ -314,4 +314,5 @@ def test_a_new_task_knows_later_messages_of_a_key_or_says_that_they_are_gone(gro
             why = str(here.took(name, 5).get("unfilled"))
             plans = [row["plan"] for row in here.rows(name, "id")][:3]
             expect("had deleted" in why if name == "gone" else
-                   plans == ["old", "new", "old"] and "deleted" not in why, f"{name}: {why} {plans}")
+                   plans == ["old", "new", "old"] and "deleted" not in why,
+                   f"{name}: {why} {plans}")

@@ -8,7 +8,7 @@ from typing import Any
 
 import pyarrow
 from confluent_kafka import Consumer, TopicPartition
-from confluent_kafka.admin import AdminClient, NewPartitions, NewTopic
+from confluent_kafka.admin import NewPartitions, NewTopic
 from harness import expect, request
 from waiting import until
 from streams import PATIENCE_S, PIPELINES, Streams, ids, lake
@@ -458,7 +458,7 @@ def test_a_backlog_with_more_keys_than_a_task_remembers(group: Any) -> None:
             if name == "grown":
                 restart(here, name)
             if name == "new_is_empty":
-                admin = AdminClient({"bootstrap.servers": here.broker.address})
+                admin = here.broker.admin()
                 admin.create_partitions([NewPartitions(topics[name], 3)])[topics[name]].result()
                 here.until(name, lambda seen: len(seen["partitions"]) == 3, "it finds the third")
             here.broker.produce(topics[name], backlog)
@@ -474,7 +474,7 @@ def test_a_later_message_that_kafka_has_deleted_is_told(group: Any) -> None:
         here.pipeline("t", topic, key=["id"])
         here.committed("t", 1)
         here.manage("POST", "/t/pause")
-        admin = AdminClient({"bootstrap.servers": here.broker.address})
+        admin = here.broker.admin()
         for deleted in admin.delete_records([TopicPartition(topic, 1, 1)]).values():
             deleted.result(PATIENCE_S)
         here.broker.produce(topic, [put(1, plan="old") | {"partition": 0, "timestamp": now_ms - 1}])
