@@ -434,15 +434,15 @@ def test_a_message_that_is_left_out_is_told_although_no_row_changes(group: Any) 
 
 
 def test_a_backlog_with_more_keys_than_a_task_remembers(group: Any) -> None:
-    """The task has room for 131,072 keys. The key 0 has moved to a partition that was added, or
-    not, and so many later keys push it out of the memory before its older message comes."""
-    many, start_ms = 300_000, int(time.time() - 3600) * 1000
+    """The task has room for 65,536 keys, and forgets some before that. Then an older backlog
+    comes. Only the topic `even` has had both partitions from the start."""
+    many, start_ms = 60_000, int(time.time() - 3600) * 1000
 
     def at(partition: int, ms: int, keys: range) -> list[dict[str, Any]]:
         return [put(key, ms=ms) | {"partition": partition, "timestamp": start_ms + ms}
                 for key in keys]
     with lake(group, workers=0) as here:
-        here.worker("--parallel", "5", "--memory", "320MiB")
+        here.worker("--parallel", "5", "--memory", "160MiB")
         later = at(1, 5000, range(1)) + at(1, 6000, range(2000, many))
         first_of_all = at(1, 0, range(many, many + 1))
         cases = {"grown": (later, at(0, 1000, range(1999, -1, -1))),
