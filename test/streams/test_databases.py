@@ -289,7 +289,7 @@ def test_the_manuals_query_lists_the_unsafe_tables_of_postgresql(_: Any) -> None
                        f"{constraints}); ALTER TABLE {name} REPLICA IDENTITY {identity}"
                        .replace("{}", f"{name}_index"))
         source.sql("ALTER TABLE dropped DROP CONSTRAINT dropped_index")
-        listed = source.sql(manual.read().split("```sql")[1].split("```")[0]).split()
+        listed = source.sql(manual.read().split("```text")[1].split("```")[0]).split()
         expect(set(listed) == {name for name in tables if not name.startswith("safe")}, listed)
 
 
