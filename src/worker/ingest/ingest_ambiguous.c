@@ -55,13 +55,9 @@ status ingest__doubt_if_no_row(struct ingest_sink *sink, struct str key, const c
 
 /* --- A1 --- */
 
-static status moves_a_key(struct ingest *ingest, const struct ingest_message *message,
-                          struct diag *diag, bool *out)
+static bool moves_a_key(const struct ingest_message *message)
 {
-    struct str old_key;
-    TRY(ingest__find_header(message, STR(MOVE_HEADER), &ingest->scrap, diag, &old_key));
-    *out = old_key.data != NULL;
-    return OK;
+    return ingest__has_header(message, STR(MOVE_HEADER));
 }
 
 static bool was_sent_before(struct ingest *ingest, const struct ingest_id *id,
@@ -81,10 +77,7 @@ static status watch_plain_row(struct ingest *ingest, struct ingest_sink *sink,
                               const struct ingest_decoded *row, struct str key, struct diag *diag)
 {
     struct ingest_recent *recent;
-    bool moves = false;
-    if (row->record.action == FORMAT_ROW && !ingest->replay.is_running)
-        TRY(moves_a_key(ingest, message, diag, &moves));
-    if (!moves)
+    if (row->record.action != FORMAT_ROW || ingest->replay.is_running || !moves_a_key(message))
         return OK;
     if (!ingest__carries(ingest)) {
         ingest->follows_rows = true;
@@ -166,8 +159,7 @@ status ingest__watch_key(struct ingest *ingest, struct ingest_sink *sink,
     }
     if (!str_is(op, "c"))
         return OK;
-    bool moves;
-    TRY(moves_a_key(ingest, message, diag, &moves));
+    bool moves = moves_a_key(message);
     if (moves && ingest->moves == NULL &&
         (ingest->moves = ARENA_ARRAY(ingest->arena, uint64_t, MOVES_KEPT)) == NULL)
         return ingest__no_memory(diag);

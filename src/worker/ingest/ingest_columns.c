@@ -71,29 +71,15 @@ status ingest__keep(const struct ingest_message *message, bool copies, struct ar
     return OK;
 }
 
-status ingest__find_header(const struct ingest_message *message, struct str name,
-                           struct arena *arena, struct diag *diag, struct str *out)
+bool ingest__has_header(const struct ingest_message *message, struct str name)
 {
-    const struct json_limits limits = json_limits_document();
     const struct source_message *live = message->live;
-    const struct json *headers, *header;
-    struct str key, value = {NULL, 0}, text = message->headers;
-    bool is_found = false;
-    for (size_t i = 0;
-         !is_found && live != NULL && live->source->ops->header(live, i, &key, &value); i++)
-        is_found = str_eq(key, name);
-    *out = !is_found ? (struct str){NULL, 0} : value.data == NULL ? STR("") : value;
-    if (live != NULL || text.size == 0 || !memmem(text.data, text.size, name.data, name.size))
-        return OK;
-    /* Anybody can change the rejected table, so its headers need not be JSON. */
-    status parsed = json_parse(arena, text, &limits, NULL, &headers);
-    if (!is_ok(parsed))
-        return parsed.code == STATUS_NOMEM ? ingest__no_memory(diag) : OK;
-    for (struct json_iter iter = json_iter(headers); json_next(&iter, NULL, &header);)
-        if (out->data == NULL && json_as_str(json_get(header, "key"), &key) && str_eq(key, name) &&
-            !json_as_str(json_get(header, "value"), out))
-            *out = STR("");
-    return OK;
+    struct str key, value;
+    for (size_t i = 0; live != NULL && live->source->ops->header(live, i, &key, &value); i++)
+        if (str_eq(key, name))
+            return true;
+    return message->headers.size > 0 &&
+           memmem(message->headers.data, message->headers.size, name.data, name.size) != NULL;
 }
 
 static void add_number(struct ingest_extras *extras, struct str name, enum schema_type type,

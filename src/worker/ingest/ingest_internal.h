@@ -546,9 +546,9 @@ status ingest__check_keys(struct ingest *ingest, struct diag *diag);
 /* --- ingest_unchecked.c --- */
 
 /* For each change that a table with a key has taken. */
-status ingest__warn_of_unchecked(struct ingest *ingest, struct ingest_sink *sink,
-                                 const struct ingest_message *message,
-                                 const struct format_record *record, struct diag *diag);
+void ingest__warn_of_unchecked(struct ingest *ingest, struct ingest_sink *sink,
+                               const struct ingest_message *message,
+                               const struct format_record *record);
 
 /* --- ingest_shared_keys.c: only for change events --- */
 
@@ -645,9 +645,8 @@ struct ingest_message ingest__message_of(const struct ingest_partition *partitio
 /* The message with its headers as text, and with `copies` with all its bytes, in the arena. */
 status ingest__keep(const struct ingest_message *message, bool copies, struct arena *arena,
                     struct diag *diag, struct ingest_message *out);
-/* The value of the first header with this name. data == NULL: there is none. */
-status ingest__find_header(const struct ingest_message *message, struct str name,
-                           struct arena *arena, struct diag *diag, struct str *out);
+/* In a message that was kept, the name may also be a part of another header. */
+bool ingest__has_header(const struct ingest_message *message, struct str name);
 /* `parts` has a flag for each enum pipeline_part. The message must have its headers as text if they
  * are wanted. */
 void ingest__extras(const struct ingest_message *message, const bool *parts,

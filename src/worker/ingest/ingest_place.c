@@ -150,10 +150,8 @@ static status add_row(struct ingest *ingest, struct ingest_sink *sink,
         TRY(deletes ? upsert_delete(sink->upsert, buf_view(&key), diag)
                     : upsert_put(sink->upsert, buf_view(&key), number, diag));
     if (sink->key != NULL) {
-        TRY(ingest__not_the_message(
-            ingest__watch_key(ingest, sink, message, row, buf_view(&key), diag)));
-        TRY(ingest__not_the_message(
-            ingest__warn_of_unchecked(ingest, sink, message, &row->record, diag)));
+        TRY(ingest__watch_key(ingest, sink, message, row, buf_view(&key), diag));
+        ingest__warn_of_unchecked(ingest, sink, message, &row->record);
     }
     sink->changes++;
     ingest->counts.rows += deletes ? 0 : 1;

@@ -42,11 +42,11 @@ static bool has_warned_of_routes(const struct ingest *ingest)
     return (warned & WARNED_OF_ROUTES) != 0;
 }
 
-status ingest__warn_of_unchecked(struct ingest *ingest, struct ingest_sink *sink,
-                                 const struct ingest_message *message,
-                                 const struct format_record *record, struct diag *diag)
+void ingest__warn_of_unchecked(struct ingest *ingest, struct ingest_sink *sink,
+                               const struct ingest_message *message,
+                               const struct format_record *record)
 {
-    struct str route = ingest->definition.route_by, connector;
+    struct str route = ingest->definition.route_by;
     if (route.size > 0 && !(sink->warned & WARNED_OF_ROUTES) &&
         !ingest__key_has(sink->key, route)) {
         sink->warned |= has_warned_of_routes(ingest) ? WARNED_OF_ROUTES : 0;
@@ -56,12 +56,7 @@ status ingest__warn_of_unchecked(struct ingest *ingest, struct ingest_sink *sink
         if (!ingest__has_one_topic(ingest, sink) &&
             !ingest__key_has(sink->key, STR("_kafka_topic")))
             warn(sink, WARNED_OF_TOPICS, topics);
-        return OK;
-    }
-    if (sink->warned & WARNED_OF_FLAT_EVENTS)
-        return OK;
-    TRY(ingest__find_header(message, STR(CONNECTOR_HEADER), &ingest->scrap, diag, &connector));
-    if (connector.data != NULL || record->has_name_of_debezium)
+    } else if (record->has_name_of_debezium || ingest__has_header(message, STR(CONNECTOR_HEADER))) {
         warn(sink, WARNED_OF_FLAT_EVENTS, flat_events);
-    return OK;
+    }
 }
