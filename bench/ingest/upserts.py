@@ -104,7 +104,7 @@ class Bench:
 
     def measure(self, worker: subprocess.Popen[bytes]) -> None:
         options = self.options
-        self.broker.produce("changes", [{"value": '{"id":0,"version":0}', "timestamp": 1}])
+        self.broker.produce("changes", ['{"id":0,"version":0}'])
         began = time.monotonic()
         self.call(PIPELINES, {"name": "t", "brokers": self.broker.address, "topics": ["changes"],
                               "namespace": ["db"], "table": "t", "key": ["id"],
