@@ -171,3 +171,14 @@ def numbered(first: int, end: int, partitions: int = 1, **fields: Any) -> list[d
 
 def ids(rows: list[dict[str, Any]]) -> list[int]:
     return sorted(row["id"] for row in rows)
+
+
+def put(key: int, **row: Any) -> dict[str, Any]:
+    return {"key": str(key), "value": json.dumps({"id": key, **row}) if row else None}
+
+
+def restart(here: Streams, *names: str) -> None:
+    """Gives the pipelines new tasks, which remember nothing."""
+    for name in names:
+        here.manage("POST", f"/{name}/pause")
+        here.manage("POST", f"/{name}/resume")

@@ -3,22 +3,17 @@
 
 import json
 import subprocess
-import time
 from typing import Any
 
 import pyarrow
 from confluent_kafka import Consumer, TopicPartition
-from confluent_kafka.admin import NewPartitions, NewTopic
+from confluent_kafka.admin import NewTopic
 from harness import expect, request
 from waiting import until
-from streams import PATIENCE_S, PIPELINES, Streams, ids, lake
+from streams import PATIENCE_S, PIPELINES, Streams, ids, lake, put, restart
 
 LACKS = "__debezium_unavailable_value"
 PLANS = pyarrow.schema([("id", pyarrow.int64()), ("plan", pyarrow.string())])
-
-
-def put(key: int, **row: Any) -> dict[str, Any]:
-    return {"key": str(key), "value": json.dumps({"id": key, **row}) if row else None}
 
 
 def event(op: str, key: int = 0, by: tuple[str, ...] = ("id",), **row: Any) -> dict[str, Any]:
@@ -53,13 +48,6 @@ def asked(here: Streams, kind: str) -> Any:
 def replay(here: Streams) -> Any:
     here.manage("POST", "/t/replay")
     return here.until("t", lambda seen: not seen["replay-wanted"], "the replay ends")
-
-
-def restart(here: Streams, *names: str) -> None:
-    """Gives the pipelines new tasks, which remember nothing."""
-    for name in names:
-        here.manage("POST", f"/{name}/pause")
-        here.manage("POST", f"/{name}/resume")
 
 
 def add_city(here: Streams) -> None:
@@ -363,123 +351,6 @@ def test_the_events_of_too_many_connectors_are_rejected(group: Any) -> None:
         rejected = here.rows("many_rejected")
         expect(len(rejected) == 1 and "more than 4096 connectors" in str(rejected), rejected)
         expect(seen["missing-changes"] == 1, seen)
-
-
-def test_a_key_in_several_partitions_is_told_and_its_later_message_wins(group: Any) -> None:
-    """The new partition is read first, since the old one begins with many other keys."""
-    with lake(group) as here:
-        topic = here.topic(2)
-        old = [*(put(key, plan="x" * 999) for key in range(10, 3000)),
-               *(put(key, plan="old") for key in (1, 2, 3))]
-        here.broker.produce(topic, [{**each, "partition": 0, "timestamp": 1000} for each in old])
-        here.broker.produce(topic, [{**each, "partition": 1, "timestamp": 2000}
-                                    for each in (put(1, plan="new"), put(2))])
-        here.pipeline("t", topic, key=["id"])
-        seen = here.committed("t", len(old) + 2)
-        expect("several partitions" in seen["unfilled"][0]["why"], seen)
-        here.manage("POST", "/t/resume", {"from": "filled"})
-        here.broker.produce(topic, [{**put(3, plan="newer"), "partition": 1, "timestamp": 3000}])
-        expect("unfilled" not in here.committed("t", len(old) + 3), "this move was in order")
-        rows = here.tuples("SELECT id, plan FROM lake.db.t WHERE id < 10 ORDER BY id")
-        expect(rows == [(1, "new"), (3, "newer")], rows)
-
-
-def test_the_later_message_of_a_key_also_wins_in_a_new_task(group: Any) -> None:
-    """The older messages come after the restart, as those of a backlog do. Their times fall."""
-    def at(partition: int, second: int, key: int, **row: Any) -> dict[str, Any]:
-        return {"key": json.dumps({"id": key, "shop": "a"}), "partition": partition,
-                "value": json.dumps({"id": key, "shop": "a", **row}) if row else None,
-                "timestamp": start_ms + second * 1000}
-    start_ms = int(time.time() - 3600) * 1000
-    newer = [at(1, 100, 3, plan="new"), at(1, 900, 1, plan="new"), at(1, 901, 2)]
-    older = [at(0, 800, 1, plan="old"), at(0, 801, 2, plan="old"), at(0, 50, 3, plan="old"),
-             at(0, 51, 4, plan="only")]
-    with lake(group) as here:
-        topic, orderly, first, second = here.topic(2), here.topic(2), here.topic(), here.topic()
-        here.broker.produce(topic, newer)
-        here.broker.produce(orderly, newer)
-        here.broker.produce(first, [each | {"partition": 0} for each in newer])
-        here.pipeline("t", topic, key=["id"])
-        here.pipeline("routed", topic, key=["id", "shop"], route_by="shop", table="routed_{route}")
-        here.pipeline("merged", None, topics=[first, second], key=["id"])
-        here.pipeline("orderly", orderly, key=["id"])
-        names = ("t", "routed", "merged", "orderly")
-        for name in names:
-            here.committed(name, len(newer))
-        restart(here, *names)
-        here.broker.produce(topic, older)
-        here.broker.produce(second, older)
-        here.broker.produce(orderly, [at(0, 50 + key, key, plan="only") for key in range(4, 8)])
-        for name in names:
-            seen = here.committed(name, len(newer) + len(older))
-            rows = [(row["id"], row["plan"])
-                    for row in here.rows("routed_a" if name == "routed" else name, "id")]
-            if name == "orderly":
-                expect(len(rows) == 6 and "unfilled" not in seen, f"{rows} {seen}")
-            else:
-                expect(rows == [(1, "new"), (3, "new"), (4, "only")] and
-                       "several partitions" in str(seen.get("unfilled")), f"{name}: {rows} {seen}")
-
-
-def test_a_message_that_is_left_out_is_told_although_no_row_changes(group: Any) -> None:
-    now_ms = int(time.time() * 1000)
-    with lake(group) as here:
-        topic = here.topic(2)
-        here.broker.produce(topic, [put(1, plan="a") | {"partition": 1, "timestamp": now_ms}])
-        here.pipeline("t", topic, key=["id"])
-        here.committed("t", 1)
-        here.broker.produce(topic, [put(1, plan="b") | {"partition": 0, "timestamp": now_ms - 1}])
-        expect("several partitions" in str(here.committed("t", 2).get("unfilled")), "it is told")
-        expect(here.rows("t") == [{"id": 1, "plan": "a"}], here.rows("t"))
-
-
-def test_a_backlog_with_more_keys_than_a_task_remembers(group: Any) -> None:
-    """The task has room for 65,536 keys, and forgets some before that. Then an older backlog
-    comes. Only the topic `even` has had both partitions from the start."""
-    many, start_ms = 60_000, int(time.time() - 3600) * 1000
-
-    def at(partition: int, ms: int, keys: range) -> list[dict[str, Any]]:
-        return [put(key, ms=ms) | {"partition": partition, "timestamp": start_ms + ms}
-                for key in keys]
-    with lake(group, workers=0) as here:
-        here.worker("--parallel", "5", "--memory", "160MiB")
-        later = at(1, 5000, range(1)) + at(1, 6000, range(2000, many))
-        first_of_all = at(1, 0, range(many, many + 1))
-        cases = {"grown": (later, at(0, 1000, range(1999, -1, -1))),
-                 "held_back": (later, at(0, 1000, range(1))),  # as by an open transaction
-                 "even": (first_of_all + later[1:], at(0, 1000, range(2000))),
-                 "new_is_empty": (first_of_all + later, at(0, 1000, range(1999, -1, -1)))}
-        topics = {name: here.topic(2) for name in cases}
-        for name, (first, _) in cases.items():
-            here.broker.produce(topics[name], first)
-            here.pipeline(name, topics[name], key=["id"])
-        for name, (first, backlog) in cases.items():
-            here.committed(name, len(first))
-            if name == "grown":
-                restart(here, name)
-            if name == "new_is_empty":
-                admin = here.broker.admin()
-                admin.create_partitions([NewPartitions(topics[name], 3)])[topics[name]].result()
-                here.until(name, lambda seen: len(seen["partitions"]) == 3, "it finds the third")
-            here.broker.produce(topics[name], backlog)
-            told = str(here.committed(name, len(first + backlog)).get("unfilled", ""))
-            expect(not told if name == "even" else "more keys than" in told, f"{name}: {told}")
-
-
-def test_a_later_message_that_kafka_has_deleted_is_told(group: Any) -> None:
-    now_ms = int(time.time() * 1000)
-    with lake(group) as here:
-        topic = here.topic(2)
-        here.broker.produce(topic, [put(1, plan="new") | {"partition": 1, "timestamp": now_ms}])
-        here.pipeline("t", topic, key=["id"])
-        here.committed("t", 1)
-        here.manage("POST", "/t/pause")
-        admin = here.broker.admin()
-        for deleted in admin.delete_records([TopicPartition(topic, 1, 1)]).values():
-            deleted.result(PATIENCE_S)
-        here.broker.produce(topic, [put(1, plan="old") | {"partition": 0, "timestamp": now_ms - 1}])
-        here.manage("POST", "/t/resume")
-        expect("had deleted" in str(here.committed("t", 2).get("unfilled")), "it is told")
 
 
 def test_plain_rows_with_placeholders_and_with_other_keys_in_kafka(group: Any) -> None:

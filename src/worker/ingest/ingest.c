@@ -48,8 +48,6 @@ static status take_message(struct loop *loop, struct ingest_partition *partition
         return OK;
     }
     TRY(ingest__check_gap(ingest, partition, &from->at, loop->diag));
-    if (partition->position.offset == 0)
-        ingest__note_growth(ingest, partition->topic, from->time_ms);
     const struct ingest_message message = ingest__message_of(partition, from);
     TRY(ingest__take(ingest, &message, loop->diag));
     arena_rewind(&ingest->scrap, SCRAP_KEEP_BYTES);
@@ -329,6 +327,7 @@ void ingest__deinit(struct ingest *ingest)
     if (ingest->source != NULL)
         ingest->source->ops->close(ingest->source);
     mem_free(ingest->order.slots);
+    ingest__close_forgotten(ingest);
     format_destroy(ingest->decoder);
     registry_close(ingest->registry);
     arena_deinit(&ingest->missing.scrap);

@@ -474,8 +474,10 @@ status ingest__commit(struct ingest *ingest, struct diag *diag)
 {
     bool may_be_made = false;
     TRY(ingest__take_waiting(ingest, diag));
-    for (size_t i = 0; i < ingest->sink_count; i++)
+    for (size_t i = 0; i < ingest->sink_count; i++) {
         ingest__settle_tombstones(ingest->sinks[i]);
+        ingest__check_suspects(ingest, ingest->sinks[i]);
+    }
     TRY(ingest__check_keys(ingest, diag));
     TRY(ingest__missing_settle(ingest, diag));
     status result = commit_files(ingest, diag, &may_be_made);

@@ -14,6 +14,7 @@
 #include "state/pipelines/streams.h"
 #include "table/writer/rows.h"
 #include "worker/decode/format.h"
+#include "worker/ingest/key_index.h"
 #include "worker/ingest/upsert.h"
 
 enum {
@@ -22,6 +23,8 @@ enum {
     INGEST_SAMPLES_MAX = 1000, /* messages that the schema of a new table is guessed from */
     INGEST_SAMPLE_BYTES_MAX = 8 << 20,
     INGEST_STORED_COLUMNS = 9,
+    INGEST_TIME_BITS = 44, /* milliseconds until the year 2527 */
+    INGEST_GENERATIONS = 4,
     INGEST_RECOUNT_MS = 5000 /* of missing changes, which people may remove */
 };
 
@@ -50,7 +53,6 @@ struct ingest_partition {
     struct ingest_mark anchor;       /* of the last committed message; or of the first one read */
     struct ingest_mark last;         /* of the last message read */
     int64_t last_ms;
-    int64_t first_end;      /* the offset of `end` when the task began to read */
     int64_t rejects_before; /* a person has let the messages before this offset be rejected */
     uint64_t caught_up_ms;  /* the catalog's wall time at which it had nothing more; 0: unknown */
     uint64_t at_end_ms;     /* the same, as this task has seen it */
@@ -74,11 +76,12 @@ struct ingest_topic {
     uint64_t asks_again_ms;    /* until this time */
     bool hides_settings;
     struct ingest_sink *sink; /* of its messages, if the table does not depend on them; or NULL */
-    int64_t grown_ms;         /* the latest time at which a partition has begun; or 0 */
 
     bool has_recalled; /* the task has seen the committed messages from `recalled_ms` on */
     int64_t recalled_ms, recall_margin_ms;
-    int64_t gone_ms; /* but the broker has deleted some from before this time */
+    int64_t gone_ms;        /* but the broker has deleted some from before this time */
+    int64_t unread_ms;      /* and there were too many to read those from before this time */
+    bool was_one_partition; /* so the task has taken messages without noting their keys */
 };
 
 /* A message from the source or from the rejected table. */
@@ -159,6 +162,7 @@ struct ingest_sink {
     bool is_missing;          /* the table does not exist */
     struct buf samples;       /* struct ingest_message[] that wait until it is made */
     struct buf checks;        /* of ingest_ambiguous.c */
+    struct buf suspects;      /* struct key_entry[], of ingest_forgotten.c */
     uint64_t changes;         /* rows and deletes */
     bool empties;             /* the commit removes all rows that the table has */
     const struct ingest_partition *truncated_in; /* where a truncate was read; or NULL */
@@ -207,12 +211,26 @@ struct ingest_carry {
     struct buf holds; /* one for each row of these */
     uint64_t held_max;
 };
-/* ingest_order.c */
+/* ingest_order.c: where and when a key came last */
+struct ingest_sighting {
+    uint64_t key;                           /* a hash; 0: the slot is free */
+    uint64_t place : 64 - INGEST_TIME_BITS; /* a hash of the topic, plus the partition */
+    uint64_t time_ms : INGEST_TIME_BITS;
+};
 struct ingest_order {
     struct ingest_sighting *slots; /* from the heap; may be NULL */
     size_t set_count;
-    int64_t forgotten_ms; /* the time of the latest message that is not in the slots; or 0 */
-    int64_t grown_ms;     /* the latest of all topics */
+};
+/* ingest_forgotten.c */
+struct ingest_forgotten {
+    struct ingest_generation {
+        struct key_index *index; /* NULL: it is empty */
+        uint64_t count;
+        int64_t until_ms; /* its sightings are from before this time */
+    } generations[INGEST_GENERATIONS];
+    size_t newest;
+    int64_t until_ms, dropped_ms; /* the same for all generations, and for the dropped ones */
+    bool has_failed;
 };
 /* What the catalog keeps of a table, as in struct ingest_sink. */
 struct ingest_claim {
@@ -261,6 +279,7 @@ struct ingest {
     struct ingest_carry carry;
     bool follows_rows; /* of plain messages (ingest_carry.c); stays when the task starts over */
     struct ingest_order order;
+    struct ingest_forgotten forgotten;
     struct source *recall_source; /* until the next commit; may be NULL */
     uint64_t *moves; /* hashes of recent events that changed a row's key; may be NULL */
     struct ingest_question question;
@@ -328,14 +347,6 @@ static inline bool ingest__has_keys(const struct ingest *ingest)
 static inline struct ingest_partition *ingest__partition_of(const struct ingest_message *message)
 {
     return BUF_ITEMS(message->source->partitions, struct ingest_partition *)[message->partition];
-}
-/* For a partition that was added, and for the first message that a partition has ever had. */
-static inline void ingest__note_growth(struct ingest *ingest, struct ingest_topic *topic,
-                                       int64_t time_ms)
-{
-    time_ms = i64_min(time_ms, (int64_t)ingest__wall_ms(ingest)); /* a producer chooses it */
-    topic->grown_ms = i64_max(topic->grown_ms, time_ms);
-    ingest->order.grown_ms = i64_max(ingest->order.grown_ms, time_ms);
 }
 /* Whether the message has headers that are not JSON yet, and a column or the decoder reads them. */
 static inline bool ingest__needs_headers(const struct ingest *ingest,
@@ -585,6 +596,20 @@ status ingest__check_tombstone(struct ingest *ingest, struct ingest_sink *sink,
                                const struct ingest_decoded *row, struct str key, struct diag *diag);
 /* Before a commit. */
 void ingest__settle_tombstones(struct ingest_sink *sink);
+
+/* --- ingest_forgotten.c: `set` is that of the key in the memory of ingest_order.c --- */
+
+void ingest__forget(struct ingest *ingest, struct ingest_sighting sighting, size_t set);
+/* How many sightings the disk takes. */
+uint64_t ingest__forgotten_most(const struct ingest *ingest);
+/* For each message that is taken. */
+status ingest__note_suspect(struct ingest *ingest, struct ingest_sink *sink,
+                            struct ingest_sighting sighting, size_t set, struct diag *diag);
+/* Before a commit: doubts the table if a later message of a suspect's key may have been taken. */
+void ingest__check_suspects(struct ingest *ingest, struct ingest_sink *sink);
+/* Says that there were too many messages to check their order. */
+void ingest__doubt_unchecked(struct ingest_sink *sink);
+void ingest__close_forgotten(struct ingest *ingest);
 
 /* --- ingest_recall.c --- */
 

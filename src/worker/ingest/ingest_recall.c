@@ -7,14 +7,14 @@
  * a message, it reads the committed messages from that time on, and notes only their keys.
  *
  * The cost follows the distance between the partitions, which is small unless there is a backlog.
- * It has a limit, beyond which the messages count as forgotten.
+ * It ends where the task could keep no more keys, and the pipeline then says so.
  */
 #include "worker/ingest/ingest_connect.h"
 #include "worker/ingest/ingest_internal.h"
 
 enum {
-    BYTES_MOST = 1 << 30,    /* for all partitions of a table */
-    MESSAGE_BYTES = 1 << 10, /* are added for each message, so there are at most a million */
+    MESSAGE_BYTES = 512, /* may be read for each key that fits, and are added for each message */
+    READ_ANYWAY = 1000,  /* messages, for a worker with hardly any scratch space */
     FIRST_MARGIN_MS = 1000,
     READ_WAIT_MS = 100,
     SILENCE_MS = 30000,
@@ -25,7 +25,8 @@ enum {
 struct stretch {
     struct ingest_partition *partition;
     struct source_position first, end; /* `first` is the oldest one that the broker has */
-    bool is_open, has_oldest, has_begun;
+    bool is_open, has_oldest;
+    int64_t oldest_ms; /* the time of the message at `first`; 0: it was not read */
 };
 
 struct recall {
@@ -37,21 +38,27 @@ struct recall {
     struct stretch *stretches;
     struct source_place *places; /* one for each stretch */
     size_t topic_count, count, open_count;
-    uint64_t bytes_most; /* of one partition */
-    status result;       /* of the messages that are being visited */
+    uint64_t bytes; /* that were read again of these partitions, also by earlier calls */
+    status result;  /* of the messages that are being visited */
 };
 
 /* --- reading --- */
+
+static bool is_too_much(const struct recall *r)
+{
+    return r->bytes / MESSAGE_BYTES > ingest__forgotten_most(r->ingest) + READ_ANYWAY;
+}
 
 static status note_message(struct recall *r, struct stretch *stretch,
                            const struct source_message *from)
 {
     struct ingest_partition *partition = stretch->partition;
-    if (!stretch->has_begun && stretch->has_oldest && stretch->first.offset == 0)
-        ingest__note_growth(r->ingest, partition->topic, from->time_ms);
-    stretch->has_begun = true;
     const struct ingest_message message = ingest__message_of(partition, from);
-    partition->recalled_bytes += from->key.size + from->value.size + MESSAGE_BYTES;
+    uint64_t bytes = from->key.size + from->value.size + MESSAGE_BYTES;
+    partition->recalled_bytes += bytes;
+    r->bytes += bytes;
+    if (stretch->has_oldest && stretch->oldest_ms == 0)
+        stretch->oldest_ms = from->time_ms;
     partition->unseen_count--;
     partition->unseen_ms = i64_min(partition->unseen_ms, from->time_ms);
     status result = ingest__recall_order(r->ingest, r->sink, &message, &r->scrap, r->diag);
@@ -74,16 +81,13 @@ static bool visit(void *context, const struct source_message *message)
                          partition->topic->name.data, STR_ARG(str_cut(message->value, 300)));
     if (message->event == SOURCE_MESSAGE && source_compare(&message->at, &stretch->end) < 0)
         r->result = note_message(r, stretch, message);
-    bool is_too_much = partition->recalled_bytes >= r->bytes_most;
-    if (is_too_much)
-        r->ingest->order.forgotten_ms = INT64_MAX;
-    if (message->event == SOURCE_OUT_OF_RANGE || is_too_much ||
+    if (message->event == SOURCE_OUT_OF_RANGE ||
         source_compare(&message->next, &stretch->end) >= 0) {
         stretch->is_open = false;
         r->open_count--;
         return false; /* the partition is stopped before more of it is fetched */
     }
-    return is_ok(r->result);
+    return is_ok(r->result) && !is_too_much(r);
 }
 
 static void stop_finished(struct recall *r, struct source *source)
@@ -100,7 +104,7 @@ static void stop_finished(struct recall *r, struct source *source)
 static status read_stretches(struct recall *r, struct source *source)
 {
     uint64_t heard_ms = ingest__now_ms(r->ingest);
-    while (r->open_count > 0) {
+    while (r->open_count > 0 && !is_too_much(r)) {
         size_t open_count = r->open_count;
         TRY(worker_task_check(r->ingest->task, r->diag));
         if (source->ops->read(source, READ_WAIT_MS, visit, r) > 0)
@@ -123,6 +127,11 @@ static void add_topic(struct recall *r, struct ingest_topic *topic, int64_t from
 {
     struct ingest_partition **all = BUF_ITEMS(topic->partitions, struct ingest_partition *);
     size_t count = r->count;
+    if (topic->was_one_partition && !topic->has_recalled) {
+        all[0]->unseen_end = all[0]->position;
+        all[0]->unseen_count = all[0]->position.offset;
+        all[0]->unseen_ms = i64_max(all[0]->unseen_ms, all[0]->last_ms);
+    }
     topic->has_recalled = true;
     topic->recalled_ms = from_ms;
     for (size_t i = 0; i < BUF_COUNT(topic->partitions, void *) && !topic->is_missing; i++) {
@@ -130,6 +139,7 @@ static void add_topic(struct recall *r, struct ingest_topic *topic, int64_t from
         if (!p->is_own || !source_is_position(&p->unseen_end))
             continue;
         bool is_cut = source_is_position(&p->end) && source_compare(&p->end, &p->unseen_end) < 0;
+        r->bytes += p->recalled_bytes;
         r->places[r->count] = (struct source_place){topic->name, p->number};
         r->stretches[r->count++] = (struct stretch){p, .end = is_cut ? p->end : p->unseen_end};
     }
@@ -147,7 +157,6 @@ static status start_stretch(struct recall *r, struct source *source, size_t inde
                     "the leader of partition %d of %s does not answer",
                     from->partition, from->topic.data);
     stretch->has_oldest = source_compare(&from->position, &stretch->first) <= 0;
-    /* Beyond the limit, one message is still read: it may be the partition's first. */
     if (source_compare(&from->position, &stretch->end) >= 0) {
         from->position.kind = SOURCE_NOWHERE;
         return OK;
@@ -168,7 +177,6 @@ static status recall_from(struct recall *r, int64_t from_ms)
         TRY(ingest_connect(&ingest->definition, ingest->warehouse, ingest->task->memory_bytes, true,
                            r->diag, &ingest->recall_source));
     struct source *source = ingest->recall_source;
-    r->bytes_most = BYTES_MOST / r->count;
     TRY(source->ops->describe(source, r->topics, r->topic_count, &r->arena, r->diag, &cluster));
     TRY(source->ops->find(source, SOURCE_FIRST, r->places, r->count, r->diag));
     for (size_t i = 0; i < r->count; i++)
@@ -180,17 +188,19 @@ static status recall_from(struct recall *r, int64_t from_ms)
 }
 
 /* Pulsar by default deletes whatever is committed. Kafka's offsets do not tell which of the deleted
- * messages the pipeline has read, except for the last committed one. */
+ * messages the pipeline has read, so all of them count. */
 static int64_t find_gone_ms(const struct recall *r)
 {
     int64_t gone_ms = 0;
     for (size_t i = 0; i < r->count; i++) {
         const struct stretch *stretch = &r->stretches[i];
         const struct ingest_partition *p = stretch->partition;
-        if (r->ingest->definition.is_pulsar
-                ? stretch->has_oldest && p->unseen_count > 0
-                : p->recalled_bytes == 0 && stretch->first.offset >= stretch->end.offset)
+        bool is_pulsar = r->ingest->definition.is_pulsar;
+        if (is_pulsar ? stretch->has_oldest && p->unseen_count > 0
+                      : p->recalled_bytes == 0 && stretch->first.offset >= stretch->end.offset)
             gone_ms = i64_max(gone_ms, p->unseen_ms);
+        else if (!is_pulsar && stretch->first.offset > 0)
+            gone_ms = i64_max(gone_ms, stretch->oldest_ms);
     }
     return gone_ms;
 }
@@ -214,9 +224,16 @@ static status recall_table(struct recall *r, struct ingest_topic *topic, int64_t
     if (r->count > 0)
         TRY(recall_from(r, from_ms));
     int64_t gone_ms = find_gone_ms(r);
-    for (size_t i = 0; i < INGEST_TOPIC_COUNT(ingest); i++)
-        if (!has_one_topic || INGEST_TOPICS(ingest)[i] == topic)
-            INGEST_TOPICS(ingest)[i]->gone_ms = gone_ms;
+    int64_t unread_ms = i64_max((int64_t)ingest__wall_ms(ingest), time_ms + (time_ms < INT64_MAX));
+    for (size_t i = 0; i < INGEST_TOPIC_COUNT(ingest); i++) {
+        struct ingest_topic *each = INGEST_TOPICS(ingest)[i];
+        if (has_one_topic && each != topic)
+            continue;
+        if (r->open_count > 0)
+            each->unread_ms = unread_ms;
+        else
+            each->gone_ms = i64_max(each->gone_ms, gone_ms);
+    }
     return OK;
 }
 
@@ -225,13 +242,14 @@ status ingest__recall(struct ingest *ingest, struct ingest_sink *sink,
 {
     struct ingest_topic *topic = message->source;
     int64_t time_ms = i64_max(message->time_ms, 0);
-    if (topic == NULL || (topic->has_recalled && time_ms >= topic->recalled_ms))
+    if (topic == NULL || topic->unread_ms > 0 ||
+        (topic->has_recalled && time_ms >= topic->recalled_ms))
         return OK;
     struct recall r = {.ingest = ingest, .sink = sink, .diag = diag};
     arena_init(&r.arena, allocator_heap(), ingest->task->memory_bytes);
     arena_init(&r.scrap, allocator_heap(), ingest->task->memory_bytes);
     status result = recall_table(&r, topic, time_ms);
-    if (!is_ok(result))
+    if (!is_ok(result) || r.open_count > 0)
         ingest__end_recall(ingest); /* its partitions have tags in the arena */
     arena_deinit(&r.scrap);
     arena_deinit(&r.arena);

@@ -27,6 +27,7 @@ static void init_batch_buffers(struct ingest_sink *sink)
 {
     buf_init(&sink->samples, &sink->arena, SIZE_MAX);
     buf_init(&sink->checks, &sink->arena, SIZE_MAX);
+    buf_init(&sink->suspects, &sink->arena, SIZE_MAX);
     buf_init(&sink->shared.creates, &sink->arena, SIZE_MAX);
     buf_init(&sink->shared.set, &sink->arena, SIZE_MAX);
     buf_init(&sink->shared.removed, &sink->arena, SIZE_MAX);

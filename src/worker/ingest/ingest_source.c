@@ -124,9 +124,6 @@ static status note_topic(struct ingest *ingest, const struct source_topic *seen,
     struct ingest_topic *known = find_topic(ingest, seen->name);
     if (known != NULL)
         known->is_missing = seen->is_missing;
-    /* Keys also move between the old partitions, before a new one has any message. */
-    if (known != NULL && seen->partition_count > BUF_COUNT(known->partitions, void *))
-        ingest__note_growth(ingest, known, (int64_t)ingest__wall_ms(ingest));
     if (seen->error != NULL)
         note_problem(ingest, seen->name, seen->is_missing ? "it does not exist" : seen->error);
     for (size_t i = 0; i < seen->partition_count; i++) {
@@ -308,7 +305,6 @@ status ingest__follow(struct ingest *ingest, struct diag *diag)
         p->is_started = true;
         p->position = p->committed;
         p->last = p->anchor;
-        p->first_end = p->end.offset;
     }
     return OK;
 }
