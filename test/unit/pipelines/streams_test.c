@@ -577,6 +577,37 @@ static void claims_and_reasons_wait_for_the_cluster_version(void **state)
     assert_string_equal(shown(scene, "unfilled", "columns"), "");
 }
 
+/* What a new task is told about the first table; 0: nothing. */
+static uint64_t told_to_task(struct scene *scene, const char *key)
+{
+    uint64_t value = 0;
+    DONE(ask(scene, REPORT, -1,
+             "{'task':%" PRIu64 ",'fence':%" PRIu64 ",'partitions':[],'wants-definition':true}",
+             scene->fences[0].task, scene->fences[0].fence));
+    const struct json *table = json_at(json_get(scene->answer, "tables"), 0);
+    assert_non_null(table);
+    (void)json_as_u64(json_get(table, key), &value);
+    return value;
+}
+
+static void findings_about_keys_wait_for_the_cluster_version(void **state)
+{
+    struct scene *scene = *state;
+    const uint32_t versions[] = {CLUSTER_VERSION_0_4, CLUSTER_VERSION_0_4_1};
+    start(scene, TOPIC, PART(0, 0, 9));
+    for (int i = 0; i < 2; i++) {
+        struct jobs_context context = fixture_begin(&scene->jobs);
+        DONE(fixture_end(&scene->jobs, &context,
+                         cluster_version_put(context.batch, versions[i], NULL)));
+        DONE(claim(scene, i, "'warned':1,'key-test':2"));
+        assert_int_equal(told_to_task(scene, "warned"), i);
+        assert_int_equal(told_to_task(scene, "key-test"), 2 * i);
+    }
+    DONE(claim(scene, 2, "'warned':4"));
+    assert_int_equal(told_to_task(scene, "warned"), 5);
+    assert_int_equal(told_to_task(scene, "key-test"), 2);
+}
+
 #define PULSAR "'name':'p','brokers':'pulsar://b','namespace':['a'],'table':'t','topics':['c']"
 #define ENDS(first, end)                                                                           \
     "{'topic':'c','partition':0,'first':" #first ",'end':" #end                                    \
@@ -633,6 +664,7 @@ int main(void)
                                        STORY(pipelines_leave_room_for_other_queues),
                                        STORY(a_deleted_pipeline_leaves_no_rows),
                                        STORY(claims_and_reasons_wait_for_the_cluster_version),
+                                       STORY(findings_about_keys_wait_for_the_cluster_version),
                                        STORY(pulsar_has_positions_beside_its_offsets)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
