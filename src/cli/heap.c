@@ -13,14 +13,19 @@ enum { LOOK_CALLS = 50, WORTH_BYTES = 32 << 20, STEADY_BYTES = 1 << 20 };
 
 void heap_tend(struct heap_watch *watch)
 {
-    if (++watch->calls % LOOK_CALLS != 0)
+    bool is_due = ++watch->calls % LOOK_CALLS == 0;
+    if (!is_due && watch->tight_bytes == 0)
         return;
     uint64_t now = process_own_memory();
-    if (now > watch->least + WORTH_BYTES && now <= watch->before + STEADY_BYTES) {
+    bool is_steady = is_due && now <= watch->before + STEADY_BYTES;
+    bool is_tight = watch->tight_bytes > 0 && now > watch->tight_bytes;
+    /* A task that ends frees much, although the process has not grown since the last time. */
+    uint64_t base = is_steady && watch->tight_bytes > 0 ? 0 : watch->least;
+    if (now > base + WORTH_BYTES && (is_steady || is_tight)) {
         (void)malloc_trim(0);
         now = process_own_memory();
         watch->least = now;
     }
     watch->least = u64_min(watch->least, now);
-    watch->before = now;
+    watch->before = is_due ? now : watch->before;
 }

@@ -10,9 +10,10 @@
 #include "base/base.h"
 
 struct heap_watch {
+    uint64_t tight_bytes; /* only of a worker: above it, memory is given back at once */
     unsigned calls;
     uint64_t before; /* the process's own memory at the last check */
     uint64_t least;  /* the least since some was given back */
 };
-/* Call it ten times a second; it checks every few seconds. Starts as {.calls = 0}. */
+/* Call it ten times a second. All members but `tight_bytes` start as 0. */
 void heap_tend(struct heap_watch *watch);

@@ -16,9 +16,9 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 import pyarrow
-from harness import ROOT, expect, request
+from harness import ROOT, Skip, expect, request
 from pyiceberg.transforms import BucketTransform
-from streams import PATIENCE_S, Streams, lake
+from streams import PATIENCE_S, Streams, lake, put
 
 sys.path.append(os.path.join(ROOT, "test", "compact"))
 from files import matching
@@ -333,3 +333,23 @@ def test_tables_that_cannot_take_upserts_say_why(group: Any) -> None:
         for name in ("old", "equal"):
             here.committed(name, 1)
             expect(here.rows(name) == [{"id": 1, "region": None, "n": 1}], here.rows(name))
+
+
+def test_a_worker_gives_the_memory_of_a_finished_task_back(group: Any) -> None:
+    def mib(name: str) -> float:
+        with open(f"/proc/{worker.process.pid}/status", encoding="ascii") as file:
+            return next(int(line.split()[1]) for line in file if line.startswith(name)) / 1024
+    if os.environ.get("TARN_SANITIZER"):
+        raise Skip("a sanitizer's allocator keeps freed memory")
+    with lake(group, workers=0) as here:
+        worker, topic, count = here.worker("--memory", "2GiB"), here.topic(4), 300_000
+        here.broker.produce(topic, [put(key, text="x" * 99) for key in range(count)])
+        before = mib("RssAnon")
+        for name in "abc":
+            here.pipeline(name, topic, key=["id"])
+        for name in "abc":
+            here.committed(name, count)
+        for name in "abc":
+            here.manage("POST", f"/{name}/pause")
+        expect(mib("VmHWM") > before + 100, "the tasks have taken much memory")
+        until(lambda: mib("RssAnon") < before + 50, "the worker has little again", 60)

@@ -5,6 +5,7 @@
 #include "cli/args.h"
 #include "cli/child_worker.h"
 #include "cli/client.h"
+#include "cli/heap.h"
 #include "cli/programs.h"
 #include "cli/settings.h"
 #include "cli/signals.h"
@@ -243,7 +244,10 @@ static status run(struct cli *cli, const struct worker_options *options, struct 
             "hwloc finds no GPU here, so they are offered without links; --topology gives those",
             U64("gpus", options->gpus->count));
     TRY(worker_open(options, cli->env, log, metrics, diag, &worker));
+    /* Each thread has a heap of its own, which keeps what the thread's last task has freed. */
+    struct heap_watch heap = {.tight_bytes = options->memory_bytes / 4 * 3};
     while (!worker_is_done(worker)) {
+        heap_tend(&heap);
         if (!signals_wait(DONE_CHECK_MS))
             continue;
         LOG(log, INFO, "worker.drains", "the worker finishes its tasks and takes no more");
