@@ -11,7 +11,8 @@ from typing import Any
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import NewPartitions
 from harness import expect
-from streams import PATIENCE_S, lake, put, restart
+from streams import PATIENCE_S, ids, lake, put, restart
+from waiting import until
 
 LONG_AGO_MS = int(time.time() - 3600) * 1000
 
@@ -180,3 +181,46 @@ def test_a_later_message_that_kafka_has_deleted_is_told(group: Any) -> None:
             here.manage("POST", f"/{name}/resume")
             told = str(here.committed(name, 3).get("unfilled", ""))
             expect(not told if name == "in_time" else "had deleted" in told, f"{name}: {told}")
+
+
+def test_a_later_message_that_has_reached_no_table_is_not_forgotten(group: Any) -> None:
+    """It is a delete that comes before the table is made, or a change that is rejected."""
+    def at(partition: int, ms: int, key: int, value: Any = "row") -> dict[str, Any]:
+        row = json.dumps({"id": key, "shop": "a"})
+        return {"key": row, "value": row if value == "row" else value, "partition": partition,
+                "timestamp": LONG_AGO_MS + ms}
+    routed = {"key": ["id", "shop"], "route_by": "shop", "table": "routed_{route}"}
+    delete, rejected = [at(1, 5000, 1, None)], [at(1, 4000, 3), at(1, 5000, 1, "junk")]
+    cases = {"deleted": delete, "routed": delete, "rejected": rejected, "restarted": rejected,
+             "orderly": [at(1, 5000, 7, None)]}
+    with lake(group, workers=0) as here:
+        here.worker("--parallel", str(2 * len(cases)))
+        topics = {name: here.topic(2) for name in cases}
+        for name, later in cases.items():
+            here.broker.produce(topics[name], later)
+            here.pipeline(name, topics[name], **routed if name == "routed" else {"key": ["id"]})
+        for name, later in cases.items():
+            here.committed(name, len(later))
+        restart(here, "restarted")
+        for name in cases:
+            here.broker.produce(topics[name], [at(0, 1000, 1), at(0, 1000, 2)])
+        told = {name: "several partitions" in str(here.committed(name, len(later) + 2))
+                for name, later in cases.items()}
+        expect(told == {name: name != "orderly" for name in cases}, told)
+        for table, keys in {"deleted": [2], "routed_a": [2], "orderly": [1, 2]}.items():
+            expect(ids(here.rows(table)) == keys, f"{table}: {here.rows(table)}")
+
+
+def test_a_later_message_in_a_deleted_topic_is_told(group: Any) -> None:
+    with lake(group) as here:
+        first, second = here.topic(name="twins"), here.topic(name="twins")
+        here.broker.produce(first, late(0, 5000, range(1)))
+        here.pipeline("t", None, topic_pattern=f"{first}|{second}", key=["id"])
+        here.committed("t", 1)
+        here.manage("POST", "/t/pause")
+        admin = here.broker.admin()
+        admin.delete_topics([first])[first].result(PATIENCE_S)
+        until(lambda: first not in admin.list_topics().topics, "the topic is gone")
+        here.broker.produce(second, late(0, 4000, range(1)))
+        here.manage("POST", "/t/resume")
+        expect("had deleted" in str(here.committed("t", 2).get("unfilled")), "it is told")

@@ -26,8 +26,9 @@ static const char overtaken[] =
     "the backlog was too large to let the later time win, so rows may be old";
 
 static const char unchecked[] =
-    "one partition was too far behind another to check the order of their keys; if a key has "
-    "changed its partition, its row may be old. A higher --scratch-limit lets a worker check more";
+    "messages came too far behind later ones to check their order, as in a huge backlog or with "
+    "event times; if a key has changed its partition, its row may be old. A higher --scratch-limit "
+    "lets a worker check more";
 
 /* --- entries: they sort by key, then by place, then by time --- */
 

@@ -64,6 +64,8 @@ struct ingest_partition {
     int64_t unseen_count;              /* only with Pulsar */
     int64_t unseen_ms;                 /* none of them is later */
     uint64_t recalled_bytes;
+    bool has_unnoted;        /* the task has taken messages without noting their keys */
+    bool is_unseen_end_read; /* so `unseen_end` is a position that the task has reached */
 };
 struct ingest_topic {
     struct str name;
@@ -79,9 +81,8 @@ struct ingest_topic {
 
     bool has_recalled; /* the task has seen the committed messages from `recalled_ms` on */
     int64_t recalled_ms, recall_margin_ms;
-    int64_t gone_ms;        /* but the broker has deleted some from before this time */
-    int64_t unread_ms;      /* and there were too many to read those from before this time */
-    bool was_one_partition; /* so the task has taken messages without noting their keys */
+    int64_t gone_ms;   /* but the broker has deleted some from before this time */
+    int64_t unread_ms; /* and there were too many to read those from before this time */
 };
 
 /* A message from the source or from the rejected table. */
@@ -586,10 +587,13 @@ status ingest__shared_has(struct ingest *ingest, struct ingest_sink *sink,
 status ingest__check_order(struct ingest *ingest, struct ingest_sink *sink,
                            const struct ingest_message *message, const struct ingest_decoded *row,
                            struct str key, struct diag *diag, bool *out_is_outdone);
-/* Only for ingest__recall: remembers the key of a committed message. INVALID: it has none. */
+/* Only for ingest__recall: remembers the key of a message that was taken before. */
 status ingest__recall_order(struct ingest *ingest, struct ingest_sink *sink,
                             const struct ingest_message *message, struct arena *arena,
                             struct diag *diag);
+/* For a message that reaches no table: a rejected one, or a delete while there is no table. */
+status ingest__note_order_of_id(struct ingest *ingest, const struct ingest_message *message,
+                                const struct ingest_id *id, struct diag *diag);
 /* Not for change events. INVALID: the tombstone cannot be trusted. */
 status ingest__check_tombstone(struct ingest *ingest, struct ingest_sink *sink,
                                const struct ingest_message *message,
@@ -617,7 +621,10 @@ void ingest__close_forgotten(struct ingest *ingest);
  * seen them. */
 status ingest__recall(struct ingest *ingest, struct ingest_sink *sink,
                       const struct ingest_message *message, struct diag *diag);
-/* Closes the connection that this has taken. */
+/* The key of this message is not noted now, so the next ingest__recall must read it again. */
+void ingest__recall_later(struct ingest *ingest, const struct ingest_sink *sink,
+                          const struct ingest_message *message);
+/* Closes the connection that ingest__recall has taken. */
 void ingest__end_recall(struct ingest *ingest);
 
 /* --- ingest_truncate.c --- */

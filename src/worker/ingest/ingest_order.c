@@ -47,19 +47,37 @@ static void remember(struct ingest *ingest, size_t set, struct ingest_sighting *
 static status make_slots(struct ingest *ingest, struct diag *diag)
 {
     struct ingest_order *order = &ingest->order;
+    if (order->slots != NULL)
+        return OK;
     uint64_t bytes = u64_min(ingest->task->memory_bytes / MEMORY_SHARE, BYTES_MOST);
     order->set_count = bytes / (WAYS * sizeof *order->slots) + 1;
     order->slots = mem_zalloc(order->set_count * WAYS * sizeof *order->slots);
     return order->slots == NULL ? ingest__no_memory(diag) : OK;
 }
 
-static struct ingest_sighting sighting_of(const struct ingest_message *message, struct hash128 hash)
+/* A message, and the slot of its key. */
+struct meeting {
+    struct ingest_sighting now, *last;
+    size_t set;
+};
+
+static struct meeting meet(const struct ingest *ingest, const struct ingest_message *message,
+                           struct hash128 hash)
 {
     const uint64_t time_max = (UINT64_C(1) << INGEST_TIME_BITS) - 1;
     const uint64_t place_max = UINT64_MAX >> INGEST_TIME_BITS;
-    return (struct ingest_sighting){
-        hash.low, (hash128(message->topic, 0).low + (uint64_t)message->partition) & place_max,
-        u64_min((uint64_t)i64_max(message->time_ms, 0), time_max) & time_max};
+    struct meeting meeting = {
+        {hash.low | 1, (hash128(message->topic, 0).low + (uint64_t)message->partition) & place_max,
+         u64_min((uint64_t)i64_max(message->time_ms, 0), time_max) & time_max},
+        .set = hash.high % ingest->order.set_count};
+    meeting.last = slot_of(&ingest->order, meeting.set, meeting.now.key);
+    return meeting;
+}
+
+static bool is_out_of_order(struct meeting m)
+{
+    return m.last->key == m.now.key && m.last->place != m.now.place &&
+           m.last->time_ms >= m.now.time_ms;
 }
 
 /* With routes, a recalled message may be for a table that is not loaded. A row's id needs none. */
@@ -71,13 +89,30 @@ static status hash_row(const struct ingest *ingest, const struct ingest_sink *si
     if (ingest->definition.route_by.size > 0)
         TRY(ingest__row_id(ingest, message, row, arena, diag, &id));
     *out = id.is_row ? id.hash : hash128(key, hash128(sink->name, ingest->id_seed).low);
-    out->low |= 1;
     return OK;
 }
 
-status ingest__recall_order(struct ingest *ingest, struct ingest_sink *sink,
-                            const struct ingest_message *message, struct arena *arena,
-                            struct diag *diag)
+/* --- messages that change no row now --- */
+
+static void remember_if_later(struct ingest *ingest, struct meeting m)
+{
+    if (m.last->key != m.now.key || m.last->time_ms < m.now.time_ms)
+        remember(ingest, m.set, m.last, m.now);
+}
+
+status ingest__note_order_of_id(struct ingest *ingest, const struct ingest_message *message,
+                                const struct ingest_id *id, struct diag *diag)
+{
+    if (!id->is_row)
+        return OK;
+    TRY(make_slots(ingest, diag));
+    remember_if_later(ingest, meet(ingest, message, id->hash));
+    return OK;
+}
+
+static status recall_row(struct ingest *ingest, struct ingest_sink *sink,
+                         const struct ingest_message *message, struct arena *arena,
+                         struct diag *diag)
 {
     struct ingest_decoded row;
     struct hash128 hash;
@@ -90,24 +125,49 @@ status ingest__recall_order(struct ingest *ingest, struct ingest_sink *sink,
         TRY(rows_key(sink->batch, &row.input, diag, &key));
     TRY(buf_finish(&key, "a key", diag));
     TRY(hash_row(ingest, sink, message, &row, buf_view(&key), arena, diag, &hash));
-    const struct ingest_sighting then = sighting_of(message, hash);
-    size_t set = hash.high % ingest->order.set_count;
-    struct ingest_sighting *last = slot_of(&ingest->order, set, then.key);
-    if (last->key != then.key || last->time_ms < then.time_ms)
-        remember(ingest, set, last, then);
+    remember_if_later(ingest, meet(ingest, message, hash));
     return OK;
 }
 
+status ingest__recall_order(struct ingest *ingest, struct ingest_sink *sink,
+                            const struct ingest_message *message, struct arena *arena,
+                            struct diag *diag)
+{
+    struct ingest_id id;
+    status result = recall_row(ingest, sink, message, arena, diag);
+    if (result.code != STATUS_INVALID)
+        return result;
+    diag_reset(diag); /* the message was rejected when it was first read */
+    TRY(ingest__identify(ingest, message, arena, diag, &id));
+    return ingest__note_order_of_id(ingest, message, &id, diag);
+}
+
+/* --- changes of rows --- */
+
 /* A later message of this key may have been taken, although the memory does not have it. */
 static status doubt_memory(struct ingest *ingest, struct ingest_sink *sink,
-                           const struct ingest_topic *topic, struct ingest_sighting now, size_t set,
-                           struct diag *diag)
+                           const struct ingest_topic *topic, struct meeting m, struct diag *diag)
 {
-    if ((int64_t)now.time_ms < topic->gone_ms)
+    if (topic == NULL)
+        return OK;
+    if ((int64_t)m.now.time_ms < topic->gone_ms)
         ingest__doubt(sink, unknown_order);
-    if ((int64_t)now.time_ms < topic->unread_ms)
+    if ((int64_t)m.now.time_ms < topic->unread_ms)
         ingest__doubt_unchecked(sink);
-    return ingest__note_suspect(ingest, sink, now, set, diag);
+    return ingest__note_suspect(ingest, sink, m.now, m.set, diag);
+}
+
+/* A change removes the rejected messages of its row, and one of them may be later. */
+static status check_rejected(struct ingest *ingest, struct ingest_sink *sink,
+                             const struct ingest_message *message, const struct ingest_id *id,
+                             struct diag *diag)
+{
+    if (!ingest->missing.is_followed || !id->is_row)
+        return OK;
+    const struct meeting m = meet(ingest, message, id->hash);
+    if (is_out_of_order(m))
+        ingest__doubt(sink, unordered);
+    return doubt_memory(ingest, sink, message->source, m, diag);
 }
 
 status ingest__check_order(struct ingest *ingest, struct ingest_sink *sink,
@@ -118,25 +178,23 @@ status ingest__check_order(struct ingest *ingest, struct ingest_sink *sink,
     struct hash128 hash;
     if (message->source != NULL && ingest__has_one_topic(ingest, sink) &&
         BUF_COUNT(message->source->partitions, struct ingest_partition *) == 1) {
-        message->source->was_one_partition = true;
+        ingest__recall_later(ingest, sink, message);
         return OK;
     }
-    if (ingest->order.slots == NULL)
-        TRY(make_slots(ingest, diag));
+    TRY(make_slots(ingest, diag));
     TRY(ingest__recall(ingest, sink, message, diag));
+    TRY(check_rejected(ingest, sink, message, &row->id, diag));
     TRY(hash_row(ingest, sink, message, row, key, &ingest->scrap, diag, &hash));
-    const struct ingest_sighting now = sighting_of(message, hash);
-    size_t set = hash.high % ingest->order.set_count;
-    struct ingest_sighting *last = slot_of(&ingest->order, set, now.key);
-    if (last->key == now.key && last->place != now.place && last->time_ms >= now.time_ms) {
+    const struct meeting m = meet(ingest, message, hash);
+    if (is_out_of_order(m)) {
         ingest__doubt(sink, unordered);
         /* A row that moves to another topic is deleted and created in the same millisecond. */
-        *out_is_outdone = last->time_ms > now.time_ms || (deletes && ingest__reads_events(ingest));
+        *out_is_outdone =
+            m.last->time_ms > m.now.time_ms || (deletes && ingest__reads_events(ingest));
     }
     if (*out_is_outdone)
         return OK;
-    if (message->source != NULL)
-        TRY(doubt_memory(ingest, sink, message->source, now, set, diag));
-    remember(ingest, set, last, now);
+    TRY(doubt_memory(ingest, sink, message->source, m, diag));
+    remember(ingest, m.set, m.last, m.now);
     return OK;
 }

@@ -101,6 +101,7 @@ static status settle(struct ingest *ingest, const struct ingest_message *message
         return ingest__reject(ingest, message, ingest->definition.name, text, why);
     if (ingest__carries(ingest))
         TRY(ingest__carry_note_rejected(ingest, message, &id, why));
+    TRY(ingest__note_order_of_id(ingest, message, &id, why));
     return ingest__missing_add(ingest, message, &id, text, why);
 }
 
@@ -182,13 +183,18 @@ status ingest__guess_table(struct ingest *ingest, struct ingest_sink *sink, stru
                                    : rows_table_request(&table, &sink->arena, diag, out_request);
 }
 
-/* Without a table a delete has nothing to do, except to outdo rejected changes. */
-static status take_delete(struct ingest *ingest, const struct ingest_message *message,
-                          struct diag *diag)
+/* Without a table a delete has nothing to do, except to outdo rejected changes, and older messages
+ * in other partitions. Only with routes can its key be noted without the table's schema. */
+static status take_delete(struct ingest *ingest, const struct ingest_sink *sink,
+                          const struct ingest_message *message, struct diag *diag)
 {
     struct ingest_decoded row;
     TRY(ingest__decode(ingest, message, &ingest->scrap, diag, &row));
     TRY(ingest__row_id(ingest, message, &row, &ingest->scrap, diag, &row.id));
+    if (ingest->definition.route_by.size > 0)
+        TRY(ingest__note_order_of_id(ingest, message, &row.id, diag));
+    else
+        ingest__recall_later(ingest, sink, message);
     return note_change(ingest, message, &row, diag);
 }
 
@@ -210,7 +216,7 @@ static status make_table(struct ingest *ingest, struct ingest_sink *sink, struct
         else if (request.size > 0)
             TRY(take(ingest, &samples[i], diag));
         else
-            TRY(take_delete(ingest, &samples[i], diag));
+            TRY(take_delete(ingest, sink, &samples[i], diag));
     }
     return OK;
 }

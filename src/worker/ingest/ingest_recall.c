@@ -38,8 +38,9 @@ struct recall {
     struct stretch *stretches;
     struct source_place *places; /* one for each stretch */
     size_t topic_count, count, open_count;
-    uint64_t bytes; /* that were read again of these partitions, also by earlier calls */
-    status result;  /* of the messages that are being visited */
+    uint64_t bytes;     /* that were read again of these partitions, also by earlier calls */
+    int64_t missing_ms; /* no message of a deleted topic was later */
+    status result;      /* of the messages that are being visited */
 };
 
 /* --- reading --- */
@@ -63,10 +64,7 @@ static status note_message(struct recall *r, struct stretch *stretch,
     partition->unseen_ms = i64_min(partition->unseen_ms, from->time_ms);
     status result = ingest__recall_order(r->ingest, r->sink, &message, &r->scrap, r->diag);
     arena_rewind(&r->scrap, SCRAP_KEEP_BYTES);
-    if (result.code != STATUS_INVALID)
-        return result;
-    diag_reset(r->diag); /* the message was rejected when it was first read */
-    return OK;
+    return result;
 }
 
 static bool visit(void *context, const struct source_message *message)
@@ -123,22 +121,33 @@ static status read_stretches(struct recall *r, struct source *source)
 
 /* --- choosing what to read --- */
 
+static void count_as_unseen(struct ingest_partition *p)
+{
+    p->has_unnoted = false;
+    p->is_unseen_end_read = true;
+    p->unseen_end = p->position;
+    p->unseen_count = p->position.offset;
+    p->unseen_ms = i64_max(p->unseen_ms, p->last_ms);
+}
+
 static void add_topic(struct recall *r, struct ingest_topic *topic, int64_t from_ms)
 {
     struct ingest_partition **all = BUF_ITEMS(topic->partitions, struct ingest_partition *);
     size_t count = r->count;
-    if (topic->was_one_partition && !topic->has_recalled) {
-        all[0]->unseen_end = all[0]->position;
-        all[0]->unseen_count = all[0]->position.offset;
-        all[0]->unseen_ms = i64_max(all[0]->unseen_ms, all[0]->last_ms);
-    }
     topic->has_recalled = true;
     topic->recalled_ms = from_ms;
-    for (size_t i = 0; i < BUF_COUNT(topic->partitions, void *) && !topic->is_missing; i++) {
+    for (size_t i = 0; i < BUF_COUNT(topic->partitions, void *); i++) {
         struct ingest_partition *p = all[i];
+        if (p->has_unnoted)
+            count_as_unseen(p);
         if (!p->is_own || !source_is_position(&p->unseen_end))
             continue;
-        bool is_cut = source_is_position(&p->end) && source_compare(&p->end, &p->unseen_end) < 0;
+        if (topic->is_missing) {
+            r->missing_ms = i64_max(r->missing_ms, p->unseen_ms);
+            continue;
+        }
+        bool is_cut = !p->is_unseen_end_read && source_is_position(&p->end) &&
+                      source_compare(&p->end, &p->unseen_end) < 0;
         r->bytes += p->recalled_bytes;
         r->places[r->count] = (struct source_place){topic->name, p->number};
         r->stretches[r->count++] = (struct stretch){p, .end = is_cut ? p->end : p->unseen_end};
@@ -191,7 +200,7 @@ static status recall_from(struct recall *r, int64_t from_ms)
  * messages the pipeline has read, so all of them count. */
 static int64_t find_gone_ms(const struct recall *r)
 {
-    int64_t gone_ms = 0;
+    int64_t gone_ms = r->missing_ms;
     for (size_t i = 0; i < r->count; i++) {
         const struct stretch *stretch = &r->stretches[i];
         const struct ingest_partition *p = stretch->partition;
@@ -254,6 +263,17 @@ status ingest__recall(struct ingest *ingest, struct ingest_sink *sink,
     arena_deinit(&r.scrap);
     arena_deinit(&r.arena);
     return ingest__not_the_message(result);
+}
+
+void ingest__recall_later(struct ingest *ingest, const struct ingest_sink *sink,
+                          const struct ingest_message *message)
+{
+    if (message->source == NULL || ingest__partition_of(message)->has_unnoted)
+        return;
+    ingest__partition_of(message)->has_unnoted = true;
+    for (size_t i = 0; i < INGEST_TOPIC_COUNT(ingest); i++)
+        if (INGEST_TOPICS(ingest)[i] == message->source || !ingest__has_one_topic(ingest, sink))
+            INGEST_TOPICS(ingest)[i]->has_recalled = false;
 }
 
 void ingest__end_recall(struct ingest *ingest)
