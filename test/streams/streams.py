@@ -182,3 +182,11 @@ def restart(here: Streams, *names: str) -> None:
     for name in names:
         here.manage("POST", f"/{name}/pause")
         here.manage("POST", f"/{name}/resume")
+
+
+def tarn(here: Streams, *words: str) -> str:
+    """What `tarn pipeline WORDS` prints. It must succeed."""
+    done = subprocess.run([here.world.binary, "pipeline", *words, "--uri", here.uri], check=False,
+                          capture_output=True, text=True, timeout=PATIENCE_S)
+    expect(done.returncode == 0, done.stderr)
+    return done.stdout + done.stderr

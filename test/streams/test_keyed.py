@@ -10,7 +10,7 @@ from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import NewTopic
 from harness import expect, request
 from waiting import until
-from streams import PATIENCE_S, PIPELINES, Streams, ids, lake, put, restart
+from streams import PATIENCE_S, PIPELINES, Streams, ids, lake, put, restart, tarn
 
 LACKS = "__debezium_unavailable_value"
 PLANS = pyarrow.schema([("id", pyarrow.int64()), ("plan", pyarrow.string())])
@@ -20,13 +20,6 @@ def event(op: str, key: int = 0, by: tuple[str, ...] = ("id",), **row: Any) -> d
     row = {"id": key, **row}
     return {"key": None if op == "t" else json.dumps({name: row[name] for name in by}),
             "value": json.dumps({"op": op, "after": None if op in "dt" else row}), "partition": 0}
-
-
-def tarn(here: Streams, *words: str) -> str:
-    done = subprocess.run([here.world.binary, "pipeline", *words, "--uri", here.uri], check=False,
-                          capture_output=True, text=True, timeout=PATIENCE_S)
-    expect(done.returncode == 0, done.stderr)
-    return done.stdout + done.stderr
 
 
 def metrics(here: Streams) -> str:

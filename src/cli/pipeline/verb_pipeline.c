@@ -232,8 +232,12 @@ int pipeline__done(struct cli *cli, const char *action, const char *name, const 
     }
     int exit_code = print_done(cli, action, name);
     warn(cli->err, reply->json);
-    if (cli->format != CLI_JSON && !cli->dry_run && json_get(reply->json, "question") != NULL)
+    if (cli->format == CLI_JSON || cli->dry_run)
+        return exit_code;
+    if (json_get(reply->json, "question") != NULL)
         explain(cli, cli->err, reply->json);
+    else
+        explain_unfilled(cli, cli->err, reply->json);
     return exit_code;
 }
 

@@ -269,7 +269,7 @@ static void write_insert(struct handover *handover, struct str topic, const stru
     write_quoted(sql, '`', table->levels[table->count - 2]);
     buf_byte(sql, '.');
     write_quoted(sql, '`', table->levels[table->count - 1]);
-    if (d->key != NULL || d->format == PIPELINE_DEBEZIUM)
+    if (pipeline_follows_keys(d))
         buf_str(sql, STR(" /*+ OPTIONS('upsert-enabled' = 'true') */"));
     buf_printf(sql, " SELECT * FROM `kafka_%.*s`;\n", STR_ARG(topic));
 }

@@ -218,7 +218,7 @@ static status check_table(struct access_context *access, const struct access_pip
     const struct access_object warehouse = access_warehouse_of(pipeline->warehouse);
     struct catalog_ident ident = {.name = name};
     struct access_object table;
-    bool upserts = definition->key != NULL || definition->format == PIPELINE_DEBEZIUM;
+    bool upserts = pipeline_follows_keys(definition);
     uint32_t set = upserts && !is_for_rejected ? PRIVILEGE_WRITE : PRIVILEGE_APPEND;
     set |= definition->evolves && !is_for_rejected ? PRIVILEGE_ALTER : 0;
     TRY(catalog_levels_read(definition->namespace, "a namespace", access->catalog.arena,

@@ -209,6 +209,11 @@ bool pipeline_has_table(const struct pipeline_definition *definition, struct str
     return true;
 }
 
+static char name_byte(char c)
+{
+    return is_word_byte(c) ? c : '_';
+}
+
 struct str pipeline_table_name(const struct pipeline_definition *definition, struct str topic,
                                struct str route, struct arena *arena)
 {
@@ -221,9 +226,27 @@ struct str pipeline_table_name(const struct pipeline_definition *definition, str
         return (struct str){NULL, 0};
     memcpy(name, before.data, before.size);
     for (size_t i = 0; i < value.size; i++)
-        name[before.size + i] = is_word_byte(value.data[i]) ? value.data[i] : '_';
+        name[before.size + i] = name_byte(value.data[i]);
     memcpy(name + before.size + value.size, behind.data, behind.size);
     return (struct str){name, before.size + value.size + behind.size};
+}
+
+bool pipeline_has_table_for_each_topic(const struct pipeline_definition *definition)
+{
+    return find_mark(definition->table, PIPELINE_TOPIC_MARK) >= 0;
+}
+
+bool pipeline_topics_give_one_name(struct str a, struct str b)
+{
+    for (size_t i = 0; i < a.size && a.size == b.size; i++)
+        if (name_byte(a.data[i]) != name_byte(b.data[i]))
+            return false;
+    return a.size == b.size;
+}
+
+bool pipeline_follows_keys(const struct pipeline_definition *definition)
+{
+    return definition->key != NULL || definition->format == PIPELINE_DEBEZIUM;
 }
 
 /* --- the source --- */
@@ -527,7 +550,7 @@ static status read_tables(const struct reading *r, struct pipeline_definition *d
     TRY(read_number(r, "freshness-ms", 1000, 86400000, &d->freshness_ms));
     TRY(read_number(r, "file-bytes", 4096, 1 << 30, &d->file_bytes));
     TRY(read_number(r, "tasks", 1, PIPELINE_TASKS_MAX, &d->tasks));
-    if (d->tasks > 1 && (d->key != NULL || d->format == PIPELINE_DEBEZIUM))
+    if (d->tasks > 1 && pipeline_follows_keys(d))
         return FAIL(r->diag, INVALID,
                     "a pipeline that replaces rows by their key has one task, which owns the index "
                     "of keys: leave out \"tasks\"");

@@ -192,10 +192,11 @@ status streams_replace(struct streams_context *context, struct str name,
         TRY(tables__forget(context, &pipeline));
     }
     TRY(release_tables(context, &pipeline, before.route_by));
-    if (now->key == NULL && now->format != PIPELINE_DEBEZIUM)
+    if (!pipeline_follows_keys(now))
         pipeline.missing_changes = 0;
     if (now->topics != NULL || !str_eq(before.topic_pattern, now->topic_pattern))
         TRY(follow_topics(context, &pipeline));
+    TRY(doubts__review(context, &pipeline, &before));
     if (before.tasks != now->tasks)
         TRY(spread__anew(context, &pipeline));
     TRY(streams__put_definition(context, &pipeline));
@@ -233,11 +234,10 @@ status streams_stop_all(struct streams_context *context)
 static bool is_in_question(const struct streams_pipeline *pipeline, struct str from,
                            const struct streams_partition *partition)
 {
-    struct str table = pipeline->definition.table, mark = STR(PIPELINE_TOPIC_MARK);
     /* The table was emptied, so all that feeds it is read again. */
     if (pipeline->question == STREAMS_DELETES_MISSED && str_is(from, "earliest"))
         return str_eq(partition->topic, pipeline->question_topic) ||
-               memmem(table.data, table.size, mark.data, mark.size) == NULL;
+               !pipeline_has_table_for_each_topic(&pipeline->definition);
     /* A question names one topic. The next report asks about the next one. */
     if (streams__names_partitions(pipeline->question))
         return partition->is_in_question && str_eq(partition->topic, pipeline->question_topic);

@@ -352,7 +352,7 @@ static bool needs_caught_up(const struct pipeline_definition *definition,
 {
     if (definition->is_pulsar)
         return partition->next >= partition->end;
-    return definition->key != NULL || definition->format == PIPELINE_DEBEZIUM;
+    return pipeline_follows_keys(definition);
 }
 
 /* After a report that has blocked the pipeline the slot has no partitions. */

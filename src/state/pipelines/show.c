@@ -229,35 +229,32 @@ static status write_unfilled(struct streams_context *context,
     return OK;
 }
 
-/* A pipeline that is made again has no offsets, and would write its rows once more. The tables of
- * routes and of patterns have no names yet. */
+/* A pipeline that is made again has no offsets, and would write its rows once more. A pipeline that
+ * gets another table keeps its offsets, and leaves its earlier rows behind. */
 static status write_warning(struct streams_context *context,
                             const struct streams_pipeline *pipeline, struct json_writer *w)
 {
     const struct pipeline_definition *d = &pipeline->definition;
-    struct arena *arena = context->catalog->arena;
-    struct streams_change change = {.snapshot = CATALOG_NO_SNAPSHOT};
-    bool has_key = d->key != NULL || d->format == PIPELINE_DEBEZIUM;
-    if (pipeline->last_commit_ms != 0 || d->start == PIPELINE_LATEST)
+    bool is_new = pipeline->last_commit_ms == 0 && d->start != PIPELINE_LATEST;
+    bool has_moved = pipeline->counts.rows > 0 && pipeline->table_count == 0;
+    struct streams_change *tables;
+    size_t count;
+    if (!is_new && !has_moved)
         return OK;
-    for (size_t i = 0; i < u64_max(json_size(d->topics), 1); i++) {
-        struct str topic = STR("");
-        (void)json_as_str(json_at(d->topics, i), &topic);
-        if ((change.table = pipeline_table_name(d, topic, STR(""), arena)).data == NULL)
-            return FAIL(context->catalog->diag, NOMEM, "could not name a table: no memory");
-        if (change.table.size > 0)
-            TRY(tables__look(context, pipeline, &change));
-        if (change.snapshot == CATALOG_NO_SNAPSHOT)
-            continue;
+    TRY(tables__named(context, pipeline, &tables, &count));
+    if (has_moved && count == 0)
         write_text(w, "warning",
-                   arena_printf(arena,
+                   STR("the pipeline keeps its offsets, so a new table gets no rows from the "
+                       "messages that it has committed before. Make a new pipeline to read them"));
+    else if (is_new && count > 0)
+        write_text(w, "warning",
+                   arena_printf(context->catalog->arena,
                                 "the table %.*s has rows already. If they are from the same "
                                 "messages, %s",
-                                STR_ARG(change.table),
-                                has_key ? "they go back to older values until the lag is 0"
-                                        : "they will be there twice"));
-        break;
-    }
+                                STR_ARG(tables[0].table),
+                                pipeline_follows_keys(d)
+                                    ? "they go back to older values until the lag is 0"
+                                    : "they will be there twice"));
     return OK;
 }
 

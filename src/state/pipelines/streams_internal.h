@@ -154,6 +154,10 @@ status tables__change_key(struct streams_context *context, struct streams_pipeli
 /* All watched tables, in the arena. */
 status tables__list(struct streams_context *context, const struct streams_pipeline *pipeline,
                     struct streams_change **out, size_t *out_count);
+/* The tables with rows that the definition names, watched or not. Those of routes and of patterns
+ * have no names yet. */
+status tables__named(struct streams_context *context, const struct streams_pipeline *pipeline,
+                     struct streams_change **out, size_t *out_count);
 /* Lets the next topic or route have this watched table. */
 status tables__release(struct streams_context *context, const struct streams_pipeline *pipeline,
                        struct streams_change *watched);
@@ -166,6 +170,13 @@ status tables__check(struct streams_context *context, const struct streams_pipel
 /* The same for the first tables of the pipeline. */
 status tables__check_some(struct streams_context *context, const struct streams_pipeline *pipeline,
                           struct str *out_text);
+
+/* --- doubts.c --- */
+
+/* Names the tables whose rows may not fit the pipeline's new definition. The partitions and the
+ * tables' sources must already follow that definition. */
+status doubts__review(struct streams_context *context, struct streams_pipeline *pipeline,
+                      const struct pipeline_definition *before);
 
 /* --- history.c --- */
 

@@ -240,6 +240,29 @@ status tables__list(struct streams_context *context, const struct streams_pipeli
     return OK;
 }
 
+status tables__named(struct streams_context *context, const struct streams_pipeline *pipeline,
+                     struct streams_change **out, size_t *out_count)
+{
+    const struct pipeline_definition *d = &pipeline->definition;
+    struct arena *arena = context->catalog->arena;
+    size_t names = pipeline_has_table_for_each_topic(d) ? json_size(d->topics) : 1;
+    *out_count = 0;
+    if ((*out = ARENA_ARRAY(arena, struct streams_change, names + 1)) == NULL)
+        return FAIL(context->catalog->diag, NOMEM, "could not list tables: no memory");
+    for (size_t i = 0; i < names; i++) {
+        struct streams_change change = {.snapshot = CATALOG_NO_SNAPSHOT};
+        struct str topic = STR("");
+        (void)json_as_str(json_at(d->topics, i), &topic);
+        if ((change.table = pipeline_table_name(d, topic, STR(""), arena)).data == NULL)
+            return FAIL(context->catalog->diag, NOMEM, "could not name a table: no memory");
+        if (change.table.size > 0)
+            TRY(tables__look(context, pipeline, &change));
+        if (change.snapshot != CATALOG_NO_SNAPSHOT)
+            (*out)[(*out_count)++] = change;
+    }
+    return OK;
+}
+
 status tables__release(struct streams_context *context, const struct streams_pipeline *pipeline,
                        struct streams_change *watched)
 {

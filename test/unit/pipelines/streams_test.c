@@ -608,6 +608,46 @@ static void findings_about_keys_wait_for_the_cluster_version(void **state)
     assert_int_equal(told_to_task(scene, "key-test"), 2);
 }
 
+#define KEYED SOURCE "'key':['id'],"
+
+/* Replaces the definition, and returns why the tables may now differ from their source. */
+static const char *doubts_after(struct scene *scene, const char *definition)
+{
+    DONE(ask(scene, REPLACE, -1, "{%s}", definition));
+    const char *why = shown(scene, "unfilled", "why");
+    DONE(ask(scene, RESUME, -1, "{'from':'filled'}"));
+    return why;
+}
+#define DOUBTED(definition, text) assert_non_null(strstr(doubts_after(scene, definition), text))
+#define TRUSTED(definition) assert_string_equal(doubts_after(scene, definition), "")
+
+static void a_definition_that_may_not_fit_the_rows_is_told(void **state)
+{
+    struct scene *scene = *state;
+    struct jobs_context context = fixture_begin(&scene->jobs);
+    DONE(fixture_end(&scene->jobs, &context,
+                     cluster_version_put(context.batch, CLUSTER_VERSION_0_3_3, NULL)));
+    start(scene, TOPIC, PART(0, 0, 9));
+    commit(scene, 0, 5);
+    TRUSTED(SOURCE "'topics':['d']"); /* without a key no row is replaced */
+    DOUBTED(KEYED "'topics':['c']", "a new key");
+    TRUSTED(KEYED "'topics':['c'],'freshness-ms':2000");
+    TRUSTED(KEYED "'topics':['c','d']");
+    DOUBTED(KEYED "'topics':['d']", "topics were changed");
+    TRUSTED(KEYED "'topics':['d'],'freshness-ms':2000");
+    DOUBTED(KEYED "'topics':['d','e']", "topics were changed");
+    DOUBTED(KEYED "'topic-pattern':'d.*'", "topics were changed");
+    TRUSTED(KEYED "'topic-pattern':'d.*'");
+    DOUBTED(SOURCE "'key':['id','n'],'topic-pattern':'d.*'", "a new key");
+    DOUBTED(SOURCE "'format':'debezium','topic-pattern':'d.*'", "a new key");
+    TRUSTED(SOURCE "'format':'debezium','topic-pattern':'d.*'");
+    assert_null(json_get(scene->answer, "warning"));
+    DONE(ask(scene, REPLACE, -1,
+             "{'name':'p','brokers':'b','namespace':['a'],'table':'u','topics':['c']}"));
+    assert_non_null(strstr(shown(scene, NULL, "warning"), "keeps its offsets"));
+    DOUBTED(KEYED "'topics':['c']", "a new key"); /* the table was not watched meanwhile */
+}
+
 #define PULSAR "'name':'p','brokers':'pulsar://b','namespace':['a'],'table':'t','topics':['c']"
 #define ENDS(first, end)                                                                           \
     "{'topic':'c','partition':0,'first':" #first ",'end':" #end                                    \
@@ -665,6 +705,7 @@ int main(void)
                                        STORY(a_deleted_pipeline_leaves_no_rows),
                                        STORY(claims_and_reasons_wait_for_the_cluster_version),
                                        STORY(findings_about_keys_wait_for_the_cluster_version),
+                                       STORY(a_definition_that_may_not_fit_the_rows_is_told),
                                        STORY(pulsar_has_positions_beside_its_offsets)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -186,7 +186,7 @@ static status check_effect(struct manage_call *call, struct streams_context *con
                            const struct jobs_owner *owner)
 {
     const struct access_pipeline pipeline = {&context->warehouse, definition};
-    bool upserts = definition->key != NULL || definition->format == PIPELINE_DEBEZIUM;
+    bool upserts = pipeline_follows_keys(definition);
     call->access->effect = upserts ? STR("remove-rows") : STR("append-rows");
     if (call->access->is_enforced)
         TRY(access_check_pipeline(call->access, &pipeline));
