@@ -111,7 +111,8 @@ static void end_task(struct worker_slot *slot, struct worker_task *task, status 
     struct str why = str_from(diag_message(diag, result.code));
     struct ending end = {.result = task->result.size > 0 ? buf_view(&task->result) : STR("null"),
                          .why = task->evidence.size > 0 ? task->evidence : why};
-    bool ours = worker__is_ours(task);
+    /* A task's own request may hear of a cancellation before the next heartbeat does. */
+    bool ours = worker__is_ours(task) && result.code != STATUS_FENCED;
     struct arena arena;
     arena_init(&arena, allocator_heap(), CLAIM_ARENA_BYTES);
     status reported = OK;
@@ -121,7 +122,7 @@ static void end_task(struct worker_slot *slot, struct worker_task *task, status 
                               : class_of(result);
     if (task->has_ended)
         reported = report_log(slot, &arena, &ignored);
-    else if (is_ok(result) || (ours && result.code != STATUS_FENCED))
+    else if (is_ok(result) || ours)
         reported = report_end(slot, &end, &arena, &ignored);
     if (is_ok(result))
         LOG(worker->log, INFO, "task.done", "a task is done", U64("task", task->fence.task),

@@ -34,6 +34,7 @@ def test_another_topic_or_table_is_told_by_the_command(group: Any) -> None:
         expect("warning: the pipeline keeps its offsets" in said, said)
         here.broker.produce(new, [put(2, plan="next")])
         expect("warning" not in here.committed("t", 3), "the first commit ends the warning")
+        expect("task.failed" not in here.workers[0].said(), here.workers[0].said())
 
 
 def test_only_the_tables_that_get_other_messages_are_named(group: Any) -> None:
