@@ -271,6 +271,7 @@ struct ingest {
     size_t partition_count;
     struct str cluster_id;
     struct ingest_sink *sinks[PIPELINE_TABLES_MAX];
+    bool has_told_of_tables; /* that there are too many for one commit */
     size_t sink_count;
     struct ingest_extras extras; /* of the present message */
     struct ingest_sink *sampled; /* has taken that message as a sample; or NULL */

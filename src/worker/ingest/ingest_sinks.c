@@ -55,6 +55,13 @@ static status open_sink(struct ingest *ingest, struct str name, struct diag *dia
     sink->name = arena_copy(&sink->names, name);
     sink->is_rejected = is_rejected;
     ingest->is_full |= has_no_room(ingest);
+    if (has_no_room(ingest) && !ingest->has_told_of_tables) {
+        ingest->has_told_of_tables = true;
+        worker_task_log(ingest->task, LOG_WARN,
+                        "a commit takes at most %d tables, so this task commits early. If the lag "
+                        "grows, divide the topics among several pipelines, or use fewer routes",
+                        PIPELINE_TABLES_MAX - 1);
+    }
     sink->key = sink->is_rejected ? NULL : ingest->definition.key;
     *out = sink;
     return sink->name.data == NULL ? ingest__no_memory(diag) : OK;
