@@ -318,7 +318,8 @@ static status add_key(struct rows_batch *batch, const struct rows_input *input, 
     struct arena *arena = &batch->scratch;
     struct lake_value value;
     if (node == NULL)
-        return FAIL(diag, INVALID, "the table has no column %.*s for the key", STR_ARG(name));
+        return FAIL(diag, INVALID, "the table has no column %.*s for the key: add that column",
+                    STR_ARG(name));
     struct lake_type type = node->type;
     bool is_absent = item.value == NULL, is_strict = batch->has_strict_keys && input->type == NULL;
     for (size_t i = 0; i < input->extra_count; i++) {
