@@ -536,7 +536,8 @@ def costs(m: Maker) -> None:
 def pipelines(m: Maker) -> None:
     """One with rejections, a missing change, a table's key and unfilled columns; one that has
     rejected a message when asked, and asks about the next; one that has warned of its route and has
-    tested its keys; and one whose table has the hash of a shared key."""
+    tested its keys; and one whose table has the hash of a shared key, and that doubts its new
+    definition."""
     def event(op: str, number: int, n: int | str) -> dict[str, str]:
         row = [{"field": "id", "type": "int32"},
                {"field": "n", "type": "int32" if isinstance(n, int) else "string"}]
@@ -592,6 +593,9 @@ def pipelines(m: Maker) -> None:
                 m.cli("pipeline", "pause", name)
             worker.terminate()
     assert has_ended(), "the pipelines have not read the topic"
+    shares = "/management/v1/warehouse/lake/pipelines/shares"
+    replaced = m.ask("PUT", shares, m.ask("GET", shares)["definition"] | {"topics": ["chairs"]})
+    assert "no longer reads seats" in replaced["unfilled"][0]["why"], replaced
 
 
 def from_pulsar(m: Maker) -> None:

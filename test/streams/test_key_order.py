@@ -215,7 +215,7 @@ def test_a_later_message_in_a_deleted_topic_is_told(group: Any) -> None:
     with lake(group) as here:
         first, second = here.topic(name="twins"), here.topic(name="twins")
         here.broker.produce(first, late(0, 5000, range(1)))
-        here.pipeline("t", None, topic_pattern=f"{first}|{second}", key=["id"])
+        here.pipeline("t", None, topics=[first, second], key=["id"])
         here.committed("t", 1)
         here.manage("POST", "/t/pause")
         admin = here.broker.admin()

@@ -85,10 +85,10 @@ static void log_differences(struct pass *pass, struct str name,
             TEXT("pipeline", name), U64("rejected", pipeline->counts.rejected),
             U64("missing_changes", pipeline->missing_changes),
             TEXT("mostly", pipeline->reasons.items[0].text));
-    if (pipeline->unfilled_tables > 0 && is_news(pass, pipeline->unfilled_ms))
+    if (streams_tables_to_check(pipeline) > 0 && is_news(pass, pipeline->unfilled_ms))
         LOG(pass->scheduler->log, WARN, "pipeline.unfilled",
             "a table of a pipeline may differ from its source in some columns",
-            TEXT("pipeline", name), U64("tables", pipeline->unfilled_tables));
+            TEXT("pipeline", name), U64("tables", streams_tables_to_check(pipeline)));
 }
 
 static void log_trouble(struct pass *pass, struct str name, const struct streams_pipeline *pipeline,
@@ -125,11 +125,11 @@ static void raise_conditions(struct pass *pass, struct str name,
     } else if (health->problem.size > 0) {
         condition_raise(log, note, "%.*s", STR_ARG(health->problem));
     }
-    if (pipeline->missing_changes > 0 || pipeline->unfilled_tables > 0)
+    if (pipeline->missing_changes > 0 || streams_tables_to_check(pipeline) > 0)
         condition_raise(log, (struct condition_note){.kind = CONDITION_DIFFERS, .subject = name},
                         "rejected changes that the tables lack: %" PRIu64
                         "\ntables that need a check: %" PRIu64,
-                        pipeline->missing_changes, pipeline->unfilled_tables);
+                        pipeline->missing_changes, streams_tables_to_check(pipeline));
 }
 
 static status look_at(struct pass *pass, struct streams_context *context, struct str name)
@@ -148,7 +148,7 @@ static status look_at(struct pass *pass, struct streams_context *context, struct
                       .lag = health.lag,
                       .knows_lag = health.knows_lag,
                       .missing_changes = pipeline.missing_changes,
-                      .unfilled_tables = pipeline.unfilled_tables,
+                      .unfilled_tables = streams_tables_to_check(&pipeline),
                       .age_ms = pass->now_ms - u64_min(pass->now_ms, pipeline.last_commit_ms),
                       .state = health.problem.size > 0 ? STALLED : (uint32_t)health.state};
     log_trouble(pass, name, &pipeline, &health);

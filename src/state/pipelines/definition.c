@@ -209,11 +209,6 @@ bool pipeline_has_table(const struct pipeline_definition *definition, struct str
     return true;
 }
 
-static char name_byte(char c)
-{
-    return is_word_byte(c) ? c : '_';
-}
-
 struct str pipeline_table_name(const struct pipeline_definition *definition, struct str topic,
                                struct str route, struct arena *arena)
 {
@@ -226,7 +221,7 @@ struct str pipeline_table_name(const struct pipeline_definition *definition, str
         return (struct str){NULL, 0};
     memcpy(name, before.data, before.size);
     for (size_t i = 0; i < value.size; i++)
-        name[before.size + i] = name_byte(value.data[i]);
+        name[before.size + i] = is_word_byte(value.data[i]) ? value.data[i] : '_';
     memcpy(name + before.size + value.size, behind.data, behind.size);
     return (struct str){name, before.size + value.size + behind.size};
 }
@@ -236,12 +231,14 @@ bool pipeline_has_table_for_each_topic(const struct pipeline_definition *definit
     return find_mark(definition->table, PIPELINE_TOPIC_MARK) >= 0;
 }
 
-bool pipeline_topics_give_one_name(struct str a, struct str b)
+bool pipeline_names_topic(const struct pipeline_definition *definition, struct str topic)
 {
-    for (size_t i = 0; i < a.size && a.size == b.size; i++)
-        if (name_byte(a.data[i]) != name_byte(b.data[i]))
-            return false;
-    return a.size == b.size;
+    const struct json *item;
+    struct str name;
+    for (struct json_iter iter = json_iter(definition->topics); json_next(&iter, NULL, &item);)
+        if (json_as_str(item, &name) && str_eq(name, topic))
+            return true;
+    return false;
 }
 
 bool pipeline_follows_keys(const struct pipeline_definition *definition)

@@ -156,8 +156,7 @@ bool pipeline_has_table(const struct pipeline_definition *definition, struct str
 struct str pipeline_table_name(const struct pipeline_definition *definition, struct str topic,
                                struct str route, struct arena *arena);
 bool pipeline_has_table_for_each_topic(const struct pipeline_definition *definition);
-/* Whether two topics would give their tables the same name, as "a.b" and "a_b" do. */
-bool pipeline_topics_give_one_name(struct str a, struct str b);
+bool pipeline_names_topic(const struct pipeline_definition *definition, struct str topic);
 /* Whether messages replace and delete rows by their key. */
 bool pipeline_follows_keys(const struct pipeline_definition *definition);
 const char *pipeline_mechanism_name(enum pipeline_mechanism mechanism);

@@ -1,126 +1,162 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * doubts.c - says that a pipeline's new definition may not fit the rows that its tables have.
+ * doubts.c - reasons why any table of a pipeline may differ from its source.
  *
- * A worker checks the order and the keys of messages only under the definition that it runs. So the
- * entry that replaces a definition names the tables in "unfilled", before any row is overwritten.
+ * A worker checks messages only under the definition that it runs, and only in topics that exist.
+ * When either changes, the catalog notes a doubt. The doubt belongs to the pipeline, because the
+ * tables that it concerns may not exist yet. Only a person's answer "filled" ends it.
  */
+#include "state/kv/cluster_version.h"
 #include "state/pipelines/streams_internal.h"
 
-static const char new_key[] =
-    "the pipeline got a new key when the table had rows; rows with a null in that key are never "
-    "replaced, and several rows may share a key";
-static const char new_routes[] =
-    "the pipeline got another route-by when the table had rows; a row whose changes now go to "
-    "another table stays as it is";
-static const char new_topics[] =
-    "the pipeline's topics were changed when the table had rows; if a topic is no longer read, "
-    "older messages of the other topics replace its rows, and rows that they lack stay";
-
-struct review {
-    const struct pipeline_definition *now;
-    /* If each topic has its own table: the tables that a dormant topic passes on to a named one. */
-    struct buf passed_on; /* struct str[] */
-    bool has_dormant;
-};
-
-static status find_heir(struct review *review, struct str dormant, struct catalog_context *catalog)
+uint64_t streams_tables_to_check(const struct streams_pipeline *pipeline)
 {
-    const struct json *item;
-    struct str name;
-    for (struct json_iter iter = json_iter(review->now->topics); json_next(&iter, NULL, &item);) {
-        if (!json_as_str(item, &name) || !pipeline_topics_give_one_name(dormant, name))
-            continue;
-        struct str table = pipeline_table_name(review->now, name, STR(""), catalog->arena);
-        if (table.data == NULL)
-            return FAIL(catalog->diag, NOMEM, "could not name a table: no memory");
-        buf_append(&review->passed_on, &table, sizeof table);
-        break;
-    }
-    return buf_finish(&review->passed_on, "the tables of a pipeline", catalog->diag);
+    if (pipeline->doubts.size > 0)
+        return u64_max(pipeline->table_count, 1);
+    return pipeline->unfilled_tables;
 }
 
-/* Only workers match a pattern, so after a new pattern every topic counts as dormant here. */
-static status find_dormant(struct streams_context *context, const struct streams_pipeline *pipeline,
-                           struct review *review)
+status doubts__can_be_stored(const struct streams_context *context, bool *out)
 {
-    struct streams_partition *partitions;
-    struct str last = STR("");
-    size_t count;
-    TRY(streams_partitions(context, pipeline, &partitions, &count));
-    for (size_t i = 0; i < count; i++) {
-        if (!partitions[i].is_dormant || partitions[i].next == 0 ||
-            str_eq(partitions[i].topic, last))
-            continue;
-        last = partitions[i].topic;
-        review->has_dormant = true;
-        if (pipeline_has_table_for_each_topic(review->now))
-            TRY(find_heir(review, last, context->catalog));
-    }
+    return cluster_version_reached(context->catalog->view, CLUSTER_VERSION_0_4_1,
+                                   context->catalog->diag, out);
+}
+
+status doubts__add(struct streams_context *context, struct streams_pipeline *pipeline,
+                   const char *why, struct str names)
+{
+    struct buf one, all;
+    bool may_store = false;
+    TRY(doubts__can_be_stored(context, &may_store));
+    if (!may_store)
+        return OK;
+    buf_init(&one, context->catalog->arena, SIZE_MAX);
+    buf_init(&all, context->catalog->arena, SIZE_MAX);
+    buf_printf(&one, "%s%.*s", why, STR_ARG(names));
+    TRY(buf_finish(&one, "a doubt", context->catalog->diag));
+    streams_whys_add(&all, pipeline->doubts);
+    streams_whys_add(&all, buf_view(&one));
+    TRY(buf_finish(&all, "a pipeline's doubts", context->catalog->diag));
+    pipeline->doubts = buf_view(&all);
+    pipeline->unfilled_ms = streams__now(context);
     return OK;
 }
 
-static bool may_get_other_topics(const struct review *review, const struct streams_change *table)
+/* --- a new definition --- */
+
+static bool has_all(const struct json *key, const struct json *other)
 {
-    if (!review->has_dormant || !pipeline_has_table_for_each_topic(review->now))
-        return review->has_dormant;
-    if (review->now->topics == NULL) /* a table that keeps its topic rejects all others */
-        return table->source.size == 0;
-    for (size_t i = 0; i < BUF_COUNT(review->passed_on, struct str); i++)
-        if (str_eq(BUF_ITEMS(review->passed_on, struct str)[i], table->table))
-            return table->source.size == 0;
-    return false;
+    const struct json *wanted, *item;
+    for (struct json_iter iter = json_iter(other); json_next(&iter, NULL, &wanted);) {
+        bool found = false;
+        for (struct json_iter items = json_iter(key); json_next(&items, NULL, &item);)
+            found |= json_equal(item, wanted);
+        if (!found)
+            return false;
+    }
+    return true;
 }
 
-static status doubt(struct streams_context *context, struct streams_pipeline *pipeline,
-                    struct streams_change table, const char *why)
-{
-    table.unfilled = STR("*");
-    table.why = str_from(why);
-    return tables__watch(context, pipeline, &table);
-}
-
-static bool has_new_key(const struct pipeline_definition *before,
-                        const struct pipeline_definition *now)
-{
-    if (before->key != NULL && now->key != NULL)
-        return !json_equal(before->key, now->key);
-    return before->key != now->key || !pipeline_follows_keys(before);
-}
-
-static bool has_new_topics(const struct pipeline_definition *before,
+/* NULL: the key is the same. */
+static const char *why_key(const struct pipeline_definition *before,
                            const struct pipeline_definition *now)
 {
-    if (before->topics != NULL && now->topics != NULL)
-        return !json_equal(before->topics, now->topics);
-    return !str_eq(before->topic_pattern, now->topic_pattern);
+    if (!pipeline_follows_keys(now))
+        return "the pipeline no longer has a key, so it appends updates and applies no deletes";
+    if (pipeline_follows_keys(before) && has_all(before->key, now->key) &&
+        has_all(now->key, before->key))
+        return NULL;
+    return "the pipeline got a new key, so earlier rows may share that key or have a null in it";
+}
+
+/* A dormant topic was named when it became so, unless it still owns a table. */
+static status find_left_topics(struct streams_context *context,
+                               const struct streams_pipeline *pipeline, struct buf *out)
+{
+    const struct pipeline_definition *now = &pipeline->definition;
+    struct streams_partition *partitions;
+    struct streams_change *tables;
+    size_t count;
+    TRY(streams_partitions(context, pipeline, &partitions, &count));
+    for (size_t i = 0; i < count; i++)
+        if (!partitions[i].is_dormant && partitions[i].next != 0 &&
+            !pipeline_names_topic(now, partitions[i].topic))
+            streams_names_add(out, partitions[i].topic);
+    TRY(tables__list(context, pipeline, &tables, &count));
+    for (size_t i = 0; i < count && pipeline_has_table_for_each_topic(now); i++)
+        if (!pipeline_names_topic(now, tables[i].source))
+            streams_names_add(out, tables[i].source);
+    return buf_finish(out, "the topics of a pipeline", context->catalog->diag);
+}
+
+static status review_topics(struct streams_context *context, struct streams_pipeline *pipeline,
+                            const struct pipeline_definition *before)
+{
+    const struct pipeline_definition *now = &pipeline->definition;
+    struct buf left;
+    buf_init(&left, context->catalog->arena, SIZE_MAX);
+    if (now->topics != NULL)
+        TRY(find_left_topics(context, pipeline, &left));
+    if (left.size > 0)
+        return doubts__add(context, pipeline,
+                           "the rows of a topic that is no longer read stay, and even an older "
+                           "message of another topic replaces them. The pipeline no longer reads ",
+                           buf_view(&left));
+    /* Only workers match a pattern. A table that belongs to one topic rejects all others. */
+    if (now->topics == NULL && !str_eq(before->topic_pattern, now->topic_pattern) &&
+        !pipeline_has_table_for_each_topic(now))
+        return doubts__add(context, pipeline,
+                           "the pipeline got a new topic-pattern. If a topic no longer matches, "
+                           "its rows stay, and even an older message of another topic replaces "
+                           "them",
+                           STR(""));
+    return OK;
+}
+
+/* A change removes its row's rejected messages only from the rejected table that is in use. */
+static status review_rejections(struct streams_context *context, struct streams_pipeline *pipeline,
+                                const struct pipeline_definition *before)
+{
+    const struct pipeline_definition *now = &pipeline->definition;
+    struct streams_change rejected = {.table = now->rejected_table};
+    if (json_equal(before->namespace, now->namespace) &&
+        str_eq(before->rejected_table, now->rejected_table))
+        return OK;
+    if (pipeline->missing_changes > 0)
+        TRY(doubts__add(context, pipeline,
+                        "the changes that the tables lack are no longer counted, because they are "
+                        "in the pipeline's former rejected table ",
+                        before->rejected_table));
+    TRY(tables__look(context, pipeline, &rejected));
+    if (rejected.snapshot == CATALOG_NO_SNAPSHOT)
+        return OK;
+    return doubts__add(context, pipeline,
+                       "a replay may undo later changes with older messages in the pipeline's new "
+                       "rejected table ",
+                       now->rejected_table);
 }
 
 status doubts__review(struct streams_context *context, struct streams_pipeline *pipeline,
-                      const struct pipeline_definition *before)
+                      const struct pipeline_definition *before, bool has_other_tables)
 {
-    struct review review = {.now = &pipeline->definition};
-    struct streams_change *tables;
-    bool may_store = false;
-    size_t count;
-    TRY(streams__has_0_3_3(context, &may_store));
-    if (!may_store || !pipeline_follows_keys(review.now))
+    const struct pipeline_definition *now = &pipeline->definition;
+    if (pipeline->counts.messages == 0 ||
+        (!pipeline_follows_keys(before) && !pipeline_follows_keys(now)))
         return OK;
-    buf_init(&review.passed_on, context->catalog->arena, SIZE_MAX);
-    if (has_new_topics(before, review.now))
-        TRY(find_dormant(context, pipeline, &review));
-    TRY(tables__list(context, pipeline, &tables, &count));
-    if (count == 0 && pipeline->counts.rows > 0) /* the tables may only have been renamed */
-        TRY(tables__named(context, pipeline, &tables, &count));
-    for (size_t i = 0; i < count; i++) {
-        if (tables[i].snapshot == CATALOG_NO_SNAPSHOT)
-            continue;
-        if (has_new_key(before, review.now))
-            TRY(doubt(context, pipeline, tables[i], new_key));
-        if (!str_eq(before->route_by, review.now->route_by))
-            TRY(doubt(context, pipeline, tables[i], new_routes));
-        if (may_get_other_topics(&review, &tables[i]))
-            TRY(doubt(context, pipeline, tables[i], new_topics));
-    }
-    return OK;
+    if (why_key(before, now) != NULL)
+        TRY(doubts__add(context, pipeline, why_key(before, now), STR("")));
+    if (!pipeline_follows_keys(now))
+        return OK;
+    if (has_other_tables)
+        TRY(doubts__add(context, pipeline,
+                        "the pipeline got another table and kept its offsets, so that table may "
+                        "lack the changes that went to the former one",
+                        STR("")));
+    if (!str_eq(before->route_by, now->route_by))
+        TRY(doubts__add(context, pipeline,
+                        "the pipeline got another route-by, so a row whose changes now go to "
+                        "another table stays as it is",
+                        STR("")));
+    TRY(review_topics(context, pipeline, before));
+    return review_rejections(context, pipeline, before);
 }

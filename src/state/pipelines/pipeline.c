@@ -93,16 +93,6 @@ status streams_create(struct streams_context *context, const struct json *defini
     return streams__restart(context, &pipeline);
 }
 
-static bool names_topic(const struct pipeline_definition *definition, struct str topic)
-{
-    const struct json *item;
-    struct str name;
-    for (struct json_iter iter = json_iter(definition->topics); json_next(&iter, NULL, &item);)
-        if (json_as_str(item, &name) && str_eq(name, topic))
-            return true;
-    return false;
-}
-
 /* The offsets of other topics are kept for the day when they come back. Only workers match a
  * pattern, so with a new pattern each partition waits for a report. */
 static status follow_topics(struct streams_context *context,
@@ -112,7 +102,8 @@ static status follow_topics(struct streams_context *context,
     size_t count;
     TRY(streams_partitions(context, pipeline, &partitions, &count));
     for (size_t i = 0; i < count; i++) {
-        partitions[i].is_dormant = !names_topic(&pipeline->definition, partitions[i].topic);
+        partitions[i].is_dormant =
+            !pipeline_names_topic(&pipeline->definition, partitions[i].topic);
         TRY(streams__put_partition(context, pipeline, &partitions[i]));
     }
     return OK;
@@ -128,7 +119,8 @@ static status release_tables(struct streams_context *context,
     TRY(tables__list(context, pipeline, &tables, &count));
     for (size_t i = 0; i < count; i++)
         if (!str_eq(route_before, now->route_by) ||
-            (now->route_by.size == 0 && now->topics != NULL && !names_topic(now, tables[i].source)))
+            (now->route_by.size == 0 && now->topics != NULL &&
+             !pipeline_names_topic(now, tables[i].source)))
             TRY(tables__release(context, pipeline, &tables[i]));
     return OK;
 }
@@ -176,6 +168,7 @@ status streams_replace(struct streams_context *context, struct str name,
     TRY(streams_get(context, name, &pipeline));
     const struct pipeline_definition before = pipeline.definition;
     const struct pipeline_definition *now = &pipeline.definition;
+    bool has_other_tables = false;
     TRY(take_definition(context, definition, &pipeline));
     if (!str_eq(pipeline.name, name))
         return FAIL(context->catalog->diag, INVALID,
@@ -189,14 +182,14 @@ status streams_replace(struct streams_context *context, struct str name,
         pipeline.secrets = *secrets;
     if (!json_equal(before.namespace, now->namespace) || !str_eq(before.table, now->table)) {
         TRY(history__clear(context, &pipeline)); /* P4 */
-        TRY(tables__forget(context, &pipeline));
+        TRY(tables__follow_names(context, &pipeline, &has_other_tables));
     }
+    TRY(doubts__review(context, &pipeline, &before, has_other_tables));
     TRY(release_tables(context, &pipeline, before.route_by));
     if (!pipeline_follows_keys(now))
         pipeline.missing_changes = 0;
     if (now->topics != NULL || !str_eq(before.topic_pattern, now->topic_pattern))
         TRY(follow_topics(context, &pipeline));
-    TRY(doubts__review(context, &pipeline, &before));
     if (before.tasks != now->tasks)
         TRY(spread__anew(context, &pipeline));
     TRY(streams__put_definition(context, &pipeline));
@@ -312,7 +305,7 @@ static status set_offsets(struct streams_context *context, struct streams_pipeli
             partition.next = partition.end; /* its offsets only count, and none is given twice */
         else if (!json_as_i64(json_get(item, "next"), &partition.next) || partition.next < 0)
             return FAIL(diag, INVALID, "each of \"offsets\" needs an offset \"next\" from 0 on");
-        bool is_named = names_topic(&pipeline->definition, partition.topic);
+        bool is_named = pipeline_names_topic(&pipeline->definition, partition.topic);
         if (!found && pipeline->definition.topics != NULL && !is_named)
             return FAIL(diag, INVALID, "the pipeline does not read the topic %.*s",
                         STR_ARG(partition.topic));

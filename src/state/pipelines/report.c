@@ -181,6 +181,56 @@ static status take_partitions(struct report *report)
     return OK;
 }
 
+/* The topic's partitions become dormant, so that the doubt comes only once. */
+static status take_gone_topic(struct report *report, const struct json *item,
+                              struct streams_partition *partitions, size_t count, struct buf *lost)
+{
+    const struct pipeline_definition *d = &report->pipeline->definition;
+    struct str topic = STR("");
+    bool was_read = false;
+    (void)json_as_str(json_get(item, "topic"), &topic);
+    (void)json_as_bool(json_get(item, "was-read"), &was_read);
+    bool shares_keys = pipeline_follows_keys(d) && !pipeline_has_table_for_each_topic(d);
+    for (size_t i = 0; i < count; i++) {
+        struct streams_partition *partition = &partitions[i];
+        if (partition->is_dormant || partition->slot != report->slot ||
+            !str_eq(partition->topic, topic))
+            continue;
+        if (!was_read || partition->end > partition->next || (shares_keys && partition->next != 0))
+            streams_names_add(lost, topic);
+        partition->is_dormant = true;
+        TRY(streams__put_partition(report->context, report->pipeline, partition));
+    }
+    return OK;
+}
+
+/* A deleted topic that the definition names is a problem instead, which stays until it is back. */
+static status take_gone_topics(struct report *report)
+{
+    struct streams_context *context = report->context;
+    struct streams_partition *partitions;
+    const struct json *list, *item;
+    bool may_store = false;
+    struct buf lost;
+    size_t count;
+    TRY(streams__list_of(context, report->json, "gone", &list));
+    if (json_size(list) > 0 && report->pipeline->definition.topics == NULL)
+        TRY(doubts__can_be_stored(context, &may_store));
+    if (!may_store)
+        return OK;
+    buf_init(&lost, context->catalog->arena, SIZE_MAX);
+    TRY(streams_partitions(context, report->pipeline, &partitions, &count));
+    for (struct json_iter iter = json_iter(list); json_next(&iter, NULL, &item);)
+        TRY(take_gone_topic(report, item, partitions, count, &lost));
+    TRY(buf_finish(&lost, "the deleted topics", context->catalog->diag));
+    if (lost.size == 0)
+        return OK;
+    return doubts__add(context, report->pipeline,
+                       "a topic was deleted, so its unread messages are lost, and its rows stay "
+                       "until any other message replaces them. The brokers no longer list ",
+                       buf_view(&lost));
+}
+
 /* --- what the worker itself has noticed --- */
 
 /* No numbers: all partitions of the topic. */
@@ -281,6 +331,8 @@ static status take_all(struct report *report)
     /* The offsets of another cluster or topic say nothing about ours. */
     if (report->question == STREAMS_NO_QUESTION || report->question == STREAMS_TRUNCATED)
         TRY(take_partitions(report));
+    if (report->question == STREAMS_NO_QUESTION)
+        TRY(take_gone_topics(report));
     if (report->slot == 0)
         TRY(tables__check_some(report->context, report->pipeline, &lost));
     if (lost.size > 0)

@@ -103,7 +103,8 @@ static const struct field progress_items[] = {
     PIPELINE("rejection-ms", U64, rejection_ms),
     PIPELINE("missing-changes", U64, missing_changes),
     PIPELINE("unfilled-tables", U64, unfilled_tables),
-    PIPELINE("unfilled-ms", U64, unfilled_ms)};
+    PIPELINE("unfilled-ms", U64, unfilled_ms),
+    PIPELINE("doubts", TEXT, doubts)};
 static const struct fields progress_fields = {
     progress_items, COUNTOF(progress_items), "a pipeline's progress", .row_status = STATUS_CORRUPT};
 

@@ -210,11 +210,18 @@ static status write_unfilled(struct streams_context *context,
 {
     struct streams_change *tables;
     size_t count;
-    if (pipeline->unfilled_tables == 0)
+    if (streams_tables_to_check(pipeline) == 0)
         return OK;
     TRY(tables__list(context, pipeline, &tables, &count));
     jw_key(w, "unfilled");
     jw_array(w);
+    if (pipeline->doubts.size > 0) {
+        jw_object(w);
+        write_text(w, "table", pipeline->definition.table);
+        write_text(w, "columns", STR("*"));
+        write_text(w, "why", pipeline->doubts);
+        jw_end(w);
+    }
     for (size_t i = 0; i < count; i++) {
         if (tables[i].unfilled.size == 0)
             continue;
@@ -229,32 +236,35 @@ static status write_unfilled(struct streams_context *context,
     return OK;
 }
 
-/* A pipeline that is made again has no offsets, and would write its rows once more. A pipeline that
- * gets another table keeps its offsets, and leaves its earlier rows behind. */
+/* A pipeline that is made again has no offsets, and would write its rows once more. The tables of
+ * routes and of patterns have no names yet. */
 static status write_warning(struct streams_context *context,
                             const struct streams_pipeline *pipeline, struct json_writer *w)
 {
     const struct pipeline_definition *d = &pipeline->definition;
-    bool is_new = pipeline->last_commit_ms == 0 && d->start != PIPELINE_LATEST;
-    bool has_moved = pipeline->counts.rows > 0 && pipeline->table_count == 0;
-    struct streams_change *tables;
-    size_t count;
-    if (!is_new && !has_moved)
+    struct arena *arena = context->catalog->arena;
+    struct streams_change change = {.snapshot = CATALOG_NO_SNAPSHOT};
+    bool has_key = pipeline_follows_keys(d);
+    if (pipeline->last_commit_ms != 0 || d->start == PIPELINE_LATEST)
         return OK;
-    TRY(tables__named(context, pipeline, &tables, &count));
-    if (has_moved && count == 0)
+    for (size_t i = 0; i < u64_max(json_size(d->topics), 1); i++) {
+        struct str topic = STR("");
+        (void)json_as_str(json_at(d->topics, i), &topic);
+        if ((change.table = pipeline_table_name(d, topic, STR(""), arena)).data == NULL)
+            return FAIL(context->catalog->diag, NOMEM, "could not name a table: no memory");
+        if (change.table.size > 0)
+            TRY(tables__look(context, pipeline, &change));
+        if (change.snapshot == CATALOG_NO_SNAPSHOT)
+            continue;
         write_text(w, "warning",
-                   STR("the pipeline keeps its offsets, so a new table gets no rows from the "
-                       "messages that it has committed before. Make a new pipeline to read them"));
-    else if (is_new && count > 0)
-        write_text(w, "warning",
-                   arena_printf(context->catalog->arena,
+                   arena_printf(arena,
                                 "the table %.*s has rows already. If they are from the same "
                                 "messages, %s",
-                                STR_ARG(tables[0].table),
-                                pipeline_follows_keys(d)
-                                    ? "they go back to older values until the lag is 0"
-                                    : "they will be there twice"));
+                                STR_ARG(change.table),
+                                has_key ? "they go back to older values until the lag is 0"
+                                        : "they will be there twice"));
+        break;
+    }
     return OK;
 }
 

@@ -105,6 +105,7 @@ struct streams_pipeline {
     uint64_t missing_changes; /* rejected ones that no later change has made good */
     uint64_t unfilled_tables; /* those with columns whose values earlier rows may lack */
     uint64_t unfilled_ms;     /* when a table has last got such a column */
+    struct str doubts;        /* why any table may differ; needs CLUSTER_VERSION_0_4_1 */
     uint64_t last_commit_ms;
     uint64_t freshness_ms;     /* the age of the oldest message of the last commit, at that time */
     uint64_t replay, replayed; /* the last replay that was asked for, and that was done */
@@ -112,6 +113,9 @@ struct streams_pipeline {
     uint64_t history_first, history_next, history_bytes;
     uint64_t forgotten_ms; /* the history begins at this time; 0: at the pipeline's start */
 };
+
+/* How many tables may differ from their source. A doubt counts for all of them. */
+uint64_t streams_tables_to_check(const struct streams_pipeline *pipeline);
 
 struct streams_partition {
     struct str topic;

@@ -154,16 +154,17 @@ status tables__change_key(struct streams_context *context, struct streams_pipeli
 /* All watched tables, in the arena. */
 status tables__list(struct streams_context *context, const struct streams_pipeline *pipeline,
                     struct streams_change **out, size_t *out_count);
-/* The tables with rows that the definition names, watched or not. Those of routes and of patterns
- * have no names yet. */
-status tables__named(struct streams_context *context, const struct streams_pipeline *pipeline,
-                     struct streams_change **out, size_t *out_count);
 /* Lets the next topic or route have this watched table. */
 status tables__release(struct streams_context *context, const struct streams_pipeline *pipeline,
                        struct streams_change *watched);
 /* A person says that no table has unfilled columns any more. */
 status tables__are_filled(struct streams_context *context, struct streams_pipeline *pipeline);
+/* Watches no table any more. What was said about their columns becomes a doubt. */
 status tables__forget(struct streams_context *context, struct streams_pipeline *pipeline);
+/* After the definition has got another "table" or "namespace": goes on watching the tables that
+ * only have a new name. *out_has_others: some messages now go to another table than before. */
+status tables__follow_names(struct streams_context *context, struct streams_pipeline *pipeline,
+                            bool *out_has_others);
 /* *out_text is empty, or says what the table has lost. */
 status tables__check(struct streams_context *context, const struct streams_pipeline *pipeline,
                      struct str table, struct str *out_text);
@@ -173,10 +174,14 @@ status tables__check_some(struct streams_context *context, const struct streams_
 
 /* --- doubts.c --- */
 
-/* Names the tables whose rows may not fit the pipeline's new definition. The partitions and the
- * tables' sources must already follow that definition. */
+status doubts__can_be_stored(const struct streams_context *context, bool *out);
+/* The reason is `why`, followed by `names`. The caller writes the pipeline. */
+status doubts__add(struct streams_context *context, struct streams_pipeline *pipeline,
+                   const char *why, struct str names);
+/* Notes why the rows may not fit the pipeline's new definition. The partitions and the tables'
+ * sources must still be as they were `before`. */
 status doubts__review(struct streams_context *context, struct streams_pipeline *pipeline,
-                      const struct pipeline_definition *before);
+                      const struct pipeline_definition *before, bool has_other_tables);
 
 /* --- history.c --- */
 

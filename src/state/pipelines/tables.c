@@ -240,29 +240,6 @@ status tables__list(struct streams_context *context, const struct streams_pipeli
     return OK;
 }
 
-status tables__named(struct streams_context *context, const struct streams_pipeline *pipeline,
-                     struct streams_change **out, size_t *out_count)
-{
-    const struct pipeline_definition *d = &pipeline->definition;
-    struct arena *arena = context->catalog->arena;
-    size_t names = pipeline_has_table_for_each_topic(d) ? json_size(d->topics) : 1;
-    *out_count = 0;
-    if ((*out = ARENA_ARRAY(arena, struct streams_change, names + 1)) == NULL)
-        return FAIL(context->catalog->diag, NOMEM, "could not list tables: no memory");
-    for (size_t i = 0; i < names; i++) {
-        struct streams_change change = {.snapshot = CATALOG_NO_SNAPSHOT};
-        struct str topic = STR("");
-        (void)json_as_str(json_at(d->topics, i), &topic);
-        if ((change.table = pipeline_table_name(d, topic, STR(""), arena)).data == NULL)
-            return FAIL(context->catalog->diag, NOMEM, "could not name a table: no memory");
-        if (change.table.size > 0)
-            TRY(tables__look(context, pipeline, &change));
-        if (change.snapshot != CATALOG_NO_SNAPSHOT)
-            (*out)[(*out_count)++] = change;
-    }
-    return OK;
-}
-
 status tables__release(struct streams_context *context, const struct streams_pipeline *pipeline,
                        struct streams_change *watched)
 {
@@ -284,17 +261,97 @@ status tables__are_filled(struct streams_context *context, struct streams_pipeli
         TRY(streams__write(context, &key, &tables__change_fields, &tables[i]));
     }
     pipeline->unfilled_tables = 0;
+    pipeline->doubts = STR("");
     return streams__put(context, pipeline);
 }
 
-/* --- lost rows --- */
+/* --- other tables --- */
 
-status tables__forget(struct streams_context *context, struct streams_pipeline *pipeline)
+/* *out has the rows that were deleted. */
+static status unwatch_all(struct streams_context *context, struct streams_pipeline *pipeline,
+                          struct streams_change **out, size_t *out_count)
 {
     struct key prefix = streams__key(context, pipeline, KEY_PIPELINE_TABLE);
+    TRY(tables__list(context, pipeline, out, out_count));
     pipeline->table_count = pipeline->unfilled_tables = 0;
     return streams__delete_all(context, &prefix);
 }
+
+static status keep_reports(struct streams_context *context, struct streams_pipeline *pipeline,
+                           const struct streams_change *tables, size_t count)
+{
+    struct buf names;
+    buf_init(&names, context->catalog->arena, SIZE_MAX);
+    for (size_t i = 0; i < count && names.size < STREAMS_TEXT_MAX; i++)
+        if (tables[i].unfilled.size > 0)
+            buf_printf(&names, "%s%.*s (%.*s)", names.size > 0 ? ", " : "",
+                       STR_ARG(tables[i].table), STR_ARG(tables[i].unfilled));
+    TRY(buf_finish(&names, "the unfilled columns", context->catalog->diag));
+    if (names.size == 0)
+        return OK;
+    return doubts__add(context, pipeline,
+                       "these tables and columns were named earlier: ", buf_view(&names));
+}
+
+status tables__forget(struct streams_context *context, struct streams_pipeline *pipeline)
+{
+    struct streams_change *tables;
+    size_t count;
+    TRY(unwatch_all(context, pipeline, &tables, &count));
+    return keep_reports(context, pipeline, tables, count);
+}
+
+/* Empty if the pipeline has read several topics, or none. */
+static status find_only_topic(struct streams_context *context,
+                              const struct streams_pipeline *pipeline, struct str *out)
+{
+    struct streams_partition *all;
+    size_t count;
+    TRY(streams_partitions(context, pipeline, &all, &count));
+    *out = count > 0 && str_eq(all[0].topic, all[count - 1].topic) ? all[0].topic : STR("");
+    return OK;
+}
+
+/* Watches the table under the name that the definition now gives it, if it has one. */
+static status watch_again(struct streams_context *context, struct streams_pipeline *pipeline,
+                          struct streams_change table, struct str only_topic, bool *out_is_same)
+{
+    const struct pipeline_definition *d = &pipeline->definition;
+    struct str topic = table.source.size > 0 ? table.source : only_topic;
+    struct streams_change named = {
+        .table = pipeline_table_name(d, topic, table.source, context->catalog->arena)};
+    if (named.table.data == NULL)
+        return FAIL(context->catalog->diag, NOMEM, "could not name a table: no memory");
+    if (pipeline_has_table(d, named.table))
+        TRY(tables__look(context, pipeline, &named));
+    *out_is_same = named.id == table.id;
+    if (!*out_is_same)
+        return OK;
+    table.source = str_eq(named.table, d->table) ? STR("") : table.source;
+    table.table = named.table;
+    return tables__watch(context, pipeline, &table);
+}
+
+status tables__follow_names(struct streams_context *context, struct streams_pipeline *pipeline,
+                            bool *out_has_others)
+{
+    struct streams_change *tables;
+    struct str only_topic;
+    size_t count, left = 0;
+    TRY(find_only_topic(context, pipeline, &only_topic));
+    TRY(unwatch_all(context, pipeline, &tables, &count));
+    for (size_t i = 0; i < count; i++) {
+        bool is_same = false;
+        TRY(watch_again(context, pipeline, tables[i], only_topic, &is_same));
+        if (!is_same)
+            tables[left++] = tables[i];
+    }
+    /* If no table is watched, nobody knows where the rows are. */
+    *out_has_others = left > 0 || (count == 0 && pipeline->counts.rows > 0);
+    return keep_reports(context, pipeline, tables, left);
+}
+
+/* --- lost rows --- */
 
 /* Where the ancestors have expired, or are too many, the table counts as whole. */
 static status has_lost(struct streams_context *context, const struct streams_change *watched,

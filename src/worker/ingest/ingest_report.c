@@ -195,6 +195,37 @@ static void write_survey(const struct ingest *ingest, struct json_writer *w)
     jw_end(w);
 }
 
+/* One broker may hear of a new topic later than another, so one survey is not enough. The catalog
+ * then takes the partitions from the task, which must first commit what it has read from them. */
+static bool is_gone(const struct ingest_topic *topic)
+{
+    struct ingest_partition **all = BUF_ITEMS(topic->partitions, struct ingest_partition *);
+    bool is_own = false;
+    for (size_t i = 0; i < BUF_COUNT(topic->partitions, void *) && topic->missed > 1; i++) {
+        if (ingest__has_moved(all[i]))
+            return false;
+        is_own |= all[i]->is_own;
+    }
+    return is_own;
+}
+
+static void write_gone(const struct ingest *ingest, struct json_writer *w)
+{
+    jw_key(w, "gone");
+    jw_array(w);
+    for (size_t i = 0; i < INGEST_TOPIC_COUNT(ingest); i++) {
+        const struct ingest_topic *topic = INGEST_TOPICS(ingest)[i];
+        if (!is_gone(topic))
+            continue;
+        jw_object(w);
+        write_text(w, "topic", topic->name);
+        jw_key(w, "was-read");
+        jw_bool(w, topic->was_read);
+        jw_end(w);
+    }
+    jw_end(w);
+}
+
 static void write_question(const struct ingest_partition *changed, struct json_writer *w)
 {
     char text[INGEST_PROBLEM_MAX];
@@ -273,7 +304,7 @@ static status take_answer(struct ingest *ingest, const struct json *answer, stru
     ingest->replay_wanted = 0;
     (void)json_as_u64(json_get(answer, "replay"), &ingest->replay_wanted);
     while ((partition = ingest__next(ingest, &iter)) != NULL)
-        partition->is_own = false;
+        partition->is_own = partition->is_known = false;
     TRY(take_known(ingest, json_get(answer, "known"), diag));
     while (json_next(&own, NULL, &item))
         TRY(take_own(ingest, item, diag));
@@ -312,6 +343,8 @@ static status send_report(struct ingest *ingest, bool has_surveyed, struct arena
     }
     if (has_surveyed)
         write_survey(ingest, &w);
+    if (ingest->definition.topic_pattern.size > 0)
+        write_gone(ingest, &w);
     if (ingest->problem[0] != '\0') {
         write_text(&w, "problem", str_cut(str_from(ingest->problem), INGEST_PROBLEM_MAX - 8));
     } else if (!is_well(ingest)) {

@@ -224,9 +224,9 @@ static status move(struct scene *scene, int slot, const char *changes, int parti
                    int next)
 {
     return ask(scene, COMMIT, slot,
-               "{'table-changes':[%s],'pipeline':{'name':'p','rows':%d,'offsets':[{'topic':'c',"
-               "'partition':%d,'from':%d,'next':%d,'bytes':%d}]}}",
-               changes, next - from, partition, from, next, (next - from) * 1000);
+               "{'table-changes':[%s],'pipeline':{'name':'p','messages':%d,'rows':%d,'offsets':"
+               "[{'topic':'c','partition':%d,'from':%d,'next':%d,'bytes':%d}]}}",
+               changes, next - from, next - from, partition, from, next, (next - from) * 1000);
 }
 
 static void commit(struct scene *scene, int from, int next)
@@ -621,31 +621,81 @@ static const char *doubts_after(struct scene *scene, const char *definition)
 #define DOUBTED(definition, text) assert_non_null(strstr(doubts_after(scene, definition), text))
 #define TRUSTED(definition) assert_string_equal(doubts_after(scene, definition), "")
 
+static void reach_version(struct scene *scene, uint32_t version)
+{
+    struct jobs_context context = fixture_begin(&scene->jobs);
+    DONE(fixture_end(&scene->jobs, &context, cluster_version_put(context.batch, version, NULL)));
+}
+
 static void a_definition_that_may_not_fit_the_rows_is_told(void **state)
 {
     struct scene *scene = *state;
-    struct jobs_context context = fixture_begin(&scene->jobs);
-    DONE(fixture_end(&scene->jobs, &context,
-                     cluster_version_put(context.batch, CLUSTER_VERSION_0_3_3, NULL)));
+    reach_version(scene, CLUSTER_VERSION_0_4);
     start(scene, TOPIC, PART(0, 0, 9));
     commit(scene, 0, 5);
-    TRUSTED(SOURCE "'topics':['d']"); /* without a key no row is replaced */
+    TRUSTED(KEYED "'topics':['c']"); /* this cluster version cannot store a doubt */
+    reach_version(scene, CLUSTER_VERSION_0_4_1);
+    DOUBTED(TOPIC, "no longer has a key");
+    TRUSTED(SOURCE "'topic-pattern':'c'"); /* without a key no row is replaced */
     DOUBTED(KEYED "'topics':['c']", "a new key");
-    TRUSTED(KEYED "'topics':['c'],'freshness-ms':2000");
-    TRUSTED(KEYED "'topics':['c','d']");
-    DOUBTED(KEYED "'topics':['d']", "topics were changed");
-    TRUSTED(KEYED "'topics':['d'],'freshness-ms':2000");
-    DOUBTED(KEYED "'topics':['d','e']", "topics were changed");
-    DOUBTED(KEYED "'topic-pattern':'d.*'", "topics were changed");
+    TRUSTED(KEYED "'topics':['c','d'],'freshness-ms':2000");
+    DOUBTED(KEYED "'topics':['d']", "no longer reads c");
+    TRUSTED(KEYED "'topics':['d','e']");
+    DOUBTED(KEYED "'topic-pattern':'d.*'", "a new topic-pattern");
     TRUSTED(KEYED "'topic-pattern':'d.*'");
-    DOUBTED(SOURCE "'key':['id','n'],'topic-pattern':'d.*'", "a new key");
-    DOUBTED(SOURCE "'format':'debezium','topic-pattern':'d.*'", "a new key");
-    TRUSTED(SOURCE "'format':'debezium','topic-pattern':'d.*'");
-    assert_null(json_get(scene->answer, "warning"));
-    DONE(ask(scene, REPLACE, -1,
-             "{'name':'p','brokers':'b','namespace':['a'],'table':'u','topics':['c']}"));
-    assert_non_null(strstr(shown(scene, NULL, "warning"), "keeps its offsets"));
-    DOUBTED(KEYED "'topics':['c']", "a new key"); /* the table was not watched meanwhile */
+    DOUBTED(SOURCE "'key':['id','n'],'topics':['c']", "a new key");
+    TRUSTED(SOURCE "'key':['n','id'],'topics':['c']");
+    DOUBTED(SOURCE "'format':'debezium','topics':['c']", "a new key");
+    TRUSTED(SOURCE "'format':'debezium','topics':['c']");
+}
+
+static void a_report_outlives_the_name_of_its_table(void **state)
+{
+#define INTO(table) "'name':'p','brokers':'b','namespace':['a'],'key':['id'],'topics':['c']," table
+    struct scene *scene = *state;
+    reach_version(scene, CLUSTER_VERSION_0_4_1);
+    start(scene, INTO("'table':'t'"), PART(0, 0, 9));
+    commit(scene, 0, 1);
+    DONE(claim(scene, 1, "'unfilled':'n'"));
+    DONE(ask(scene, REPLACE, -1, "{%s}", INTO("'table':'typo'")));
+    const char *why = doubts_after(scene, INTO("'table':'t'"));
+    assert_non_null(strstr(why, "named earlier: t (n)"));
+    assert_non_null(strstr(why, "got another table"));
+    DOUBTED(INTO("'table':'u'"), "got another table");
+    DOUBTED(INTO("'table':'t'"), "got another table"); /* although it has rows */
+}
+
+static status report_gone(struct scene *scene, const char *was_read)
+{
+    return ask(scene, REPORT, -1,
+               "{'task':%" PRIu64 ",'fence':%" PRIu64 ",'gone':[{'topic':'c','was-read':%s}]}",
+               scene->fences[0].task, scene->fences[0].fence, was_read);
+}
+
+static void a_deleted_topic_is_told_once_unless_it_was_read_to_its_end(void **state)
+{
+    static const struct {
+        const char *partition, *was_read;
+        bool is_told;
+    } cases[] = {{PART(0, 0, 5), "true", false},
+                 {PART(0, 0, 5), "false", true},
+                 {PART(0, 0, 6), "true", true}};
+    struct scene *scene = *state;
+    reach_version(scene, CLUSTER_VERSION_0_4);
+    start(scene, SOURCE "'topic-pattern':'c'", PART(0, 0, 5));
+    commit(scene, 0, 5);
+    DONE(report_gone(scene, "false"));
+    assert_int_equal(scene->rows, 0); /* this cluster version cannot store a doubt */
+    reach_version(scene, CLUSTER_VERSION_0_4_1);
+    for (size_t i = 0; i < COUNTOF(cases); i++) {
+        DONE(report(scene, 0, cases[i].partition));
+        DONE(report_gone(scene, cases[i].was_read));
+        assert_int_equal(strstr(shown(scene, "unfilled", "why"), "no longer list c") != NULL,
+                         cases[i].is_told);
+        DONE(ask(scene, RESUME, -1, "{'from':'filled'}"));
+        DONE(report_gone(scene, "false"));
+        assert_string_equal(shown(scene, "unfilled", "why"), "");
+    }
 }
 
 #define PULSAR "'name':'p','brokers':'pulsar://b','namespace':['a'],'table':'t','topics':['c']"
@@ -688,24 +738,27 @@ static void pulsar_has_positions_beside_its_offsets(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {STORY(a_report_without_news_writes_nothing),
-                                       STORY(only_the_first_partitions_follow_the_start),
-                                       STORY(a_new_topic_is_a_question_for_all_its_partitions),
-                                       STORY(other_topics_keep_their_offsets),
-                                       STORY(a_heavy_slot_gives_a_partition_away),
-                                       STORY(a_rewind_takes_all_tables_back_and_replays_too),
-                                       STORY(a_rewind_loses_no_rows_of_others),
-                                       STORY(a_rewind_needs_its_snapshot),
-                                       STORY(the_history_is_bounded),
-                                       STORY(offsets_by_hand_end_the_history),
-                                       STORY(a_rollback_is_no_silent_gap),
-                                       STORY(its_task_is_never_parked),
-                                       STORY(a_new_leader_waits_for_one_short_lease),
-                                       STORY(pipelines_leave_room_for_other_queues),
-                                       STORY(a_deleted_pipeline_leaves_no_rows),
-                                       STORY(claims_and_reasons_wait_for_the_cluster_version),
-                                       STORY(findings_about_keys_wait_for_the_cluster_version),
-                                       STORY(a_definition_that_may_not_fit_the_rows_is_told),
-                                       STORY(pulsar_has_positions_beside_its_offsets)};
+    const struct CMUnitTest tests[] = {
+        STORY(a_report_without_news_writes_nothing),
+        STORY(only_the_first_partitions_follow_the_start),
+        STORY(a_new_topic_is_a_question_for_all_its_partitions),
+        STORY(other_topics_keep_their_offsets),
+        STORY(a_heavy_slot_gives_a_partition_away),
+        STORY(a_rewind_takes_all_tables_back_and_replays_too),
+        STORY(a_rewind_loses_no_rows_of_others),
+        STORY(a_rewind_needs_its_snapshot),
+        STORY(the_history_is_bounded),
+        STORY(offsets_by_hand_end_the_history),
+        STORY(a_rollback_is_no_silent_gap),
+        STORY(its_task_is_never_parked),
+        STORY(a_new_leader_waits_for_one_short_lease),
+        STORY(pipelines_leave_room_for_other_queues),
+        STORY(a_deleted_pipeline_leaves_no_rows),
+        STORY(claims_and_reasons_wait_for_the_cluster_version),
+        STORY(findings_about_keys_wait_for_the_cluster_version),
+        STORY(a_definition_that_may_not_fit_the_rows_is_told),
+        STORY(a_report_outlives_the_name_of_its_table),
+        STORY(a_deleted_topic_is_told_once_unless_it_was_read_to_its_end),
+        STORY(pulsar_has_positions_beside_its_offsets)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
