@@ -9,6 +9,34 @@
 #include "state/kv/cluster_version.h"
 #include "state/pipelines/streams_internal.h"
 
+void streams_names_add(struct buf *list, struct str name)
+{
+    struct str listed;
+    for (struct str rest = buf_view(list); str_split(&rest, ',', &listed);)
+        if (str_eq(str_trim(listed), name))
+            return;
+    if (list->size < STREAMS_TEXT_MAX && name.size > 0)
+        buf_printf(list, "%s%.*s", list->size > 0 ? ", " : "",
+                   STR_ARG(str_cut(name, STREAMS_TEXT_MAX)));
+}
+
+void streams_whys_add(struct buf *list, struct str whys)
+{
+    enum { BYTES_MAX = 4 * STREAMS_TEXT_MAX };
+    const struct str joint = STR(". Also, ");
+    while (whys.size > 0) {
+        const char *end = memmem(whys.data, whys.size, joint.data, joint.size);
+        size_t size = end == NULL ? whys.size : (size_t)(end - whys.data);
+        struct str why = str_cut(str_slice(whys, 0, size), STREAMS_TEXT_MAX);
+        whys = str_from_pos(whys, u64_min(size + joint.size, whys.size));
+        if (list->size + joint.size + why.size > BYTES_MAX ||
+            (list->size > 0 && memmem(list->data, list->size, why.data, why.size) != NULL))
+            continue;
+        buf_str(list, list->size > 0 ? joint : STR(""));
+        buf_str(list, why);
+    }
+}
+
 uint64_t streams_tables_to_check(const struct streams_pipeline *pipeline)
 {
     if (pipeline->doubts.size > 0)
@@ -40,123 +68,4 @@ status doubts__add(struct streams_context *context, struct streams_pipeline *pip
     pipeline->doubts = buf_view(&all);
     pipeline->unfilled_ms = streams__now(context);
     return OK;
-}
-
-/* --- a new definition --- */
-
-static bool has_all(const struct json *key, const struct json *other)
-{
-    const struct json *wanted, *item;
-    for (struct json_iter iter = json_iter(other); json_next(&iter, NULL, &wanted);) {
-        bool found = false;
-        for (struct json_iter items = json_iter(key); json_next(&items, NULL, &item);)
-            found |= json_equal(item, wanted);
-        if (!found)
-            return false;
-    }
-    return true;
-}
-
-/* NULL: the key is the same. */
-static const char *why_key(const struct pipeline_definition *before,
-                           const struct pipeline_definition *now)
-{
-    if (!pipeline_follows_keys(now))
-        return "the pipeline no longer has a key, so it appends updates and applies no deletes";
-    if (pipeline_follows_keys(before) && has_all(before->key, now->key) &&
-        has_all(now->key, before->key))
-        return NULL;
-    return "the pipeline got a new key, so earlier rows may share that key or have a null in it";
-}
-
-/* A dormant topic was named when it became so, unless it still owns a table. */
-static status find_left_topics(struct streams_context *context,
-                               const struct streams_pipeline *pipeline, struct buf *out)
-{
-    const struct pipeline_definition *now = &pipeline->definition;
-    struct streams_partition *partitions;
-    struct streams_change *tables;
-    size_t count;
-    TRY(streams_partitions(context, pipeline, &partitions, &count));
-    for (size_t i = 0; i < count; i++)
-        if (!partitions[i].is_dormant && partitions[i].next != 0 &&
-            !pipeline_names_topic(now, partitions[i].topic))
-            streams_names_add(out, partitions[i].topic);
-    TRY(tables__list(context, pipeline, &tables, &count));
-    for (size_t i = 0; i < count && pipeline_has_table_for_each_topic(now); i++)
-        if (!pipeline_names_topic(now, tables[i].source))
-            streams_names_add(out, tables[i].source);
-    return buf_finish(out, "the topics of a pipeline", context->catalog->diag);
-}
-
-static status review_topics(struct streams_context *context, struct streams_pipeline *pipeline,
-                            const struct pipeline_definition *before)
-{
-    const struct pipeline_definition *now = &pipeline->definition;
-    struct buf left;
-    buf_init(&left, context->catalog->arena, SIZE_MAX);
-    if (now->topics != NULL)
-        TRY(find_left_topics(context, pipeline, &left));
-    if (left.size > 0)
-        return doubts__add(context, pipeline,
-                           "the rows of a topic that is no longer read stay, and even an older "
-                           "message of another topic replaces them. The pipeline no longer reads ",
-                           buf_view(&left));
-    /* Only workers match a pattern. A table that belongs to one topic rejects all others. */
-    if (now->topics == NULL && !str_eq(before->topic_pattern, now->topic_pattern) &&
-        !pipeline_has_table_for_each_topic(now))
-        return doubts__add(context, pipeline,
-                           "the pipeline got a new topic-pattern. If a topic no longer matches, "
-                           "its rows stay, and even an older message of another topic replaces "
-                           "them",
-                           STR(""));
-    return OK;
-}
-
-/* A change removes its row's rejected messages only from the rejected table that is in use. */
-static status review_rejections(struct streams_context *context, struct streams_pipeline *pipeline,
-                                const struct pipeline_definition *before)
-{
-    const struct pipeline_definition *now = &pipeline->definition;
-    struct streams_change rejected = {.table = now->rejected_table};
-    if (json_equal(before->namespace, now->namespace) &&
-        str_eq(before->rejected_table, now->rejected_table))
-        return OK;
-    if (pipeline->missing_changes > 0)
-        TRY(doubts__add(context, pipeline,
-                        "the changes that the tables lack are no longer counted, because they are "
-                        "in the pipeline's former rejected table ",
-                        before->rejected_table));
-    TRY(tables__look(context, pipeline, &rejected));
-    if (rejected.snapshot == CATALOG_NO_SNAPSHOT)
-        return OK;
-    return doubts__add(context, pipeline,
-                       "a replay may undo later changes with older messages in the pipeline's new "
-                       "rejected table ",
-                       now->rejected_table);
-}
-
-status doubts__review(struct streams_context *context, struct streams_pipeline *pipeline,
-                      const struct pipeline_definition *before, bool has_other_tables)
-{
-    const struct pipeline_definition *now = &pipeline->definition;
-    if (pipeline->counts.messages == 0 ||
-        (!pipeline_follows_keys(before) && !pipeline_follows_keys(now)))
-        return OK;
-    if (why_key(before, now) != NULL)
-        TRY(doubts__add(context, pipeline, why_key(before, now), STR("")));
-    if (!pipeline_follows_keys(now))
-        return OK;
-    if (has_other_tables)
-        TRY(doubts__add(context, pipeline,
-                        "the pipeline got another table and kept its offsets, so that table may "
-                        "lack the changes that went to the former one",
-                        STR("")));
-    if (!str_eq(before->route_by, now->route_by))
-        TRY(doubts__add(context, pipeline,
-                        "the pipeline got another route-by, so a row whose changes now go to "
-                        "another table stays as it is",
-                        STR("")));
-    TRY(review_topics(context, pipeline, before));
-    return review_rejections(context, pipeline, before);
 }

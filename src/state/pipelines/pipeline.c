@@ -184,7 +184,7 @@ status streams_replace(struct streams_context *context, struct str name,
         TRY(history__clear(context, &pipeline)); /* P4 */
         TRY(tables__follow_names(context, &pipeline, &has_other_tables));
     }
-    TRY(doubts__review(context, &pipeline, &before, has_other_tables));
+    TRY(review__definition(context, &pipeline, &before, has_other_tables));
     TRY(release_tables(context, &pipeline, before.route_by));
     if (!pipeline_follows_keys(now))
         pipeline.missing_changes = 0;

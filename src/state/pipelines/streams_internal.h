@@ -178,10 +178,13 @@ status doubts__can_be_stored(const struct streams_context *context, bool *out);
 /* The reason is `why`, followed by `names`. The caller writes the pipeline. */
 status doubts__add(struct streams_context *context, struct streams_pipeline *pipeline,
                    const char *why, struct str names);
+
+/* --- review.c --- */
+
 /* Notes why the rows may not fit the pipeline's new definition. The partitions and the tables'
  * sources must still be as they were `before`. */
-status doubts__review(struct streams_context *context, struct streams_pipeline *pipeline,
-                      const struct pipeline_definition *before, bool has_other_tables);
+status review__definition(struct streams_context *context, struct streams_pipeline *pipeline,
+                          const struct pipeline_definition *before, bool has_other_tables);
 
 /* --- history.c --- */
 

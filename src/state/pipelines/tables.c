@@ -64,34 +64,6 @@ status tables__look(struct streams_context *context, const struct streams_pipeli
     return OK;
 }
 
-void streams_names_add(struct buf *list, struct str name)
-{
-    struct str listed;
-    for (struct str rest = buf_view(list); str_split(&rest, ',', &listed);)
-        if (str_eq(str_trim(listed), name))
-            return;
-    if (list->size < STREAMS_TEXT_MAX && name.size > 0)
-        buf_printf(list, "%s%.*s", list->size > 0 ? ", " : "",
-                   STR_ARG(str_cut(name, STREAMS_TEXT_MAX)));
-}
-
-void streams_whys_add(struct buf *list, struct str whys)
-{
-    enum { BYTES_MAX = 4 * STREAMS_TEXT_MAX };
-    const struct str joint = STR(". Also, ");
-    while (whys.size > 0) {
-        const char *end = memmem(whys.data, whys.size, joint.data, joint.size);
-        size_t size = end == NULL ? whys.size : (size_t)(end - whys.data);
-        struct str why = str_cut(str_slice(whys, 0, size), STREAMS_TEXT_MAX);
-        whys = str_from_pos(whys, u64_min(size + joint.size, whys.size));
-        if (list->size + joint.size + why.size > BYTES_MAX ||
-            (list->size > 0 && memmem(list->data, list->size, why.data, why.size) != NULL))
-            continue;
-        buf_str(list, list->size > 0 ? joint : STR(""));
-        buf_str(list, why);
-    }
-}
-
 static status join_unfilled(struct streams_context *context, struct streams_pipeline *pipeline,
                             struct streams_change before, struct streams_change *now)
 {
