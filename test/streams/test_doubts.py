@@ -60,6 +60,7 @@ def test_other_tables_are_told_and_other_names_are_not(group: Any) -> None:
         for name, members, words in (
                 ("each", {"rejected_table": "other"}, "former rejected table each_rejected"),
                 ("each", {"rejected_table": "each_rejected"}, "a replay may undo"),
+                ("each", {"topics": None, "topic_pattern": first}, "a new topic-pattern"),
                 ("each", {"table": f"x_{own_table}"}, "got another table"),
                 ("routed", {"route_by": "land"}, "another route-by")):
             told = doubts(here, name, **members)

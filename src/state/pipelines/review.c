@@ -63,9 +63,8 @@ static status review_topics(struct streams_context *context, struct streams_pipe
                            "the rows of a topic that is no longer read stay, and even an older "
                            "message of another topic replaces them. The pipeline no longer reads ",
                            buf_view(&left));
-    /* Only workers match a pattern. A table that belongs to one topic rejects all others. */
-    if (now->topics == NULL && !str_eq(before->topic_pattern, now->topic_pattern) &&
-        !pipeline_has_table_for_each_topic(now))
+    /* Only workers match a pattern, so the catalog cannot tell a wider one from a narrower one. */
+    if (now->topics == NULL && !str_eq(before->topic_pattern, now->topic_pattern))
         return doubts__add(context, pipeline,
                            "the pipeline got a new topic-pattern. If a topic no longer matches, "
                            "its rows stay, and even an older message of another topic replaces "
