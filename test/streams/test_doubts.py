@@ -94,3 +94,17 @@ def test_a_topic_of_a_pattern_that_is_deleted_with_unread_messages_is_told(group
         here.manage("POST", "/t/resume", {"from": "earliest"})
         here.until("t", lambda seen: seen["messages"] == 4, "the new topic is read")
         expect(ids(here.rows(unread.replace("-", "_"))) == [1, 2], "it has the rows of both")
+
+
+def test_a_new_pattern_does_not_hide_a_deleted_topic(group: Any) -> None:
+    with lake(group) as here:
+        admin, (kept, deleted) = here.broker.admin(), (here.topic() for _ in range(2))
+        for topic in (kept, deleted):
+            here.broker.produce(topic, [put(1, plan="a")])
+        here.pipeline("t", None, topic_pattern=f"{kept}|{deleted}")
+        here.committed("t", 2)
+        here.manage("POST", "/t/pause")
+        here.broker.produce(deleted, [put(2, plan="unread")])
+        admin.delete_topics([deleted])[deleted].result(PATIENCE_S)
+        told = doubts(here, "t", topic_pattern=f"{kept}|{deleted}|another")
+        expect("a topic that was deleted" in told, told)

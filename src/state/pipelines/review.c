@@ -66,9 +66,8 @@ static status review_topics(struct streams_context *context, struct streams_pipe
     /* Only workers match a pattern, so the catalog cannot tell a wider one from a narrower one. */
     if (now->topics == NULL && !str_eq(before->topic_pattern, now->topic_pattern))
         return doubts__add(context, pipeline,
-                           "the pipeline got a new topic-pattern. If a topic no longer matches, "
-                           "its rows stay, and even an older message of another topic replaces "
-                           "them",
+                           "the rows of a topic that does not match the new topic-pattern stay, "
+                           "and even an older message of another topic replaces them",
                            STR(""));
     return OK;
 }
@@ -96,10 +95,25 @@ static status review_rejections(struct streams_context *context, struct streams_
                        now->rejected_table);
 }
 
+/* A new pattern makes every partition dormant, and no task misses a dormant partition's topic. */
+static status review_pattern(struct streams_context *context, struct streams_pipeline *pipeline,
+                             const struct pipeline_definition *before)
+{
+    const struct pipeline_definition *now = &pipeline->definition;
+    if (pipeline->partition_count == 0 || now->topics != NULL ||
+        str_eq(before->topic_pattern, now->topic_pattern))
+        return OK;
+    return doubts__add(context, pipeline,
+                       "the pipeline got a new topic-pattern, so it cannot tell a topic that is "
+                       "left out from a topic that was deleted with unread messages",
+                       STR(""));
+}
+
 status review__definition(struct streams_context *context, struct streams_pipeline *pipeline,
                           const struct pipeline_definition *before, bool has_other_tables)
 {
     const struct pipeline_definition *now = &pipeline->definition;
+    TRY(review_pattern(context, pipeline, before));
     if (pipeline->counts.messages == 0 ||
         (!pipeline_follows_keys(before) && !pipeline_follows_keys(now)))
         return OK;

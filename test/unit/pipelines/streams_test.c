@@ -636,17 +636,27 @@ static void a_definition_that_may_not_fit_the_rows_is_told(void **state)
     TRUSTED(KEYED "'topics':['c']"); /* this cluster version cannot store a doubt */
     reach_version(scene, CLUSTER_VERSION_0_4_1);
     DOUBTED(TOPIC, "no longer has a key");
-    TRUSTED(SOURCE "'topic-pattern':'c'"); /* without a key no row is replaced */
+    TRUSTED(SOURCE "'topics':['d']"); /* without a key no row is replaced */
+    DOUBTED(SOURCE "'topic-pattern':'c'", "a topic that was deleted");
+    TRUSTED(SOURCE "'topic-pattern':'c'");
     DOUBTED(KEYED "'topics':['c']", "a new key");
     TRUSTED(KEYED "'topics':['c','d'],'freshness-ms':2000");
     DOUBTED(KEYED "'topics':['d']", "no longer reads c");
     TRUSTED(KEYED "'topics':['d','e']");
-    DOUBTED(KEYED "'topic-pattern':'d.*'", "a new topic-pattern");
+    DOUBTED(KEYED "'topic-pattern':'d.*'", "does not match the new topic-pattern");
     TRUSTED(KEYED "'topic-pattern':'d.*'");
     DOUBTED(SOURCE "'key':['id','n'],'topics':['c']", "a new key");
     TRUSTED(SOURCE "'key':['n','id'],'topics':['c']");
     DOUBTED(SOURCE "'format':'debezium','topics':['c']", "a new key");
     TRUSTED(SOURCE "'format':'debezium','topics':['c']");
+}
+
+static void a_new_pattern_is_told_as_soon_as_a_topic_is_known(void **state)
+{
+    struct scene *scene = *state;
+    reach_version(scene, CLUSTER_VERSION_0_4_1);
+    start(scene, SOURCE "'topic-pattern':'c'", PART(0, 0, 9));
+    DOUBTED(SOURCE "'topic-pattern':'c|d'", "a topic that was deleted");
 }
 
 static void a_report_outlives_the_name_of_its_table(void **state)
@@ -757,6 +767,7 @@ int main(void)
         STORY(claims_and_reasons_wait_for_the_cluster_version),
         STORY(findings_about_keys_wait_for_the_cluster_version),
         STORY(a_definition_that_may_not_fit_the_rows_is_told),
+        STORY(a_new_pattern_is_told_as_soon_as_a_topic_is_known),
         STORY(a_report_outlives_the_name_of_its_table),
         STORY(a_deleted_topic_is_told_once_unless_it_was_read_to_its_end),
         STORY(pulsar_has_positions_beside_its_offsets)};
