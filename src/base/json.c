@@ -491,6 +491,16 @@ bool json_as_str(const struct json *value, struct str *out)
     return true;
 }
 
+bool json_has_text(const struct json *array, struct str text)
+{
+    const struct json *item;
+    struct str other;
+    for (struct json_iter iter = json_iter(array); json_next(&iter, NULL, &item);)
+        if (json_as_str(item, &other) && str_eq(other, text))
+            return true;
+    return false;
+}
+
 struct json_iter json_iter(const struct json *value)
 {
     yyjson_val *v = mut_val_of(value);

@@ -64,6 +64,8 @@ bool json_as_i32(const struct json *value, int32_t *out);
 bool json_as_u64(const struct json *value, uint64_t *out);
 bool json_as_double(const struct json *value, double *out); /* JSON_INT or JSON_REAL */
 bool json_as_str(const struct json *value, struct str *out);
+/* Whether an item of the array is this string. NULL is an empty array. */
+bool json_has_text(const struct json *array, struct str text);
 
 /* Deep equality: objects compare without regard to key order. */
 bool json_equal(const struct json *a, const struct json *b);

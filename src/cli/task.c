@@ -48,13 +48,7 @@ static void show_progress(struct cli *cli, const struct json *task)
 
 static bool serves(const struct json *worker, struct str queue)
 {
-    struct json_iter iter = json_iter(json_get(worker, "queues"));
-    const struct json *item;
-    struct str name;
-    while (json_next(&iter, NULL, &item))
-        if (json_as_str(item, &name) && str_eq(name, queue))
-            return true;
-    return false;
+    return json_has_text(json_get(worker, "queues"), queue);
 }
 
 /* Tells the user that no worker takes the task. When its workers are only busy, there is nothing to

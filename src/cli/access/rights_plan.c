@@ -50,12 +50,7 @@ static status add(struct planner *planner, enum stage stage, const struct change
 
 static bool is_mine(const struct planner *planner, struct str subject)
 {
-    const struct json *item;
-    struct str mine;
-    for (struct json_iter iter = json_iter(planner->subjects); json_next(&iter, NULL, &item);)
-        if (json_as_str(item, &mine) && str_eq(mine, subject))
-            return true;
-    return false;
+    return json_has_text(planner->subjects, subject);
 }
 
 static bool is_my_role(const struct planner *planner, struct str role)

@@ -233,17 +233,27 @@ bool pipeline_has_table_for_each_topic(const struct pipeline_definition *definit
 
 bool pipeline_names_topic(const struct pipeline_definition *definition, struct str topic)
 {
-    const struct json *item;
-    struct str name;
-    for (struct json_iter iter = json_iter(definition->topics); json_next(&iter, NULL, &item);)
-        if (json_as_str(item, &name) && str_eq(name, topic))
-            return true;
-    return false;
+    return json_has_text(definition->topics, topic);
 }
 
 bool pipeline_follows_keys(const struct pipeline_definition *definition)
 {
     return definition->key != NULL || definition->format == PIPELINE_DEBEZIUM;
+}
+
+static bool is_part_of(const struct json *a, const struct json *b)
+{
+    const struct json *item;
+    struct str name;
+    for (struct json_iter iter = json_iter(a); json_next(&iter, NULL, &item);)
+        if (!json_as_str(item, &name) || !json_has_text(b, name))
+            return false;
+    return true;
+}
+
+bool pipeline_is_same_key(const struct json *a, const struct json *b)
+{
+    return json_size(a) == json_size(b) && is_part_of(a, b) && is_part_of(b, a);
 }
 
 /* --- the source --- */

@@ -159,6 +159,8 @@ bool pipeline_has_table_for_each_topic(const struct pipeline_definition *definit
 bool pipeline_names_topic(const struct pipeline_definition *definition, struct str topic);
 /* Whether messages replace and delete rows by their key. */
 bool pipeline_follows_keys(const struct pipeline_definition *definition);
+/* Keys are lists of names, in any order. NULL is an empty list. */
+bool pipeline_is_same_key(const struct json *a, const struct json *b);
 const char *pipeline_mechanism_name(enum pipeline_mechanism mechanism);
 /* "offset": its name in the member "columns". Its column is named "_kafka_offset". */
 const char *pipeline_part_name(enum pipeline_part part);

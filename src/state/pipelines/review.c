@@ -5,27 +5,13 @@
  */
 #include "state/pipelines/streams_internal.h"
 
-static bool has_all(const struct json *key, const struct json *other)
-{
-    const struct json *wanted, *item;
-    for (struct json_iter iter = json_iter(other); json_next(&iter, NULL, &wanted);) {
-        bool found = false;
-        for (struct json_iter items = json_iter(key); json_next(&items, NULL, &item);)
-            found |= json_equal(item, wanted);
-        if (!found)
-            return false;
-    }
-    return true;
-}
-
 /* NULL: the key is the same. */
 static const char *why_key(const struct pipeline_definition *before,
                            const struct pipeline_definition *now)
 {
     if (!pipeline_follows_keys(now))
         return "the pipeline no longer has a key, so it appends updates and applies no deletes";
-    if (pipeline_follows_keys(before) && has_all(before->key, now->key) &&
-        has_all(now->key, before->key))
+    if (pipeline_follows_keys(before) && pipeline_is_same_key(before->key, now->key))
         return NULL;
     return "the pipeline got a new key, so earlier rows may share that key or have a null in it";
 }

@@ -12,7 +12,6 @@
  */
 #include "state/catalog/ident.h"
 #include "state/catalog/lookup.h"
-#include "state/kv/cluster_version.h"
 #include "state/pipelines/streams_internal.h"
 
 #include <inttypes.h>
@@ -131,8 +130,7 @@ static status read_findings(const struct streams_context *context, const struct 
                             struct streams_change *change)
 {
     bool may_store = false;
-    TRY(cluster_version_reached(context->catalog->view, CLUSTER_VERSION_0_4_1,
-                                context->catalog->diag, &may_store));
+    TRY(doubts__can_be_stored(context, &may_store));
     if (!may_store)
         return OK;
     (void)json_as_u64(json_get(claim, "warned"), &change->warned);

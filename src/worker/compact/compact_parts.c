@@ -236,13 +236,10 @@ static status add_part(struct whole *whole, uint64_t id, struct diag *diag, bool
 
 static bool has_queue(const struct json *workers, struct str queue)
 {
-    const struct json *worker, *item;
-    struct str name;
+    const struct json *worker;
     for (struct json_iter each = json_iter(workers); json_next(&each, NULL, &worker);)
-        for (struct json_iter iter = json_iter(json_get(worker, "queues"));
-             json_next(&iter, NULL, &item);)
-            if (json_as_str(item, &name) && str_eq(name, queue))
-                return true;
+        if (json_has_text(json_get(worker, "queues"), queue))
+            return true;
     return false;
 }
 

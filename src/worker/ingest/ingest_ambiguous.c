@@ -117,7 +117,7 @@ static status watch_delete(struct ingest_sink *sink, const struct json *before, 
     bool tells_more = false;
     struct str name;
     for (struct json_iter iter = json_iter(before); json_next(&iter, &name, &value);) {
-        bool is_key = ingest__key_has(sink->key, name);
+        bool is_key = json_has_text(sink->key, name);
         zeros += is_key && is_zero(value);
         tells_more |= !is_key && !is_zero(value);
     }

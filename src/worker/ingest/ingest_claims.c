@@ -153,26 +153,6 @@ status ingest__claim_source(struct ingest *ingest, struct ingest_sink *sink, str
 
 /* --- keys --- */
 
-bool ingest__key_has(const struct json *key, struct str name)
-{
-    const struct json *item;
-    struct str other;
-    for (struct json_iter iter = json_iter(key); json_next(&iter, NULL, &item);)
-        if (json_as_str(item, &other) && str_eq(name, other))
-            return true;
-    return false;
-}
-
-bool ingest__is_same_key(const struct json *a, const struct json *b)
-{
-    const struct json *item;
-    struct str name;
-    for (struct json_iter iter = json_iter(a); json_next(&iter, NULL, &item);)
-        if (!json_as_str(item, &name) || !ingest__key_has(b, name))
-            return false;
-    return json_size(a) == json_size(b);
-}
-
 status ingest__identifiers(const struct table *table, struct arena *arena, struct diag *diag,
                            const struct json **out)
 {
@@ -208,7 +188,7 @@ static status learn_key(struct ingest *ingest, struct ingest_sink *sink, const s
         if (result.code != STATUS_NO_SUCH_TABLE)
             TRY(ingest__not_the_message(result));
         diag_reset(diag);
-        key = json_size(key) == 0 || ingest__is_same_key(key, told) ? told : key;
+        key = json_size(key) == 0 || pipeline_is_same_key(key, told) ? told : key;
     }
     TRY(copy_key(key, &sink->names, diag, &sink->told_key));
     sink->key = json_size(sink->told_key) > 0 ? sink->told_key : NULL;
@@ -231,7 +211,7 @@ status ingest__claim_key(struct ingest *ingest, struct ingest_sink *sink,
 {
     if (sink->told_key == NULL)
         TRY(learn_key(ingest, sink, told, diag));
-    if (ingest__is_same_key(sink->told_key, told))
+    if (pipeline_is_same_key(sink->told_key, told))
         return OK;
     struct str before = show_key(sink->told_key, &ingest->scrap);
     struct str now = show_key(told, &ingest->scrap);

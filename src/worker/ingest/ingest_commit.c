@@ -174,7 +174,7 @@ static status settle_identifiers(struct attempt *a, struct change *change)
                     sink->table.metadata->last_column_id != now->last_column_id)))
         return OK;
     TRY(ingest__identifiers(now, a->arena, a->diag, &names));
-    if (json_size(names) == 0 || ingest__is_same_key(names, sink->told_key))
+    if (json_size(names) == 0 || pipeline_is_same_key(names, sink->told_key))
         return OK;
     buf_init(&text, a->arena, SIZE_MAX);
     json_writer_init(&w, &text);

@@ -99,7 +99,7 @@ status ingest_connect(const struct pipeline_definition *d, struct str warehouse,
         .client_key = d->client_key,
         .uses_schemas = d->registry_api == PIPELINE_IN_BROKER && d->format != PIPELINE_CSV &&
                         d->format != PIPELINE_BYTES,
-        .empty_is_null = d->key != NULL || d->format == PIPELINE_DEBEZIUM,
+        .empty_is_null = pipeline_follows_keys(d),
         .ahead_bytes = ahead_bytes};
     return pulsar_open(&options, diag, out);
 }

@@ -345,7 +345,7 @@ static inline bool ingest__carries(const struct ingest *ingest)
 }
 static inline bool ingest__has_keys(const struct ingest *ingest)
 {
-    return ingest->definition.key != NULL || ingest__reads_events(ingest);
+    return pipeline_follows_keys(&ingest->definition);
 }
 /* Not for a message from the rejected table. */
 static inline struct ingest_partition *ingest__partition_of(const struct ingest_message *message)
@@ -475,9 +475,6 @@ status ingest__claim_source(struct ingest *ingest, struct ingest_sink *sink, str
 status ingest__claim_key(struct ingest *ingest, struct ingest_sink *sink,
                          const struct ingest_message *message, const struct json *told,
                          struct diag *diag);
-/* Lists of names, in any order. NULL is an empty one. */
-bool ingest__is_same_key(const struct json *a, const struct json *b);
-bool ingest__key_has(const struct json *key, struct str name);
 /* The names of the table's identifier fields. */
 status ingest__identifiers(const struct table *table, struct arena *arena, struct diag *diag,
                            const struct json **out);

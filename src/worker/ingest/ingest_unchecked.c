@@ -47,14 +47,12 @@ void ingest__warn_of_unchecked(struct ingest *ingest, struct ingest_sink *sink,
                                const struct format_record *record)
 {
     struct str route = ingest->definition.route_by;
-    if (route.size > 0 && !(sink->warned & WARNED_OF_ROUTES) &&
-        !ingest__key_has(sink->key, route)) {
+    if (route.size > 0 && !(sink->warned & WARNED_OF_ROUTES) && !json_has_text(sink->key, route)) {
         sink->warned |= has_warned_of_routes(ingest) ? WARNED_OF_ROUTES : 0;
         warn(sink, WARNED_OF_ROUTES, routes);
     }
     if (ingest__reads_events(ingest)) {
-        if (!ingest__has_one_topic(ingest, sink) &&
-            !ingest__key_has(sink->key, STR("_kafka_topic")))
+        if (!ingest__has_one_topic(ingest, sink) && !json_has_text(sink->key, STR("_kafka_topic")))
             warn(sink, WARNED_OF_TOPICS, topics);
     } else if (record->has_name_of_debezium || ingest__has_header(message, STR(CONNECTOR_HEADER))) {
         warn(sink, WARNED_OF_FLAT_EVENTS, flat_events);
