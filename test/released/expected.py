@@ -40,7 +40,8 @@ def differences(want: Any, got: Any, at: str = "") -> Iterator[str]:
                 yield from differences(value, got[name], f"{at}/{name}")
     elif isinstance(want, list) and isinstance(got, list) and want[:1] == [AMONG]:
         for number, value in enumerate(want[1:]):
-            if all(any(True for _ in differences(value, item)) for item in got):
+            # Most items have kept their order, so a search from their old place is short.
+            if all(any(differences(value, item)) for item in got[number:] + got[:number]):
                 yield f"{at}[{number}] is not there any more: {short(value)}"
     elif isinstance(want, list) and isinstance(got, list):
         if len(want) != len(got):

@@ -132,7 +132,9 @@ class Folder:
     def __init__(self, binary: str, home: pathlib.Path, name: str, clock: Clock) -> None:
         self.binary, self.home, self.name, self.clock = binary, home, name, clock
         with tarfile.open(home / ARCHIVE) as archive:
-            file = archive.extractfile(f"{name}.jsonl")
+            # A search by name would unpack the whole archive.
+            file = archive.extractfile(next(
+                member for member in archive if member.name == f"{name}.jsonl"))
             assert file is not None
             self.facts, *self.expected = map(json.loads, file)
         self.place: str = self.facts["place"]
