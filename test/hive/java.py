@@ -17,7 +17,7 @@ from node import Process, free_ports
 
 HERE = pathlib.Path(__file__).resolve().parent
 ENGINES = HERE.parents[1] / ".cache" / "engines"
-QUICK = [*jvm.SHORT_LIVED, "-XX:ReservedCodeCacheSize=256m", "-Djdk.attach.allowAttachSelf=true"]
+QUICK = [*jvm.SHORT_LIVED, "-Djdk.attach.allowAttachSelf=true"]
 OPENS = ["--add-opens", "java.base/java.net=ALL-UNNAMED"]
 
 

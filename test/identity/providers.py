@@ -13,6 +13,7 @@ from typing import Any
 import requests
 
 from guarded import ROOT, TIMEOUT_S, nodes
+import jvm
 
 INSTALLED = ROOT / "build" / "identity"
 SECRET = "secret-of-the-tests"  # of every account
@@ -57,7 +58,8 @@ class Provider:
     def start(self) -> None:
         """Returns when the provider answers."""
         # Keycloak would look for SSSD on the system's D-Bus.
-        environment = {**os.environ, "DBUS_SYSTEM_BUS_ADDRESS": f"unix:path={self.log}.no-bus"}
+        environment = {**os.environ, "DBUS_SYSTEM_BUS_ADDRESS": f"unix:path={self.log}.no-bus",
+                       "JAVA_OPTS_APPEND": " ".join(jvm.SHORT_LIVED)}
         with self.log.open("ab") as log:
             self.process = subprocess.Popen(self.prepare(), stdin=subprocess.DEVNULL, stdout=log,
                                             stderr=log, env=environment, start_new_session=True)

@@ -15,8 +15,7 @@ import runner
 ENGINES = runner.ROOT / ".cache/engines"
 # There is little data, so what counts is how soon Java is awake.
 QUICK = {
-    "spark.driver.extraJavaOptions": " ".join([*jvm.QUICK, "-Xms1g",
-                                               "-XX:ReservedCodeCacheSize=256m"]),
+    "spark.driver.extraJavaOptions": " ".join([*jvm.QUICK, "-Xms1g"]),
     "spark.driver.memory": "1500m", "spark.driver.bindAddress": "127.0.0.1",
     "spark.driver.host": "127.0.0.1", "spark.ui.enabled": "false",
     "spark.ui.showConsoleProgress": "false", "spark.log.level": "OFF",

@@ -3,6 +3,7 @@
 
 # They live for a minute and get little data, so their time goes into loading classes. The
 # optimizing compiler never pays off, and the check of the byte code is a fifth of a start of Spark.
-SHORT_LIVED = ["-XX:TieredStopAtLevel=1", "-XX:+UnlockDiagnosticVMOptions",
-               "-XX:-BytecodeVerificationRemote"]
+# Without that compiler Java would keep only 48 MB of compiled code.
+SHORT_LIVED = ["-XX:TieredStopAtLevel=1", "-XX:ReservedCodeCacheSize=256m",
+               "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote"]
 QUICK = [*SHORT_LIVED, "-XX:+UseSerialGC"]
