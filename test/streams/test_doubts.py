@@ -67,7 +67,7 @@ def test_other_tables_are_told_and_other_names_are_not(group: Any) -> None:
             expect(words in told, f"{members}: {told}")
 
 
-def test_a_topic_of_a_pattern_that_is_deleted_with_unread_messages_is_told(group: Any) -> None:
+def test_a_topic_of_a_pattern_that_is_deleted_is_told_with_or_without_a_lag(group: Any) -> None:
     def delete(topic: str) -> Any:
         admin.delete_topics([topic])[topic].result(PATIENCE_S)
         until(lambda: topic not in admin.list_topics().topics, "the topic is gone")
@@ -82,8 +82,9 @@ def test_a_topic_of_a_pattern_that_is_deleted_with_unread_messages_is_told(group
         here.pipeline("t", None, topic_pattern=f"{kept}|{read}|{unread}", key=["id"],
                       table="{topic}")
         here.committed("t", 3)
-        seen = delete(read)
-        expect("unfilled" not in seen, f"a running task had read it to its end: {seen}")
+        told = str(delete(read).get("unfilled"))
+        expect(f"no longer list {read}" in told, f"a last message may have come: {told}")
+        here.manage("POST", "/t/resume", {"from": "filled"})
         here.manage("POST", "/t/pause")
         here.broker.produce(unread, [put(1)])
         told = str(delete(unread).get("unfilled"))

@@ -181,23 +181,21 @@ static status take_partitions(struct report *report)
     return OK;
 }
 
-/* The topic's partitions become dormant, so that the doubt comes only once. */
+/*
+ * A lag of 0 proves nothing, because a message can arrive just before the deletion. The topic's
+ * partitions become dormant, so that the doubt comes only once.
+ */
 static status take_gone_topic(struct report *report, const struct json *item,
                               struct streams_partition *partitions, size_t count, struct buf *lost)
 {
-    const struct pipeline_definition *d = &report->pipeline->definition;
     struct str topic = STR("");
-    bool was_read = false;
     (void)json_as_str(json_get(item, "topic"), &topic);
-    (void)json_as_bool(json_get(item, "was-read"), &was_read);
-    bool shares_keys = pipeline_follows_keys(d) && !pipeline_has_table_for_each_topic(d);
     for (size_t i = 0; i < count; i++) {
         struct streams_partition *partition = &partitions[i];
         if (partition->is_dormant || partition->slot != report->slot ||
             !str_eq(partition->topic, topic))
             continue;
-        if (!was_read || partition->end > partition->next || (shares_keys && partition->next != 0))
-            streams_names_add(lost, topic);
+        streams_names_add(lost, topic);
         partition->is_dormant = true;
         TRY(streams__put_partition(report->context, report->pipeline, partition));
     }
@@ -226,8 +224,8 @@ static status take_gone_topics(struct report *report)
     if (lost.size == 0)
         return OK;
     return doubts__add(context, report->pipeline,
-                       "a topic was deleted, so its unread messages are lost, and its rows stay "
-                       "until any other message replaces them. The brokers no longer list ",
+                       "a topic was deleted. If it had unread messages, they are lost. Its rows "
+                       "stay until any other message replaces them. The brokers no longer list ",
                        buf_view(&lost));
 }
 

@@ -72,7 +72,6 @@ struct ingest_topic {
     struct buf partitions; /* struct ingest_partition *[], by number */
     bool is_missing;
     uint64_t missed;           /* the surveys in a row that did not find it */
-    bool was_read;             /* to its end, shortly before the first of them */
     uint64_t id;               /* as the source has first told it; 0: unknown */
     uint32_t schemas_id;       /* the same */
     bool has_new_schemas;      /* that is why it has changed */

@@ -219,8 +219,6 @@ static void write_gone(const struct ingest *ingest, struct json_writer *w)
             continue;
         jw_object(w);
         write_text(w, "topic", topic->name);
-        jw_key(w, "was-read");
-        jw_bool(w, topic->was_read);
         jw_end(w);
     }
     jw_end(w);

@@ -200,17 +200,6 @@ static status list_topics(struct ingest *ingest, struct diag *diag)
     return OK;
 }
 
-static void note_missing(const struct ingest *ingest, struct ingest_topic *topic)
-{
-    struct ingest_partition **all = BUF_ITEMS(topic->partitions, struct ingest_partition *);
-    topic->missed = topic->is_missing ? topic->missed + 1 : 0;
-    if (topic->missed != 1)
-        return;
-    topic->was_read = true;
-    for (size_t i = 0; i < BUF_COUNT(topic->partitions, void *); i++)
-        topic->was_read &= !all[i]->is_own || all[i]->at_end_ms >= ingest__wall_ms(ingest);
-}
-
 static bool is_asked(const struct ingest_partition *partition)
 {
     return partition->has_leader && (partition->is_own || !partition->is_known);
@@ -279,8 +268,10 @@ status ingest__survey(struct ingest *ingest, struct diag *diag)
         forget_ends(partition);
     }
     TRY(list_topics(ingest, diag));
-    for (size_t i = 0; i < INGEST_TOPIC_COUNT(ingest); i++)
-        note_missing(ingest, INGEST_TOPICS(ingest)[i]);
+    for (size_t i = 0; i < INGEST_TOPIC_COUNT(ingest); i++) {
+        struct ingest_topic *topic = INGEST_TOPICS(ingest)[i];
+        topic->missed = topic->is_missing ? topic->missed + 1 : 0;
+    }
     for (iter = (struct ingest_iter){0}; (partition = ingest__next(ingest, &iter)) != NULL;)
         has_new |= !partition->is_known;
     /* In this order first <= end, whatever retention does meanwhile. */

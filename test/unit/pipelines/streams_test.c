@@ -675,35 +675,30 @@ static void a_report_outlives_the_name_of_its_table(void **state)
     DOUBTED(INTO("'table':'t'"), "got another table"); /* although it has rows */
 }
 
-static status report_gone(struct scene *scene, const char *was_read)
+/* An older worker sends `was-read`, which must not suppress the report. */
+static status report_gone(struct scene *scene)
 {
     return ask(scene, REPORT, -1,
-               "{'task':%" PRIu64 ",'fence':%" PRIu64 ",'gone':[{'topic':'c','was-read':%s}]}",
-               scene->fences[0].task, scene->fences[0].fence, was_read);
+               "{'task':%" PRIu64 ",'fence':%" PRIu64 ",'gone':[{'topic':'c','was-read':true}]}",
+               scene->fences[0].task, scene->fences[0].fence);
 }
 
-static void a_deleted_topic_is_told_once_unless_it_was_read_to_its_end(void **state)
+static void a_deleted_topic_is_told_once_even_without_a_lag(void **state)
 {
-    static const struct {
-        const char *partition, *was_read;
-        bool is_told;
-    } cases[] = {{PART(0, 0, 5), "true", false},
-                 {PART(0, 0, 5), "false", true},
-                 {PART(0, 0, 6), "true", true}};
+    static const char *const partitions[] = {PART(0, 0, 5), PART(0, 0, 6)};
     struct scene *scene = *state;
     reach_version(scene, CLUSTER_VERSION_0_4);
     start(scene, SOURCE "'topic-pattern':'c'", PART(0, 0, 5));
     commit(scene, 0, 5);
-    DONE(report_gone(scene, "false"));
+    DONE(report_gone(scene));
     assert_int_equal(scene->rows, 0); /* this cluster version cannot store a doubt */
     reach_version(scene, CLUSTER_VERSION_0_4_1);
-    for (size_t i = 0; i < COUNTOF(cases); i++) {
-        DONE(report(scene, 0, cases[i].partition));
-        DONE(report_gone(scene, cases[i].was_read));
-        assert_int_equal(strstr(shown(scene, "unfilled", "why"), "no longer list c") != NULL,
-                         cases[i].is_told);
+    for (size_t i = 0; i < COUNTOF(partitions); i++) {
+        DONE(report(scene, 0, partitions[i]));
+        DONE(report_gone(scene));
+        assert_non_null(strstr(shown(scene, "unfilled", "why"), "no longer list c"));
         DONE(ask(scene, RESUME, -1, "{'from':'filled'}"));
-        DONE(report_gone(scene, "false"));
+        DONE(report_gone(scene));
         assert_string_equal(shown(scene, "unfilled", "why"), "");
     }
 }
@@ -748,28 +743,27 @@ static void pulsar_has_positions_beside_its_offsets(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        STORY(a_report_without_news_writes_nothing),
-        STORY(only_the_first_partitions_follow_the_start),
-        STORY(a_new_topic_is_a_question_for_all_its_partitions),
-        STORY(other_topics_keep_their_offsets),
-        STORY(a_heavy_slot_gives_a_partition_away),
-        STORY(a_rewind_takes_all_tables_back_and_replays_too),
-        STORY(a_rewind_loses_no_rows_of_others),
-        STORY(a_rewind_needs_its_snapshot),
-        STORY(the_history_is_bounded),
-        STORY(offsets_by_hand_end_the_history),
-        STORY(a_rollback_is_no_silent_gap),
-        STORY(its_task_is_never_parked),
-        STORY(a_new_leader_waits_for_one_short_lease),
-        STORY(pipelines_leave_room_for_other_queues),
-        STORY(a_deleted_pipeline_leaves_no_rows),
-        STORY(claims_and_reasons_wait_for_the_cluster_version),
-        STORY(findings_about_keys_wait_for_the_cluster_version),
-        STORY(a_definition_that_may_not_fit_the_rows_is_told),
-        STORY(a_new_pattern_is_told_as_soon_as_a_topic_is_known),
-        STORY(a_report_outlives_the_name_of_its_table),
-        STORY(a_deleted_topic_is_told_once_unless_it_was_read_to_its_end),
-        STORY(pulsar_has_positions_beside_its_offsets)};
+    const struct CMUnitTest tests[] = {STORY(a_report_without_news_writes_nothing),
+                                       STORY(only_the_first_partitions_follow_the_start),
+                                       STORY(a_new_topic_is_a_question_for_all_its_partitions),
+                                       STORY(other_topics_keep_their_offsets),
+                                       STORY(a_heavy_slot_gives_a_partition_away),
+                                       STORY(a_rewind_takes_all_tables_back_and_replays_too),
+                                       STORY(a_rewind_loses_no_rows_of_others),
+                                       STORY(a_rewind_needs_its_snapshot),
+                                       STORY(the_history_is_bounded),
+                                       STORY(offsets_by_hand_end_the_history),
+                                       STORY(a_rollback_is_no_silent_gap),
+                                       STORY(its_task_is_never_parked),
+                                       STORY(a_new_leader_waits_for_one_short_lease),
+                                       STORY(pipelines_leave_room_for_other_queues),
+                                       STORY(a_deleted_pipeline_leaves_no_rows),
+                                       STORY(claims_and_reasons_wait_for_the_cluster_version),
+                                       STORY(findings_about_keys_wait_for_the_cluster_version),
+                                       STORY(a_definition_that_may_not_fit_the_rows_is_told),
+                                       STORY(a_new_pattern_is_told_as_soon_as_a_topic_is_known),
+                                       STORY(a_report_outlives_the_name_of_its_table),
+                                       STORY(a_deleted_topic_is_told_once_even_without_a_lag),
+                                       STORY(pulsar_has_positions_beside_its_offsets)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
