@@ -157,26 +157,45 @@ if not llhttp_dep.found()
     include_directories: llhttp_include)
 endif
 
-# tools/librdkafka unpacks this one. With a sanitizer it is not optimized, which saves a minute.
+# tools/librdkafka unpacks this one. No message passes through its mocks, its admin client or its
+# code for consumer groups and transactions. Optimizing those files would take over a minute, so
+# only a release does. With a sanitizer, no file is optimized.
 rdkafka_root = unpacked / 'librdkafka'
 rdkafka_is_own = fs.exists(rdkafka_root / 'sources.txt')
 if rdkafka_is_own
   rdkafka_sources = ['src/io/kafka/cyrus.c']
+  rdkafka_idle_sources = []
   foreach file : fs.read(rdkafka_root / 'sources.txt').split()
-    rdkafka_sources += rdkafka_root / file
+    is_idle = sanitized
+    foreach word : ['mock', 'unittest', 'admin', 'cgrp', 'assignor', 'txnmgr']
+      is_idle = is_idle or (file.contains(word) and get_option('buildtype') != 'release')
+    endforeach
+    if is_idle
+      rdkafka_idle_sources += rdkafka_root / file
+    else
+      rdkafka_sources += rdkafka_root / file
+    endif
   endforeach
-  rdkafka_dep = declare_dependency(
-    link_with: static_library('rdkafka', rdkafka_sources,
-      c_args: ['-w', '-std=gnu11', '-fno-sanitize=undefined', '-fno-strict-aliasing', '-g0',
-               '-DXXH_NAMESPACE=rd_']  # it has a copy of xxHash
-        + cc.get_supported_arguments('-ftrivial-auto-var-init=uninitialized',
-                                     '-fzero-call-used-regs=skip', '-fstrict-flex-arrays=0',
-                                     '-Wno-jump-misses-init')
-        + (sanitized ? ['-O0'] : []),
-      include_directories: include_directories(rdkafka_root / 'src'),
-      dependencies: [openssl_dep, zlib_dep, zstd_dep, lz4_dep, threads_dep, dl_dep,
+  rdkafka_arguments = [
+    '-w', '-std=gnu11', '-fno-sanitize=undefined', '-fno-strict-aliasing', '-g0',
+    '-DXXH_NAMESPACE=rd_',  # it has a copy of xxHash
+  ] + cc.get_supported_arguments('-ftrivial-auto-var-init=uninitialized',
+    '-fzero-call-used-regs=skip', '-fstrict-flex-arrays=0', '-Wno-jump-misses-init')
+  rdkafka_options = {
+    'include_directories': include_directories(rdkafka_root / 'src'),
+    'dependencies': [openssl_dep, zlib_dep, zstd_dep, lz4_dep, threads_dep, dl_dep,
                      cc.find_library('m')],
-      override_options: ['warning_level=0']),
+    'override_options': ['warning_level=0'],
+  }
+  rdkafka_idle = []
+  if rdkafka_idle_sources.length() > 0
+    rdkafka_idle = static_library('rdkafka_idle', rdkafka_idle_sources, kwargs: rdkafka_options,
+      c_args: rdkafka_arguments + ['-O0'], build_by_default: false,
+    ).extract_all_objects(recursive: false)
+  endif
+  rdkafka_dep = declare_dependency(
+    link_with: static_library('rdkafka', rdkafka_sources, kwargs: rdkafka_options,
+      c_args: rdkafka_arguments, objects: rdkafka_idle),
     include_directories: include_directories(rdkafka_root / 'include', is_system: true))
 else
   rdkafka_dep = dependency('rdkafka', version: '>=2.8')
