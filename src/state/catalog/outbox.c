@@ -392,16 +392,20 @@ status catalog_outbox_list(struct kv_reader *view, struct arena *arena, size_t m
     size_t size_count = 0;
     size_t waiting = 0; /* number of warehouses with jobs */
     size_t count = 0;
-    struct catalog_publish_job *jobs = ARENA_ARRAY(arena, struct catalog_publish_job, max + 1);
+    size_t total = 0;
+    TRY(catalog_outbox_sizes(view, arena, max, diag, &sizes, &size_count));
+    for (size_t i = 0; i < size_count; i++) {
+        waiting += sizes[i].count > 0;
+        total += sizes[i].count;
+    }
+    struct catalog_publish_job *jobs =
+        ARENA_ARRAY(arena, struct catalog_publish_job, u64_min(total, max) + 1);
     if (jobs == NULL)
         return FAIL(diag, NOMEM, "could not list the outbox: memory budget exhausted");
-    TRY(catalog_outbox_sizes(view, arena, max, diag, &sizes, &size_count));
-    for (size_t i = 0; i < size_count; i++)
-        waiting += sizes[i].count > 0;
     for (size_t i = 0; i < size_count; i++) {
         if (sizes[i].count == 0)
             continue;
-        size_t share = (max - count + waiting - 1) / waiting;
+        size_t share = (size_t)u64_min((max - count + waiting - 1) / waiting, sizes[i].count);
         waiting--;
         TRY(list_warehouse(&context, sizes[i].id, jobs, count + share, &count));
         ASSERT(count <= max);
