@@ -2,11 +2,12 @@
 """Manifests that tarn writes, read by others: tables of PyIceberg and DuckDB get their manifests
 rewritten, and nothing that a reader sees may change."""
 
+import copy
 import threading
 
 from harness import needs_node
 from test_jobs import submitted
-from test_plan import SPECS, make, plan, random_filter, rows_of
+from test_plan import SPECS, ReadOnce, make, plan, random_filter, rows_of
 from test_worker import ended, workers
 
 
@@ -40,6 +41,12 @@ def rows_of_duckdb(engine, namespace):
     return sorted(map(repr, engine.sql(f"FROM lake.{namespace}.t").fetchall()))
 
 
+def filtered_rows(table, filters):
+    table = copy.copy(table)
+    table.io = ReadOnce(table)
+    return [rows_of(table.scan(row_filter=row_filter)) for row_filter in filters]
+
+
 @needs_node
 def test_manifests_of_every_partition_type(target):
     queue = target.name("queue")
@@ -52,15 +59,14 @@ def test_manifests_of_every_partition_type(target):
             before, count = entries(table)
             rows = rows_of_duckdb(engine, namespace)
             filters = [random_filter(draw) for _ in range(0 if nulls else 3)]
-            filtered = [rows_of(table.scan(row_filter=row_filter)) for row_filter in filters]
+            filtered = filtered_rows(table, filters)
             result = rewrite(target, queue, namespace)
             after, now = entries(table)
             assert (result["rewritten-manifests"], result["added-manifests"]) == (count, 1), result
             assert (count, now) == (3, 1)
             assert before == after, name
             assert rows_of_duckdb(engine, namespace) == rows, name
-            for row_filter, wanted in zip(filters, filtered):
-                assert rows_of(table.scan(row_filter=row_filter)) == wanted, (name, row_filter)
+            assert filtered_rows(table, filters) == filtered, (name, filters)
             assert rewrite(target, queue, namespace)["commits"] == 0, "it was good already"
             summary = table.current_snapshot().summary
             assert summary["total-data-files"] == str(len(after)), summary

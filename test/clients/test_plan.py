@@ -8,6 +8,7 @@ finer than PyIceberg's but never lose a row: files are compared as sets, rows as
 import datetime
 import decimal
 import json
+import pathlib
 import random
 import uuid
 
@@ -18,7 +19,7 @@ from harness import assert_error, exchange, reference_differs, single_node
 from pyiceberg.expressions import (AlwaysTrue, And, EqualTo, GreaterThan, GreaterThanOrEqual, In,
                                    IsNaN, IsNull, LessThan, LessThanOrEqual, Not, NotEqualTo, NotIn,
                                    NotNaN, NotNull, NotStartsWith, Or, StartsWith)
-from pyiceberg.io.pyarrow import write_file
+from pyiceberg.io.pyarrow import PyArrowFileIO, write_file
 from pyiceberg.partitioning import (PartitionField, PartitionFieldValue, PartitionKey,
                                     PartitionSpec)
 from pyiceberg.schema import Schema
@@ -166,6 +167,21 @@ def make(target, parts, nulls, version=2, writes=4, seed=0):
     return draw, table, remote.load_table((namespace, "t"))
 
 
+class ReadOnce(PyArrowFileIO):
+    """Lets many scans of an unchanged table share one download of each file."""
+
+    def __init__(self, table):
+        super().__init__(table.io.properties)
+        self.source, self.folder, self.copies = table.io, runner.scratch("tarn-plan-"), {}
+
+    def new_input(self, location):
+        if location not in self.copies:
+            with self.source.new_input(location).open() as file:
+                (copy := pathlib.Path(self.folder, str(uuid.uuid4()))).write_bytes(file.read())
+            self.copies[location] = str(copy)
+        return super().new_input(self.copies[location])
+
+
 def files_of(scan):
     return {task.file.file_path: sorted(d.file_path for d in task.delete_files)
             for task in scan.plan_files()}
@@ -203,6 +219,7 @@ def test_an_empty_table(target):
 def run_spec(target, name, nulls=0.0):
     draw, local, remote = make(target, SPECS[name], nulls, writes=3, seed=len(name))
     count = 40 if runner.ALL else 10  # PyIceberg reads the rows of each filter twice
+    local.io = remote.io = ReadOnce(remote)
     compare(local, remote, [random_filter(draw) for _ in range(count)], exact=False)
 
 

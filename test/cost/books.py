@@ -80,14 +80,16 @@ def listed_bytes(folder):
 
 def judge(table):
     """By PyIceberg's reading of the manifests, for a table without expired snapshots."""
-    holder = {}
+    holder, entries = {}, {}
 
     def hold(name, snapshots):
         for snapshot in snapshots:
             holder[files.path(snapshot.manifest_list)] = "metadata"
             for manifest in snapshot.manifests(table.io):
-                holder[files.path(manifest.manifest_path)] = "metadata"
-                for entry in manifest.fetch_manifest_entry(table.io):
+                holder[path := files.path(manifest.manifest_path)] = "metadata"
+                if path not in entries:  # most snapshots share their manifests
+                    entries[path] = manifest.fetch_manifest_entry(table.io)
+                for entry in entries[path]:
                     holder[files.path(entry.data_file.file_path)] = name
 
     hold("history", table.snapshots())

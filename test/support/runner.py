@@ -14,6 +14,7 @@ import contextlib
 import dataclasses
 import faulthandler
 import functools
+import gc
 import importlib
 import json
 import multiprocessing
@@ -136,6 +137,7 @@ def _limited(seconds: int) -> Iterator[None]:
 
 def attempt(name: str, test: Test, fixture: Fixture | None = None, limit_s: int = 0) -> Result:
     """Runs `test`, with what the fixture gives if there is one. It may return a text to show."""
+    gc.set_threshold(20_000)  # with Python's 700, tests search their rows for cycles very often
     outer, scope, begin = _scope(), _Scope(), time.monotonic()
     _THREAD.scope = scope
     try:
