@@ -18,6 +18,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 import textwrap
 import threading
 import time
@@ -31,6 +32,7 @@ from suite_table import Outcome, Suite  # noqa: E402
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 LOGS = ROOT / "build-logs"
 SANITIZERS = {"asan": "address", "tsan": "thread"}
+MEMORY, MEMORY_FREE_BYTES = "/dev/shm", 8 << 30
 
 
 def say(text: str) -> None:
@@ -42,6 +44,16 @@ def is_privileged() -> bool:
     """Whether tests may make namespaces and mounts. Root in a container often may not."""
     return os.geteuid() == 0 and subprocess.run(
         ["sh", "-c", "unshare --net --mount true"], capture_output=True).returncode == 0
+
+
+def folder_in_memory(name: str) -> str | None:
+    """A new folder, if memory has room for the files of a suite and allows programs among them."""
+    with contextlib.suppress(OSError):
+        found = os.statvfs(MEMORY)
+        if found.f_bavail * found.f_frsize >= MEMORY_FREE_BYTES and not found.f_flag & os.ST_NOEXEC:
+            os.chmod(folder := tempfile.mkdtemp(prefix=f"tarn-{name}-", dir=MEMORY), 0o1777)
+            return folder
+    return None
 
 
 class Run:
@@ -161,6 +173,8 @@ class Run:
             reports.mkdir()
             command.insert(0, "test/support/sanitized")
         has_elections = suite.waits or suite.setup == "production"
+        if memory := suite.in_memory and not self.options.long and folder_in_memory(suite.name):
+            variables["TMPDIR"] = memory
         status = self.call(command if has_elections else [*nice, *command], log, variables, limit_s)
         present = {*self.needs_of(suite), *["all"] * (self.everything and suite.has_extras),
                    *["long"] * self.options.long, *(["root"] if is_privileged() else []),
@@ -169,6 +183,13 @@ class Run:
         for report in sorted(reports.glob("*")):
             outcome.problems.append(f"a sanitizer has written {report.relative_to(ROOT)}:\n"
                                     + report.read_text(errors="replace")[:3000])
+        if memory and outcome.failures:  # what failed tests have kept must not fill the memory
+            kept = tempfile.mkdtemp(prefix=f"tarn-{suite.name}-")
+            subprocess.run(["cp", "-a", f"{memory}/.", kept], check=False)
+            with open(log, "a") as output:
+                output.write(f"{memory} has moved to {kept}\n")
+        if memory:
+            shutil.rmtree(memory, ignore_errors=True)
         return outcome
 
     def run_suite(self, suite: Suite) -> None:

@@ -34,6 +34,7 @@ class Suite:
     setup: str = "simple"
     waits: bool = False
     computes: bool = False
+    in_memory: bool = False
     replaces: str = ""
     has_extras: bool = True
     skips: dict[str, list[str]] = dataclasses.field(default_factory=dict)

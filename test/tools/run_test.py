@@ -136,6 +136,21 @@ class Run(unittest.TestCase):
         self.suite("unserved", GOOD, 'needs = ["broken"]')
         self.assertIn("could not install: broken", self.expect(1, "1 passed, 1 failed"))
 
+    def test_a_folder_in_memory_goes_and_a_failure_keeps_its_files(self):
+        runner, memory, disk = (self.tree / each for each in ("test/run.py", "memory", "disk"))
+        runner.write_text(runner.read_text().replace('"/dev/shm", 8 << 30', f'"{memory}", 0'))
+        memory.mkdir()
+        disk.mkdir()
+        self.suite("s", f'echo "$TMPDIR" >"$TMPDIR/left"; {GOOD}; exit "$STATUS"',
+                   "in_memory = true")
+        self.expect(0, "1 passed", TMPDIR=str(disk), STATUS="0")
+        self.assertEqual([*memory.iterdir(), *disk.iterdir()], [])
+        self.expect(1, "status 3", TMPDIR=str(disk), STATUS="3")
+        self.assertEqual([*memory.iterdir()], [])
+        self.assertIn(str(memory), next(disk.glob("*/left")).read_text())
+        self.expect(0, "1 passed", "--long", TMPDIR=str(disk), STATUS="0")
+        self.assertTrue((disk / "left").exists())
+
     def test_a_script_without_a_row(self):
         self.suite("s", GOOD)
         self.script("test/suites/forgotten.sh", GOOD)
