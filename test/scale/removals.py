@@ -8,6 +8,7 @@ import glob
 import io
 import json
 import os
+import re
 import shutil
 import sys
 import urllib.request
@@ -170,15 +171,20 @@ def test_the_worker_reads_and_not_the_leader(lake):
     age(table)
     data = set(glob.glob(f"{files.path(table.location())}/data/**/*.*", recursive=True))
 
-    def reads(work, share):
-        before = [large.bytes_read(each) for each in (lake.world.nodes[0], worker)]
+    def from_store(node):
+        return sum(map(float, re.findall(r'(?m)^tarn_objstore_bytes_total{.*"read"} (\S+)',
+                                         lake.world.look(node, "/metrics"))))
+
+    def reads(work, bytes_of=large.bytes_read):
+        before = bytes_of(lake.world.nodes[0]), large.bytes_read(worker)
         work()
-        assert large.bytes_read(lake.world.nodes[0]) - before[0] < size * share
+        assert 0 < bytes_of(lake.world.nodes[0]) - before[0] < size / 10
         assert large.bytes_read(worker) - before[1] > size
-    reads(lambda: lake.wait(orphans(lake)), 0.1)
-    reads(lambda: (expire(lake), until_purged(lake, 1)), 0.1)
+    reads(lambda: lake.wait(orphans(lake)))
+    reads(lambda: (expire(lake), until_purged(lake, 1)))
     assert data - stored(table) == set(gone)
-    reads(lambda: (purge(lake), until_purged(lake, 2)), 0.6)  # the names, from its socket
+    # The leader also reads all names from its socket, and reads them again whenever it was busy.
+    reads(lambda: (purge(lake), until_purged(lake, 2)), from_store)
     assert stored(table) == set()
     assert searches(lake) == [(find, "done") for find in (
         "orphans", "data-files", "manifests", "data-files", "manifests")]
