@@ -87,6 +87,10 @@ if sanitized
   add_project_arguments('-fno-sanitize-recover=all', language: 'c')
 endif
 
+# With AddressSanitizer, optimizing most files takes longer than it saves in all tests together. So
+# that build optimizes only the libraries with these options, in which the tests spend their time.
+busy_code = sanitized and get_option('optimization') == '0' ? ['optimization=1'] : []
+
 # A sanitizer intercepts the throwing of C++ exceptions and looks the real function up at the start.
 # DuckDB is loaded later, so the C++ library must be there already.
 if sanitized

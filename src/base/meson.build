@@ -5,5 +5,6 @@ base_lib = static_library('base',
   'percent.c', 'prng.c', 'property.c', 'redact.c', 'snappy.c', 'status.c', 'str.c', 'timefmt.c',
   'suggest.c', 'words.c',
   'uuid.c', 'zone.c',
-  include_directories: src_inc, dependencies: [yyjson_dep, isal_dep, xxhash_dep, zlib_dep])
+  include_directories: src_inc, dependencies: [yyjson_dep, isal_dep, xxhash_dep, zlib_dep],
+  override_options: busy_code)
 base_dep = declare_dependency(link_with: base_lib, include_directories: src_inc)

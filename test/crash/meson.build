@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Power cuts and damage: on virtual disks, and where the machine permits on a real file system.
-wal_files = static_library('wal_files', 'wal_files.c', dependencies: [wal_model_dep, cmocka_dep])
+wal_files = static_library('wal_files', 'wal_files.c', dependencies: [wal_model_dep, cmocka_dep],
+  override_options: busy_code)
 foreach name : ['wal_power_cut', 'wal_damage', 'wal_salvage', 'snapshot_power_cut']
   test('crash-' + name.replace('_', '-'),
     executable(name + '_test', name + '_test.c', link_with: wal_files,

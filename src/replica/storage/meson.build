@@ -7,6 +7,7 @@ storage_lib = static_library('storage',
   'snapshot.c', 'snapshot_manifest.c', 'snapshot_restore.c', 'snapshot_transfer.c',
   'state_lmdb.c', 'state_mem.c',
   include_directories: src_inc,
-  dependencies: [base_dep, kv_dep, env_dep, lmdb_dep, xxhash_dep, threads_dep])
+  dependencies: [base_dep, kv_dep, env_dep, lmdb_dep, xxhash_dep, threads_dep],
+  override_options: busy_code)
 storage_dep = declare_dependency(link_with: storage_lib, include_directories: src_inc,
   dependencies: [base_dep, kv_dep, env_dep])

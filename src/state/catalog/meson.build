@@ -37,6 +37,6 @@ catalog_lib = static_library('catalog',
   'view/view_requirement.c', 'view/view_rows.c', 'view/view_store.c', 'view/view_update.c',
   'view/view_version.c',
   include_directories: src_inc, dependencies: [base_dep, kv_dep, schema_dep, delta_dep, hive_dep,
-  zstd_dep])
+  zstd_dep], override_options: busy_code)
 catalog_dep = declare_dependency(link_with: catalog_lib, include_directories: src_inc,
   dependencies: [base_dep, kv_dep, schema_dep, delta_dep, hive_dep])

@@ -4,6 +4,7 @@ decode_lib = static_library('decode',
   'proto_descriptor.c', 'proto_known.c', 'proto_row.c', 'proto_schema.c', 'proto_tokens.c',
   'pulsar_schema.c', 'row_text.c', 'schema_fetch.c', 'schemas.c', 'shape.c',
   include_directories: src_inc,
-  dependencies: [base_dep, iceberg_dep, net_dep, object_store_dep, pipelines_dep])
+  dependencies: [base_dep, iceberg_dep, net_dep, object_store_dep, pipelines_dep],
+  override_options: busy_code)
 decode_dep = declare_dependency(link_with: decode_lib, include_directories: src_inc,
   dependencies: [base_dep, iceberg_dep, net_dep, object_store_dep, pipelines_dep])
