@@ -146,7 +146,10 @@ class Formats(Lake):
 
 
 def actions(folder, version):
-    return list(map(json.loads, files.read(f"{folder}/_delta_log/{version:020}.json").splitlines()))
+    """A task is complete with its commit, and the leader publishes the Delta version afterwards."""
+    file = f"{folder}/_delta_log/{version:020}.json"
+    until(lambda: files.exists(file), f"{file} is published")
+    return list(map(json.loads, files.read(file).splitlines()))
 
 
 def write_log(location, *actions):
