@@ -95,11 +95,12 @@ class Lake:
         return self.changed(token=self.admin.call("POST", "/management/v1/access/tokens",
                                                   {"user": name})["token"])
 
-    def new_warehouse(self, name: str, *flags: str) -> Self:
-        """A further one in the same kind of store; the same user's clients of it."""
+    def new_warehouse(self, name: str, *flags: str, **storage: str) -> Self:
+        """A further one in the same kind of store; the same user's clients of it. `storage`
+        replaces fields of its S3 profile."""
         if self.world.is_production:
             profile = files.write(f"{self.world.folder}/profile.json",
-                                  json.dumps(minio.server().profile()))
+                                  json.dumps(minio.server().profile() | storage))
             self.admin.tarn("warehouse", "create", name, f"{minio.server().new_bucket()}/{name}",
                             "--storage", profile, *flags)
             self.admin.tarn("grant", ",".join(ON_WAREHOUSE), "on", "warehouse", name, "to", USER)

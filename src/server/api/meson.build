@@ -3,7 +3,7 @@ subdir('debug')
 api_lib = static_library('api', console_sources, debug_sources,
   'api.c', 'authenticate.c', 'checking.c', 'events.c', 'forward.c', 'forward_server.c',
   'forward_wire.c', 'origin.c', 'pool_job.c', 'reading.c', 'server.c', 'server_config.c',
-  'server_warehouses.c', 'writing.c', 'admin/sharing.c',
+  'published.c', 'server_warehouses.c', 'writing.c', 'admin/sharing.c',
   'admin/admin.c', 'admin/cluster.c', 'admin/gauges.c', 'admin/health.c', 'admin/hot_tables.c',
   'cost/advice.c', 'cost/charges.c', 'cost/focus.c', 'cost/items.c', 'cost/query.c',
   'cost/report.c',

@@ -2,8 +2,8 @@
 /*
  * tables_read.c - tables and views as Hive's clients expect them, and their lists.
  */
-#include "io/net/http/http_client.h"
 #include "server/api/hive/hive_call.h"
+#include "server/api/published.h"
 #include "server/background/meter/loads.h"
 #include "table/hive/types.h"
 
@@ -16,25 +16,11 @@ enum { SCRATCH_BYTES = 1 << 30, KEPT_BYTES = 256 << 10 };
 /* Its clients get only the name of the file, and a warehouse may publish after its answers. */
 static status await_file(struct hive_call *self, struct str location)
 {
-    struct env *env = self->call.api->env;
-    uint64_t end_ns = env->ops->monotonic_ns(env) + PUBLISHER_WAIT_SECONDS * UINT64_C(1000000000);
-    struct object_store *store;
-    uint64_t size = 0;
-
     self->must_block = true;
     if (!self->may_block)
         return (status){STATUS_UNAVAILABLE};
-    TRY(catalog_file_check(self->context.arena, &self->warehouse, location, "The metadata file",
-                           self->diag, &location));
-    TRY(hive__store(self, &store));
-    for (uint32_t pause_ms = 1; !is_ok(store->ops->size(store, location, NULL, &size));
-         pause_ms += pause_ms < 100 ? pause_ms : 0) {
-        if (env->ops->monotonic_ns(env) > end_ns)
-            return FAIL(self->diag, UNAVAILABLE,
-                        "the table's newest metadata file is not written yet; try again");
-        http_client_pause(pause_ms);
-    }
-    return OK;
+    return published_await(self->call.api, &self->warehouse, location,
+                           "The table's newest metadata file", self->context.arena, self->diag);
 }
 
 static void put_storage(struct buf *out, const struct catalog_hive_summary *summary)

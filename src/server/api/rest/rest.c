@@ -8,6 +8,7 @@
 #include "server/api/rest/rest.h"
 
 #include "server/api/forward.h"
+#include "server/api/published.h"
 #include "server/api/rest/call.h"
 #include "server/api/rest/early_answer.h"
 #include "server/api/rest/rebase.h"
@@ -197,7 +198,19 @@ static status evaluate_read(struct api_call *call)
     context.stamp = call->snapshot->meta.stamp;
     TRY(catalog_read(&context, &call->request, &call->response));
     count_use(call);
+    if (call->door != NULL && call->door->needs_file != NULL)
+        TRY(call->door->needs_file(call, &call->needed_file));
     return OK;
+}
+
+static status await_needed_file(struct api_call *call)
+{
+    struct arena *arena = call->exchange->arena;
+    struct catalog_warehouse warehouse;
+    TRY(catalog_warehouse_get(&call->snapshot->reader, arena, call->request.warehouse,
+                              call->api->options, &call->diag, &warehouse));
+    return published_await(call->api, &warehouse, call->needed_file, "The table's newest version",
+                           arena, &call->diag);
 }
 
 static void read_ready(struct http_exchange *exchange)
@@ -217,8 +230,10 @@ static void read_ready(struct http_exchange *exchange)
     }
     bool loads = call->request.op == CATALOG_TABLE_LOAD || call->request.op == CATALOG_VIEW_LOAD;
     bool plans = call->request.op == CATALOG_TABLE_PLAN || call->request.op == CATALOG_TABLE_TASKS;
-    if (call->api->verify_metadata_files && loads && is_ok(call->result) &&
-        call->response.metadata_location.size > 0)
+    if (call->needed_file.size > 0 && is_ok(call->result))
+        run_on_pool(call, JOB_WAITS_FOR_FILES, await_needed_file, finish_later);
+    else if (call->api->verify_metadata_files && loads && is_ok(call->result) &&
+             call->response.metadata_location.size > 0)
         run_on_pool(call, JOB_WAITS_FOR_FILES, call__verify, finish_later);
     else if (plans && is_ok(call->result))
         run_on_pool(call, JOB_WAITS_FOR_FILES, call__plan, finish_later);

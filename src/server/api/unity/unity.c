@@ -216,6 +216,9 @@ static status parse(struct unity_call *self, struct str path)
             TRY(take_names(self, str_slice(wanted, 1, wanted.size - 1), part));
     self->door.answer = route->answer;
     self->door.blocks = route->blocks;
+    /* DuckDB takes a table from the list of its schema, and then asks only for keys. */
+    if (route->op == CATALOG_TABLE_LOAD || route->op == CATALOG_TABLE_CREDENTIALS)
+        self->door.needs_file = unity__unpublished;
     call->request.op = route->op;
     TRY(call__parse_rest(call));
     self->sent = call->request.body;

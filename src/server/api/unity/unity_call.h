@@ -59,6 +59,8 @@ unity_parse unity__parse_staging, unity__parse_staged_credentials, unity__parse_
 /* --- unity_table.c: a table in the two forms --- */
 
 unity_answer unity__table;
+/* The file of the table's newest version, if a reader could miss that version; else empty. */
+status unity__unpublished(struct api_call *call, struct str *out);
 status unity__write_info(struct unity_call *self, struct str name,
                          const struct catalog_delta_log *log, struct arena *scratch);
 
