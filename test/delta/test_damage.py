@@ -109,6 +109,24 @@ def test_a_lost_delta_log_is_told():
         lake.tarn("table", "verify", "ns.lone")
 
 
+def test_a_log_without_its_newest_commit_is_not_read_by_name():
+    lake = shared()
+    filled(lake, "headless", [1], [2], properties=ON)
+    newest = f"{lake.folder('headless')}/_delta_log/{2:020}.json"
+    content = files.read(newest)
+
+    def is_refused():
+        if files.exists(newest):  # the publisher may write it again while it is in the outbox
+            files.remove(newest)
+        return lake.send("GET", lake.route("headless")).status_code == 400
+    until(is_refused, "a refusal", 60)
+    with refused(f"lacks its newest commit {2:020}.json"):
+        lake.as_delta("headless")
+    assert "lacks the newest commit" in until_damaged(lake, "headless")
+    files.write(newest, content)
+    assert ids(lake.agree("headless")) == [1, 2]
+
+
 def test_a_repair_shows_the_lost_rows_and_asks():
     lake = shared()
     table = lake.create("repaired", ON)

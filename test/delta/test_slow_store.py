@@ -11,22 +11,27 @@ import proxy
 from both import UNITY, ids, rows, start
 from waiting import until
 
+READERS = 16  # more than a node has threads for the files of one warehouse
+
 
 class SlowLog(proxy.Proxy):
-    """Stands before the store, and holds new Delta versions back until `opened` is set."""
+    """Stands before the store, and holds new versions of `t` back until `opened` is set."""
 
     def __init__(self):
         super().__init__(minio.server().uri)
         self.opened, self.opens_when_missed = threading.Event(), True
         self.opened.set()
+        self.misses = 0
 
     def between(self, asked, ask):
-        is_version = re.search(r"/_delta_log/\d{20}\.json", asked.path)
+        is_version = re.search(r"/t-[^/]*/_delta_log/\d{20}\.json", asked.path)
         if is_version and asked.method == "PUT":
             self.opened.wait(120)
         answer = ask()
-        if is_version and answer.status == 404 and self.opens_when_missed:
-            self.opened.set()
+        if is_version and answer.status == 404:
+            self.misses += 1
+            if self.opens_when_missed:
+                self.opened.set()
         return answer
 
 
@@ -63,3 +68,12 @@ def test_a_reader_by_name_gets_the_newest_version_or_an_error():
                                    (lake.route("t"), f"{UNITY}/tables/slow.ns.t")):
                 assert answer.status_code == 503 and "not written yet" in answer.text, answer.text
         assert ids(lake.agree("t")) == [1, 2, 3, 4]
+        other = lake.create("other")
+        leader = lake.changed(uri=lake.world.door(lake.world.leader())[0])
+        with unpublished(lake, store, 5), ThreadPoolExecutor(READERS) as pool:
+            store.misses = 0
+            loads = [pool.submit(leader.send, "GET", lake.route("t")) for _ in range(READERS)]
+            until(lambda: store.misses > 2 * READERS, "the readers wait")
+            other.append(rows(1))
+            store.opened.set()
+            assert all(each.result().ok for each in loads), "the readers have held up a commit"

@@ -7,11 +7,11 @@
 #include "io/net/http/http_client.h"
 
 status published_await(struct api *api, const struct catalog_warehouse *warehouse,
-                       struct str location, const char *what, struct arena *arena,
-                       struct diag *diag)
+                       struct str location, const char *what, uint64_t since_ns,
+                       struct arena *arena, struct diag *diag)
 {
     struct env *env = api->env;
-    uint64_t end_ns = env->ops->monotonic_ns(env) + PUBLISHER_WAIT_SECONDS * UINT64_C(1000000000);
+    uint64_t end_ns = since_ns + PUBLISHER_WAIT_SECONDS * UINT64_C(1000000000);
     struct object_store *store;
     uint64_t size = 0;
 

@@ -8,8 +8,8 @@
  */
 #include "server/api/api.h"
 
-/* Blocks for up to PUBLISHER_WAIT_SECONDS. `what` begins the message, as in "The table's newest
- * metadata file". UNAVAILABLE: the file has not come. */
+/* Blocks until PUBLISHER_WAIT_SECONDS after `since_ns` at most. `what` begins the message, as in
+ * "The table's newest metadata file". UNAVAILABLE: the file has not come. */
 status published_await(struct api *api, const struct catalog_warehouse *warehouse,
-                       struct str location, const char *what, struct arena *arena,
-                       struct diag *diag);
+                       struct str location, const char *what, uint64_t since_ns,
+                       struct arena *arena, struct diag *diag);

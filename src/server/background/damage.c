@@ -84,7 +84,6 @@ void damage_check_delta_log(struct log *log, struct env *env, struct object_stor
         damage_report(log, table.warehouse.name, &table.ident,
                       arena_printf(arena,
                                    "its Delta log lacks the commits before version %" PRId64
-                                   "\nto make the log anew, set " DELTA_ENABLED
-                                   " to false, delete " DELTA_LOG ", and set it to true",
+                                   "\n" DAMAGE_NEW_DELTA_LOG,
                                    commit->version));
 }

@@ -16,11 +16,14 @@ enum { SCRATCH_BYTES = 1 << 30, KEPT_BYTES = 256 << 10 };
 /* Its clients get only the name of the file, and a warehouse may publish after its answers. */
 static status await_file(struct hive_call *self, struct str location)
 {
+    struct env *env = self->call.api->env;
+
     self->must_block = true;
     if (!self->may_block)
         return (status){STATUS_UNAVAILABLE};
     return published_await(self->call.api, &self->warehouse, location,
-                           "The table's newest metadata file", self->context.arena, self->diag);
+                           "The table's newest metadata file", env->ops->monotonic_ns(env),
+                           self->context.arena, self->diag);
 }
 
 static void put_storage(struct buf *out, const struct catalog_hive_summary *summary)

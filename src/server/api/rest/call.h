@@ -35,8 +35,9 @@ struct call_door {
     status (*answer)(struct api_call *call); /* after a success: replaces the response's body */
     bool blocks;                             /* `answer` needs a pool thread */
     struct str (*error)(struct api_call *call, int *in_http);
-    /* After a read: names a file that must be published before the answer, or none. May be NULL. */
-    status (*needs_file)(struct api_call *call, struct str *out);
+    /* After a read: sets call->door_check. Then `check` runs on a pool thread. May be NULL. */
+    status (*plan_check)(struct api_call *call);
+    status (*check)(struct api_call *call);
     /* In place of those above (hive/): gets a write back when it has ended, on any thread. The
      * door sends a request to the leader and answers by itself. */
     void (*ended)(struct api_call *call);
@@ -72,7 +73,7 @@ struct api_call {
     struct api_read read;
     struct proposal proposal;
     struct publisher_wait wait;
-    struct str needed_file; /* of door->needs_file */
+    enum { DOOR_CHECKS_NOTHING, DOOR_ASKS_STORE, DOOR_AWAITS_PUBLISHER } door_check;
     struct event_wait news;
     size_t awaited; /* number of versions of response.await whose files exist */
     struct pool_job job;

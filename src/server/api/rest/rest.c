@@ -8,7 +8,6 @@
 #include "server/api/rest/rest.h"
 
 #include "server/api/forward.h"
-#include "server/api/published.h"
 #include "server/api/rest/call.h"
 #include "server/api/rest/early_answer.h"
 #include "server/api/rest/rebase.h"
@@ -28,9 +27,9 @@ static struct catalog_context context_of(struct api_call *call, struct kv_reader
 
 /* --- work that blocks or takes long: on a pool thread --- */
 
-/* Jobs may wait long for the files of a warehouse, or for keys to them. Then they delay only jobs
- * that wait for the same. */
-enum job_wait { JOB_NEVER_WAITS, JOB_WAITS_FOR_FILES, JOB_WAITS_FOR_KEYS };
+/* Jobs may wait long for the files of a warehouse, for keys to them, or for the publisher. Then
+ * they delay only jobs that wait for the same. */
+enum job_wait { JOB_NEVER_WAITS, JOB_WAITS_FOR_FILES, JOB_WAITS_FOR_KEYS, JOB_WAITS_FOR_PUBLISHER };
 
 static uint64_t what_it_waits_for(const struct api_call *call, enum job_wait wait)
 {
@@ -198,19 +197,20 @@ static status evaluate_read(struct api_call *call)
     context.stamp = call->snapshot->meta.stamp;
     TRY(catalog_read(&context, &call->request, &call->response));
     count_use(call);
-    if (call->door != NULL && call->door->needs_file != NULL)
-        TRY(call->door->needs_file(call, &call->needed_file));
-    return OK;
+    return call->door != NULL && call->door->plan_check != NULL ? call->door->plan_check(call) : OK;
 }
 
-static status await_needed_file(struct api_call *call)
+static bool verifies(const struct api_call *call)
 {
-    struct arena *arena = call->exchange->arena;
-    struct catalog_warehouse warehouse;
-    TRY(catalog_warehouse_get(&call->snapshot->reader, arena, call->request.warehouse,
-                              call->api->options, &call->diag, &warehouse));
-    return published_await(call->api, &warehouse, call->needed_file, "The table's newest version",
-                           arena, &call->diag);
+    bool loads = call->request.op == CATALOG_TABLE_LOAD || call->request.op == CATALOG_VIEW_LOAD;
+    return call->api->verify_metadata_files && loads && call->response.metadata_location.size > 0;
+}
+
+static status check_files(struct api_call *call)
+{
+    if (call->door_check != DOOR_CHECKS_NOTHING)
+        TRY(call->door->check(call));
+    return verifies(call) ? call__verify(call) : OK;
 }
 
 static void read_ready(struct http_exchange *exchange)
@@ -228,13 +228,11 @@ static void read_ready(struct http_exchange *exchange)
         start(call);
         return;
     }
-    bool loads = call->request.op == CATALOG_TABLE_LOAD || call->request.op == CATALOG_VIEW_LOAD;
     bool plans = call->request.op == CATALOG_TABLE_PLAN || call->request.op == CATALOG_TABLE_TASKS;
-    if (call->needed_file.size > 0 && is_ok(call->result))
-        run_on_pool(call, JOB_WAITS_FOR_FILES, await_needed_file, finish_later);
-    else if (call->api->verify_metadata_files && loads && is_ok(call->result) &&
-             call->response.metadata_location.size > 0)
-        run_on_pool(call, JOB_WAITS_FOR_FILES, call__verify, finish_later);
+    if (call->door_check == DOOR_AWAITS_PUBLISHER && is_ok(call->result))
+        run_on_pool(call, JOB_WAITS_FOR_PUBLISHER, check_files, finish_later);
+    else if ((call->door_check == DOOR_ASKS_STORE || verifies(call)) && is_ok(call->result))
+        run_on_pool(call, JOB_WAITS_FOR_FILES, check_files, finish_later);
     else if (plans && is_ok(call->result))
         run_on_pool(call, JOB_WAITS_FOR_FILES, call__plan, finish_later);
     else

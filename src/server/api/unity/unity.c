@@ -218,7 +218,8 @@ static status parse(struct unity_call *self, struct str path)
     self->door.blocks = route->blocks;
     /* DuckDB takes a table from the list of its schema, and then asks only for keys. */
     if (route->op == CATALOG_TABLE_LOAD || route->op == CATALOG_TABLE_CREDENTIALS)
-        self->door.needs_file = unity__unpublished;
+        self->door.plan_check = unity__find_newest;
+    self->door.check = unity__check_newest;
     call->request.op = route->op;
     TRY(call__parse_rest(call));
     self->sent = call->request.body;

@@ -18,6 +18,7 @@ struct unity_call {
     struct str table_id;
     struct staging staged; /* the table that it stages, or whose keys it wants */
     bool only_reads;       /* the credentials that it asks for */
+    struct str newest;     /* the file of the table's newest version */
 
     struct buf text; /* of the answer */
     struct json_writer w;
@@ -59,10 +60,12 @@ unity_parse unity__parse_staging, unity__parse_staged_credentials, unity__parse_
 /* --- unity_table.c: a table in the two forms --- */
 
 unity_answer unity__table;
-/* The file of the table's newest version, if a reader could miss that version; else empty. */
-status unity__unpublished(struct api_call *call, struct str *out);
 status unity__write_info(struct unity_call *self, struct str name,
                          const struct catalog_delta_log *log, struct arena *scratch);
+
+/* --- unity_newest.c: the `plan_check` and the `check` of the door --- */
+
+unity_answer unity__find_newest, unity__check_newest;
 
 /* --- unity_credentials.c --- */
 

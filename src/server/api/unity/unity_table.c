@@ -4,7 +4,6 @@
  * the protocol and the metaData of its log.
  */
 #include "server/api/unity/unity_call.h"
-#include "table/delta/paths.h"
 
 #include <inttypes.h>
 
@@ -281,25 +280,4 @@ status unity__table(struct api_call *call)
     TRY(self->is_delta_api ? write_loaded(self, &log)
                            : unity__write_info(self, name, &log, context.arena));
     return unity__answer(self);
-}
-
-/* The readers of a shared table get its unpublished commits in the answer. The readers of a
- * published table list its log, and would take an older version for the newest. */
-status unity__unpublished(struct api_call *call, struct str *out)
-{
-    struct catalog_context context = unity__context(unity_of(call));
-    struct catalog_delta_log log;
-    bool is_pending = false;
-
-    *out = STR("");
-    TRY(catalog_outbox_pending(context.view, context.arena, call->response.warehouse,
-                               call->response.object_id, &call->diag, &is_pending));
-    if (!is_pending)
-        return OK;
-    TRY(catalog_delta_get(&context, call->response.warehouse, call->response.object_id, &log));
-    if (log.mode == DELTA_BY_CATALOG || log.commit_count == 0)
-        return OK;
-    const struct catalog_delta_commit *newest = &log.commits[log.commit_count - 1];
-    *out = delta_log_file(newest->table, newest->version, ".json", context.arena);
-    return out->data == NULL ? delta_exhausted(&call->diag) : OK;
 }
