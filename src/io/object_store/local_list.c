@@ -114,7 +114,7 @@ static status add_file(struct walk *walk, int folder, struct str path, struct st
                        struct diag *diag)
 {
     struct object_page *page = &walk->page;
-    struct object_entry entry;
+    struct object_entry entry = {.tier = OBJECT_HOT};
     if (!look(folder, name.data, &entry))
         return OK;
     if (page->count == OBJECT_PAGE_MAX) {

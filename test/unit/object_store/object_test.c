@@ -306,6 +306,7 @@ static void lists_are_whole_and_in_order(void **state)
         for (size_t i = 0; i < page.count; i++, seen++) {
             assert_true(seen == 0 || str_cmp(last, page.entries[i].location) < 0);
             assert_true(str_starts(page.entries[i].location, at(f, "l/")));
+            assert_int_equal(page.entries[i].tier, OBJECT_HOT);
             last = page.entries[i].location;
         }
         from = page.next;
