@@ -41,6 +41,33 @@ static status judge(struct log_check *self, struct str path, status read, const 
                             diag);
 }
 
+/* The version that the log must reach, or -1. Ask before the log is listed, because it grows. */
+static status ask_written(struct log_check *self, struct diag *diag, int64_t *out)
+{
+    const struct remote_table *table = self->check->table;
+    struct remote *remote = self->check->task->remote;
+    struct str name = remote_object_path(remote, &self->arena, &table->name, "tables");
+    struct str path = arena_printf(&self->arena, "/warehouse%.*s%.*s/delta-log",
+                                   STR_ARG(remote->prefix), STR_ARG(name));
+    struct remote_reply reply;
+    *out = -1;
+    if (name.data == NULL || path.data == NULL)
+        return delta_exhausted(diag);
+    status asked = remote_manage(remote, "GET", path, STR(""), &self->arena, diag, &reply);
+    if (asked.code == STATUS_NOT_FOUND) { /* a node of an older release */
+        diag_reset(diag);
+        worker_task_log(self->check->task, LOG_WARN,
+                        "the node does not name the newest Delta version, so the end of the Delta "
+                        "log is not checked. Upgrade the nodes");
+        return OK;
+    }
+    TRY(asked);
+    if (!str_eq_nocase(delta_text(reply.json, "table-uuid"), table->metadata->uuid))
+        return FAIL(diag, COMMIT_FAILED, "the table was replaced while it was being checked");
+    *out = delta_number(reply.json, "written-version", -1);
+    return OK;
+}
+
 /* The first commit of a new log may still be on its way to the store. */
 static status list_log(struct log_check *self, struct diag *diag, struct delta_listing *out)
 {
@@ -109,6 +136,8 @@ static status check_log(struct log_check *self, struct diag *diag)
     struct delta_listing listing;
     struct diag why = {.count = 0};
     bool is_whole = true;
+    int64_t written = -1;
+    TRY(ask_written(self, diag, &written));
     TRY(list_log(self, diag, &listing));
     if (listing.newest < 0)
         return judge(self, folder, FAIL(&why, CORRUPT, "the Delta log is missing"), &why, diag);
@@ -116,6 +145,12 @@ static status check_log(struct log_check *self, struct diag *diag)
         return judge(self, folder,
                      FAIL(&why, CORRUPT, "the Delta log lacks commits before version %" PRId64,
                           listing.newest),
+                     &why, diag);
+    if (listing.newest < written)
+        return judge(self, folder,
+                     FAIL(&why, CORRUPT,
+                          "the Delta log ends at version %" PRId64 ", but has had version %" PRId64,
+                          listing.newest, written),
                      &why, diag);
     const struct delta_segment segment = delta_segment_in(&listing, listing.newest);
     int64_t needed = segment.checkpoint.version + 1;

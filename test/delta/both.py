@@ -119,6 +119,13 @@ class Formats(Lake):
             assert lines(other) == lines(found), f"{reader}: {lines(other)}, not {lines(found)}"
         return found
 
+    def newest_commit(self, name):
+        """Its file, once the publisher is done with it and so will not write it again."""
+        route = f"/management/v1/warehouse/{self.warehouse}/namespaces/ns/tables/{name}/delta-log"
+        version = self.call("GET", route)["version"]
+        until(lambda: self.call("GET", route)["written-version"] == version, "a written log", 60)
+        return f"{self.folder(name)}/_delta_log/{version:020}.json"
+
     def until_followed(self, name, version):
         until(lambda: json.loads(self.table(name).properties["delta-log.state"]).get(
             "version", 0) == version, f"{name} follows version {version}")

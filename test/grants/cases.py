@@ -324,6 +324,7 @@ WAREHOUSES = [
     Case("BORROWER_REVOKE", f"POST {W}/{{t}}/borrowers", "table", "own",
          {"id": "00000001-0000-8000-8000-00000000002a", "revoked": True}, "NotFoundException"),
     Case("TABLE_ADVICE", f"GET {W}/{{t}}/advice", "table", "describe"),
+    Case("TABLE_DELTA_LOG", f"GET {W}/{{t}}/delta-log", "table", "describe"),
     Case("POLICY_LIST", f"GET {P}/{{ns}}/policies", "namespace", "describe"),
     Case("POLICY_CREATE", f"POST {P}/{{ns}}/policies", "namespace", "maintain", policy_body("new")),
     Case("POLICY_SHOW", f"GET /api/catalog{P}/{{policy}}", "namespace", "describe"),

@@ -254,6 +254,8 @@ status manage__policy_detach(struct manage_call *call, struct catalog_context *c
 status manage__policies_applicable(struct manage_call *call);
 /* manage_advice.c */
 status manage__advice(struct manage_call *call);
+/* manage_delta.c */
+status manage__delta_log(struct manage_call *call);
 /* manage_conditions.c */
 status manage__conditions(struct manage_call *call);
 /* ../cost/ */

@@ -117,6 +117,7 @@ static const struct manage_route own_routes[] = {
     OBJECT("warehouse/{w}/namespaces/{ns}/tables/{t}/protection", TABLE),
     OBJECT("warehouse/{w}/namespaces/{ns}/views/{v}/protection", VIEW),
     READ("warehouse/{w}/namespaces/{ns}/tables/{t}/advice", TABLE_ADVICE, manage__advice),
+    READ("warehouse/{w}/namespaces/{ns}/tables/{t}/delta-log", TABLE_DELTA_LOG, manage__delta_log),
     ROUTE(GET, "warehouse/{w}/namespaces/{ns}/tables/{t}/borrowers", BORROWER_LIST,
           .is_of_leader = true, .check = manage__borrowers),
     CHANGE(POST, "warehouse/{w}/namespaces/{ns}/tables/{t}/borrowers", BORROWER_REVOKE,
