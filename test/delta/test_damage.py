@@ -4,7 +4,7 @@
 import json
 
 import files
-from both import ON, ids, rows, shared, start
+from both import ON, SHARED, ids, rows, shared, start
 from lake import refused
 from waiting import until
 
@@ -111,20 +111,29 @@ def test_a_lost_delta_log_is_told():
 
 def test_a_log_without_its_newest_commit_is_not_read_by_name():
     lake = shared()
-    filled(lake, "headless", [1], [2], properties=ON)
-    newest = f"{lake.folder('headless')}/_delta_log/{2:020}.json"
-    content = files.read(newest)
+    for name, properties in (("headless", ON), ("headless_shared", SHARED)):
+        filled(lake, name, [1], [2], properties=properties)
+        content = files.read(newest := lake.newest_commit(name))
+        for spoil in (lambda file: files.truncate(file, 0), files.remove):
+            spoil(newest)
+            with refused(f"lacks its newest commit {2:020}.json"):
+                lake.as_delta(name)
+        assert "lacks the newest commit" in until_damaged(lake, name)
+        files.write(newest, content)
+        assert ids(lake.agree(name)) == [1, 2]
 
-    def is_refused():
-        if files.exists(newest):  # the publisher may write it again while it is in the outbox
-            files.remove(newest)
-        return lake.send("GET", lake.route("headless")).status_code == 400
-    until(is_refused, "a refusal", 60)
-    with refused(f"lacks its newest commit {2:020}.json"):
-        lake.as_delta("headless")
-    assert "lacks the newest commit" in until_damaged(lake, "headless")
-    files.write(newest, content)
-    assert ids(lake.agree("headless")) == [1, 2]
+
+def test_verify_finds_that_the_last_commits_are_gone():
+    lake = shared()
+    filled(lake, "short", [1], [2], properties=ON)
+    newest = lake.newest_commit("short")
+    files.move(newest, away := f"{lake.folder('short')}/away")
+    with refused("the Delta log ends at version 1, but has had version 2"):
+        lake.tarn("table", "verify", "ns.short")
+    assert "ends at version 1" in until_damaged(lake, "short")
+    files.move(away, newest)
+    lake.tarn("table", "verify", "ns.short")
+    until_whole(lake, "short")
 
 
 def test_a_repair_shows_the_lost_rows_and_asks():

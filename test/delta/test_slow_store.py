@@ -2,6 +2,7 @@
 """A Delta client that asks tarn for a table does not read an older version than Iceberg's do."""
 
 import contextlib
+import dataclasses
 import re
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -21,12 +22,14 @@ class SlowLog(proxy.Proxy):
         super().__init__(minio.server().uri)
         self.opened, self.opens_when_missed = threading.Event(), True
         self.opened.set()
-        self.misses = 0
+        self.misses, self.refuses = 0, False
 
     def between(self, asked, ask):
         is_version = re.search(r"/t-[^/]*/_delta_log/\d{20}\.json", asked.path)
         if is_version and asked.method == "PUT":
             self.opened.wait(120)
+        if is_version and self.refuses:
+            return dataclasses.replace(asked, status=403)
         answer = ask()
         if is_version and answer.status == 404:
             self.misses += 1
@@ -77,3 +80,7 @@ def test_a_reader_by_name_gets_the_newest_version_or_an_error():
             other.append(rows(1))
             store.opened.set()
             assert all(each.result().ok for each in loads), "the readers have held up a commit"
+        lake.newest_commit("t")
+        store.refuses = True
+        answer = lake.send("GET", lake.route("t"))
+        assert answer.status_code == 503 and "cannot be checked" in answer.text, answer.text

@@ -13,7 +13,7 @@ import door
 import files
 import runner
 from door import t
-from both import SHARED, ids, rows
+from both import ON, SHARED, ids, rows
 from lake import refused
 from waiting import until
 
@@ -78,6 +78,21 @@ def test_a_delta_table_has_its_provider_and_path():
     assert files.path(entry.sd.serdeInfo.parameters["path"]) == lake.folder("delta")
     door.catalog(lake.hive_port).load_table("ns.delta").append(rows(2))
     assert ids(lake.as_delta("delta")) == [1, 2]
+
+
+def test_a_delta_log_without_its_newest_commit_is_not_offered():
+    lake, hive = door.shared()
+    lake.create("headless", ON).append(rows(1))
+    content = files.read(newest := lake.newest_commit("headless"))
+    files.remove(newest)
+    entry = door.get(hive, "headless")
+    assert "spark.sql.sources.provider" not in entry.parameters
+    assert "path" not in entry.sd.serdeInfo.parameters
+    assert ids(door.catalog(lake.hive_port).load_table("ns.headless").scan().to_arrow()) == [1]
+    until(lambda: "lacks the newest commit" in lake.send("GET", "/management/v1/conditions").text,
+          "the condition")
+    files.write(newest, content)
+    assert door.get(hive, "headless").parameters["spark.sql.sources.provider"] == "delta"
 
 
 def test_a_lock_ends_without_heartbeats():

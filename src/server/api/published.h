@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * published.h - waits for a file of the publisher, for clients that get only its place.
+ * published.h - makes sure that the publisher's files exist, for clients that get only a place.
  *
  * A commit is visible in the state before the leader has written its files. A follower cannot ask
  * the leader's publisher, so every node looks in the store.
@@ -13,3 +13,19 @@
 status published_await(struct api *api, const struct catalog_warehouse *warehouse,
                        struct str location, const char *what, uint64_t since_ns,
                        struct arena *arena, struct diag *diag);
+
+/* The newest commit of a Delta log that tarn writes. Readers take the last file of the log for the
+ * newest version, so without that file they would read older rows and see no error. */
+struct published_delta {
+    struct str file;   /* empty: the table has no such log */
+    bool is_in_outbox; /* the file may not be written yet */
+    bool is_shared;
+};
+status published_find_delta(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                            struct published_delta *out);
+/* Blocks as published_await does. UNPROCESSABLE: the file was deleted, which also raises the
+ * condition table-damaged. UNAVAILABLE: it has not come, or the store does not say. */
+status published_check_delta(struct api *api, const struct catalog_warehouse *warehouse,
+                             const struct catalog_ident *table,
+                             const struct published_delta *newest, uint64_t since_ns,
+                             struct arena *arena, struct diag *diag);

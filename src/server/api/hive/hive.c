@@ -127,7 +127,9 @@ static void has_snapshot(struct http_exchange *exchange)
         diag_reset(self->diag);
         self->job =
             (struct pool_job){run_blocking, has_run, self->diag, http_exchange_scope(exchange)};
-        status queued = pool_job_submit(call->api->hive.pool, call->api->env, 0, &self->job);
+        /* A quick call blocks only for the store, and one that hangs must not take all threads. */
+        uint64_t store = is_quick ? (uint64_t)self->warehouse.id + 1 : 0;
+        status queued = pool_job_submit(call->api->hive.pool, call->api->env, store, &self->job);
         if (is_ok(queued))
             return;
         call->result = queued;

@@ -13,17 +13,36 @@ enum { SCRATCH_BYTES = 1 << 30, KEPT_BYTES = 256 << 10 };
 
 /* --- one table --- */
 
-/* Its clients get only the name of the file, and a warehouse may publish after its answers. */
-static status await_file(struct hive_call *self, struct str location)
+/* Its clients get only the names of files, and a warehouse may publish after its answers. Iceberg's
+ * clients and Delta's ask the same question. So a table whose Delta log would give older rows is
+ * not refused, but loses the marks by which Delta's clients know it. */
+static status check_files(struct hive_call *self, struct catalog_hive_summary *summary)
 {
-    struct env *env = self->call.api->env;
+    const struct catalog_ident ident = {&self->table.database, 1, self->table.name};
+    struct published_delta newest = {.file = STR("")};
+    struct arena *arena = self->context.arena;
+    struct api *api = self->call.api;
 
+    if (summary->has_delta_log)
+        TRY(published_find_delta(&self->context, self->table.warehouse, self->table.id, &newest));
+    if (!summary->is_in_outbox && newest.file.size == 0)
+        return OK;
     self->must_block = true;
     if (!self->may_block)
         return (status){STATUS_UNAVAILABLE};
-    return published_await(self->call.api, &self->warehouse, location,
-                           "The table's newest metadata file", env->ops->monotonic_ns(env),
-                           self->context.arena, self->diag);
+    uint64_t since_ns = api->env->ops->monotonic_ns(api->env);
+    if (summary->is_in_outbox)
+        TRY(published_await(api, &self->warehouse, summary->metadata_location,
+                            "The table's newest metadata file", since_ns, arena, self->diag));
+    if (newest.file.size == 0)
+        return OK;
+    status checked =
+        published_check_delta(api, &self->warehouse, &ident, &newest, since_ns, arena, self->diag);
+    if (checked.code != STATUS_UNPROCESSABLE)
+        return checked;
+    diag_reset(self->diag);
+    summary->has_delta_log = false;
+    return OK;
 }
 
 static void put_storage(struct buf *out, const struct catalog_hive_summary *summary)
@@ -80,8 +99,8 @@ static status put_iceberg(struct hive_call *self, bool awaits_file, struct buf *
     struct str owner = STR("tarn");
 
     TRY(catalog_hive_summarize(&self->context, &self->table, &summary));
-    if (awaits_file && summary.is_in_outbox)
-        TRY(await_file(self, summary.metadata_location));
+    if (awaits_file)
+        TRY(check_files(self, &summary));
     (void)json_as_str(json_get(summary.properties, "owner"), &owner);
     hive_put_text(out, TABLE_OWNER, owner);
     for (int id = TABLE_CREATED; id <= TABLE_RETENTION; id++)

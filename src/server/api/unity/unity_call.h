@@ -6,6 +6,7 @@
  *
  * Spec: https://github.com/unitycatalog/unitycatalog (api/all.yaml, api/delta.yaml)
  */
+#include "server/api/published.h"
 #include "server/api/rest/call.h"
 #include "server/api/unity/stagings.h"
 
@@ -18,7 +19,7 @@ struct unity_call {
     struct str table_id;
     struct staging staged; /* the table that it stages, or whose keys it wants */
     bool only_reads;       /* the credentials that it asks for */
-    struct str newest;     /* the file of the table's newest version */
+    struct published_delta newest;
 
     struct buf text; /* of the answer */
     struct json_writer w;
