@@ -52,10 +52,52 @@ class Clock:
     def at(self, now_ms: int) -> dict[str, str]:
         """The environment of a program for which it is now_ms."""
         fresh = f"{self.offset}.new"
-        with open(fresh, "wb") as file:
-            file.write(struct.pack("=q", now_ms * 1_000_000 - time.time_ns()))
+        self.move(fresh, now_ms)
         os.replace(fresh, self.offset)  # programs that run keep their own
         return {"LD_PRELOAD": self.library, "CHAOS_CLOCK": self.offset}
+
+    @staticmethod
+    def move(offset: str, now_ms: int) -> None:
+        """Also for the running programs that have this file of the offset."""
+        with open(os.open(offset, os.O_WRONLY | os.O_CREAT, 0o644), "wb") as file:
+            file.write(struct.pack("=q", now_ms * 1_000_000 - time.time_ns()))
+
+
+class Reader:
+    """rows.py in one process for all folders, because PyIceberg needs seconds to start."""
+
+    def __init__(self) -> None:
+        self.scratch = tempfile.TemporaryDirectory(prefix="tarn-released-")
+        self.clock, self.log = Clock(self.scratch.name), f"{self.scratch.name}/log"
+        self.process: subprocess.Popen[str] | None = None
+
+    def begin(self, now_ms: int) -> None:
+        """For the next folder."""
+        if self.process:
+            self.clock.move(self.clock.offset, now_ms)
+            return
+        with open(self.log, "wb") as log:
+            self.process = subprocess.Popen(
+                [sys.executable, str(HERE / "rows.py")], text=True, stderr=log,
+                stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                env=os.environ | self.clock.at(now_ms))
+
+    def rows(self, *question: str) -> dict[str, Any]:
+        """Rows and checksums as PyIceberg reads them now."""
+        assert self.process and self.process.stdin and self.process.stdout
+        print(json.dumps([token(), *question]), file=self.process.stdin, flush=True)
+        if not (line := self.process.stdout.readline()):
+            self.close()
+            raise RuntimeError(f"PyIceberg: {nodes.tail(self.log, 8)}")
+        found: dict[str, Any] = json.loads(line)
+        return found
+
+    def close(self) -> None:
+        """It can begin again."""
+        if self.process:
+            self.process.kill()
+            self.process.communicate()
+        self.process = None
 
 
 class Node(nodes.Node):
@@ -139,7 +181,6 @@ class Folder:
             self.facts, *self.expected = map(json.loads, file)
         self.place: str = self.facts["place"]
         self.nodes: list[Node] = []
-        self.reader: subprocess.Popen[str] | None = None
         self.compared = 0
         self.kept: dict[str, Any] = {}  # parts of answers, for later steps
         os.environ[TOKEN] = self.facts.get("token", "")
@@ -187,15 +228,6 @@ class Folder:
         self.nodes = []
         return [f"a node that was told to stop ended with {code}" for code in codes if code]
 
-    def rows(self, node: Node, *more: str) -> dict[str, Any]:
-        """Rows and checksums as PyIceberg reads them now."""
-        assert self.reader and self.reader.stdin and self.reader.stdout
-        print(node.address, *more, file=self.reader.stdin, flush=True)
-        if not (line := self.reader.stdout.readline()):
-            raise RuntimeError(f"PyIceberg: {nodes.tail(f'{self.place}/reader.log', 8)}")
-        found: dict[str, Any] = json.loads(line)
-        return found
-
     def run(self, address: str, expected: dict[str, Any]) -> list[str]:
         """What is wrong with the answer of a command."""
         done = subprocess.run(
@@ -232,7 +264,7 @@ class Folder:
         found = judge(address, expected, self.facts["made-ms"], self.kept)
         return [f"{expected} ended before the folder was made"] if found is None else found
 
-    def compare(self, node: Node) -> list[str]:
+    def compare(self, node: Node, reader: Reader) -> list[str]:
         """Every expectation but the steps; what does not hold after a while."""
         wrong: list[str] = []
         deadline = time.monotonic() + PATIENCE_S
@@ -242,7 +274,7 @@ class Folder:
             self.compared += 1
             if "rows" in expected:
                 wrong += [f"rows of {text}" for text in differences(
-                    expected["answer"], self.rows(node, expected["rows"]))]
+                    expected["answer"], reader.rows(node.address, expected["rows"]))]
                 continue
             found = self.judge(node.address, expected)
             while found and time.monotonic() < deadline:
@@ -251,10 +283,10 @@ class Folder:
             wrong += found
         return wrong
 
-    def change(self, node: Node) -> list[str]:
+    def change(self, node: Node, reader: Reader) -> list[str]:
         """A commit to an old table and a new key; from now on they are expected, too."""
         before = exchange(node.address, "GET", NEXT).json["metadata"]
-        read = self.rows(node, "lake", "next.t")
+        read = reader.rows(node.address, "lake", "next.t")
         answer = exchange(node.address, "POST", NEXT, {
             "requirements": [{"type": "assert-table-uuid", "uuid": before["table-uuid"]}],
             "updates": [{"action": "set-properties", "updates": {"opened-by": "a later version"}}]})
@@ -307,28 +339,23 @@ class Folder:
                 wrong.append("a webhook's message is not signed with its secret")
             return wrong
 
-    def check(self) -> list[str]:
+    def check(self, reader: Reader) -> list[str]:
         """All of it; what is wrong. A folder in which something is stays where it is."""
         self.unpack()
-        with open(f"{self.place}/reader.log", "wb") as log:
-            self.reader = subprocess.Popen(
-                [sys.executable, str(HERE / "rows.py")], text=True, stderr=log,
-                stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                env=os.environ | self.clock.at(self.facts["made-ms"] + 1000))
+        reader.begin(self.facts["made-ms"] + 1000)
         try:
             wrong = self.steps("stopped")
             self.start()
-            wrong += self.compare(self.nodes[0]) + self.steps("first")
-            wrong += self.change(self.nodes[0]) + self.stop()
+            wrong += self.compare(self.nodes[0], reader) + self.steps("first")
+            wrong += self.change(self.nodes[0], reader) + self.stop()
             self.start()
             wrong += [f"after a commit and a restart: {text}"
-                      for text in self.compare(self.nodes[-1])]
+                      for text in self.compare(self.nodes[-1], reader)]
             wrong += self.deliver(self.nodes[0]) + self.steps("last") + self.stop()
         finally:
-            self.reader.kill()
-            self.reader.communicate()
             for node in self.nodes:
                 node.kill()
+            shutil.copy(reader.log, f"{self.place}/reader.log")
         if not wrong:
             shutil.rmtree(self.place)
         return wrong

@@ -6,6 +6,7 @@ usage: main.py [PART…]      a part is a release, or RELEASE/FOLDER, or `format
 """
 
 import argparse
+import atexit
 import functools
 import os
 import pathlib
@@ -13,7 +14,7 @@ import shutil
 import signal
 import sys
 
-from folders import ARCHIVE, HERE, Clock, Folder, contents, held
+from folders import ARCHIVE, HERE, Clock, Folder, Reader, contents, held
 from formats import check as check_formats
 from interfaces import compare
 from node import TARN
@@ -27,13 +28,13 @@ USUAL = {"462cdd7": ["killed"], "d059a1a": [], "c0ddf19": ["backup", "cluster"],
          "0.4.1": ["killed", "interfaces"]}
 
 
-def check(home: pathlib.Path, part: str, clock: Clock) -> str:
+def check(home: pathlib.Path, part: str, clock: Clock, reader: Reader) -> str:
     """One folder of a release, or its interfaces."""
     if part == "interfaces":
         wrong, count = compare(TARN, home, clock)
     else:
         kept = Folder(TARN, home, part, clock)
-        wrong, count = kept.check(), kept.compared
+        wrong, count = kept.check(reader), kept.compared
     if wrong or not count:
         raise Failure("\n".join([f"{len(wrong)} of {count} are wrong",
                                  *(text[:600] for text in wrong[:SHOWN])]))
@@ -44,7 +45,8 @@ def main() -> int:
     """The exit status is 0 only when nothing failed and something was opened."""
     parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
     parser.add_argument("parts", nargs="*", help="releases, or RELEASE/FOLDER; all without any")
-    options, report = parser.parse_args(), Report()
+    options, report, reader = parser.parse_args(), Report(), Reader()
+    atexit.register(reader.close)
     if not options.parts or "formats" in options.parts:
         report.run("formats", check_formats)
     for home in sorted(path.parent for path in HERE.glob(f"*/{ARCHIVE}")):
@@ -62,7 +64,8 @@ def main() -> int:
         with held(place) as scratch:
             clock = Clock(scratch)
             for part in parts:
-                if report.run(f"{home.name}/{part}", functools.partial(check, home, part, clock)):
+                if report.run(f"{home.name}/{part}",
+                              functools.partial(check, home, part, clock, reader)):
                     shutil.rmtree(place, ignore_errors=True)
     return report.end()
 

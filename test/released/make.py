@@ -28,7 +28,7 @@ from formats import RECORD, release_number, stored_forms
 from interfaces import collect
 from inventory import Inventory
 from pyiceberg.catalog.rest import RestCatalog
-from wire import etcd, exchange
+from wire import etcd, exchange, token
 
 DAY_MS = 86400000
 PEERS = {f"n{i}": f"127.46.4.{i}:22012" for i in (1, 2, 3)}  # members know each other by these
@@ -142,7 +142,8 @@ def keys(address: str) -> list[Expectation]:
 
 def table_rows(m: Maker) -> Expectation:
     """Rows and checksums of every table, as PyIceberg reads them."""
-    done = subprocess.run([sys.executable, str(HERE / "rows.py")], input=f"{m.node.address} lake",
+    done = subprocess.run([sys.executable, str(HERE / "rows.py")],
+                          input=json.dumps([token(), m.node.address, "lake"]),
                           capture_output=True, text=True, check=True)
     for line in done.stderr.splitlines():
         say(f"not read: {line}")

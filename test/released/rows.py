@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Reads every table of a warehouse with PyIceberg: how many rows, and a checksum of them.
 
-Each line of standard input is a question: ADDRESS WAREHOUSE [APPEND-TO]. One process answers many,
-because the start of PyIceberg takes longer than an answer.
+Each line of standard input is a question in JSON: [TOKEN, ADDRESS, WAREHOUSE, perhaps APPEND-TO].
 
 An answer is a line of JSON, {"namespace.table@reference": [rows, checksum]}; what PyIceberg cannot
 read is left out and told on standard error. With APPEND-TO a row is appended to that table first,
@@ -11,6 +10,7 @@ and only that table is read.
 
 import hashlib
 import json
+import os
 import sys
 from typing import Any
 
@@ -19,7 +19,7 @@ from expected import namespaces
 from pyiceberg.catalog.rest import RestCatalog
 from pyiceberg.manifest import clear_manifest_cache
 from pyiceberg.table import Table
-from wire import token
+from wire import TOKEN, token
 
 
 def plain(value: Any) -> Any:
@@ -76,4 +76,5 @@ def answer(address: str, warehouse: str, append_to: str = "") -> None:
 
 if __name__ == "__main__":
     for question in sys.stdin:
-        answer(*question.split())
+        os.environ[TOKEN], *words = json.loads(question)
+        answer(*words)

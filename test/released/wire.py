@@ -14,7 +14,7 @@ import urllib.parse
 from typing import Any
 
 ETCD_SERVICE = "/etcdserverpb.KV/"
-TOKEN = "RELEASED_TOKEN"  # in the environment, so that rows.py has it too
+TOKEN = "RELEASED_TOKEN"  # a variable of the environment
 
 
 def token() -> str:
