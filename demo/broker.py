@@ -15,11 +15,11 @@ from confluent_kafka.admin import AdminClient, NewTopic
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.append(os.path.join(ROOT, "test", "support"))
 
+import jvm  # noqa: E402
 from node import free_ports, tail  # noqa: E402
 
 JARS = os.environ.get("TARN_KAFKA_JARS", os.path.join(ROOT, "build", "kafka"))
 PATIENCE_S = 180.0
-QUICK_START = ("-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
 SETTINGS = """
 controller.listener.names=CONTROLLER
 inter.broker.listener.name=PLAINTEXT
@@ -50,7 +50,7 @@ class Broker:
     """One node of Kafka; it may be killed and started again. It is also the controller, unless it
     joins another one under a number of its own."""
 
-    def __init__(self, folder: str, java: Sequence[str] = QUICK_START,
+    def __init__(self, folder: str, java: Sequence[str] = jvm.QUICK,
                  joins: "tuple[Broker, int] | None" = None) -> None:
         self.folder, self.java = folder, list(java)
         port, self.controller = free_ports(2)

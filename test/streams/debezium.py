@@ -10,7 +10,8 @@ import subprocess
 import tempfile
 from collections.abc import Iterator
 
-from broker import QUICK_START, Broker
+import jvm
+from broker import Broker
 from harness import expect
 from node import free_ports, tail
 from waiting import until
@@ -67,7 +68,7 @@ class Database:
         json = "org.apache.kafka.connect.json.JsonConverter"
         self.files = [properties(f"{self.folder}/worker", {
             "bootstrap.servers": broker.address, "key.converter": json, "value.converter": json,
-            "listeners": f"http://127.0.0.1:{self.rest_port}", "plugin.discovery": "only_scan",
+            "listeners": f"http://127.0.0.1:{self.rest_port}", "plugin.discovery": "service_load",
             "offset.flush.interval.ms": "2000",
             "offset.storage.file.filename": f"{self.folder}/offsets"})]
         for prefix, more in connectors.items():
@@ -77,7 +78,7 @@ class Database:
         self._start_connect()
 
     def _start_connect(self) -> None:
-        self.spawn("connect", ["java", "-Xmx512m", *QUICK_START, "-cp", os.path.join(JARS, "*"),
+        self.spawn("connect", ["java", "-Xmx512m", *jvm.QUICK, "-cp", os.path.join(JARS, "*"),
                                "org.apache.kafka.connect.cli.ConnectStandalone", *self.files])
         try:
             until(lambda: self.streaming() == len(self.files) - 1, "Debezium streams", 180)
