@@ -20,9 +20,10 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(os.path.join(os.path.dirname(HERE), "support"))
 
 from stage import Stage  # noqa: E402
+import minio  # noqa: E402
 import node as nodes  # noqa: E402
 import runner  # noqa: E402
-from s3_servers import ROLE, Warehouses, moto, moto_program, versitygw  # noqa: E402
+from s3_servers import Warehouses, versitygw  # noqa: E402
 from waiting import until  # noqa: E402
 
 ENGINE_S = 900
@@ -132,22 +133,18 @@ def main():
     """Starts the lake and runs every engine on it."""
     names, report = engines(sys.argv[1:]), runner.Report()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    program = moto_program()
-    if program is None:
-        report.skip("moto", "there is no moto_server")
-        return report.end()
+    minio.server().client.create_bucket(Bucket="lake")
+    store = minio.server().uri
     folder = runner.scratch("tarn-engines-")
-    with moto(program, folder) as store, versitygw(folder) as strict:
+    with versitygw(folder) as strict:
         if strict is None:
-            report.skip("signatures are checked", "there is no versitygw")
+            raise runner.Failure("there is no versitygw; ./dev setup versitygw installs it")
         node = nodes.Node(nodes.TARN, os.path.join(folder, "node"),
                           arguments=["--warehouse", f"local={folder}/local"])
         node.start()
         try:
-            Warehouses(node.uri, store).warehouse(
-                Stage.vended, credentials="sts", **{"role-arn": ROLE, "sts-endpoint": store})
-            Warehouses(node.uri, strict or store).warehouse(Stage.signed,
-                                                            **{"remote-signing": True})
+            Warehouses(node.uri, store).warehouse(Stage.vended, **minio.profile(store))
+            Warehouses(node.uri, strict).warehouse(Stage.signed, **{"remote-signing": True})
             for name in names:
                 run_engine(report, name, node.uri, store, folder)
             report.run("the totals of all summaries", lambda: check_totals(node.uri))

@@ -28,6 +28,13 @@ FIRST_POLICY = {"Version": "2012-10-17", "Statement": [
 _lock = threading.Lock()
 
 
+def profile(uri: str) -> dict[str, Any]:
+    """The storage profile for the server at `uri`, which another process may have started."""
+    return {"endpoint": uri, "sts-endpoint": uri, "region": REGION, "path-style": True,
+            "allow-private-endpoint": True, "access-key-id": KEY, "secret-access-key": SECRET,
+            "credentials": "sts", "role-arn": ROLE}
+
+
 class Server:
     """`client` has the keys of the owner, which only the nodes and the judges of a test use."""
 
@@ -67,10 +74,7 @@ class Server:
 
     def profile(self) -> dict[str, Any]:
         """For a warehouse whose clients get keys for one table."""
-        return {"endpoint": self.uri, "sts-endpoint": self.uri, "region": REGION,
-                "path-style": True, "allow-private-endpoint": True, "access-key-id": KEY,
-                "secret-access-key": SECRET, "credentials": "sts",
-                "role-arn": ROLE}
+        return profile(self.uri)
 
     def environment(self) -> dict[str, str]:
         """For a program that has keys of its own."""

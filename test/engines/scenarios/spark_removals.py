@@ -11,13 +11,14 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 from pyiceberg.table import Table
 
+import minio
 import runner
 from stage import Stage, engines
 from node import TARN, Node
 from routed import Routed
 from scenarios import spark_cluster
 from waiting import until
-from s3_servers import ROLE, Warehouses
+from s3_servers import Warehouses
 
 TO_SPARK = {"engine-queue": "spark", "engine-above-files": 0}
 PATIENCE_S = 400
@@ -57,8 +58,7 @@ class Engine(spark_cluster.Engine):
         self.node.start()
         # In a folder of its own, because the other node owns the warehouse of the same name.
         Warehouses(self.node.uri, lake.store).warehouse(
-            Stage.vended, "lake/removals", credentials="sts",
-            **{"role-arn": ROLE, "sts-endpoint": lake.store})
+            Stage.vended, "lake/removals", **minio.profile(lake.store))
         # The start of the executors takes most of a search's time.
         super().__init__(Stage(self.node.uri, lake.store, lake.folder), has_executors=runner.LONG)
         until(lambda: json.loads(self.routed.tarn("job", "workers", "-o", "json")))
