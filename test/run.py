@@ -131,12 +131,18 @@ class Run:
         return made
 
     def call(self, command: list[str], log: pathlib.Path, variables: dict[str, str],
-             limit_s: float) -> int | None:
-        """The exit status, or None after the limit. Nothing of its process group stays."""
+             limit_s: float, nice: int) -> int | None:
+        """The exit status, or None after the limit. Nothing of its process group stays.
+
+        Linux shares the cores among sessions before it looks at threads (autogroup in sched(7)). In
+        one session, a suite with thirty busy threads would starve the suite beside it."""
         with open(log, "ab") as output:
-            process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output,
-                                       stderr=output, env=variables, process_group=0)
+            process = subprocess.Popen(["nice", "-n", str(nice), *command], env=variables,
+                                       stdin=subprocess.DEVNULL, stdout=output, stderr=output,
+                                       start_new_session=True)
         self.processes.add(process)
+        with contextlib.suppress(OSError):  # not every kernel has it
+            pathlib.Path(f"/proc/{process.pid}/autogroup").write_text(str(nice))
         try:
             deadline = time.monotonic() + limit_s
             while time.monotonic() < deadline:
@@ -161,12 +167,12 @@ class Run:
             shutil.rmtree(folder, ignore_errors=True)
         variables = self.environment(suite, reports)
         # Elections and leases are by the clock, so a suite that waits for them goes first.
-        nice = ["nice", "-n", "19" if suite.computes else "10"] if len(self.suites) > 1 else []
+        nice = (19 if suite.computes else 10) if len(self.suites) > 1 else 0
         limit_s = float(os.environ.get("TARN_SUITE_SECONDS") or
                         max(1200, suite.minutes * 600) * (10 if self.everything else 1))
         if suite.build != "gcc":
             targets = [] if suite.script == "unit" else ["tarn"]
-            if self.call([*nice, "tools/build", suite.build, *targets], log, variables, limit_s):
+            if self.call(["tools/build", suite.build, *targets], log, variables, limit_s, nice):
                 return Outcome(problems=[f"could not build build-{suite.build}/"])
         command = [f"test/suites/{suite.script}.sh", *suite.arguments]
         if suite.build in SANITIZERS:
@@ -175,7 +181,7 @@ class Run:
         has_elections = suite.waits or suite.setup == "production"
         if memory := suite.in_memory and not self.options.long and folder_in_memory(suite.name):
             variables["TMPDIR"] = memory
-        status = self.call(command if has_elections else [*nice, *command], log, variables, limit_s)
+        status = self.call(command, log, variables, limit_s, 0 if has_elections else nice)
         present = {*self.needs_of(suite), *["all"] * (self.everything and suite.has_extras),
                    *["long"] * self.options.long, *(["root"] if is_privileged() else []),
                    *([] if suite.build in SANITIZERS else ["plain"])}
@@ -229,8 +235,8 @@ class Run:
             if self.queue and "clang" in self.variables:
                 is_whole = any((each.build, each.script) == (build, "unit")
                                for each in self.suites)
-                self.call(["nice", "-n", "19", "tools/build", build, *["tarn"] * (not is_whole)],
-                          LOGS / "builds.log", dict(os.environ), 7200)
+                self.call(["tools/build", build, *["tarn"] * (not is_whole)],
+                          LOGS / "builds.log", dict(os.environ), 7200, 19)
                 self.built.add(build)
         while suite := self.take(lambda suite: suite.computes, False):
             self.run_suite(suite)

@@ -77,6 +77,11 @@ class Run(unittest.TestCase):
             self.expect(0, "2 passed", option)
             self.assertEqual((self.tree / "installed").read_text().split(), order.split())
 
+    def test_each_suite_has_its_own_share_of_the_cores(self):
+        """Linux shares them by session, which is the sixth field of a process's status."""
+        self.suite("s", f'[ "$(cut -d " " -f 6 /proc/$$/stat)" = $$ ] || exit 3; {GOOD}')
+        self.expect(0, "1 passed", "--ci")
+
     def test_only_one_build_gets_the_extras(self):
         self.suite("s", f'[ -z "$TARN_ALL$TARN_java" ] || exit 3; {SKIPS}',
                    'has_extras = false\nskips.java = ["big.*"]')
