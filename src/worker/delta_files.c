@@ -4,6 +4,7 @@
  */
 #include "worker/delta_files.h"
 
+#include "io/object_store/profile.h"
 #include "table/delta/paths.h"
 #include "worker/parallel.h"
 
@@ -92,14 +93,19 @@ static status size_of(struct delta_store *self, struct str location, struct diag
     return done(&names, result);
 }
 
-static status list(struct delta_store *self, struct str folder, delta_take_entry *take,
-                   void *context, struct diag *diag)
+static status list_after(struct delta_store *self, struct str folder, struct str after,
+                         delta_take_entry *take, void *context, struct diag *diag)
 {
     struct names names = names_of(self);
     struct object_page page = {.next = STR("")};
     struct arena pages[2]; /* the next page begins with a name in this one */
+    enum storage_kind kind = STORAGE_ADLS;
     status result = find(&names, folder, diag, &folder);
 
+    if (is_ok(result) && after.size > 0 && storage_kind_of(folder, &kind) && kind != STORAGE_ADLS)
+        page.next = arena_printf(&names.arena, "%.*s/%.*s", STR_ARG(folder), STR_ARG(after));
+    if (page.next.data == NULL)
+        result = delta_exhausted(diag);
     arena_init(&pages[0], allocator_heap(), PAGE_BYTES);
     arena_init(&pages[1], allocator_heap(), PAGE_BYTES);
     for (size_t n = 0; is_ok(result) && (n == 0 || page.next.size > 0); n++) {
@@ -115,6 +121,12 @@ static status list(struct delta_store *self, struct str folder, delta_take_entry
     arena_deinit(&pages[1]);
     arena_deinit(&pages[0]);
     return done(&names, result.code == STATUS_CANCELLED && diag->count == 0 ? OK : result);
+}
+
+static status list(struct delta_store *self, struct str folder, delta_take_entry *take,
+                   void *context, struct diag *diag)
+{
+    return list_after(self, folder, STR(""), take, context, diag);
 }
 
 /* --- writing --- */
@@ -217,6 +229,7 @@ void delta_files_open(struct delta_files *self, struct env *env, struct str loca
                                       .read_range = read_range,
                                       .size = size_of,
                                       .list = list,
+                                      .list_after = list_after,
                                       .put_new = put_new,
                                       .replace = replace,
                                       .keep = keep,

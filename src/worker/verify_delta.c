@@ -9,6 +9,7 @@
 #include "table/delta/paths.h"
 #include "table/delta/properties.h"
 #include "table/delta/vector.h"
+#include "table/delta/whole.h"
 #include "worker/delta_files.h"
 
 #include <inttypes.h>
@@ -154,12 +155,14 @@ static status check_log(struct log_check *self, struct diag *diag)
                      &why, diag);
     const struct delta_segment segment = delta_segment_in(&listing, listing.newest);
     int64_t needed = segment.checkpoint.version + 1;
-    for (int64_t version = self->is_thorough ? listing.oldest : needed; version <= listing.newest;
-         version++)
+    int64_t first = self->is_thorough ? listing.oldest : needed;
+    for (int64_t version = first; version <= listing.newest; version++)
         TRY(check_commit(self, version, version >= needed, diag, &is_whole));
     if (!is_whole)
         return OK;
-    status replayed = delta_replay(&segment, &reading, &why);
+    status replayed = delta_check_whole(&self->files.base, needed, listing.newest, &why);
+    if (is_ok(replayed))
+        replayed = delta_replay(&segment, &reading, &why);
     TRY(worker_task_check(self->check->task, diag));
     TRY(judge(self, folder, replayed, &why, diag));
     return file_check_flush(self->check, diag);

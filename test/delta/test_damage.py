@@ -119,6 +119,8 @@ def test_a_log_without_its_newest_commit_is_not_read_by_name():
             with refused(f"lacks its newest commit {2:020}.json"):
                 lake.as_delta(name)
         assert "lacks the newest commit" in until_damaged(lake, name)
+        with refused("the log has lost commits"):
+            lake.tarn("table", "release", f"ns.{name}")
         files.write(newest, content)
         assert ids(lake.agree(name)) == [1, 2]
 
@@ -134,6 +136,34 @@ def test_verify_finds_that_the_last_commits_are_gone():
     files.move(away, newest)
     lake.tarn("table", "verify", "ns.short")
     until_whole(lake, "short")
+
+
+def test_a_cut_commit_is_found_and_gets_into_no_checkpoint():
+    lake = shared()
+    table = filled(lake, "cut", [1], properties=SHARED)
+    for row, append in ((2, table.append), (4, lambda new: lake.append("cut", new))):
+        append(rows(row))
+        content = files.read(commit := lake.newest_commit("cut"))
+        table.refresh().append(rows(row + 1))
+        for left, why in ((0, "is empty"), (content.index(b"\n") + 1, "is cut off")):
+            files.write(commit, content[:left])
+            for command in ("verify", "release"):
+                with refused(why):
+                    lake.tarn("table", command, "ns.cut")
+            with refused(why):
+                lake.task("tidy-delta-log", "cut")
+        files.write(commit, content)
+        assert lake.task("tidy-delta-log", "cut")["actions"] > 0
+    assert ids(lake.agree("cut")) == [1, 2, 3, 4, 5]
+
+
+def test_the_staged_file_of_a_loser_is_no_sign_of_damage():
+    lake = shared()
+    filled(lake, "raced", [1], properties=SHARED)
+    lake.newest_commit("raced")
+    staged, = files.matching(f"{lake.folder('raced')}/_delta_log/_staged_commits/{1:020}.*")
+    files.write(staged, files.read(staged).replace(b'"txnId":"', b'"txnId":"another-'))
+    lake.tarn("table", "verify", "ns.raced")
 
 
 def test_a_repair_shows_the_lost_rows_and_asks():

@@ -104,6 +104,21 @@ def test_adopt_and_release():
     assert ids(lake.agree("moved")) == [1, 2, 3, 4, 5, 6]
 
 
+def test_a_log_that_goes_back_takes_no_rows_from_iceberg():
+    lake = shared()
+    folder = imported(lake, "back", rows(1), rows(2))
+    files.remove(f"{folder}/_delta_log/{1:020}.json")
+    with refused("has gone back from version 1 to 0"):
+        lake.task("follow-delta-log", "back")
+    with refused("has gone back"):
+        lake.tarn("table", "adopt", "ns.back")
+    with refused("ends at version 0, but has had version 1"):
+        lake.tarn("table", "verify", "ns.back")
+    assert ids(lake.as_iceberg("back")) == [1, 2]
+    lake.tarn("table", "register", "ns.back", f"{folder}/_delta_log", "--overwrite")
+    assert ids(lake.as_iceberg("back")) == [1]
+
+
 def test_a_released_iceberg_table_outlives_vacuum():
     lake = shared()
     lake.create("given", SHARED).append(rows(1))

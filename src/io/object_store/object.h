@@ -123,7 +123,8 @@ struct object_store_ops {
     /*
      * A page of the objects below a folder, at any depth, of at most OBJECT_PAGE_MAX. `from` is
      * empty, or `next` of the previous page; it stays valid while objects are added and removed. An
-     * empty page when there is no such folder.
+     * empty page when there is no such folder. On all stores but Azure's, `from` may also be any
+     * location in the folder, after which the page then begins.
      */
     status (*list)(struct object_store *self, struct str folder, struct str from,
                    struct arena *arena, struct diag *diag, struct object_page *out);

@@ -20,7 +20,7 @@ status published_await(struct api *api, const struct catalog_warehouse *warehous
 
     TRY(catalog_file_check(arena, warehouse, location, what, diag, &location));
     TRY(stores_get(api->stores, warehouse, diag, &store));
-    for (uint32_t pause_ms = 1; !is_ok(store->ops->size(store, location, NULL, &size));
+    for (uint32_t pause_ms = 1; !is_ok(store->ops->size(store, location, NULL, &size)) || size == 0;
          pause_ms += pause_ms < 100 ? pause_ms : 0) {
         if (env->ops->monotonic_ns(env) > end_ns)
             return FAIL(diag, UNAVAILABLE,

@@ -31,6 +31,9 @@ struct delta_store {
     /* The files at any depth, ordered by the bytes of their names. */
     status (*list)(struct delta_store *self, struct str folder, delta_take_entry *take,
                    void *context, struct diag *diag);
+    /* The same, but it may leave out the names up to `after`. May be NULL. */
+    status (*list_after)(struct delta_store *self, struct str folder, struct str after,
+                         delta_take_entry *take, void *context, struct diag *diag);
     /* ALREADY_EXISTS: there is a file with other bytes. The caller of this folder makes the new
      * files durable, or removes them. */
     status (*put_new)(struct delta_store *self, struct str location,

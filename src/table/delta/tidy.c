@@ -13,6 +13,7 @@
 #include "table/delta/tidy.h"
 
 #include "table/delta/vector.h"
+#include "table/delta/whole.h"
 
 #include <inttypes.h>
 
@@ -163,6 +164,8 @@ static status tidy_all(struct tidy *tidy, struct diag *diag)
     if (segment.version < 0)
         return FAIL(diag, NOT_FOUND, "%.*s has no Delta log",
                     STR_ARG(str_cut(store->location, 300)));
+    /* A checkpoint would make the loss final, and hide it. */
+    TRY(delta_check_whole(store, segment.checkpoint.version + 1, segment.version, diag));
     TRY(delta_state_replay(store, &segment, tidy->arena, diag, &tidy->state));
     TRY(delta_protocol_check(tidy->state.protocol, true, diag));
     tidy->out->version = segment.version;

@@ -10,6 +10,7 @@
  */
 #include "table/delta/from_iceberg/job.h"
 #include "table/delta/settings.h"
+#include "table/delta/whole.h"
 
 #include <inttypes.h>
 
@@ -57,14 +58,32 @@ static status read_newest(struct delta_job *job, struct delta_state *out)
     return delta_protocol_check(out->protocol, true, job->diag);
 }
 
+/* After a release the log alone says which rows the table has, and tarn cannot make it anew. */
+static status check_release(struct delta_job *job)
+{
+    const struct delta_request *request = job->request;
+    int64_t written = request->state.version;
+    struct delta_listing listing;
+    for (size_t i = 0; i < request->staged_count; i++)
+        written = i64_min(written, request->staged[i].version - 1);
+    TRY(delta_log_list(job->store, job->arena, job->diag, &listing));
+    if (listing.newest < written || (written >= 0 && listing.oldest < 0))
+        return FAIL(job->diag, ILLEGAL_ARGUMENT,
+                    "the log has lost commits. Repair it before you release the table; `tarn table "
+                    "verify` says what is missing");
+    return delta_check_whole(job->store, delta_segment_in(&listing, written).checkpoint.version + 1,
+                             written, job->diag);
+}
+
 static status find_start(struct delta_job *job, struct delta_state *out)
 {
     const struct delta_request *request = job->request;
     *out = request->state;
     if (out->version >= 0 && request->from != DELTA_BY_PATH)
-        return OK;
+        return request->to == DELTA_BY_PATH ? check_release(job) : OK;
     TRY(read_newest(job, out));
     if (request->from == DELTA_BY_PATH) {
+        TRY(delta_check_not_behind(&request->state, out, job->diag));
         if (out->version != request->state.version || request->state.must_rebuild)
             return FAIL(
                 job->diag, COMMIT_FAILED,

@@ -11,6 +11,7 @@
 #include "table/delta/settings.h"
 #include "table/delta/to_iceberg/draft.h"
 #include "table/delta/vector.h"
+#include "table/delta/whole.h"
 
 #include <inttypes.h>
 
@@ -166,6 +167,7 @@ status delta_follow(struct delta_store *store, const struct table *table, struct
                         "_delta_log again, with --overwrite");
         }
         TRY(rebuilt);
+        TRY(delta_check_not_behind(&state, &draft.state, diag));
     }
     *out_version = draft.state.version;
     return write_body(&draft, table, out_body);
