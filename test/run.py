@@ -33,6 +33,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 LOGS = ROOT / "build-logs"
 SANITIZERS = {"asan": "address", "tsan": "thread"}
 MEMORY, MEMORY_FREE_BYTES = "/dev/shm", 8 << 30
+IDLE = 19  # the nice value of work that gets only the time that is left
 
 
 def say(text: str) -> None:
@@ -141,8 +142,9 @@ class Run:
                                        stdin=subprocess.DEVNULL, stdout=output, stderr=output,
                                        start_new_session=True)
         self.processes.add(process)
-        with contextlib.suppress(OSError):  # not every kernel has it
-            pathlib.Path(f"/proc/{process.pid}/autogroup").write_text(str(nice))
+        if nice == IDLE:  # the two lanes get equal shares
+            with contextlib.suppress(OSError):  # not every kernel has it
+                pathlib.Path(f"/proc/{process.pid}/autogroup").write_text(str(nice))
         try:
             deadline = time.monotonic() + limit_s
             while time.monotonic() < deadline:
@@ -167,7 +169,7 @@ class Run:
             shutil.rmtree(folder, ignore_errors=True)
         variables = self.environment(suite, reports)
         # Elections and leases are by the clock, so a suite that waits for them goes first.
-        nice = (19 if suite.computes else 10) if len(self.suites) > 1 else 0
+        nice = (IDLE if suite.computes else 10) if len(self.suites) > 1 else 0
         limit_s = float(os.environ.get("TARN_SUITE_SECONDS") or
                         max(1200, suite.minutes * 600) * (10 if self.everything else 1))
         if suite.build != "gcc":
@@ -236,7 +238,7 @@ class Run:
                 is_whole = any((each.build, each.script) == (build, "unit")
                                for each in self.suites)
                 self.call(["tools/build", build, *["tarn"] * (not is_whole)],
-                          LOGS / "builds.log", dict(os.environ), 7200, 19)
+                          LOGS / "builds.log", dict(os.environ), 7200, IDLE)
                 self.built.add(build)
         while suite := self.take(lambda suite: suite.computes, False):
             self.run_suite(suite)
