@@ -688,7 +688,7 @@ static status local_list(struct object_store *self, struct str folder, struct st
         .after = str_from(after),
     };
     struct local_names *kept = atomic_exchange(&of(self)->listed, NULL);
-    if (from.size == 0) { /* a new listing reads the folder again */
+    if (!local__names_serve(kept, from)) { /* a new listing reads the folder again */
         local__names_free(kept);
         kept = NULL;
     }

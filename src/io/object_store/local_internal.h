@@ -13,6 +13,8 @@ struct local_listing {
 /* The names of a folder, kept between the pages of one listing. NULL is fine. */
 struct local_names;
 void local__names_free(struct local_names *names);
+/* Whether they were kept for the page that begins at `from`. */
+bool local__names_serve(const struct local_names *names, struct str from);
 /* Lists one page of the files at any depth below an open folder, and closes `folder`. *kept: the
  * names kept by the previous page, or NULL. The function takes them, and stores there the names for
  * the next page. */

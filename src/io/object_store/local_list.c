@@ -27,6 +27,7 @@ struct local_names {
     struct str prefix;
     struct str *names; /* on the heap */
     size_t count;
+    uint64_t next; /* a hash of the place where their next page begins */
 };
 
 struct walk {
@@ -233,6 +234,11 @@ static status walk_folder(struct walk *walk, int folder, struct str prefix, int 
     return result;
 }
 
+bool local__names_serve(const struct local_names *names, struct str from)
+{
+    return names != NULL && names->next == str_hash(from);
+}
+
 status local__list(int folder, const struct local_listing *listing, struct arena *arena,
                    struct diag *diag, struct local_names **kept, struct object_page *out)
 {
@@ -254,6 +260,8 @@ status local__list(int folder, const struct local_listing *listing, struct arena
         prefix.size == 0 ? STR("") : arena_printf(&walk.scratch, "%.*s/", STR_ARG(prefix));
     status result = walk_folder(&walk, folder, below, 0, diag);
     arena_deinit(&walk.scratch);
+    if (walk.kept != NULL)
+        walk.kept->next = str_hash(walk.page.next);
     if (is_ok(result) && walk.page.next.size > 0)
         *kept = walk.kept;
     else

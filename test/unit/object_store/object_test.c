@@ -323,6 +323,11 @@ static void lists_are_whole_and_in_order(void **state)
     assert_true(
         is_ok(f->store->ops->list(f->store, at(f, "l"), STR(""), &f->arena, &f->diag, &page)));
     assert_true(str_eq(page.entries[0].location, at(f, "l/a-b")));
+    /* A listing that begins in the middle gets nothing from the unfinished one before it. */
+    assert_true(is_ok(put_new(f, "l/m/new", "x")));
+    assert_true(is_ok(
+        f->store->ops->list(f->store, at(f, "l"), at(f, "l/m/n"), &f->arena, &f->diag, &page)));
+    assert_int_equal(page.count, 1);
 }
 
 /* What a killed writer has left is told once nobody can be writing it any more. */
