@@ -5,6 +5,7 @@
 # optimizing compiler never pays off, and the check of the byte code is a fifth of a start of Spark.
 # Without that compiler Java would keep only 48 MB of compiled code. By default it also collects all
 # garbage whenever the loaded classes have grown by a step.
-SHORT_LIVED = ["-XX:TieredStopAtLevel=1", "-XX:ReservedCodeCacheSize=256m", "-XX:MetaspaceSize=400m",
-               "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote"]
+SHORT_LIVED = ["-XX:TieredStopAtLevel=1", "-XX:ReservedCodeCacheSize=256m",
+               "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",
+               "-XX:MetaspaceSize=400m"]
 QUICK = [*SHORT_LIVED, "-XX:+UseSerialGC"]
