@@ -119,6 +119,22 @@ def test_a_log_that_goes_back_takes_no_rows_from_iceberg():
     assert ids(lake.as_iceberg("back")) == [1]
 
 
+def test_a_replaced_version_is_followed_before_an_adoption():
+    lake = shared()
+    folder = imported(lake, "forked", rows(1), rows(2))
+    info, = (each for each in actions(folder, 1) if "commitInfo" in each)
+    info["commitInfo"]["timestamp"] += 1
+    files.write(f"{folder}/_delta_log/{1:020}.json", json.dumps(info).encode())
+
+    def is_adopted():
+        answer = lake.send("POST", "/v1/lake/namespaces/ns/tables/forked", {
+            "requirements": [], "updates": [{"action": "set-properties", "updates": SHARED}]})
+        assert answer.ok or "version 1 of the Delta log was replaced" in answer.text, answer.text
+        return answer.ok
+    until(is_adopted, "the table has followed the new version")
+    assert ids(lake.agree("forked")) == [1]
+
+
 def test_a_released_iceberg_table_outlives_vacuum():
     lake = shared()
     lake.create("given", SHARED).append(rows(1))

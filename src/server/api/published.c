@@ -76,6 +76,7 @@ status published_check_delta(struct api *api, const struct catalog_warehouse *wa
     damage_report(api->log, warehouse->name, table,
                   STR("its Delta log lacks the newest commit\n" DAMAGE_NEW_DELTA_LOG));
     return FAIL(diag, UNPROCESSABLE,
-                "The Delta log lacks its newest commit %.*s; " DAMAGE_NEW_DELTA_LOG,
+                "The Delta log lacks its newest commit %.*s. Restore it from " DELTA_STAGED
+                "; or, " DAMAGE_NEW_DELTA_LOG,
                 STR_ARG(str_from_pos(file, (size_t)(str_rfind(file, '/') + 1))));
 }

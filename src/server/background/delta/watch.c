@@ -4,8 +4,8 @@
  *
  * W1  A look is one request: does the next version exist? For Hudi it is a read and a listing. A
  *     table that has not changed for an hour gets one in each SELDOM passes.
- * W2  In such a pass the table's own version must exist, too. Else its log was cleaned or made
- *     anew between two looks.
+ * W2  In such a pass the table's own version must exist, too, and be the commit that was read.
+ *     Else its log was cleaned or made anew between two looks. A large commit is read more seldom.
  * W3  A task that has failed for good stays for people to read. It is replaced after some minutes.
  *     A new commit of Hudi replaces it sooner, since a compaction mends the usual failure.
  */
@@ -15,10 +15,11 @@
 #include "replica/node/proposal.h"
 #include "server/background/delta/files.h"
 #include "state/catalog/delta/delta.h"
+#include "table/delta/to_iceberg/follow.h"
 #include "table/hudi/follow.h"
 
 enum { TABLES_AT_ONCE = 200, SELDOM = 30, SLOTS = 4096, ARENA_BYTES = 256 << 20 };
-enum { IDLE_MS = 3600 * 1000, PARKED_MS = 5 * 60 * 1000 };
+enum { IDLE_MS = 3600 * 1000, PARKED_MS = 5 * 60 * 1000, LARGE_BYTES = 256 << 10 };
 static const uint64_t round_ns = UINT64_C(1000000000);
 
 struct delta_watch {
@@ -46,6 +47,7 @@ struct look {
     int64_t now_ms;
     struct last_task *last;
     uint64_t parked, made, mark;
+    uint64_t bytes; /* of the file that has_version has found */
     bool has_task;
     bool yields; /* that task is parked, and gives way to a new commit */
 };
@@ -98,14 +100,13 @@ static status has_version(struct look *look, int64_t version, const char *ending
 {
     struct str file = delta_log_file(look->log.location, version, ending, look->arena);
     struct object_store *store;
-    uint64_t size = 0;
 
     if (file.data == NULL)
         return delta_exhausted(&look->diag);
     TRY(catalog_file_check(look->arena, &look->table.warehouse, file, "The log", &look->diag,
                            &file));
     TRY(stores_get(look->watch->stores, &look->table.warehouse, &look->diag, &store));
-    status result = store->ops->size(store, file, NULL, &size);
+    status result = store->ops->size(store, file, NULL, &look->bytes);
     *out = is_ok(result);
     return result.code == STATUS_NOT_FOUND ? OK : result;
 }
@@ -126,6 +127,24 @@ static bool is_behind_hudi(struct look *look)
     return is_behind && (!look->has_task || look->mark != look->last->mark);
 }
 
+/* W2 */
+static bool is_replaced(struct look *look)
+{
+    struct delta_table_files files = {.warehouse = &look->table.warehouse};
+    bool differs = false;
+
+    if (look->bytes > LARGE_BYTES && (look->watch->passes + look->table.id) / SELDOM % SELDOM != 0)
+        return false;
+    if (!is_ok(stores_get(look->watch->stores, files.warehouse, &look->diag, &files.all.store)))
+        return true;
+    status result =
+        delta_table_files_open(&files, look->watch->env, look->log.location, &look->diag);
+    if (is_ok(result))
+        result = delta_follow_is_replaced(&files.all.base, &look->log.state, look->arena,
+                                          &look->diag, &differs);
+    return !is_ok(delta_files_close(&files.all, result, &look->diag)) || differs;
+}
+
 /* A log that cannot be read gets a task, too: its failure tells why. */
 static bool is_behind(struct look *look)
 {
@@ -140,8 +159,10 @@ static bool is_behind(struct look *look)
     if (state->must_rebuild || !is_ok(has_version(look, state->version + 1, ".json", &found)) ||
         found)
         return true;
-    if (!is_thorough || (is_ok(has_version(look, state->version, ".json", &found)) && found))
+    if (!is_thorough)
         return false;
+    if (is_ok(has_version(look, state->version, ".json", &found)) && found)
+        return is_replaced(look);
     return !is_ok(has_version(look, state->version, ".checkpoint.parquet", &found)) ||
            !found; /* W2 */
 }
@@ -161,7 +182,7 @@ static status submit(struct command *command, struct command_context *context)
     return OK;
 }
 
-static const struct command_operation delta_follow = {"DELTA_FOLLOW", submit};
+static const struct command_operation submit_follow = {"DELTA_FOLLOW", submit};
 
 /* False: the pass is over. */
 static bool look_at_next(struct delta_watch *watch, struct arena *arena)
@@ -169,7 +190,7 @@ static bool look_at_next(struct delta_watch *watch, struct arena *arena)
     struct look look = {watch, arena,
                         .now_ms = (int64_t)(watch->env->ops->wall_ns(watch->env) / 1000000)};
     const struct command command = {
-        .operation = &delta_follow, .user = &look, .options = watch->options};
+        .operation = &submit_follow, .user = &look, .options = watch->options};
     struct kv_snapshot *snapshot = NULL;
 
     if (!is_ok(node_read_own(watch->node, &look.diag, &snapshot)))

@@ -10,6 +10,7 @@
  */
 #include "table/delta/from_iceberg/job.h"
 #include "table/delta/settings.h"
+#include "table/delta/to_iceberg/follow.h"
 #include "table/delta/whole.h"
 
 #include <inttypes.h>
@@ -75,6 +76,27 @@ static status check_release(struct delta_job *job)
                              written, job->diag);
 }
 
+/* From an adoption on, both formats get only the changes. So they must have the same files now. */
+static status check_adoption(struct delta_job *job, const struct delta_state *newest)
+{
+    const struct delta_state *known = &job->request->state;
+    bool is_replaced = false;
+    TRY(delta_check_not_behind(known, newest, job->diag));
+    if (newest->version != known->version || known->must_rebuild)
+        return FAIL(job->diag, COMMIT_FAILED,
+                    "the Delta log is at version %" PRId64 ", which tarn has not read yet. "
+                    "Try again; if the task follow-delta-log is parked, `tarn job tasks` says why",
+                    newest->version);
+    TRY(delta_follow_is_replaced(job->store, known, job->arena, job->diag, &is_replaced));
+    if (!is_replaced &&
+        str_eq(delta_text(newest->metadata, "id"), delta_text(known->metadata, "id")))
+        return OK;
+    return FAIL(job->diag, ILLEGAL_ARGUMENT,
+                "version %" PRId64 " of the Delta log was replaced after tarn had read it. Try "
+                "again when the table has followed it, or register its _delta_log with --overwrite",
+                known->version);
+}
+
 static status find_start(struct delta_job *job, struct delta_state *out)
 {
     const struct delta_request *request = job->request;
@@ -82,16 +104,8 @@ static status find_start(struct delta_job *job, struct delta_state *out)
     if (out->version >= 0 && request->from != DELTA_BY_PATH)
         return request->to == DELTA_BY_PATH ? check_release(job) : OK;
     TRY(read_newest(job, out));
-    if (request->from == DELTA_BY_PATH) {
-        TRY(delta_check_not_behind(&request->state, out, job->diag));
-        if (out->version != request->state.version || request->state.must_rebuild)
-            return FAIL(
-                job->diag, COMMIT_FAILED,
-                "the Delta log is at version %" PRId64 ", which tarn has not read yet. "
-                "Try again; if the task follow-delta-log is parked, `tarn job tasks` says why",
-                out->version);
-        return OK;
-    }
+    if (request->from == DELTA_BY_PATH)
+        return check_adoption(job, out);
     job->takes_up_log = out->version >= 0;
     if (job->takes_up_log && !is_own(out, request->table->uuid)) /* P2 */
         return FAIL(job->diag, ILLEGAL_ARGUMENT,

@@ -40,6 +40,15 @@ static status time_of(struct delta_store *store, int64_t version, struct arena *
     return OK;
 }
 
+status delta_follow_is_replaced(struct delta_store *store, const struct delta_state *known,
+                                struct arena *arena, struct diag *diag, bool *out)
+{
+    int64_t timestamp_ms = 0;
+    TRY(time_of(store, known->version, arena, diag, &timestamp_ms));
+    *out = timestamp_ms != 0 && timestamp_ms != known->timestamp_ms;
+    return OK;
+}
+
 static status list_log(struct delta_store *store, struct arena *arena, struct diag *diag,
                        struct delta_listing *out)
 {
@@ -121,13 +130,12 @@ static status try_next(struct delta_draft *draft, bool *out_is_done, bool *out_i
 {
     struct delta_store *store = draft->store;
     const struct delta_state *state = &draft->state;
-    int64_t timestamp_ms = 0;
-    bool has_next = false;
-    TRY(time_of(store, state->version, draft->arena, draft->diag, &timestamp_ms));
+    bool is_replaced = false, has_next = false;
+    TRY(delta_follow_is_replaced(store, state, draft->arena, draft->diag, &is_replaced));
     TRY(delta_exists(store,
                      delta_log_file(store->location, state->version + 1, ".json", draft->arena),
                      draft->diag, &has_next));
-    if (state->must_rebuild || (timestamp_ms != 0 && timestamp_ms != state->timestamp_ms))
+    if (state->must_rebuild || is_replaced)
         return OK;
     *out_is_current = !has_next;
     if (!has_next)

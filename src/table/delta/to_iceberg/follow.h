@@ -4,7 +4,7 @@
  * follow.h - a Delta table that others write by path, as an Iceberg table. Only files in the
  * table's folder for Iceberg's metadata are written.
  */
-#include "table/delta/store.h"
+#include "table/delta/state.h"
 
 enum { DELTA_HISTORY_MAX = 10000 }; /* versions that an import takes */
 
@@ -20,3 +20,6 @@ status delta_import(struct delta_store *store, struct arena *arena, struct diag 
  * versions between are lost. *out_body is empty if the log has nothing new. */
 status delta_follow(struct delta_store *store, const struct table *table, struct arena *arena,
                     struct diag *diag, struct str *out_body, int64_t *out_version);
+/* Whether the log has another commit at the `known` version than the one that tarn has read. */
+status delta_follow_is_replaced(struct delta_store *store, const struct delta_state *known,
+                                struct arena *arena, struct diag *diag, bool *out);
