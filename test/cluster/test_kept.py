@@ -4,6 +4,7 @@
 import concurrent.futures
 import http.client
 import json
+import signal
 import socket
 import threading
 import time
@@ -148,3 +149,18 @@ def test_a_stop_is_quick_when_nobody_asks(group):
     expect(node.stop() == 0, "it ends well")
     expect(time.monotonic() - begin < 4, f"it took {time.monotonic() - begin:.1f} s")
     kept.close()
+
+
+def test_only_a_second_signal_cuts_a_stop_short(group):
+    node = group.listed(1)[0]
+    for again, status in ((node.terminate, 0), (lambda: node.signal(signal.SIGTERM), 143)):
+        node.start()
+        node.until_ready()
+        with socket.create_connection(("127.0.0.1", node.api)) as unfinished:
+            unfinished.sendall(b"POST /v1/namespaces HTTP/1.1\r\nHost: localhost\r\n"
+                               b"Content-Length: 2\r\nExpect: 100-continue\r\n\r\n")
+            expect(b" 100 " in unfinished.recv(100), "the request is open")
+            for _ in range(100):  # tarn takes at most 51 signals for one
+                again()
+                time.sleep(0.02)
+        expect(node.until_ended() == status, f"it ends with {status}")

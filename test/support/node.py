@@ -180,8 +180,9 @@ class Process:
         self._expected.add(-number)
 
     def terminate(self) -> None:
-        """SIGTERM, without waiting."""
-        self.signal(signal.SIGTERM)
+        """SIGTERM, without waiting. A process gets only one, since a second ends tarn at once."""
+        if -signal.SIGTERM not in self._expected:
+            self.signal(signal.SIGTERM)
 
     def pause(self) -> None:
         """SIGSTOP."""
