@@ -8,6 +8,7 @@
 #include "table/delta/log.h"
 #include "table/delta/paths.h"
 #include "table/delta/properties.h"
+#include "table/delta/tally.h"
 #include "table/delta/vector.h"
 #include "table/delta/whole.h"
 #include "worker/delta_files.h"
@@ -22,6 +23,8 @@ struct log_check {
     bool is_thorough;
     struct arena arena;
     uint64_t actions;
+    /* As the catalog names them at one moment, or -1. */
+    int64_t version, written_version, snapshot_id;
 };
 
 static status find(struct delta_files *files, struct str location, struct arena *arena,
@@ -42,8 +45,8 @@ static status judge(struct log_check *self, struct str path, status read, const 
                             diag);
 }
 
-/* The version that the log must reach, or -1. Ask before the log is listed, because it grows. */
-static status ask_written(struct log_check *self, struct diag *diag, int64_t *out)
+/* Ask before the log is listed, because it grows. */
+static status ask_catalog(struct log_check *self, struct diag *diag)
 {
     const struct remote_table *table = self->check->table;
     struct remote *remote = self->check->task->remote;
@@ -51,7 +54,7 @@ static status ask_written(struct log_check *self, struct diag *diag, int64_t *ou
     struct str path = arena_printf(&self->arena, "/warehouse%.*s%.*s/delta-log",
                                    STR_ARG(remote->prefix), STR_ARG(name));
     struct remote_reply reply;
-    *out = -1;
+    self->version = self->written_version = self->snapshot_id = -1;
     if (name.data == NULL || path.data == NULL)
         return delta_exhausted(diag);
     status asked = remote_manage(remote, "GET", path, STR(""), &self->arena, diag, &reply);
@@ -65,18 +68,21 @@ static status ask_written(struct log_check *self, struct diag *diag, int64_t *ou
     TRY(asked);
     if (!str_eq_nocase(delta_text(reply.json, "table-uuid"), table->metadata->uuid))
         return FAIL(diag, COMMIT_FAILED, "the table was replaced while it was being checked");
-    *out = delta_number(reply.json, "written-version", -1);
+    self->version = delta_number(reply.json, "version", -1);
+    self->written_version = delta_number(reply.json, "written-version", -1);
+    self->snapshot_id = delta_number(reply.json, "snapshot-id", -1);
     return OK;
 }
 
-/* The first commit of a new log may still be on its way to the store. */
+/* The newest commits may still be on their way to the store. */
 static status list_log(struct log_check *self, struct diag *diag, struct delta_listing *out)
 {
     struct delta_store *store = &self->files.base;
-    int64_t age_ms = store->now_ms - self->check->table->metadata->last_updated_ms;
-    for (age_ms = i64_max(age_ms, 0);; age_ms += PAUSE_MS) {
+    for (int64_t waited_ms = 0;; waited_ms += PAUSE_MS) {
+        arena_reset(&self->arena);
         TRY(delta_log_list(store, &self->arena, diag, out));
-        if (out->newest >= 0 || age_ms >= PUBLISHED_MS)
+        if (out->newest >= i64_max(self->version, 0) || out->newest < self->written_version ||
+            waited_ms >= PUBLISHED_MS)
             return OK;
         http_client_pause(PAUSE_MS);
     }
@@ -128,6 +134,49 @@ static status check_add(void *context, const struct delta_action *add, struct di
     return check_key(self, add->key, add->arena, diag);
 }
 
+/* Whether tarn has made the current snapshot from the log alone. */
+static bool is_followed(const struct table *table, struct arena *arena)
+{
+    const struct json *json = NULL;
+    struct delta_state state;
+    struct diag ignored = {.count = 0};
+    return delta_mode_of(table->properties) == DELTA_BY_PATH &&
+           is_ok(delta_parse(delta_text(table->properties, DELTA_FOLLOWED), arena, &ignored,
+                             &json)) &&
+           is_ok(delta_state_parse(json, arena, &ignored, &state)) && !state.must_rebuild;
+}
+
+static status not_compared(struct log_check *self, const char *reason)
+{
+    worker_task_log(self->check->task, LOG_WARN,
+                    "the files of the two formats are not compared, because %s", reason);
+    return OK;
+}
+
+static status compare_formats(struct log_check *self, const struct delta_listing *listing,
+                              struct diag *why)
+{
+    const struct table *table = self->check->table->metadata;
+    const struct delta_segment segment = delta_segment_in(listing, self->version);
+    struct delta_tally tally;
+    if (self->version < listing->oldest || self->version > listing->newest)
+        return not_compared(self, "the log does not have the version that the catalog names");
+    if (self->snapshot_id != -1 && table_find_snapshot(table, self->snapshot_id) == NULL)
+        TRY(remote_table_history(self->check->task->remote, self->check->table, &self->arena, why,
+                                 &table));
+    const struct table_snapshot *snapshot = table_find_snapshot(table, self->snapshot_id);
+    if (snapshot == NULL && self->snapshot_id != -1)
+        return FAIL(why, COMMIT_FAILED, "a snapshot has expired while it was being checked");
+    status read = delta_tally_snapshot(&self->files.base, snapshot == NULL ? NULL : snapshot->json,
+                                       &self->arena, why, &tally);
+    if (read.code == STATUS_NOT_FOUND || read.code == STATUS_CORRUPT ||
+        status_class_of(read.code) == CLASS_INVALID)
+        return not_compared(self, "a manifest cannot be read"); /* the log is not to blame */
+    TRY(read);
+    return delta_tally_check(&self->files.base, &segment, &tally,
+                             snapshot == table->current && is_followed(table, &self->arena), why);
+}
+
 static status check_log(struct log_check *self, struct diag *diag)
 {
     const struct delta_reading reading = {&self->files.base, 1U << DELTA_ADD, .take = check_add,
@@ -137,8 +186,7 @@ static status check_log(struct log_check *self, struct diag *diag)
     struct delta_listing listing;
     struct diag why = {.count = 0};
     bool is_whole = true;
-    int64_t written = -1;
-    TRY(ask_written(self, diag, &written));
+    TRY(ask_catalog(self, diag));
     TRY(list_log(self, diag, &listing));
     if (listing.newest < 0)
         return judge(self, folder, FAIL(&why, CORRUPT, "the Delta log is missing"), &why, diag);
@@ -147,11 +195,11 @@ static status check_log(struct log_check *self, struct diag *diag)
                      FAIL(&why, CORRUPT, "the Delta log lacks commits before version %" PRId64,
                           listing.newest),
                      &why, diag);
-    if (listing.newest < written)
+    if (listing.newest < self->written_version)
         return judge(self, folder,
                      FAIL(&why, CORRUPT,
                           "the Delta log ends at version %" PRId64 ", but has had version %" PRId64,
-                          listing.newest, written),
+                          listing.newest, self->written_version),
                      &why, diag);
     const struct delta_segment segment = delta_segment_in(&listing, listing.newest);
     int64_t needed = segment.checkpoint.version + 1;
@@ -160,9 +208,11 @@ static status check_log(struct log_check *self, struct diag *diag)
         TRY(check_commit(self, version, version >= needed, diag, &is_whole));
     if (!is_whole)
         return OK;
-    status replayed = delta_check_whole(&self->files.base, needed, listing.newest, &why);
+    status replayed = delta_check_whole(&self->files.base, first, listing.newest, &why);
     if (is_ok(replayed))
         replayed = delta_replay(&segment, &reading, &why);
+    if (is_ok(replayed))
+        replayed = compare_formats(self, &listing, &why);
     TRY(worker_task_check(self->check->task, diag));
     TRY(judge(self, folder, replayed, &why, diag));
     return file_check_flush(self->check, diag);

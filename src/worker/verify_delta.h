@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * verify_delta.h - checks that the Delta log of a table can be read.
+ * verify_delta.h - checks that the Delta log of a table can be read, and has the
+ * files of the current snapshot.
  */
 #include "worker/file_check.h"
 

@@ -155,6 +155,27 @@ def test_a_cut_commit_is_found_and_gets_into_no_checkpoint():
         files.write(commit, content)
         assert lake.task("tidy-delta-log", "cut")["actions"] > 0
     assert ids(lake.agree("cut")) == [1, 2, 3, 4, 5]
+    files.write(commit, content[:left])  # behind a checkpoint, it harms only time travel
+    lake.tarn("table", "verify", "ns.cut")
+    with refused("is cut off"):
+        lake.tarn("table", "verify", "ns.cut", "--all")
+
+
+def test_a_checkpoint_that_lacks_a_file_is_found():
+    lake = shared()
+    filled(lake, "thin", [1], [2], properties=SHARED)
+    content = files.read(commit := lake.newest_commit("thin"))
+    files.write(commit, content.splitlines()[0])
+    files.remove(*files.matching(f"{lake.folder('thin')}/_delta_log/_staged_commits/{2:020}.*"))
+    lake.task("tidy-delta-log", "thin")
+    files.write(commit, content)
+    for command in ("verify", "release"):
+        with refused("have different data files"):
+            lake.tarn("table", command, "ns.thin")
+    for is_on in ("false", "true"):
+        lake.set("thin", {"delta-log.enabled": is_on})
+    lake.tarn("table", "verify", "ns.thin")
+    assert ids(lake.agree("thin")) == [1, 2]
 
 
 def test_the_staged_file_of_a_loser_is_no_sign_of_damage():

@@ -119,6 +119,39 @@ def test_a_log_that_goes_back_takes_no_rows_from_iceberg():
     assert ids(lake.as_iceberg("back")) == [1]
 
 
+def adopt_with_a_cut(lake, name, version, difference):
+    commit = f"{lake.folder(name)}/_delta_log/{version:020}.json"
+    content = files.read(commit)
+    files.write(commit, next(line for line in content.splitlines() if b'"commitInfo"' in line))
+    for command in ("verify", "adopt"):
+        with refused(f"have different {difference}"):
+            lake.tarn("table", command, f"ns.{name}")
+    files.write(commit, content)
+    for command in ("verify", "adopt"):
+        lake.tarn("table", command, f"ns.{name}")
+    return ids(lake.agree(name))
+
+
+def test_a_lost_overwrite_stops_an_adoption():
+    """Both formats still have one file."""
+    lake = shared()
+    write_at(imported(lake, "stale", rows(1)), rows(2), mode="overwrite")
+    lake.until_followed("stale", 1)
+    assert adopt_with_a_cut(lake, "stale", 1, "data files") == [2]
+
+
+def test_a_lost_deletion_vector_stops_an_adoption():
+    lake = shared()
+    lake.create("undeleted", SHARED).append(rows(1, 2))
+    lake.sql("DELETE FROM lake.ns.undeleted WHERE id = 1")
+    lake.tarn("table", "release", "ns.undeleted")
+    until(lambda: "must-rebuild" not in lake.table("undeleted").properties["delta-log.state"],
+          "new manifests")
+    lake.newest_commit("undeleted")
+    files.remove(*files.matching(f"{lake.folder('undeleted')}/_delta_log/_staged_commits/{2:020}.*"))
+    assert adopt_with_a_cut(lake, "undeleted", 2, "deleted rows") == [2]
+
+
 def test_a_replaced_version_is_followed_before_an_adoption():
     lake = shared()
     folder = imported(lake, "forked", rows(1), rows(2))

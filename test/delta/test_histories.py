@@ -105,6 +105,7 @@ class History:
                         raise
             until(lambda: any(each.summary.operation.value == "replace"
                               for each in lake.table("t").snapshots()), "a compaction", 120)
+            lake.tarn("table", "verify", "ns.t", "--all")
         finally:
             self.worker.kill()
         lake.task("tidy-delta-log", "t")

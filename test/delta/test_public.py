@@ -44,6 +44,7 @@ def trouble_with(lake, source):
               pyiceberg=lambda: lake.as_iceberg(name))
         lake.tarn("table", "adopt", f"ns.{name}")
         lake.rewrite(name)
+        lake.tarn("table", "verify", f"ns.{name}")
         check(compacted_duckdb=lambda: lake.sql(f"FROM lake.ns.{name}"),
               compacted_pyiceberg=lambda: lake.as_iceberg(name),
               compacted_deltalake=lambda: lake.as_delta(name))

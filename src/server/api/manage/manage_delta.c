@@ -35,6 +35,8 @@ status manage__delta_log(struct manage_call *call)
     jw_i64(&w, log.state.version);
     jw_key(&w, "written-version");
     jw_i64(&w, written);
+    jw_key(&w, "snapshot-id");
+    jw_i64(&w, log.snapshot_id);
     jw_end(&w);
     return OK;
 }

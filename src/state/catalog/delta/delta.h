@@ -72,6 +72,7 @@ struct catalog_delta_log {
     enum delta_mode mode;
     struct str uuid, location;
     int64_t updated_ms;
+    int64_t snapshot_id;                  /* of the branch main, which the log repeats; or -1 */
     struct delta_state state;             /* version -1: the table has no log */
     struct catalog_delta_commit *commits; /* that may not be published yet, ascending */
     size_t commit_count;

@@ -49,7 +49,8 @@ status delta__read_log(struct catalog_context *context, uint32_t warehouse, uint
     *out = (struct catalog_delta_log){.mode = (enum delta_mode)header->delta_mode,
                                       .uuid = header->uuid,
                                       .location = header->location,
-                                      .updated_ms = header->last_updated_ms};
+                                      .updated_ms = header->last_updated_ms,
+                                      .snapshot_id = header->current_snapshot_id};
     TRY(read_state(context, warehouse, table, header, &out->state));
     if (header->follows_hudi) {
         const struct json *properties = NULL;

@@ -5,6 +5,7 @@
  * Only manifests that one of the snapshots lacks are compared. If deletes have changed, all delete
  * manifests of the new snapshot are read, since a Delta vector has all deleted rows of its file.
  */
+#include "table/delta/entries.h"
 #include "table/delta/from_iceberg/job.h"
 #include "table/parquet/position_file.h"
 
@@ -19,39 +20,23 @@ struct file_deletes {
     struct positions rows;
 };
 
+struct visitor {
+    struct delta_job *job;
+    delta_visit *visit;
+    void *context;
+};
+
+static status visit_with_job(void *context, const struct data_entry *entry, struct str key)
+{
+    const struct visitor *visitor = context;
+    return visitor->visit(visitor->job, entry, key, visitor->context);
+}
+
 status delta__each_entry(struct delta_job *job, const struct manifest_file *line, bool with_metrics,
                          delta_visit *visit, void *context)
 {
-    struct arena bytes, one;
-    struct data_reader *reader = NULL;
-    struct data_entry entry;
-    struct str file;
-    bool found = line->added_files + line->existing_files > 0;
-    status result = OK;
-    if (!found)
-        return OK;
-    arena_init(&bytes, job->store->allocator, DELTA_ARENA_BYTES_MAX);
-    arena_init(&one, job->store->allocator, DELTA_ARENA_BYTES_MAX);
-    TRY_OUT(result, snapshot_read_manifest(&job->store->reader, line, &bytes, job->diag, &file));
-    TRY_OUT(result, data_reader_open(&bytes, file, line, job->diag, &reader));
-    data_reader_guess_ages(reader);
-    if (!with_metrics)
-        data_reader_skip_metrics(reader);
-    while (is_ok(result)) {
-        arena_rewind(&one, KEPT_BYTES);
-        TRY_OUT(result, data_reader_next(reader, &one, job->diag, &entry, &found));
-        if (!found)
-            break;
-        struct str key = delta_key_of_location(job->store->location, entry.file.path, &one);
-        if (entry.status_of != MANIFEST_DELETED)
-            result =
-                key.data == NULL ? delta_exhausted(job->diag) : visit(job, &entry, key, context);
-    }
-out:
-    data_reader_close(reader);
-    arena_deinit(&one);
-    arena_deinit(&bytes);
-    return delta_blame(result, line->path, job->diag);
+    struct visitor visitor = {job, visit, context};
+    return delta_each_entry(job->store, line, with_metrics, visit_with_job, &visitor, job->diag);
 }
 
 /* --- data files --- */

@@ -10,6 +10,7 @@
  */
 #include "table/delta/from_iceberg/job.h"
 #include "table/delta/settings.h"
+#include "table/delta/tally.h"
 #include "table/delta/to_iceberg/follow.h"
 #include "table/delta/whole.h"
 
@@ -59,6 +60,18 @@ static status read_newest(struct delta_job *job, struct delta_state *out)
     return delta_protocol_check(out->protocol, true, job->diag);
 }
 
+static status check_same_files(struct delta_job *job, const struct delta_listing *listing)
+{
+    const struct delta_request *request = job->request;
+    struct delta_segment segment = delta_segment_in(listing, request->state.version);
+    struct delta_tally snapshot;
+    segment.staged = request->staged;
+    segment.staged_count = request->staged_count;
+    TRY(delta_tally_snapshot(job->store, request->snapshot, job->arena, job->diag, &snapshot));
+    return delta_tally_check(job->store, &segment, &snapshot, request->from == DELTA_BY_PATH,
+                             job->diag);
+}
+
 /* After a release the log alone says which rows the table has, and tarn cannot make it anew. */
 static status check_release(struct delta_job *job)
 {
@@ -72,14 +85,16 @@ static status check_release(struct delta_job *job)
         return FAIL(job->diag, ILLEGAL_ARGUMENT,
                     "the log has lost commits. Repair it before you release the table; `tarn table "
                     "verify` says what is missing");
-    return delta_check_whole(job->store, delta_segment_in(&listing, written).checkpoint.version + 1,
-                             written, job->diag);
+    TRY(delta_check_whole(job->store, delta_segment_in(&listing, written).checkpoint.version + 1,
+                          written, job->diag));
+    return check_same_files(job, &listing);
 }
 
 /* From an adoption on, both formats get only the changes. So they must have the same files now. */
 static status check_adoption(struct delta_job *job, const struct delta_state *newest)
 {
     const struct delta_state *known = &job->request->state;
+    struct delta_listing listing;
     bool is_replaced = false;
     TRY(delta_check_not_behind(known, newest, job->diag));
     if (newest->version != known->version || known->must_rebuild)
@@ -88,13 +103,17 @@ static status check_adoption(struct delta_job *job, const struct delta_state *ne
                     "Try again; if the task follow-delta-log is parked, `tarn job tasks` says why",
                     newest->version);
     TRY(delta_follow_is_replaced(job->store, known, job->arena, job->diag, &is_replaced));
-    if (!is_replaced &&
-        str_eq(delta_text(newest->metadata, "id"), delta_text(known->metadata, "id")))
+    if (is_replaced ||
+        !str_eq(delta_text(newest->metadata, "id"), delta_text(known->metadata, "id")))
+        return FAIL(job->diag, ILLEGAL_ARGUMENT,
+                    "version %" PRId64 " of the Delta log was replaced after tarn had read it. Try "
+                    "again when the table has followed it, or register its _delta_log with "
+                    "--overwrite",
+                    known->version);
+    if (job->request->to == DELTA_OFF) /* only Iceberg's files count from now on */
         return OK;
-    return FAIL(job->diag, ILLEGAL_ARGUMENT,
-                "version %" PRId64 " of the Delta log was replaced after tarn had read it. Try "
-                "again when the table has followed it, or register its _delta_log with --overwrite",
-                known->version);
+    TRY(delta_log_list(job->store, job->arena, job->diag, &listing));
+    return check_same_files(job, &listing);
 }
 
 static status find_start(struct delta_job *job, struct delta_state *out)

@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * tally.c - see tally.h.
+ */
+#include "table/delta/tally.h"
+
+#include "table/delta/entries.h"
+
+#include <inttypes.h>
+
+struct manifests {
+    struct delta_store *store;
+    struct manifest_file *lines;
+    struct delta_tally *tallies; /* one for each line, since they are read side by side */
+};
+
+static void count_file(struct delta_tally *tally, struct str key)
+{
+    tally->files++;
+    tally->keys += delta_key_id(key).low;
+}
+
+static status take_entry(void *context, const struct data_entry *entry, struct str key)
+{
+    (void)entry;
+    count_file(context, key);
+    return OK;
+}
+
+static status take_manifest(void *context, size_t index, struct diag *diag)
+{
+    struct manifests *all = context;
+    const struct manifest_file *line = &all->lines[index];
+    struct delta_tally *tally = &all->tallies[index];
+    *tally = (struct delta_tally){.files = 0};
+    if (line->content == MANIFEST_DATA)
+        return delta_each_entry(all->store, line, false, take_entry, tally, diag);
+    i64_count(&tally->deleted_rows, line->added_rows);
+    i64_count(&tally->deleted_rows, line->existing_rows);
+    return OK;
+}
+
+status delta_tally_snapshot(struct delta_store *store, const struct json *snapshot,
+                            struct arena *arena, struct diag *diag, struct delta_tally *out)
+{
+    struct manifests all = {.store = store};
+    size_t count = 0;
+    *out = (struct delta_tally){.files = 0};
+    TRY(delta_blame(snapshot_read_lines(&store->reader, snapshot, arena, diag, &all.lines, &count),
+                    delta_text(snapshot, "manifest-list"), diag));
+    if ((all.tallies = ARENA_ARRAY(arena, struct delta_tally, count + 1)) == NULL)
+        return delta_exhausted(diag);
+    TRY(store->each(store, count, take_manifest, &all, diag));
+    for (size_t i = 0; i < count; i++) {
+        out->files += all.tallies[i].files;
+        out->keys += all.tallies[i].keys;
+        i64_count(&out->deleted_rows, all.tallies[i].deleted_rows);
+    }
+    return OK;
+}
+
+static status take_add(void *context, const struct delta_action *add, struct diag *diag)
+{
+    struct delta_tally *tally = context;
+    (void)diag;
+    count_file(tally, add->key);
+    i64_count(&tally->deleted_rows, delta_number(add->vector, "cardinality", 0));
+    return OK;
+}
+
+status delta_tally_check(struct delta_store *store, const struct delta_segment *segment,
+                         const struct delta_tally *snapshot, bool is_followed, struct diag *diag)
+{
+    struct delta_tally log = {.files = 0};
+    const struct delta_reading reading = {store, 1U << DELTA_ADD, .take = take_add,
+                                          .context = &log};
+    TRY(delta_replay(segment, &reading, diag));
+    bool has_same_files = log.files == snapshot->files && log.keys == snapshot->keys;
+    if (has_same_files && (!is_followed || log.deleted_rows == snapshot->deleted_rows))
+        return OK;
+    return FAIL(diag, ILLEGAL_ARGUMENT,
+                "Delta version %" PRId64 " and its Iceberg snapshot have different %s (%" PRId64
+                " and %" PRId64 "). Restore the damaged commit or checkpoint (docs/damage.md)",
+                segment->version, has_same_files ? "deleted rows" : "data files",
+                has_same_files ? log.deleted_rows : log.files,
+                has_same_files ? snapshot->deleted_rows : snapshot->files);
+}
