@@ -148,8 +148,22 @@ def test_a_lost_deletion_vector_stops_an_adoption():
     until(lambda: "must-rebuild" not in lake.table("undeleted").properties["delta-log.state"],
           "new manifests")
     lake.newest_commit("undeleted")
-    files.remove(*files.matching(f"{lake.folder('undeleted')}/_delta_log/_staged_commits/{2:020}.*"))
+    staged = f"{lake.folder('undeleted')}/_delta_log/_staged_commits"
+    files.remove(*files.matching(f"{staged}/{2:020}.*"))
     assert adopt_with_a_cut(lake, "undeleted", 2, "deleted rows") == [2]
+
+
+def test_duckdb_keeps_the_vectors_that_came_from_delta():
+    lake = shared()
+    lake.sql("CREATE TABLE lake.ns.puffins (id BIGINT) WITH ('format-version' = '3')")
+    lake.tarn("table", "adopt", "ns.puffins")
+    for first in (1, 11):
+        lake.sql(f"INSERT INTO lake.ns.puffins FROM range({first}, {first + 3})")
+    lake.sql("DELETE FROM lake.ns.puffins WHERE id IN (1, 11)")
+    for command in ("release", "adopt"):
+        lake.tarn("table", command, "ns.puffins")
+    lake.sql("DELETE FROM lake.ns.puffins WHERE id = 2")
+    assert ids(lake.agree("puffins")) == [3, 12, 13]
 
 
 def test_a_replaced_version_is_followed_before_an_adoption():

@@ -61,28 +61,39 @@ static status put_positions(struct delta_snapshot *snapshot, struct new_file *on
     return put_added(snapshot, &deletes);
 }
 
-static status put_vectors(struct delta_snapshot *snapshot,
-                          const struct moved_deletes_vector *vectors, size_t count,
-                          struct arena *arena)
+/* Each vector gets a Puffin file of its own. When DuckDB 1.5 replaces one vector of a shared file,
+ * it drops the other vectors too, and their rows come back. */
+static status put_vector(struct delta_snapshot *snapshot, struct new_file *one,
+                         struct lake_file *out)
 {
-    struct delta_draft *draft = snapshot->draft;
-    struct data_file *entries = ARENA_ARRAY(arena, struct data_file, count);
-    struct str path = delta_snapshot_file(snapshot, "-deletes.puffin", arena), bytes;
-    if (entries == NULL || path.data == NULL)
-        return delta_exhausted(draft->diag);
-    TRY(moved_deletes_write(vectors, count, path, arena, draft->diag, &bytes, entries));
-    TRY(delta_put(draft->store, path, bytes, draft->diag));
-    for (size_t i = 0; i < count; i++)
-        TRY(put_added(snapshot, &entries[i]));
-    return OK;
+    const struct moved_deletes_vector vector = {&one->file, &one->deleted};
+    struct diag *diag = snapshot->draft->diag;
+    struct data_file entry;
+    out->location = delta_snapshot_file(snapshot, "-deletes.puffin", &one->arena);
+    if (out->location.data == NULL)
+        return delta_exhausted(diag);
+    TRY(moved_deletes_write(&vector, 1, out->location, &one->arena, diag, &out->bytes, &entry));
+    return put_added(snapshot, &entry);
+}
+
+struct delete_files {
+    struct delta_store *store;
+    struct lake_file items[DELTA_BATCH];
+    size_t count;
+};
+
+static status store_one(void *context, size_t index, struct diag *diag)
+{
+    const struct delete_files *files = context;
+    return delta_put(files->store, files->items[index].location, files->items[index].bytes, diag);
 }
 
 status delta_snapshot_flush(struct delta_snapshot *snapshot)
 {
     struct delta_draft *draft = snapshot->draft;
     struct delta_store *store = draft->store;
-    struct moved_deletes_vector vectors[DELTA_BATCH];
-    size_t vector_count = 0, count = snapshot->file_count;
+    struct delete_files vectors = {.store = store};
+    size_t count = snapshot->file_count;
     snapshot->file_count = 0;
     TRY(store->each(store, count, read_one, snapshot, draft->diag));
     for (size_t i = 0; i < count; i++) {
@@ -99,12 +110,11 @@ status delta_snapshot_flush(struct delta_snapshot *snapshot)
         if (positions_count(&one->deleted) == 0)
             continue;
         if (snapshot->writer.format_version >= 3)
-            vectors[vector_count++] = (struct moved_deletes_vector){&one->file, &one->deleted};
+            TRY(put_vector(snapshot, one, &vectors.items[vectors.count++]));
         else
             TRY(put_positions(snapshot, one));
     }
-    if (vector_count > 0)
-        TRY(put_vectors(snapshot, vectors, vector_count, &snapshot->files[0].arena));
+    TRY(store->each(store, vectors.count, store_one, &vectors, draft->diag));
     snapshot->files_done += count;
     return store->progress == NULL
                ? OK
