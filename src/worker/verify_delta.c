@@ -186,6 +186,8 @@ static status check_log(struct log_check *self, struct diag *diag)
     struct delta_listing listing;
     struct diag why = {.count = 0};
     bool is_whole = true;
+    int64_t hinted = -1;
+    TRY(delta_log_hint(&self->files.base, &self->arena, diag, &hinted));
     TRY(ask_catalog(self, diag));
     TRY(list_log(self, diag, &listing));
     if (listing.newest < 0)
@@ -202,6 +204,13 @@ static status check_log(struct log_check *self, struct diag *diag)
                           listing.newest, self->written_version),
                      &why, diag);
     const struct delta_segment segment = delta_segment_in(&listing, listing.newest);
+    if (hinted > segment.checkpoint.version) /* deltalake does not fall back to the commits */
+        return judge(self, folder,
+                     FAIL(&why, CORRUPT,
+                          "the checkpoint %" PRId64
+                          " is missing. Restore it, or delete _last_checkpoint",
+                          hinted),
+                     &why, diag);
     int64_t needed = segment.checkpoint.version + 1;
     int64_t first = self->is_thorough ? listing.oldest : needed;
     for (int64_t version = first; version <= listing.newest; version++)

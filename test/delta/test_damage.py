@@ -161,6 +161,20 @@ def test_a_cut_commit_is_found_and_gets_into_no_checkpoint():
         lake.tarn("table", "verify", "ns.cut", "--all")
 
 
+def test_a_lost_checkpoint_is_found():
+    lake = shared()
+    filled(lake, "hinted", [1], properties=ON)
+    lake.newest_commit("hinted")
+    lake.task("tidy-delta-log", "hinted")
+    log = f"{lake.folder('hinted')}/_delta_log"
+    files.remove(f"{log}/{1:020}.checkpoint.parquet")
+    with refused("the checkpoint 1 is missing"):
+        lake.tarn("table", "verify", "ns.hinted")
+    files.remove(f"{log}/_last_checkpoint")
+    lake.tarn("table", "verify", "ns.hinted")
+    assert ids(lake.agree("hinted")) == [1]
+
+
 def test_a_checkpoint_that_lacks_a_file_is_found():
     lake = shared()
     filled(lake, "thin", [1], [2], properties=SHARED)

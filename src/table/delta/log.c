@@ -142,21 +142,31 @@ struct delta_segment delta_segment_in(const struct delta_listing *listing, int64
     return segment;
 }
 
+status delta_log_hint(struct delta_store *store, struct arena *arena, struct diag *diag,
+                      int64_t *out)
+{
+    struct str hint =
+        arena_printf(arena, "%.*s/" DELTA_LOG "/_last_checkpoint", STR_ARG(store->location));
+    const struct json *json = NULL;
+    *out = -1;
+    if (hint.data == NULL)
+        return delta_exhausted(diag);
+    if (is_ok(store->reader.read(&store->reader, hint, HINT_BYTES_MAX, arena, NULL, &hint)) &&
+        is_ok(delta_parse(hint, arena, NULL, &json)))
+        *out = delta_number(json, "version", -1);
+    return OK;
+}
+
 /* The hint may be missing, damaged or old, or name another kind of checkpoint. */
 static status follow_hint(struct delta_store *store, int64_t version, struct arena *arena,
                           struct diag *diag, struct delta_checkpoint *out)
 {
-    struct str hint =
-        arena_printf(arena, "%.*s/" DELTA_LOG "/_last_checkpoint", STR_ARG(store->location));
     struct str *file = ARENA_NEW(arena, struct str);
-    const struct json *json = NULL;
+    int64_t hinted = -1;
     bool exists = false;
-    if (hint.data == NULL || file == NULL)
+    if (file == NULL)
         return delta_exhausted(diag);
-    if (!is_ok(store->reader.read(&store->reader, hint, HINT_BYTES_MAX, arena, NULL, &hint)) ||
-        !is_ok(delta_parse(hint, arena, NULL, &json)))
-        return OK;
-    int64_t hinted = delta_number(json, "version", -1);
+    TRY(delta_log_hint(store, arena, diag, &hinted));
     if (hinted < 0 || hinted > version || hinted > INT64_MAX / 2)
         return OK;
     *file = delta_log_file(store->location, hinted, ".checkpoint.parquet", arena);

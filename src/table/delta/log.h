@@ -21,6 +21,9 @@ status delta_log_list(struct delta_store *store, struct arena *arena, struct dia
 /* The last version from `known` on that has a commit. It lists nothing. */
 status delta_log_newest(struct delta_store *store, int64_t known, struct arena *arena,
                         struct diag *diag, int64_t *out);
+/* The version in _last_checkpoint; -1 if that file cannot be read. */
+status delta_log_hint(struct delta_store *store, struct arena *arena, struct diag *diag,
+                      int64_t *out);
 
 /* A commit that may not be published yet. */
 struct delta_staged {
