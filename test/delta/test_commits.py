@@ -249,3 +249,34 @@ def test_grants_fences_audit_and_events():
         admin.set("t", {"commit.fence.lock": "writer"})
         code, _, message = failure(admin.send("POST", admin.route("t"), admin.stage("t")))
         assert code == 400 and "writer" in message, message
+
+
+def test_deltalake_removes_files_with_odd_paths():
+    lake = shared()
+    table = lake.create("cities", SHARED)
+    table.append(rows(1, 2))
+    content = files.read(*files.matching(f"{lake.folder('cities')}/data/*.parquet"))
+    odd = [f"{table.location()}/data/New{sign}York.parquet" for sign in " +&,;@$!'()*:=~ü"]
+    for path in odd:
+        files.write(files.path(path), content)
+    table.add_files(odd)
+    assert ids(lake.agree("cities")).count(2) == len(odd) + 1
+    lake.delta("cities").delete("id = 1")
+    assert ids(lake.agree("cities")) == [2] * (len(odd) + 1)
+
+
+def test_a_remove_in_another_spelling_is_refused():
+    """Release 0.4 has written each + as %2B."""
+    lake = shared()
+    lake.create("spelled", SHARED).append(rows(1))
+    content = files.read(*files.matching(f"{lake.folder('spelled')}/data/*.parquet"))
+    files.write(f"{lake.folder('spelled')}/a+b.parquet", content)
+    lake.call("POST", lake.route("spelled"), lake.stage("spelled", {"add": {
+        "path": "a%2Bb.parquet", "size": len(content), "partitionValues": {},
+        "modificationTime": 1, "dataChange": True}}))
+    with refused("under another spelling"):
+        lake.delta("spelled").delete()
+    assert ids(lake.agree("spelled")) == [1, 1]
+    lake.rewrite("spelled")
+    lake.delta("spelled").delete()
+    assert ids(lake.agree("spelled")) == []

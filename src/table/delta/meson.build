@@ -6,6 +6,6 @@ delta_lib = static_library('delta',
   'from_iceberg/prepare.c', 'from_iceberg/schema.c', 'from_iceberg/text.c',
   'to_iceberg/commit.c', 'to_iceberg/documents.c', 'to_iceberg/draft.c', 'to_iceberg/follow.c',
   'to_iceberg/foreign.c', 'to_iceberg/new_files.c',
-  'to_iceberg/old_files.c', 'to_iceberg/rules.c', 'to_iceberg/snapshot.c',
+  'to_iceberg/old_files.c', 'to_iceberg/rules.c', 'to_iceberg/snapshot.c', 'to_iceberg/spelling.c',
   include_directories: src_inc, dependencies: [writer_dep])
 delta_dep = declare_dependency(link_with: delta_lib, dependencies: [writer_dep])

@@ -80,13 +80,29 @@ struct str delta_location_of_key(struct str table, struct str key, struct arena 
     return arena_printf(arena, "%.*s/%.*s", STR_ARG(table), STR_ARG(key));
 }
 
+static bool is_plain(char c)
+{
+    return is_alphanumeric(c) || str_find(STR("-_./="), c) >= 0;
+}
+
+bool delta_path_is_plain(struct str path)
+{
+    for (size_t i = 0; i < path.size; i++)
+        if (!is_plain(path.data[i]))
+            return false;
+    return true;
+}
+
 void delta_write_path(struct buf *out, struct str key)
 {
     size_t scheme = scheme_size(key);
+    bool is_first_name = true; /* a colon in it would make a scheme */
     buf_byte(out, '"');
     for (size_t i = 0; i < key.size; i++) {
         char c = key.data[i];
-        if (is_alphanumeric(c) || str_find(STR("-_.~/=@"), c) >= 0 || (i > 0 && i == scheme))
+        is_first_name &= c != '/';
+        if (is_plain(c) || str_find(STR("~@+&,;$!'()"), c) >= 0 || (c == ':' && !is_first_name) ||
+            (i > 0 && i == scheme))
             buf_byte(out, c);
         else
             percent_escape(out, c);

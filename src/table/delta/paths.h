@@ -25,7 +25,9 @@ static inline struct hash128 delta_key_id(struct str key)
     return hash128(key, 0);
 }
 struct str delta_location_of_key(struct str table, struct str key, struct arena *arena);
-/* As a JSON string. */
+/* Whether the path has only characters that no writer encodes. */
+bool delta_path_is_plain(struct str path);
+/* As a JSON string, and encoded as deltalake would do it (to_iceberg/spelling.h). */
 void delta_write_path(struct buf *out, struct str key);
 
 /* A file in the log's folder: the version's twenty digits, then `ending`. */

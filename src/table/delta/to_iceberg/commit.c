@@ -10,6 +10,7 @@
  */
 #include "table/delta/to_iceberg/old_files.h"
 #include "table/delta/to_iceberg/rules.h"
+#include "table/delta/to_iceberg/spelling.h"
 
 enum { SMALL_COMMIT_BYTES = 4 << 20, HOUR_MS = 3600 * 1000, NEWEST_SNAPSHOTS = 16 };
 
@@ -20,6 +21,7 @@ struct commit {
     struct str text; /* data == NULL: it is too large to be kept */
     struct delta_commit_info info;
     struct delta_changes changes;
+    struct delta_spellings spellings;
     size_t added_count, revised_count;
     bool changes_data;
     bool adds_again; /* a file that the table has; its new statistics may hide rows */
@@ -64,6 +66,8 @@ static status note_action(void *context, const struct delta_action *action, stru
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "the path %.*s is absolute, and some readers would take it for another file",
                     STR_ARG(str_cut(delta_text(action->body, "path"), 300)));
+    if (commit->draft->is_checked && !is_add)
+        TRY(delta_spellings_note(&commit->spellings, action, diag));
     TRY(id_set_add(&commit->changes.paths, delta_key_id(action->key), diag, (void *)&change, NULL));
     (void)json_as_bool(json_get(action->body, "dataChange"), &changes_data);
     int64_t rows = delta_number(action->vector, "cardinality", 0);
@@ -190,6 +194,7 @@ static status take_commit(struct commit *commit, const struct delta_segment *seg
     }
     if (commit->is_unclear)
         return FAIL(draft->diag, UNPROCESSABLE, "the commit names a file twice");
+    TRY(delta_spellings_check(&commit->spellings, draft->store, segment, arena, draft->diag));
     if (!is_new || draft->table.current == NULL)
         return commit->changes.paths.count == 0 ? OK : make_snapshot(commit);
     TRY(delta_segment_find(draft->store, segment->version, arena, draft->diag, &whole));
@@ -211,6 +216,7 @@ status delta_draft_commit(struct delta_draft *draft, const struct delta_segment 
     if (location.data == NULL)
         return delta_exhausted(draft->diag);
     arena_init(&arena, store->allocator, DELTA_ARENA_BYTES_MAX);
+    delta_spellings_init(&commit.spellings, store->allocator);
     status result = store->reader.read(&store->reader, location, SMALL_COMMIT_BYTES, &arena,
                                        draft->diag, &commit.text);
     if (result.code == STATUS_TOO_LARGE) {
@@ -219,6 +225,7 @@ status delta_draft_commit(struct delta_draft *draft, const struct delta_segment 
     }
     if (is_ok(result))
         result = take_commit(&commit, segment, &arena);
+    delta_spellings_deinit(&commit.spellings);
     id_set_deinit(&commit.changes.paths);
     arena_deinit(&arena);
     return result;

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * spelling.c - see spelling.h.
+ */
+#include "table/delta/to_iceberg/spelling.h"
+
+void delta_spellings_init(struct delta_spellings *self, struct allocator *allocator)
+{
+    *self = (struct delta_spellings){.paths = {allocator, sizeof(uint64_t)}};
+}
+
+void delta_spellings_deinit(struct delta_spellings *self)
+{
+    id_set_deinit(&self->paths);
+}
+
+status delta_spellings_note(struct delta_spellings *self, const struct delta_action *remove,
+                            struct diag *diag)
+{
+    struct str path = delta_text(remove->body, "path");
+    uint64_t *spelling;
+    if (delta_path_is_plain(path) && str_eq(path, remove->key))
+        return OK;
+    TRY(id_set_add(&self->paths, delta_key_id(remove->key), diag, (void *)&spelling, NULL));
+    *spelling = hash128(path, 0).low;
+    return OK;
+}
+
+static bool wants(void *context, struct str key)
+{
+    const struct delta_spellings *self = context;
+    return id_set_find(&self->paths, delta_key_id(key)) != NULL;
+}
+
+static status compare(void *context, const struct delta_action *add, struct diag *diag)
+{
+    struct delta_spellings *self = context;
+    const uint64_t *spelling = id_set_find(&self->paths, delta_key_id(add->key));
+    struct str path = delta_text(add->body, "path");
+    if (*spelling != hash128(path, 0).low)
+        return FAIL(diag, ILLEGAL_ARGUMENT,
+                    "the commit removes %.*s under another spelling of that path, so Delta's "
+                    "readers would keep its rows. Make this change with an Iceberg client",
+                    STR_ARG(str_cut(path, 300)));
+    return ++self->found == self->paths.count ? (status){STATUS_CANCELLED} : OK;
+}
+
+status delta_spellings_check(struct delta_spellings *self, struct delta_store *store,
+                             const struct delta_segment *commit, struct arena *arena,
+                             struct diag *diag)
+{
+    const struct delta_reading reading = {store, 1U << DELTA_ADD, .wants = wants, .take = compare,
+                                          .context = self};
+    struct delta_segment before;
+    if (self->paths.count == 0 || commit->version == 0)
+        return OK;
+    TRY(delta_segment_find(store, commit->version - 1, arena, diag, &before));
+    before.staged = commit->staged;
+    before.staged_count = commit->staged_count;
+    return delta_replay(&before, &reading, diag);
+}

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * spelling.h - a remove must spell its path as the add did.
+ *
+ * Delta's readers compare the bytes of paths, so a remove of "a+b" leaves them the file "a%2Bb".
+ * deltalake encodes each path anew, and so writes such removes for the files of other writers.
+ */
+#include "table/delta/id_set.h"
+#include "table/delta/log.h"
+
+struct delta_spellings {
+    struct id_set paths; /* by delta_key_id: the fingerprint of the path in the remove */
+    size_t found;
+};
+void delta_spellings_init(struct delta_spellings *self, struct allocator *allocator);
+void delta_spellings_deinit(struct delta_spellings *self);
+/* Keeps only paths with characters that writers encode differently. */
+status delta_spellings_note(struct delta_spellings *self, const struct delta_action *remove,
+                            struct diag *diag);
+/* Looks the kept paths up in the version before `commit`. ILLEGAL_ARGUMENT. */
+status delta_spellings_check(struct delta_spellings *self, struct delta_store *store,
+                             const struct delta_segment *commit, struct arena *arena,
+                             struct diag *diag);
