@@ -74,7 +74,7 @@ static status ask_catalog(struct log_check *self, struct diag *diag)
     return OK;
 }
 
-/* The newest commits may still be on their way to the store. */
+/* The newest commits may still be on their way to the store. Each try empties the arena. */
 static status list_log(struct log_check *self, struct diag *diag, struct delta_listing *out)
 {
     struct delta_store *store = &self->files.base;
@@ -181,8 +181,6 @@ static status check_log(struct log_check *self, struct diag *diag)
 {
     const struct delta_reading reading = {&self->files.base, 1U << DELTA_ADD, .take = check_add,
                                           .context = self};
-    struct str folder =
-        arena_printf(&self->arena, "%.*s/" DELTA_LOG, STR_ARG(self->files.base.location));
     struct delta_listing listing;
     struct diag why = {.count = 0};
     bool is_whole = true;
@@ -190,6 +188,8 @@ static status check_log(struct log_check *self, struct diag *diag)
     TRY(delta_log_hint(&self->files.base, &self->arena, diag, &hinted));
     TRY(ask_catalog(self, diag));
     TRY(list_log(self, diag, &listing));
+    struct str folder =
+        arena_printf(&self->arena, "%.*s/" DELTA_LOG, STR_ARG(self->files.base.location));
     if (listing.newest < 0)
         return judge(self, folder, FAIL(&why, CORRUPT, "the Delta log is missing"), &why, diag);
     if (listing.oldest < 0)
