@@ -7,7 +7,7 @@
  * A file that is not there is an answer, which `found` gets. A store that does not answer is a
  * failure.
  */
-#include "table/delta/id_set.h"
+#include "base/id_set.h"
 #include "table/iceberg/manifest.h"
 #include "worker/task.h"
 

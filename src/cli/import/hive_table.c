@@ -8,9 +8,9 @@
  * H2  No call deletes a file.
  * H3  A new table is marked as imported, since the old Metastore may still use its files.
  */
+#include "base/id_set.h"
 #include "base/property.h"
 #include "cli/import/hive.h"
-#include "table/delta/id_set.h"
 
 #define UNFINISHED "tarn.import.unfinished"
 

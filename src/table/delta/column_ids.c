@@ -6,8 +6,8 @@
  * Fields of structs are numbered before the elements of lists and maps, in the order in which Delta
  * numbers them. So a table that turns column mapping on often keeps its ids.
  */
+#include "base/id_set.h"
 #include "table/delta/columns.h"
-#include "table/delta/id_set.h"
 #include "table/delta/properties.h"
 
 enum {

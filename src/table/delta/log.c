@@ -4,7 +4,7 @@
  */
 #include "table/delta/log.h"
 
-#include "table/delta/id_set.h"
+#include "base/id_set.h"
 
 enum { PART_DIGITS = 10, HINT_BYTES_MAX = 16 << 20, KEPT_BYTES = 1 << 16 };
 

@@ -1,5 +1,5 @@
 delta_lib = static_library('delta',
-  'actions.c', 'checkpoint.c', 'column_ids.c', 'columns.c', 'footers.c', 'id_set.c', 'log.c',
+  'actions.c', 'checkpoint.c', 'column_ids.c', 'columns.c', 'footers.c', 'log.c',
   'paths.c', 'properties.c', 'settings.c', 'state.c', 'store.c', 'tidy.c', 'values.c', 'vector.c',
   'entries.c', 'tally.c', 'whole.c',
   'from_iceberg/changes.c', 'from_iceberg/definition.c', 'from_iceberg/files.c',

@@ -5,7 +5,7 @@
  *
  * It works on the published commits alone, so it may run beside any commit, and twice at once.
  */
-#include "table/delta/id_set.h"
+#include "base/id_set.h"
 #include "table/delta/state.h"
 
 struct delta_tidied {

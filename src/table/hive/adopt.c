@@ -8,8 +8,8 @@
  */
 #include "table/hive/adopt.h"
 
+#include "base/id_set.h"
 #include "base/property.h"
-#include "table/delta/id_set.h"
 #include "table/delta/to_iceberg/follow.h"
 #include "table/delta/to_iceberg/foreign.h"
 #include "table/hive/names.h"

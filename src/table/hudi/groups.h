@@ -3,7 +3,7 @@
 /*
  * groups.h - Hudi's file groups. Each write gives a group a new base file, or a log of changes.
  */
-#include "table/delta/id_set.h"
+#include "base/id_set.h"
 #include "table/hudi/timeline.h"
 
 /* What the name of a file tells. The texts are parts of `key`. */

@@ -7,9 +7,9 @@
  *
  * Spec: https://github.com/delta-io/delta/blob/master/PROTOCOL.md ("Row Tracking")
  */
+#include "base/id_set.h"
 #include "base/property.h"
 #include "table/delta/columns.h"
-#include "table/delta/id_set.h"
 #include "table/delta/log.h"
 #include "table/delta/paths.h"
 #include "table/delta/properties.h"

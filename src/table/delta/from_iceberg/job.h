@@ -3,9 +3,9 @@
 /*
  * job.h - what the files of this folder share while they write one commit.
  */
+#include "base/id_set.h"
 #include "table/delta/columns.h"
 #include "table/delta/from_iceberg/prepare.h"
-#include "table/delta/id_set.h"
 #include "table/delta/vector.h"
 
 #define DELTA_TWICE "the table has the file %.*s twice, and Delta would read it once"

@@ -4,7 +4,7 @@
  * old_files.h - carries the manifests of the parent into a new snapshot, without the files and
  * deletes that a Delta commit takes away.
  */
-#include "table/delta/id_set.h"
+#include "base/id_set.h"
 #include "table/delta/to_iceberg/snapshot.h"
 
 /* What a commit does to one path. A new vector is a remove and an add. */

@@ -6,7 +6,7 @@
  * Delta's readers compare the bytes of paths, so a remove of "a+b" leaves them the file "a%2Bb".
  * deltalake encodes each path anew, and so writes such removes for the files of other writers.
  */
-#include "table/delta/id_set.h"
+#include "base/id_set.h"
 #include "table/delta/log.h"
 
 struct delta_spellings {

@@ -2,7 +2,7 @@
 /*
  * id_set.c - open addressing over an array of items.
  */
-#include "table/delta/id_set.h"
+#include "base/id_set.h"
 
 static size_t stride_of(const struct id_set *set)
 {
