@@ -11,6 +11,7 @@ import runner
 from both import ids, rows, shared
 from checksum import lines
 from interposed import Answer, Proxy
+from lake import refused
 from session import Spark
 
 
@@ -35,6 +36,35 @@ def test_changes_around_compactions():
         spark.sql(f"MERGE INTO ice.ns.{name} t USING (FROM VALUES (2), (9) v(id)) s ON t.id = s.id "
                   "WHEN MATCHED THEN DELETE WHEN NOT MATCHED THEN INSERT (id) VALUES (s.id)")
         assert agree(lake, spark, name) == [0, 3, 4, 5, 9]
+
+
+def test_duckdb_cannot_lose_the_vectors_of_spark():
+    """Spark puts both vectors into one Puffin file, and DuckDB drops that whole file."""
+    lake = shared()
+    spark = Spark(lake)
+    spark.sql("CREATE TABLE ice.ns.puffin (id long) USING iceberg TBLPROPERTIES ("
+              "'format-version' = 3, write.delete.mode = 'merge-on-read')")
+    for first in (1, 11):
+        lake.sql(f"INSERT INTO lake.ns.puffin FROM range({first}, {first + 4})")
+    for deleted in (1, 11), (4, 14):
+        spark.sql(f"DELETE FROM ice.ns.puffin WHERE id IN {deleted}")
+    before = lake.table("puffin").current_snapshot().snapshot_id
+    delete = "DELETE FROM lake.ns.puffin WHERE id = 2"
+    for statement in (delete, "UPDATE lake.ns.puffin SET id = 0 WHERE id = 2",
+                      f"BEGIN; INSERT INTO lake.ns.puffin VALUES (20); {delete}; COMMIT"):
+        with refused("deleted rows would come back"):
+            lake.sql(statement)
+    assert agree(lake, spark, "puffin") == [2, 3, 12, 13]
+
+    lake.set("puffin", {"commit.revive-deleted-rows.enabled": "true"})
+    lake.sql(delete)
+    assert ids(lake.sql("FROM lake.ns.puffin")) == [3, 11, 12, 13, 14]
+    lake.set("puffin", {"commit.revive-deleted-rows.enabled": "false"})
+    lake.commit("puffin", {"action": "set-snapshot-ref", "ref-name": "main", "type": "branch",
+                           "snapshot-id": before})
+    lake.tarn("table", "compact", "ns.puffin", "-p", "rewrite-all=true")
+    lake.sql(delete)
+    assert agree(lake, spark, "puffin") == [3, 12, 13]
 
 
 def test_a_purge_is_left_to_tarn():

@@ -8,6 +8,7 @@
 #include "../../support/parsed_table.h"
 #include "base/prng.h"
 #include "table/iceberg/rewrite_manifests.h"
+#include "table/iceberg/vector_check.h"
 
 #include <inttypes.h>
 #include <setjmp.h>
@@ -216,6 +217,17 @@ static void model_remove(struct model *table, const char *path)
     table->model_count = kept;
 }
 
+/* The data file whose deleted rows the snapshot would bring back. */
+static void expect_revived(struct model *table, const struct replace *request,
+                           const struct replaced *out, const char *path)
+{
+    struct str found;
+    assert_true(
+        is_ok(vector_check(&table->reader, request->base.parent, parse(table, out->made.json),
+                           &table->arena, &table->diag, &found)));
+    assert_true(str_is(found, path));
+}
+
 /* One step: some files go, some come, one of the others gets deletes. */
 static void step(struct model *table, struct prng *prng)
 {
@@ -251,6 +263,7 @@ static void step(struct model *table, struct prng *prng)
     assert_true(is_ok(replace_files(&request, &table->reader, &table->arena, &table->diag, &out)));
     assert_int_equal(out.gone_count, 0);
     commit(table, &out.made);
+    expect_revived(table, &request, &out, "");
 }
 
 static void run_model(int32_t version)
@@ -562,6 +575,46 @@ static void test_deletes_end_with_their_data(void **state)
     arena_deinit(&table.arena);
 }
 
+/* Replaces the vector in the file `old` by a vector with `rows`, or by none. */
+static void change_vector(struct model *table, const char *old, struct model_file new, int64_t rows,
+                          const char *revived)
+{
+    const struct replace_file removed = {str_from(old), -1, 0};
+    struct avro_datum country;
+    struct data_entry added = entry_of(&new, &country);
+    const struct replace request = {.base = base_of(table),
+                                    .operation = "delete",
+                                    .added = &added,
+                                    .added_count = rows > 0,
+                                    .removed_deletes = &removed,
+                                    .removed_delete_count = 1,
+                                    .removes_named_vectors = true};
+    struct replaced out;
+    added.sequence_number = next_sequence(table);
+    added.file.record_count = rows;
+    assert_true(is_ok(replace_files(&request, &table->reader, &table->arena, &table->diag, &out)));
+    assert_int_equal(out.removed_delete_files, 1);
+    commit(table, &out.made);
+    expect_revived(table, &request, &out, revived);
+}
+
+static void test_lost_vectors_are_found(void **state)
+{
+    static struct model table;
+    const struct model_file none = {.country = 1};
+    (void)state;
+    fill(&table, 3);
+    add_deletes(&table, "mem:/first", "mem:/t/b", false);
+    add_deletes(&table, "mem:/twin", "mem:/t/b", false);
+    add_deletes(&table, "mem:/dangling", "mem:/t/gone", false);
+    change_vector(&table, "mem:/twin", none, 0, "");
+    change_vector(&table, "mem:/dangling", none, 0, "");
+    change_vector(&table, "mem:/first", (struct model_file){"mem:/more", "mem:/t/b"}, 3, "");
+    change_vector(&table, "mem:/more", (struct model_file){"mem:/less", "mem:/t/b"}, 2, "mem:/t/b");
+    change_vector(&table, "mem:/less", none, 0, "mem:/t/b");
+    arena_deinit(&table.arena);
+}
+
 /* Somebody has added the file "b" a second time. */
 static void test_files_that_are_there_twice(void **state)
 {
@@ -752,6 +805,7 @@ int main(void)
         cmocka_unit_test(test_out_of_memory),
         cmocka_unit_test(test_deletes_end_with_their_data),
         cmocka_unit_test(test_files_that_are_there_twice),
+        cmocka_unit_test(test_lost_vectors_are_found),
         cmocka_unit_test(test_what_version_1_may_leave_out),
         cmocka_unit_test(test_version_1_has_no_deletes),
         cmocka_unit_test(test_deletes_have_no_row_ids),

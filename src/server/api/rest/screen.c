@@ -216,6 +216,19 @@ static status look_at(struct look *look, struct screened *added)
     return result.code == STATUS_INVALID ? OK : result;
 }
 
+static status check(struct look *look, struct screened *added)
+{
+    if (added->mark.at_ms != 0 || added->takes_files)
+        TRY(look_at(look, added));
+    if (added->parent == NULL)
+        return OK;
+    diag_reset(&look->diag);
+    status result =
+        call__check_vectors(look->call, &look->warehouse, look->store, added, &look->diag);
+    look->is_refused = result.code == STATUS_ILLEGAL_ARGUMENT;
+    return result;
+}
+
 static status open_store(struct look *look)
 {
     struct api_call *call = look->call;
@@ -243,7 +256,7 @@ status call__screen(struct api_call *call)
     for (struct screened *each = call->screen.first; each != NULL && is_ok(result);
          each = each->next) {
         if (!each->has_passed)
-            result = look_at(&look, each);
+            result = check(&look, each);
         each->has_passed = is_ok(result);
     }
     arena_deinit(&look.name);

@@ -61,7 +61,7 @@ static status put_mark(struct catalog_context *context, uint32_t warehouse, uint
 static bool still_passes(const struct screened *seen, const struct screened *added)
 {
     return seen->has_passed && seen->table == added->table && seen->snapshot == added->snapshot &&
-           seen->is_list == added->is_list &&
+           seen->is_list == added->is_list && (seen->parent != NULL || added->parent == NULL) &&
            (seen->is_list || str_eq(seen->location, added->location)) &&
            seen->mark.search == added->mark.search &&
            (!seen->has_suspect || seen->mark.batches == added->mark.batches) &&
@@ -74,7 +74,7 @@ status screen__note(struct catalog_context *context, uint32_t warehouse, struct 
     if (screen == NULL || added.location.size == 0)
         return OK;
     TRY(get_mark(context, warehouse, added.table, &added.mark));
-    if (added.mark.at_ms == 0 && !added.takes_files)
+    if (added.mark.at_ms == 0 && !added.takes_files && added.parent == NULL)
         return OK;
     if (*screen->at == NULL)
         *screen->at = ARENA_NEW(context->arena, struct screened);

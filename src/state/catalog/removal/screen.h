@@ -13,11 +13,14 @@
  *
  * A snapshot also has the files of its parent. So the mark says, too, whether files of expired
  * snapshots were deleted. In such a table the parent of a new snapshot must still exist.
+ *
+ * A snapshot that could lose deletion vectors stops here too (server/api/rest/vectors.c).
  */
 #include "state/catalog/catalog.h"
 
 /* How long the journal has a deletion, and how long commits are screened after it. */
 #define DELETION_MEMORY_MS (UINT64_C(90) * 24 * 3600 * 1000)
+#define SCREEN_REVIVE_PROPERTY "commit.revive-deleted-rows.enabled"
 
 struct screen_mark {
     uint64_t search;  /* the last one that has deleted files; it names a version of their filter */
@@ -37,6 +40,8 @@ struct screened {
     int64_t snapshot;
     struct str location;
     bool is_list;
+    /* The deletion vectors of both snapshots are compared, unless the parent is NULL. */
+    const struct json *parent, *child;
     bool takes_files; /* the table has a name mapping */
     struct screen_mark mark;
     /* Set by the caller. */
@@ -50,6 +55,7 @@ struct catalog_screen {
     struct screened *first;
     struct screened **at; /* during an evaluation: the one that comes next */
     bool is_waiting;      /* the evaluation has stopped for those that have not passed */
+    bool trusts_vectors;  /* the writer is tarn's own worker */
     unsigned looks;
 };
 

@@ -7,6 +7,7 @@
  * Outdated sequence numbers and row ids are conflicts (409), not bad requests: the client lost a
  * race and must retry. An engine that gets a 400 fails its job and deletes its files.
  */
+#include "base/property.h"
 #include "state/catalog/maintenance/retention.h"
 #include "state/catalog/removal/screen.h"
 #include "state/catalog/table/append_race.h"
@@ -276,6 +277,31 @@ static status may_take_files(struct table_edit *edit, const struct json *snapsho
     return table__property_may_exist(edit, "schema.name-mapping.default", out);
 }
 
+/* *out stays NULL if the snapshot need not keep its parent's deletion vectors. Delta's RESTORE
+ * drops vectors on purpose. */
+static status find_parent_of_vectors(struct table_edit *edit, const struct json *snapshot,
+                                     int64_t parent, const struct json **out)
+{
+    const struct catalog_screen *screen = edit->context->screen;
+    struct table_properties *properties;
+    struct table_snapshot_index index;
+    struct str text = STR("");
+    bool found = false;
+    if (edit->now.format_version < 3 || screen == NULL || screen->trusts_vectors ||
+        edit->delta != NULL || table__is_followed(&edit->now))
+        return OK;
+    (void)json_as_str(json_get(json_get(snapshot, "summary"), "operation"), &text);
+    if (str_is(text, "append") || parent == TABLE_NO_SNAPSHOT)
+        return OK;
+    TRY(table__properties(edit, &properties));
+    if (table__property_get(edit, SCREEN_REVIVE_PROPERTY, &text) && property_is_true(text))
+        return OK;
+    TRY(table__index_get(edit, parent, &index, &found));
+    if (found)
+        TRY(table__history_get(edit, PART_SNAPSHOT, index.ordinal, &text, &found));
+    return found ? table__fragment(edit->context, text, out) : OK;
+}
+
 static status store_snapshot(struct table_edit *edit, const struct snapshot_fields *snapshot,
                              const struct buf *text)
 {
@@ -321,9 +347,11 @@ status table__update_add_snapshot(struct table_edit *edit, const struct json *up
                              .uuid = edit->now.uuid,
                              .folder = edit->now.location,
                              .snapshot = snapshot.id,
-                             .is_list = true};
+                             .is_list = true,
+                             .child = json};
     (void)json_as_str(json_get(json, "manifest-list"), &added.location);
     TRY(may_take_files(edit, json, &added.takes_files));
+    TRY(find_parent_of_vectors(edit, json, snapshot.parent, &added.parent));
     TRY(screen__note(edit->context, edit->place->warehouse.id, added));
     return store_snapshot(edit, &snapshot, &text);
 }

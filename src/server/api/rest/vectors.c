@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * vectors.c - refuses a commit that would bring deleted rows back. When DuckDB 1.5 replaces one
+ * deletion vector, it drops all other vectors of the same Puffin file, and Spark writes such files.
+ */
+#include "server/api/rest/call.h"
+#include "table/iceberg/vector_check.h"
+
+enum { ARENA_BYTES_MAX = 512 << 20 };
+
+struct own_files {
+    struct lake_reader reader;
+    struct api_call *call;
+    const struct catalog_warehouse *warehouse;
+    struct object_store *store;
+    uint64_t table;
+};
+
+static status read_file(struct lake_reader *reader, struct str location, size_t size_max,
+                        struct arena *arena, struct diag *diag, struct str *out)
+{
+    struct own_files *files = CONTAINER_OF(reader, struct own_files, reader);
+    TRY(catalog_file_check(arena, files->warehouse, location, "The manifest", diag, &location));
+    TRY(call__check_own_file(files->call, files->warehouse, files->table, location, arena, diag));
+    return files->store->ops->read(files->store, location, size_max, arena, diag, out);
+}
+
+/* A table stays writable if its manifests are encrypted, lost, or in a foreign folder. */
+static bool is_never_readable(status result)
+{
+    enum status_class class_ = status_class_of(result.code);
+    return class_ == CLASS_NOT_FOUND || class_ == CLASS_DENIED || class_ == CLASS_INVALID;
+}
+
+status call__check_vectors(struct api_call *call, const struct catalog_warehouse *warehouse,
+                           struct object_store *store, const struct screened *added,
+                           struct diag *diag)
+{
+    struct own_files files = {{.read = read_file}, call, warehouse, store, added->table};
+    struct str revived = STR("");
+    struct arena arena;
+    arena_init(&arena, allocator_heap(), ARENA_BYTES_MAX);
+    status result =
+        vector_check(&files.reader, added->parent, added->child, &arena, diag, &revived);
+    if (is_never_readable(result)) {
+        LOG(call->api->log, WARN, "commit.vectors_unchecked",
+            "cannot read the manifests of a commit, so its deletion vectors are not checked",
+            TEXT("table", added->uuid), TEXT("why", str_from(diag_message(diag, result.code))));
+        diag_reset(diag);
+        result = OK;
+    }
+    if (revived.size > 0)
+        result = FAIL(
+            &call->diag, ILLEGAL_ARGUMENT,
+            "Cannot commit: deleted rows would come back, because a deletion vector is "
+            "lost. Use another engine, or run `tarn table compact TABLE -p rewrite-all=true` first "
+            "(docs/catalog.md). The data file is %.*s",
+            STR_ARG(str_cut(str_from_pos(revived, (size_t)(str_rfind(revived, '/') + 1)), 200)));
+    arena_deinit(&arena);
+    return result;
+}

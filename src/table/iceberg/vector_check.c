@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * vector_check.c - see vector_check.h.
+ *
+ * Each vector in a manifest that the snapshot has dropped is in doubt. The new manifests usually
+ * settle all doubts: they have a vector for the same data file, or they delete that file. The kept
+ * manifests are read only for the remaining vectors, which are either lost or were dangling.
+ */
+#include "table/iceberg/vector_check.h"
+
+#include "base/id_set.h"
+
+enum { MANIFEST_ARENA_BYTES_MAX = 512 << 20 };
+
+struct side {
+    struct manifest_file *lines;
+    size_t count;
+    struct id_set paths;
+};
+
+struct doubt {
+    int64_t rows; /* 0: the doubt is settled */
+    int64_t sequence_number;
+};
+
+struct check {
+    struct lake_reader *reader;
+    struct arena *arena;
+    struct arena manifest;
+    struct diag *diag;
+    struct side before, after;
+    struct id_set doubts; /* by the path of the data file */
+    size_t open_count;
+    struct str revived;
+};
+
+typedef status take_entry(struct check *check, const struct manifest_entry *entry);
+
+static bool is_live_vector(const struct manifest_entry *entry)
+{
+    return entry->status_of != MANIFEST_DELETED && entry->has_content_offset &&
+           entry->referenced_data_file.size > 0 && entry->record_count > 0;
+}
+
+static struct doubt *find_open(const struct check *check, struct str data_file)
+{
+    struct doubt *doubt = id_set_find(&check->doubts, hash128(data_file, 0));
+    return doubt != NULL && doubt->rows > 0 ? doubt : NULL;
+}
+
+static void settle(struct check *check, struct doubt *doubt)
+{
+    ASSERT(check->open_count > 0 && doubt->rows > 0);
+    doubt->rows = 0;
+    check->open_count--;
+}
+
+static status take_old_vector(struct check *check, const struct manifest_entry *entry)
+{
+    struct doubt *doubt;
+    if (!is_live_vector(entry))
+        return OK;
+    TRY(id_set_add(&check->doubts, hash128(entry->referenced_data_file, 0), check->diag,
+                   (void *)&doubt, NULL));
+    check->open_count += doubt->rows == 0;
+    if (doubt->rows == 0 || entry->sequence_number > doubt->sequence_number)
+        *doubt = (struct doubt){entry->record_count, entry->sequence_number};
+    return OK;
+}
+
+static status take_vector(struct check *check, const struct manifest_entry *entry)
+{
+    struct doubt *doubt =
+        is_live_vector(entry) ? find_open(check, entry->referenced_data_file) : NULL;
+    if (doubt != NULL && entry->record_count >= doubt->rows)
+        settle(check, doubt);
+    return OK;
+}
+
+static status take_deleted_file(struct check *check, const struct manifest_entry *entry)
+{
+    struct doubt *doubt = find_open(check, entry->path);
+    if (doubt != NULL && entry->status_of == MANIFEST_DELETED)
+        settle(check, doubt);
+    return OK;
+}
+
+static status take_live_file(struct check *check, const struct manifest_entry *entry)
+{
+    const struct doubt *doubt = find_open(check, entry->path);
+    /* A vector never applied to a file that was added again after the vector. */
+    if (doubt == NULL || entry->status_of == MANIFEST_DELETED || check->revived.size > 0 ||
+        entry->sequence_number > doubt->sequence_number)
+        return OK;
+    check->revived = arena_copy(check->arena, entry->path);
+    return check->revived.data != NULL ? OK : FAIL(check->diag, NOMEM, "no memory for a path");
+}
+
+static status read_manifest(struct check *check, const struct manifest_file *line, take_entry *take)
+{
+    struct data_reader *entries = NULL;
+    struct manifest_entry entry;
+    struct str bytes;
+    status result = OK;
+    arena_reset(&check->manifest);
+    TRY(snapshot_read_manifest(check->reader, line, &check->manifest, check->diag, &bytes));
+    TRY(data_reader_open(&check->manifest, bytes, line, check->diag, &entries));
+    data_reader_guess_ages(entries);
+    for (bool found = true; is_ok(result) && found;) {
+        result = data_reader_view(entries, check->diag, &entry, &found);
+        if (is_ok(result) && found)
+            result = take(check, &entry);
+    }
+    data_reader_close(entries);
+    return result;
+}
+
+static status read_side(struct check *check, const struct json *snapshot, struct side *side)
+{
+    TRY(snapshot_read_lines(check->reader, snapshot, check->arena, check->diag, &side->lines,
+                            &side->count));
+    for (size_t i = 0; i < side->count; i++)
+        TRY(id_set_add(&side->paths, hash128(side->lines[i].path, 0), check->diag, NULL, NULL));
+    return OK;
+}
+
+static bool has_manifest(const struct side *side, const struct manifest_file *line)
+{
+    return id_set_find(&side->paths, hash128(line->path, 0)) != NULL;
+}
+
+static bool has_deletes(const struct side *side)
+{
+    for (size_t i = 0; i < side->count; i++)
+        if (side->lines[i].content == MANIFEST_DELETES)
+            return true;
+    return false;
+}
+
+static status settle_by(struct check *check, enum manifest_content content, bool is_kept,
+                        take_entry *take)
+{
+    for (size_t i = 0; i < check->after.count && check->open_count > 0; i++) {
+        const struct manifest_file *line = &check->after.lines[i];
+        if (line->content == content && has_manifest(&check->before, line) == is_kept)
+            TRY(read_manifest(check, line, take));
+    }
+    return OK;
+}
+
+static status find_live_file(struct check *check)
+{
+    int64_t newest = -1;
+    for (size_t i = 0; i < check->doubts.count; i++) {
+        const struct doubt *doubt = id_set_at(&check->doubts, i);
+        newest = doubt->rows > 0 ? i64_max(newest, doubt->sequence_number) : newest;
+    }
+    for (size_t i = 0; i < check->after.count && check->revived.size == 0; i++) {
+        const struct manifest_file *line = &check->after.lines[i];
+        if (line->content == MANIFEST_DATA && line->min_sequence_number <= newest)
+            TRY(read_manifest(check, line, take_live_file));
+    }
+    return OK;
+}
+
+static status compare(struct check *check, const struct json *parent, const struct json *snapshot)
+{
+    TRY(read_side(check, parent, &check->before));
+    if (!has_deletes(&check->before))
+        return OK;
+    TRY(read_side(check, snapshot, &check->after));
+    for (size_t i = 0; i < check->before.count; i++) {
+        const struct manifest_file *line = &check->before.lines[i];
+        if (line->content == MANIFEST_DELETES && !has_manifest(&check->after, line))
+            TRY(read_manifest(check, line, take_old_vector));
+    }
+    TRY(settle_by(check, MANIFEST_DELETES, false, take_vector));
+    TRY(settle_by(check, MANIFEST_DATA, false, take_deleted_file));
+    TRY(settle_by(check, MANIFEST_DELETES, true, take_vector));
+    return check->open_count == 0 ? OK : find_live_file(check);
+}
+
+status vector_check(struct lake_reader *reader, const struct json *parent,
+                    const struct json *snapshot, struct arena *arena, struct diag *diag,
+                    struct str *out_file)
+{
+    struct check check = {.reader = reader,
+                          .arena = arena,
+                          .diag = diag,
+                          .before.paths.allocator = arena->allocator,
+                          .after.paths.allocator = arena->allocator,
+                          .doubts = {arena->allocator, sizeof(struct doubt)},
+                          .revived = STR("")};
+    arena_init(&check.manifest, arena->allocator, MANIFEST_ARENA_BYTES_MAX);
+    status result = compare(&check, parent, snapshot);
+    arena_deinit(&check.manifest);
+    id_set_deinit(&check.doubts);
+    id_set_deinit(&check.after.paths);
+    id_set_deinit(&check.before.paths);
+    if (is_ok(result))
+        *out_file = check.revived;
+    return result;
+}
