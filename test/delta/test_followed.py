@@ -166,6 +166,19 @@ def test_duckdb_keeps_the_vectors_that_came_from_delta():
     assert ids(lake.agree("puffins")) == [3, 12, 13]
 
 
+def test_a_table_with_other_refs_is_not_released():
+    lake = shared()
+    lake.create("tagged", SHARED).append(rows(1))
+    snapshot = lake.table("tagged").current_snapshot().snapshot_id
+    for kind, name in ("branch", "audit"), ("tag", "year_end"):  # they sort before and after main
+        lake.commit("tagged", {"action": "set-snapshot-ref", "ref-name": name, "type": kind,
+                               "snapshot-id": snapshot})
+        with refused(f"VACUUM would delete the files of the {kind} {name}"):
+            lake.tarn("table", "release", "ns.tagged")
+        lake.commit("tagged", {"action": "remove-snapshot-ref", "ref-name": name})
+    lake.tarn("table", "release", "ns.tagged")
+
+
 def test_a_replaced_version_is_followed_before_an_adoption():
     lake = shared()
     folder = imported(lake, "forked", rows(1), rows(2))

@@ -6,6 +6,7 @@
  * R2  A client or task that removes a snapshot may delete its files. Delta promises them for the
  *     time of delta.deletedFileRetentionDuration after the next version.
  * R3  A log never stays behind its table unnoticed: it ends by a commit that says so.
+ * R4  A released table has only the branch main. VACUUM would delete the files of other refs.
  */
 #include "base/property.h"
 #include "state/catalog/delta/delta_internal.h"
@@ -102,6 +103,32 @@ static status check_retention(struct table_edit *edit)
         "older ones, or lower delta.deletedFileRetentionDuration (7 days if it is not set)");
 }
 
+/* R4 */
+static status check_only_main(struct table_edit *edit)
+{
+    struct catalog_context *context = edit->context;
+    struct key prefix = table__key(edit, PART_REF),
+               main = table__key_name(edit, PART_REF, STR("main"));
+    struct kv_cursor *cursor = NULL;
+    const struct json *ref = NULL;
+    struct str key, row;
+    bool found = false;
+
+    TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
+    status result = kv_next(cursor, context->diag, &key, &row, &found);
+    if (is_ok(result) && found && str_eq(key, key_str(&main)))
+        result = kv_next(cursor, context->diag, &key, &row, &found);
+    if (is_ok(result) && found)
+        result = table__fragment(context, row, &ref);
+    kv_close(cursor);
+    if (!is_ok(result) || !found)
+        return result;
+    return FAIL(context->diag, ILLEGAL_ARGUMENT,
+                "Cannot release the table: Delta's VACUUM would delete the files of the %.*s %.*s. "
+                "Copy the rows that you need, and drop all tags and all branches except main",
+                STR_ARG(delta_text(ref, "type")), STR_ARG(str_cut(delta_text(ref, "name"), 200)));
+}
+
 status delta__check_edit(struct table_edit *edit)
 {
     const struct table_delta *delta = edit->delta;
@@ -125,6 +152,8 @@ status delta__check_edit(struct table_edit *edit)
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "The table has no Delta log to release: set " DELTA_ENABLED " to true first. "
                     "A Delta table that exists comes in by: tarn import");
+    if (delta->to == DELTA_BY_PATH)
+        TRY(check_only_main(edit));
     return has_log ? check_retention(edit) : OK;
 }
 
