@@ -174,7 +174,8 @@ static status compare_formats(struct log_check *self, const struct delta_listing
         return not_compared(self, "a manifest cannot be read"); /* the log is not to blame */
     TRY(read);
     return delta_tally_check(&self->files.base, &segment, &tally,
-                             snapshot == table->current && is_followed(table, &self->arena), why);
+                             snapshot == table->current && is_followed(table, &self->arena), NULL,
+                             why);
 }
 
 static status check_log(struct log_check *self, struct diag *diag)

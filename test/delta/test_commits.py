@@ -277,6 +277,20 @@ def test_a_remove_in_another_spelling_is_refused():
     with refused("under another spelling"):
         lake.delta("spelled").delete()
     assert ids(lake.agree("spelled")) == [1, 1]
+    with refused("a%2Bb.parquet has an unusual spelling"):
+        lake.tarn("table", "release", "ns.spelled")
     lake.rewrite("spelled")
+    lake.tarn("table", "release", "ns.spelled")
+    lake.tarn("table", "adopt", "ns.spelled")
     lake.delta("spelled").delete()
     assert ids(lake.agree("spelled")) == []
+
+
+def test_a_plain_path_has_one_spelling():
+    lake = shared()
+    lake.create("needless", SHARED)
+    add = lake.add_action("needless", rows(1))["add"]
+    for path in "./" + add["path"], add["path"].replace("-", "%2D"):
+        with refused("has an unusual spelling"):
+            lake.call("POST", lake.route("needless"),
+                      lake.stage("needless", {"add": add | {"path": path}}))

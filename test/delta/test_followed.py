@@ -179,6 +179,27 @@ def test_a_table_with_other_refs_is_not_released():
     lake.tarn("table", "release", "ns.tagged")
 
 
+def test_a_misspelled_remove_by_path_is_found():
+    lake = shared()
+    folder = imported(lake, "respelled", rows(1))
+    add = lake.add_action("respelled", rows(2))["add"]
+    add["path"] = add["path"].replace("-", "%2D")
+    write_log(f"{folder}/_delta_log/{1:020}.json", {"add": add})
+    lake.until_followed("respelled", 1)
+    with refused("has an unusual spelling"):
+        lake.tarn("table", "adopt", "ns.respelled")
+    delta_at(folder).delete("id = 2")
+    lake.until_followed("respelled", 2)
+    assert ids(lake.as_delta("respelled")) == [1, 2], "deltalake has fixed its fault"
+    with refused("have different data files"):
+        lake.tarn("table", "verify", "ns.respelled")
+    write_log(f"{folder}/_delta_log/{3:020}.json",
+              {"remove": {"path": add["path"], "dataChange": True}})
+    lake.until_followed("respelled", 3)
+    lake.tarn("table", "adopt", "ns.respelled")
+    assert ids(lake.agree("respelled")) == [1]
+
+
 def test_a_replaced_version_is_followed_before_an_adoption():
     lake = shared()
     folder = imported(lake, "forked", rows(1), rows(2))

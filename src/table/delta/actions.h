@@ -42,6 +42,8 @@ struct delta_reading {
     /* CANCELLED ends the reading, as every failure does. */
     status (*take)(void *context, const struct delta_action *action, struct diag *diag);
     void *context;
+    /* A replay compares paths by their bytes, as Delta's readers do, and not by their keys. */
+    bool is_literal;
 };
 
 /* ILLEGAL_ARGUMENT: the file is damaged, or exceeds a limit. NOT_FOUND, NOMEM. */

@@ -197,8 +197,9 @@ struct replay {
     bool is_in_checkpoint;
 };
 
-static struct hash128 id_of(const struct delta_action *action)
+static struct hash128 id_of(const struct replay *replay, const struct delta_action *action)
 {
+    struct str name = replay->reading->is_literal ? delta_text(action->body, "path") : action->key;
     const struct json *vector = action->vector;
     uint64_t seed = (uint64_t)action->kind + 1;
     switch ((int)action->kind) {
@@ -207,10 +208,10 @@ static struct hash128 id_of(const struct delta_action *action)
     case DELTA_ADD:
     case DELTA_REMOVE:
         if (vector == NULL)
-            return delta_key_id(action->key);
+            return delta_key_id(name);
         seed = str_hash(delta_text(vector, "storageType")) +
                (uint64_t)delta_number(vector, "offset", -1);
-        return hash128(action->key, hash128(delta_text(vector, "pathOrInlineDv"), seed).low);
+        return hash128(name, hash128(delta_text(vector, "pathOrInlineDv"), seed).low);
     default: return hash128(STR(""), seed);
     }
 }
@@ -220,9 +221,9 @@ static status take_if_newest(void *context, const struct delta_action *action, s
     struct replay *replay = context;
     bool is_newest = true;
     if (!replay->is_in_checkpoint)
-        TRY(id_set_add(&replay->seen, id_of(action), diag, NULL, &is_newest));
+        TRY(id_set_add(&replay->seen, id_of(replay, action), diag, NULL, &is_newest));
     else if (replay->seen.count > 0)
-        is_newest = id_set_find(&replay->seen, id_of(action)) == NULL;
+        is_newest = id_set_find(&replay->seen, id_of(replay, action)) == NULL;
     if (!is_newest || (replay->reading->kinds >> action->kind & 1) == 0)
         return OK;
     return replay->reading->take(replay->reading->context, action, diag);

@@ -4,6 +4,7 @@
  */
 #include "table/delta/paths.h"
 
+#include "base/hex.h"
 #include "base/percent.h"
 
 #include <inttypes.h>
@@ -93,16 +94,34 @@ bool delta_path_is_plain(struct str path)
     return true;
 }
 
+/* A colon in the first name of a path would make a scheme. */
+static bool is_left_alone(char c, bool is_first_name)
+{
+    return is_plain(c) || str_find(STR("~@+&,;$!'()"), c) >= 0 || (c == ':' && !is_first_name);
+}
+
+bool delta_path_is_overspelled(struct str path)
+{
+    bool is_first_name = true;
+    for (size_t i = 0; i + 2 < path.size; i++) {
+        int high = hex_digit(path.data[i + 1]), low = hex_digit(path.data[i + 2]);
+        is_first_name &= path.data[i] != '/';
+        if (path.data[i] == '%' && high >= 0 && low >= 0 &&
+            is_left_alone((char)(high * 16 + low), is_first_name))
+            return true;
+    }
+    return str_starts(path, STR("./"));
+}
+
 void delta_write_path(struct buf *out, struct str key)
 {
     size_t scheme = scheme_size(key);
-    bool is_first_name = true; /* a colon in it would make a scheme */
+    bool is_first_name = true;
     buf_byte(out, '"');
     for (size_t i = 0; i < key.size; i++) {
         char c = key.data[i];
         is_first_name &= c != '/';
-        if (is_plain(c) || str_find(STR("~@+&,;$!'()"), c) >= 0 || (c == ':' && !is_first_name) ||
-            (i > 0 && i == scheme))
+        if (is_left_alone(c, is_first_name) || (i > 0 && i == scheme))
             buf_byte(out, c);
         else
             percent_escape(out, c);

@@ -27,6 +27,8 @@ static inline struct hash128 delta_key_id(struct str key)
 struct str delta_location_of_key(struct str table, struct str key, struct arena *arena);
 /* Whether the path has only characters that no writer encodes. */
 bool delta_path_is_plain(struct str path);
+/* Whether the path begins with "./", or encodes a character that deltalake does not encode. */
+bool delta_path_is_overspelled(struct str path);
 /* As a JSON string, and encoded as deltalake would do it (to_iceberg/spelling.h). */
 void delta_write_path(struct buf *out, struct str key);
 

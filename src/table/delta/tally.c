@@ -59,28 +59,34 @@ status delta_tally_snapshot(struct delta_store *store, const struct json *snapsh
     return OK;
 }
 
+struct adds {
+    struct delta_tally *tally;
+    delta_check_add *check;
+};
+
 static status take_add(void *context, const struct delta_action *add, struct diag *diag)
 {
-    struct delta_tally *tally = context;
-    (void)diag;
-    count_file(tally, add->key);
-    i64_count(&tally->deleted_rows, delta_number(add->vector, "cardinality", 0));
-    return OK;
+    const struct adds *adds = context;
+    count_file(adds->tally, add->key);
+    i64_count(&adds->tally->deleted_rows, delta_number(add->vector, "cardinality", 0));
+    return adds->check == NULL ? OK : adds->check(add, diag);
 }
 
 status delta_tally_check(struct delta_store *store, const struct delta_segment *segment,
-                         const struct delta_tally *snapshot, bool is_followed, struct diag *diag)
+                         const struct delta_tally *snapshot, bool is_followed,
+                         delta_check_add *check, struct diag *diag)
 {
     struct delta_tally log = {.files = 0};
     const struct delta_reading reading = {store, 1U << DELTA_ADD, .take = take_add,
-                                          .context = &log};
+                                          .context = &(struct adds){&log, check},
+                                          .is_literal = true};
     TRY(delta_replay(segment, &reading, diag));
     bool has_same_files = log.files == snapshot->files && log.keys == snapshot->keys;
     if (has_same_files && (!is_followed || log.deleted_rows == snapshot->deleted_rows))
         return OK;
     return FAIL(diag, ILLEGAL_ARGUMENT,
                 "Delta version %" PRId64 " and its Iceberg snapshot have different %s (%" PRId64
-                " and %" PRId64 "). Restore the damaged commit or checkpoint (docs/damage.md)",
+                " and %" PRId64 "). docs/damage.md lists the causes and their repairs",
                 segment->version, has_same_files ? "deleted rows" : "data files",
                 has_same_files ? log.deleted_rows : log.files,
                 has_same_files ? snapshot->deleted_rows : snapshot->files);

@@ -12,6 +12,7 @@
 #include "table/delta/settings.h"
 #include "table/delta/tally.h"
 #include "table/delta/to_iceberg/follow.h"
+#include "table/delta/to_iceberg/spelling.h"
 #include "table/delta/whole.h"
 
 #include <inttypes.h>
@@ -65,10 +66,12 @@ static status check_same_files(struct delta_job *job, const struct delta_listing
     const struct delta_request *request = job->request;
     struct delta_segment segment = delta_segment_in(listing, request->state.version);
     struct delta_tally snapshot;
+    bool is_followed = request->from == DELTA_BY_PATH;
     segment.staged = request->staged;
     segment.staged_count = request->staged_count;
     TRY(delta_tally_snapshot(job->store, request->snapshot, job->arena, job->diag, &snapshot));
-    return delta_tally_check(job->store, &segment, &snapshot, request->from == DELTA_BY_PATH,
+    return delta_tally_check(job->store, &segment, &snapshot, is_followed,
+                             is_followed ? delta_spelling_check_add : delta_spelling_check_released,
                              job->diag);
 }
 

@@ -66,8 +66,9 @@ static status note_action(void *context, const struct delta_action *action, stru
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "the path %.*s is absolute, and some readers would take it for another file",
                     STR_ARG(str_cut(delta_text(action->body, "path"), 300)));
-    if (commit->draft->is_checked && !is_add)
-        TRY(delta_spellings_note(&commit->spellings, action, diag));
+    if (commit->draft->is_checked)
+        TRY(is_add ? delta_spelling_check_add(action, diag)
+                   : delta_spellings_note(&commit->spellings, action, diag));
     TRY(id_set_add(&commit->changes.paths, delta_key_id(action->key), diag, (void *)&change, NULL));
     (void)json_as_bool(json_get(action->body, "dataChange"), &changes_data);
     int64_t rows = delta_number(action->vector, "cardinality", 0);

@@ -59,3 +59,25 @@ status delta_spellings_check(struct delta_spellings *self, struct delta_store *s
     before.staged_count = commit->staged_count;
     return delta_replay(&before, &reading, diag);
 }
+
+status delta_spelling_check_add(const struct delta_action *add, struct diag *diag)
+{
+    struct str path = delta_text(add->body, "path");
+    if (!delta_path_is_overspelled(path) || !delta_path_is_plain(add->key))
+        return OK;
+    return FAIL(diag, ILLEGAL_ARGUMENT,
+                "the path %.*s has an unusual spelling, so other writers could not remove the "
+                "file. Rewrite the file with Spark",
+                STR_ARG(str_cut(path, 300)));
+}
+
+status delta_spelling_check_released(const struct delta_action *add, struct diag *diag)
+{
+    struct str path = delta_text(add->body, "path");
+    if (!delta_path_is_overspelled(path))
+        return OK;
+    return FAIL(diag, ILLEGAL_ARGUMENT,
+                "the path %.*s has an unusual spelling, so deltalake could not remove the file. "
+                "Before the release, run: tarn table compact TABLE -p rewrite-all=true",
+                STR_ARG(str_cut(path, 300)));
+}

@@ -22,3 +22,8 @@ status delta_spellings_note(struct delta_spellings *self, const struct delta_act
 status delta_spellings_check(struct delta_spellings *self, struct delta_store *store,
                              const struct delta_segment *commit, struct arena *arena,
                              struct diag *diag);
+
+/* Refuses a second spelling of a plain path, so that removes of plain paths need no lookup. */
+status delta_spelling_check_add(const struct delta_action *add, struct diag *diag);
+/* After a release nobody checks removes. So this refuses each path that deltalake would shorten. */
+status delta_spelling_check_released(const struct delta_action *add, struct diag *diag);
