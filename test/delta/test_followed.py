@@ -200,6 +200,21 @@ def test_a_misspelled_remove_by_path_is_found():
     assert ids(lake.agree("respelled")) == [1]
 
 
+def test_a_lost_column_stops_an_adoption():
+    lake = shared()
+    folder = imported(lake, "narrowed", rows(1))
+    write_at(folder, rows(2).append_column("more", [[7]]), mode="append", schema_mode="merge")
+    lake.until_followed("narrowed", 1)
+    whole, commit = actions(folder, 1), f"{folder}/_delta_log/{1:020}.json"
+    write_log(commit, *(each for each in whole if "metaData" not in each))
+    with refused("has lost a change of columns"):
+        lake.tarn("table", "adopt", "ns.narrowed")
+    write_log(commit, *whole)
+    delta_at(folder).create_checkpoint()
+    lake.tarn("table", "adopt", "ns.narrowed")
+    assert "more" in lake.agree("narrowed").column_names
+
+
 def test_a_replaced_version_is_followed_before_an_adoption():
     lake = shared()
     folder = imported(lake, "forked", rows(1), rows(2))

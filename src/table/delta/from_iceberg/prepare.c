@@ -93,6 +93,21 @@ static status check_release(struct delta_job *job)
     return check_same_files(job, &listing);
 }
 
+/* The writer of a checkpoint may format the schema anew, so the texts are not compared. */
+static status check_same_columns(struct delta_job *job, const struct delta_state *known,
+                                 const struct delta_state *newest)
+{
+    const struct json *read = NULL, *logged = NULL;
+    TRY(delta_parse(delta_text(known->metadata, "schemaString"), job->arena, job->diag, &read));
+    TRY(delta_parse(delta_text(newest->metadata, "schemaString"), job->arena, job->diag, &logged));
+    if (json_equal(read, logged))
+        return OK;
+    return FAIL(
+        job->diag, ILLEGAL_ARGUMENT,
+        "the Delta log has lost a change of columns since tarn read it. Restore the damaged "
+        "commit, or register the table's _delta_log with --overwrite");
+}
+
 /* From an adoption on, both formats get only the changes. So they must have the same files now. */
 static status check_adoption(struct delta_job *job, const struct delta_state *newest)
 {
@@ -113,8 +128,7 @@ static status check_adoption(struct delta_job *job, const struct delta_state *ne
                     "again when the table has followed it, or register its _delta_log with "
                     "--overwrite",
                     known->version);
-    if (job->request->to == DELTA_OFF) /* only Iceberg's files count from now on */
-        return OK;
+    TRY(check_same_columns(job, known, newest));
     TRY(delta_log_list(job->store, job->arena, job->diag, &listing));
     return check_same_files(job, &listing);
 }
