@@ -20,7 +20,7 @@ enum { PUBLISHED_MS = 3000, PAUSE_MS = 200 };
 struct log_check {
     struct delta_files files;
     struct file_check *check;
-    bool is_thorough;
+    bool is_thorough, has_problems;
     struct arena arena;
     uint64_t actions;
     /* As the catalog names them at one moment, or -1. */
@@ -146,8 +146,15 @@ static bool is_followed(const struct table *table, struct arena *arena)
            is_ok(delta_state_parse(json, arena, &ignored, &state)) && !state.must_rebuild;
 }
 
-static status not_compared(struct log_check *self, const char *reason)
+/* A result without problems would call the table healthy, so the task is tried again instead. */
+static status not_compared(struct log_check *self, const char *reason, struct diag *why)
 {
+    diag_reset(why);
+    if (!self->has_problems && self->version >= 0)
+        return FAIL(why, UNAVAILABLE,
+                    "could not compare the files of the two formats, because %s. "
+                    "`tarn conditions` may name the cause",
+                    reason);
     worker_task_log(self->check->task, LOG_WARN,
                     "the files of the two formats are not compared, because %s", reason);
     return OK;
@@ -160,7 +167,7 @@ static status compare_formats(struct log_check *self, const struct delta_listing
     const struct delta_segment segment = delta_segment_in(listing, self->version);
     struct delta_tally tally;
     if (self->version < listing->oldest || self->version > listing->newest)
-        return not_compared(self, "the log does not have the version that the catalog names");
+        return not_compared(self, "the log does not have the version that the catalog names", why);
     if (self->snapshot_id != -1 && table_find_snapshot(table, self->snapshot_id) == NULL)
         TRY(remote_table_history(self->check->task->remote, self->check->table, &self->arena, why,
                                  &table));
@@ -171,7 +178,7 @@ static status compare_formats(struct log_check *self, const struct delta_listing
                                        &self->arena, why, &tally);
     if (read.code == STATUS_NOT_FOUND || read.code == STATUS_CORRUPT ||
         status_class_of(read.code) == CLASS_INVALID)
-        return not_compared(self, "a manifest cannot be read"); /* the log is not to blame */
+        return not_compared(self, "a manifest cannot be read", why); /* the log is not to blame */
     TRY(read);
     return delta_tally_check(&self->files.base, &segment, &tally,
                              snapshot == table->current && is_followed(table, &self->arena), NULL,
@@ -228,11 +235,13 @@ static status check_log(struct log_check *self, struct diag *diag)
     return file_check_flush(self->check, diag);
 }
 
-status verify_delta_log(struct file_check *check, bool is_thorough, struct diag *diag)
+status verify_delta_log(struct file_check *check, bool is_thorough, bool has_problems,
+                        struct diag *diag)
 {
     struct log_check self = {.files = {.store = check->table->store, .find = find},
                              .check = check,
-                             .is_thorough = is_thorough};
+                             .is_thorough = is_thorough,
+                             .has_problems = has_problems};
     if (delta_mode_of(check->table->metadata->properties) == DELTA_OFF)
         return OK;
     delta_files_open(&self.files, check->task->env, check->table->location);

@@ -7,5 +7,7 @@
 #include "worker/file_check.h"
 
 /* Checks the newest version of the log, if the table has one. `is_thorough`: also the older
- * commits, and the files that the newest version names. Faults go to the check's `found`. */
-status verify_delta_log(struct file_check *check, bool is_thorough, struct diag *diag);
+ * commits, and the files that the newest version names. Faults go to the check's `found`.
+ * UNAVAILABLE: the formats cannot be compared now, and the table has no other problems. */
+status verify_delta_log(struct file_check *check, bool is_thorough, bool has_problems,
+                        struct diag *diag);

@@ -256,7 +256,7 @@ static status verify_all(struct verify *verify, struct diag *diag)
     TRY(confirm_damage(verify, diag));
     TRY(check_metadata_file(verify, diag));
     verify->needed_by = STR("Delta's readers");
-    TRY(verify_delta_log(&verify->check, verify->is_thorough, diag));
+    TRY(verify_delta_log(&verify->check, verify->is_thorough, verify->problem_count > 0, diag));
     worker_task_log(task, LOG_INFO,
                     "looked at %" PRIu64 " files of %" PRIu64 " manifests: %" PRIu64 " problems",
                     verify->check.files, verify->check.manifests, verify->problem_count);

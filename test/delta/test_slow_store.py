@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 import minio
 import proxy
 from both import UNITY, ids, rows, start
+from lake import TASKS
 from waiting import until
 
 READERS = 16  # more than a node has threads for the files of one warehouse
@@ -84,3 +85,18 @@ def test_a_reader_by_name_gets_the_newest_version_or_an_error():
         store.refuses = True
         answer = lake.send("GET", lake.route("t"))
         assert answer.status_code == 503 and "cannot be checked" in answer.text, answer.text
+
+
+def test_verify_does_not_pass_an_unwritten_version():
+    with start(is_production=True) as first, contextlib.ExitStack() as at_end:
+        store = SlowLog()
+        store.opens_when_missed = False
+        at_end.callback(store.stop)
+        lake = first.new_warehouse("slow", endpoint=store.uri)
+        lake.catalog.create_namespace("ns")
+        lake.create("t").append(rows(1))
+        with unpublished(lake, store, 2):
+            task = lake.submit("t", "verify-table")
+            until(lambda: "could not compare" in lake.send("GET", f"{TASKS}/{task}").text,
+                  "a failed attempt", 60)
+        assert lake.wait(task)["damaged"] == 0
