@@ -7,8 +7,8 @@
 
 #include "../../support/parsed_table.h"
 #include "base/prng.h"
+#include "table/iceberg/delete_check.h"
 #include "table/iceberg/rewrite_manifests.h"
-#include "table/iceberg/vector_check.h"
 
 #include <inttypes.h>
 #include <setjmp.h>
@@ -222,9 +222,9 @@ static void expect_revived(struct model *table, const struct replace *request,
                            const struct replaced *out, const char *path)
 {
     struct str found;
-    assert_true(
-        is_ok(vector_check(&table->reader, request->base.parent, parse(table, out->made.json),
-                           &table->arena, &table->diag, &found)));
+    assert_true(is_ok(delete_check_vectors(&table->reader, request->base.parent,
+                                           parse(table, out->made.json), &table->arena,
+                                           &table->diag, &found)));
     assert_true(str_is(found, path));
 }
 

@@ -139,9 +139,9 @@ status call__judge_appends(struct api_call *call, struct access_context *access)
 status call__check_appends(struct api_call *call);
 /* screen.c: looks for the files of call->screen. ILLEGAL_ARGUMENT: one of them is gone. */
 status call__screen(struct api_call *call);
-/* vectors.c: ILLEGAL_ARGUMENT, in call->diag: the snapshot would bring deleted rows back. Other
+/* deletes.c: ILLEGAL_ARGUMENT, in call->diag: the snapshot would bring deleted rows back. Other
  * failures are in `diag`, and may pass. */
-status call__check_vectors(struct api_call *call, const struct catalog_warehouse *warehouse,
+status call__check_deletes(struct api_call *call, const struct catalog_warehouse *warehouse,
                            struct object_store *store, const struct screened *added,
                            struct diag *diag);
 /* register.c: reads the metadata file named by the body into call->request.metadata_file. */

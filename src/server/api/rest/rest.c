@@ -464,7 +464,7 @@ void call__submit_write(struct api_call *call)
                   &call->proposal.command);
     call->response.follows = 0;
     call->verdict.is_wanted = call->delta.is_waiting = call->screen.is_waiting = false;
-    call->screen.trusts_vectors = is_from_tarn(call);
+    call->screen.trusts_deletes = is_from_tarn(call);
     call->request.screen = &call->screen;
     /* After the submission the core thread has the call, and may answer it before node_submit
      * returns. */

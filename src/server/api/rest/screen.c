@@ -224,7 +224,7 @@ static status check(struct look *look, struct screened *added)
         return OK;
     diag_reset(&look->diag);
     status result =
-        call__check_vectors(look->call, &look->warehouse, look->store, added, &look->diag);
+        call__check_deletes(look->call, &look->warehouse, look->store, added, &look->diag);
     look->is_refused = result.code == STATUS_ILLEGAL_ARGUMENT;
     return result;
 }

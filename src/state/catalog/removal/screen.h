@@ -14,7 +14,7 @@
  * A snapshot also has the files of its parent. So the mark says, too, whether files of expired
  * snapshots were deleted. In such a table the parent of a new snapshot must still exist.
  *
- * A snapshot that could lose deletion vectors stops here too (server/api/rest/vectors.c).
+ * A snapshot that could lose deletion vectors stops here too (server/api/rest/deletes.c).
  */
 #include "state/catalog/catalog.h"
 
@@ -55,7 +55,7 @@ struct catalog_screen {
     struct screened *first;
     struct screened **at; /* during an evaluation: the one that comes next */
     bool is_waiting;      /* the evaluation has stopped for those that have not passed */
-    bool trusts_vectors;  /* the writer is tarn's own worker */
+    bool trusts_deletes;  /* the writer is tarn's own worker */
     unsigned looks;
 };
 

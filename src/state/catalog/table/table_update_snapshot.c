@@ -279,7 +279,7 @@ static status may_take_files(struct table_edit *edit, const struct json *snapsho
 
 /* *out stays NULL if the snapshot need not keep its parent's deletion vectors. Delta's RESTORE
  * drops vectors on purpose. */
-static status find_parent_of_vectors(struct table_edit *edit, const struct json *snapshot,
+static status find_parent_of_deletes(struct table_edit *edit, const struct json *snapshot,
                                      int64_t parent, const struct json **out)
 {
     const struct catalog_screen *screen = edit->context->screen;
@@ -287,7 +287,7 @@ static status find_parent_of_vectors(struct table_edit *edit, const struct json 
     struct table_snapshot_index index;
     struct str text = STR("");
     bool found = false;
-    if (edit->now.format_version < 3 || screen == NULL || screen->trusts_vectors ||
+    if (edit->now.format_version < 3 || screen == NULL || screen->trusts_deletes ||
         edit->delta != NULL || table__is_followed(&edit->now))
         return OK;
     (void)json_as_str(json_get(json_get(snapshot, "summary"), "operation"), &text);
@@ -351,7 +351,7 @@ status table__update_add_snapshot(struct table_edit *edit, const struct json *up
                              .child = json};
     (void)json_as_str(json_get(json, "manifest-list"), &added.location);
     TRY(may_take_files(edit, json, &added.takes_files));
-    TRY(find_parent_of_vectors(edit, json, snapshot.parent, &added.parent));
+    TRY(find_parent_of_deletes(edit, json, snapshot.parent, &added.parent));
     TRY(screen__note(edit->context, edit->place->warehouse.id, added));
     return store_snapshot(edit, &snapshot, &text);
 }

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * vectors.c - refuses a commit that would bring deleted rows back. When DuckDB 1.5 replaces one
+ * deletes.c - refuses a commit that would bring deleted rows back. When DuckDB 1.5 replaces one
  * deletion vector, it drops all other vectors of the same Puffin file, and Spark writes such files.
  */
 #include "server/api/rest/call.h"
-#include "table/iceberg/vector_check.h"
+#include "table/iceberg/delete_check.h"
 
 enum { ARENA_BYTES_MAX = 512 << 20 };
 
@@ -32,7 +32,7 @@ static bool is_never_readable(status result)
     return class_ == CLASS_NOT_FOUND || class_ == CLASS_DENIED || class_ == CLASS_INVALID;
 }
 
-status call__check_vectors(struct api_call *call, const struct catalog_warehouse *warehouse,
+status call__check_deletes(struct api_call *call, const struct catalog_warehouse *warehouse,
                            struct object_store *store, const struct screened *added,
                            struct diag *diag)
 {
@@ -41,9 +41,9 @@ status call__check_vectors(struct api_call *call, const struct catalog_warehouse
     struct arena arena;
     arena_init(&arena, allocator_heap(), ARENA_BYTES_MAX);
     status result =
-        vector_check(&files.reader, added->parent, added->child, &arena, diag, &revived);
+        delete_check_vectors(&files.reader, added->parent, added->child, &arena, diag, &revived);
     if (is_never_readable(result)) {
-        LOG(call->api->log, WARN, "commit.vectors_unchecked",
+        LOG(call->api->log, WARN, "commit.deletes_unchecked",
             "cannot read the manifests of a commit, so its deletion vectors are not checked",
             TEXT("table", added->uuid), TEXT("why", str_from(diag_message(diag, result.code))));
         diag_reset(diag);

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * vector_check.c - see vector_check.h.
+ * delete_check.c - see delete_check.h.
  *
  * Each vector in a manifest that the snapshot has dropped is in doubt. The new manifests usually
  * settle all doubts: they have a vector for the same data file, or they delete that file. The kept
  * manifests are read only for the remaining vectors, which are either lost or were dangling.
  */
-#include "table/iceberg/vector_check.h"
+#include "table/iceberg/delete_check.h"
 
 #include "base/id_set.h"
 
@@ -180,9 +180,9 @@ static status compare(struct check *check, const struct json *parent, const stru
     return check->open_count == 0 ? OK : find_live_file(check);
 }
 
-status vector_check(struct lake_reader *reader, const struct json *parent,
-                    const struct json *snapshot, struct arena *arena, struct diag *diag,
-                    struct str *out_file)
+status delete_check_vectors(struct lake_reader *reader, const struct json *parent,
+                            const struct json *snapshot, struct arena *arena, struct diag *diag,
+                            struct str *out_file)
 {
     struct check check = {.reader = reader,
                           .arena = arena,
