@@ -62,9 +62,28 @@ def test_duckdb_cannot_lose_the_vectors_of_spark():
     lake.set("puffin", {"commit.revive-deleted-rows.enabled": "false"})
     lake.commit("puffin", {"action": "set-snapshot-ref", "ref-name": "main", "type": "branch",
                            "snapshot-id": before})
-    lake.tarn("table", "compact", "ns.puffin", "-p", "rewrite-all=true")
+    lake.tarn("table", "compact", "ns.puffin", "-p", "rewrite-all=true", "-p", "output-spec-id=0")
     lake.sql(delete)
     assert agree(lake, spark, "puffin") == [3, 12, 13]
+
+
+def test_duckdb_cannot_delete_in_the_wrong_spec():
+    lake = shared()
+    spark = Spark(lake)
+    advice = "-p rewrite-all=true -p output-spec-id=1"
+    for version in 2, 3:
+        name = f"evolved_{version}"
+        spark.sql(f"CREATE TABLE ice.ns.{name} USING iceberg PARTITIONED BY (name) TBLPROPERTIES ("
+                  f"'format-version' = {version}) AS SELECT id, 'old' AS name FROM range(3)")
+        spark.sql(f"ALTER TABLE ice.ns.{name} DROP PARTITION FIELD name")
+        with refused(advice):
+            lake.sql(f"DELETE FROM lake.ns.{name} WHERE id = 1")
+        lake.sql(f"INSERT INTO lake.ns.{name} VALUES (7, 'new'), (8, 'new')")
+        lake.sql(f"DELETE FROM lake.ns.{name} WHERE id = 7")
+        lake.tarn("table", "compact", f"ns.{name}", *advice.split())
+        lake.sql(f"DELETE FROM lake.ns.{name} WHERE id = 1")
+        # DuckDB itself fails on manifests of both specs: docs/compatibility.md.
+        assert ids(spark.sql(f"FROM ice.ns.{name}")) == ids(lake.as_iceberg(name)) == [0, 2, 8]
 
 
 def test_a_purge_is_left_to_tarn():

@@ -27,6 +27,7 @@ struct check {
     struct lake_reader *reader;
     struct arena *arena;
     struct arena manifest;
+    struct data_reader *entries; /* of that manifest */
     struct diag *diag;
     struct side before, after;
     struct id_set doubts; /* by the path of the data file */
@@ -106,6 +107,7 @@ static status read_manifest(struct check *check, const struct manifest_file *lin
     TRY(snapshot_read_manifest(check->reader, line, &check->manifest, check->diag, &bytes));
     TRY(data_reader_open(&check->manifest, bytes, line, check->diag, &entries));
     data_reader_guess_ages(entries);
+    check->entries = entries;
     for (bool found = true; is_ok(result) && found;) {
         result = data_reader_view(entries, check->diag, &entry, &found);
         if (is_ok(result) && found)
@@ -163,7 +165,8 @@ static status find_live_file(struct check *check)
     return OK;
 }
 
-static status compare(struct check *check, const struct json *parent, const struct json *snapshot)
+static status compare_vectors(struct check *check, const struct json *parent,
+                              const struct json *snapshot)
 {
     TRY(read_side(check, parent, &check->before));
     if (!has_deletes(&check->before))
@@ -180,9 +183,58 @@ static status compare(struct check *check, const struct json *parent, const stru
     return check->open_count == 0 ? OK : find_live_file(check);
 }
 
-status delete_check_vectors(struct lake_reader *reader, const struct json *parent,
-                            const struct json *snapshot, struct arena *arena, struct diag *diag,
-                            struct str *out_file)
+static status take_new_deletes(struct check *check, const struct manifest_entry *entry)
+{
+    struct data_entry deletes;
+    struct doubt *doubt;
+    if (entry->status_of != MANIFEST_ADDED || entry->content != MANIFEST_FILE_POSITION_DELETES)
+        return OK;
+    TRY(data_reader_copy(check->entries, entry, &check->manifest, check->diag, &deletes));
+    struct str target = data_path_named(&deletes.file);
+    if (target.size == 0)
+        return OK;
+    TRY(id_set_add(&check->doubts, hash128(target, 0), check->diag, (void *)&doubt, NULL));
+    *doubt = (struct doubt){entry->record_count, INT64_MAX};
+    return OK;
+}
+
+static status find_in_other_specs(struct check *check, const struct manifest_file *deletes)
+{
+    id_set_deinit(&check->doubts);
+    TRY(read_manifest(check, deletes, take_new_deletes));
+    for (size_t i = 0; i < check->after.count && check->doubts.count > 0; i++) {
+        const struct manifest_file *line = &check->after.lines[i];
+        if (line->content == MANIFEST_DATA && line->spec_id != deletes->spec_id &&
+            check->revived.size == 0)
+            TRY(read_manifest(check, line, take_live_file));
+    }
+    return OK;
+}
+
+static status compare_specs(struct check *check, const struct json *parent,
+                            const struct json *snapshot)
+{
+    bool has_one_spec = true;
+    TRY(read_side(check, snapshot, &check->after));
+    for (size_t i = 0; i < check->after.count; i++)
+        has_one_spec &= check->after.lines[i].spec_id == check->after.lines[0].spec_id;
+    if (has_one_spec)
+        return OK;
+    TRY(read_side(check, parent, &check->before));
+    for (size_t i = 0; i < check->after.count && check->revived.size == 0; i++) {
+        const struct manifest_file *line = &check->after.lines[i];
+        if (line->content == MANIFEST_DELETES && !has_manifest(&check->before, line))
+            TRY(find_in_other_specs(check, line));
+    }
+    return OK;
+}
+
+typedef status comparison(struct check *check, const struct json *parent,
+                          const struct json *snapshot);
+
+static status run(comparison *compare, struct lake_reader *reader, const struct json *parent,
+                  const struct json *snapshot, struct arena *arena, struct diag *diag,
+                  struct str *out_file)
 {
     struct check check = {.reader = reader,
                           .arena = arena,
@@ -200,4 +252,18 @@ status delete_check_vectors(struct lake_reader *reader, const struct json *paren
     if (is_ok(result))
         *out_file = check.revived;
     return result;
+}
+
+status delete_check_vectors(struct lake_reader *reader, const struct json *parent,
+                            const struct json *snapshot, struct arena *arena, struct diag *diag,
+                            struct str *out_file)
+{
+    return run(compare_vectors, reader, parent, snapshot, arena, diag, out_file);
+}
+
+status delete_check_specs(struct lake_reader *reader, const struct json *parent,
+                          const struct json *snapshot, struct arena *arena, struct diag *diag,
+                          struct str *out_file)
+{
+    return run(compare_specs, reader, parent, snapshot, arena, diag, out_file);
 }

@@ -2,6 +2,9 @@
 /*
  * deletes.c - refuses a commit that would bring deleted rows back. When DuckDB 1.5 replaces one
  * deletion vector, it drops all other vectors of the same Puffin file, and Spark writes such files.
+ *
+ * DuckDB also puts its deletes into the table's current partition spec. Finding that takes all
+ * manifests of the older specs, so other writers are spared the check.
  */
 #include "server/api/rest/call.h"
 #include "table/iceberg/delete_check.h"
@@ -40,22 +43,32 @@ status call__check_deletes(struct api_call *call, const struct catalog_warehouse
     struct str revived = STR("");
     struct arena arena;
     arena_init(&arena, allocator_heap(), ARENA_BYTES_MAX);
-    status result =
-        delete_check_vectors(&files.reader, added->parent, added->child, &arena, diag, &revived);
+    const char *why = "a deletion vector is lost";
+    status result = OK;
+    if (added->may_have_vectors)
+        result = delete_check_vectors(&files.reader, added->parent, added->child, &arena, diag,
+                                      &revived);
+    if (is_ok(result) && revived.size == 0 && call->screen.checks_specs) {
+        why = "the deletes have another partition spec than their data file, so only some readers "
+              "would apply them";
+        result =
+            delete_check_specs(&files.reader, added->parent, added->child, &arena, diag, &revived);
+    }
     if (is_never_readable(result)) {
         LOG(call->api->log, WARN, "commit.deletes_unchecked",
-            "cannot read the manifests of a commit, so its deletion vectors are not checked",
+            "cannot read the manifests of a commit, so its deletes are not checked",
             TEXT("table", added->uuid), TEXT("why", str_from(diag_message(diag, result.code))));
         diag_reset(diag);
         result = OK;
     }
+    struct str name = str_from_pos(revived, (size_t)(str_rfind(revived, '/') + 1));
     if (revived.size > 0)
-        result = FAIL(
-            &call->diag, ILLEGAL_ARGUMENT,
-            "Cannot commit: deleted rows would come back, because a deletion vector is "
-            "lost. Use another engine, or run `tarn table compact TABLE -p rewrite-all=true` first "
-            "(docs/catalog.md). The data file is %.*s",
-            STR_ARG(str_cut(str_from_pos(revived, (size_t)(str_rfind(revived, '/') + 1)), 200)));
+        result = FAIL(&call->diag, ILLEGAL_ARGUMENT,
+                      "Cannot commit: deleted rows would come back, because %s. Use another "
+                      "engine, or run `tarn table compact TABLE -p rewrite-all=true "
+                      "-p output-spec-id=%d` first "
+                      "(docs/catalog.md). The data file is %.*s",
+                      why, added->spec_id, STR_ARG(str_cut(name, 200)));
     arena_deinit(&arena);
     return result;
 }

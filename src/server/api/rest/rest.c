@@ -169,9 +169,9 @@ static status check_read(struct api_call *call, struct access_context *access)
     return access_check_request(access, &call->request, call->task_fence.task != 0, &call->access);
 }
 
-static bool is_from_tarn(const struct api_call *call)
+static bool is_from(const struct api_call *call, struct str program)
 {
-    return str_starts(http_header_get(call->exchange, "user-agent"), STR("tarn/"));
+    return str_starts(http_header_get(call->exchange, "user-agent"), program);
 }
 
 /* tarn's own programs do not use a table by looking at it. */
@@ -180,7 +180,7 @@ static void count_use(const struct api_call *call)
     const struct usage_resource table = {call->response.warehouse, call->response.object_id};
     if (call->request.op == CATALOG_TABLE_METRICS)
         loads_note(call->api->loads, table, loads_of_report(call->request.body));
-    else if (call->request.op == CATALOG_TABLE_LOAD && !is_from_tarn(call))
+    else if (call->request.op == CATALOG_TABLE_LOAD && !is_from(call, STR("tarn/")))
         loads_note(call->api->loads, table, (struct load_counts){.loads = 1});
 }
 
@@ -464,7 +464,8 @@ void call__submit_write(struct api_call *call)
                   &call->proposal.command);
     call->response.follows = 0;
     call->verdict.is_wanted = call->delta.is_waiting = call->screen.is_waiting = false;
-    call->screen.trusts_deletes = is_from_tarn(call);
+    call->screen.trusts_deletes = is_from(call, STR("tarn/"));
+    call->screen.checks_specs = is_from(call, STR("duckdb/"));
     call->request.screen = &call->screen;
     /* After the submission the core thread has the call, and may answer it before node_submit
      * returns. */

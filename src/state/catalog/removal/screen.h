@@ -14,7 +14,7 @@
  * A snapshot also has the files of its parent. So the mark says, too, whether files of expired
  * snapshots were deleted. In such a table the parent of a new snapshot must still exist.
  *
- * A snapshot that could lose deletion vectors stops here too (server/api/rest/deletes.c).
+ * A snapshot that could bring deleted rows back stops here too (server/api/rest/deletes.c).
  */
 #include "state/catalog/catalog.h"
 
@@ -40,8 +40,10 @@ struct screened {
     int64_t snapshot;
     struct str location;
     bool is_list;
-    /* The deletion vectors of both snapshots are compared, unless the parent is NULL. */
+    /* The deletes of both snapshots are compared, unless the parent is NULL. */
     const struct json *parent, *child;
+    bool may_have_vectors;
+    int32_t spec_id;  /* the table's current partition spec */
     bool takes_files; /* the table has a name mapping */
     struct screen_mark mark;
     /* Set by the caller. */
@@ -56,6 +58,7 @@ struct catalog_screen {
     struct screened **at; /* during an evaluation: the one that comes next */
     bool is_waiting;      /* the evaluation has stopped for those that have not passed */
     bool trusts_deletes;  /* the writer is tarn's own worker */
+    bool checks_specs;    /* the writer is DuckDB */
     unsigned looks;
 };
 

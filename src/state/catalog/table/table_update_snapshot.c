@@ -277,7 +277,7 @@ static status may_take_files(struct table_edit *edit, const struct json *snapsho
     return table__property_may_exist(edit, "schema.name-mapping.default", out);
 }
 
-/* *out stays NULL if the snapshot need not keep its parent's deletion vectors. Delta's RESTORE
+/* *out stays NULL if the deletes of the snapshot need no check. Delta's RESTORE
  * drops vectors on purpose. */
 static status find_parent_of_deletes(struct table_edit *edit, const struct json *snapshot,
                                      int64_t parent, const struct json **out)
@@ -287,8 +287,8 @@ static status find_parent_of_deletes(struct table_edit *edit, const struct json 
     struct table_snapshot_index index;
     struct str text = STR("");
     bool found = false;
-    if (edit->now.format_version < 3 || screen == NULL || screen->trusts_deletes ||
-        edit->delta != NULL || table__is_followed(&edit->now))
+    if (screen == NULL || (edit->now.format_version < 3 && !screen->checks_specs) ||
+        screen->trusts_deletes || edit->delta != NULL || table__is_followed(&edit->now))
         return OK;
     (void)json_as_str(json_get(json_get(snapshot, "summary"), "operation"), &text);
     if (str_is(text, "append") || parent == TABLE_NO_SNAPSHOT)
@@ -348,7 +348,9 @@ status table__update_add_snapshot(struct table_edit *edit, const struct json *up
                              .folder = edit->now.location,
                              .snapshot = snapshot.id,
                              .is_list = true,
-                             .child = json};
+                             .child = json,
+                             .spec_id = edit->now.default_spec_id,
+                             .may_have_vectors = edit->now.format_version >= 3};
     (void)json_as_str(json_get(json, "manifest-list"), &added.location);
     TRY(may_take_files(edit, json, &added.takes_files));
     TRY(find_parent_of_deletes(edit, json, snapshot.parent, &added.parent));
