@@ -168,8 +168,9 @@ def test_a_lost_checkpoint_is_found():
     lake.task("tidy-delta-log", "hinted")
     log = f"{lake.folder('hinted')}/_delta_log"
     files.remove(f"{log}/{1:020}.checkpoint.parquet")
-    with refused("the checkpoint 1 is missing"):
-        lake.tarn("table", "verify", "ns.hinted")
+    for command in ("verify", "release"):
+        with refused("the checkpoint 1 is missing"):
+            lake.tarn("table", command, "ns.hinted")
     files.remove(f"{log}/_last_checkpoint")
     lake.tarn("table", "verify", "ns.hinted")
     assert ids(lake.agree("hinted")) == [1]

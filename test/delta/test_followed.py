@@ -191,7 +191,7 @@ def test_a_misspelled_remove_by_path_is_found():
     delta_at(folder).delete("id = 2")
     lake.until_followed("respelled", 2)
     assert ids(lake.as_delta("respelled")) == [1, 2], "deltalake has fixed its fault"
-    with refused("have different data files"):
+    with refused(f"only the Delta log has {add['path']}"):
         lake.tarn("table", "verify", "ns.respelled")
     write_log(f"{folder}/_delta_log/{3:020}.json",
               {"remove": {"path": add["path"], "dataChange": True}})

@@ -72,6 +72,17 @@ static status take_add(void *context, const struct delta_action *add, struct dia
     return adds->check == NULL ? OK : adds->check(add, diag);
 }
 
+static status name_surplus(void *context, const struct delta_action *add, struct diag *diag)
+{
+    const uint64_t *surplus = context;
+    if (delta_key_id(add->key).low != *surplus)
+        return OK;
+    return FAIL(diag, ILLEGAL_ARGUMENT,
+                "the two formats have different data files: only the Delta log has %.*s. "
+                "docs/damage.md lists the causes and their repairs",
+                STR_ARG(str_cut(delta_text(add->body, "path"), 300)));
+}
+
 status delta_tally_check(struct delta_store *store, const struct delta_segment *segment,
                          const struct delta_tally *snapshot, bool is_followed,
                          delta_check_add *check, struct diag *diag)
@@ -84,6 +95,12 @@ status delta_tally_check(struct delta_store *store, const struct delta_segment *
     bool has_same_files = log.files == snapshot->files && log.keys == snapshot->keys;
     if (has_same_files && (!is_followed || log.deleted_rows == snapshot->deleted_rows))
         return OK;
+    /* If the log has just one file more, the sums differ by that file's fingerprint. */
+    uint64_t surplus = log.keys - snapshot->keys;
+    const struct delta_reading search = {store, 1U << DELTA_ADD, .take = name_surplus,
+                                         .context = &surplus, .is_literal = true};
+    if (log.files == snapshot->files + 1)
+        TRY(delta_replay(segment, &search, diag));
     return FAIL(diag, ILLEGAL_ARGUMENT,
                 "Delta version %" PRId64 " and its Iceberg snapshot have different %s (%" PRId64
                 " and %" PRId64 "). docs/damage.md lists the causes and their repairs",

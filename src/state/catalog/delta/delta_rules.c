@@ -123,10 +123,11 @@ static status check_only_main(struct table_edit *edit)
     kv_close(cursor);
     if (!is_ok(result) || !found)
         return result;
-    return FAIL(context->diag, ILLEGAL_ARGUMENT,
-                "Cannot release the table: Delta's VACUUM would delete the files of the %.*s %.*s. "
-                "Copy the rows that you need, and drop all tags and all branches except main",
-                STR_ARG(delta_text(ref, "type")), STR_ARG(str_cut(delta_text(ref, "name"), 200)));
+    return FAIL(
+        context->diag, ILLEGAL_ARGUMENT,
+        "Cannot release the table: Delta's VACUUM would delete the files of the %.*s %.*s. "
+        "Copy the rows that you need, and drop all refs except main with `tarn table drop-ref`",
+        STR_ARG(delta_text(ref, "type")), STR_ARG(str_cut(delta_text(ref, "name"), 200)));
 }
 
 status delta__check_edit(struct table_edit *edit)

@@ -61,6 +61,19 @@ static status read_newest(struct delta_job *job, struct delta_state *out)
     return delta_protocol_check(out->protocol, true, job->diag);
 }
 
+/* The hint is read first, because a new checkpoint may come meanwhile. */
+static status list_with_checkpoint(struct delta_job *job, struct delta_listing *out)
+{
+    int64_t hinted = -1;
+    TRY(delta_log_hint(job->store, job->arena, job->diag, &hinted));
+    TRY(delta_log_list(job->store, job->arena, job->diag, out));
+    if (hinted <= delta_segment_in(out, out->newest).checkpoint.version)
+        return OK;
+    return FAIL(job->diag, ILLEGAL_ARGUMENT,
+                "the checkpoint %" PRId64 " is missing. Restore it, or delete _last_checkpoint",
+                hinted);
+}
+
 static status check_same_files(struct delta_job *job, const struct delta_listing *listing)
 {
     const struct delta_request *request = job->request;
@@ -83,7 +96,7 @@ static status check_release(struct delta_job *job)
     struct delta_listing listing;
     for (size_t i = 0; i < request->staged_count; i++)
         written = i64_min(written, request->staged[i].version - 1);
-    TRY(delta_log_list(job->store, job->arena, job->diag, &listing));
+    TRY(list_with_checkpoint(job, &listing));
     if (listing.newest < written || (written >= 0 && listing.oldest < 0))
         return FAIL(job->diag, ILLEGAL_ARGUMENT,
                     "the log has lost commits. Repair it before you release the table; `tarn table "
@@ -129,7 +142,7 @@ static status check_adoption(struct delta_job *job, const struct delta_state *ne
                     "--overwrite",
                     known->version);
     TRY(check_same_columns(job, known, newest));
-    TRY(delta_log_list(job->store, job->arena, job->diag, &listing));
+    TRY(list_with_checkpoint(job, &listing));
     return check_same_files(job, &listing);
 }
 
