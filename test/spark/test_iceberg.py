@@ -76,14 +76,13 @@ def test_duckdb_cannot_delete_in_the_wrong_spec():
         spark.sql(f"CREATE TABLE ice.ns.{name} USING iceberg PARTITIONED BY (name) TBLPROPERTIES ("
                   f"'format-version' = {version}) AS SELECT id, 'old' AS name FROM range(3)")
         spark.sql(f"ALTER TABLE ice.ns.{name} DROP PARTITION FIELD name")
-        with refused(advice):
-            lake.sql(f"DELETE FROM lake.ns.{name} WHERE id = 1")
-        lake.sql(f"INSERT INTO lake.ns.{name} VALUES (7, 'new'), (8, 'new')")
-        lake.sql(f"DELETE FROM lake.ns.{name} WHERE id = 7")
-        lake.tarn("table", "compact", f"ns.{name}", *advice.split())
-        lake.sql(f"DELETE FROM lake.ns.{name} WHERE id = 1")
-        # DuckDB itself fails on manifests of both specs: docs/compatibility.md.
-        assert ids(spark.sql(f"FROM ice.ns.{name}")) == ids(lake.as_iceberg(name)) == [0, 2, 8]
+        delete = f"DELETE FROM lake.ns.{name} WHERE id = 1"
+        for command in f"compact ns.{name} {advice}", f"rewrite-manifests ns.{name}":
+            with refused(advice):
+                lake.sql(delete)
+            lake.tarn("table", *command.split())
+        lake.sql(delete)
+        assert agree(lake, spark, name) == ids(lake.as_iceberg(name)) == [0, 2]
 
 
 def test_a_purge_is_left_to_tarn():

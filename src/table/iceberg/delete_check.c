@@ -21,6 +21,8 @@ struct side {
 struct doubt {
     int64_t rows; /* 0: the doubt is settled */
     int64_t sequence_number;
+    int32_t spec_id;
+    size_t partition_count;
 };
 
 struct check {
@@ -194,21 +196,22 @@ static status take_new_deletes(struct check *check, const struct manifest_entry 
     if (target.size == 0)
         return OK;
     TRY(id_set_add(&check->doubts, hash128(target, 0), check->diag, (void *)&doubt, NULL));
-    *doubt = (struct doubt){entry->record_count, INT64_MAX};
+    *doubt = (struct doubt){entry->record_count, INT64_MAX, deletes.file.spec_id,
+                            deletes.file.partition_count};
     return OK;
 }
 
-static status find_in_other_specs(struct check *check, const struct manifest_file *deletes)
+/* PyIceberg ignores deletes whose partition also has the fields of another spec. */
+static status take_target(struct check *check, const struct manifest_entry *entry)
 {
-    id_set_deinit(&check->doubts);
-    TRY(read_manifest(check, deletes, take_new_deletes));
-    for (size_t i = 0; i < check->after.count && check->doubts.count > 0; i++) {
-        const struct manifest_file *line = &check->after.lines[i];
-        if (line->content == MANIFEST_DATA && line->spec_id != deletes->spec_id &&
-            check->revived.size == 0)
-            TRY(read_manifest(check, line, take_live_file));
-    }
-    return OK;
+    const struct doubt *doubt = find_open(check, entry->path);
+    struct data_entry data;
+    if (doubt == NULL)
+        return OK;
+    TRY(data_reader_copy(check->entries, entry, &check->manifest, check->diag, &data));
+    bool fits =
+        data.file.spec_id == doubt->spec_id && data.file.partition_count == doubt->partition_count;
+    return fits ? OK : take_live_file(check, entry);
 }
 
 static status compare_specs(struct check *check, const struct json *parent,
@@ -221,11 +224,14 @@ static status compare_specs(struct check *check, const struct json *parent,
     if (has_one_spec)
         return OK;
     TRY(read_side(check, parent, &check->before));
-    for (size_t i = 0; i < check->after.count && check->revived.size == 0; i++) {
+    for (size_t i = 0; i < check->after.count; i++) {
         const struct manifest_file *line = &check->after.lines[i];
         if (line->content == MANIFEST_DELETES && !has_manifest(&check->before, line))
-            TRY(find_in_other_specs(check, line));
+            TRY(read_manifest(check, line, take_new_deletes));
     }
+    for (size_t i = 0; i < check->after.count && check->doubts.count > 0; i++)
+        if (check->after.lines[i].content == MANIFEST_DATA && check->revived.size == 0)
+            TRY(read_manifest(check, &check->after.lines[i], take_target));
     return OK;
 }
 

@@ -4,7 +4,7 @@
  * deletion vector, it drops all other vectors of the same Puffin file, and Spark writes such files.
  *
  * DuckDB also puts its deletes into the table's current partition spec. Finding that takes all
- * manifests of the older specs, so other writers are spared the check.
+ * data manifests, so other writers are spared the check.
  */
 #include "server/api/rest/call.h"
 #include "table/iceberg/delete_check.h"
@@ -66,7 +66,7 @@ status call__check_deletes(struct api_call *call, const struct catalog_warehouse
         result = FAIL(&call->diag, ILLEGAL_ARGUMENT,
                       "Cannot commit: deleted rows would come back, because %s. Use another "
                       "engine, or run `tarn table compact TABLE -p rewrite-all=true "
-                      "-p output-spec-id=%d` first "
+                      "-p output-spec-id=%d` and `tarn table rewrite-manifests TABLE` first "
                       "(docs/catalog.md). The data file is %.*s",
                       why, added->spec_id, STR_ARG(str_cut(name, 200)));
     arena_deinit(&arena);
