@@ -146,7 +146,7 @@ static status rewrite_all(struct job *job, struct diag *diag)
         remote_table_close(&job->table);
         TRY(result);
     }
-    if (job->totals.replaced == 0)
+    if (job->totals.replaced == 0 && job->totals.commits == 0)
         worker_task_log(job->task, LOG_INFO, "the manifests are good as they are");
     write_result(job, &job->totals);
     return OK;

@@ -332,6 +332,29 @@ static status rewrite(struct run *run, struct rewritten_manifests *out)
     return finish(run, out);
 }
 
+/* Whether a partition spec is left only in manifests without live files. Such a manifest still
+ * confuses DuckDB (docs/compatibility.md), so a snapshot without it is worth a commit. */
+static bool has_dead_spec(const struct run *run, const struct manifest_file *lines, size_t count)
+{
+    for (size_t i = 0; i < count && run->part_count > 0; i++) {
+        bool is_live = lines[i].added_files + lines[i].existing_files > 0;
+        for (size_t part = 0; part < run->part_count && !is_live; part++)
+            is_live = run->parts[part].line->spec_id == lines[i].spec_id;
+        if (!is_live)
+            return true;
+    }
+    return false;
+}
+
+static status drop_empty(struct run *run, struct rewritten_manifests *out)
+{
+    qsort(run->parts, run->part_count, sizeof(*run->parts), by_index);
+    for (size_t i = 0; i < run->part_count; i++)
+        TRY(snapshot_writer_keep(&run->writer, run->parts[i].line, run->diag));
+    out->is_all = true;
+    return finish(run, out);
+}
+
 status rewrite_manifests(const struct rewrite_manifests *request, struct lake_reader *reader,
                          struct arena *arena, struct diag *diag, struct rewritten_manifests *out)
 {
@@ -343,7 +366,9 @@ status rewrite_manifests(const struct rewrite_manifests *request, struct lake_re
     TRY(snapshot_writer_init(&run.writer, &request->base, arena, diag));
     TRY(snapshot_read_lines(reader, request->base.parent, arena, diag, &lines, &count));
     TRY(find_parts(&run, lines, count));
-    return choose(&run, &out->is_all) ? rewrite(&run, out) : OK;
+    if (choose(&run, &out->is_all))
+        return rewrite(&run, out);
+    return has_dead_spec(&run, lines, count) ? drop_empty(&run, out) : OK;
 }
 
 static bool is_replaced(const struct rewritten_manifests *before, struct str path)
