@@ -116,8 +116,9 @@ static status step(struct job *job, struct diag *diag, bool *out_more)
     struct rewrite_manifests request = request_for(job, &job->table);
     struct remote_reader reader = remote_reader(&job->table);
     TRY(rewrite_manifests(&request, &reader.base, &job->arena, diag, &made));
+    size_t gone = made.replaced_count + made.dropped_count;
     const struct totals after = {.commits = job->totals.commits + !job->dry_run,
-                                 .replaced = job->totals.replaced + made.replaced_count,
+                                 .replaced = job->totals.replaced + gone,
                                  .created = job->totals.created + made.created_count,
                                  .entries = job->totals.entries + (uint64_t)made.entries};
     *out_more = made.changed && !job->dry_run;
@@ -129,7 +130,7 @@ static status step(struct job *job, struct diag *diag, bool *out_more)
     if (!made.changed || is_stale)
         return OK;
     job->totals = after;
-    worker_task_log(job->task, LOG_INFO, "%zu manifests %s %zu", made.replaced_count,
+    worker_task_log(job->task, LOG_INFO, "%zu manifests %s %zu", gone,
                     job->dry_run ? "would become" : "became", made.created_count);
     worker_task_progress(job->task, "rewriting", after.replaced, 0, "manifests");
     return OK;
@@ -146,7 +147,7 @@ static status rewrite_all(struct job *job, struct diag *diag)
         remote_table_close(&job->table);
         TRY(result);
     }
-    if (job->totals.replaced == 0 && job->totals.commits == 0)
+    if (job->totals.replaced == 0)
         worker_task_log(job->task, LOG_INFO, "the manifests are good as they are");
     write_result(job, &job->totals);
     return OK;

@@ -80,7 +80,8 @@ def test_duckdb_cannot_delete_in_the_wrong_spec():
         for command in f"compact ns.{name} {advice}", f"rewrite-manifests ns.{name}":
             with refused(advice):
                 lake.sql(delete)
-            lake.tarn("table", *command.split())
+            said = lake.tarn("table", *command.split())
+        assert "1 manifests with 0 files" in said, said
         lake.sql(delete)
         assert agree(lake, spark, name) == ids(lake.as_iceberg(name)) == [0, 2]
 

@@ -346,12 +346,13 @@ static bool has_dead_spec(const struct run *run, const struct manifest_file *lin
     return false;
 }
 
-static status drop_empty(struct run *run, struct rewritten_manifests *out)
+static status drop_empty(struct run *run, size_t count, struct rewritten_manifests *out)
 {
     qsort(run->parts, run->part_count, sizeof(*run->parts), by_index);
     for (size_t i = 0; i < run->part_count; i++)
         TRY(snapshot_writer_keep(&run->writer, run->parts[i].line, run->diag));
     out->is_all = true;
+    out->dropped_count = count - run->part_count;
     return finish(run, out);
 }
 
@@ -368,7 +369,7 @@ status rewrite_manifests(const struct rewrite_manifests *request, struct lake_re
     TRY(find_parts(&run, lines, count));
     if (choose(&run, &out->is_all))
         return rewrite(&run, out);
-    return has_dead_spec(&run, lines, count) ? drop_empty(&run, out) : OK;
+    return has_dead_spec(&run, lines, count) ? drop_empty(&run, count, out) : OK;
 }
 
 static bool is_replaced(const struct rewritten_manifests *before, struct str path)

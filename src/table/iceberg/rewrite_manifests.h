@@ -26,6 +26,7 @@ struct rewritten_manifests {
     /* The paths of the removed manifests, and the new manifests. */
     struct str *replaced;
     size_t replaced_count;
+    size_t dropped_count; /* of manifests without live files, if nothing else has changed */
     const struct manifest_file *created;
     size_t created_count;
     int64_t entries;
