@@ -260,6 +260,9 @@ def check_late_delete(lake, worker, version, how, **options):
             lake.sort_by(name, "value")
         if how == "part":
             partition_by(lake, name, BucketTransform(4))
+            # DuckDB now deletes in the wrong spec. Older releases have accepted such deletes, so a
+            # compaction must still apply them.
+            lake.set(name, {"commit.revive-deleted-rows.enabled": "true"})
         task = lake.submit(name, **options)
         while lake.call("GET", f"/management/v1/tasks/{task}")["state"] == "queued":
             time.sleep(0.002)
