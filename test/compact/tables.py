@@ -146,6 +146,8 @@ class RandomTable:
     def delete_positions(self):
         """DuckDB deletes some rows without touching data files."""
         divisor = self.dice.randint(3, 9)
+        # Older releases have accepted deletes in the wrong spec, so histories must have them too.
+        self.lake.set(self.name, {"commit.revive-deleted-rows.enabled": "true"})
         with contextlib.suppress(duckdb.Error):  # there are specs that it cannot write for
             self.lake.sql(f"DELETE FROM lake.ns.{self.name} "
                           f"WHERE id % {divisor} = {self.dice.randrange(divisor)}")
