@@ -62,7 +62,7 @@ def test_duckdb_cannot_lose_the_vectors_of_spark():
     lake.set("puffin", {"commit.revive-deleted-rows.enabled": "false"})
     lake.commit("puffin", {"action": "set-snapshot-ref", "ref-name": "main", "type": "branch",
                            "snapshot-id": before})
-    lake.tarn("table", "compact", "ns.puffin", "-p", "rewrite-all=true", "-p", "output-spec-id=0")
+    lake.tarn("table", "compact", "ns.puffin", "-p", "rewrite-all=true")
     lake.sql(delete)
     assert agree(lake, spark, "puffin") == [3, 12, 13]
 

@@ -194,7 +194,7 @@ static status take_new_deletes(struct check *check, const struct manifest_entry 
     TRY(data_reader_copy(check->entries, entry, &check->manifest, check->diag, &deletes));
     struct str target = data_path_named(&deletes.file);
     if (target.size == 0)
-        return OK;
+        return FAIL(check->diag, UNSUPPORTED, "a new delete file does not name one data file");
     TRY(id_set_add(&check->doubts, hash128(target, 0), check->diag, (void *)&doubt, NULL));
     *doubt = (struct doubt){entry->record_count, INT64_MAX, deletes.file.spec_id,
                             deletes.file.partition_count};

@@ -14,8 +14,8 @@ status delete_check_vectors(struct lake_reader *reader, const struct json *paren
                             const struct json *snapshot, struct arena *arena, struct diag *diag,
                             struct str *out_file);
 /* The snapshot adds deletes in another partition spec than the file has, where readers do not look.
- * Reads all data manifests if they have several specs. Deletes that name several files are not
- * checked. */
+ * Reads all data manifests if they have several specs. UNSUPPORTED: in that case, a new
+ * file of position deletes does not name one data file. */
 status delete_check_specs(struct lake_reader *reader, const struct json *parent,
                           const struct json *snapshot, struct arena *arena, struct diag *diag,
                           struct str *out_file);

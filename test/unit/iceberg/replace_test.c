@@ -85,7 +85,7 @@ static const struct json *metadata_of(struct model *table)
                    "\"fields\":[{\"id\":1,\"name\":\"country\",\"required\":false,"
                    "\"type\":\"int\"}]}],\"partition-specs\":[{\"spec-id\":0,\"fields\":["
                    "{\"name\":\"country\",\"transform\":\"identity\",\"source-id\":1,"
-                   "\"field-id\":1000}]}],\"snapshots\":[%.*s]}",
+                   "\"field-id\":1000}]},{\"spec-id\":1,\"fields\":[]}],\"snapshots\":[%.*s]}",
                    table->version, table->sequence_number, table->next_row_id, STR_ARG(snapshots)));
 }
 
@@ -615,6 +615,40 @@ static void test_lost_vectors_are_found(void **state)
     arena_deinit(&table.arena);
 }
 
+/* Checks a snapshot with deletes for the target. Spec 1 has no partition field. */
+static status check_spec(struct model *table, const char *target, int32_t spec_id, struct str *out)
+{
+    const struct model_file file = {"mem:/deletes", "any", next_sequence(table), 1};
+    struct avro_datum country;
+    struct data_entry added = entry_of(&file, &country);
+    const struct replace request = {
+        .base = base_of(table), .operation = "delete", .added = &added, .added_count = 1};
+    struct replaced replaced;
+    added.file.format = STR("PARQUET");
+    added.file.has_content_offset = added.file.has_content_size = false;
+    added.file.referenced_data_file = target != NULL ? str_from(target) : (struct str){NULL, 0};
+    added.file.spec_id = spec_id;
+    added.file.partition_count = spec_id == 0;
+    assert_true(
+        is_ok(replace_files(&request, &table->reader, &table->arena, &table->diag, &replaced)));
+    commit(table, &replaced.made);
+    return delete_check_specs(&table->reader, request.base.parent, parse(table, table->snapshot),
+                              &table->arena, &table->diag, out);
+}
+
+static void test_deletes_in_another_spec_are_found(void **state)
+{
+    static struct model table;
+    struct str found;
+    (void)state;
+    fill(&table, 2);
+    assert_true(is_ok(check_spec(&table, NULL, 0, &found)) && found.size == 0);
+    assert_true(is_ok(check_spec(&table, "mem:/t/b", 1, &found)) && str_is(found, "mem:/t/b"));
+    assert_true(is_ok(check_spec(&table, "mem:/t/a", 0, &found)) && found.size == 0);
+    assert_int_equal(check_spec(&table, NULL, 1, &found).code, STATUS_UNSUPPORTED);
+    arena_deinit(&table.arena);
+}
+
 /* Somebody has added the file "b" a second time. */
 static void test_files_that_are_there_twice(void **state)
 {
@@ -806,6 +840,7 @@ int main(void)
         cmocka_unit_test(test_deletes_end_with_their_data),
         cmocka_unit_test(test_files_that_are_there_twice),
         cmocka_unit_test(test_lost_vectors_are_found),
+        cmocka_unit_test(test_deletes_in_another_spec_are_found),
         cmocka_unit_test(test_what_version_1_may_leave_out),
         cmocka_unit_test(test_version_1_has_no_deletes),
         cmocka_unit_test(test_deletes_have_no_row_ids),

@@ -17,22 +17,78 @@ struct own_files {
     const struct catalog_warehouse *warehouse;
     struct object_store *store;
     uint64_t table;
+    bool is_foreign;      /* the last file is not in the table's own folders */
+    bool has_read_failed; /* in the store */
 };
 
 static status read_file(struct lake_reader *reader, struct str location, size_t size_max,
                         struct arena *arena, struct diag *diag, struct str *out)
 {
     struct own_files *files = CONTAINER_OF(reader, struct own_files, reader);
+    files->is_foreign = true;
     TRY(catalog_file_check(arena, files->warehouse, location, "The manifest", diag, &location));
     TRY(call__check_own_file(files->call, files->warehouse, files->table, location, arena, diag));
-    return files->store->ops->read(files->store, location, size_max, arena, diag, out);
+    files->is_foreign = false;
+    status result = files->store->ops->read(files->store, location, size_max, arena, diag, out);
+    files->has_read_failed = !is_ok(result);
+    return result;
 }
 
-/* A table stays writable if its manifests are encrypted, lost, or in a foreign folder. */
-static bool is_never_readable(status result)
+/* A table stays writable if its manifests are encrypted, lost, or in a foreign folder. DuckDB gets
+ * no such exception, because it is known to lose deletes. */
+static status judge_unchecked(const struct own_files *files, const struct screened *added,
+                              status failure, struct diag *diag)
 {
-    enum status_class class_ = status_class_of(result.code);
-    return class_ == CLASS_NOT_FOUND || class_ == CLASS_DENIED || class_ == CLASS_INVALID;
+    struct api_call *call = files->call;
+    enum status_class class_ = status_class_of(failure.code);
+    const char *why = diag_message(diag, failure.code);
+    if (class_ != CLASS_NOT_FOUND && class_ != CLASS_DENIED && class_ != CLASS_INVALID)
+        return failure; /* another attempt may succeed */
+    bool is_encrypted = failure.code == STATUS_INVALID && !files->has_read_failed;
+    bool is_excepted = is_encrypted || files->is_foreign || class_ == CLASS_NOT_FOUND;
+    if (!is_excepted || call->screen.is_from_duckdb)
+        return FAIL(&call->diag, ILLEGAL_ARGUMENT,
+                    "Cannot commit: tarn cannot check that deleted rows stay deleted. Let tarn "
+                    "read the manifests, or turn the check off with " SCREEN_REVIVE_PROPERTY
+                    "=true (docs/catalog.md). The cause is: %s",
+                    why);
+    LOG(call->api->log, WARN, "commit.deletes_unchecked",
+        "cannot read the manifests of a commit, so its deletes are not checked",
+        TEXT("table", added->uuid), TEXT("why", str_from(why)));
+    diag_reset(diag);
+    return OK;
+}
+
+static struct str name_of(struct str path)
+{
+    return str_cut(str_from_pos(path, (size_t)(str_rfind(path, '/') + 1)), 200);
+}
+
+static status check_deletes(struct own_files *files, const struct screened *added,
+                            struct arena *arena, struct diag *diag)
+{
+    struct lake_reader *reader = &files->reader;
+    struct str file = STR("");
+    status result = OK;
+    if (added->checks_vectors)
+        result = delete_check_vectors(reader, added->parent, added->child, arena, diag, &file);
+    if (file.size > 0)
+        return FAIL(&files->call->diag, ILLEGAL_ARGUMENT,
+                    "Cannot commit: deleted rows would come back, because a deletion vector is "
+                    "lost. Use another engine, or run `tarn table compact TABLE -p "
+                    "rewrite-all=true` first (docs/catalog.md). The data file is %.*s",
+                    STR_ARG(name_of(file)));
+    if (is_ok(result) && added->checks_specs)
+        result = delete_check_specs(reader, added->parent, added->child, arena, diag, &file);
+    if (file.size > 0)
+        return FAIL(&files->call->diag, ILLEGAL_ARGUMENT,
+                    "Cannot commit: deleted rows would come back, because the deletes have another "
+                    "partition spec than their data file, so only some readers would apply them. "
+                    "Use another engine, or run `tarn table compact TABLE -p rewrite-all=true "
+                    "-p output-spec-id=%d` and `tarn table rewrite-manifests TABLE` first "
+                    "(docs/catalog.md). The data file is %.*s",
+                    added->spec_id, STR_ARG(name_of(file)));
+    return is_ok(result) ? OK : judge_unchecked(files, added, result, diag);
 }
 
 status call__check_deletes(struct api_call *call, const struct catalog_warehouse *warehouse,
@@ -40,35 +96,9 @@ status call__check_deletes(struct api_call *call, const struct catalog_warehouse
                            struct diag *diag)
 {
     struct own_files files = {{.read = read_file}, call, warehouse, store, added->table};
-    struct str revived = STR("");
     struct arena arena;
     arena_init(&arena, allocator_heap(), ARENA_BYTES_MAX);
-    const char *why = "a deletion vector is lost";
-    status result = OK;
-    if (added->may_have_vectors)
-        result = delete_check_vectors(&files.reader, added->parent, added->child, &arena, diag,
-                                      &revived);
-    if (is_ok(result) && revived.size == 0 && call->screen.checks_specs) {
-        why = "the deletes have another partition spec than their data file, so only some readers "
-              "would apply them";
-        result =
-            delete_check_specs(&files.reader, added->parent, added->child, &arena, diag, &revived);
-    }
-    if (is_never_readable(result)) {
-        LOG(call->api->log, WARN, "commit.deletes_unchecked",
-            "cannot read the manifests of a commit, so its deletes are not checked",
-            TEXT("table", added->uuid), TEXT("why", str_from(diag_message(diag, result.code))));
-        diag_reset(diag);
-        result = OK;
-    }
-    struct str name = str_from_pos(revived, (size_t)(str_rfind(revived, '/') + 1));
-    if (revived.size > 0)
-        result = FAIL(&call->diag, ILLEGAL_ARGUMENT,
-                      "Cannot commit: deleted rows would come back, because %s. Use another "
-                      "engine, or run `tarn table compact TABLE -p rewrite-all=true "
-                      "-p output-spec-id=%d` and `tarn table rewrite-manifests TABLE` first "
-                      "(docs/catalog.md). The data file is %.*s",
-                      why, added->spec_id, STR_ARG(str_cut(name, 200)));
+    status result = check_deletes(&files, added, &arena, diag);
     arena_deinit(&arena);
     return result;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * screen.h - keeps a slow writer from committing files that tarn has deleted.
+ * screen.h - stops a commit until its files are checked, because tarn may have deleted them.
  *
  * A table whose orphans were deleted has a mark. A commit to such a table names its new snapshots
  * and statistics files here, and stops. The caller then looks whether their files exist
@@ -42,7 +42,7 @@ struct screened {
     bool is_list;
     /* The deletes of both snapshots are compared, unless the parent is NULL. */
     const struct json *parent, *child;
-    bool may_have_vectors;
+    bool checks_vectors, checks_specs;
     int32_t spec_id;  /* the table's current partition spec */
     bool takes_files; /* the table has a name mapping */
     struct screen_mark mark;
@@ -58,7 +58,7 @@ struct catalog_screen {
     struct screened **at; /* during an evaluation: the one that comes next */
     bool is_waiting;      /* the evaluation has stopped for those that have not passed */
     bool trusts_deletes;  /* the writer is tarn's own worker */
-    bool checks_specs;    /* the writer is DuckDB */
+    bool is_from_duckdb;
     unsigned looks;
 };
 

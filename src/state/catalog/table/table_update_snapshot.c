@@ -277,21 +277,28 @@ static status may_take_files(struct table_edit *edit, const struct json *snapsho
     return table__property_may_exist(edit, "schema.name-mapping.default", out);
 }
 
-/* *out stays NULL if the deletes of the snapshot need no check. Delta's RESTORE
+/* added->parent stays NULL if the deletes of the snapshot need no check. Delta's RESTORE
  * drops vectors on purpose. */
-static status find_parent_of_deletes(struct table_edit *edit, const struct json *snapshot,
-                                     int64_t parent, const struct json **out)
+static status choose_delete_checks(struct table_edit *edit, int64_t parent, struct screened *added)
 {
     const struct catalog_screen *screen = edit->context->screen;
     struct table_properties *properties;
     struct table_snapshot_index index;
     struct str text = STR("");
     bool found = false;
-    if (screen == NULL || (edit->now.format_version < 3 && !screen->checks_specs) ||
+    if (screen == NULL || (edit->now.format_version < 3 && !screen->is_from_duckdb) ||
         screen->trusts_deletes || edit->delta != NULL || table__is_followed(&edit->now))
         return OK;
-    (void)json_as_str(json_get(json_get(snapshot, "summary"), "operation"), &text);
+    (void)json_as_str(json_get(json_get(added->child, "summary"), "operation"), &text);
     if (str_is(text, "append") || parent == TABLE_NO_SNAPSHOT)
+        return OK;
+    added->checks_vectors = edit->now.format_version >= 3;
+    if (screen->is_from_duckdb) {
+        struct table_items *specs;
+        TRY(table__specs(edit, &specs));
+        added->checks_specs = specs->count > 1;
+    }
+    if (!added->checks_vectors && !added->checks_specs)
         return OK;
     TRY(table__properties(edit, &properties));
     if (table__property_get(edit, SCREEN_REVIVE_PROPERTY, &text) && property_is_true(text))
@@ -299,7 +306,7 @@ static status find_parent_of_deletes(struct table_edit *edit, const struct json 
     TRY(table__index_get(edit, parent, &index, &found));
     if (found)
         TRY(table__history_get(edit, PART_SNAPSHOT, index.ordinal, &text, &found));
-    return found ? table__fragment(edit->context, text, out) : OK;
+    return found ? table__fragment(edit->context, text, &added->parent) : OK;
 }
 
 static status store_snapshot(struct table_edit *edit, const struct snapshot_fields *snapshot,
@@ -349,11 +356,10 @@ status table__update_add_snapshot(struct table_edit *edit, const struct json *up
                              .snapshot = snapshot.id,
                              .is_list = true,
                              .child = json,
-                             .spec_id = edit->now.default_spec_id,
-                             .may_have_vectors = edit->now.format_version >= 3};
+                             .spec_id = edit->now.default_spec_id};
     (void)json_as_str(json_get(json, "manifest-list"), &added.location);
     TRY(may_take_files(edit, json, &added.takes_files));
-    TRY(find_parent_of_deletes(edit, json, snapshot.parent, &added.parent));
+    TRY(choose_delete_checks(edit, snapshot.parent, &added));
     TRY(screen__note(edit->context, edit->place->warehouse.id, added));
     return store_snapshot(edit, &snapshot, &text);
 }

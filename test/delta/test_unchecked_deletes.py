@@ -1,0 +1,63 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What happens to a commit if tarn cannot check that its deleted rows stay deleted."""
+
+import contextlib
+import dataclasses
+import time
+
+import files
+import minio
+import proxy
+from both import ids, rows, start
+
+DUCKDB = "duckdb/v1.5.0"
+REFUSAL = "cannot check that deleted rows stay deleted"
+
+
+class Denying(proxy.Proxy):
+    def between(self, asked, ask):
+        return dataclasses.replace(asked, status=403) if "denied.avro" in asked.path else ask()
+
+
+def add_delete(lake, name, manifest_list, writer):
+    """Adds a snapshot without making it current, and returns the answer."""
+    table = lake.table(name).metadata
+    number = table.last_sequence_number + 1
+    snapshot = {"snapshot-id": number, "parent-snapshot-id": table.current_snapshot_id,
+                "sequence-number": number, "timestamp-ms": int(time.time() * 1000),
+                "manifest-list": manifest_list, "summary": {"operation": "delete"}}
+    if table.format_version == 3:
+        snapshot |= {"first-row-id": table.next_row_id, "added-rows": 0}
+    commit = {"requirements": [], "updates": [{"action": "add-snapshot", "snapshot": snapshot}]}
+    return lake.send("POST", f"/v1/guarded/namespaces/ns/tables/{name}", commit,
+                     headers={"User-Agent": writer})
+
+
+def test_unreadable_manifests():
+    with start(is_production=True) as first, contextlib.ExitStack() as at_end:
+        store = Denying(minio.server().uri)
+        at_end.callback(store.stop)
+        lake = first.new_warehouse("guarded", endpoint=store.uri)
+        lake.catalog.create_namespace("ns")
+        lake.create("other", {}).append(rows(1))
+        lake.create("t", {"format-version": "3"})
+        lake.sql("INSERT INTO lake.ns.t (id) VALUES (1), (2)")
+        lake.sql("DELETE FROM lake.ns.t WHERE id = 1")
+        folder = f"{lake.folder('t')}/metadata"
+        files.write(f"{folder}/encrypted.avro", b"AGS1" + bytes(100))
+        denied = f"{folder}/denied.avro"
+        foreign = lake.table("other").current_snapshot().manifest_list
+        for location in denied, foreign, f"{folder}/lost.avro", f"{folder}/encrypted.avro":
+            for writer in DUCKDB, "another":
+                answer = add_delete(lake, "t", location, writer)
+                if writer == DUCKDB or location == denied:
+                    assert answer.status_code == 400 and REFUSAL in answer.text, (location, writer)
+                else:
+                    assert answer.ok, answer.text
+        assert ids(lake.sql("FROM lake.ns.t")) == [2]
+        lake.set("t", {"commit.revive-deleted-rows.enabled": "true"})
+        assert add_delete(lake, "t", denied, DUCKDB).ok
+
+        assert add_delete(lake, "other", denied, DUCKDB).ok, "one spec needs no check"
+        lake.table("other").update_spec().add_identity("id").commit()
+        assert REFUSAL in add_delete(lake, "other", denied, DUCKDB).text
