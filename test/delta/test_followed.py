@@ -175,7 +175,7 @@ def test_a_table_with_other_refs_is_not_released():
                                "snapshot-id": snapshot})
         with refused(f"VACUUM would delete the files of the {kind} {name}"):
             lake.tarn("table", "release", "ns.tagged")
-        lake.commit("tagged", {"action": "remove-snapshot-ref", "ref-name": name})
+        lake.tarn("table", "drop-ref", "ns.tagged", name, "--yes")
     lake.tarn("table", "release", "ns.tagged")
 
 
@@ -294,3 +294,19 @@ def test_old_times_of_int96_are_found_by_the_statistics():
         add["add"]["stats"] = json.dumps({"minValues": {"at": moment.isoformat()}})
         with refused("legacy calendar") if year < 1900 else contextlib.nullcontext():
             lake.call("POST", lake.route(name), lake.stage(name, add))
+
+
+def test_a_log_without_its_checkpoint_is_not_adopted():
+    lake = shared()
+    lake.create("unhinted", SHARED).append(rows(1))
+    lake.tarn("table", "release", "ns.unhinted")
+    folder = lake.folder("unhinted")
+    lake.newest_commit("unhinted")
+    delta_at(folder).create_checkpoint()
+    for checkpoint in files.matching(f"{folder}/_delta_log/*.checkpoint.parquet"):
+        files.remove(checkpoint)
+    with refused("is missing. Restore it"):
+        lake.tarn("table", "adopt", "ns.unhinted")
+    files.remove(f"{folder}/_delta_log/_last_checkpoint")
+    lake.tarn("table", "adopt", "ns.unhinted")
+    assert ids(lake.agree("unhinted")) == [1]
