@@ -34,8 +34,8 @@ static status read_file(struct lake_reader *reader, struct str location, size_t 
     return result;
 }
 
-/* A table stays writable if its manifests are encrypted, lost, or in a foreign folder. DuckDB gets
- * no such exception, because it is known to lose deletes. */
+/* A table stays writable if its manifests are encrypted, damaged, lost, or in a foreign folder.
+ * DuckDB gets no such exception, because it is known to lose deletes. */
 static status judge_unchecked(const struct own_files *files, const struct screened *added,
                               status failure, struct diag *diag)
 {
@@ -44,12 +44,12 @@ static status judge_unchecked(const struct own_files *files, const struct screen
     const char *why = diag_message(diag, failure.code);
     if (class_ != CLASS_NOT_FOUND && class_ != CLASS_DENIED && class_ != CLASS_INVALID)
         return failure; /* another attempt may succeed */
-    bool is_encrypted = failure.code == STATUS_INVALID && !files->has_read_failed;
-    bool is_excepted = is_encrypted || files->is_foreign || class_ == CLASS_NOT_FOUND;
+    bool is_undecodable = failure.code == STATUS_INVALID && !files->has_read_failed;
+    bool is_excepted = is_undecodable || files->is_foreign || class_ == CLASS_NOT_FOUND;
     if (!is_excepted || call->screen.is_from_duckdb)
         return FAIL(&call->diag, ILLEGAL_ARGUMENT,
-                    "Cannot commit: tarn cannot check that deleted rows stay deleted. Let tarn "
-                    "read the manifests, or turn the check off with " SCREEN_REVIVE_PROPERTY
+                    "Cannot commit: tarn cannot check that deleted rows stay deleted. Remove the "
+                    "cause, or turn the check off with the table property " SCREEN_REVIVE_PROPERTY
                     "=true (docs/catalog.md). The cause is: %s",
                     why);
     LOG(call->api->log, WARN, "commit.deletes_unchecked",
