@@ -286,6 +286,21 @@ def test_a_remove_in_another_spelling_is_refused():
     assert ids(lake.agree("spelled")) == []
 
 
+def test_a_remove_of_a_plain_path_is_compared_with_the_log():
+    """Release 0.4 has accepted such an add, so the test puts it into the log by hand."""
+    lake = shared()
+    lake.create("inherited", SHARED)
+    add = lake.add_action("inherited", rows(1))
+    lake.call("POST", lake.route("inherited"), lake.stage("inherited", add))
+    assert ids(lake.agree("inherited")) == [1]
+    log, path = f"{lake.folder('inherited')}/_delta_log", add["add"]["path"]
+    for commit in f"{log}/{1:020}.json", *files.matching(f"{log}/_staged_commits/{1:020}.*"):
+        files.write(commit, files.read(commit).replace(path.encode(), b"./" + path.encode()))
+    with refused("under another spelling"):
+        lake.call("POST", lake.route("inherited"),
+                  lake.stage("inherited", {"remove": {"path": path, "dataChange": True}}))
+
+
 def test_a_plain_path_has_one_spelling():
     lake = shared()
     lake.create("needless", SHARED)

@@ -19,8 +19,6 @@ status delta_spellings_note(struct delta_spellings *self, const struct delta_act
 {
     struct str path = delta_text(remove->body, "path");
     uint64_t *spelling;
-    if (delta_path_is_plain(path) && str_eq(path, remove->key))
-        return OK;
     TRY(id_set_add(&self->paths, delta_key_id(remove->key), diag, (void *)&spelling, NULL));
     *spelling = hash128(path, 0).low;
     return OK;

@@ -15,7 +15,7 @@ struct delta_spellings {
 };
 void delta_spellings_init(struct delta_spellings *self, struct allocator *allocator);
 void delta_spellings_deinit(struct delta_spellings *self);
-/* Keeps only paths with characters that writers encode differently. */
+/* Keeps plain paths too, because release 0.4 has let second spellings of them into logs. */
 status delta_spellings_note(struct delta_spellings *self, const struct delta_action *remove,
                             struct diag *diag);
 /* Looks the kept paths up in the version before `commit`. ILLEGAL_ARGUMENT. */
@@ -23,7 +23,7 @@ status delta_spellings_check(struct delta_spellings *self, struct delta_store *s
                              const struct delta_segment *commit, struct arena *arena,
                              struct diag *diag);
 
-/* Refuses a second spelling of a plain path, so that removes of plain paths need no lookup. */
+/* Refuses a second spelling of a plain path, which other writers could not remove. */
 status delta_spelling_check_add(const struct delta_action *add, struct diag *diag);
 /* After a release nobody checks removes. So this refuses each path that deltalake would shorten. */
 status delta_spelling_check_released(const struct delta_action *add, struct diag *diag);
