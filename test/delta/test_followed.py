@@ -179,6 +179,20 @@ def test_a_table_with_other_refs_is_not_released():
     lake.tarn("table", "release", "ns.tagged")
 
 
+def test_a_followed_table_takes_no_other_refs():
+    lake = shared()
+    imported(lake, "untagged", rows(1))
+    snapshot = lake.table("untagged").current_snapshot().snapshot_id
+    refs = [{"action": "set-snapshot-ref", "ref-name": f"my_{kind}", "type": kind,
+             "snapshot-id": snapshot} for kind in ("tag", "branch")]
+    for ref in refs:
+        with refused(f"{ref['ref-name']} on a followed table"):
+            lake.commit("untagged", ref)
+    lake.tarn("table", "adopt", "ns.untagged")
+    lake.commit("untagged", *refs)
+    assert set(lake.table("untagged").refs()) == {"main", "my_tag", "my_branch"}
+
+
 def test_a_misspelled_remove_by_path_is_found():
     lake = shared()
     folder = imported(lake, "respelled", rows(1))

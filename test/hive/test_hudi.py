@@ -139,6 +139,9 @@ def test_read_only_until_it_is_adopted():
                    {"delta-log.enabled": "true"}):
         with refused("read-only"):
             lake.set("adopted", change)
+    snapshot = lake.table("adopted").current_snapshot().snapshot_id
+    with refused("cleaner would delete its files"):
+        lake.table("adopted").manage_snapshots().create_tag(snapshot, "end").commit()
     with refused("GC is disabled"):
         lake.tarn("table", "orphans", "ns.adopted")
     assert lake.task("expire-snapshots", "adopted", **{"older-than-ms": 2**50, "keep": 1,

@@ -182,6 +182,12 @@ status table__update_set_ref(struct table_edit *edit, const struct json *update)
     bool is_main = str_is(name, "main");
     if (is_main && ref.is_tag)
         return FAIL(diag, ILLEGAL_ARGUMENT, "Cannot set main to a tag, it must be a branch");
+    if (!is_main && table__is_followed(&edit->base))
+        return FAIL(diag, ILLEGAL_ARGUMENT,
+                    "Cannot set the %s %.*s on a followed table: the table's writers do not know "
+                    "it, so their VACUUM or cleaner would delete its files. Copy the rows that you "
+                    "need, or first run: tarn table adopt",
+                    ref.is_tag ? "tag" : "branch", STR_ARG(str_cut(name, 200)));
     TRY(find_snapshot(edit, &ref, &entry));
     TRY(table__ref_put(edit, &ref));
     edit->changed = true;
