@@ -129,6 +129,10 @@ int client_refused(struct client *client, const char *method, struct str path,
         fix = client->token_fix != NULL
                   ? client->token_fix
                   : bearer_remedy(client->cli, client->remote.uri.data, message);
+    /* A store's denial arrives with the same status and type as a missing grant. */
+    if (reply->status_code == 403 && what.data != NULL &&
+        strstr(what.data, ": the storage said ") != NULL)
+        fix = "give the warehouse's keys access to that file; `tarn warehouse validate` tests them";
     if (reply->status_code == 403 && fix == NULL)
         fix = "`tarn explain PRIVILEGE on KIND NAME` shows which grants decide; `tarn whoami` "
               "shows who you are";

@@ -200,11 +200,6 @@ static status check_log(struct log_check *self, struct diag *diag)
         arena_printf(&self->arena, "%.*s/" DELTA_LOG, STR_ARG(self->files.base.location));
     if (listing.newest < 0)
         return judge(self, folder, FAIL(&why, CORRUPT, "the Delta log is missing"), &why, diag);
-    if (listing.oldest < 0)
-        return judge(self, folder,
-                     FAIL(&why, CORRUPT, "the Delta log lacks commits before version %" PRId64,
-                          listing.newest),
-                     &why, diag);
     if (listing.newest < self->written_version)
         return judge(self, folder,
                      FAIL(&why, CORRUPT,
@@ -212,13 +207,9 @@ static status check_log(struct log_check *self, struct diag *diag)
                           listing.newest, self->written_version),
                      &why, diag);
     const struct delta_segment segment = delta_segment_in(&listing, listing.newest);
-    if (hinted > segment.checkpoint.version) /* deltalake does not fall back to the commits */
-        return judge(self, folder,
-                     FAIL(&why, CORRUPT,
-                          "the checkpoint %" PRId64
-                          " is missing. Restore it, or delete _last_checkpoint",
-                          hinted),
-                     &why, diag);
+    status opened = delta_listing_check(&listing, hinted, &why);
+    if (!is_ok(opened))
+        return judge(self, folder, opened, &why, diag);
     int64_t needed = segment.checkpoint.version + 1;
     int64_t first = self->is_thorough ? listing.oldest : needed;
     for (int64_t version = first; version <= listing.newest; version++)

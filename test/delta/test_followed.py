@@ -324,3 +324,22 @@ def test_a_log_without_its_checkpoint_is_not_adopted():
     files.remove(f"{folder}/_delta_log/_last_checkpoint")
     lake.tarn("table", "adopt", "ns.unhinted")
     assert ids(lake.agree("unhinted")) == [1]
+
+
+def test_a_checkpoint_that_is_lost_after_a_cleanup_is_named():
+    lake = shared()
+    folder = imported(lake, "cleaned", rows(1))
+    write_at(folder, rows(2), mode="append")
+    delta_at(folder).create_checkpoint()
+    lake.until_followed("cleaned", 1)
+    checkpoint = f"{folder}/_delta_log/{1:020}.checkpoint.parquet"
+    content = files.read(checkpoint)
+    files.remove(f"{folder}/_delta_log/{0:020}.json")
+    for command in "adopt", "release":
+        files.remove(checkpoint)
+        for attempt in "verify", command:
+            with refused("lacks commits before version 1, and a checkpoint that replaces them"):
+                lake.tarn("table", attempt, "ns.cleaned")
+        files.write(checkpoint, content)
+        lake.tarn("table", command, "ns.cleaned")
+        assert ids(lake.agree("cleaned")) == [1, 2]

@@ -190,6 +190,10 @@ int cli_table_rewrite_manifests(struct cli *cli)
         return exit_code;
     if (reply_number(made, "rewritten-manifests") == 0)
         (void)fprintf(cli->out, "the manifests are good as they are\n");
+    else if (reply_number(made, "entries") == 0)
+        (void)fprintf(cli->out, "%s %" PRIu64 " manifests that list no live file\n",
+                      cli->dry_run ? "would drop" : "dropped",
+                      reply_number(made, "rewritten-manifests"));
     else
         (void)fprintf(
             cli->out, "%s %" PRIu64 " manifests with %" PRIu64 " files into %" PRIu64 "\n",

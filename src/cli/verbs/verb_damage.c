@@ -112,7 +112,9 @@ static void print_losses(struct cli *cli, const struct json *found)
                       " files cannot be checked, and stay; `tarn table verify` says why\n",
                       reply_number(found, "unchecked-files"));
     if (count == 0)
-        (void)fputs("the branch main has lost no file, so there is nothing to repair\n", cli->out);
+        (void)fputs("the branch main has lost no file, so there is nothing to repair\n"
+                    "for damage to other refs, old snapshots or a Delta log, see docs/damage.md\n",
+                    cli->out);
     else
         (void)fprintf(cli->out, "%" PRIu64 " files with %" PRIu64 " rows are lost\n", count,
                       reply_number(found, "lost-rows"));

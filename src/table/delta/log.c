@@ -6,6 +6,8 @@
 
 #include "base/id_set.h"
 
+#include <inttypes.h>
+
 enum { PART_DIGITS = 10, HINT_BYTES_MAX = 16 << 20, KEPT_BYTES = 1 << 16 };
 
 /* --- listing --- */
@@ -113,6 +115,28 @@ status delta_log_list(struct delta_store *store, struct arena *arena, struct dia
         out->oldest = out->checkpoints[i - 1].version;
     if (first == 0)
         out->oldest = 0;
+    out->unbroken_from = first;
+    return OK;
+}
+
+static status lacks_commits(int32_t code, int64_t before, struct diag *diag)
+{
+    return diag_fail(diag, code, __FILE__, __LINE__,
+                     "the Delta log lacks commits before version %" PRId64
+                     ", and a checkpoint that "
+                     "replaces them. Restore the checkpoint or the commits, or see docs/damage.md",
+                     before);
+}
+
+status delta_listing_check(const struct delta_listing *listing, int64_t hinted, struct diag *diag)
+{
+    if (listing->newest >= 0 && listing->oldest < 0)
+        return lacks_commits(STATUS_ILLEGAL_ARGUMENT, listing->unbroken_from, diag);
+    /* deltalake does not fall back to the commits. */
+    if (hinted > delta_segment_in(listing, listing->newest).checkpoint.version)
+        return FAIL(diag, ILLEGAL_ARGUMENT,
+                    "the checkpoint %" PRId64 " is missing. Restore it, or delete _last_checkpoint",
+                    hinted);
     return OK;
 }
 
@@ -259,7 +283,15 @@ status delta_replay(const struct delta_segment *segment, const struct delta_read
     arena_init(&arena, store->allocator, DELTA_ARENA_BYTES_MAX);
     for (int64_t at = segment->version; at > segment->checkpoint.version && is_ok(result); at--) {
         arena_rewind(&arena, KEPT_BYTES);
-        result = delta_read_commit(&all, commit_of(segment, store->location, at, &arena), diag);
+        struct str commit = commit_of(segment, store->location, at, &arena);
+        bool exists = true;
+        result = delta_read_commit(&all, commit, diag);
+        /* The missing file may also be a data file that `take` has opened. */
+        if (result.code == STATUS_NOT_FOUND && at < segment->version &&
+            is_ok(delta_exists(store, commit, &(struct diag){.count = 0}, &exists)) && !exists) {
+            diag_reset(diag);
+            result = lacks_commits(STATUS_NOT_FOUND, at + 1, diag);
+        }
     }
     replay.is_in_checkpoint = true;
     all.kinds = reading->kinds;

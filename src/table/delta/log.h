@@ -13,11 +13,15 @@ struct delta_checkpoint {
 struct delta_listing {
     int64_t newest;                       /* -1: the log is empty */
     int64_t oldest;                       /* that can be replayed, as can all after it; or -1 */
+    int64_t unbroken_from;                /* no commit is missing from this one on */
     struct delta_checkpoint *checkpoints; /* those with all their parts, ascending */
     size_t checkpoint_count;
 };
 status delta_log_list(struct delta_store *store, struct arena *arena, struct diag *diag,
                       struct delta_listing *out);
+/* ILLEGAL_ARGUMENT: Delta's clients cannot open the newest version, and the message says what to
+ * restore. Read `hinted` with delta_log_hint before the listing. An empty log passes. */
+status delta_listing_check(const struct delta_listing *listing, int64_t hinted, struct diag *diag);
 /* The last version from `known` on that has a commit. It lists nothing. */
 status delta_log_newest(struct delta_store *store, int64_t known, struct arena *arena,
                         struct diag *diag, int64_t *out);

@@ -162,7 +162,9 @@ static status tidy_all(struct tidy *tidy, struct diag *diag)
     TRY(delta_segment_find(store, INT64_MAX, tidy->arena, diag, &segment));
     TRY(delta_log_newest(store, segment.checkpoint.version, tidy->arena, diag, &segment.version));
     if (segment.version < 0)
-        return FAIL(diag, NOT_FOUND, "%.*s has no Delta log",
+        return FAIL(diag, NOT_FOUND,
+                    "the Delta log of %.*s has neither a checkpoint nor its first commit; see "
+                    "docs/damage.md",
                     STR_ARG(str_cut(store->location, 300)));
     /* A checkpoint would make the loss final, and hide it. */
     TRY(delta_check_whole(store, segment.checkpoint.version + 1, segment.version, diag));

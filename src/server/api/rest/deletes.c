@@ -47,11 +47,12 @@ static status judge_unchecked(const struct own_files *files, const struct screen
     bool is_undecodable = failure.code == STATUS_INVALID && !files->has_read_failed;
     bool is_excepted = is_undecodable || files->is_foreign || class_ == CLASS_NOT_FOUND;
     if (!is_excepted || call->screen.is_from_duckdb)
-        return FAIL(&call->diag, ILLEGAL_ARGUMENT,
-                    "Cannot commit: tarn cannot check that deleted rows stay deleted. Remove the "
-                    "cause, or turn the check off with the table property " SCREEN_REVIVE_PROPERTY
-                    "=true (docs/catalog.md). The cause is: %s",
-                    why);
+        return FAIL(
+            &call->diag, ILLEGAL_ARGUMENT,
+            "Cannot commit: tarn cannot check that deleted rows stay deleted. Remove the cause and "
+            "try again. The table property " SCREEN_REVIVE_PROPERTY
+            "=true turns the check off, but deleted rows may then come back. The cause is: %s",
+            why);
     LOG(call->api->log, WARN, "commit.deletes_unchecked",
         "cannot read the manifests of a commit, so its deletes are not checked",
         TEXT("table", added->uuid), TEXT("why", str_from(why)));

@@ -67,11 +67,7 @@ static status list_with_checkpoint(struct delta_job *job, struct delta_listing *
     int64_t hinted = -1;
     TRY(delta_log_hint(job->store, job->arena, job->diag, &hinted));
     TRY(delta_log_list(job->store, job->arena, job->diag, out));
-    if (hinted <= delta_segment_in(out, out->newest).checkpoint.version)
-        return OK;
-    return FAIL(job->diag, ILLEGAL_ARGUMENT,
-                "the checkpoint %" PRId64 " is missing. Restore it, or delete _last_checkpoint",
-                hinted);
+    return delta_listing_check(out, hinted, job->diag);
 }
 
 static status check_same_files(struct delta_job *job, const struct delta_listing *listing)
@@ -97,10 +93,10 @@ static status check_release(struct delta_job *job)
     for (size_t i = 0; i < request->staged_count; i++)
         written = i64_min(written, request->staged[i].version - 1);
     TRY(list_with_checkpoint(job, &listing));
-    if (listing.newest < written || (written >= 0 && listing.oldest < 0))
+    if (listing.newest < written)
         return FAIL(job->diag, ILLEGAL_ARGUMENT,
-                    "the log has lost commits. Repair it before you release the table; `tarn table "
-                    "verify` says what is missing");
+                    "the log has lost commits. `tarn table verify` says what is missing, and "
+                    "docs/damage.md says how to restore or rebuild the log");
     TRY(delta_check_whole(job->store, delta_segment_in(&listing, written).checkpoint.version + 1,
                           written, job->diag));
     return check_same_files(job, &listing);

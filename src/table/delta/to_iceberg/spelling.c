@@ -36,10 +36,11 @@ static status compare(void *context, const struct delta_action *add, struct diag
     const uint64_t *spelling = id_set_find(&self->paths, delta_key_id(add->key));
     struct str path = delta_text(add->body, "path");
     if (*spelling != hash128(path, 0).low)
-        return FAIL(diag, ILLEGAL_ARGUMENT,
-                    "the commit removes %.*s under another spelling of that path, so Delta's "
-                    "readers would keep its rows. Make this change with an Iceberg client",
-                    STR_ARG(str_cut(path, 300)));
+        return FAIL(
+            diag, ILLEGAL_ARGUMENT,
+            "the commit removes %.*s under another spelling of that path, so Delta's "
+            "readers would keep its rows. First run: tarn table compact TABLE -p rewrite-all=true",
+            STR_ARG(str_cut(path, 300)));
     return ++self->found == self->paths.count ? (status){STATUS_CANCELLED} : OK;
 }
 
