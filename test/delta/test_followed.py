@@ -312,10 +312,7 @@ def test_old_times_of_int96_are_found_by_the_statistics():
 
 def test_a_log_without_its_checkpoint_is_not_adopted():
     lake = shared()
-    lake.create("unhinted", SHARED).append(rows(1))
-    lake.tarn("table", "release", "ns.unhinted")
-    folder = lake.folder("unhinted")
-    lake.newest_commit("unhinted")
+    folder = imported(lake, "unhinted", rows(1))
     delta_at(folder).create_checkpoint()
     for checkpoint in files.matching(f"{folder}/_delta_log/*.checkpoint.parquet"):
         files.remove(checkpoint)
