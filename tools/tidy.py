@@ -64,6 +64,8 @@ BANNED = [
      "io/env/", ["io/env", "io/net", "io/object_store", "replica/storage", "replica/node", "worker",
                  "server/background", "server/auth", "server/api", "server/recorder",
                  "server/conditions", "cli", "io/kafka/cyrus.c"]),
+    ("a thread without a name", calls("pthread_create", "thrd_create", "uv_thread_create"),
+     "thread_start", ["io/env/thread.c"]),
     # Beside the gate and the stores: probes, and writers that take back their uncommitted files.
     ("deleting files", re.compile(r"\bops\s*->\s*(remove|remove_many)\b"),
      "server/background/removal/gate.h",

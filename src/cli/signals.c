@@ -4,6 +4,8 @@
  */
 #include "cli/signals.h"
 
+#include "io/env/thread.h"
+
 #include <pthread.h>
 #include <signal.h>
 #include <time.h>
@@ -63,6 +65,6 @@ static void *second_signal(void *unused)
 void signals_watch_second(void)
 {
     pthread_t thread;
-    if (pthread_create(&thread, NULL, second_signal, NULL) == 0)
+    if (thread_start(&thread, "signals", second_signal, NULL) == 0)
         (void)pthread_detach(thread);
 }

@@ -10,6 +10,7 @@
  *     happens twice in a row, the task is given back.
  * W4  A worker that drains gives endless tasks back, since it would wait for them for ever.
  */
+#include "io/env/thread.h"
 #include "worker/worker_internal.h"
 
 #include <inttypes.h>
@@ -421,7 +422,7 @@ static void init_lock(struct worker *worker)
 /* Needs the lock. Each thread takes it first, so none sees slot_count change. */
 static status start_threads(struct worker *worker, struct diag *diag)
 {
-    if (pthread_create(&worker->heartbeat_thread, NULL, heartbeat_main, worker) != 0)
+    if (thread_start(&worker->heartbeat_thread, "heartbeat", heartbeat_main, worker) != 0)
         return FAIL(diag, NOMEM, "could not start a thread");
     for (uint32_t i = 0; i < worker->options.parallel; i++) {
         struct worker_slot *slot = &worker->slots[i];
@@ -429,7 +430,7 @@ static status start_threads(struct worker *worker, struct diag *diag)
         log_buffer_init(&slot->unsent_log,
                         u64_min(LOGS_BYTES_MAX / worker->options.parallel, LOG_BUFFER_MAX));
         TRY(remote_clone(&worker->remote, diag, &slot->remote));
-        if (pthread_create(&slot->thread, NULL, worker__slot_main, slot) != 0) {
+        if (thread_start(&slot->thread, "task", worker__slot_main, slot) != 0) {
             remote_close(&slot->remote);
             return FAIL(diag, NOMEM, "could not start a thread");
         }

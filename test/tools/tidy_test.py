@@ -57,6 +57,11 @@ class Tidy(unittest.TestCase):
         self.assertEqual(self.check("int n = read(fd, b, 1);\n", path="src/io/env/a.c"), [])
         self.assertEqual(self.check("int n = pthread_join(t, 0);\n", path="test/unit/a.c"), [])
 
+    def test_every_thread_has_a_name(self):
+        call = "int n = pthread_create(&t, NULL, run, NULL);\n"
+        self.assertIn("thread_start", self.check(call, path="src/worker/a.c")[0])
+        self.assertEqual(self.check(call, path="src/io/env/thread.c"), [])
+
     def test_only_the_gate_deletes(self):
         call = "int n = store->ops->remove_many(store, files, 1, diag);\n"
         self.assertIn("gate.h", self.check(call, path="src/server/background/publisher.c")[0])

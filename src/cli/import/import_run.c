@@ -14,6 +14,7 @@
 #include "base/property.h"
 #include "cli/client.h"
 #include "cli/import/hive.h"
+#include "io/env/thread.h"
 #include "io/env/wake.h"
 #include "state/catalog/ident.h"
 #include "table/delta/to_iceberg/foreign.h"
@@ -330,7 +331,7 @@ static status worker_start(struct shared *shared, struct worker *worker, struct 
         result = remote_clone(shared->run->source, diag, &worker->source);
     if (is_ok(result) && shared->run->target != NULL)
         result = remote_clone(shared->run->target, diag, &worker->target);
-    if (is_ok(result) && pthread_create(&worker->thread, NULL, worker_main, worker) != 0)
+    if (is_ok(result) && thread_start(&worker->thread, "import", worker_main, worker) != 0)
         result = FAIL(diag, NOMEM, "could not start a thread");
     if (!is_ok(result))
         worker_close(worker);

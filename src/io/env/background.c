@@ -4,20 +4,21 @@
  */
 #include "io/env/background.h"
 
+#include "io/env/thread.h"
 #include "io/env/wake.h"
 
 status background_start(struct background *self, struct env *env, void *(*main)(void *argument),
-                        void *argument, const char *what, struct diag *diag)
+                        void *argument, const char *name, struct diag *diag)
 {
     self->env = env;
     self->stop = false;
     pthread_mutex_init(&self->lock, NULL);
     wake_init(&self->wake);
-    self->runs = pthread_create(&self->thread, NULL, main, argument) == 0;
+    self->runs = thread_start(&self->thread, name, main, argument) == 0;
     if (self->runs)
         return OK;
     background_close(self);
-    return FAIL(diag, NOMEM, "could not start the thread of %s", what);
+    return FAIL(diag, NOMEM, "could not start the thread %s", name);
 }
 
 bool background_pause_until(struct background *self, uint64_t at_ns)

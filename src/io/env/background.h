@@ -19,10 +19,10 @@ struct background {
     bool runs;
 };
 
-/* Starts a thread that calls `main(argument)`. `what` names the thread in the error message. NOMEM:
- * no thread was started, and there is nothing to close. */
+/* Starts a thread that calls `main(argument)`. `name` is as for thread_start.
+ * NOMEM: no thread was started, and there is nothing to close. */
 status background_start(struct background *self, struct env *env, void *(*main)(void *argument),
-                        void *argument, const char *what, struct diag *diag);
+                        void *argument, const char *name, struct diag *diag);
 /* Called by the thread: waits for a time, or until the monotonic clock reaches `at_ns`. False: the
  * thread must end. */
 bool background_pause(struct background *self, uint64_t ns);

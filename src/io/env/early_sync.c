@@ -29,7 +29,7 @@ void early_sync_start(struct early_sync *self, const char *const *paths, size_t 
     struct diag ignored = {.count = 0};
     *self = (struct early_sync){.paths = paths, .count = count};
     self->runs = is_ok(
-        background_start(&self->background, env_linux(), sync_main, self, "early syncs", &ignored));
+        background_start(&self->background, env_linux(), sync_main, self, "early-sync", &ignored));
 }
 
 void early_sync_stop(struct early_sync *self)

@@ -1,11 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * thread.c - see thread.h.
+ * thread.c - names and clocks of threads, by Linux's own calls.
  */
 #include "io/env/thread.h"
 
+#include <string.h>
 #include <sys/resource.h>
 #include <time.h>
+
+enum { NAME_BYTES_MAX = 15 }; /* Linux refuses a longer name. */
+
+int thread_start(pthread_t *thread, const char *name, void *(*main)(void *argument), void *argument)
+{
+    ASSERT(strlen(name) <= NAME_BYTES_MAX);
+    int error = pthread_create(thread, NULL, main, argument);
+    if (error == 0)
+        (void)pthread_setname_np(*thread, name);
+    return error;
+}
 
 static uint64_t time_of(clockid_t clock)
 {

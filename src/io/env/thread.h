@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * thread.h - what a thread needs of real clocks, also where `env` has a simulated one.
+ * thread.h - starts threads, and gives them real clocks, even where `env` has a simulated one.
  */
 #include "base/base.h"
 
 #include <pthread.h>
 
+/* Starts a thread that `top -H` and profilers show as `name`, which has at most 15 bytes. Returns
+ * the error of pthread_create. */
+int thread_start(pthread_t *thread, const char *name, void *(*main)(void *argument),
+                 void *argument);
 /* Processor time of the calling thread. */
 uint64_t thread_time_ns(void);
 /* The same of any thread that runs; 0: it is not known. */

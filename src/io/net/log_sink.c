@@ -13,6 +13,7 @@
 #include "base/redact.h"
 #include "base/timefmt.h"
 #include "io/env/env.h"
+#include "io/env/thread.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -312,11 +313,10 @@ static status start_thread(struct log_sink *sink, struct diag *diag)
     sigset_t before;
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    int error = pthread_create(&sink->thread, NULL, run_thread, sink);
+    int error = thread_start(&sink->thread, "log", run_thread, sink);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (error != 0)
         return FAIL(diag, IO, "could not start the log thread: error %d", error);
-    (void)pthread_setname_np(sink->thread, "log");
     return OK;
 }
 

@@ -15,6 +15,7 @@
 #include "io/net/pool.h"
 
 #include "base/alloc.h"
+#include "io/env/thread.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -142,9 +143,9 @@ static int start_thread(struct pool *pool)
     sigset_t before;
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before); /* the main thread handles them */
-    int error = pthread_create(&pool->threads[pool->thread_count], NULL, run_thread, pool);
+    int error = thread_start(&pool->threads[pool->thread_count], "pool", run_thread, pool);
     if (error == 0)
-        (void)pthread_setname_np(pool->threads[pool->thread_count++], "pool");
+        pool->thread_count++;
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     return error;
 }

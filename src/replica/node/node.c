@@ -2,6 +2,7 @@
 /*
  * node.c - opens and closes a node: its replica and its threads.
  */
+#include "io/env/thread.h"
 #include "io/env/wake.h"
 #include "replica/node/node_internal.h"
 
@@ -40,13 +41,13 @@ static void deinit_locks(struct node *node)
 
 static status start_threads(struct node *node, struct diag *diag)
 {
-    if (pthread_create(&node->log_thread, NULL, node__log_main, node) != 0)
+    if (thread_start(&node->log_thread, "wal", node__log_main, node) != 0)
         return FAIL(diag, NOMEM, "could not start the log thread");
     node->log_started = true;
-    if (pthread_create(&node->core_thread, NULL, node__core_main, node) != 0)
+    if (thread_start(&node->core_thread, "core", node__core_main, node) != 0)
         return FAIL(diag, NOMEM, "could not start the core thread");
     node->core_started = true;
-    if (pthread_create(&node->keeper_thread, NULL, node__keeper_main, node) != 0)
+    if (thread_start(&node->keeper_thread, "wal-keeper", node__keeper_main, node) != 0)
         return FAIL(diag, NOMEM, "could not start the keeper thread");
     node->keeper_started = true;
     return OK;

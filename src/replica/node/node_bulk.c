@@ -5,6 +5,7 @@
  * It sends and receives the pieces of snapshots, and reads the log on disk for followers. So this
  * work never delays a heartbeat.
  */
+#include "io/env/thread.h"
 #include "io/env/wake.h"
 #include "replica/node/node_internal.h"
 
@@ -201,7 +202,7 @@ static void *bulk_main(void *argument)
 
 status node__bulk_start(struct node *node, struct diag *diag)
 {
-    if (pthread_create(&node->bulk.thread, NULL, bulk_main, node) != 0)
+    if (thread_start(&node->bulk.thread, "bulk", bulk_main, node) != 0)
         return FAIL(diag, NOMEM, "could not start the bulk thread");
     node->bulk.started = true;
     return OK;

@@ -3,6 +3,7 @@
  * node_host.c - the functions that a replica calls for messages, files and threads; each returns at
  * once.
  */
+#include "io/env/thread.h"
 #include "replica/node/node_internal.h"
 
 static struct node *node_of(struct replica_host *host)
@@ -52,7 +53,8 @@ static void host_take_snapshot(struct replica_host *self)
     struct node *node = node_of(self);
     if (node->snapshot_running)
         return;
-    node->snapshot_running = pthread_create(&node->snapshot_thread, NULL, snapshot_main, node) == 0;
+    node->snapshot_running =
+        thread_start(&node->snapshot_thread, "snapshot", snapshot_main, node) == 0;
     if (!node->snapshot_running)
         tell_snapshot(node, 0, 0);
 }
@@ -77,7 +79,7 @@ static void *restore_main(void *argument)
 static void host_restore_snapshot(struct replica_host *self)
 {
     struct node *node = node_of(self);
-    node->restore_running = pthread_create(&node->restore_thread, NULL, restore_main, node) == 0;
+    node->restore_running = thread_start(&node->restore_thread, "restore", restore_main, node) == 0;
     if (!node->restore_running)
         tell_restored(node, false);
 }

@@ -14,6 +14,7 @@
  * K2  Removing a store deletes the data before the mark. So a mark always belongs to the data
  *     beside it, or there is no data.
  */
+#include "io/env/thread.h"
 #include "replica/storage/lmdb_internal.h"
 
 #include <errno.h>
@@ -293,7 +294,7 @@ static void *copy_main(void *context)
 static int copy_through(struct copy *copy, int pipe_end)
 {
     pthread_t thread;
-    int rc = pthread_create(&thread, NULL, copy_main, copy);
+    int rc = thread_start(&thread, "state-copy", copy_main, copy);
     bool started = rc == 0;
     if (started)
         rc = mdb_env_copyfd2(copy->store->mdb, pipe_end, MDB_CP_COMPACT);

@@ -10,6 +10,7 @@
 #include "server/api/events.h"
 
 #include "base/alloc.h"
+#include "io/env/thread.h"
 #include "io/env/wake.h"
 
 #include <pthread.h>
@@ -130,7 +131,7 @@ status event_waits_open(struct env *env, struct node *node, const struct event_w
     waits->limits = *limits;
     pthread_mutex_init(&waits->lock, NULL);
     wake_init(&waits->wake);
-    if (pthread_create(&waits->thread, NULL, waits_main, waits) != 0) {
+    if (thread_start(&waits->thread, "event-waits", waits_main, waits) != 0) {
         pthread_cond_destroy(&waits->wake);
         pthread_mutex_destroy(&waits->lock);
         mem_free(waits);

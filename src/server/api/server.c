@@ -8,6 +8,7 @@
 #include "server/api/server.h"
 
 #include "base/hex.h"
+#include "io/env/thread.h"
 #include "io/env/wake.h"
 #include "io/net/digest.h"
 #include "io/net/log_sink.h"
@@ -587,8 +588,8 @@ status server_open(const struct server_config *config, struct env *env, struct l
     }
     if (!server__is_clustered(config)) {
         atomic_store(&server->started, true);
-    } else if (pthread_create(&server->warehouses_thread, NULL, server__await_warehouses, server) !=
-               0) {
+    } else if (thread_start(&server->warehouses_thread, "warehouses", server__await_warehouses,
+                            server) != 0) {
         server_close(server);
         return FAIL(diag, NOMEM, "could not start a thread");
     } else {

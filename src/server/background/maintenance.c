@@ -447,7 +447,7 @@ status maintenance_open(struct env *env, struct node *node, const struct catalog
     maintenance->log = log;
     maintenance->walk_after = STR("");
     status result = background_start(&maintenance->background, env, maintenance_main, maintenance,
-                                     "table maintenance", diag);
+                                     "maintenance", diag);
     if (!is_ok(result)) {
         mem_free(maintenance);
         return result;

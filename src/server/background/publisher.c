@@ -368,7 +368,7 @@ status publisher_open(struct env *env, struct node *node, struct stores *stores,
     status result = writers_open(env, node, stores, log, metrics, diag, &publisher->writers);
     if (is_ok(result))
         result = background_start(&publisher->background, env, publisher_main, publisher,
-                                  "the publisher", diag);
+                                  "publisher", diag);
     if (!is_ok(result)) {
         writers_close(publisher->writers);
         mem_free(publisher);

@@ -188,7 +188,7 @@ status scheduler_open(struct env *env, struct node *node, struct stores *stores,
     scheduler->log = log;
     scheduler->metrics = metrics;
     status result =
-        background_start(&scheduler->time, env, time_main, scheduler, "the scheduler", diag);
+        background_start(&scheduler->time, env, time_main, scheduler, "scheduler", diag);
     if (!is_ok(result)) {
         mem_free(scheduler);
         return result;

@@ -291,8 +291,8 @@ status scheduler__open_lanes(struct scheduler *scheduler, struct diag *diag)
         lane->handover =
             (struct handover_host){scheduler->inboxes, scheduler->node, scheduler->options,
                                    scheduler->log, .check = host_check};
-        status result = background_start(&lane->thread, scheduler->env, lane_main, lane,
-                                         "the queue \"catalog\"", diag);
+        status result =
+            background_start(&lane->thread, scheduler->env, lane_main, lane, "catalog-tasks", diag);
         if (!is_ok(result)) {
             lane->scheduler = NULL;
             return result;

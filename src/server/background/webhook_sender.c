@@ -429,7 +429,7 @@ status webhook_sender_open(struct env *env, struct node *node,
         return result;
     }
     result = background_start(&webhook_sender->background, env, webhook_sender_main, webhook_sender,
-                              "the webhook sender", diag);
+                              "webhooks", diag);
     if (!is_ok(result)) {
         pool_close(webhook_sender->pool);
         mem_free(webhook_sender);

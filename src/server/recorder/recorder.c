@@ -350,7 +350,7 @@ static bool start_thread(struct recorder *recorder)
     sigset_t before;
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    bool runs = pthread_create(&recorder->thread, NULL, run_thread, recorder) == 0;
+    bool runs = thread_start(&recorder->thread, "recorder", run_thread, recorder) == 0;
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     return runs;
 }

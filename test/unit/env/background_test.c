@@ -54,6 +54,9 @@ static void test_stop_ends_a_long_pause(void **state)
     struct counter counter;
     (void)state;
     start(&counter, hour_ns);
+    char name[16];
+    assert_int_equal(pthread_getname_np(counter.background.thread, name, sizeof name), 0);
+    assert_string_equal(name, "a test");
     background_stop(&counter.background);
     assert_true(background_is_stopping(&counter.background));
     assert_int_equal(atomic_load(&counter.rounds), 1);

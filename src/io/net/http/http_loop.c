@@ -12,6 +12,7 @@
  * I3  The loop ends when a stop was asked for and its last connection is released.
  */
 #include "io/env/env.h"
+#include "io/env/thread.h"
 #include "io/net/http/http2_internal.h"
 
 #include <errno.h>
@@ -312,12 +313,11 @@ status http__loop_start(struct http_loop *loop, struct diag *diag)
     sigset_t before;
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    int error = pthread_create(&loop->thread, NULL, run_loop, loop);
+    int error = thread_start(&loop->thread, "http", run_loop, loop);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (error != 0)
         return FAIL(diag, IO, "could not start a thread: %s",
                     uv_strerror(uv_translate_sys_error(error)));
-    (void)pthread_setname_np(loop->thread, "http");
     loop->is_running = true;
     return OK;
 }

@@ -7,6 +7,7 @@
  * I2  The loop ends when a stop was asked for and libuv has finished every handle and request.
  */
 #include "io/env/env.h"
+#include "io/env/thread.h"
 #include "io/net/peer/peer_internal.h"
 
 #include <errno.h>
@@ -384,12 +385,11 @@ static status start_thread(struct peer_transport *transport, struct diag *diag)
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     int error = peer__pulse_start(transport);
     if (error == 0)
-        error = pthread_create(&transport->thread, NULL, run_loop, transport);
+        error = thread_start(&transport->thread, "peer", run_loop, transport);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (error != 0)
         return FAIL(diag, IO, "could not start a thread: %s",
                     uv_strerror(uv_translate_sys_error(error)));
-    (void)pthread_setname_np(transport->thread, "peer");
     return OK;
 }
 

@@ -10,6 +10,7 @@
  * It begins with the leader's first pulse: a leader that sends none is never called silent.
  */
 #include "io/env/env.h"
+#include "io/env/thread.h"
 #include "io/env/wake.h"
 #include "io/net/peer/peer_internal.h"
 
@@ -160,10 +161,8 @@ int peer__pulse_start(struct peer_transport *transport)
     struct peer_pulse *pulse = &transport->pulse;
     if (transport->config.pulse_ms == 0)
         return 0;
-    int error = pthread_create(&pulse->thread, NULL, pulse_main, transport);
+    int error = thread_start(&pulse->thread, "pulse", pulse_main, transport);
     pulse->has_thread = error == 0;
-    if (pulse->has_thread)
-        (void)pthread_setname_np(pulse->thread, "pulse");
     return error;
 }
 

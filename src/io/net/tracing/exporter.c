@@ -11,6 +11,7 @@
 
 #include "base/timefmt.h"
 #include "io/env/env.h"
+#include "io/env/thread.h"
 #include "io/env/wake.h"
 #include "io/net/http/http_coding.h"
 #include "io/net/tracing/otlp.h"
@@ -311,9 +312,7 @@ static bool start_thread(struct exporter *exporter)
     sigset_t before;
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before); /* the main thread handles them */
-    bool started = pthread_create(&exporter->thread, NULL, exporter_main, exporter) == 0;
-    if (started)
-        (void)pthread_setname_np(exporter->thread, "traces");
+    bool started = thread_start(&exporter->thread, "traces", exporter_main, exporter) == 0;
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     return started;
 }

@@ -203,7 +203,7 @@ status sampler_open(const struct admin *admin, struct recorder *recorder, struct
     buf_init(&sampler->readings, &sampler->arena, TEXT_BYTES_MAX);
     arena_init(&sampler->scratch, allocator_heap(), TEXT_BYTES_MAX);
     status result = background_start(&sampler->background, admin->api->env, run_thread, sampler,
-                                     "the recorder's samples", diag);
+                                     "sampler", diag);
     if (is_ok(result))
         *out = sampler;
     else

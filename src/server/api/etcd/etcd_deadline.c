@@ -10,6 +10,7 @@
  *     which comes first, and only that side uses the call.
  * I2  An expired write is freed when its task ends, any other one after its call was answered.
  */
+#include "io/env/thread.h"
 #include "io/env/wake.h"
 #include "server/api/etcd/etcd_call.h"
 
@@ -103,7 +104,7 @@ status etcd__deadlines_open(struct env *env, struct diag *diag, struct etcd_dead
     all->next_ns = UINT64_MAX;
     (void)pthread_mutex_init(&all->lock, NULL);
     wake_init(&all->wake);
-    all->started = pthread_create(&all->thread, NULL, deadlines_main, all) == 0;
+    all->started = thread_start(&all->thread, "etcd-deadlines", deadlines_main, all) == 0;
     if (!all->started) {
         etcd__deadlines_close(all);
         return FAIL(diag, NOMEM, "could not start the thread of etcd's deadlines");

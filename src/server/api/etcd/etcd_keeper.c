@@ -9,6 +9,7 @@
 #include "server/api/etcd/etcd_keeper.h"
 
 #include "base/condition.h"
+#include "io/env/thread.h"
 #include "io/env/wake.h"
 #include "replica/node/proposal.h"
 #include "state/etcd/alarm.h"
@@ -368,12 +369,11 @@ status etcd_keeper_open(struct etcd *etcd, struct diag *diag, struct etcd_keeper
     (void)pthread_mutex_init(&keeper->timer_lock, NULL);
     (void)pthread_mutex_init(&keeper->lock, NULL);
     wake_init(&keeper->wake);
-    keeper->has_thread = pthread_create(&keeper->thread, NULL, keeper_main, keeper) == 0;
+    keeper->has_thread = thread_start(&keeper->thread, "etcd", keeper_main, keeper) == 0;
     if (!keeper->has_thread) {
         etcd_keeper_close(keeper);
         return FAIL(diag, NOMEM, "could not start the thread of watches and leases");
     }
-    (void)pthread_setname_np(keeper->thread, "etcd");
     node_listen(etcd->node, NODE_LISTENER_WATCHES, &keeper->listener);
     *out = keeper;
     return OK;

@@ -238,8 +238,8 @@ status delta_watch_open(struct env *env, struct node *node, struct stores *store
     watch->node = node;
     watch->stores = stores;
     watch->options = options;
-    status result = background_start(&watch->background, env, watch_main, watch,
-                                     "the watch of Delta logs", diag);
+    status result =
+        background_start(&watch->background, env, watch_main, watch, "follow-watch", diag);
     if (is_ok(result))
         *out = watch;
     else

@@ -140,7 +140,7 @@ status meter_open(const struct meter_config *config, struct diag *diag, struct m
     meter->host =
         (struct meter_host){config->node, config->stores, config->options, config->log, go_on};
     status result =
-        background_start(&meter->background, config->env, meter_main, meter, "the meters", diag);
+        background_start(&meter->background, config->env, meter_main, meter, "meters", diag);
     if (is_ok(result))
         *out = meter;
     else

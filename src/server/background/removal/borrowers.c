@@ -266,8 +266,8 @@ status borrowers_open(struct env *env, struct node *node, struct stores *stores,
     borrowers->options = options;
     pthread_mutex_init(&borrowers->lock, NULL);
     arena_init(&borrowers->list_arena, allocator_heap(), ARENA_BYTES);
-    status result = background_start(&borrowers->background, env, borrowers_main, borrowers,
-                                     "the search for borrowed files", diag);
+    status result =
+        background_start(&borrowers->background, env, borrowers_main, borrowers, "borrowers", diag);
     if (!is_ok(result)) {
         destroy(borrowers);
         return result;

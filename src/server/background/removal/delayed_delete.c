@@ -123,7 +123,7 @@ status delayed_delete_open(struct env *env, struct gate *gate, struct log *log, 
     delayed->gate = gate;
     delayed->log = log;
     status result = background_start(&delayed->background, env, delayed_delete_main, delayed,
-                                     "the removal of files", diag);
+                                     "delayed-delete", diag);
     if (!is_ok(result)) {
         mem_free(delayed);
         return result;

@@ -387,8 +387,8 @@ status drop_queue_open(struct env *env, struct node *node, struct stores *stores
     queue->purgers =
         (struct purgers){env, node, stores, gate, inboxes, options, log, &queue->background};
     purgers_init(&queue->purgers);
-    status result = background_start(&queue->background, env, drop_queue_main, queue,
-                                     "the removal of dropped objects", diag);
+    status result =
+        background_start(&queue->background, env, drop_queue_main, queue, "drop-queue", diag);
     if (!is_ok(result)) {
         purgers_deinit(&queue->purgers);
         mem_free(queue);

@@ -443,8 +443,8 @@ status hive_leftovers_open(struct env *env, struct node *node, struct stores *st
         return FAIL(diag, NOMEM, "could not start the removal of the files of Hive tables");
     *self = (struct hive_leftovers){node, stores, gate, options, log};
     pthread_cond_init(&self->turn_ended, NULL);
-    status result = background_start(&self->background, env, leftovers_main, self,
-                                     "the removal of the files of Hive tables", diag);
+    status result =
+        background_start(&self->background, env, leftovers_main, self, "hive-leftovers", diag);
     if (!is_ok(result)) {
         pthread_cond_destroy(&self->turn_ended);
         mem_free(self);

@@ -99,7 +99,7 @@ status journal_keeper_open(const struct ownership_config *config, struct ownersh
     keeper->config = config;
     keeper->ownership = ownership;
     status result = background_start(&keeper->background, config->env, keeper_main, keeper,
-                                     "the trimming of journals", diag);
+                                     "journal-trim", diag);
     if (!is_ok(result)) {
         mem_free(keeper);
         return result;

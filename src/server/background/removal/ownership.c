@@ -428,7 +428,7 @@ status ownership_open(const struct ownership_config *config, struct diag *diag,
     for (size_t i = 0; i < SLOTS; i++)
         pthread_mutex_init(&ownership->slots[i].lock, NULL);
     status result = background_start(&ownership->background, config->env, ownership_main, ownership,
-                                     "the renewal of markers", diag);
+                                     "ownership", diag);
     if (!is_ok(result)) {
         destroy(ownership);
         return result;

@@ -7,6 +7,7 @@
  */
 #include "server/background/removal/purgers.h"
 
+#include "io/env/thread.h"
 #include "replica/node/proposal.h"
 #include "server/background/removal/delete_batch.h"
 #include "server/background/removal/gate.h"
@@ -230,7 +231,7 @@ status purgers_start(struct purgers *purgers, const struct catalog_drop_job *job
     free->listed_ns = listed_ns;
     free->began_ns = purgers->env->ops->monotonic_ns(purgers->env);
     diag_reset(&free->diag);
-    free->runs = pthread_create(&free->thread, NULL, purger_main, free) == 0;
+    free->runs = thread_start(&free->thread, "purge", purger_main, free) == 0;
     if (!free->runs)
         return FAIL(diag, NOMEM, "could not start a thread to delete files");
     *out = free;
