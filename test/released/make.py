@@ -318,6 +318,7 @@ def of_sources() -> Inventory:
                       for method in methods or [verb]]
     texts = "\n".join(read.values())
     events = set(re.findall(r'LOG\([^;]*?(?:DEBUG|INFO|WARN|ERROR),\s*"([a-z_.]+)"', texts))
+    events |= set(re.findall(r'failure_event = "([a-z_.]+)"', texts))
     variables = set(re.findall(r'"((?:TARN|AWS|GOOGLE|GCS|AZURE|STORAGE)_[A-Z_0-9]+|NO_COLOR'
                                r'|NOTIFY_SOCKET)"', texts))
     commands = re.findall(r'^COMMAND\("([^"]*)", "([^"]*)"', named["commands.def"], re.M)

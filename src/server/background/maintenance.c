@@ -15,10 +15,10 @@
 #include "server/background/maintenance.h"
 
 #include "base/hash.h"
-#include "io/env/background.h"
 #include "replica/node/proposal.h"
 #include "server/background/catalog_work.h"
 #include "server/background/compaction_worth.h"
+#include "server/background/loop.h"
 #include "state/catalog/administration.h"
 #include "state/catalog/ident.h"
 #include "state/catalog/removal/owner.h"
@@ -28,9 +28,8 @@
 #include <stdatomic.h>
 #include <time.h>
 
-enum { SLOTS = 1024, TABLES_AT_ONCE = 100, ARENA_BYTES = 256 << 20, INPUT_BYTES = 8192 };
+enum { SLOTS = 1024, TABLES_AT_ONCE = 100, INPUT_BYTES = 8192 };
 enum { TASKS_AT_ONCE = 256 };
-static const uint64_t round_ns = UINT64_C(1000000000);
 static const uint64_t first_walk_ns = UINT64_C(60000000000);
 static const uint64_t day_ns = UINT64_C(86400) * 1000000000;
 
@@ -49,7 +48,7 @@ struct maintenance {
     size_t walk_warehouse;
     struct str walk_after; /* where the walk continues in it; the text is in walk_text */
     char walk_text[512];
-    struct background background;
+    struct loop loop;
     struct slot slots[SLOTS];
 };
 
@@ -69,14 +68,14 @@ void maintenance_note(struct maintenance *maintenance, const struct catalog_comm
     buf_init(&input, &arena, INPUT_BYTES);
     command_write_table(&input, commit->warehouse, &commit->ident);
     char *text = input.failed == STATUS_OK ? mem_alloc(input.size) : NULL;
-    pthread_mutex_lock(&maintenance->background.lock);
+    pthread_mutex_lock(&maintenance->loop.background.lock);
     if (text != NULL && atomic_load(&slot->hash) == 0) {
         memcpy(text, input.data, input.size);
         slot->input = (struct str){text, input.size};
         atomic_store(&slot->hash, hash);
         text = NULL;
     }
-    pthread_mutex_unlock(&maintenance->background.lock);
+    pthread_mutex_unlock(&maintenance->loop.background.lock);
     mem_free(text);
     arena_deinit(&arena);
 }
@@ -272,22 +271,17 @@ static struct str take_note(struct maintenance *maintenance, struct slot *slot)
     struct str input = {NULL, 0};
     if (atomic_load(&slot->hash) == 0)
         return input;
-    pthread_mutex_lock(&maintenance->background.lock);
+    pthread_mutex_lock(&maintenance->loop.background.lock);
     input = slot->input;
     slot->input = (struct str){NULL, 0};
     atomic_store(&slot->hash, 0); /* later commits make a new note */
-    pthread_mutex_unlock(&maintenance->background.lock);
+    pthread_mutex_unlock(&maintenance->loop.background.lock);
     return input;
-}
-
-static bool may_go_on(struct maintenance *maintenance)
-{
-    return !background_is_stopping(&maintenance->background) && node_is_leader(maintenance->node);
 }
 
 static void visit_all_noted(struct maintenance *maintenance, struct arena *arena)
 {
-    for (size_t i = 0; i < SLOTS && may_go_on(maintenance); i++) {
+    for (size_t i = 0; i < SLOTS && loop_may_go_on(&maintenance->loop); i++) {
         struct diag diag = {.count = 0};
         struct str input = take_note(maintenance, &maintenance->slots[i]);
         if (input.data == NULL)
@@ -350,7 +344,8 @@ static bool reopen_all(struct maintenance *maintenance, struct arena *arena)
     do {
         struct diag diag = {.count = 0};
         arena_rewind(arena, 1 << 20);
-        if (!may_go_on(maintenance) || !is_ok(reopen_some(maintenance, &after, arena, &diag)))
+        if (!loop_may_go_on(&maintenance->loop) ||
+            !is_ok(reopen_some(maintenance, &after, arena, &diag)))
             return false;
     } while (after != 0);
     return true;
@@ -406,7 +401,7 @@ static void walk_on(struct maintenance *maintenance, struct arena *arena)
     arena_rewind(arena, 1 << 20);
     if (!is_ok(list_some(maintenance, arena, &diag, &warehouse, &tables, &count)))
         return;
-    for (size_t i = 0; i < count && may_go_on(maintenance); i++) {
+    for (size_t i = 0; i < count && loop_may_go_on(&maintenance->loop); i++) {
         diag_reset(&diag);
         (void)is_ok(visit_table(maintenance, warehouse, &tables[i], arena, &diag));
     }
@@ -414,26 +409,27 @@ static void walk_on(struct maintenance *maintenance, struct arena *arena)
 
 /* --- the thread --- */
 
-static void *maintenance_main(void *argument)
+static status lead(void *owner, struct arena *arena, struct diag *diag)
 {
-    struct maintenance *maintenance = argument;
-    struct arena arena;
-    arena_init(&arena, allocator_heap(), ARENA_BYTES);
-    while (background_pause(&maintenance->background, round_ns)) {
-        if (!node_is_leader(maintenance->node)) {
-            maintenance->walk_at_ns = 0;
-            maintenance->has_reopened = false;
-            continue;
-        }
-        if (!maintenance->has_reopened)
-            maintenance->has_reopened = reopen_all(maintenance, &arena);
-        visit_all_noted(maintenance, &arena);
-        walk_on(maintenance, &arena);
-        arena_rewind(&arena, 1 << 20);
-    }
-    arena_deinit(&arena);
-    return NULL;
+    struct maintenance *maintenance = owner;
+    (void)diag;
+    if (!maintenance->has_reopened)
+        maintenance->has_reopened = reopen_all(maintenance, arena);
+    visit_all_noted(maintenance, arena);
+    walk_on(maintenance, arena);
+    return OK;
 }
+
+static void follow(void *owner, struct arena *arena)
+{
+    struct maintenance *maintenance = owner;
+    (void)arena;
+    maintenance->walk_at_ns = 0;
+    maintenance->has_reopened = false;
+}
+
+static const struct loop_kind loop_kind = {
+    .name = "maintenance", .pause_ms = 1000, .lead = lead, .follow = follow};
 
 status maintenance_open(struct env *env, struct node *node, const struct catalog_options *options,
                         struct log *log, struct diag *diag, struct maintenance **out)
@@ -446,8 +442,8 @@ status maintenance_open(struct env *env, struct node *node, const struct catalog
     maintenance->options = options;
     maintenance->log = log;
     maintenance->walk_after = STR("");
-    status result = background_start(&maintenance->background, env, maintenance_main, maintenance,
-                                     "maintenance", diag);
+    maintenance->loop = (struct loop){&loop_kind, maintenance, node};
+    status result = loop_start(&maintenance->loop, env, diag);
     if (!is_ok(result)) {
         mem_free(maintenance);
         return result;
@@ -460,7 +456,7 @@ void maintenance_close(struct maintenance *maintenance)
 {
     if (maintenance == NULL)
         return;
-    background_close(&maintenance->background);
+    background_close(&maintenance->loop.background);
     for (size_t i = 0; i < SLOTS; i++)
         mem_free((char *)(uintptr_t)maintenance->slots[i].input.data);
     mem_free(maintenance);

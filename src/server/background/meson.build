@@ -1,7 +1,7 @@
 background_lib = static_library('background',
   'body_cache.c', 'catalog_work.c', 'compaction_worth.c',
   'damage.c', 'damage_watch.c',
-  'document.c', 'maintenance.c', 'publish_traces.c',
+  'document.c', 'loop.c', 'maintenance.c', 'publish_traces.c',
   'publisher.c', 'scheduler.c', 'scheduler_metrics.c', 'scheduler_objects.c', 'scheduler_streams.c',
   'scheduler_conditions.c',
   'scheduler_work.c', 'stores.c', 'webhook_message.c', 'webhook_sender.c', 'writers.c', 'zones.c',

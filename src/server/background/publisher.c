@@ -19,8 +19,8 @@
 #include "server/background/publisher.h"
 
 #include "base/hash.h"
-#include "io/env/background.h"
 #include "replica/node/proposal.h"
+#include "server/background/loop.h"
 #include "server/background/removal/gate.h"
 #include "server/background/writers.h"
 #include "table/delta/paths.h"
@@ -28,7 +28,6 @@
 #include <stdatomic.h>
 
 enum { ARENA_MAX_BYTES = 256 << 20, FULL_MAX = 256 };
-static const uint64_t round_pace_ns = UINT64_C(200000000);
 static const uint64_t retry_pace_ns = UINT64_C(500000000);
 
 struct publisher {
@@ -40,7 +39,9 @@ struct publisher {
     struct log *log;
     struct writers *writers;
     struct node_listener listener;
-    struct background background;
+    bool has_finished; /* the last round has left nothing in the outbox */
+    uint64_t failures; /* of the writers, up to the last round */
+    struct loop loop;
     bool dirty;              /* something was applied since the last round */
     uint64_t full[FULL_MAX]; /* hashes of the names of full warehouses (I3); the first ones */
     atomic_size_t full_count;
@@ -56,9 +57,9 @@ static uint64_t now_ns(const struct publisher *publisher)
 static void on_applied(struct node_listener *self)
 {
     struct publisher *publisher = CONTAINER_OF(self, struct publisher, listener);
-    pthread_mutex_lock(&publisher->background.lock);
+    pthread_mutex_lock(&publisher->loop.background.lock);
     publisher->dirty = true;
-    pthread_mutex_unlock(&publisher->background.lock);
+    pthread_mutex_unlock(&publisher->loop.background.lock);
 }
 
 void publisher_await(struct publisher *publisher, struct publisher_wait *wait)
@@ -264,7 +265,7 @@ static void note_sizes(struct publisher *publisher, const struct catalog_outbox_
     uint64_t backlog = 0;
     size_t full = 0;
     size_t kept = 0;
-    pthread_mutex_lock(&publisher->background.lock);
+    pthread_mutex_lock(&publisher->loop.background.lock);
     for (size_t i = 0; i < count; i++) {
         backlog += sizes[i].count;
         if (sizes[i].count < PUBLISHER_BACKLOG_MAX)
@@ -274,7 +275,7 @@ static void note_sizes(struct publisher *publisher, const struct catalog_outbox_
             publisher->full[kept++] = hash128(sizes[i].warehouse, 0).low;
     }
     atomic_store(&publisher->full_count, kept);
-    pthread_mutex_unlock(&publisher->background.lock);
+    pthread_mutex_unlock(&publisher->loop.background.lock);
     atomic_store(&publisher->is_stuck, full > 0 && full == count);
     atomic_store(&publisher->backlog, backlog);
 }
@@ -316,39 +317,47 @@ out:
 
 static bool take_dirty(struct publisher *publisher)
 {
-    pthread_mutex_lock(&publisher->background.lock);
+    pthread_mutex_lock(&publisher->loop.background.lock);
     bool dirty = publisher->dirty;
     publisher->dirty = false;
-    pthread_mutex_unlock(&publisher->background.lock);
+    pthread_mutex_unlock(&publisher->loop.background.lock);
     return dirty;
 }
 
-static void *publisher_main(void *argument)
+static void end_round(struct publisher *publisher, bool has_failed)
 {
-    struct publisher *publisher = argument;
-    uint64_t failures = 0;
-    bool unfinished = true;
-    uint64_t next_ns = 0;
-    while (background_pause_until(&publisher->background, next_ns)) {
-        uint64_t failures_before = failures;
-        bool failed = false;
-        /* Only the leader's publisher writes. A new leader may find a backlog. */
-        if (!node_is_leader(publisher->node)) {
-            note_sizes(publisher, NULL, 0); /* only the leader has the sizes */
-            unfinished = true;
-        } else if (take_dirty(publisher) || unfinished) {
-            bool all = false;
-            failed = !is_ok(run_round(publisher, &all));
-            unfinished = !all;
-        }
-        failures = writers_failures(publisher->writers);
-        failed = failed || failures != failures_before;
-        uint64_t now = now_ns(publisher);
-        next_ns = now + (failed ? retry_pace_ns : round_pace_ns);
-        writers_expire(publisher->writers, now);
-    }
-    return NULL;
+    uint64_t failures = writers_failures(publisher->writers);
+    if (has_failed || failures != publisher->failures)
+        publisher->loop.pause_ns = retry_pace_ns;
+    publisher->failures = failures;
+    writers_expire(publisher->writers, now_ns(publisher));
 }
+
+static status lead(void *owner, struct arena *arena, struct diag *diag)
+{
+    struct publisher *publisher = owner;
+    (void)arena;
+    (void)diag;
+    status result = OK;
+    if (take_dirty(publisher) || !publisher->has_finished) {
+        publisher->has_finished = false;
+        result = run_round(publisher, &publisher->has_finished);
+    }
+    end_round(publisher, !is_ok(result));
+    return result;
+}
+
+static void follow(void *owner, struct arena *arena)
+{
+    struct publisher *publisher = owner;
+    (void)arena;
+    note_sizes(publisher, NULL, 0);  /* only the leader has the sizes */
+    publisher->has_finished = false; /* a new leader may find a backlog */
+    end_round(publisher, false);
+}
+
+static const struct loop_kind loop_kind = {
+    .name = "publisher", .pause_ms = 200, .lead = lead, .follow = follow, .begins_at_once = true};
 
 status publisher_open(struct env *env, struct node *node, struct stores *stores, struct gate *gate,
                       const struct catalog_options *options, struct log *log,
@@ -366,9 +375,9 @@ status publisher_open(struct env *env, struct node *node, struct stores *stores,
     publisher->listener.applied = on_applied;
     atomic_store(&publisher->backlog, 1); /* unknown until the first round */
     status result = writers_open(env, node, stores, log, metrics, diag, &publisher->writers);
+    publisher->loop = (struct loop){&loop_kind, publisher, node};
     if (is_ok(result))
-        result = background_start(&publisher->background, env, publisher_main, publisher,
-                                  "publisher", diag);
+        result = loop_start(&publisher->loop, env, diag);
     if (!is_ok(result)) {
         writers_close(publisher->writers);
         mem_free(publisher);
@@ -384,9 +393,9 @@ void publisher_close(struct publisher *publisher)
     if (publisher == NULL)
         return;
     node_listen(publisher->node, NODE_LISTENER_PUBLISHER, NULL);
-    background_stop(&publisher->background);
+    background_stop(&publisher->loop.background);
     writers_close(publisher->writers);
-    background_close(&publisher->background);
+    background_close(&publisher->loop.background);
     mem_free(publisher);
 }
 
@@ -407,10 +416,10 @@ bool publisher_is_full(struct publisher *publisher, struct str warehouse)
     if (atomic_load(&publisher->full_count) == 0)
         return false;
     uint64_t hash = hash128(name, 0).low;
-    pthread_mutex_lock(&publisher->background.lock);
+    pthread_mutex_lock(&publisher->loop.background.lock);
     for (size_t i = 0; i < atomic_load(&publisher->full_count); i++)
         is_full = is_full || publisher->full[i] == hash;
-    pthread_mutex_unlock(&publisher->background.lock);
+    pthread_mutex_unlock(&publisher->loop.background.lock);
     return is_full;
 }
 

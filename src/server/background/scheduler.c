@@ -13,7 +13,6 @@
 #include "server/background/scheduler_internal.h"
 #include "server/background/zones.h"
 
-static const uint64_t pause_ns = 100000000;
 static const uint64_t hour_ns = UINT64_C(3600000000000);
 static const uint64_t heartbeat_every_ns = UINT64_C(15000000000);
 static const uint64_t keep_leases_ns = UINT64_C(30000000000);
@@ -105,67 +104,56 @@ static status send_heartbeat(struct scheduler *scheduler, struct arena *arena, s
     return result.code == STATUS_FENCED ? OK : result; /* the end of its task will be refused */
 }
 
-static status run_round(struct scheduler *scheduler, struct diag *diag)
+/* --- the threads --- */
+
+static status lead(void *owner, struct arena *arena, struct diag *diag)
 {
+    struct scheduler *scheduler = owner;
     struct kv_snapshot *snapshot;
-    struct arena arena;
     uint64_t due_ms = UINT64_MAX;
+    damage_watch_run(scheduler);
+    if (atomic_load(&scheduler->leads_since_ns) == 0)
+        atomic_store(&scheduler->leads_since_ns, scheduler->env->ops->monotonic_ns(scheduler->env));
     TRY(node_read_own(scheduler->node, diag, &snapshot));
-    arena_init(&arena, allocator_heap(), SCHEDULER_ARENA_BYTES);
-    status result = jobs_due(&snapshot->reader, &arena, diag, &due_ms);
+    status result = jobs_due(&snapshot->reader, arena, diag, &due_ms);
     if (is_ok(result)) { /* what cannot be read there must not stop the jobs */
         struct diag why = {.count = 0};
-        scheduler__log_failure(
-            scheduler, scheduler__watch_conditions(scheduler, snapshot, &arena, &why), &why);
+        loop_report(&scheduler->loop, scheduler__watch_conditions(scheduler, snapshot, arena, &why),
+                    &why);
     }
     if (is_ok(result))
-        result = scheduler__set_metrics(scheduler, snapshot, &arena, diag);
+        result = scheduler__set_metrics(scheduler, snapshot, arena, diag);
     if (is_ok(result))
-        result = scheduler__watch_streams(scheduler, snapshot, &arena, diag);
+        result = scheduler__watch_streams(scheduler, snapshot, arena, diag);
     if (is_ok(result))
-        result = scheduler__count_objects(scheduler, snapshot, &arena, diag);
+        result = scheduler__count_objects(scheduler, snapshot, arena, diag);
     kv_snapshot_close(snapshot);
     if (is_ok(result) && due_ms <= node_log_time_ms(scheduler->node))
         result = tick(scheduler, diag);
     if (is_ok(result))
-        result = send_heartbeat(scheduler, &arena, diag);
-    arena_deinit(&arena);
+        result = send_heartbeat(scheduler, arena, diag);
     return result;
 }
 
-/* --- the threads --- */
-
-void scheduler__log_failure(struct scheduler *scheduler, status result, const struct diag *diag)
+static void follow(void *owner, struct arena *arena)
 {
-    enum status_class class_ = status_class_of(result.code);
-    if (!is_ok(result) && class_ != CLASS_RETRY && class_ != CLASS_UNKNOWN)
-        LOG(scheduler->log, WARN, "scheduler.round.failed",
-            "a round of the scheduler failed; trying again",
-            CSTR("why", diag_message(diag, result.code)));
+    struct scheduler *scheduler = owner;
+    (void)arena;
+    damage_watch_run(scheduler);
+    atomic_store(&scheduler->leads_since_ns, 0);
+    atomic_store(&scheduler->session, 0);
+    scheduler__forget_metrics(scheduler);
+    scheduler__forget_streams(scheduler);
+    scheduler__forget_objects(scheduler);
+    scheduler__forget_conditions(scheduler);
 }
 
-static void *time_main(void *argument)
-{
-    struct scheduler *scheduler = argument;
-    while (background_pause(&scheduler->time, pause_ns)) {
-        struct diag diag = {0};
-        damage_watch_run(scheduler);
-        if (!node_is_leader(scheduler->node)) {
-            atomic_store(&scheduler->leads_since_ns, 0);
-            atomic_store(&scheduler->session, 0);
-            scheduler__forget_metrics(scheduler);
-            scheduler__forget_streams(scheduler);
-            scheduler__forget_objects(scheduler);
-            scheduler__forget_conditions(scheduler);
-            continue;
-        }
-        if (atomic_load(&scheduler->leads_since_ns) == 0)
-            atomic_store(&scheduler->leads_since_ns,
-                         scheduler->env->ops->monotonic_ns(scheduler->env));
-        scheduler__log_failure(scheduler, run_round(scheduler, &diag), &diag);
-    }
-    return NULL;
-}
+static const struct loop_kind loop_kind = {.name = "scheduler",
+                                           .pause_ms = 100,
+                                           .lead = lead,
+                                           .follow = follow,
+                                           .arena_bytes = SCHEDULER_ARENA_BYTES,
+                                           .failure_event = "scheduler.round.failed"};
 
 status scheduler_open(struct env *env, struct node *node, struct stores *stores, struct gate *gate,
                       struct inboxes *inboxes, struct loads *loads,
@@ -187,8 +175,8 @@ status scheduler_open(struct env *env, struct node *node, struct stores *stores,
     scheduler->shared = shared;
     scheduler->log = log;
     scheduler->metrics = metrics;
-    status result =
-        background_start(&scheduler->time, env, time_main, scheduler, "scheduler", diag);
+    scheduler->loop = (struct loop){&loop_kind, scheduler, node, log};
+    status result = loop_start(&scheduler->loop, env, diag);
     if (!is_ok(result)) {
         mem_free(scheduler);
         return result;
@@ -207,6 +195,6 @@ void scheduler_close(struct scheduler *scheduler)
     if (scheduler == NULL)
         return;
     scheduler__close_lanes(scheduler); /* first, since their tasks may take long to stop */
-    background_close(&scheduler->time);
+    background_close(&scheduler->loop.background);
     mem_free(scheduler);
 }

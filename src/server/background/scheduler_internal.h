@@ -3,10 +3,10 @@
 /*
  * scheduler_internal.h - what the two threads of the scheduler share.
  */
-#include "io/env/background.h"
 #include "replica/node/proposal.h"
 #include "server/background/catalog_work.h"
 #include "server/background/damage.h"
+#include "server/background/loop.h"
 #include "server/background/scheduler.h"
 #include "state/jobs/oldest.h"
 
@@ -38,7 +38,7 @@ struct scheduler_lane {
     struct purge_host host;         /* for tasks that work on files */
     struct handover_host handover;  /* has the task that it acts on; only for its thread */
     atomic_uint_least64_t begun_ns; /* of its task; 0: it has none */
-    struct background thread;
+    struct loop loop;
 };
 
 struct scheduler {
@@ -60,7 +60,7 @@ struct scheduler {
     atomic_uint_least64_t leads_since_ns; /* 0: this node does not lead */
     atomic_uint_least64_t session;        /* of the worker of the queue "catalog"; 0: none */
     uint64_t heartbeat_ns;                /* when the worker's last heartbeat was sent */
-    struct background time;
+    struct loop loop;
     struct scheduler_lane lanes[SCHEDULER_LANES];
     /* Two searches in one table would have the same hold, and one could end it for the other. */
     pthread_mutex_t deleting;
@@ -114,4 +114,3 @@ status scheduler__open_lanes(struct scheduler *scheduler, struct diag *diag);
 void scheduler__close_lanes(struct scheduler *scheduler);
 /* Whether a lane has a task. */
 bool scheduler__works(struct scheduler *scheduler);
-void scheduler__log_failure(struct scheduler *scheduler, status result, const struct diag *diag);

@@ -11,7 +11,6 @@
 #include "state/command/owned.h"
 #include "state/jobs/input.h"
 
-static const uint64_t pause_ns = 100000000;
 static const uint64_t long_task_ns = UINT64_C(2000000000);
 
 static status apply_claim(struct command *command, struct command_context *context)
@@ -207,31 +206,25 @@ static bool may_take(const struct scheduler_lane *lane)
 }
 
 /* Carries out tasks until there is none. */
-static status work(struct scheduler_lane *lane, struct diag *diag)
+static status lead(void *owner, struct arena *arena, struct diag *diag)
 {
-    struct arena arena;
+    struct scheduler_lane *lane = owner;
     bool ready = false;
-    arena_init(&arena, allocator_heap(), SCHEDULER_ARENA_BYTES);
-    status result = has_ready(lane->scheduler, &arena, diag, &ready);
-    while (is_ok(result) && ready && may_take(lane) && !background_is_stopping(&lane->thread)) {
-        arena_reset(&arena);
+    if (may_take(lane))
+        TRY(has_ready(lane->scheduler, arena, diag, &ready));
+    while (ready && may_take(lane) && loop_may_go_on(&lane->loop)) {
+        arena_reset(arena);
         diag_reset(diag);
-        result = claim_one(lane, &arena, diag, &ready);
+        TRY(claim_one(lane, arena, diag, &ready));
     }
-    arena_deinit(&arena);
-    return result;
+    return OK;
 }
 
-static void *lane_main(void *argument)
-{
-    struct scheduler_lane *lane = argument;
-    while (background_pause(&lane->thread, pause_ns)) {
-        struct diag diag = {0};
-        if (may_take(lane))
-            scheduler__log_failure(lane->scheduler, work(lane, &diag), &diag);
-    }
-    return NULL;
-}
+static const struct loop_kind loop_kind = {.name = "catalog-tasks",
+                                           .pause_ms = 100,
+                                           .lead = lead,
+                                           .arena_bytes = SCHEDULER_ARENA_BYTES,
+                                           .failure_event = "scheduler.round.failed"};
 
 /* --- for tasks that work on files --- */
 
@@ -249,7 +242,7 @@ static status host_snapshot(struct purge_host *self, struct diag *diag, struct k
 static bool host_go_on(struct purge_host *self)
 {
     struct scheduler_lane *lane = lane_of(self);
-    return node_is_leader(lane->scheduler->node) && !background_is_stopping(&lane->thread);
+    return loop_may_go_on(&lane->loop);
 }
 
 static status host_check(struct purge_host *self, struct diag *diag)
@@ -291,8 +284,8 @@ status scheduler__open_lanes(struct scheduler *scheduler, struct diag *diag)
         lane->handover =
             (struct handover_host){scheduler->inboxes, scheduler->node, scheduler->options,
                                    scheduler->log, .check = host_check};
-        status result =
-            background_start(&lane->thread, scheduler->env, lane_main, lane, "catalog-tasks", diag);
+        lane->loop = (struct loop){&loop_kind, lane, scheduler->node, scheduler->log};
+        status result = loop_start(&lane->loop, scheduler->env, diag);
         if (!is_ok(result)) {
             lane->scheduler = NULL;
             return result;
@@ -304,7 +297,7 @@ status scheduler__open_lanes(struct scheduler *scheduler, struct diag *diag)
 void scheduler__close_lanes(struct scheduler *scheduler)
 {
     for (size_t i = 0; i < SCHEDULER_LANES && scheduler->lanes[i].scheduler != NULL; i++)
-        background_close(&scheduler->lanes[i].thread);
+        background_close(&scheduler->lanes[i].loop.background);
     pthread_mutex_destroy(&scheduler->deleting);
 }
 

@@ -17,9 +17,9 @@
  *     none is sent that came after the owner lost the change feed.
  */
 #include "base/redact.h"
-#include "io/env/background.h"
 #include "io/net/pool.h"
 #include "replica/node/proposal.h"
+#include "server/background/loop.h"
 #include "server/background/webhook_sender_internal.h"
 #include "state/access/owner.h"
 
@@ -32,7 +32,6 @@ enum {
     BACKOFF_MAX_S = 300,
     ARENA_MAX_BYTES = 256 << 20
 };
-static const uint64_t pause_ns = 200000000;
 
 /* A round: messages to one webhook. */
 struct round {
@@ -54,7 +53,7 @@ struct webhook_sender {
     struct log *log;
     struct metrics *metrics;
     struct pool *pool;
-    struct background background;
+    struct loop loop;
     struct round *rounds; /* the running ones */
 };
 
@@ -157,8 +156,7 @@ static bool may_go_on(struct round *round)
 {
     struct webhook_sender *webhook_sender = round->webhook_sender;
     return webhook_sender->env->ops->monotonic_ns(webhook_sender->env) < round->end_ns &&
-           node_is_leader(webhook_sender->node) &&
-           !background_is_stopping(&webhook_sender->background);
+           loop_may_go_on(&webhook_sender->loop);
 }
 
 /* Sends the events of a page, one message for each request that made some. */
@@ -280,14 +278,14 @@ static void note_failure(struct round *round, const struct diag *diag, status re
 static void end_round(struct round *round)
 {
     struct webhook_sender *webhook_sender = round->webhook_sender;
-    pthread_mutex_lock(&webhook_sender->background.lock);
+    pthread_mutex_lock(&webhook_sender->loop.background.lock);
     for (struct round **at = &webhook_sender->rounds; *at != NULL; at = &(*at)->next) {
         if (*at != round)
             continue;
         *at = round->next;
         break;
     }
-    pthread_mutex_unlock(&webhook_sender->background.lock);
+    pthread_mutex_unlock(&webhook_sender->loop.background.lock);
     arena_deinit(&round->arena);
     mem_free(round);
 }
@@ -368,10 +366,10 @@ static void start_round(struct webhook_sender *webhook_sender, const struct cata
     round->job.run = run_round;
     arena_init(&round->arena, allocator_heap(), ARENA_MAX_BYTES);
     bool copied = copy_hook(round, hook);
-    pthread_mutex_lock(&webhook_sender->background.lock);
+    pthread_mutex_lock(&webhook_sender->loop.background.lock);
     round->next = webhook_sender->rounds;
     webhook_sender->rounds = round;
-    pthread_mutex_unlock(&webhook_sender->background.lock);
+    pthread_mutex_unlock(&webhook_sender->loop.background.lock);
     if (!copied || !is_ok(pool_submit(webhook_sender->pool, &round->job, &diag)))
         end_round(round);
 }
@@ -384,9 +382,9 @@ static status look(struct webhook_sender *webhook_sender, struct arena *arena, s
     TRY(node_read_own(webhook_sender->node, diag, &snapshot));
     status result = catalog_webhook_list(&snapshot->reader, arena, 0, diag, &hooks, &count);
     for (size_t i = 0; is_ok(result) && i < count; i++) {
-        pthread_mutex_lock(&webhook_sender->background.lock);
+        pthread_mutex_lock(&webhook_sender->loop.background.lock);
         bool busy = is_under_way(webhook_sender, &hooks[i]);
-        pthread_mutex_unlock(&webhook_sender->background.lock);
+        pthread_mutex_unlock(&webhook_sender->loop.background.lock);
         if (!busy && is_due(webhook_sender, &hooks[i]))
             start_round(webhook_sender, &hooks[i]);
     }
@@ -394,24 +392,14 @@ static status look(struct webhook_sender *webhook_sender, struct arena *arena, s
     return result;
 }
 
-static void *webhook_sender_main(void *argument)
+static status lead(void *owner, struct arena *arena, struct diag *diag)
 {
-    struct webhook_sender *webhook_sender = argument;
-    while (background_pause(&webhook_sender->background, pause_ns)) {
-        struct arena arena;
-        struct diag diag = {.count = 0};
-        if (!node_is_leader(webhook_sender->node))
-            continue;
-        arena_init(&arena, allocator_heap(), ARENA_MAX_BYTES);
-        status result = look(webhook_sender, &arena, &diag);
-        arena_deinit(&arena);
-        if (!is_ok(result) && result.code != STATUS_UNAVAILABLE)
-            LOG(webhook_sender->log, WARN, "webhook.look.failed",
-                "the search for webhooks with new events failed; trying again",
-                CSTR("why", diag_message(&diag, result.code)));
-    }
-    return NULL;
+    struct webhook_sender *webhook_sender = owner;
+    return look(webhook_sender, arena, diag);
 }
+
+static const struct loop_kind loop_kind = {
+    .name = "webhooks", .pause_ms = 200, .lead = lead, .failure_event = "webhook.look.failed"};
 
 status webhook_sender_open(struct env *env, struct node *node,
                            const struct catalog_options *options, const struct seal_keys *keys,
@@ -428,8 +416,8 @@ status webhook_sender_open(struct env *env, struct node *node,
         mem_free(webhook_sender);
         return result;
     }
-    result = background_start(&webhook_sender->background, env, webhook_sender_main, webhook_sender,
-                              "webhooks", diag);
+    webhook_sender->loop = (struct loop){&loop_kind, webhook_sender, node, log};
+    result = loop_start(&webhook_sender->loop, env, diag);
     if (!is_ok(result)) {
         pool_close(webhook_sender->pool);
         mem_free(webhook_sender);
@@ -443,8 +431,8 @@ void webhook_sender_close(struct webhook_sender *webhook_sender)
 {
     if (webhook_sender == NULL)
         return;
-    background_stop(&webhook_sender->background);
+    background_stop(&webhook_sender->loop.background);
     pool_close(webhook_sender->pool);
-    background_close(&webhook_sender->background);
+    background_close(&webhook_sender->loop.background);
     mem_free(webhook_sender);
 }

@@ -1,6 +1,7 @@
 services_support = static_library('services_test_support', 'services_support.c',
   dependencies: [background_dep, env_dep, threads_dep, cmocka_dep])
-foreach name : ['publisher', 'purge_files', 'delayed_delete', 'maintenance', 'stored_input']
+foreach name : ['publisher', 'purge_files', 'delayed_delete', 'maintenance', 'stored_input',
+                'loop']
   slow_store = name == 'publisher' ? ['../object_store/fake_http.c',
   '../object_store/fake_s3.c'] : []
   test(name == 'maintenance' ? 'services-maintenance' : name,

@@ -11,23 +11,22 @@
  */
 #include "server/background/delta/watch.h"
 
-#include "io/env/background.h"
 #include "replica/node/proposal.h"
 #include "server/background/delta/files.h"
+#include "server/background/loop.h"
 #include "state/catalog/delta/delta.h"
 #include "table/delta/to_iceberg/follow.h"
 #include "table/hudi/follow.h"
 
-enum { TABLES_AT_ONCE = 200, SELDOM = 30, SLOTS = 4096, ARENA_BYTES = 256 << 20 };
+enum { TABLES_AT_ONCE = 200, SELDOM = 30, SLOTS = 4096 };
 enum { IDLE_MS = 3600 * 1000, PARKED_MS = 5 * 60 * 1000, LARGE_BYTES = 256 << 10 };
-static const uint64_t round_ns = UINT64_C(1000000000);
 
 struct delta_watch {
     struct env *env;
     struct node *node;
     struct stores *stores;
     const struct catalog_options *options;
-    struct background background;
+    struct loop loop;
     uint64_t passes;
     size_t warehouse; /* the place in this pass */
     uint64_t after;
@@ -208,23 +207,17 @@ static bool look_at_next(struct delta_watch *watch, struct arena *arena)
     return !look.is_over;
 }
 
-static void *watch_main(void *argument)
+static status lead(void *owner, struct arena *arena, struct diag *diag)
 {
-    struct delta_watch *watch = argument;
-    struct arena arena;
-
-    arena_init(&arena, allocator_heap(), ARENA_BYTES);
-    while (background_pause(&watch->background, round_ns)) {
-        bool goes_on = true;
-        for (int i = 0; i < TABLES_AT_ONCE && goes_on; i++) {
-            goes_on = node_is_leader(watch->node) && !background_is_stopping(&watch->background) &&
-                      look_at_next(watch, &arena);
-            arena_rewind(&arena, 1 << 16);
-        }
-    }
-    arena_deinit(&arena);
-    return NULL;
+    struct delta_watch *watch = owner;
+    (void)diag;
+    for (int i = 0;
+         i < TABLES_AT_ONCE && loop_may_go_on(&watch->loop) && look_at_next(watch, arena); i++)
+        arena_rewind(arena, 1 << 16);
+    return OK;
 }
+
+static const struct loop_kind loop_kind = {.name = "follow-watch", .pause_ms = 1000, .lead = lead};
 
 status delta_watch_open(struct env *env, struct node *node, struct stores *stores,
                         const struct catalog_options *options, struct diag *diag,
@@ -238,8 +231,8 @@ status delta_watch_open(struct env *env, struct node *node, struct stores *store
     watch->node = node;
     watch->stores = stores;
     watch->options = options;
-    status result =
-        background_start(&watch->background, env, watch_main, watch, "follow-watch", diag);
+    watch->loop = (struct loop){&loop_kind, watch, node};
+    status result = loop_start(&watch->loop, env, diag);
     if (is_ok(result))
         *out = watch;
     else
@@ -251,6 +244,6 @@ void delta_watch_close(struct delta_watch *watch)
 {
     if (watch == NULL)
         return;
-    background_close(&watch->background);
+    background_close(&watch->loop.background);
     mem_free(watch);
 }

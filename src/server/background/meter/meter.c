@@ -6,19 +6,18 @@
 #include "server/background/meter/meter.h"
 
 #include "base/condition.h"
-#include "io/env/background.h"
 #include "replica/node/proposal.h"
+#include "server/background/loop.h"
 #include "server/background/meter/pass.h"
 #include "state/kv/cluster_version.h"
 
 enum { ARENA_BYTES = 256 << 20, DISK_STEP_BYTES = 64 << 20 };
-static const uint64_t round_ns = UINT64_C(1000000000);
 static const uint64_t day_ns = UINT64_C(86400) * 1000000000;
 
 struct meter {
     struct meter_config config;
     struct meter_host host;
-    struct background background;
+    struct loop loop;
     uint64_t due_ns; /* 0: this node does not lead */
     uint64_t tidy_ns;
     struct catalog_warehouse *warehouses;
@@ -69,7 +68,7 @@ status meter_store_own(struct node *node, struct loads *loads,
 static bool go_on(struct meter_host *host)
 {
     struct meter *meter = CONTAINER_OF(host, struct meter, host);
-    return node_is_leader(host->node) && !background_is_stopping(&meter->background);
+    return loop_may_go_on(&meter->loop);
 }
 
 static status list_warehouses(struct catalog_context *context, void *user)
@@ -101,35 +100,40 @@ static void run_passes(struct meter *meter, bool tidies, struct arena *arena)
     }
 }
 
-static void *meter_main(void *argument)
+static status lead(void *owner, struct arena *arena, struct diag *diag)
 {
-    struct meter *meter = argument;
-    const struct meter_config *config = &meter->config;
-    const uint64_t every_ns = config->every_ms * 1000000;
-    while (background_pause(&meter->background, round_ns)) {
-        uint64_t now_ns = config->env->ops->monotonic_ns(config->env);
-        struct node_status node;
-        struct arena arena;
-        node_status(config->node, &node);
-        bool has_meters = node.version >= CLUSTER_VERSION_0_3_6;
-        if (has_meters && !node.is_leader && node.leader_id != 0)
-            loads_send(config->loads, config->node, now_ns);
-        if (!has_meters || !node.is_leader || every_ns == 0) {
-            meter->due_ns = 0;
-            continue;
-        }
-        meter->due_ns = meter->due_ns == 0 ? now_ns + every_ns : meter->due_ns;
-        if (now_ns < meter->due_ns)
-            continue;
-        bool tidies = now_ns >= meter->tidy_ns;
-        meter->tidy_ns = tidies ? now_ns + day_ns : meter->tidy_ns;
-        arena_init(&arena, allocator_heap(), ARENA_BYTES);
-        run_passes(meter, tidies, &arena);
-        arena_deinit(&arena);
-        meter->due_ns = config->env->ops->monotonic_ns(config->env) + every_ns;
-    }
-    return NULL;
+    struct meter *meter = owner;
+    (void)diag;
+    struct env *env = meter->config.env;
+    uint64_t every_ns = meter->config.every_ms * 1000000, now_ns = env->ops->monotonic_ns(env);
+    struct node_status node;
+    node_status(meter->config.node, &node);
+    if (node.version < CLUSTER_VERSION_0_3_6 || every_ns == 0)
+        return OK;
+    meter->due_ns = meter->due_ns == 0 ? now_ns + every_ns : meter->due_ns;
+    if (now_ns < meter->due_ns)
+        return OK;
+    bool tidies = now_ns >= meter->tidy_ns;
+    meter->tidy_ns = tidies ? now_ns + day_ns : meter->tidy_ns;
+    run_passes(meter, tidies, arena);
+    meter->due_ns = env->ops->monotonic_ns(env) + every_ns;
+    return OK;
 }
+
+static void follow(void *owner, struct arena *arena)
+{
+    struct meter *meter = owner;
+    (void)arena;
+    const struct meter_config *config = &meter->config;
+    struct node_status node;
+    node_status(config->node, &node);
+    if (node.version >= CLUSTER_VERSION_0_3_6 && !node.is_leader && node.leader_id != 0)
+        loads_send(config->loads, config->node, config->env->ops->monotonic_ns(config->env));
+    meter->due_ns = 0;
+}
+
+static const struct loop_kind loop_kind = {
+    .name = "meters", .pause_ms = 1000, .lead = lead, .follow = follow};
 
 status meter_open(const struct meter_config *config, struct diag *diag, struct meter **out)
 {
@@ -139,8 +143,8 @@ status meter_open(const struct meter_config *config, struct diag *diag, struct m
     meter->config = *config;
     meter->host =
         (struct meter_host){config->node, config->stores, config->options, config->log, go_on};
-    status result =
-        background_start(&meter->background, config->env, meter_main, meter, "meters", diag);
+    meter->loop = (struct loop){&loop_kind, meter, config->node};
+    status result = loop_start(&meter->loop, config->env, diag);
     if (is_ok(result))
         *out = meter;
     else
@@ -152,6 +156,6 @@ void meter_close(struct meter *meter)
 {
     if (meter == NULL)
         return;
-    background_close(&meter->background);
+    background_close(&meter->loop.background);
     mem_free(meter);
 }

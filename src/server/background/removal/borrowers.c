@@ -12,14 +12,13 @@
  */
 #include "server/background/removal/borrowers.h"
 
-#include "io/env/background.h"
 #include "replica/node/proposal.h"
+#include "server/background/loop.h"
 #include "server/background/removal/borrowed_folders.h"
 #include "state/kv/cluster_version.h"
 #include "state/kv/keys.h"
 
 enum { ARENA_BYTES = 256 << 20, KEPT_BYTES = 1 << 16, TABLES_AT_ONCE = 200, WALK_SHARE = 20 };
-static const uint64_t pace_ns = UINT64_C(300000000000);
 
 struct unread {
     struct borrower table; /* its id is 0 once it is recorded */
@@ -31,7 +30,7 @@ struct borrowers {
     struct node *node;
     struct stores *stores;
     const struct catalog_options *options;
-    struct background background;
+    struct loop loop;
     pthread_mutex_t lock; /* of what follows; held while tables are read */
     struct arena list_arena;
     struct buf unread;
@@ -161,7 +160,7 @@ static status flush(struct update *update)
 static bool go_on(void *user)
 {
     struct borrowers *borrowers = user;
-    return !background_is_stopping(&borrowers->background) && node_is_leader(borrowers->node);
+    return loop_may_go_on(&borrowers->loop);
 }
 
 static bool matters(const struct update *update, const struct unread *other)
@@ -235,16 +234,16 @@ status borrowers_update(struct borrowers *borrowers, const struct catalog_drop_j
 
 /* --- the thread --- */
 
-static void *borrowers_main(void *argument)
+static status lead(void *owner, struct arena *arena, struct diag *diag)
 {
-    struct borrowers *borrowers = argument;
-    while (background_pause(&borrowers->background, pace_ns)) {
-        struct diag diag = {.count = 0};
-        if (node_is_leader(borrowers->node)) /* a deletion meets a failure again, and reports it */
-            (void)is_ok(borrowers_update(borrowers, NULL, now_ns(borrowers), &diag));
-    }
-    return NULL;
+    struct borrowers *borrowers = owner;
+    (void)arena;
+    /* A deletion meets a failure again, and reports it. */
+    return borrowers_update(borrowers, NULL, now_ns(borrowers), diag);
 }
+
+static const struct loop_kind loop_kind = {
+    .name = "borrowers", .pause_ms = 5 * 60 * 1000, .lead = lead};
 
 static void destroy(struct borrowers *borrowers)
 {
@@ -266,8 +265,8 @@ status borrowers_open(struct env *env, struct node *node, struct stores *stores,
     borrowers->options = options;
     pthread_mutex_init(&borrowers->lock, NULL);
     arena_init(&borrowers->list_arena, allocator_heap(), ARENA_BYTES);
-    status result =
-        background_start(&borrowers->background, env, borrowers_main, borrowers, "borrowers", diag);
+    borrowers->loop = (struct loop){&loop_kind, borrowers, node};
+    status result = loop_start(&borrowers->loop, env, diag);
     if (!is_ok(result)) {
         destroy(borrowers);
         return result;
@@ -278,13 +277,13 @@ status borrowers_open(struct env *env, struct node *node, struct stores *stores,
 
 void borrowers_stop(struct borrowers *borrowers)
 {
-    background_stop(&borrowers->background);
+    background_stop(&borrowers->loop.background);
 }
 
 void borrowers_close(struct borrowers *borrowers)
 {
     if (borrowers == NULL)
         return;
-    background_close(&borrowers->background);
+    background_close(&borrowers->loop.background);
     destroy(borrowers);
 }

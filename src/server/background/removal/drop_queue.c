@@ -21,8 +21,8 @@
  */
 #include "server/background/removal/drop_queue.h"
 
-#include "io/env/background.h"
 #include "replica/node/proposal.h"
+#include "server/background/loop.h"
 #include "server/background/removal/purgers.h"
 #include "state/catalog/administration.h"
 #include "state/catalog/removal/screen.h"
@@ -59,7 +59,7 @@ struct drop_queue {
     size_t finished_count; /* jobs of this round */
     uint64_t listed_ns;    /* when they were listed */
     uint64_t term;         /* in which J5 was done */
-    struct background background;
+    struct loop loop;
     size_t waiting_count;
     struct waiting waiting[WAITING_MAX]; /* J3; used only by the thread */
 };
@@ -93,7 +93,7 @@ static status delete_rows(struct drop_queue *queue, const struct catalog_drop_jo
                           struct diag *diag)
 {
     struct step step = {.job = *job};
-    while (!step.done && !background_is_stopping(&queue->background))
+    while (!step.done && !background_is_stopping(&queue->loop.background))
         TRY(propose(queue, &drop_step, &step, diag));
     return OK;
 }
@@ -125,7 +125,7 @@ static const struct command_operation drop_prepare = {"DROP_SWEEP", apply_prepar
 static status prepare(struct drop_queue *queue, bool claims, uint32_t warehouse, struct diag *diag)
 {
     struct preparation wanted = {.claims = claims, .warehouse = warehouse};
-    while (!wanted.done && !background_is_stopping(&queue->background))
+    while (!wanted.done && !background_is_stopping(&queue->loop.background))
         TRY(propose(queue, &drop_prepare, &wanted, diag));
     return OK;
 }
@@ -286,7 +286,8 @@ static void try_jobs(struct drop_queue *queue, const struct round *round)
 {
     struct group group = {.count = 0};
     queue->passed_count = 0;
-    for (size_t i = 0; i < round->job_count && !background_is_stopping(&queue->background); i++) {
+    for (size_t i = 0; i < round->job_count && !background_is_stopping(&queue->loop.background);
+         i++) {
         const struct catalog_drop_job *job = &round->jobs[i];
         bool is_alone = job->purge || job->progress.removed > 0 ||
                         find_waiting(queue, job) != NULL || purgers_have(&queue->purgers, job);
@@ -325,53 +326,55 @@ static status end_left_holds(struct drop_queue *queue, struct arena *arena, stru
     return result;
 }
 
-static status run_round(struct drop_queue *queue)
-{
-    struct round round = {.due = false};
-    struct arena arena;
-    struct diag diag = {0};
-    arena_init(&arena, allocator_heap(), ARENA_MAX_BYTES);
-    status result = end_left_holds(queue, &arena, &diag);
-    if (is_ok(result))
-        result = read_state(queue, &arena, &diag, &round);
-    queue->listed_ns = queue->env->ops->monotonic_ns(queue->env);
-    if (is_ok(result) && round.no_claims)
-        result = prepare(queue, true, 0, &diag);
-    if (is_ok(result) && round.due)
-        result = prepare(queue, false, 0, &diag);
-    for (size_t i = 0; is_ok(result) && i < round.gone_count; i++)
-        result = prepare(queue, false, round.gone[i], &diag);
-    if (is_ok(result))
-        try_jobs(queue, &round);
-    arena_deinit(&arena);
-    return result;
-}
-
 /* J4 */
 static uint64_t pause_of(const struct drop_queue *queue)
 {
     return queue->finished_count > 1 ? 0 : queue->passed_count > 0 ? patience_ns : second_ns;
 }
 
-static void *drop_queue_main(void *argument)
+/* Purges that outlast their round are collected here, even after the node has lost the lead
+ * (J2). */
+static void finish_purges(struct drop_queue *queue)
 {
-    struct drop_queue *queue = argument;
-    while (background_pause(&queue->background, pause_of(queue))) {
-        queue->finished_count = 0;
-        for (size_t i = 0; i < PURGERS; i++) /* J2 */
-            finish_purge(queue, &queue->purgers.each[i], 0);
-        if (!node_is_leader(queue->node)) {
-            queue->waiting_count = 0;
-            continue; /* only the leader carries out drop jobs */
-        }
-        status result = run_round(queue);
-        if (!is_ok(result) && result.code != STATUS_UNAVAILABLE)
-            LOG(queue->log, WARN, "drop.round.failed",
-                "a round over the drop jobs failed; trying again",
-                CSTR("code", status_name(result.code)));
-    }
-    return NULL;
+    queue->finished_count = 0;
+    for (size_t i = 0; i < PURGERS; i++)
+        finish_purge(queue, &queue->purgers.each[i], 0);
 }
+
+static status lead(void *owner, struct arena *arena, struct diag *diag)
+{
+    struct drop_queue *queue = owner;
+    struct round round = {.due = false};
+    finish_purges(queue);
+    status result = end_left_holds(queue, arena, diag);
+    if (is_ok(result))
+        result = read_state(queue, arena, diag, &round);
+    queue->listed_ns = queue->env->ops->monotonic_ns(queue->env);
+    if (is_ok(result) && round.no_claims)
+        result = prepare(queue, true, 0, diag);
+    if (is_ok(result) && round.due)
+        result = prepare(queue, false, 0, diag);
+    for (size_t i = 0; is_ok(result) && i < round.gone_count; i++)
+        result = prepare(queue, false, round.gone[i], diag);
+    if (is_ok(result))
+        try_jobs(queue, &round);
+    queue->loop.pause_ns = pause_of(queue);
+    return result;
+}
+
+static void follow(void *owner, struct arena *arena)
+{
+    struct drop_queue *queue = owner;
+    (void)arena;
+    finish_purges(queue);
+    queue->waiting_count = 0;
+}
+
+static const struct loop_kind loop_kind = {.name = "drop-queue",
+                                           .pause_ms = 1000,
+                                           .lead = lead,
+                                           .follow = follow,
+                                           .failure_event = "drop.round.failed"};
 
 status drop_queue_open(struct env *env, struct node *node, struct stores *stores, struct gate *gate,
                        struct inboxes *inboxes, const struct catalog_options *options,
@@ -385,10 +388,10 @@ status drop_queue_open(struct env *env, struct node *node, struct stores *stores
     queue->options = options;
     queue->log = log;
     queue->purgers =
-        (struct purgers){env, node, stores, gate, inboxes, options, log, &queue->background};
+        (struct purgers){env, node, stores, gate, inboxes, options, log, &queue->loop.background};
     purgers_init(&queue->purgers);
-    status result =
-        background_start(&queue->background, env, drop_queue_main, queue, "drop-queue", diag);
+    queue->loop = (struct loop){&loop_kind, queue, node, log};
+    status result = loop_start(&queue->loop, env, diag);
     if (!is_ok(result)) {
         purgers_deinit(&queue->purgers);
         mem_free(queue);
@@ -407,8 +410,8 @@ void drop_queue_close(struct drop_queue *queue)
 {
     if (queue == NULL)
         return;
-    background_stop(&queue->background);
+    background_stop(&queue->loop.background);
     purgers_deinit(&queue->purgers);
-    background_close(&queue->background);
+    background_close(&queue->loop.background);
     mem_free(queue);
 }

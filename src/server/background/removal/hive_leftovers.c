@@ -11,8 +11,8 @@
  */
 #include "server/background/removal/hive_leftovers.h"
 
-#include "io/env/background.h"
 #include "replica/node/proposal.h"
+#include "server/background/loop.h"
 #include "state/catalog/hive/hive.h"
 
 enum { BATCH_MAX = 256, ARENA_BYTES = 128 << 20, KEPT_BYTES = 64 << 10 };
@@ -24,7 +24,8 @@ struct hive_leftovers {
     struct gate *gate;
     const struct catalog_options *options;
     struct log *log;
-    struct background background;
+    uint64_t pause_ns; /* It doubles after each round with a failure. */
+    struct loop loop;
     pthread_cond_t turn_ended;
     struct hive_turn *turns; /* under the lock of `background` */
 };
@@ -41,15 +42,15 @@ static bool is_taken(const struct hive_leftovers *self, const struct hive_turn *
 
 static bool take_turn(struct hive_leftovers *self, struct hive_turn *turn, bool waits)
 {
-    pthread_mutex_lock(&self->background.lock);
+    pthread_mutex_lock(&self->loop.background.lock);
     while (waits && is_taken(self, turn))
-        pthread_cond_wait(&self->turn_ended, &self->background.lock);
+        pthread_cond_wait(&self->turn_ended, &self->loop.background.lock);
     bool is_free = !is_taken(self, turn);
     if (is_free) {
         turn->next = self->turns;
         self->turns = turn;
     }
-    pthread_mutex_unlock(&self->background.lock);
+    pthread_mutex_unlock(&self->loop.background.lock);
     return is_free;
 }
 
@@ -60,13 +61,13 @@ void hive_leftovers_begin_turn(struct hive_leftovers *self, struct hive_turn *tu
 
 void hive_leftovers_end_turn(struct hive_leftovers *self, struct hive_turn *turn)
 {
-    pthread_mutex_lock(&self->background.lock);
+    pthread_mutex_lock(&self->loop.background.lock);
     struct hive_turn **at = &self->turns;
     while (*at != turn)
         at = &(*at)->next;
     *at = turn->next;
     pthread_cond_broadcast(&self->turn_ended);
-    pthread_mutex_unlock(&self->background.lock);
+    pthread_mutex_unlock(&self->loop.background.lock);
 }
 
 /* --- one batch of a table's leftovers --- */
@@ -275,7 +276,7 @@ static status empty_folder(struct batch *batch, struct gate_outcome *outcome)
 
     buf_init(&from, &batch->arena, SIZE_MAX);
     do {
-        if (background_is_stopping(&batch->self->background))
+        if (background_is_stopping(&batch->self->loop.background))
             return FAIL(batch->diag, CANCELLED, "the node is stopping");
         buf_clear(&from);
         buf_str(&from, page.next);
@@ -387,7 +388,7 @@ static bool finish_warehouse(struct hive_leftovers *self, const struct catalog_w
     struct str after = {"", 0};
     bool is_well = true;
 
-    while (after.data != NULL && !background_is_stopping(&self->background)) {
+    while (after.data != NULL && !background_is_stopping(&self->loop.background)) {
         struct diag diag = {0};
         struct arena arena;
         struct buf found;
@@ -403,35 +404,33 @@ static bool finish_warehouse(struct hive_leftovers *self, const struct catalog_w
     return is_well;
 }
 
-static bool run_round(struct hive_leftovers *self)
+static status lead(void *owner, struct arena *arena, struct diag *diag)
 {
+    struct hive_leftovers *self = owner;
     struct catalog_warehouse *all = NULL;
     struct kv_snapshot *snapshot = NULL;
-    struct diag diag = {0};
-    struct arena arena;
     size_t count = 0;
     bool is_well = true;
-
-    if (!node_is_leader(self->node) || !is_ok(node_read_own(self->node, &diag, &snapshot)))
-        return true;
-    arena_init(&arena, allocator_heap(), ARENA_BYTES);
-    status listed = catalog_warehouse_list(&snapshot->reader, &arena, &diag, &all, &count);
+    TRY(node_read_own(self->node, diag, &snapshot));
+    status listed = catalog_warehouse_list(&snapshot->reader, arena, diag, &all, &count);
     kv_snapshot_close(snapshot);
-    for (size_t i = 0; is_ok(listed) && i < count; i++)
-        is_well &= finish_warehouse(self, &all[i], &arena);
-    arena_deinit(&arena);
-    return is_well;
+    TRY(listed);
+    for (size_t i = 0; i < count; i++)
+        is_well &= finish_warehouse(self, &all[i], arena);
+    self->pause_ns = is_well ? second_ns : u64_min(2 * self->pause_ns, 60 * second_ns);
+    self->loop.pause_ns = self->pause_ns;
+    return OK;
 }
 
-/* After a failure it waits twice as long each time, up to a minute. */
-static void *leftovers_main(void *argument)
+static void follow(void *owner, struct arena *arena)
 {
-    struct hive_leftovers *self = argument;
-
-    for (uint64_t pause_ns = second_ns; background_pause(&self->background, pause_ns);)
-        pause_ns = run_round(self) ? second_ns : u64_min(2 * pause_ns, 60 * second_ns);
-    return NULL;
+    struct hive_leftovers *self = owner;
+    (void)arena;
+    self->pause_ns = second_ns;
 }
+
+static const struct loop_kind loop_kind = {
+    .name = "hive-leftovers", .pause_ms = 1000, .lead = lead, .follow = follow};
 
 status hive_leftovers_open(struct env *env, struct node *node, struct stores *stores,
                            struct gate *gate, const struct catalog_options *options,
@@ -441,10 +440,10 @@ status hive_leftovers_open(struct env *env, struct node *node, struct stores *st
 
     if (self == NULL)
         return FAIL(diag, NOMEM, "could not start the removal of the files of Hive tables");
-    *self = (struct hive_leftovers){node, stores, gate, options, log};
+    *self = (struct hive_leftovers){node, stores, gate, options, log, .pause_ns = second_ns};
     pthread_cond_init(&self->turn_ended, NULL);
-    status result =
-        background_start(&self->background, env, leftovers_main, self, "hive-leftovers", diag);
+    self->loop = (struct loop){&loop_kind, self, node};
+    status result = loop_start(&self->loop, env, diag);
     if (!is_ok(result)) {
         pthread_cond_destroy(&self->turn_ended);
         mem_free(self);
@@ -458,7 +457,7 @@ void hive_leftovers_close(struct hive_leftovers *self)
 {
     if (self == NULL)
         return;
-    background_close(&self->background);
+    background_close(&self->loop.background);
     pthread_cond_destroy(&self->turn_ended);
     mem_free(self);
 }

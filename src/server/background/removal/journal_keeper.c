@@ -4,19 +4,17 @@
  */
 #include "server/background/removal/journal_keeper.h"
 
-#include "io/env/background.h"
+#include "server/background/loop.h"
 #include "server/background/removal/journal.h"
 #include "state/catalog/removal/owner.h"
 #include "state/catalog/removal/screen.h"
 
-enum { ARENA_BYTES = 256 << 20 };
 static const uint64_t day_ms = UINT64_C(24) * 3600 * 1000;
-static const uint64_t pause_ns = UINT64_C(600) * 1000000000;
 
 struct journal_keeper {
     const struct ownership_config *config;
     struct ownership *ownership;
-    struct background background;
+    struct loop loop;
     uint64_t trimmed_ms; /* by the log's clock */
 };
 
@@ -56,39 +54,29 @@ static void trim(struct journal_keeper *keeper, const struct warehouse_journal *
             TEXT("warehouse", each->journal.root), CSTR("why", diag_message(&diag, result.code)));
 }
 
-static void trim_all(struct journal_keeper *keeper)
+static status lead(void *owner, struct arena *arena, struct diag *diag)
 {
+    struct journal_keeper *keeper = owner;
+    uint64_t now_ms = node_log_time_ms(keeper->config->node);
     struct kv_snapshot *snapshot = NULL;
-    struct diag diag = {.count = 0};
-    struct arena arena;
     struct buf all;
-    if (!is_ok(node_read_own(keeper->config->node, &diag, &snapshot)))
-        return;
-    arena_init(&arena, allocator_heap(), ARENA_BYTES);
-    buf_init(&all, &arena, SIZE_MAX);
-    struct catalog_context context = {.view = &snapshot->reader, .arena = &arena, .diag = &diag};
-    bool is_listed = is_ok(list_journals(keeper, &context, &all));
+    if (now_ms < keeper->trimmed_ms + day_ms || now_ms < DELETION_MEMORY_MS)
+        return OK;
+    keeper->trimmed_ms = now_ms;
+    TRY(node_read_own(keeper->config->node, diag, &snapshot));
+    buf_init(&all, arena, SIZE_MAX);
+    struct catalog_context context = {.view = &snapshot->reader, .arena = arena, .diag = diag};
+    status listed = list_journals(keeper, &context, &all);
     kv_snapshot_close(snapshot);
-    for (size_t i = 0; is_listed && i < BUF_COUNT(all, struct warehouse_journal) &&
-                       !background_is_stopping(&keeper->background);
-         i++)
+    TRY(listed);
+    for (size_t i = 0;
+         i < BUF_COUNT(all, struct warehouse_journal) && loop_may_go_on(&keeper->loop); i++)
         trim(keeper, &BUF_ITEMS(all, struct warehouse_journal)[i]);
-    arena_deinit(&arena);
+    return OK;
 }
 
-static void *keeper_main(void *argument)
-{
-    struct journal_keeper *keeper = argument;
-    while (background_pause(&keeper->background, pause_ns)) {
-        uint64_t now_ms = node_log_time_ms(keeper->config->node);
-        if (!node_is_leader(keeper->config->node) || now_ms < keeper->trimmed_ms + day_ms ||
-            now_ms < DELETION_MEMORY_MS)
-            continue;
-        keeper->trimmed_ms = now_ms;
-        trim_all(keeper);
-    }
-    return NULL;
-}
+static const struct loop_kind loop_kind = {
+    .name = "journal-trim", .pause_ms = 10 * 60 * 1000, .lead = lead};
 
 status journal_keeper_open(const struct ownership_config *config, struct ownership *ownership,
                            struct diag *diag, struct journal_keeper **out)
@@ -98,8 +86,8 @@ status journal_keeper_open(const struct ownership_config *config, struct ownersh
         return FAIL(diag, NOMEM, "could not start the trimming of journals");
     keeper->config = config;
     keeper->ownership = ownership;
-    status result = background_start(&keeper->background, config->env, keeper_main, keeper,
-                                     "journal-trim", diag);
+    keeper->loop = (struct loop){&loop_kind, keeper, config->node};
+    status result = loop_start(&keeper->loop, config->env, diag);
     if (!is_ok(result)) {
         mem_free(keeper);
         return result;
@@ -112,6 +100,6 @@ void journal_keeper_close(struct journal_keeper *keeper)
 {
     if (keeper == NULL)
         return;
-    background_close(&keeper->background);
+    background_close(&keeper->loop.background);
     mem_free(keeper);
 }

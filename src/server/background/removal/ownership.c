@@ -18,9 +18,9 @@
 #include "server/background/removal/ownership.h"
 
 #include "base/condition.h"
-#include "io/env/background.h"
 #include "io/env/origin.h"
 #include "replica/node/proposal.h"
+#include "server/background/loop.h"
 #include "server/background/removal/marker.h"
 #include "state/catalog/removal/holdings.h"
 #include "state/catalog/removal/owner.h"
@@ -30,7 +30,6 @@
 
 enum { SLOTS = 32, ARENA_BYTES = 256 << 20, STEPS_MAX = 16, IMPORTED_COUNTED = 1000 };
 enum { RENEWAL_MS = 30000, RENEWAL_MS_A_WAREHOUSE = 250, LOOK_AGAIN_MS = 3000 };
-static const uint64_t pace_ns = UINT64_C(100000000);
 static const uint64_t second_ns = UINT64_C(1000000000);
 static const uint64_t renewal_ns_max = UINT64_C(20000000000); /* N4 */
 
@@ -49,7 +48,7 @@ struct ownership {
     /* For the thread alone. */
     uint64_t leads_since_ms; /* by the log's time; 0: this node does not lead */
     uint64_t round_ms, looked_again_ms;
-    struct background background;
+    struct loop loop;
     struct slot slots[SLOTS];
 };
 
@@ -371,37 +370,37 @@ static status run_round(struct ownership *ownership, uint64_t now_ms, struct are
     TRY(result);
     sweep_conditions(ownership);
     for (size_t i = 0; i < BUF_COUNT(due, uint32_t); i++)
-        if (!background_is_stopping(&ownership->background))
+        if (!background_is_stopping(&ownership->loop.background))
             (void)is_ok(prove(ownership, BUF_ITEMS(due, uint32_t)[i], true, diag));
     return OK;
 }
 
-static void *ownership_main(void *argument)
+static status lead(void *owner, struct arena *arena, struct diag *diag)
 {
-    struct ownership *ownership = argument;
-    struct arena arena;
-    arena_init(&arena, allocator_heap(), ARENA_BYTES);
-    for (uint64_t pause_ns = 0; background_pause(&ownership->background, pause_ns);) {
-        uint64_t now_ms = node_log_time_ms(ownership->config.node);
-        bool leads = node_is_leader(ownership->config.node);
-        struct diag diag = {.count = 0};
-        pause_ns = pace_ns;
-        arena_rewind(&arena, 1 << 16);
-        (void)is_ok(settle_copy(ownership, &arena, &diag));
-        if (!leads && ownership->leads_since_ms != 0)
-            sweep_conditions(ownership);
-        if (!leads || ownership->leads_since_ms == 0) {
-            ownership->leads_since_ms = leads ? now_ms : 0;
-            ownership->round_ms = 0;
-        }
-        if (leads && now_ms >= ownership->round_ms + 1000) {
-            ownership->round_ms = now_ms;
-            (void)is_ok(run_round(ownership, now_ms, &arena, &diag));
-        }
-    }
-    arena_deinit(&arena);
-    return NULL;
+    struct ownership *ownership = owner;
+    uint64_t now_ms = node_log_time_ms(ownership->config.node);
+    (void)is_ok(settle_copy(ownership, arena, diag));
+    if (ownership->leads_since_ms == 0)
+        ownership->leads_since_ms = now_ms;
+    if (now_ms < ownership->round_ms + 1000)
+        return OK;
+    ownership->round_ms = now_ms;
+    return run_round(ownership, now_ms, arena, diag);
 }
+
+static void follow(void *owner, struct arena *arena)
+{
+    struct ownership *ownership = owner;
+    struct diag ignored = {.count = 0};
+    (void)is_ok(settle_copy(ownership, arena, &ignored));
+    if (ownership->leads_since_ms != 0)
+        sweep_conditions(ownership);
+    ownership->leads_since_ms = 0;
+    ownership->round_ms = 0;
+}
+
+static const struct loop_kind loop_kind = {
+    .name = "ownership", .pause_ms = 100, .lead = lead, .follow = follow, .begins_at_once = true};
 
 static void destroy(struct ownership *ownership)
 {
@@ -427,8 +426,8 @@ status ownership_open(const struct ownership_config *config, struct diag *diag,
     pthread_mutex_init(&ownership->copying, NULL);
     for (size_t i = 0; i < SLOTS; i++)
         pthread_mutex_init(&ownership->slots[i].lock, NULL);
-    status result = background_start(&ownership->background, config->env, ownership_main, ownership,
-                                     "ownership", diag);
+    ownership->loop = (struct loop){&loop_kind, ownership, config->node};
+    status result = loop_start(&ownership->loop, config->env, diag);
     if (!is_ok(result)) {
         destroy(ownership);
         return result;
@@ -441,6 +440,6 @@ void ownership_close(struct ownership *ownership)
 {
     if (ownership == NULL)
         return;
-    background_close(&ownership->background);
+    background_close(&ownership->loop.background);
     destroy(ownership);
 }
