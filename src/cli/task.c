@@ -9,6 +9,7 @@
 #include "cli/verb.h"
 #include "state/access/access.h"
 #include "state/catalog/maintenance/retention.h"
+#include "state/jobs/kinds.h"
 
 #include <inttypes.h>
 #include <poll.h>
@@ -192,7 +193,8 @@ static status write_task(struct cli *cli, const struct table_task *task, const s
     jw_key(&w, "kind");
     jw_cstr(&w, task->kind);
     jw_key(&w, "queue");
-    jw_cstr(&w, args_has(cli->args, "queue") ? args_get(cli->args, "queue") : task->queue);
+    jw_cstr(&w, args_has(cli->args, "queue") ? args_get(cli->args, "queue")
+                                             : jobs_kind_queue(str_from(task->kind)));
     TRY(task_write_needs(cli, &w, diag));
     jw_key(&w, "band");
     jw_cstr(&w, "interactive");

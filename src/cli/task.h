@@ -16,8 +16,7 @@ int task_outcome(struct cli *cli, const struct reply *reply);
 status task_write_needs(struct cli *cli, struct json_writer *w, struct diag *diag);
 
 struct table_task {
-    const char *kind;
-    const char *queue; /* "catalog": the servers do it; "tables": a worker */
+    const char *kind; /* a name in state/jobs/kinds.def */
     /* Members of the input beside the table's name and "dry-run"; may be NULL. */
     status (*write)(struct cli *cli, struct json_writer *w, struct diag *diag);
 };

@@ -2,18 +2,16 @@
 /*
  * kinds.c - finds the function for a kind of task.
  */
+#include "state/jobs/kinds.h"
+
 #include "worker/task.h"
 
-static const struct task_kind kinds[] = {
-#define WORKER_KIND(name, function) {name, worker_##function},
-#include "state/jobs/worker_kinds.def"
-#undef WORKER_KIND
-};
-
-const struct task_kind *task_kind_find(struct str name)
+worker_function *worker_function_of(struct str kind)
 {
-    for (size_t i = 0; i < COUNTOF(kinds); i++)
-        if (str_is(name, kinds[i].name))
-            return &kinds[i];
-    return NULL;
+    static worker_function *const functions[JOBS_KINDS] = {
+#define WORKER_KIND(id, name, function, ...) [JOBS_KIND_##id] = worker_##function,
+#include "state/jobs/kinds.def"
+    };
+    const struct jobs_kind *known = jobs_kind_find(kind);
+    return known != NULL ? functions[known->id] : NULL;
 }

@@ -3,7 +3,7 @@
 /*
  * task.h - one task as the code that does its work sees it.
  *
- * A kind of work is one line of state/jobs/worker_kinds.def: a name, and a function that runs in a
+ * A kind of work is one line of state/jobs/kinds.def: a name, and a function that runs in a
  * thread of its own and returns when the work is done. The function writes its result into
  * `result`. If it fails, the class of its status decides: RETRY and UNKNOWN mean another attempt
  * after a while, CONFLICT another attempt soon, and all others that the task is given up. A kind
@@ -92,10 +92,6 @@ void worker_task_step_begin(struct worker_task *task);
 /* `facts` has the name and the attributes. */
 void worker_task_step_end(struct worker_task *task, status result, struct span_facts facts);
 
-struct task_kind {
-    const char *name;
-    status (*run)(struct worker_task *task, struct diag *diag);
-};
 /* task_per_table.c: for a task without a table, makes a task for each table of its namespace or
  * warehouse. */
 status worker_make_task_per_table(struct worker_task *task, struct diag *diag);
@@ -109,24 +105,11 @@ status worker_run_rewriter(struct worker_task *task, struct str request, struct 
 /* compact_program.c: as worker_run_program for a compaction, which is planned first if it has
  * bounds. */
 status worker_compact_by_program(struct worker_task *task, const char *path, struct diag *diag);
-/* NULL: there is no kind of that name. */
-const struct task_kind *task_kind_find(struct str name);
 
-/* rewrite_manifests.c: the same files in fewer manifests. */
-status worker_rewrite_manifests(struct worker_task *task, struct diag *diag);
-/* verify_table.c: every file of the branches and tags is there and has its size. */
-status worker_verify_table(struct worker_task *task, struct diag *diag);
-/* repair_table.c: takes lost files out of the table. */
-status worker_repair_table(struct worker_task *task, struct diag *diag);
-/* compact.c: replaces small files, and files with many deletes, with few good ones. */
-status worker_compact(struct worker_task *task, struct diag *diag);
-/* expire_rows.c: removes expired data from the table. */
-status worker_expire_rows(struct worker_task *task, struct diag *diag);
-/* find_unneeded.c: finds the files that the leader may delete. */
-status worker_find_unneeded_files(struct worker_task *task, struct diag *diag);
-/* move_storage_class.c: moves old data to cheaper storage. */
-status worker_move_storage_class(struct worker_task *task, struct diag *diag);
-/* statistics.c: distinct values of columns, and statistics of each partition. */
-status worker_compute_statistics(struct worker_task *task, struct diag *diag);
+typedef status worker_function(struct worker_task *task, struct diag *diag);
+#define WORKER_KIND(id, name, function, ...) worker_function worker_##function;
+#include "state/jobs/kinds.def"
+/* NULL: workers have no kind of that name. */
+worker_function *worker_function_of(struct str kind);
 /* ingest/ingest.c: a part of a pipeline; it ends only when it is taken away. */
 status worker_ingest(struct worker_task *task, struct diag *diag);

@@ -166,23 +166,23 @@ static const char *program_for(const struct worker_options *options, struct str 
 
 static status work(struct worker_task *task, struct diag *diag)
 {
-    const struct task_kind *kind = task_kind_find(task->kind);
+    worker_function *run = worker_function_of(task->kind);
     const char *program = program_for(&task->worker->options, task->kind);
     TRY(jobs_input_check(task->kind, task->input,
                          program != NULL ? JOBS_READ_BY_PROGRAM : JOBS_READ_BY_TARN, diag));
     if (str_is(task->kind, "ingest") && program == NULL)
         return worker_ingest(task, diag);
     bool is_for_dropped = str_is(task->kind, JOBS_FIND_UNNEEDED); /* such a table has no name */
-    if (kind != NULL && json_get(task->input, "table") == NULL && !is_for_dropped)
+    if (run != NULL && json_get(task->input, "table") == NULL && !is_for_dropped)
         return worker_make_task_per_table(task, diag);
     if (program != NULL && str_is(task->kind, "compact"))
         return worker_compact_by_program(task, program, diag);
     if (program != NULL)
         return worker_run_program(task, program, STR(""), diag);
-    if (kind == NULL)
+    if (run == NULL)
         return FAIL(diag, NOT_IMPLEMENTED, "this worker cannot do tasks of the kind \"%.*s\"",
                     STR_ARG(task->kind));
-    status result = kind->run(task, diag);
+    status result = run(task, diag);
     suspicion_after_task(task, result);
     return result;
 }

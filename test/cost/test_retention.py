@@ -249,8 +249,9 @@ def test_an_input_has_only_the_fields_of_its_kind():
 def test_every_kind_and_field_is_declared_and_documented():
     def read(path):
         return (runner.ROOT / path).read_text()
-    declared, page = read("src/state/jobs/inputs.def"), read("docs/jobs.md")
-    for kind in re.findall(r'^WORKER_KIND\((".*?")', read("src/state/jobs/worker_kinds.def"), re.M):
-        assert kind in declared, kind
+    declared, page = read("src/state/jobs/kinds.def"), read("docs/jobs.md")
+    manual = "".join(file.read_text() for file in (runner.ROOT / "docs").glob("*.md"))
+    kinds = re.findall(r'^\w+_KIND\(\w+, "(.*?)"', declared, re.M)
+    assert kinds and [kind for kind in kinds if f"`{kind}`" not in manual] == []
     for name in re.findall(r'^INPUT_FIELD\((?!OF\(FIND\)).*"(.*)", \w+\)$', declared, re.M):
         assert f"`{name}" in page or f"{name}=" in page, name

@@ -217,7 +217,7 @@ static status write_measure(struct cli *cli, struct json_writer *w, struct diag 
 
 int cli_cost_measure(struct cli *cli)
 {
-    static const struct table_task measure = {"measure-bytes", "catalog", write_measure};
+    static const struct table_task measure = {"measure-bytes", write_measure};
     const struct json *made = NULL;
     int exit_code = table_task_run(cli, &measure, &made);
     if (exit_code != CLI_OK)

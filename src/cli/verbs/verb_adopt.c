@@ -98,7 +98,7 @@ static int adopt(struct client *client, const struct name *name, bool *out_follo
 
 int cli_table_adopt(struct cli *cli)
 {
-    static const struct table_task of_hudi = {CATALOG_HUDI_ADOPT, "catalog", NULL};
+    static const struct table_task of_hudi = {CATALOG_HUDI_ADOPT, NULL};
     const struct json *made = NULL;
     struct client client;
     struct name name;

@@ -59,7 +59,7 @@ static status write_expire(struct cli *cli, struct json_writer *w, struct diag *
 
 int cli_table_expire(struct cli *cli)
 {
-    static const struct table_task expire = {"expire-snapshots", "catalog", write_expire};
+    static const struct table_task expire = {"expire-snapshots", write_expire};
     const struct json *made = NULL;
     int exit_code = table_task_run(cli, &expire, &made);
     if (exit_code != CLI_OK || cli->format != CLI_TABLE)
@@ -142,7 +142,7 @@ static void print_condemned(struct cli *cli, const struct json *made)
 
 int cli_table_orphans(struct cli *cli)
 {
-    static const struct table_task orphans = {"remove-orphans", "catalog", write_orphans};
+    static const struct table_task orphans = {"remove-orphans", write_orphans};
     const struct json *made = NULL;
     const struct json *name;
     int exit_code = CLI_OK;
@@ -183,7 +183,7 @@ int cli_table_orphans(struct cli *cli)
 
 int cli_table_rewrite_manifests(struct cli *cli)
 {
-    static const struct table_task rewrite = {"rewrite-manifests", "tables", NULL};
+    static const struct table_task rewrite = {"rewrite-manifests", NULL};
     const struct json *made = NULL;
     int exit_code = table_task_run(cli, &rewrite, &made);
     if (exit_code != CLI_OK || cli->format != CLI_TABLE)

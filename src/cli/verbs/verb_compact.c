@@ -50,7 +50,7 @@ static void print_refusal(struct cli *cli, const struct json *made)
 
 int cli_table_compact(struct cli *cli)
 {
-    static const struct table_task compact = {"compact", "tables", write_compact};
+    static const struct table_task compact = {"compact", write_compact};
     const struct json *made = NULL;
     int exit_code = table_task_run(cli, &compact, &made);
     if (exit_code != CLI_OK || cli->format != CLI_TABLE)
@@ -84,7 +84,7 @@ static void print_column(struct cli *cli, const struct json *column)
 
 int cli_table_analyze(struct cli *cli)
 {
-    static const struct table_task analyze = {"compute-statistics", "tables", write_options};
+    static const struct table_task analyze = {"compute-statistics", write_options};
     const struct json *made = NULL;
     const struct json *column;
     struct str reason = STR("");

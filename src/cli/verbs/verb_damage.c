@@ -29,7 +29,7 @@ static void print_line(FILE *out, struct str text)
 
 int cli_table_verify(struct cli *cli)
 {
-    static const struct table_task verify = {"verify-table", "tables", write_verify};
+    static const struct table_task verify = {"verify-table", write_verify};
     const struct json *made = NULL, *problem;
     int exit_code = table_task_run(cli, &verify, &made);
     if (exit_code != CLI_OK)
@@ -140,8 +140,8 @@ static status write_repair(struct cli *cli, struct json_writer *w, struct diag *
 
 int cli_table_repair(struct cli *cli)
 {
-    static const struct table_task look = {"repair-table", "tables", NULL};
-    static const struct table_task repair = {"repair-table", "tables", write_repair};
+    static const struct table_task look = {"repair-table", NULL};
+    static const struct table_task repair = {"repair-table", write_repair};
     const struct json *found = NULL, *made = NULL;
     struct cli quiet = *cli;
     quiet.dry_run = true;

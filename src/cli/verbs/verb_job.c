@@ -7,7 +7,7 @@
 #include "cli/task.h"
 #include "cli/verb.h"
 #include "cli/verbs/verb_gpu.h"
-#include "server/background/maintenance.h"
+#include "state/jobs/kinds.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -177,7 +177,7 @@ static void write_queue(struct cli *cli, struct json_writer *w)
 {
     const char *queue = args_get(cli->args, "queue");
     if (queue == NULL)
-        queue = maintenance_queue_of(str_from(cli->args->words[1]));
+        queue = jobs_kind_queue(str_from(cli->args->words[1]));
     if (queue == NULL)
         return;
     jw_key(w, "queue");

@@ -2,7 +2,7 @@
 /*
  * catalog_work.c - expire-snapshots and remove-orphans.
  *
- * state/jobs/inputs.def has the fields of their inputs.
+ * state/jobs/kinds.def has the fields of their inputs.
  *
  * Without a table the task is for all tables of the namespace and below it, or of the warehouse,
  * and makes a task for each. Values that are not given come from the table's retention. Files are
@@ -15,7 +15,6 @@
 #include "server/background/catalog_work.h"
 
 #include "base/property.h"
-#include "server/background/delta/tasks.h"
 #include "server/background/meter/meter.h"
 #include "server/background/removal/old_metadata.h"
 #include "server/background/removal/unused_specs.h"
@@ -23,6 +22,7 @@
 #include "state/catalog/ident.h"
 #include "state/catalog/removal/holdings.h"
 #include "state/command/command.h"
+#include "state/jobs/kinds.h"
 #include "state/jobs/names.h"
 #include "state/usage/worth.h"
 
@@ -450,19 +450,15 @@ static status orphans_change(struct catalog_work *work, struct catalog_context *
     return OK;
 }
 
-static const struct catalog_work_kind expire_kind = {"expire-snapshots", expire_prepare, expire_act,
-                                                     expire_change};
-static const struct catalog_work_kind orphans_kind = {"remove-orphans", orphans_prepare,
-                                                      orphans_act, orphans_change};
+const struct catalog_work_kind expire_kind = {expire_prepare, expire_act, expire_change};
+const struct catalog_work_kind orphans_kind = {orphans_prepare, orphans_act, orphans_change};
 
 const struct catalog_work_kind *catalog_work_find(struct str name)
 {
-    static const struct catalog_work_kind *const kinds[] = {
-        &expire_kind,      &orphans_kind,    &delta_follow_kind, &delta_tidy_kind,
-        &hudi_follow_kind, &hudi_adopt_kind, &meter_task_kind};
-
-    for (size_t i = 0; i < COUNTOF(kinds); i++)
-        if (str_is(name, kinds[i]->name))
-            return kinds[i];
-    return NULL;
+    static const struct catalog_work_kind *const steps[JOBS_KINDS] = {
+#define LEADER_KIND(id, name, function, ...) [JOBS_KIND_##id] = &function##_kind,
+#include "state/jobs/kinds.def"
+    };
+    const struct jobs_kind *kind = jobs_kind_find(name);
+    return kind != NULL ? steps[kind->id] : NULL;
 }

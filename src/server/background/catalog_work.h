@@ -50,14 +50,15 @@ struct catalog_work {
 };
 
 struct catalog_work_kind {
-    const char *name;
     status (*prepare)(struct catalog_work *work, struct catalog_context *context);
     status (*act)(struct catalog_work *work, struct diag *diag); /* may be NULL */
     /* `out` is the task's result, a JSON object. */
     status (*change)(struct catalog_work *work, struct catalog_context *context,
                      struct jobs_context *jobs, struct buf *out);
 };
-/* NULL: there is no kind with that name. */
+#define LEADER_KIND(id, name, function, ...) extern const struct catalog_work_kind function##_kind;
+#include "state/jobs/kinds.def"
+/* NULL: the leader has no kind with that name. */
 const struct catalog_work_kind *catalog_work_find(struct str name);
 
 /* For the journal, when the task deletes files of its table. */

@@ -22,6 +22,7 @@
 #include "state/catalog/administration.h"
 #include "state/catalog/ident.h"
 #include "state/catalog/removal/owner.h"
+#include "state/jobs/kinds.h"
 #include "state/jobs/names.h"
 
 #include <inttypes.h>
@@ -100,22 +101,6 @@ static struct catalog_context context_of(const struct visit *visit, struct kv_re
                                     .diag = diag};
 }
 
-static const char *const worker_kinds[] = {
-#define WORKER_KIND(name, function) name,
-#include "state/jobs/worker_kinds.def"
-#undef WORKER_KIND
-};
-
-const char *maintenance_queue_of(struct str kind)
-{
-    if (catalog_work_find(kind) != NULL)
-        return "catalog";
-    for (size_t i = 0; i < COUNTOF(worker_kinds); i++)
-        if (str_is(kind, worker_kinds[i]))
-            return "tables";
-    return NULL;
-}
-
 static const struct json *parsed(struct arena *arena, struct str text)
 {
     struct json_limits limits = json_limits_request();
@@ -168,7 +153,7 @@ static status submit(struct visit *visit, enum maintenance_kind kind, struct job
     TRY(buf_finish(&input, "the input of a task", jobs->diag));
     struct jobs_work work = {
         .kind = name,
-        .queue = str_from(maintenance_queue_of(name)),
+        .queue = str_from(jobs_kind_queue(name)),
         .band = JOBS_MAINTENANCE,
         .input = buf_view(&input),
         .owner = {needs->advice[kind].owner.user, needs->advice[kind].owner.facts},
@@ -214,7 +199,7 @@ static bool is_any_due(const struct maintenance_needs *needs)
     for (int kind = 0; kind < MAINTENANCE_KINDS; kind++) {
         if (!needs->advice[kind].is_due)
             continue;
-        if (maintenance_queue_of(str_from(maintenance_kind_name((enum maintenance_kind)kind))) ==
+        if (jobs_kind_queue(str_from(maintenance_kind_name((enum maintenance_kind)kind))) ==
             NULL) /* C3 */
             return false;
         due = true;

@@ -17,8 +17,6 @@ void maintenance_close(struct maintenance *maintenance);
 /* catalog_maintenance_find, with the tasks and the meters of the context's view. */
 status maintenance_find(struct catalog_context *context, struct str warehouse,
                         const struct catalog_ident *ident, struct maintenance_needs *out);
-/* The queue for tasks of a built-in kind; NULL: there is no such kind. */
-const char *maintenance_queue_of(struct str kind);
 /* Notes a commit that this node has made to the table. Any thread; takes a few nanoseconds if the
  * table is noted already. NULL is fine. */
 void maintenance_note(struct maintenance *maintenance, const struct catalog_commit *commit);

@@ -13,10 +13,10 @@
 
 #include "base/property.h"
 #include "state/access/rows.h"
-#include "state/catalog/delta/delta.h"
 #include "state/catalog/hive/hive.h"
 #include "state/catalog/ident.h"
 #include "state/catalog/maintenance/maintenance_rules.h"
+#include "state/jobs/kinds.h"
 #include "state/jobs/names.h"
 
 enum { SCRATCH_BYTES = 16 << 20 };
@@ -25,46 +25,31 @@ enum { SCRATCH_BYTES = 16 << 20 };
 
 bool access_work_is_builtin(struct str kind)
 {
-    bool is_builtin = str_is(kind, CATALOG_DELTA_FOLLOW) || str_is(kind, CATALOG_DELTA_TIDY) ||
-                      str_is(kind, CATALOG_HUDI_FOLLOW) || str_is(kind, CATALOG_HUDI_ADOPT) ||
-                      str_is(kind, JOBS_MEASURE);
-#define WORKER_KIND(name, function) is_builtin |= str_is(kind, name);
-#include "state/jobs/worker_kinds.def"
-#undef WORKER_KIND
-    for (int each = 0; each < MAINTENANCE_KINDS; each++)
-        is_builtin |= str_is(kind, maintenance_kind_name((enum maintenance_kind)each));
-    return is_builtin;
+    return jobs_kind_find(kind) != NULL;
 }
 
 uint32_t access_work_needs(struct str kind, const struct json *input)
 {
-    bool removes_rows = str_is(kind, "expire-rows") || str_is(kind, "repair-table");
+    const struct jobs_kind *known = jobs_kind_find(kind);
+    enum jobs_right right = known != NULL ? known->right : JOBS_RIGHT_MAINTAIN;
     /* The age that a table gives its branches and tags is the choice of its own writers. */
     bool removes_refs =
         str_is(kind, "expire-snapshots") && !json_is_null(json_get(input, "max-ref-age-ms"));
     bool is_real = !property_flag(input, "dry-run", false);
-    bool writes = (removes_rows || removes_refs) && is_real;
+    bool writes = (right == JOBS_RIGHT_REMOVE_ROWS || removes_refs) && is_real;
     uint64_t grace_ms = RETENTION_GRACE_MS;
     (void)property_as_u64(json_get(input, "grace-ms"), &grace_ms);
     if (str_is(kind, "remove-orphans") && is_real && grace_ms < RETENTION_GRACE_MS)
         return PRIVILEGE_MAINTAIN | PRIVILEGE_OWN;
-    if (str_is(kind, CATALOG_HUDI_ADOPT))
+    if (right == JOBS_RIGHT_ADOPT)
         return PRIVILEGE_ALTER | PRIVILEGE_WRITE;
     return PRIVILEGE_MAINTAIN | (writes ? PRIVILEGE_WRITE : 0);
 }
 
 struct str access_effect_of_work(const struct jobs_work *work)
 {
-    static const char *const effects[][2] = {
-        {"compact", "rewrite-files"},         {"rewrite-manifests", "rewrite-files"},
-        {"expire-rows", "remove-rows"},       {"expire-snapshots", "remove-snapshots"},
-        {"remove-orphans", "delete-files"},   {CATALOG_DELTA_TIDY, "delete-files"},
-        {"move-storage-class", "move-files"}, {"compute-statistics", "set-statistics"},
-        {"repair-table", "remove-rows"}};
-    for (size_t i = 0; i < COUNTOF(effects); i++)
-        if (str_is(work->kind, effects[i][0]))
-            return str_from(effects[i][1]);
-    return STR("");
+    const struct jobs_kind *kind = jobs_kind_find(work->kind);
+    return str_from(kind != NULL ? kind->effect : "");
 }
 
 /* From the weakest to the strongest. */

@@ -15,6 +15,7 @@
 #include "state/catalog/ident.h"
 #include "state/catalog/names.h"
 #include "state/catalog/removal/owner.h"
+#include "state/jobs/kinds.h"
 
 #include <inttypes.h>
 
@@ -34,17 +35,6 @@ status command_check_owner(struct catalog_context *catalog, struct jobs_context 
     return access_as_owner(catalog, &task->work.owner, access_check_pipeline, &pipeline);
 }
 
-static bool is_maintenance(struct str kind)
-{
-    static const char *const kinds[] = {
-        "compact",        "compute-statistics", "expire-rows",  "expire-snapshots",
-        "remove-orphans", "move-storage-class", "repair-table", "rewrite-manifests"};
-    for (size_t i = 0; i < COUNTOF(kinds); i++)
-        if (str_is(kind, kinds[i]))
-            return true;
-    return false;
-}
-
 /* What is wrong with the input or its names is left to the task, which says it better. */
 status command_check_warehouse(struct catalog_context *catalog, const struct jobs_work *work)
 {
@@ -58,7 +48,8 @@ status command_check_warehouse(struct catalog_context *catalog, const struct job
     struct str name = STR("");
     uint64_t table = 0;
     quiet.diag = &ignored;
-    if (!is_maintenance(work->kind) ||
+    const struct jobs_kind *kind = jobs_kind_find(work->kind);
+    if (kind == NULL || !kind->maintains ||
         !is_ok(json_parse(quiet.arena, work->input, &limits, &ignored, &input)) ||
         property_flag(input, "dry-run", false))
         return OK;
@@ -193,8 +184,8 @@ status owned__check_request(const struct command *command, struct command_contex
         return OK; /* the fence refuses it */
     access->owner = task.work.owner.user;
     access->effect = access_effect_of_request(request);
-    if (access->is_enforced && access_work_is_builtin(task.work.kind) &&
-        !str_is(task.work.kind, "expire-rows") && !str_is(task.work.kind, "repair-table"))
+    const struct jobs_kind *kind = jobs_kind_find(task.work.kind);
+    if (access->is_enforced && kind != NULL && kind->right != JOBS_RIGHT_REMOVE_ROWS)
         TRY(access_check_directly(access, request)); /* W2 */
     status result =
         task.is_endless ? OK : command_check_owner(&context->catalog, &context->jobs, &task);

@@ -10,25 +10,11 @@
 
 #include "base/property.h"
 #include "base/suggest.h"
+#include "state/jobs/kinds.h"
 
 enum { SHOWN_MAX = 100, REAL_BYTES_MAX = 32 };
 
-enum kind {
-#define INPUT_KIND(id, name) KIND_##id,
-#define INPUT_FIELD(kinds, name, type)
-#define INPUT_REFUSED(kinds, name, why)
-#include "state/jobs/inputs.def"
-#undef INPUT_KIND
-    KINDS
-};
-static const char *const kind_names[] = {
-#define INPUT_KIND(id, name) name,
-#include "state/jobs/inputs.def"
-#undef INPUT_KIND
-#undef INPUT_FIELD
-#undef INPUT_REFUSED
-};
-_Static_assert(KINDS <= 32, "a set of kinds is one word");
+_Static_assert(JOBS_KINDS <= 32, "a set of kinds is one word");
 
 /* --- types --- */
 
@@ -128,28 +114,25 @@ struct input_field {
     bool (*is_valid)(const struct json *value); /* NULL: the field is refused */
     const char *words;                          /* what it must be, or why it is refused */
 };
-#define OF(id) (UINT32_C(1) << KIND_##id)
+#define OF(id) (UINT32_C(1) << JOBS_KIND_##id)
 #define OF_ALL UINT32_MAX
 #define ENGINE_OF_AN_EXPIRY                                                                        \
     "The files of an expiry are found after its task has ended. Name their queue in a policy of "  \
     "the type snapshot-expiry"
 static const struct input_field fields[] = {
-#define INPUT_KIND(id, name)
 #define INPUT_FIELD(kinds, name, type) {kinds, name, is_##type, MUST_BE_##type},
 #define INPUT_REFUSED(kinds, name, why) {kinds, name, NULL, why},
-#include "state/jobs/inputs.def"
-#undef INPUT_KIND
-#undef INPUT_FIELD
-#undef INPUT_REFUSED
+#include "state/jobs/kinds.def"
 };
 
-static bool is_of(const struct input_field *field, size_t kind)
+static bool is_of(const struct input_field *field, const struct jobs_kind *kind)
 {
-    return (field->kinds >> kind & 1) != 0;
+    return (field->kinds >> kind->id & 1) != 0;
 }
 
 /* A name that lacks only its end, such as its unit, is as near as one with a wrong letter. */
-static const char *nearest_name(size_t kind, struct str name, unsigned *out_distance)
+static const char *nearest_name(const struct jobs_kind *kind, struct str name,
+                                unsigned *out_distance)
 {
     const char *nearest = fields[0].name;
     *out_distance = UINT32_MAX;
@@ -167,7 +150,7 @@ static const char *nearest_name(size_t kind, struct str name, unsigned *out_dist
     return nearest;
 }
 
-static status check_field(size_t kind, struct str name, const struct json *value,
+static status check_field(const struct jobs_kind *kind, struct str name, const struct json *value,
                           bool takes_options, struct diag *diag)
 {
     unsigned distance = 0;
@@ -176,10 +159,10 @@ static status check_field(size_t kind, struct str name, const struct json *value
             continue;
         if (field->is_valid == NULL)
             return FAIL(diag, ILLEGAL_ARGUMENT, "The input of %s has no field \"%s\". %s",
-                        kind_names[kind], field->name, field->words);
+                        kind->name, field->name, field->words);
         if (!field->is_valid(value))
-            return FAIL(diag, ILLEGAL_ARGUMENT, "In the input of %s, \"%s\" must be %s",
-                        kind_names[kind], field->name, field->words);
+            return FAIL(diag, ILLEGAL_ARGUMENT, "In the input of %s, \"%s\" must be %s", kind->name,
+                        field->name, field->words);
         return OK;
     }
     const char *nearest = nearest_name(kind, name, &distance);
@@ -188,31 +171,22 @@ static status check_field(size_t kind, struct str name, const struct json *value
     return FAIL(diag, ILLEGAL_ARGUMENT,
                 "The input of %s has no field \"%.*s\". The nearest valid name is \"%s\"; "
                 "docs/jobs.md lists all fields",
-                kind_names[kind], STR_ARG(str_cut(name, SHOWN_MAX)), nearest);
-}
-
-/* KINDS: it is not one of tarn's own. */
-static size_t find_kind(struct str name)
-{
-    size_t kind = 0;
-    while (kind < KINDS && !str_is(name, kind_names[kind]))
-        kind++;
-    return kind;
+                kind->name, STR_ARG(str_cut(name, SHOWN_MAX)), nearest);
 }
 
 status jobs_input_check(struct str kind, const struct json *input, enum jobs_reader reader,
                         struct diag *diag)
 {
-    size_t found = find_kind(kind);
+    const struct jobs_kind *found = jobs_kind_find(kind);
     const struct json *value;
     struct str name;
-    if (found == KINDS)
+    if (found == NULL)
         return OK;
     if (!is_object(input))
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "The input of %s must be a JSON object, such as {\"warehouse\": \"lake\"}",
-                    kind_names[found]);
-    bool takes_options = reader == JOBS_READ_BY_PROGRAM && found == KIND_COMPACT;
+                    found->name);
+    bool takes_options = reader == JOBS_READ_BY_PROGRAM && found->id == JOBS_KIND_COMPACT;
     for (struct json_iter iter = json_iter(input); json_next(&iter, &name, &value);)
         TRY(check_field(found, name, value, takes_options, diag));
     return OK;
@@ -222,7 +196,7 @@ status jobs_input_check_work(const struct jobs_work *work, struct arena *arena, 
 {
     struct json_limits limits = json_limits_request();
     const struct json *input = NULL;
-    if (work->input.size == 0 || find_kind(work->kind) == KINDS)
+    if (work->input.size == 0 || jobs_kind_find(work->kind) == NULL)
         return OK;
     TRY(json_parse(arena, work->input, &limits, diag, &input));
     return jobs_input_check(

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * input.h - checks the input of a task against the fields that its kind declares (inputs.def).
+ * input.h - checks the input of a task against the fields that its kind declares (kinds.def).
  *
  * A field that is ignored could be the one that keeps data, such as a misspelled "dry-run". So an
  * input is checked when work is defined, and again before a task does anything: an older version

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * tasks.c - see tasks.h.
+ * tasks.c - the tasks of Delta logs and Hudi timelines, in the queue "catalog".
+ *
+ * Following brings a table one version ahead, and repeats until the log has no newer version. The
+ * adoption of a Hudi table also shuts out Hudi's writers. Tidying writes a checkpoint, and deletes
+ * the files that are beyond the log's retention.
  */
-#include "server/background/delta/tasks.h"
-
 #include "base/property.h"
+#include "server/background/catalog_work.h"
 #include "server/background/delta/files.h"
 #include "state/catalog/delta/delta.h"
 #include "state/catalog/hive/hive.h"
@@ -143,8 +146,7 @@ static status follow_change(struct catalog_work *work, struct catalog_context *c
     return OK;
 }
 
-const struct catalog_work_kind delta_follow_kind = {CATALOG_DELTA_FOLLOW, follow_prepare,
-                                                    follow_act, follow_change};
+const struct catalog_work_kind delta_follow_kind = {follow_prepare, follow_act, follow_change};
 
 /* --- following a Hudi timeline --- */
 
@@ -199,10 +201,8 @@ static status hudi_change(struct catalog_work *work, struct catalog_context *con
     return OK;
 }
 
-const struct catalog_work_kind hudi_follow_kind = {CATALOG_HUDI_FOLLOW, hudi_prepare, hudi_act,
-                                                   hudi_change};
-const struct catalog_work_kind hudi_adopt_kind = {CATALOG_HUDI_ADOPT, hudi_prepare, hudi_act,
-                                                  hudi_change};
+const struct catalog_work_kind hudi_follow_kind = {hudi_prepare, hudi_act, hudi_change};
+const struct catalog_work_kind hudi_adopt_kind = {hudi_prepare, hudi_act, hudi_change};
 
 /* --- tidying --- */
 
@@ -261,5 +261,4 @@ static status tidy_change(struct catalog_work *work, struct catalog_context *con
     return OK;
 }
 
-const struct catalog_work_kind delta_tidy_kind = {CATALOG_DELTA_TIDY, prepare, tidy_act,
-                                                  tidy_change};
+const struct catalog_work_kind delta_tidy_kind = {prepare, tidy_act, tidy_change};

@@ -20,8 +20,6 @@ struct meter;
 status meter_open(const struct meter_config *config, struct diag *diag, struct meter **out);
 void meter_close(struct meter *meter); /* may be NULL */
 
-/* task.c: the kind JOBS_MEASURE. */
-extern const struct catalog_work_kind meter_task_kind;
 /* task.c: the bytes that work->expiry would free. */
 status meter_weigh_expiry(struct catalog_work *work, struct diag *diag, uint64_t *out_bytes);
 

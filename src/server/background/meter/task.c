@@ -105,8 +105,7 @@ static status measure_change(struct catalog_work *work, struct catalog_context *
     return OK;
 }
 
-const struct catalog_work_kind meter_task_kind = {JOBS_MEASURE, measure_prepare, measure_act,
-                                                  measure_change};
+const struct catalog_work_kind meter_task_kind = {measure_prepare, measure_act, measure_change};
 
 /* --- an expiry --- */
 
