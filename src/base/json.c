@@ -491,6 +491,35 @@ bool json_as_str(const struct json *value, struct str *out)
     return true;
 }
 
+struct str json_str_or(const struct json *object, const char *key, struct str otherwise)
+{
+    (void)json_as_str(json_get(object, key), &otherwise);
+    return otherwise;
+}
+
+int64_t json_i64_or(const struct json *object, const char *key, int64_t otherwise)
+{
+    (void)json_as_i64(json_get(object, key), &otherwise);
+    return otherwise;
+}
+
+uint64_t json_u64_or(const struct json *object, const char *key, uint64_t otherwise)
+{
+    (void)json_as_u64(json_get(object, key), &otherwise);
+    return otherwise;
+}
+
+bool json_bool_or(const struct json *object, const char *key, bool otherwise)
+{
+    (void)json_as_bool(json_get(object, key), &otherwise);
+    return otherwise;
+}
+
+struct str json_text(const struct json *object, const char *key)
+{
+    return json_str_or(object, key, STR(""));
+}
+
 bool json_has_text(const struct json *array, struct str text)
 {
     const struct json *item;

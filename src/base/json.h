@@ -105,6 +105,15 @@ static inline bool json_next_item(struct json_iter *iter, struct json_item *out)
 /* The double nearest to a JSON number, whose text ends with NUL. False: there is none. */
 bool json_number_read(const char *text, double *out);
 
+/* A member, or `otherwise` if the member is absent, has another kind, or does not fit. To refuse
+ * a wrong kind in a user's input, use json_opt_* instead. */
+struct str json_str_or(const struct json *object, const char *key, struct str otherwise);
+int64_t json_i64_or(const struct json *object, const char *key, int64_t otherwise);
+uint64_t json_u64_or(const struct json *object, const char *key, uint64_t otherwise);
+bool json_bool_or(const struct json *object, const char *key, bool otherwise);
+/* json_str_or with the empty string. */
+struct str json_text(const struct json *object, const char *key);
+
 /* Required and optional members. `what` names the object in messages ("snapshot"). */
 status json_need_str(const struct json *object, const char *key, const char *what,
                      struct diag *diag, struct str *out);
@@ -132,7 +141,7 @@ void json_write_string(struct buf *buf, struct str s);
 /*
  * A writer that places the commas. Usage:
  *   struct json_writer w; json_writer_init(&w, buf);
- *   jw_object(&w); jw_key(&w, "name"); jw_str(&w, name); jw_end(&w);
+ *   jw_object(&w); jw_put_str(&w, "name", name); jw_end(&w);
  */
 enum { JSON_WRITER_DEPTH = 32 };
 struct json_writer {
@@ -159,3 +168,17 @@ void jw_value(struct json_writer *w, const struct json *value);
 /* Writes the members of `object` into the object that is open, without those that `skip` names (it
  * ends with NULL; NULL: all members). Returns how many it has written. */
 size_t jw_members(struct json_writer *w, const struct json *object, const char *const *skip);
+
+/* Each of these functions writes a key and its value. An object or array stays open until
+ * jw_end. */
+void jw_put_str(struct json_writer *w, const char *key, struct str value);
+void jw_put_cstr(struct json_writer *w, const char *key, const char *value);
+void jw_put_i64(struct json_writer *w, const char *key, int64_t value);
+void jw_put_u64(struct json_writer *w, const char *key, uint64_t value);
+void jw_put_bool(struct json_writer *w, const char *key, bool value);
+void jw_put_raw(struct json_writer *w, const char *key, struct str value);
+void jw_put_value(struct json_writer *w, const char *key, const struct json *value);
+void jw_put_object(struct json_writer *w, const char *key);
+void jw_put_array(struct json_writer *w, const char *key);
+/* Writes nothing for an empty string. */
+void jw_put_nonempty(struct json_writer *w, const char *key, struct str value);

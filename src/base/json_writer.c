@@ -192,3 +192,63 @@ size_t jw_members(struct json_writer *w, const struct json *object, const char *
     }
     return count;
 }
+
+void jw_put_str(struct json_writer *w, const char *key, struct str value)
+{
+    jw_key(w, key);
+    jw_str(w, value);
+}
+
+void jw_put_cstr(struct json_writer *w, const char *key, const char *value)
+{
+    jw_key(w, key);
+    jw_cstr(w, value);
+}
+
+void jw_put_i64(struct json_writer *w, const char *key, int64_t value)
+{
+    jw_key(w, key);
+    jw_i64(w, value);
+}
+
+void jw_put_u64(struct json_writer *w, const char *key, uint64_t value)
+{
+    jw_key(w, key);
+    jw_u64(w, value);
+}
+
+void jw_put_bool(struct json_writer *w, const char *key, bool value)
+{
+    jw_key(w, key);
+    jw_bool(w, value);
+}
+
+void jw_put_raw(struct json_writer *w, const char *key, struct str value)
+{
+    jw_key(w, key);
+    jw_raw(w, value);
+}
+
+void jw_put_value(struct json_writer *w, const char *key, const struct json *value)
+{
+    jw_key(w, key);
+    jw_value(w, value);
+}
+
+void jw_put_object(struct json_writer *w, const char *key)
+{
+    jw_key(w, key);
+    jw_object(w);
+}
+
+void jw_put_array(struct json_writer *w, const char *key)
+{
+    jw_key(w, key);
+    jw_array(w);
+}
+
+void jw_put_nonempty(struct json_writer *w, const char *key, struct str value)
+{
+    if (value.size > 0)
+        jw_put_str(w, key, value);
+}

@@ -357,6 +357,38 @@ static void test_the_quick_way_agrees_with_yyjson(void **state)
     arena_deinit(&r.arena);
 }
 
+static void test_single_members_are_written_and_read(void **state)
+{
+    struct json_limits limits = json_limits_request();
+    const struct json *json = NULL;
+    struct json_writer w;
+    struct arena arena;
+    struct buf text;
+    (void)state;
+    arena_init(&arena, allocator_heap(), 1 << 20);
+    buf_init(&text, &arena, 1000);
+    json_writer_init(&w, &text);
+    jw_object(&w);
+    jw_put_nonempty(&w, "none", STR(""));
+    jw_put_nonempty(&w, "s", STR("a\""));
+    jw_put_i64(&w, "i", -1);
+    jw_put_u64(&w, "u", UINT64_MAX);
+    jw_put_bool(&w, "b", false);
+    jw_put_array(&w, "a");
+    jw_end(&w);
+    jw_end(&w);
+    assert_true(
+        str_is(buf_view(&text),
+               "{\"s\":\"a\\\"\",\"i\":-1,\"u\":18446744073709551615,\"b\":false,\"a\":[]}"));
+    assert_true(is_ok(json_parse(&arena, buf_view(&text), &limits, NULL, &json)));
+    assert_true(str_is(json_text(json, "s"), "a\"") && str_is(json_text(NULL, "s"), ""));
+    assert_true(str_is(json_str_or(json, "i", STR("other")), "other"));
+    assert_true(json_i64_or(json, "i", 7) == -1 && json_i64_or(json, "u", 7) == 7);
+    assert_true(json_u64_or(json, "u", 7) == UINT64_MAX && json_u64_or(json, "i", 7) == 7);
+    assert_true(!json_bool_or(json, "b", true) && json_bool_or(json, "none", true));
+    arena_deinit(&arena);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -365,6 +397,7 @@ int main(void)
         cmocka_unit_test(test_duplicates_among_many_keys),
         cmocka_unit_test(test_no_names_are_slow),
         cmocka_unit_test(test_limits),
+        cmocka_unit_test(test_single_members_are_written_and_read),
         cmocka_unit_test(test_the_quick_way_agrees_with_yyjson),
         cmocka_unit_test(test_members_have_kinds_and_ranges),
         cmocka_unit_test(test_equality_ignores_the_order_of_keys),
