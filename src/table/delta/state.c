@@ -165,8 +165,7 @@ status delta_protocol_check(const struct json *protocol, bool writes, struct dia
 
 static void write_features(struct json_writer *w, const char *key, uint64_t all)
 {
-    jw_key(w, key);
-    jw_array(w);
+    jw_put_array(w, key);
     for (size_t i = 0; i < COUNTOF(features); i++)
         if ((all >> i & 1) != 0)
             jw_cstr(w, features[i].text);
@@ -179,10 +178,8 @@ void delta_protocol_write(uint64_t all, struct json_writer *w)
     for (size_t i = 0; i < COUNTOF(features); i++)
         for_readers |= features[i].is_for_readers ? all & UINT64_C(1) << i : 0;
     jw_object(w);
-    jw_key(w, "minReaderVersion");
-    jw_i64(w, for_readers != 0 ? READER_WITH_FEATURES : 1);
-    jw_key(w, "minWriterVersion");
-    jw_i64(w, WRITER_WITH_FEATURES);
+    jw_put_i64(w, "minReaderVersion", for_readers != 0 ? READER_WITH_FEATURES : 1);
+    jw_put_i64(w, "minWriterVersion", WRITER_WITH_FEATURES);
     if (for_readers != 0)
         write_features(w, "readerFeatures", for_readers);
     write_features(w, "writerFeatures", all);

@@ -180,23 +180,16 @@ void puffin_begin(struct puffin_writer *writer, struct arena *arena, size_t size
 static void describe(struct json_writer *json, const struct puffin_blob *blob)
 {
     jw_object(json);
-    jw_key(json, "type");
-    jw_str(json, blob->type);
-    jw_key(json, "fields");
-    jw_array(json);
+    jw_put_str(json, "type", blob->type);
+    jw_put_array(json, "fields");
     for (size_t i = 0; i < blob->field_count; i++)
         jw_i64(json, blob->fields[i]);
     jw_end(json);
-    jw_key(json, "snapshot-id");
-    jw_i64(json, blob->snapshot_id);
-    jw_key(json, "sequence-number");
-    jw_i64(json, blob->sequence_number);
-    jw_key(json, "offset");
-    jw_u64(json, blob->offset);
-    jw_key(json, "length");
-    jw_u64(json, blob->size_bytes);
-    jw_key(json, "properties");
-    jw_object(json);
+    jw_put_i64(json, "snapshot-id", blob->snapshot_id);
+    jw_put_i64(json, "sequence-number", blob->sequence_number);
+    jw_put_u64(json, "offset", blob->offset);
+    jw_put_u64(json, "length", blob->size_bytes);
+    jw_put_object(json, "properties");
     for (size_t i = 0; i < blob->property_count; i++) {
         jw_key_str(json, blob->properties[i].key);
         jw_str(json, blob->properties[i].value);

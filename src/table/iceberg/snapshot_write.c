@@ -219,8 +219,7 @@ static void put_number(struct json_writer *json, const char *key, int64_t value)
     char text[24];
     int size = snprintf(text, sizeof(text), "%lld", (long long)value);
     ASSERT(size > 0 && (size_t)size < sizeof(text));
-    jw_key(json, key);
-    jw_str(json, (struct str){text, (size_t)size});
+    jw_put_str(json, key, (struct str){text, (size_t)size});
 }
 
 static void put_counts(struct json_writer *json, const struct snapshot_counts *counts, bool added)
@@ -321,8 +320,7 @@ static void put_data_since(const struct snapshot_writer *writer, struct json_wri
     int64_t at_ms = 0;
     (void)json_as_str(json_get(summary, "operation"), &operation);
     if (json_as_str(json_get(summary, SNAPSHOT_DATA_SINCE), &since)) {
-        jw_key(json, SNAPSHOT_DATA_SINCE);
-        jw_str(json, since);
+        jw_put_str(json, SNAPSHOT_DATA_SINCE, since);
     } else if (!str_is(operation, "replace") &&
                json_as_i64(json_get(parent, "timestamp-ms"), &at_ms)) {
         put_number(json, SNAPSHOT_DATA_SINCE, at_ms);
@@ -333,10 +331,8 @@ static void put_summary(struct snapshot_writer *writer, const char *operation,
                         const struct snapshot_property *properties, size_t property_count,
                         struct json_writer *json)
 {
-    jw_key(json, "summary");
-    jw_object(json);
-    jw_key(json, "operation");
-    jw_cstr(json, operation);
+    jw_put_object(json, "summary");
+    jw_put_cstr(json, "operation", operation);
     for (size_t i = 0; i < property_count; i++) {
         jw_key_str(json, properties[i].key);
         jw_str(json, properties[i].value);
@@ -416,28 +412,18 @@ status snapshot_writer_finish(struct snapshot_writer *writer, const char *operat
     buf_init(&text, writer->arena, JSON_BYTES_MAX);
     json_writer_init(&json, &text);
     jw_object(&json);
-    jw_key(&json, "snapshot-id");
-    jw_i64(&json, writer->base.snapshot_id);
-    if (writer->base.parent != NULL) {
-        jw_key(&json, "parent-snapshot-id");
-        jw_value(&json, json_get(writer->base.parent, "snapshot-id"));
-    }
-    if (writer->format_version >= 2) {
-        jw_key(&json, "sequence-number");
-        jw_i64(&json, writer->sequence_number);
-    }
-    jw_key(&json, "timestamp-ms");
-    jw_i64(&json, i64_max(writer->base.now_ms, table->last_updated_ms));
-    jw_key(&json, "manifest-list");
-    jw_str(&json, location);
+    jw_put_i64(&json, "snapshot-id", writer->base.snapshot_id);
+    if (writer->base.parent != NULL)
+        jw_put_value(&json, "parent-snapshot-id", json_get(writer->base.parent, "snapshot-id"));
+    if (writer->format_version >= 2)
+        jw_put_i64(&json, "sequence-number", writer->sequence_number);
+    jw_put_i64(&json, "timestamp-ms", i64_max(writer->base.now_ms, table->last_updated_ms));
+    jw_put_str(&json, "manifest-list", location);
     put_summary(writer, operation, properties, property_count, &json);
-    jw_key(&json, "schema-id");
-    jw_i64(&json, schema_id(table->schema));
+    jw_put_i64(&json, "schema-id", schema_id(table->schema));
     if (writer->format_version >= 3) {
-        jw_key(&json, "first-row-id");
-        jw_i64(&json, writer->first_row_id);
-        jw_key(&json, "added-rows");
-        jw_i64(&json, rows);
+        jw_put_i64(&json, "first-row-id", writer->first_row_id);
+        jw_put_i64(&json, "added-rows", rows);
     }
     jw_end(&json);
     *out = (struct snapshot_made){.json = buf_view(&text),
@@ -452,16 +438,11 @@ static void put_ref(struct json_writer *json, const struct snapshot_base *base, 
     static const char *const replaced[] = {"snapshot-id", NULL};
     const struct json *before = json_get_str(base->metadata->refs, ref);
     jw_object(json);
-    jw_key(json, "action");
-    jw_cstr(json, "set-snapshot-ref");
-    jw_key(json, "ref-name");
-    jw_str(json, ref);
-    jw_key(json, "snapshot-id");
-    jw_i64(json, base->snapshot_id);
-    if (before == NULL) {
-        jw_key(json, "type");
-        jw_cstr(json, "branch");
-    }
+    jw_put_cstr(json, "action", "set-snapshot-ref");
+    jw_put_str(json, "ref-name", ref);
+    jw_put_i64(json, "snapshot-id", base->snapshot_id);
+    if (before == NULL)
+        jw_put_cstr(json, "type", "branch");
     (void)jw_members(json, before, replaced);
     jw_end(json);
 }
@@ -469,8 +450,7 @@ static void put_ref(struct json_writer *json, const struct snapshot_base *base, 
 static void put_requirement(struct json_writer *json, const char *type)
 {
     jw_object(json);
-    jw_key(json, "type");
-    jw_cstr(json, type);
+    jw_put_cstr(json, "type", type);
 }
 
 status snapshot_commit_body(const struct snapshot_base *base, struct str snapshot_json,
@@ -481,15 +461,12 @@ status snapshot_commit_body(const struct snapshot_base *base, struct str snapsho
     buf_init(&text, arena, JSON_BYTES_MAX);
     json_writer_init(&json, &text);
     jw_object(&json);
-    jw_key(&json, "requirements");
-    jw_array(&json);
+    jw_put_array(&json, "requirements");
     put_requirement(&json, "assert-table-uuid");
-    jw_key(&json, "uuid");
-    jw_str(&json, base->metadata->uuid);
+    jw_put_str(&json, "uuid", base->metadata->uuid);
     jw_end(&json);
     put_requirement(&json, "assert-ref-snapshot-id");
-    jw_key(&json, "ref");
-    jw_str(&json, ref);
+    jw_put_str(&json, "ref", ref);
     jw_key(&json, "snapshot-id");
     if (base->parent == NULL)
         jw_null(&json);
@@ -497,13 +474,10 @@ status snapshot_commit_body(const struct snapshot_base *base, struct str snapsho
         jw_value(&json, json_get(base->parent, "snapshot-id"));
     jw_end(&json);
     jw_end(&json);
-    jw_key(&json, "updates");
-    jw_array(&json);
+    jw_put_array(&json, "updates");
     jw_object(&json);
-    jw_key(&json, "action");
-    jw_cstr(&json, "add-snapshot");
-    jw_key(&json, "snapshot");
-    jw_raw(&json, snapshot_json);
+    jw_put_cstr(&json, "action", "add-snapshot");
+    jw_put_raw(&json, "snapshot", snapshot_json);
     jw_end(&json);
     put_ref(&json, base, ref);
     jw_end(&json);

@@ -202,8 +202,7 @@ static void write_value(const struct avro_datum *value, struct arena *scratch,
     case AVRO_DATUM_F64:
         memcpy(&bits, &value->f64, sizeof bits);
         jw_object(w);
-        jw_key(w, "bits");
-        jw_i64(w, bits);
+        jw_put_i64(w, "bits", bits);
         jw_end(w);
         return;
     case AVRO_DATUM_BYTES:

@@ -283,10 +283,8 @@ static void write_field(struct json_writer *w, const struct spec_field *field)
             has_id = true;
         }
     }
-    if (!has_id && field->field_id != 0) {
-        jw_key(w, "field-id");
-        jw_i64(w, field->field_id);
-    }
+    if (!has_id && field->field_id != 0)
+        jw_put_i64(w, "field-id", field->field_id);
     jw_end(w);
 }
 
@@ -295,8 +293,7 @@ void spec_write(const struct spec *spec, int32_t id, struct buf *out)
     struct json_writer w;
     json_writer_init(&w, out);
     jw_object(&w);
-    jw_key(&w, "spec-id");
-    jw_i64(&w, id);
+    jw_put_i64(&w, "spec-id", id);
     struct json_iter iter = json_iter(spec->json);
     struct str key;
     const struct json *value;

@@ -162,8 +162,7 @@ void sort_write(const struct sort_order *order, int32_t id, struct buf *out)
     struct json_writer w;
     json_writer_init(&w, out);
     jw_object(&w);
-    jw_key(&w, "order-id");
-    jw_i64(&w, id);
+    jw_put_i64(&w, "order-id", id);
     struct json_iter iter = json_iter(order->json);
     struct str key;
     const struct json *value;

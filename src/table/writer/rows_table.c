@@ -501,10 +501,8 @@ static void write_properties(struct planner *p)
     json_writer_init(&w, &p->out);
     jw_object(&w);
     (void)jw_members(&w, properties, NULL);
-    if (p->has_guessed_key && json_get(properties, ROWS_STRICT_KEYS) == NULL) {
-        jw_key(&w, ROWS_STRICT_KEYS);
-        jw_str(&w, STR("true"));
-    }
+    if (p->has_guessed_key && json_get(properties, ROWS_STRICT_KEYS) == NULL)
+        jw_put_str(&w, ROWS_STRICT_KEYS, STR("true"));
     jw_end(&w);
 }
 

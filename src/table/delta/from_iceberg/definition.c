@@ -53,12 +53,6 @@ static status check_settings(struct delta_job *job, const struct json *one,
     return OK;
 }
 
-static void put(struct json_writer *w, const char *key, struct str value)
-{
-    jw_key(w, key);
-    jw_str(w, value);
-}
-
 static status write_open_settings(struct delta_job *job, struct json_writer *w)
 {
     for (size_t i = 0; i < COUNTOF(settings); i++) {
@@ -76,7 +70,7 @@ static status write_open_settings(struct delta_job *job, struct json_writer *w)
             return FAIL(job->diag, ILLEGAL_ARGUMENT,
                         "%s must be a time such as \"interval 7 days\"", settings[i].name);
         job->features |= property_is_true(value) ? settings[i].feature : 0;
-        put(w, settings[i].name, value);
+        jw_put_str(w, settings[i].name, value);
     }
     return OK;
 }
@@ -100,16 +94,16 @@ static status write_configuration(struct delta_job *job, struct json_writer *w)
     }
     TRY(write_open_settings(job, w));
     if (request->to != DELTA_BY_PATH)
-        put(w, is_managed ? DELTA_TABLE_ID : DELTA_OWNER_ID, request->table->uuid);
+        jw_put_str(w, is_managed ? DELTA_TABLE_ID : DELTA_OWNER_ID, request->table->uuid);
     if (begins_timestamps)
-        put(w, TIMESTAMPS_SETTING, STR("true"));
+        jw_put_str(w, TIMESTAMPS_SETTING, STR("true"));
     if (begins_timestamps && job->state.version > 0) {
         struct str version = arena_printf(job->arena, "%" PRId64, job->state.version);
         struct str time = arena_printf(job->arena, "%" PRId64, job->state.timestamp_ms);
         if (version.data == NULL || time.data == NULL)
             return delta_exhausted(job->diag);
-        put(w, "delta.inCommitTimestampEnablementVersion", version);
-        put(w, "delta.inCommitTimestampEnablementTimestamp", time);
+        jw_put_str(w, "delta.inCommitTimestampEnablementVersion", version);
+        jw_put_str(w, "delta.inCommitTimestampEnablementTimestamp", time);
     }
     jw_end(w);
     return OK;
@@ -126,8 +120,7 @@ static status set_member(struct delta_job *job, const char *key, const struct bu
     json_writer_init(&w, &text);
     jw_object(&w);
     (void)jw_members(&w, job->state.metadata, replaced);
-    jw_key(&w, key);
-    jw_raw(&w, buf_view(value));
+    jw_put_raw(&w, key, buf_view(value));
     jw_end(&w);
     return delta_parse_buf(&text, job->diag, &job->state.metadata);
 }

@@ -109,12 +109,10 @@ static status write_loose_stats(struct delta_job *job, const struct delta_action
     }
     json_writer_init(&w, out);
     jw_object(&w);
-    jw_key(&w, "numRecords");
-    jw_i64(&w, rows);
+    jw_put_i64(&w, "numRecords", rows);
     if (json_is(stats, JSON_OBJECT))
         (void)jw_members(&w, stats, replaced);
-    jw_key(&w, "tightBounds");
-    jw_bool(&w, false);
+    jw_put_bool(&w, "tightBounds", false);
     jw_end(&w);
     return buf_finish(out, "the statistics of a file", job->diag);
 }

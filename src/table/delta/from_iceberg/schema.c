@@ -108,10 +108,8 @@ static status write_field(struct delta_job *job, const struct json *json,
     json_writer_init(&w, out);
     jw_object(&w);
     (void)jw_members(&w, old == NULL ? NULL : old->metadata, comment);
-    if (delta_text(json, "doc").size > 0) {
-        jw_key(&w, "comment");
-        jw_str(&w, delta_text(json, "doc"));
-    }
+    if (delta_text(json, "doc").size > 0)
+        jw_put_str(&w, "comment", delta_text(json, "doc"));
     jw_end(&w);
     buf_byte(out, '}');
     return OK;

@@ -142,14 +142,10 @@ static status make_current(struct delta_snapshot *snapshot, struct str text)
     buf_printf(&draft->updates, ",{\"action\":\"add-snapshot\",\"snapshot\":%.*s},", STR_ARG(text));
     json_writer_init(&w, &draft->updates);
     jw_object(&w);
-    jw_key(&w, "action");
-    jw_cstr(&w, "set-snapshot-ref");
-    jw_key(&w, "ref-name");
-    jw_cstr(&w, "main");
-    jw_key(&w, "type");
-    jw_cstr(&w, "branch");
-    jw_key(&w, "snapshot-id");
-    jw_i64(&w, current->id);
+    jw_put_cstr(&w, "action", "set-snapshot-ref");
+    jw_put_cstr(&w, "ref-name", "main");
+    jw_put_cstr(&w, "type", "branch");
+    jw_put_i64(&w, "snapshot-id", current->id);
     (void)jw_members(&w, json_get(table->refs, "main"), replaced);
     jw_end(&w);
     return buf_finish(&draft->updates, "the snapshots of a Delta table", draft->diag);
